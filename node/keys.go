@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,9 +19,11 @@ import (
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
-// keysService is called by other nodes: it returns the gossip keys of this node as
-// []gossip.HeldKey.
-const keysService = "keys"
+// What other nodes call.
+const (
+	keysService      = "keys"       // returns the gossip keys of this node as []gossip.HeldKey
+	removeKeyService = "remove-key" // removes the key with the fingerprint in the request from all members; returns an api.KeyChange
+)
 
 const (
 	keyUsageFile     = "sealed.json"
@@ -114,10 +117,12 @@ func (g *gossipKeys) RemoveKey(ctx context.Context, fingerprint, by string) (api
 	if err != nil {
 		return api.KeyChange{}, err
 	}
+	var holders []string
 	for _, k := range keys.Keys {
 		if k.Fingerprint != fingerprint {
 			continue
 		}
+		holders = k.Nodes
 		if len(k.Primary) > 0 {
 			return api.KeyChange{}, api.NewProblem(http.StatusConflict, "these nodes still encrypt with the key: %s. Make another key primary first", strings.Join(k.Primary, ", "))
 		}
@@ -128,7 +133,34 @@ func (g *gossipKeys) RemoveKey(ctx context.Context, fingerprint, by string) (api
 	if err := checkAllReachable(keys); err != nil {
 		return api.KeyChange{}, err
 	}
-	return g.change("removed", by, fingerprint, g.keyring.RemoveKey)
+	return g.change("removed", by, fingerprint, func(fingerprint string) (gossip.KeyResult, error) {
+		result, err := g.keyring.RemoveKey(fingerprint)
+		if errors.Is(err, gossip.ErrUnknownKey) && len(holders) > 0 {
+			return g.removeThrough(ctx, holders[0], fingerprint)
+		}
+		return result, err
+	})
+}
+
+// removeThrough asks a node that still has a key to remove it from all members. Serf's query needs the key
+// itself and may miss a member; by then the node that sent it has the key no more.
+func (g *gossipKeys) removeThrough(ctx context.Context, holder, fingerprint string) (gossip.KeyResult, error) {
+	answer, err := g.keyring.Call(ctx, holder, removeKeyService, []byte(fingerprint))
+	if err != nil {
+		return gossip.KeyResult{}, api.NewProblem(http.StatusConflict, "%s still has the key, and this node does not. Run the command there; asking it from here failed: %v", holder, err)
+	}
+	var change api.KeyChange
+	err = json.Unmarshal(answer, &change)
+	return gossip.KeyResult(change), err
+}
+
+// serveRemoveKey serves removeKeyService. The caller has checked that no node needs the key.
+func (n *Node) serveRemoveKey(fingerprint []byte) ([]byte, error) {
+	result, err := n.mesh.RemoveKey(string(fingerprint))
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(api.KeyChange(result))
 }
 
 func (g *gossipKeys) change(what, by, fingerprint string, do func(fingerprint string) (gossip.KeyResult, error)) (api.KeyChange, error) {

@@ -135,6 +135,8 @@ func (n *Node) services() map[string]gossip.Service {
 		endpointService: n.serveEndpoint,
 		acmeService:     n.serveChallenge,
 
+		removeKeyService: n.serveRemoveKey,
+
 		ondemand.StartService: func(q []byte) ([]byte, error) { return n.starter.ServeStart(q) },
 		ondemand.UseService:   func(q []byte) ([]byte, error) { return n.starter.ServeUse(q) },
 

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -76,6 +78,23 @@ func TestKeysRotateWaitsForANodeThatIsRestarted(t *testing.T) {
 		t.Errorf("%v: %s", err, said.String())
 	}
 	b.keysOf(1, 3)
+}
+
+// Serf's query to remove a key may miss a node, while the node that sent it has removed its own copy.
+func TestKeysRotateRemovesAKeyThatOnlyAnotherNodeStillHas(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	var ring []string
+	if err := json.Unmarshal([]byte(must(os.ReadFile(w.keyring))), &ring); err != nil {
+		t.Fatal(err)
+	}
+	missed := w.save("b.keyring", fmt.Appendf(nil, "[%q, %q]", ring[0], base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32))))
+	a := w.start("a", "--keyring", w.ownKeyring("a"))
+	b := w.start("b", "--keyring", missed, "--join", a.listen.Gossip)
+	allSee(t, 10*time.Second, a, b)
+	a.keysOf(2, 2)
+	w.run("meshgw", "keys", "rotate", "--admin", "http://"+a.listen.Admin)
+	b.keysOf(1, 2)
 }
 
 func TestKeysRotateWalksTheMeshAndWaitsForWhoLags(t *testing.T) {
