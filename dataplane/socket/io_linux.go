@@ -11,12 +11,14 @@ import (
 // which then polls every 20 µs; at 3,000 requests/s that takes two fifths of the CPU
 // time. With a single processor, sysmon also interrupts each call that lasts longer
 // than two polls, such as a write over loopback.
+//
+// recvfrom and sendto go straight to the socket. read and write would pass the file system's checks first.
 
 // TryRead reads what has arrived at a non-blocking socket. The error is a bare
 // syscall.EAGAIN if nothing has, and io.EOF if the peer has closed its side.
 func TryRead(fd int, p []byte) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall(syscall.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)))
+		n, _, errno := syscall.RawSyscall6(syscall.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0)
 		switch {
 		case errno == syscall.EINTR:
 		case errno != 0:
@@ -34,7 +36,7 @@ func TryRead(fd int, p []byte) (int, error) {
 // buffer is full.
 func TryWrite(fd int, parts *[3][]byte) (int, error) {
 	if len(parts[1])+len(parts[2]) == 0 { // cheaper for the kernel than writev
-		return write(syscall.SYS_WRITE, fd, unsafe.Pointer(unsafe.SliceData(parts[0])), len(parts[0]))
+		return write(syscall.SYS_SENDTO, fd, unsafe.Pointer(unsafe.SliceData(parts[0])), len(parts[0]))
 	}
 	var vector [len(parts)]syscall.Iovec
 	used := 0
@@ -48,10 +50,10 @@ func TryWrite(fd int, parts *[3][]byte) (int, error) {
 	return write(syscall.SYS_WRITEV, fd, unsafe.Pointer(&vector), used)
 }
 
-// write makes one of the system calls write and writev, again if a signal interrupts it.
+// write makes one of the system calls sendto and writev, again if a signal interrupts it.
 func write(call uintptr, fd int, from unsafe.Pointer, count int) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall(call, uintptr(fd), uintptr(from), uintptr(count))
+		n, _, errno := syscall.RawSyscall6(call, uintptr(fd), uintptr(from), uintptr(count), 0, 0, 0)
 		switch errno {
 		case 0:
 			return int(n), nil //nolint:gosec // at most what there is to write
