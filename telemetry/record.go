@@ -134,10 +134,7 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 	return b
 }
 
-// appendText appends text after its length. It is not inlined, since the frame of append would then outgrow the small stack of
-// a new connection's goroutine.
-//
-//go:noinline
+// appendText appends text after its length.
 func appendText[T string | []byte](b []byte, text T) []byte {
 	if len(text) < 1<<7 { // nearly all are
 		return append(append(b, byte(len(text))), text...)

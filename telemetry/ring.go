@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/maphash"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -184,9 +185,12 @@ type journal struct {
 }
 
 type chunk struct {
-	data    []byte // for each record: length, hash of the request id, encoded record
-	records int
+	data []byte   // for each record: length, hash of the request id, encoded record
+	tags []uint16 // for each record: a part of its hash, so that a search reads only the chunks that may have it
 }
+
+// tagOf returns bits of a hash that the shard does not depend on.
+func tagOf(sum uint64) uint16 { return uint16(sum >> 48) }
 
 const (
 	headSize    = 4 + 8
@@ -218,10 +222,10 @@ func (j *journal) add(sum uint64, r *Record) bool {
 const spare = 1 << 10
 
 func (j *journal) addToNext(sum uint64, r *Record) bool {
-	next := chunk{data: j.nextBuffer()}
+	next := j.nextChunk()
 	_, fits := next.add(sum, r, j.size)
 	j.chunks = append(j.chunks, next)
-	j.records += next.records
+	j.records += len(next.tags)
 	return fits
 }
 
@@ -236,26 +240,28 @@ func (c *chunk) add(sum uint64, r *Record, limit int) (size int, fits bool) {
 		return size, false
 	}
 	binary.LittleEndian.PutUint32(data[begin:], uint32(size-4))
-	c.data = data
-	c.records++
+	c.data, c.tags = data, append(c.tags, tagOf(sum))
 	return size, true
 }
 
-// nextBuffer returns memory for a new chunk. It reuses the oldest chunk if the journal is full.
-func (j *journal) nextBuffer() []byte {
+// nextChunk returns an empty chunk. It reuses the oldest one if the journal is full.
+func (j *journal) nextChunk() chunk {
 	if len(j.chunks) < j.maxChunks && j.records < j.maxRecords || len(j.chunks) < 2 {
-		return make([]byte, 0, j.size)
+		return chunk{data: make([]byte, 0, j.size)}
 	}
 	oldest := j.chunks[0]
-	j.records -= oldest.records
+	j.records -= len(oldest.tags)
 	j.chunks = append(j.chunks[:0], j.chunks[1:]...)
-	return oldest.data[:0]
+	return chunk{data: oldest.data[:0], tags: oldest.tags[:0]}
 }
 
 // all returns the encoded records with this hash, oldest first; 0 selects all.
 func (j *journal) all(sum uint64) func(yield func([]byte) bool) {
 	return func(yield func([]byte) bool) {
 		for _, c := range j.chunks {
+			if sum != 0 && !slices.Contains(c.tags, tagOf(sum)) {
+				continue
+			}
 			for rest := c.data; len(rest) > 0; {
 				size := 4 + int(binary.LittleEndian.Uint32(rest))
 				if s := binary.LittleEndian.Uint64(rest[4:]); (s == sum || sum == 0) && !yield(rest[headSize:size]) {
