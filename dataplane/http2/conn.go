@@ -32,7 +32,7 @@ type Config struct {
 // Handler serves the requests of a client's connection.
 type Handler interface {
 	Serve(s *Stream)             // serves a request, in a goroutine of its own
-	Ended(s *Stream, reset bool) // called after each request; reset: the client has reset it early
+	Ended(s *Stream, reset bool) // called after each request, as the last use of s; reset: the client has reset it early
 	Full()                       // called when the maximum number of streams is open
 	Violated(what string)        // called for each protocol violation of the client
 }

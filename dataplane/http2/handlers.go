@@ -18,6 +18,29 @@ type idleHandlers struct {
 	waiting []*idleHandler // the last one gets the next request
 	unused  int            // the first ones of waiting, which were not needed since the timer was set
 	timer   *time.Timer    // runs endUnusedHandlers while a handler waits; nil = none has waited yet
+	streams []*Stream      // that have ended, to be used again: they would be most of the garbage of a request
+}
+
+// keepStream keeps the memory of a stream whose handler has returned. Only one without a body is kept, and only if it has
+// ended well: then nobody else has waited for it.
+func (i *idleHandlers) keepStream(s *Stream) {
+	if s.err == nil && s.peerDone && s.received == 0 && len(i.streams) < maxIdleHandlers {
+		fields := s.Head.Fields[:0]
+		*s = Stream{}
+		s.Head.Fields = fields
+		i.streams = append(i.streams, s)
+	}
+}
+
+// takeStream returns a stream that is zero, but for the capacity of its fields.
+func (i *idleHandlers) takeStream() *Stream {
+	n := len(i.streams) - 1
+	if n < 0 {
+		return new(Stream)
+	}
+	s := i.streams[n]
+	i.streams[n], i.streams = nil, i.streams[:n]
+	return s
 }
 
 // idleHandler is a handler that waits for a request.
@@ -46,17 +69,18 @@ func (c *Conn) runHandler(s *Stream) {
 	var h idleHandler
 	for s != nil {
 		c.serve(s)
-		s = c.awaitStream(&h)
+		s = c.awaitStream(&h, s)
 	}
 }
 
-// awaitStream returns the next stream to serve; nil if the handler is to end.
-func (c *Conn) awaitStream(h *idleHandler) *Stream {
+// awaitStream returns the stream to serve after last; nil if the handler is to end.
+func (c *Conn) awaitStream(h *idleHandler, last *Stream) *Stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.handlers--
 	if c.err == nil && len(c.idle.waiting) < maxIdleHandlers {
 		h.next = nil
+		c.idle.keepStream(last)
 		c.idle.waiting = append(c.idle.waiting, h)
 		if c.idle.timer == nil {
 			c.idle.timer = time.AfterFunc(handlerIdle, c.endUnusedHandlers)
@@ -86,6 +110,7 @@ func (c *Conn) endUnusedHandlers() {
 
 // releaseMemory drops what is kept for the next request, c.mu held.
 func (c *Conn) releaseMemory() {
+	c.idle.streams = nil
 	if len(c.streams) == 0 && !c.out.writing && len(c.out.buf) == 0 {
 		c.out.buf, c.out.spare, c.waiters = nil, nil, nil
 	}

@@ -202,6 +202,37 @@ func TestOneGoroutineServesRequestsInTurnAndEndsWhenIdle(t *testing.T) {
 	})
 }
 
+// Streams are used again for later requests, which may be those of other clients behind one proxy.
+func TestARequestHasNothingOfThoseBefore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got string
+		_, p := serve(t, func(s *http2.Stream) {
+			got = fmt.Sprintf("%s %v ", s.Head.Path, s.Served)
+			for _, f := range s.Head.Fields {
+				got += fmt.Sprintf("%s=%s ", f.Name, f.Value)
+			}
+			body, _ := io.ReadAll(s)
+			got, s.Served = got+string(body), true
+			_ = s.SendHead(http2.AppendStatus(nil, 204), true, true)
+		}, true)
+		for i, fields := range []int{5, 0, 2, 9, 1, 0, 0, 3} {
+			stream, path, body := uint32(2*i+1), fmt.Sprint("/", i), strings.Repeat("b", i%3/2)
+			block, want := http2.AppendRequest(nil, "POST", "http", []byte("a.test"), []byte(path), ""), path+" false "
+			for k := range fields {
+				block, want = http2.AppendField(block, fmt.Append(nil, "x-", k), []byte(path)), want+fmt.Sprintf("x-%d=%s ", k, path)
+			}
+			err := p.WriteHeaders(xnet.HeadersFrameParam{StreamID: stream, BlockFragment: block, EndHeaders: true, EndStream: body == ""})
+			if body != "" {
+				err = errors.Join(err, p.WriteData(stream, true, []byte(body)))
+			}
+			synctest.Wait()
+			if frames := fmt.Sprint(p.all()); err != nil || got != want+body || frames != fmt.Sprintf("[HEADERS %d]", stream) {
+				t.Errorf("got %q, want %q; %s, %v", got, want+body, frames, err)
+			}
+		}
+	})
+}
+
 func TestTheGoroutinesOfABurstServeTheNextOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const burst = 64

@@ -3,7 +3,6 @@ package http2
 import (
 	"io"
 	"net"
-	"slices"
 	"time"
 )
 
@@ -40,8 +39,9 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 		return streamError{RefusedStream, "too_many_streams"}
 	}
 	s := c.newStream(f.stream)
-	s.Head, s.Opened = *h, time.Now()
-	s.Head.Fields = slices.Clone(h.Fields)
+	fields := append(s.Head.Fields, h.Fields...) //nolint:gocritic // the memory of an earlier stream
+	s.Head = *h
+	s.Head.Fields = fields
 	s.length = bodyLength(h.Fields)
 	if c.streams[f.stream] = s; len(c.streams) == c.cfg.Streams {
 		c.handler.Full()
@@ -73,10 +73,10 @@ func (c *Conn) startHandlers() {
 	if len(c.starting) == 0 {
 		return
 	}
-	reset := c.starting[:0]
+	reset, now := c.starting[:0], time.Now()
 	c.mu.Lock()
 	for _, s := range c.starting {
-		if s.err != nil {
+		if s.Opened = now; s.err != nil {
 			reset = append(reset, s)
 			continue
 		}
@@ -95,8 +95,8 @@ func (c *Conn) serve(s *Stream) {
 	c.handler.Serve(s)
 	c.mu.Lock()
 	reset := s.err != nil && !s.sendDone
+	s.close(InternalError)
 	c.mu.Unlock()
-	s.Close(InternalError)
 	c.handler.Ended(s, reset)
 }
 

@@ -98,7 +98,10 @@ type sendState struct {
 }
 
 func (c *Conn) newStream(id uint32) *Stream {
-	return &Stream{conn: c, id: id, windowSize: defaultWindow, windowLeft: defaultWindow, sendState: sendState{sendWindow: c.peerWindow}, length: -1, watching: true}
+	s := c.idle.takeStream()
+	s.conn, s.id, s.length, s.watching = c, id, -1, true
+	s.windowSize, s.windowLeft, s.sendWindow = defaultWindow, defaultWindow, c.peerWindow
+	return s
 }
 
 // Limits are the timeouts of a stream.
@@ -472,9 +475,14 @@ func (s *Stream) reset(code Code) {
 // Close releases the stream. If this side has not ended, it resets the stream with code; if only
 // the peer has not, it resets it, too. No other goroutine may use the stream any more.
 func (s *Stream) Close(code Code) {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	s.close(code)
+}
+
+// close is Close with conn.mu held.
+func (s *Stream) close(code Code) {
 	c := s.conn
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	switch {
 	case c.streams[s.id] != s:
 	case s.sendDone && c.server: // the client need not send the rest (RFC 9113, section 8.1)
