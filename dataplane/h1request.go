@@ -34,12 +34,14 @@ func (f *downstreamH1) parseRequest() *problem.Error {
 // checkMethod rejects malformed methods, which the parsers accept, and those that a gateway must
 // not forward.
 func checkMethod(method []byte) *problem.Error {
-	if !message.IsToken(method) {
-		return problem.Invalid(400, "The method is malformed.")
-	}
 	switch string(method) {
+	case "GET", "POST":
+		return nil
 	case "CONNECT", "TRACE", "TRACK":
 		return problem.Invalid(405, "The method is not allowed through this gateway.")
+	}
+	if !message.IsToken(method) {
+		return problem.Invalid(400, "The method is malformed.")
 	}
 	return nil
 }

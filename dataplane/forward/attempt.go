@@ -190,7 +190,6 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 	} else if err != nil {
 		outcome.Kind = failover.Canceled
 	}
-	x.Disconnect.Stop()
 	x.Attempt.Endpoint.State.End(now, outcome)
 	x.Attempt.End(now)
 }

@@ -94,8 +94,10 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	}
 	b = h.appendEditedFields(b, x, x.Rule.RequestHeaders)
 	b = appendFraming(b, x)
-	b = append(b, "\r\n"...)
-	x.Scratch.Request = append(b, x.Buffered...)
+	if b = append(b, "\r\n"...); len(x.Buffered) > 0 {
+		b = append(b, x.Buffered...)
+	}
+	x.Scratch.Request = b
 }
 
 // appendHost appends the Host for the endpoint.
@@ -127,7 +129,9 @@ func PrefixIn(x *exchange.Exchange, received []byte) int {
 
 // appendClientFields appends the client's headers that are forwarded.
 func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.Endpoint) []byte {
-	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
+	if x.Scratch.ConnectionOptions = x.Scratch.ConnectionOptions[:0]; x.FieldIDs.Has(message.Connection) {
+		x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions, x.Fields)
+	}
 	fields := clientFields(x, e)
 	for i := range fields {
 		f := &fields[i]

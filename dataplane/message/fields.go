@@ -49,39 +49,49 @@ func CutFields(fields []Field, b []byte) (all []Field, rest []byte, err error) {
 }
 
 func cutFields(fields []Field, b []byte, most int) (all []Field, rest []byte, err error) {
-	for !isLineEnd(b, 0) {
-		colon := bytes.IndexByte(b, ':')
-		if colon <= 0 {
-			return fields, nil, ErrField
+	for !hasLineEnd(b) {
+		if len(fields) == cap(fields) {
+			fields = slices.Grow(fields, 1)
 		}
-		name := b[:colon]
-		id, usual := identifyUsual(name)
-		if !usual {
-			if !IsToken(name) {
-				return fields, nil, ErrField
-			}
-			id = identifyUnusual(name)
-		}
-		text := b[colon+1:]
-		text = text[:textLength(text)]
-		end := colon + 1 + len(text)
+		size := fields[:len(fields)+1][len(fields)].parse(b)
 		switch {
-		case !isLineEnd(b, end):
+		case size == 0:
 			return fields, nil, ErrField
 		case len(fields) == most:
 			return fields, nil, ErrTooManyFields
 		}
-		value, line := TrimBlanks(text), uint32(0)
-		if len(value)+1 == len(text) && text[0] == ' ' {
-			line = uint32(end + 2) //nolint:gosec // a part of a head
-		}
-		fields = append(fields, Field{Name: name, Value: value, ID: id, line: line})
-		b = b[end+2:]
+		fields, b = fields[:len(fields)+1], b[size:]
 	}
 	return fields, b[2:], nil
 }
 
-func isLineEnd(b []byte, at int) bool { return at+1 < len(b) && b[at] == '\r' && b[at+1] == '\n' }
+// parse sets f by the line that b begins with, and returns the size of that line; 0 if it is malformed.
+func (f *Field) parse(b []byte) (size int) {
+	colon := bytes.IndexByte(b, ':')
+	if colon <= 0 {
+		return 0
+	}
+	f.Name = b[:colon]
+	var usual bool
+	if f.ID, usual = identifyUsual(f.Name); !usual {
+		if !IsToken(f.Name) {
+			return 0
+		}
+		f.ID = identifyUnusual(f.Name)
+	}
+	end := endOfText(b, colon+1)
+	if !hasLineEnd(b[end:]) {
+		return 0
+	}
+	if text := b[colon+1 : end]; len(text) > 1 && text[0] == ' ' && text[1] > ' ' && text[len(text)-1] > ' ' {
+		f.Value, f.line = text[1:], uint32(end+2) //nolint:gosec // a part of a head
+	} else {
+		f.Value, f.line = TrimBlanks(text), 0
+	}
+	return end + 2
+}
+
+func hasLineEnd(b []byte) bool { return len(b) >= 2 && string(b[:2]) == "\r\n" }
 
 // ParseField parses one line, without its CRLF.
 func ParseField(line []byte) (Field, error) {

@@ -74,31 +74,28 @@ func tokenBytes() (table [256]bool) {
 }
 
 // IsFieldValue reports whether value has no control bytes other than tabs.
-func IsFieldValue(value []byte) bool { return textLength(value) == len(value) }
+func IsFieldValue(value []byte) bool { return endOfText(value, 0) == len(value) }
 
-// textLength returns how many bytes of b come before the first control byte other than a
-// tab. It looks at eight at a time, since values are most of a head.
-func textLength(b []byte) int {
-	rest := b
-	for len(rest) >= 8 {
-		word := binary.LittleEndian.Uint64(rest)
+// endOfText returns the place of the first control byte other than a tab in b[from:]; len(b) if there is none. It
+// looks at eight bytes at a time, since values are most of a head.
+func endOfText(b []byte, from int) int {
+	for from+8 <= len(b) {
+		word := binary.LittleEndian.Uint64(b[from : from+8])
 		// The top bit of each byte that is below ' ' or above '~'; above the first, of others, too.
 		found := ((word - ' '*each) | word | (word + each)) & (0x80 * each)
 		if found == 0 {
-			rest = rest[8:]
+			from += 8
 			continue
 		}
-		if rest = rest[bits.TrailingZeros64(found)/8:]; !isText(rest[0]) {
-			return len(b) - len(rest)
+		if from += bits.TrailingZeros64(found) / 8; !isText(b[from]) {
+			return from
 		}
-		rest = rest[1:]
+		from++
 	}
-	for i, c := range rest {
-		if !isText(c) {
-			return len(b) - len(rest) + i
-		}
+	for from < len(b) && isText(b[from]) {
+		from++
 	}
-	return len(b)
+	return from
 }
 
 func isText(c byte) bool { return c >= ' ' && c != 0x7f || c == '\t' }

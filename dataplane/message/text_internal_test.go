@@ -16,7 +16,7 @@ func TestTextEndsAtAControlByte(t *testing.T) {
 		if want < 0 {
 			want = len(b)
 		}
-		if got := textLength(b); got != want {
+		if got := endOfText(b, 0); got != want {
 			t.Errorf("%q: %d, want %d", b, got, want)
 		}
 	})
