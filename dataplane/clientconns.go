@@ -15,7 +15,7 @@ import (
 func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
 	ticker := time.NewTicker(exchange.DisconnectPoll)
 	defer ticker.Stop()
-	var waiting []*clientConn
+	var waiting []*servedConn
 	for {
 		select {
 		case now := <-ticker.C:
@@ -32,10 +32,10 @@ func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
 
 // waiting appends the connections whose clients wait for an endpoint. The caller checks them
 // without c.mu.
-func (c *clientConns) waiting(conns []*clientConn) []*clientConn {
+func (c *clientConns) waiting(conns []*servedConn) []*servedConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for conn := range c.awake {
+	for conn := range c.served {
 		if conn.disconnect.IsWaiting() {
 			conns = append(conns, conn)
 		}
@@ -85,7 +85,7 @@ func (c *clientConns) all() []*clientConn {
 type clientConns struct {
 	mu            sync.Mutex // guards the rest
 	open          map[*clientConn]struct{}
-	awake         map[*clientConn]struct{} // those that are not parked
+	served        map[*servedConn]struct{} // those that are not parked
 	perIP         map[netip.Addr]int       // by exchange.ClientNetwork; empty without maxPerIP
 	max, maxPerIP int
 	draining      bool
@@ -99,7 +99,7 @@ type clientConns struct {
 }
 
 func (c *clientConns) init() {
-	c.open, c.awake, c.perIP = map[*clientConn]struct{}{}, map[*clientConn]struct{}{}, map[netip.Addr]int{}
+	c.open, c.served, c.perIP = map[*clientConn]struct{}{}, map[*servedConn]struct{}{}, map[netip.Addr]int{}
 	c.drainStarted, c.drained = make(chan struct{}), make(chan struct{})
 }
 
@@ -160,14 +160,14 @@ func (c *clientConns) count() int {
 	return len(c.open)
 }
 
-// setAwake says whether an open connection can have a request. Only those that can are looked at all the time.
-func (c *clientConns) setAwake(conn *clientConn, awake bool) {
+// setServed says whether a connection can have a request. Only those that can are looked at all the time.
+func (c *clientConns) setServed(conn *servedConn, served bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if awake {
-		c.awake[conn] = struct{}{}
+	if served {
+		c.served[conn] = struct{}{}
 	} else {
-		delete(c.awake, conn)
+		delete(c.served, conn)
 	}
 }
 
@@ -177,7 +177,6 @@ func (c *clientConns) remove(conn *clientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, conn)
-	delete(c.awake, conn)
 	if conn.countedPerIP {
 		from := exchange.ClientNetwork(conn.peer)
 		if c.perIP[from]--; c.perIP[from] == 0 {

@@ -26,7 +26,7 @@ const maxBufferedBody = 8 << 10 // bodies up to this size are read before the re
 // pool.
 type downstreamH1 struct {
 	server     *Server
-	conn       *clientConn
+	conn       *servedConn
 	in         *bufio.Reader // reads from conn
 	header     fasthttp.RequestHeader
 	chunks     chunkReader // decodes a chunked body

@@ -44,7 +44,7 @@ func FuzzHTTP1Requests(f *testing.F) {
 		raw = blanks.ReplaceAll(raw, []byte("\n$1;"))
 		ours, theirs := bytes.NewReader(raw), bytes.NewReader(raw)
 		front, twin := newDownstreamH1(s), bufio.NewReaderSize(theirs, s.cfg.MaxHeader)
-		front.conn = &clientConn{Conn: &deafConn{r: ours}, server: s, listener: new(Listener)}
+		front.conn = &servedConn{clientConn: &clientConn{Conn: &deafConn{r: ours}, server: s, listener: new(Listener)}}
 		front.in.Reset(front.conn)
 		for front.readHead() && front.x.Result.Problem == nil && front.x.Upgrade == nil && front.prepareBody() == nil {
 			body, err := front.x.Buffered, error(nil)

@@ -172,7 +172,7 @@ func (f *downstreamH1) tunnelConn(r *exchange.Response) net.Conn {
 
 // tunnelConn is a client's connection with the bytes that were already read from it.
 type tunnelConn struct {
-	*clientConn
+	*servedConn
 	in *bufio.Reader
 }
 
@@ -181,5 +181,5 @@ func (t tunnelConn) Read(p []byte) (int, error) {
 	if t.in.Buffered() > 0 {
 		return t.in.Read(p)
 	}
-	return t.clientConn.Read(p)
+	return t.servedConn.Read(p)
 }

@@ -57,7 +57,7 @@ func TestADrainDoesNotWaitForACooldown(t *testing.T) {
 		s := &Server{clients: clientConns{cooldown: cooldown{next: map[netip.Addr]time.Time{peer: begun.Add(maxCooldown)}}}}
 		s.clients.init()
 		s.clients.limit(1, 0)
-		c := &clientConn{server: s, peer: peer}
+		c := &servedConn{clientConn: &clientConn{server: s, peer: peer}}
 		c.state.Store(connClosed)
 		ended := make(chan struct{})
 		go func() {

@@ -1,7 +1,6 @@
 package dataplane
 
 import (
-	"crypto/tls"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +26,7 @@ func (f *downstreamH1) hasPreface() bool {
 }
 
 // serveHTTP2 serves the connection to its end. already is what was read from it.
-func (c *clientConn) serveHTTP2(already []byte) {
+func (c *servedConn) serveHTTP2(already []byte) {
 	wait, ok := c.server.clients.cooldown.wait(c.peer, time.Now())
 	if !ok {
 		return
@@ -56,15 +55,9 @@ func (c *clientConn) serveHTTP2(already []byte) {
 	h.conn.Wait()
 }
 
-// speaksHTTP2 reports whether the TLS handshake negotiated HTTP/2.
-func (c *clientConn) speaksHTTP2() bool {
-	t, ok := c.Conn.(*tls.Conn)
-	return ok && t.ConnectionState().NegotiatedProtocol == "h2"
-}
-
 // h2Conn is a client's connection that speaks HTTP/2.
 type h2Conn struct {
-	client  *clientConn
+	client  *servedConn
 	conn    *http2.Conn
 	endedAt atomic.Int64 // when the last request ended, as a moment
 	resets  resets

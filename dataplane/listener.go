@@ -49,6 +49,7 @@ func isSocket(ln Listener) bool {
 func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	s.pauses.Start(time.Now())
 	if slices.ContainsFunc(lns, isSocket) {
+		socket.PrepareDescriptors()
 		if s.clients.idle = socket.NewIdlePoller(); s.clients.idle != nil {
 			s.spawn(s.clients.idle.Run)
 		}
@@ -139,9 +140,9 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 			_ = c.Close()
 			continue
 		}
-		go client.run(func() {
+		go client.run(func(served *servedConn) {
 			if !balanced || client.readProxyHeader(c) {
-				client.serve()
+				served.serve()
 			}
 		})
 		s.evictor.evictForNextConn(c, stop)

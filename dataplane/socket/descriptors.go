@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // DescriptorLimit returns the number of file descriptors that this process may have
@@ -14,6 +16,22 @@ func DescriptorLimit() int {
 		return math.MaxInt32
 	}
 	return int(min(limit.Cur, math.MaxInt32))
+}
+
+// maxPrepared is the size to which PrepareDescriptors grows the table, which then takes 512 KiB in the kernel.
+const maxPrepared = 1 << 16
+
+// PrepareDescriptors grows the kernel's table of descriptors now. Linux doubles it when it is full, and then lets each
+// thread that opens a connection wait for some 10 ms: just when the load is rising.
+func PrepareDescriptors() {
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM, 0)
+	if err != nil {
+		return // it grows later
+	}
+	if high, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, min(DescriptorLimit(), maxPrepared)-1); err == nil {
+		_ = syscall.Close(high)
+	}
+	_ = syscall.Close(fd)
 }
 
 // DescriptorsScarce reports whether fewer than spare of limit descriptors are free. The

@@ -1,0 +1,239 @@
+package dataplane
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/edgetls"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/socket"
+)
+
+const (
+	headTimeout = 10 * time.Second // from the first byte of a request to the end of its head
+	parkAfter   = time.Second      // a connection that has been idle for this long needs no goroutine
+)
+
+// servedConn is a client's connection while it has a goroutine: until it ends or is parked. It sets the deadlines,
+// and waits for requests without holding a buffer.
+type servedConn struct {
+	*clientConn
+	serverName string // TLS server name (SNI); empty = none
+	forwarded  []byte // see headers.ForwardedPeer
+
+	disconnect    exchange.DisconnectWatcher
+	inMessage     atomic.Bool // an EOF now means that the message is incomplete
+	readingHead   bool        // a head is being read; no deadline is set for it yet
+	readDeadline  time.Time   // read deadline that awaitRequest has set; zero = none, or another one was set since
+	writeDeadline time.Time
+
+	callbackRead
+	awaitedSince time.Time       // since when the next request has been awaited
+	isHTTP1      bool            // known since the first request
+	parkable     syscall.RawConn // the socket, also under TLS, if the IdlePoller can wait for it; else nil
+	isParked     bool            // the IdlePoller is to wait for the next request
+	peeked       []byte
+
+	bodyMu         sync.Mutex // guards the rest
+	readingStopped bool       // reads of the body fail
+}
+
+// callbackRead is for reading within the callback in which the runtime's poller reports that a
+// socket is readable.
+type callbackRead struct {
+	rawConn      syscall.RawConn // of a socket without TLS; else nil
+	readCallback func(fd uintptr) bool
+	fd           int           // file descriptor while readCallback runs, else -1
+	downstream   *downstreamH1 // result of readCallback: holds what was read
+	readErr      error         // result of readCallback if it has read nothing
+}
+
+// serve runs the connection to its end, or until it has been idle for a while.
+func (c *servedConn) serve() {
+	c.forwarded = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer)
+	if c.secure {
+		switch protocol, ok := c.handshake(); {
+		case !ok, protocol == edgetls.ChallengeProtocol:
+			return
+		case protocol == "h2":
+			c.serveHTTP2(nil)
+			return
+		}
+	}
+	c.prepareRead()
+	f := c.awaitRequest(headTimeout)
+	if f != nil && !c.secure && f.hasPreface() {
+		already, _ := f.in.Peek(f.in.Buffered())
+		already = bytes.Clone(already)
+		c.server.h1Pool.Put(f)
+		c.serveHTTP2(already)
+		return
+	}
+	c.isHTTP1 = true
+	c.serveHTTP1(f)
+}
+
+// serveResumed is serve for a connection that was parked.
+func (c *servedConn) serveResumed() {
+	c.forwarded, c.isHTTP1 = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer), true
+	c.prepareRead()
+	c.serveHTTP1(c.awaitRequest(c.idleTimeout))
+}
+
+// serveHTTP1 serves the request that f holds, and those after it.
+func (c *servedConn) serveHTTP1(f *downstreamH1) {
+	for ; f != nil; f = c.awaitRequest(c.idleTimeout) {
+		again := f.serve()
+		c.server.h1Pool.Put(f)
+		if !again || !c.markIdle() {
+			return
+		}
+	}
+}
+
+// handshake performs the TLS handshake, and returns the protocol that it has negotiated.
+func (c *servedConn) handshake() (protocol string, ok bool) {
+	conn := c.Conn.(*tls.Conn)           //nolint:forcetypeassert // see accept
+	below := conn.NetConn().(*tlsSocket) //nolint:forcetypeassert // the same
+	below.retryRead = c.retryAfterPause  // crypto/tls would give up after the first error
+	defer func() { below.retryRead = nil }()
+	now := time.Now()
+	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(writeTimeout))) != nil {
+		return "", false
+	}
+	if errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})) != nil {
+		return "", false
+	}
+	state := conn.ConnectionState()
+	if c.isLink {
+		c.linkCert = linkCertificate(conn)
+	} else {
+		c.clientCert, c.serverName = clientCertificate(state), state.ServerName
+	}
+	return state.NegotiatedProtocol, true
+}
+
+// prepareRead makes readCallback, which the runtime's poller calls while a socket is readable.
+func (c *servedConn) prepareRead() {
+	c.rawConn, c.fd = socket.Raw(c.Conn), -1
+	if c.server.clients.idle != nil {
+		c.parkable = socket.Raw(socket.Unwrap(c.Conn))
+	}
+	c.readCallback = func(fd uintptr) bool {
+		c.fd = int(fd)
+		c.downstream, c.readErr = c.acquireH1()
+		// Most requests are answered here, within the wait for them. So the wait ends only for what is left.
+		done := c.readErr != syscall.EAGAIN && !c.serveInPlace() //nolint:errorlint // TryRead returns it bare
+		c.fd = -1
+		return done
+	}
+}
+
+// serveInPlace serves small requests inside the read callback that found them, and reports whether
+// the callback should wait for more: to leave it and enter it again would cost a useless read. If
+// requests are left to serve, they are in c.downstream. Close waits until the callback has
+// returned.
+func (c *servedConn) serveInPlace() bool {
+	f := c.downstream
+	if f == nil || !c.isHTTP1 || !c.markActive() {
+		return false
+	}
+	done := f.serveBuffered()
+	goesOn := c.markIdle()
+	if done && goesOn {
+		c.server.h1Pool.Put(f)
+		c.downstream, c.awaitedSince = nil, c.server.pauses.Now()
+		return true
+	}
+	f.closeAfter = f.closeAfter || done
+	return false
+}
+
+// awaitRequest waits for a request without holding a buffer. It returns the Downstream that holds
+// the first bytes; nil if none arrive in time, or if the connection is to be parked.
+func (c *servedConn) awaitRequest(within time.Duration) *downstreamH1 {
+	c.awaitedSince = time.Now() // exact: if the deadline below had passed already, a parked connection would be parked again unread
+	mayPark := c.isHTTP1 && c.parkable != nil
+	if mayPark {
+		within = parkAfter
+	}
+	for {
+		deadline := c.awaitedSince.Add(within)
+		// An earlier deadline is moved when it passes, which is rare.
+		if c.readDeadline.IsZero() || deadline.Before(c.readDeadline) {
+			if c.SetReadDeadline(deadline) != nil {
+				return nil
+			}
+			c.readDeadline = deadline
+		}
+		f, err := c.readFirstBytes()
+		switch {
+		case err == nil:
+			if c.markActive() {
+				return f
+			}
+			c.server.h1Pool.Put(f)
+			return nil
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return nil
+		}
+		switch now := time.Now(); {
+		case now.Sub(c.awaitedSince) < within: // the deadline is from an earlier request
+		case mayPark:
+			c.isParked = true
+			return nil
+		case !c.server.pauses.Since(c.awaitedSince):
+			return nil
+		default:
+			c.awaitedSince = now // it may have arrived meanwhile
+		}
+		c.readDeadline = time.Time{}
+	}
+}
+
+// readFirstBytes waits for input, and returns the Downstream that has read it.
+func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
+	if c.rawConn != nil {
+		if err := c.rawConn.Read(c.readCallback); err != nil {
+			return nil, err
+		}
+		f := c.downstream
+		c.downstream = nil
+		return f, c.readErr
+	}
+	// TLS may have decrypted bytes when the socket has none.
+	if c.peeked == nil {
+		c.peeked = make([]byte, 1)
+	}
+	if _, err := io.ReadFull(c.Conn, c.peeked[:1]); err != nil {
+		return nil, err
+	}
+	c.peeked = c.peeked[:1]
+	return c.acquireH1()
+}
+
+// acquireH1 takes a Downstream from the pool and lets it read the available input.
+func (c *servedConn) acquireH1() (*downstreamH1, error) {
+	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
+	f.conn, f.closeAfter, f.headRead = c, false, false
+	f.in.Reset(c)
+	if _, err := f.in.Peek(1); err != nil {
+		c.server.h1Pool.Put(f)
+		return nil, err
+	}
+	return f, nil
+}
+
+// markIdle marks the connection as idle. It reports whether another request may follow.
+func (c *servedConn) markIdle() bool {
+	c.inMessage.Store(false)
+	return c.state.CompareAndSwap(connActive, moment(c.server.pauses.Now())) && !c.server.clients.closing.Load()
+}

@@ -1,0 +1,128 @@
+package dataplane
+
+import (
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/socket"
+)
+
+const (
+	writeTimeout     = 60 * time.Second // for the client to accept some bytes
+	minVectoredWrite = 4 << 10          // from this size a vectored write is cheaper than a copy
+)
+
+// beginHead and endHead enclose the reading of a head.
+func (c *servedConn) beginHead() {
+	c.inMessage.Store(false)
+	c.readingHead = true
+}
+
+func (c *servedConn) endHead() {
+	c.readingHead = false
+	c.clearWaiting()
+}
+
+// Read reads for the Downstream. If the connection ends in the middle of a message, the error is
+// io.ErrUnexpectedEOF.
+func (c *servedConn) Read(p []byte) (int, error) {
+	if c.fd >= 0 && c.rawConn != nil {
+		return socket.TryRead(c.fd, p)
+	}
+	if len(c.peeked) > 0 {
+		n := copy(p, c.peeked)
+		c.peeked = c.peeked[:0]
+		return n, nil
+	}
+	if c.readingHead { // the head arrives in pieces
+		c.readingHead, c.readDeadline = false, time.Time{}
+		now := time.Now()
+		c.waitingSince.Store(moment(now))
+		if err := c.SetReadDeadline(now.Add(headTimeout)); err != nil {
+			return 0, err
+		}
+	}
+	n, err := c.Conn.Read(p)
+	if err != nil && c.retryAfterPause(err) {
+		n, err = c.Conn.Read(p)
+	}
+	if err == io.EOF && c.inMessage.Load() { //nolint:errorlint // Read returns it bare
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+// retryAfterPause reports whether to repeat a read that failed with err: this process was paused
+// when the deadline passed, so the data may have arrived. It sets a new deadline.
+func (c *servedConn) retryAfterPause(err error) bool {
+	since := c.waitingSince.Load()
+	if since == 0 || !errors.Is(err, os.ErrDeadlineExceeded) || !c.server.pauses.Since(timeOf(since)) {
+		return false
+	}
+	now := time.Now()
+	goesOn := c.extendRead(now.Add(headTimeout))
+	c.waitingSince.Store(moment(now)) // from now on: one retry is enough
+	return goesOn
+}
+
+// extendRead sets the deadline for reading from the body, unless stopReading was called. The caller
+// calls clearWaiting after the read.
+func (c *servedConn) extendRead(deadline time.Time) bool {
+	c.waitingSince.Store(moment(c.server.pauses.Now()))
+	c.bodyMu.Lock()
+	defer c.bodyMu.Unlock()
+	c.readDeadline = time.Time{}
+	return !c.readingStopped && c.SetReadDeadline(deadline) == nil
+}
+
+// stopReading makes the current and all later reads of the body fail.
+func (c *servedConn) stopReading() {
+	c.bodyMu.Lock()
+	defer c.bodyMu.Unlock()
+	c.readingStopped = true
+	_ = c.SetReadDeadline(time.Unix(1, 0)) // in the past
+}
+
+// send writes p. The client has writeTimeout to accept it.
+func (c *servedConn) send(p []byte) error {
+	if c.fd >= 0 && c.rawConn != nil {
+		// The read callback holds the descriptor, and the socket has room for most responses. The
+		// write below sends the rest, and returns the error if there is one.
+		n, _ := socket.TryWrite(c.fd, &[3][]byte{p})
+		if p = p[n:]; len(p) == 0 {
+			return nil
+		}
+	}
+	if err := c.extendWrite(); err != nil {
+		return err
+	}
+	_, err := c.Write(p)
+	return err
+}
+
+// extendWrite ensures that the next write has at least half of writeTimeout.
+func (c *servedConn) extendWrite() error {
+	now := c.server.pauses.Now()
+	if c.writeDeadline.Sub(now) >= writeTimeout/2 {
+		return nil
+	}
+	c.writeDeadline = now.Add(writeTimeout)
+	return c.SetWriteDeadline(c.writeDeadline)
+}
+
+// sendParts writes head, piece and tail, with one vectored write if that is cheaper than copying.
+// It returns head's memory for reuse.
+func (c *servedConn) sendParts(head, piece, tail []byte) ([]byte, error) {
+	plain, ok := c.Conn.(*socket.Conn)
+	if !ok || len(piece) < minVectoredWrite {
+		head = append(append(head, piece...), tail...)
+		return head, c.send(head)
+	}
+	if err := c.extendWrite(); err != nil {
+		return head, err
+	}
+	_, err := plain.WriteParts([3][]byte{head, piece, tail})
+	return head, err
+}
