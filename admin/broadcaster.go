@@ -84,7 +84,7 @@ func (l *broadcaster) refreshUntil(ctx context.Context, t topic) {
 		if left == 0 {
 			early = nil
 		}
-		sleep(ctx, pause/soonest, nil)
+		loop.Pause(ctx, pause/soonest)
 		if sleep(ctx, pause-pause/soonest, early) {
 			left--
 		} else {

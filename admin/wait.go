@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // waitInterval is the interval between two checks. A change usually reaches all nodes within
@@ -14,15 +15,9 @@ const waitInterval = 20 * time.Millisecond
 // wait returns when enough members serve version or a newer one, or when ctx ends. what
 // is as in api.CheckWait.
 func wait(ctx context.Context, status func() api.Status, what string, version uint64) api.Wait {
-	tick := time.NewTicker(waitInterval)
-	defer tick.Stop()
-	for {
+	for ; ; loop.Pause(ctx, waitInterval) {
 		if w := status().Held(what, version); w.Done() || ctx.Err() != nil {
 			return w
-		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
 		}
 	}
 }

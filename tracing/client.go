@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/net/http/httpproxy"
 
-	"github.com/meshgw/meshgw/internal/protofields"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // Between two tries to send a batch.
@@ -105,8 +105,8 @@ func tracesURLs(u *url.URL) (first, other string) {
 // error may be a *partialSuccess.
 func (c *client) export(ctx context.Context, spans message) error {
 	body := c.frame(spans)
-	if err := c.rest(ctx); err != nil {
-		return err
+	if !loop.Pause(ctx, time.Until(c.resume)) {
+		return ctx.Err()
 	}
 	end, waited := time.Now().Add(c.timeout), false
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
@@ -120,19 +120,9 @@ func (c *client) export(ctx context.Context, spans message) error {
 		if asked > 0 && !waited {
 			end, waited = c.resume.Add(c.timeout), true // or a long pause would cost the batch that met it
 		}
-		if c.resume.After(end) || c.rest(ctx) != nil {
+		if c.resume.After(end) || !loop.Pause(ctx, time.Until(c.resume)) {
 			return err
 		}
-	}
-}
-
-// rest waits until the collector may be asked again.
-func (c *client) rest(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(time.Until(c.resume)):
-		return nil
 	}
 }
 
@@ -204,21 +194,8 @@ func (c *client) post(ctx context.Context, body []byte) (*http.Response, []byte,
 
 // readAnswer returns what a collector says about spans that it has taken, or nil.
 func readAnswer(answer []byte) error {
-	var p partialSuccess
-	for partly, err := range protofields.All(answer) {
-		if err != nil || partly.Num != 1 {
-			continue
-		}
-		for f, err := range protofields.All(partly.Bytes) {
-			switch {
-			case err != nil: // the spans were taken anyway
-			case f.Num == 1:
-				p.rejected = int(f.Number)
-			case f.Num == 2:
-				p.reason = shortened(string(f.Bytes))
-			}
-		}
-	}
+	partly := subfield(answer, 1).Bytes // if it is malformed, the spans were taken anyway
+	p := partialSuccess{rejected: int(subfield(partly, 1).Number), reason: shortened(string(subfield(partly, 2).Bytes))}
 	if p == (partialSuccess{}) {
 		return nil
 	}

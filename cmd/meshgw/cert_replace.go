@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 func certReplaceCommand() *cobra.Command {
@@ -69,15 +70,13 @@ func followReplacement(ctx context.Context, w io.Writer, client *api.Client, now
 		if now.Done() {
 			return now, finishReplacement(w, now)
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, pollInterval) {
 			for _, c := range now.Certificates {
 				if !c.Done() {
 					printf(w, "%s\n", c.Text())
 				}
 			}
 			return now, fmt.Errorf("%s of %d not replaced and revoked yet; the mesh goes on, run this again to see how far it is", count(left, "certificate"), len(now.Certificates))
-		case <-time.After(pollInterval):
 		}
 		if next, err := client.Replacement(ctx); err == nil { // else the node is asked again
 			now = next

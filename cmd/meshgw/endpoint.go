@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
@@ -219,10 +220,8 @@ func waitIdle(ctx context.Context, w io.Writer, client *api.Client, endpoint str
 			printf(w, "%s can be stopped: no node sends requests to it (%s checked)\n", endpoint, count(len(use.Nodes), "node"))
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, idleStep) {
 			return ctx.Err()
-		case <-time.After(idleStep):
 		}
 	}
 }

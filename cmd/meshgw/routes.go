@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/printable"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -40,10 +41,7 @@ func documentCommand(use, short, example string, args cobra.PositionalArgs) *cob
 	cmd := &cobra.Command{Use: use, Short: short, Example: example, Args: args}
 	output := addOutputFlag(cmd, "yaml", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		version := ""
-		if len(args) > 0 {
-			version = args[0]
-		}
+		version := strings.Join(args, "") // none = the current one
 		doc, _, err := client.Document(cmd.Context(), version, output.value == "json")
 		if err != nil {
 			return err
@@ -121,10 +119,8 @@ func waitForNodes(ctx context.Context, w io.Writer, client *api.Client, what str
 			}
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, pollInterval) {
 			return lateError(last, version, latest)
-		case <-time.After(pollInterval):
 		}
 	}
 }
@@ -134,10 +130,8 @@ const failureWatch = time.Second
 
 // printFailures prints a finding of the doctor that requests fail since this version.
 func printFailures(ctx context.Context, w io.Writer, client *api.Client, version uint64) {
-	select {
-	case <-ctx.Done():
+	if !loop.Pause(ctx, failureWatch) {
 		return
-	case <-time.After(failureWatch):
 	}
 	d, err := client.Doctor(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -288,10 +289,8 @@ func followTrial(cmd *cobra.Command, w io.Writer, client *api.Client, id string,
 			}
 			return errPrinted
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, trialPollInterval) {
 			return fmt.Errorf("trial %s goes on after %v: meshgw routes trial show", id, timeout)
-		case <-time.After(trialPollInterval):
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // Config has the settings of a demo.
@@ -112,7 +114,7 @@ func (d *demo) run(ctx context.Context) error {
 // endpoints in each region. It returns nil if ctx ends before.
 func (d *demo) waitWhole(ctx context.Context) error {
 	defer d.screen.hide()
-	for begins := time.Now(); ; sleep(ctx, pollInterval) {
+	for begins := time.Now(); ; loop.Pause(ctx, pollInterval) {
 		missing := d.mesh.missing(ctx)
 		switch name := d.mesh.crashed(); {
 		case missing == "" || ctx.Err() != nil:
@@ -123,13 +125,5 @@ func (d *demo) waitWhole(ctx context.Context) error {
 			return fmt.Errorf("the mesh is not whole after %s: %s%s", wholeWithin, missing, d.mesh.logs())
 		}
 		d.screen.show("  waiting until the mesh is whole: %s", missing)
-	}
-}
-
-// sleep waits for some time, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

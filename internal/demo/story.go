@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 const (
@@ -123,7 +125,7 @@ func (d *demo) countdown(ctx context.Context, wait time.Duration, what string) {
 	for ends := time.Now().Add(wait); time.Now().Before(ends) && ctx.Err() == nil; {
 		left := time.Until(ends)
 		d.screen.show("  %s in %d s", what, int(left.Seconds())+1)
-		sleep(ctx, min(left, left%time.Second+time.Millisecond))
+		loop.Pause(ctx, min(left, left%time.Second+time.Millisecond))
 	}
 }
 
@@ -241,7 +243,7 @@ const (
 func (d *demo) waitReturn(ctx context.Context, n *node) {
 	defer d.screen.hide()
 	d.screen.printf("  Its endpoints are back. The traffic returns slowly, so that they are not overrun: this takes over a minute.\n")
-	for begins := time.Now(); ctx.Err() == nil && time.Since(begins) < returnWithin; sleep(ctx, time.Second) {
+	for begins := time.Now(); ctx.Err() == nil && time.Since(begins) < returnWithin; loop.Pause(ctx, time.Second) {
 		status, err := n.target.admin.Status(ctx)
 		share := shareAtHome(status)
 		if err == nil && share == 1 {

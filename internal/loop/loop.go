@@ -20,11 +20,13 @@ func Every(ctx context.Context, interval time.Duration, do func(now time.Time)) 
 	}
 }
 
-// Pause waits until d has passed or ctx has ended.
-func Pause(ctx context.Context, d time.Duration) {
+// Pause waits until d has passed, and reports whether it has: false if ctx has ended first.
+func Pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
+		return false
 	case <-time.After(d):
+		return true
 	}
 }
 

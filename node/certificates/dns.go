@@ -14,6 +14,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/miekg/dns"
 
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/textfile"
 )
 
@@ -90,12 +91,8 @@ func (s *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 
 // Wait implements acmez.Waiter.
 func (s *dnsSolver) Wait(ctx context.Context, _ acme.Challenge) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(s.wait):
-		return nil
-	}
+	loop.Pause(ctx, s.wait)
+	return ctx.Err()
 }
 
 // CleanUp implements acmez.Solver. The record goes even if the order was interrupted.
