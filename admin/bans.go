@@ -14,18 +14,8 @@ type Bans interface {
 	Unban(cidr, by string) (api.Ban, error)
 }
 
-func (s *Server) ban(w http.ResponseWriter, r *http.Request) (any, error) {
-	var ask api.BanRequest
-	if err := decodeBody(w, r, &ask); err != nil {
-		return nil, err
-	}
-	return s.node.Ban(ask, caller(r))
-}
-
-func (s *Server) unban(w http.ResponseWriter, r *http.Request) (any, error) {
-	var ask api.UnbanRequest
-	if err := decodeBody(w, r, &ask); err != nil {
-		return nil, err
-	}
-	return s.node.Unban(ask.CIDR, caller(r))
+func addBans(bans Bans, get, post func(path string, h handler)) {
+	get("/v1/bans", show(bans.Bans))
+	post("/v1/bans", withBody(func(r *http.Request, ask api.BanRequest) (api.Ban, error) { return bans.Ban(ask, caller(r)) }))
+	post("/v1/bans/remove", withBody(func(r *http.Request, ask api.UnbanRequest) (api.Ban, error) { return bans.Unban(ask.CIDR, caller(r)) }))
 }

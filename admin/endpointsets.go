@@ -16,13 +16,7 @@ type EndpointSets interface {
 
 // changeBySource returns the handler of a change that programs with the role source may make.
 func changeBySource[Ask, Result any](change func(ask Ask, source string) (Result, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var ask Ask
-		if err := decodeBody(w, r, &ask); err != nil {
-			return nil, err
-		}
-		return change(ask, sourceOf(r))
-	}
+	return withBody(func(r *http.Request, ask Ask) (Result, error) { return change(ask, sourceOf(r)) })
 }
 
 func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) {

@@ -17,11 +17,7 @@ type Keys interface {
 }
 
 func changeKey(do func(ctx context.Context, fingerprint, by string) (api.KeyChange, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var ask api.KeyRequest
-		if err := decodeBody(w, r, &ask); err != nil {
-			return nil, err
-		}
+	return withBody(func(r *http.Request, ask api.KeyRequest) (api.KeyChange, error) {
 		return do(r.Context(), ask.Fingerprint, caller(r))
-	}
+	})
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"embed"
+	"io/fs"
 	"net/http"
 	"strings"
 
@@ -36,11 +37,6 @@ func isPage(r *http.Request) bool {
 	if !isRead(r) || r.URL.Path != "/" && !strings.HasPrefix(r.URL.Path, "/ui/") {
 		return false
 	}
-	f, err := ui.Open(uiFile(r.URL.Path))
-	if err != nil {
-		return false
-	}
-	defer f.Close() //nolint:errcheck // in memory
-	info, err := f.Stat()
+	info, err := fs.Stat(ui, uiFile(r.URL.Path))
 	return err == nil && !info.IsDir()
 }

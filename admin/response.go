@@ -39,6 +39,21 @@ func showMesh(get func(r *http.Request, mesh bool) (any, error)) handler {
 	}
 }
 
+// withBody answers with what do makes of the JSON in a request.
+func withBody[Ask, Result any](do func(r *http.Request, ask Ask) (Result, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) (any, error) {
+		var ask Ask
+		doc, err := body(w, r)
+		if err == nil {
+			err = decodeStrict(doc, &ask)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return do(r, ask)
+	}
+}
+
 // writeError sends a Problem as it is, and any other error with status 500.
 func writeError(w http.ResponseWriter, err error) {
 	p, ok := errors.AsType[*api.Problem](err)

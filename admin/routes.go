@@ -201,15 +201,6 @@ func schema(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write(routetable.Schema()) // an error means that the client has disconnected
 }
 
-// decodeBody decodes the JSON of a request into v.
-func decodeBody(w http.ResponseWriter, r *http.Request, v any) error {
-	doc, err := body(w, r)
-	if err != nil {
-		return err
-	}
-	return decodeStrict(doc, v)
-}
-
 func body(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRouteFile))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -233,8 +233,8 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	post("/v1/drain", s.changeNode(func() error { s.node.Drain(); return nil }))
 	post("/v1/undrain", s.changeNode(func() error { s.node.Undrain(); return nil }))
 	post("/v1/reload", s.changeNode(s.reload))
-	post("/v1/weight", s.weight)
-	post("/v1/chaos/clock", s.clock)
+	post("/v1/weight", withBody(s.weight))
+	post("/v1/chaos/clock", withBody(s.clock))
 	post("/v1/nodes/{name}/drain", s.rotate(true))
 	post("/v1/nodes/{name}/undrain", s.rotate(false))
 
@@ -242,9 +242,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	post("/v1/keys/install", changeKey(s.node.InstallKey))
 	post("/v1/keys/use", changeKey(s.node.UseKey))
 	post("/v1/keys/remove", changeKey(s.node.RemoveKey))
-	get("/v1/bans", show(s.node.Bans))
-	post("/v1/bans", s.ban)
-	post("/v1/bans/remove", s.unban)
+	addBans(s.node, get, post)
 
 	s.addCertificates(get, post)
 	if sets, ok := s.node.(EndpointSets); ok {
@@ -326,22 +324,14 @@ func (s *Server) reload() error {
 	return nil
 }
 
-func (s *Server) weight(w http.ResponseWriter, r *http.Request) (any, error) {
-	var ask api.Weight
-	if err := decodeBody(w, r, &ask); err != nil {
-		return nil, err
-	}
+func (s *Server) weight(_ *http.Request, ask api.Weight) (any, error) {
 	if err := s.node.SetWeight(ask.Weight); err != nil {
 		return nil, err
 	}
 	return s.node.Status().Node, nil
 }
 
-func (s *Server) clock(w http.ResponseWriter, r *http.Request) (any, error) {
-	var ask api.Clock
-	if err := decodeBody(w, r, &ask); err != nil {
-		return nil, err
-	}
+func (s *Server) clock(_ *http.Request, ask api.Clock) (any, error) {
 	offset, err := time.ParseDuration(ask.Offset)
 	if err != nil {
 		return nil, api.NewProblem(http.StatusUnprocessableEntity, "offset %q: must be a duration such as 90m or -24h", ask.Offset)
