@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,7 +11,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"os"
 	"time"
@@ -80,12 +80,7 @@ func certNodeCommand() *cobra.Command {
 		if err := config.CheckNodeName(name); err != nil {
 			return fmt.Errorf("%w: node name %w", errUsage, err)
 		}
-		if *out == "" {
-			*out = name + ".pem"
-		}
-		if *outKey == "" {
-			*outKey = name + "-key.pem"
-		}
+		*out, *outKey = cmp.Or(*out, name+".pem"), cmp.Or(*outKey, name+"-key.pem")
 		issuer, err := pemfile.Pair(*ca, *caKey, os.ReadFile)
 		if err != nil {
 			return fmt.Errorf("read CA: %w", err)
@@ -127,16 +122,13 @@ func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifeti
 	if err != nil {
 		return fmt.Errorf("make key: %w", err)
 	}
-	if template.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
-		return fmt.Errorf("make serial number: %w", err)
-	}
 	now := time.Now()
 	template.NotBefore, template.NotAfter = now.Add(-clockSlack), now.Add(lifetime)
 	parent, signer := template, any(key)
 	if issuer != nil {
 		parent, signer = issuer.Leaf, issuer.PrivateKey
 		if !parent.IsCA {
-			return fmt.Errorf("sign: %w", errors.New("the certificate given by --ca is not a CA certificate"))
+			return errors.New("sign: the certificate given by --ca is not a CA certificate")
 		}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
@@ -147,24 +139,25 @@ func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifeti
 	if err != nil {
 		return fmt.Errorf("encode key: %w", err)
 	}
-	if err := writeNew(outKey, "PRIVATE KEY", keyDER); err != nil {
+	if err := writePEM(outKey, "PRIVATE KEY", keyDER); err != nil {
 		return err
 	}
-	return writeNew(out, "CERTIFICATE", der)
+	return writePEM(out, "CERTIFICATE", der)
 }
 
-// writeNew writes a PEM file that only its owner can read. It fails if the file exists.
-func writeNew(path, kind string, der []byte) error {
+func writePEM(path, kind string, der []byte) error {
+	return writeNew("write certificate", path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+}
+
+// writeNew writes a file that only its owner can read. It fails if the file exists. Errors begin with doing.
+func writeNew(doing, path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return fmt.Errorf("write certificate: %w", err)
-	}
-	err = pem.Encode(f, &pem.Block{Type: kind, Bytes: der})
-	if closed := f.Close(); err == nil {
-		err = closed
+	if err == nil {
+		_, err = f.Write(data)
+		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("write certificate: %w", err)
+		return fmt.Errorf("%s: %w", doing, err)
 	}
 	return nil
 }

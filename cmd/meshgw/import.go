@@ -16,14 +16,11 @@ import (
 )
 
 func importCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return group(&cobra.Command{
 		Use:     "import",
 		Short:   "Convert the configuration of another gateway",
 		Example: "  meshgw import kong kong.yaml > routes.yaml",
-	}
-	group(cmd)
-	cmd.AddCommand(importKongCommand(), importEnvoyCommand())
-	return cmd
+	}, importKongCommand(), importEnvoyCommand())
 }
 
 func importKongCommand() *cobra.Command {

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +28,7 @@ file exists, and leaves a Kubernetes secret that exists as it is.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case *keyring != "":
-			return writeKeyring(*keyring)
+			return writeNew("make keyring", *keyring, fmt.Appendf(nil, "[%q]\n", newKey()))
 		case *secret != "":
 			return makeSecret(cmd, *secret)
 		}
@@ -43,23 +42,6 @@ func newKey() string {
 	key := make([]byte, gossipKeySize)
 	_, _ = rand.Read(key) // crypto/rand never returns an error
 	return base64.StdEncoding.EncodeToString(key)
-}
-
-// writeKeyring creates a keyring file with a new key. It never overwrites a file: without
-// its key a node cannot join its mesh.
-func writeKeyring(path string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return fmt.Errorf("make keyring: %w", err)
-	}
-	_, err = fmt.Fprintf(f, "[%q]\n", newKey())
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	if err != nil {
-		return fmt.Errorf("write keyring: %w", err)
-	}
-	return nil
 }
 
 // makeSecret makes a Kubernetes secret with a keyring and an admin token, unless it exists.

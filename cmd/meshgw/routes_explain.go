@@ -108,33 +108,19 @@ func nearbyReason(winner string, n api.NearbyRoute) string {
 // precedenceReason returns a reason for precedence as a sentence about the winner, or "" if why is
 // a condition that does not hold. The API keeps its short form, which nodes compare.
 func precedenceReason(why string) string {
-	switch why {
-	case "the more exact host":
-		return "its host is more exact"
-	case "the more exact kind of path":
-		return "its path is more exact"
-	case "the longer prefix":
-		return "its path_prefix is longer"
-	case "the longer literal beginning of its pattern":
-		return "its path_regex begins with more fixed text"
-	case "the longer pattern":
-		return "its path_regex is longer"
-	case "a method":
-		return "it names methods"
-	case "more headers":
-		return "it names more headers"
-	case "more query parameters":
-		return "it names more query parameters"
-	case "more cookies":
-		return "it names more cookies"
-	case "the earlier creation":
-		return "its created is earlier, or not set"
-	case "the older version":
-		return "it was last changed in an earlier version"
-	case "the earlier name":
-		return "its name sorts first"
-	case "the earlier place in the route":
-		return "it comes first"
-	}
-	return ""
+	return map[string]string{
+		"the more exact host":                         "its host is more exact",
+		"the more exact kind of path":                 "its path is more exact",
+		"the longer prefix":                           "its path_prefix is longer",
+		"the longer literal beginning of its pattern": "its path_regex begins with more fixed text",
+		"the longer pattern":                          "its path_regex is longer",
+		"a method":                                    "it names methods",
+		"more headers":                                "it names more headers",
+		"more query parameters":                       "it names more query parameters",
+		"more cookies":                                "it names more cookies",
+		"the earlier creation":                        "its created is earlier, or not set",
+		"the older version":                           "it was last changed in an earlier version",
+		"the earlier name":                            "its name sorts first",
+		"the earlier place in the route":              "it comes first",
+	}[why]
 }

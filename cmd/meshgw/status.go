@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -198,12 +199,7 @@ func millis(ms *float64) string {
 // short returns enough of a digest to compare it by eye.
 func short(digest string) string { return orDash(digest[:min(len(digest), 12)]) }
 
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func orDash(text string) string { return cmp.Or(text, "-") }
 
 func isTerminal(w io.Writer) bool {
 	if _, ok := w.(*colorWriter); ok {
