@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,22 +77,11 @@ func (r Survey) certificates() api.Check {
 }
 
 func certificateName(use string) string {
-	switch use {
-	case "mesh":
-		return "the mesh certificate"
-	case "mesh_ca":
-		return "the CA of the mesh"
-	}
 	if name, ok := strings.CutPrefix(use, ForUpstream); ok {
 		return "the client certificate of upstream " + name
 	}
-	switch use {
-	case "https":
-		return "the HTTPS certificate"
-	case ByACME:
-		return "the ACME certificate"
-	}
-	return "the certificate of " + use
+	known := map[string]string{"mesh": "the mesh certificate", "mesh_ca": "the CA of the mesh", "https": "the HTTPS certificate", ByACME: "the ACME certificate"}
+	return cmp.Or(known[use], "the certificate of "+use)
 }
 
 func expiryText(now, until time.Time) string {

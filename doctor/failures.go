@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
@@ -40,11 +41,7 @@ func (r Survey) failures() api.Check {
 			sums[key], nodes[key] = sum, append(nodes[key], a.Node)
 		}
 	}
-	var keys []alike
-	for key := range sums {
-		keys = append(keys, key)
-	}
-	slices.SortFunc(keys, func(a, b alike) int {
+	keys := slices.SortedFunc(maps.Keys(sums), func(a, b alike) int {
 		return cmp.Or(cmp.Compare(sums[b].Count, sums[a].Count), cmp.Compare(a.route, b.route), cmp.Compare(a.err, b.err))
 	})
 	upstreams := r.collectUpstreams()

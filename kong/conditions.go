@@ -198,9 +198,7 @@ func (i *importer) pattern(r *rule, pattern string) {
 	r.path, r.stripped, r.matchesWholePath = patternPath(pattern), pattern, ends
 }
 
-// hasAlternatives reports whether a pattern has a
-//
-// outside of groups.
+// hasAlternatives reports whether a pattern has a | outside of groups.
 func hasAlternatives(pattern string) bool {
 	depth, class := 0, false
 	for n := 0; n < len(pattern); n++ {

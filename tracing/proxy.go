@@ -2,6 +2,7 @@ package tracing
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -51,10 +52,7 @@ func (t tunnel) dial(ctx context.Context, network, address string) (net.Conn, er
 }
 
 func withPort(u *url.URL, port string) string {
-	if u.Port() != "" {
-		port = u.Port()
-	}
-	return net.JoinHostPort(u.Hostname(), port)
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))
 }
 
 // connect asks a proxy for a connection to address, which takes the place of conn.

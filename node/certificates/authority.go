@@ -258,6 +258,15 @@ func certificateOf(from *acme.Certificate, key *ecdsa.PrivateKey) (issuance.Cert
 
 func newKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
+// newAccountKey returns a new key in PEM.
+func newAccountKey() (string, error) {
+	key, err := newKey()
+	if err != nil {
+		return "", err
+	}
+	return encodeKey(key)
+}
+
 func encodeKey(key *ecdsa.PrivateKey) (string, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {

@@ -314,18 +314,15 @@ func (a *Automatic) accountKey(view issuance.View) string {
 	if key := a.store.Account(); key != "" || (issuance.View{Nodes: view.Nodes}).Owner("") != a.self {
 		return key
 	}
-	key, err := newKey()
-	if err == nil {
-		var encoded string
-		if encoded, err = encodeKey(key); err == nil {
-			encoded = a.store.SetAccount(encoded)
-			a.push()
-			loop.Wake(a.unsaved)
-			return encoded
-		}
+	key, err := newAccountKey()
+	if err != nil {
+		a.log.Error().Err(err).Msg("could not make a key for the account at the ACME authority")
+		return ""
 	}
-	a.log.Error().Err(err).Msg("could not make a key for the account at the ACME authority")
-	return ""
+	key = a.store.SetAccount(key)
+	a.push()
+	loop.Wake(a.unsaved)
+	return key
 }
 
 // ownsAccount reports whether this node is the one that opens the account.

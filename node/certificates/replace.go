@@ -3,6 +3,7 @@ package certificates
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -59,11 +60,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would go on with the old account, because its release is older. Upgrade it first", node)
 		}
 	}
-	account, err := newKey()
-	var key string
-	if err == nil {
-		key, err = encodeKey(account)
-	}
+	key, err := newAccountKey()
 	if err != nil {
 		return api.NewProblem(http.StatusInternalServerError, "nothing was replaced: make a key for the account: %v", err)
 	}
@@ -104,12 +101,8 @@ func (r *Replacer) Status() api.Replacement {
 	default:
 		all.Account = api.AccountClosed
 	}
-	replaced, lives, names := a.store.ReplacedCertificates(), a.store.Certificates(), []string{}
-	for name := range replaced {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, s := range a.store.Status(a.now(), r.view(), names) {
+	replaced, lives := a.store.ReplacedCertificates(), a.store.Certificates()
+	for _, s := range a.store.Status(a.now(), r.view(), slices.Sorted(maps.Keys(replaced))) {
 		all.Certificates = append(all.Certificates, apiReplaced(s, replaced[s.Name], lives))
 	}
 	return all

@@ -45,7 +45,7 @@ func (a *authority) closeAccount(ctx context.Context, key string) error {
 	}
 	client, _ := a.client()
 	known, err := client.GetAccount(ctx, acme.Account{PrivateKey: signer})
-	if problem, ok := errors.AsType[acme.Problem](err); ok && problem.Type == acme.ProblemTypeAccountDoesNotExist {
+	if isUnknownAccount(err) {
 		return nil
 	}
 	if err == nil {
