@@ -36,7 +36,7 @@ func backend(p plan) error {
 	if u.epoll, err = unix.EpollCreate1(0); err != nil {
 		return err
 	}
-	if err := u.watch(unix.EPOLL_CTL_ADD, socket, unix.EPOLLIN); err != nil {
+	if err := watch(u.epoll, unix.EPOLL_CTL_ADD, socket, unix.EPOLLIN); err != nil {
 		return err
 	}
 	events, buf := make([]unix.EpollEvent, 512), make([]byte, 16<<10)
@@ -64,8 +64,9 @@ func okay(size int) []byte {
 	return []byte(head + strings.Repeat("x", size))
 }
 
-func (u *upstream) watch(op, fd int, events uint32) error {
-	return unix.EpollCtl(u.epoll, op, fd, &unix.EpollEvent{Events: events, Fd: int32(fd)})
+// watch adds a socket to an epoll instance, or changes the events that it waits for.
+func watch(epoll, op, fd int, events uint32) error {
+	return unix.EpollCtl(epoll, op, fd, &unix.EpollEvent{Events: events, Fd: int32(fd)})
 }
 
 func (u *upstream) accept(socket int) {
@@ -74,7 +75,7 @@ func (u *upstream) accept(socket int) {
 		return
 	}
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
-	_ = u.watch(unix.EPOLL_CTL_ADD, fd, unix.EPOLLIN)
+	_ = watch(u.epoll, unix.EPOLL_CTL_ADD, fd, unix.EPOLLIN)
 }
 
 // serve answers the requests that have come: proxies send a head at once.
@@ -117,10 +118,10 @@ func (u *upstream) send(fd int, answer []byte) bool {
 	switch {
 	case len(rest) > 0:
 		u.unsent[fd] = rest
-		_ = u.watch(unix.EPOLL_CTL_MOD, fd, unix.EPOLLOUT)
+		_ = watch(u.epoll, unix.EPOLL_CTL_MOD, fd, unix.EPOLLOUT)
 	case u.unsent[fd] != nil:
 		delete(u.unsent, fd)
-		_ = u.watch(unix.EPOLL_CTL_MOD, fd, unix.EPOLLIN)
+		_ = watch(u.epoll, unix.EPOLL_CTL_MOD, fd, unix.EPOLLIN)
 	}
 	return true
 }

@@ -21,11 +21,7 @@ const (
 // node alone runs beside the same nine, so that the load's core is as full. What a
 // core could do is not asked, since the other nine share the load's: at the same
 // rate for both, what more of its core the member uses is what it could do less.
-func (b *bench) busy() error {
-	p := b.meshgw()
-	if p == nil {
-		return nil
-	}
+func (b *bench) busy(p *peer) error {
 	upstreams, err := b.upstreams(1)
 	if err != nil {
 		return err
@@ -63,6 +59,16 @@ func (b *bench) meshgw() *peer {
 		return nil
 	}
 	return b.peers[at]
+}
+
+// ofMeshgw is a measurement of meshgw alone, which is left out where meshgw is.
+func (b *bench) ofMeshgw(measure func(meshgw *peer) error) func() error {
+	return func() error {
+		if meshgw := b.meshgw(); meshgw != nil {
+			return measure(meshgw)
+		}
+		return nil
+	}
 }
 
 // variant is p as another subject.

@@ -69,7 +69,7 @@ func (l *closedLoad) connect(addr string) error {
 		return err
 	}
 	l.asked[fd] = &asked{}
-	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)}); err != nil {
+	if err := watch(l.epoll, unix.EPOLL_CTL_ADD, fd, unix.EPOLLIN); err != nil {
 		return err
 	}
 	return l.ask(fd)

@@ -96,8 +96,8 @@ func (b *bench) countInstructions(p *peer, i, requests int) (http1, http2 float6
 
 // callgrind tells callgrind in the process and its children to zero or to dump its counts.
 func (p *process) callgrind(what string) error {
-	for _, pid := range p.family() {
-		if text, err := exec.Command("callgrind_control", what, strconv.Itoa(pid)).CombinedOutput(); err != nil {
+	for _, proc := range p.family() {
+		if text, err := exec.Command("callgrind_control", what, strconv.Itoa(proc.PID)).CombinedOutput(); err != nil {
 			return fmt.Errorf("callgrind_control: %w: %s", err, text)
 		}
 	}

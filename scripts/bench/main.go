@@ -72,7 +72,8 @@ func measure(ctx context.Context, args []string) error {
 	for name := range strings.SplitSeq(*what, ",") {
 		step, ok := map[string]func() error{
 			"page": b.page, "plain": b.plain, "features": b.features, "tls": b.tls, "http2": b.http2, "grpc": b.grpc, "abuse": b.abuse, "latency": b.latency, "memory": b.memory,
-			"failover": b.failover, "reload": b.reloads, "scale": b.scale, "limits": b.limits, "seeing": b.observability, "busy": b.busy, "instructions": b.instructions, "profile": b.profile,
+			"failover": b.failover, "reload": b.reloads, "scale": b.ofMeshgw(b.scale), "limits": b.ofMeshgw(b.limits), "seeing": b.ofMeshgw(b.observability),
+			"busy": b.ofMeshgw(b.busy), "instructions": b.instructions, "profile": b.profile,
 		}[name]
 		if !ok {
 			return fmt.Errorf("nothing is called %q", name)

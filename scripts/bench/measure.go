@@ -271,11 +271,7 @@ func (b *bench) reloads() error {
 }
 
 // scale measures what many routes cost meshgw.
-func (b *bench) scale() error {
-	meshgw := b.meshgw()
-	if meshgw == nil {
-		return nil
-	}
+func (b *bench) scale(meshgw *peer) error {
 	routes := []*peer{
 		meshgw.variant("10 routes", func(s *setup) { s.routes(10) }),
 		meshgw.variant("10,000 routes", func(s *setup) { s.routes(10_000) }),
@@ -285,11 +281,7 @@ func (b *bench) scale() error {
 
 // limits measures what it costs meshgw to hold requests to a limit that is never
 // hit: against none, one key for all, and 100,000 that come at random.
-func (b *bench) limits() error {
-	meshgw := b.meshgw()
-	if meshgw == nil {
-		return nil
-	}
+func (b *bench) limits(meshgw *peer) error {
 	script := filepath.Join(b.dir, "keys.lua")
 	const lua = "function request() return wrk.format(nil, nil, {Host = wrk.headers.Host, ['x-key'] = math.random(100000)}) end\n"
 	if err := os.WriteFile(script, []byte(lua), 0o600); err != nil {

@@ -11,11 +11,7 @@ import (
 // observability measures what it costs to see: a line for each request in a file, and
 // one trace in a hundred sent to a collector, against neither. Metrics, and the
 // memory that meshgw trace looks into, are always on.
-func (b *bench) observability() error {
-	meshgw := b.meshgw()
-	if meshgw == nil {
-		return nil
-	}
+func (b *bench) observability(meshgw *peer) error {
 	const collector = "127.0.0.1:9201"
 	if _, err := b.start(loadCore, b.part("sink", plan{Addr: collector})...); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+	"syscall"
 	"text/template"
 )
 
@@ -96,8 +96,8 @@ func (p *peer) installed() bool {
 
 func peers(meshgw, against string) []*peer {
 	all := []*peer{
-		{name: "nginx", binary: "nginx", version: []string{"-v"}, command: nginx, reload: signalled("HUP"), grpc: true},
-		{name: "haproxy", binary: "haproxy", version: []string{"-v"}, command: haproxy, reload: signalled("USR2"), grpc: true},
+		{name: "nginx", binary: "nginx", version: []string{"-v"}, command: nginx, reload: signalled(syscall.SIGHUP), grpc: true},
+		{name: "haproxy", binary: "haproxy", version: []string{"-v"}, command: haproxy, reload: signalled(syscall.SIGUSR2), grpc: true},
 		{name: "meshgw", binary: meshgw, version: []string{"version"}, command: meshgwAgent, reload: touchRoutes, grpc: true},
 		{name: "caddy", binary: "caddy", version: []string{"version"}, command: caddy, reload: caddyReload},
 		{name: "traefik", binary: "traefik", version: []string{"version"}, command: traefik, reload: touchTraefik},
@@ -166,8 +166,8 @@ func traefik(s *setup) ([]string, error) {
 	return args, err
 }
 
-func signalled(name string) func(*setup, int) error {
-	return func(_ *setup, pid int) error { return exec.Command("kill", "-"+name, strconv.Itoa(pid)).Run() }
+func signalled(s syscall.Signal) func(*setup, int) error {
+	return func(_ *setup, pid int) error { return syscall.Kill(pid, s) }
 }
 
 func caddyReload(s *setup, _ int) error {
@@ -180,7 +180,7 @@ func touchRoutes(s *setup, pid int) error {
 	if err := appendTo(s.Dir+"/meshgw.yaml", "  - {name: more, hosts: [more.example.com], upstream: up}\n"); err != nil {
 		return err
 	}
-	return signalled("HUP")(s, pid)
+	return syscall.Kill(pid, syscall.SIGHUP)
 }
 
 func appendTo(path, text string) error {

@@ -11,10 +11,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // Which core does what.
@@ -174,56 +175,37 @@ func reachable(addr string) error {
 }
 
 // family is the process and all below it.
-func (p *process) family() []int {
-	children := map[int][]int{}
-	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
-	for _, path := range stats {
-		if f := statFields(path); f != nil {
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-			parent, _ := strconv.Atoi(f[1])
-			children[parent] = append(children[parent], pid)
+func (p *process) family() (all []procfs.Proc) {
+	children := map[int][]procfs.Proc{}
+	running, _ := procfs.AllProcs()
+	for _, proc := range running {
+		if proc.PID == p.Process.Pid {
+			all = append(all, proc)
+		} else if stat, err := proc.Stat(); err == nil {
+			children[stat.PPID] = append(children[stat.PPID], proc)
 		}
 	}
-	all := []int{p.Process.Pid}
 	for i := 0; i < len(all); i++ {
-		all = append(all, children[all[i]]...)
+		all = append(all, children[all[i].PID]...)
 	}
 	return all
 }
 
-// statFields are the fields of a stat file behind the command's name.
-func statFields(path string) []string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil
-	}
-	return strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-}
-
 // cpu is the time that the process and its children have used.
-func (p *process) cpu() time.Duration {
-	const tick = 10 * time.Millisecond // USER_HZ
-	sum := 0
-	for _, pid := range p.family() {
-		if f := statFields(fmt.Sprintf("/proc/%d/stat", pid)); f != nil {
-			user, _ := strconv.Atoi(f[11])
-			system, _ := strconv.Atoi(f[12])
-			sum += user + system
-		}
+func (p *process) cpu() (sum time.Duration) {
+	for _, proc := range p.family() {
+		stat, _ := proc.Stat() // zero if it has ended
+		sum += time.Duration(stat.CPUTime() * float64(time.Second))
 	}
-	return time.Duration(sum) * tick
+	return sum
 }
 
 // memory is what the process and its children have resident, in KiB; what they
 // share counts once (PSS).
 func (p *process) memory() (kib float64) {
-	for _, pid := range p.family() {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-		_, after, _ := strings.Cut(string(text), "\nPss:")
-		if f := strings.Fields(after); len(f) > 0 {
-			n, _ := strconv.ParseFloat(f[0], 64)
-			kib += n
-		}
+	for _, proc := range p.family() {
+		maps, _ := proc.ProcSMapsRollup() // zero if it has ended
+		kib += float64(maps.Pss) / 1024
 	}
 	return kib
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"slices"
 )
 
 // profileFile is where the compiler looks for what to optimise.
@@ -14,11 +13,11 @@ const profileFile = "cmd/meshgw/default.pgo"
 
 // profile records where a node spends its time under load, for the compiler.
 func (b *bench) profile() error {
-	i := slices.IndexFunc(b.peers, func(p *peer) bool { return p.name == "meshgw" })
-	if i < 0 {
+	meshgw := b.meshgw()
+	if meshgw == nil {
 		return errors.New("meshgw is not among the peers")
 	}
-	node, err := b.launch(b.peers[i], i, true, 1)
+	node, err := b.launch(meshgw, 0, true, 1)
 	if err != nil {
 		return err
 	}

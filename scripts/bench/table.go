@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // samples are figures by subject and column, one for each round.
@@ -42,18 +43,10 @@ func median(v []float64) float64 {
 func table(title string, columns ...string) {
 	fmt.Printf("\n### %s\n\n", title)
 	row(columns...)
-	for range columns {
-		fmt.Print("| --- ")
-	}
-	fmt.Println("|")
+	row(slices.Repeat([]string{"---"}, len(columns))...)
 }
 
-func row(cells ...string) {
-	for _, c := range cells {
-		fmt.Printf("| %s ", c)
-	}
-	fmt.Println("|")
-}
+func row(cells ...string) { rowf("%s", strings.Join(cells, " | ")) }
 
 // rowf writes a row whose cells format has, with bars between them.
 func rowf(format string, cells ...any) { fmt.Printf("| "+format+" |\n", cells...) }

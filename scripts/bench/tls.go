@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"math/big"
 	"os"
 	"path/filepath"
 	"time"
@@ -41,7 +40,7 @@ func (b *bench) certificate() (path string, err error) {
 		return "", err
 	}
 	now := time.Now()
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"localhost"}, NotBefore: now, NotAfter: now.Add(24 * time.Hour)}
+	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: now, NotAfter: now.Add(24 * time.Hour)}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return "", err

@@ -251,11 +251,13 @@ func (w *scenarioRun) knows(words []string) error {
 
 func (w *scenarioRun) hasEnded(words []string) error {
 	return w.each(words[:1], func(m *machine) error {
-		code, err := m.exitCode()
-		if err == nil && strconv.Itoa(code) != words[1] {
-			err = fmt.Errorf("exit code %d", code)
+		if m.Process == nil || m.Running() {
+			return fmt.Errorf("%s has not ended", m.name)
 		}
-		return err
+		if code := m.ExitCode(); strconv.Itoa(code) != words[1] {
+			return fmt.Errorf("exit code %d", code)
+		}
+		return nil
 	})
 }
 

@@ -197,12 +197,7 @@ func (w *scenarioRun) nameAll() error {
 		lines = append(lines, m.IP+" "+m.name+".example.com")
 	}
 	// Written in place: those who have it mounted see the file, not its name.
-	f, err := os.OpenFile(w.path("hosts"), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644) //nolint:gosec // as /etc/hosts is
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(strings.Join(lines, "\n") + "\n")
-	return errors.Join(err, f.Close())
+	return os.WriteFile(w.path("hosts"), []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
 // run types a command of a page at a node. The page has to have it: its words up to the

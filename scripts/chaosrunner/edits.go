@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // edits changes a route again and again at one node, and measures until all of
@@ -67,10 +68,8 @@ func awaitBody(ctx context.Context, url, want string) error {
 		if a, err := get(ctx, url, ""); err != nil || a.body == want {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, 5*time.Millisecond) {
 			return fmt.Errorf("%s does not say %s in time", url, want)
-		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }

@@ -74,14 +74,6 @@ func (m *machine) answers(ctx context.Context) error {
 	}
 }
 
-// exitCode is what the process ended with.
-func (m *machine) exitCode() (int, error) {
-	if m.Process == nil || m.Running() {
-		return 0, fmt.Errorf("%s has not ended", m.name)
-	}
-	return m.ExitCode(), nil
-}
-
 // status asks a node for its whole state.
 func (w *scenarioRun) status(m *machine) (s api.Status, err error) {
 	if m.admin == nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/rig"
 )
 
@@ -51,12 +52,7 @@ func (w *scenarioRun) dawdle(c net.Conn, sending bool) {
 		return
 	}
 	for i := range len(request) {
-		if _, err := c.Write([]byte{request[i]}); err != nil {
-			return
-		}
-		select {
-		case <-time.After(time.Second):
-		case <-w.ctx.Done():
+		if _, err := c.Write([]byte{request[i]}); err != nil || !loop.Pause(w.ctx, time.Second) {
 			return
 		}
 	}

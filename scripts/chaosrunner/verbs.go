@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // verb is a kind of step.
@@ -271,14 +272,8 @@ func (w *scenarioRun) endLoad(words []string) error {
 
 func (w *scenarioRun) sleep(words []string) error {
 	d, err := time.ParseDuration(words[0])
-	if err != nil {
-		return err
-	}
-	select {
-	case <-time.After(d):
-	case <-w.ctx.Done():
-	}
-	return nil
+	loop.Pause(w.ctx, d)
+	return err
 }
 
 func (w *scenarioRun) kill(words []string) error {

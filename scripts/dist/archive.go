@@ -22,17 +22,7 @@ type member struct{ name, source string }
 
 // archive writes a tar.gz of each program for each platform.
 func (r *release) archive(context.Context) error {
-	for _, p := range r.programs() {
-		for _, t := range r.platforms {
-			if p.archive == nil {
-				continue
-			}
-			if err := r.archiveFor(t, &p); err != nil {
-				return fmt.Errorf("%s for %s: %w", p.name, t, err)
-			}
-		}
-	}
-	return nil
+	return r.forPlatforms(func(p *program, _ target) bool { return p.archive != nil }, r.archiveFor)
 }
 
 func (r *release) archiveFor(t target, p *program) error {

@@ -96,17 +96,7 @@ func (r *release) readCommit(ctx context.Context) error {
 
 // compile builds the programs for every platform.
 func (r *release) compile(ctx context.Context) error {
-	for _, p := range r.programs() {
-		for _, t := range r.platforms {
-			if !p.runsOn(t) {
-				continue
-			}
-			if err := r.compileFor(ctx, t, &p); err != nil {
-				return fmt.Errorf("%s for %s: %w", p.name, t, err)
-			}
-		}
-	}
-	return nil
+	return r.forPlatforms((*program).runsOn, func(t target, p *program) error { return r.compileFor(ctx, t, p) })
 }
 
 func (r *release) compileFor(ctx context.Context, t target, p *program) error {

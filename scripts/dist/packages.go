@@ -15,17 +15,7 @@ import (
 
 // pack writes a deb and an rpm of each program for each processor.
 func (r *release) pack(context.Context) error {
-	for _, p := range r.programs() {
-		for _, t := range r.platforms {
-			if p.settings == "" || t.system != "linux" {
-				continue
-			}
-			if err := r.packFor(t, &p); err != nil {
-				return fmt.Errorf("%s for %s: %w", p.name, t, err)
-			}
-		}
-	}
-	return nil
+	return r.forPlatforms(func(p *program, t target) bool { return p.settings != "" && t.system == "linux" }, r.packFor)
 }
 
 func (r *release) packFor(t target, p *program) error {

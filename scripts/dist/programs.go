@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"path"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -51,6 +52,21 @@ func (r *release) programs() []program {
 			image: &v1.Config{ExposedPorts: map[string]struct{}{"8090/tcp": {}}},
 		},
 	}
+}
+
+// forPlatforms calls do for each program and platform that wanted accepts.
+func (r *release) forPlatforms(wanted func(*program, target) bool, do func(target, *program) error) error {
+	for _, p := range r.programs() {
+		for _, t := range r.platforms {
+			if !wanted(&p, t) {
+				continue
+			}
+			if err := do(t, &p); err != nil {
+				return fmt.Errorf("%s for %s: %w", p.name, t, err)
+			}
+		}
+	}
+	return nil
 }
 
 // commands returns the names of the commands that p builds.
