@@ -19,10 +19,18 @@ func Keep(ctx context.Context, log *slog.Logger, topic string, run func(context.
 			why = err.Error()
 			log.Warn("events don't come; tried again until they do", "topic", topic, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !Pause(ctx, again) {
 			return
-		case <-time.After(again):
 		}
+	}
+}
+
+// Pause waits until d has passed, and reports whether it has: false if ctx has ended first.
+func Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }

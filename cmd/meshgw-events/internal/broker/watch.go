@@ -34,15 +34,8 @@ func (w *Watch) Heard() {
 
 // Run looks after the broker until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
-	tick := time.NewTicker(pingEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			w.Check(ctx)
-		}
+	for Pause(ctx, pingEvery) {
+		w.Check(ctx)
 	}
 }
 

@@ -77,8 +77,8 @@ func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 		if failures++; verdict == answer.Refused || failures >= d.Attempts {
 			return d.bury(ctx, e, reason)
 		}
-		if err := sleep(ctx, answer.Backoff(failures)); err != nil {
-			return err
+		if !broker.Pause(ctx, answer.Backoff(failures)) {
+			return ctx.Err()
 		}
 	}
 }
@@ -154,19 +154,8 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 		if failures == 1 {
 			d.Log.Error("store a dead letter; tried again until it works", "topic", broker.DeadTopic(d.Topic), "error", err)
 		}
-		if err := sleep(ctx, answer.Backoff(failures)); err != nil {
-			return err
+		if !broker.Pause(ctx, answer.Backoff(failures)) {
+			return ctx.Err()
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
 }

@@ -28,13 +28,11 @@ func (d *door) pass(ctx context.Context) error {
 		if changed == nil {
 			return ctx.Err()
 		}
-		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-timer.C:
+		case <-time.After(wait):
 		}
-		timer.Stop()
 		if err := ctx.Err(); err != nil {
 			return err
 		}

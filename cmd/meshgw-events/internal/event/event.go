@@ -4,6 +4,7 @@ package event
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -25,6 +26,12 @@ type Event struct {
 
 // Attribute is a context attribute of an event: id, source, type and the like.
 type Attribute struct{ Name, Value string }
+
+// Names of the headers in which brokers keep Trace and Reason.
+const (
+	TraceHeader  = "traceparent"
+	ReasonHeader = "dead-reason"
+)
 
 const (
 	structuredType = "application/cloudevents+json"
@@ -113,8 +120,8 @@ func Unescape(s string) string {
 	b := append(make([]byte, 0, len(s)), s[:i]...)
 	for ; i < len(s); i++ {
 		if s[i] == '%' && i+2 < len(s) {
-			if high, low := unhex(s[i+1]), unhex(s[i+2]); high < 16 && low < 16 {
-				b = append(b, high<<4|low)
+			if c, err := strconv.ParseUint(s[i+1:i+3], 16, 8); err == nil {
+				b = append(b, byte(c))
 				i += 2
 				continue
 			}
@@ -122,14 +129,4 @@ func Unescape(s string) string {
 		b = append(b, s[i])
 	}
 	return string(b)
-}
-
-func unhex(c byte) byte {
-	switch {
-	case '0' <= c && c <= '9':
-		return c - '0'
-	case 'a' <= c|0x20 && c|0x20 <= 'f':
-		return c | 0x20 - 'a' + 10
-	}
-	return 16
 }

@@ -4,6 +4,7 @@ package files
 import (
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -42,11 +43,7 @@ func (v *Value[T]) Get() T {
 	}
 	v.checked = now
 	times := v.times()
-	same := true
-	for i := range times {
-		same = same && times[i].Equal(v.changed[i])
-	}
-	if same {
+	if slices.EqualFunc(times, v.changed, time.Time.Equal) {
 		return v.current
 	}
 	v.changed = times

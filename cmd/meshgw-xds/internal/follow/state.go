@@ -15,14 +15,11 @@ import (
 // mesh returns what the node knows, as far as clients may have it.
 func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 	m := &translate.Mesh{Region: status.Node.Region, Table: f.table, Upstreams: map[string]*translate.Upstream{}}
+	served := slices.DeleteFunc(slices.Clone(status.Upstreams), func(u api.Upstream) bool {
+		return f.table.Service(u.Name) == nil || !slices.Contains(f.names, u.Name)
+	})
 	names := map[string]bool{}
-	for i := range status.Upstreams {
-		u := &status.Upstreams[i]
-		service := f.table.Service(u.Name)
-		if service == nil || !slices.Contains(f.names, u.Name) {
-			continue
-		}
-		m.Upstreams[u.Name] = &translate.Upstream{Service: service}
+	for _, u := range served {
 		for _, e := range u.Endpoints {
 			if host := hostName(e.URL); host != "" {
 				names[host] = true
@@ -30,18 +27,15 @@ func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 		}
 	}
 	f.hosts.SetNames(names)
-	for i := range status.Upstreams {
-		from := &status.Upstreams[i]
-		to := m.Upstreams[from.Name]
-		if to == nil {
-			continue
-		}
+	for _, from := range served {
+		to := &translate.Upstream{Service: f.table.Service(from.Name)}
 		for _, r := range from.Regions {
 			to.Order = append(to.Order, r.Region)
 		}
 		for j := range from.Endpoints {
 			to.Endpoints = append(to.Endpoints, f.places(&from.Endpoints[j])...)
 		}
+		m.Upstreams[from.Name] = to
 	}
 	return m
 }

@@ -202,16 +202,12 @@ func message(subject string, e *event.Event) *nats.Msg {
 		h[event.KeyHeader] = []string{event.Escape(e.Key)}
 	}
 	if e.Trace != "" {
-		h[traceHeader] = []string{e.Trace}
+		h[event.TraceHeader] = []string{e.Trace}
 	}
 	if e.Reason != "" {
-		h[reasonHeader] = []string{event.Escape(e.Reason)}
+		h[event.ReasonHeader] = []string{event.Escape(e.Reason)}
 	}
 	return &nats.Msg{Subject: subject, Header: h, Data: e.Data}
 }
 
-const (
-	typeHeader   = "Content-Type"
-	traceHeader  = "traceparent"
-	reasonHeader = "dead-reason"
-)
+const typeHeader = "Content-Type"

@@ -126,9 +126,9 @@ func read(topic string, header nats.Header, data []byte, sequence uint64, publis
 			e.ContentType = event.Unescape(value)
 		case event.KeyHeader:
 			e.Key = event.Unescape(value)
-		case traceHeader:
+		case event.TraceHeader:
 			e.Trace = value
-		case reasonHeader:
+		case event.ReasonHeader:
 			e.Reason = event.Unescape(value)
 		default:
 			if name, ok := strings.CutPrefix(name, "ce-"); ok {

@@ -144,17 +144,15 @@ func record(topic string, e *event.Event) *kgo.Record {
 		}
 	}
 	if e.Trace != "" {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: traceHeader, Value: []byte(e.Trace)})
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: event.TraceHeader, Value: []byte(e.Trace)})
 	}
 	if e.Reason != "" {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: reasonHeader, Value: []byte(e.Reason)})
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: event.ReasonHeader, Value: []byte(e.Reason)})
 	}
 	return r
 }
 
 const (
-	typeHeader   = "content-type"
-	prefix       = "ce_"
-	traceHeader  = "traceparent"
-	reasonHeader = "dead-reason"
+	typeHeader = "content-type"
+	prefix     = "ce_"
 )

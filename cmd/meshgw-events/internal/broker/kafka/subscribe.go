@@ -104,9 +104,9 @@ func received(r *kgo.Record) *event.Event {
 		switch h.Key {
 		case typeHeader:
 			e.ContentType = string(h.Value)
-		case traceHeader:
+		case event.TraceHeader:
 			e.Trace = string(h.Value)
-		case reasonHeader:
+		case event.ReasonHeader:
 			e.Reason = string(h.Value)
 		default:
 			if name, ok := strings.CutPrefix(h.Key, prefix); ok {

@@ -49,16 +49,14 @@ func (q queue) String() string { return q.topic + "." + q.part }
 
 // declare sees to it that a queue exists. One that does stays as its owner has set it up.
 func declare(conn *amqp.Connection, q queue) error {
-	ch, err := conn.Channel()
+	_, ch, err := length(conn, q)
 	if err != nil {
 		return err
 	}
-	_, err = ch.QueueDeclarePassive(q.String(), true, false, false, false, nil)
-	var refused *amqp.Error
-	if !errors.As(err, &refused) || refused.Code != amqp.NotFound {
-		return errors.Join(err, ignoreClosed(ch.Close()))
+	if ch != nil {
+		return ignoreClosed(ch.Close())
 	}
-	if ch, err = conn.Channel(); err != nil { // the refusal has closed the other one
+	if ch, err = conn.Channel(); err != nil {
 		return err
 	}
 	arguments := amqp.Table{"x-queue-type": "quorum"}

@@ -156,17 +156,13 @@ func message(e *event.Event) amqp.Publishing {
 		headers[event.KeyHeader] = e.Key
 	}
 	if e.Trace != "" {
-		headers[traceHeader] = e.Trace
+		headers[event.TraceHeader] = e.Trace
 	}
 	if e.Reason != "" {
-		headers[reasonHeader] = e.Reason
+		headers[event.ReasonHeader] = e.Reason
 	}
 	// Transient is the default, and confirmed all the same.
 	return amqp.Publishing{DeliveryMode: amqp.Persistent, Timestamp: time.Now(), ContentType: e.ContentType, Headers: headers, Body: e.Data}
 }
 
-const (
-	prefix       = "cloudEvents:"
-	traceHeader  = "traceparent"
-	reasonHeader = "dead-reason"
-)
+const prefix = "cloudEvents:"

@@ -44,10 +44,7 @@ func (r *Rabbit) connect(ctx context.Context, tried func()) {
 		if err != nil {
 			r.publisher.lost(err)
 			tried()
-			select {
-			case <-ctx.Done():
-			case <-time.After(reconnectAfter):
-			}
+			broker.Pause(ctx, reconnectAfter)
 			continue
 		}
 		closed, blocked := conn.NotifyClose(make(chan *amqp.Error, 1)), conn.NotifyBlocked(make(chan amqp.Blocking, 1))

@@ -126,9 +126,9 @@ func received(q queue, d *amqp.Delivery) *event.Event {
 		switch name {
 		case event.KeyHeader:
 			e.Key = text
-		case traceHeader:
+		case event.TraceHeader:
 			e.Trace = text
-		case reasonHeader:
+		case event.ReasonHeader:
 			e.Reason = text
 		default:
 			name, ok := strings.CutPrefix(name, prefix)
