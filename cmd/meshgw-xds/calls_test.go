@@ -88,8 +88,13 @@ func TestAnUnknownNameFailsAtOnceAndIsNamed(t *testing.T) {
 	c := dial(t, "xds:///cart", "eu", f.address)
 	begun := time.Now()
 	_, err := call(c)
-	if took := time.Since(begun); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), `"cart"`) || took > limit(100*time.Millisecond) {
+	took := time.Since(begun)
+	t.Logf("the call failed after %v", took)
+	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), `"cart"`) || took > limit(100*time.Millisecond) {
 		t.Errorf("got %v after %v", err, took)
+	}
+	if !strings.Contains(f.text(), `"upstreams":["cart"]`) {
+		t.Error("the log does not name the upstream that the table lacks")
 	}
 	if metrics := f.get(t, "/metrics"); !strings.Contains(metrics, "meshgw_xds_unknown_names_total 1\n") {
 		t.Errorf("it was not counted:\n%s", metrics)

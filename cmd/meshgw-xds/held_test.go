@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +14,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
+
+	"github.com/meshgw/meshgw/api"
 )
 
 // isFull is set where the machine has nothing else to do, and tests may take minutes.
@@ -90,20 +93,28 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 			awaitAnswer(t, c, "us-")
 			eventually(t, "the node knows that they are dead", func() error {
 				upstreams, err := n.admin.Upstreams(t.Context())
-				if err == nil && upstreams[0].Endpoints[0].Healthy {
+				if err == nil && slices.ContainsFunc(upstreams[0].Endpoints, func(e api.Endpoint) bool { return e.Region == "eu" && e.Healthy }) {
 					err = errors.New("it does not")
 				}
 				return err
 			})
+			time.Sleep(1200 * time.Millisecond) // until the client knows it too: else it finds them again by itself
 			for _, s := range all[:3] {
 				s.start(t)
 			}
 			awaitAnswer(t, c, "eu-")
-			if at := all[0].checked.Load(); at != 0 && time.Since(time.Unix(0, at)) > limit(2*time.Second) { // 0: they came back before it
-				t.Errorf("calls came back %v after the first good health check", time.Since(time.Unix(0, at)))
+			var took time.Duration
+			for _, s := range all[:3] {
+				if at := s.checked.Load(); at != 0 { // 0: calls came back before it
+					took = max(took, time.Since(time.Unix(0, at)))
+				}
+			}
+			t.Logf("calls came back %v after the first good health check", took)
+			if took > limit(2*time.Second) || isFull && took == 0 {
+				t.Error("want them back after that check, within 2 s")
 			}
 			if good, failed := l.end(); len(failed) > most || good < 100 {
-				t.Errorf("%d calls failed and %d did not; want at most %d: %v", len(failed), good, most, failed[0])
+				t.Errorf("%d calls failed and %d did not; want at most %d: %v", len(failed), good, most, failed[:min(1, len(failed))])
 			} else {
 				t.Logf("%d calls failed, %d did not", len(failed), good)
 			}
@@ -133,8 +144,10 @@ func TestAFeederAndThenANodeDie(t *testing.T) {
 	second.apply(t, table(all[1]))
 	begun := time.Now()
 	awaitAnswer(t, c, "eu-2")
-	if took := time.Since(begun); took > limit(2*time.Second) {
-		t.Errorf("the change came %v after it was made", took)
+	took := time.Since(begun)
+	t.Logf("the change came %v after it was made", took)
+	if took > limit(2*time.Second) {
+		t.Error("that is too late")
 	}
 	second.Kill() // the node of the feeder that is left
 	time.Sleep(500 * time.Millisecond)

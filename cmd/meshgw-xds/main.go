@@ -27,7 +27,7 @@ func main() {
 
 // run runs the program until ctx ends, and returns the exit code: 2 if an option is wrong.
 func run(ctx context.Context, args []string, stderr io.Writer) int {
-	s, err := parse(args, stderr)
+	s, err := parse(args, os.Stdout)
 	switch {
 	case errors.Is(err, errHelp):
 		return 0

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
@@ -31,7 +32,7 @@ type settings struct {
 func parse(args []string, out io.Writer) (*settings, error) {
 	var s settings
 	flags := flag.NewFlagSet("meshgw-xds", flag.ContinueOnError)
-	flags.SetOutput(out)
+	flags.SetOutput(io.Discard) // a mistake would be lost before the whole help
 	node := flags.String("node", api.DefaultURL, "admin `URL` of the node beside it; the variable MESHGW_TOKEN has the token, if the node wants one")
 	upstreams := flags.String("upstreams", "", "`NAMES` of the upstreams whose endpoints clients may have, as orders,cart: clients pass by the auth and limits of routes")
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "`ADDRESS` for clients; other machines need certificates")
@@ -42,9 +43,11 @@ func parse(args []string, out io.Writer) (*settings, error) {
 	printVersion := flags.Bool("version", false, "print the version")
 	if err := flags.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
+			flags.SetOutput(out)
+			flags.Usage()
 			return nil, errHelp
 		}
-		return nil, fmt.Errorf("%w: %w", errUsage, err)
+		return nil, fmt.Errorf("%w: %w; --help lists them", errUsage, err)
 	}
 	if *printVersion {
 		_, _ = fmt.Fprintln(out, "meshgw-xds", version)
@@ -70,6 +73,10 @@ func (s *settings) mistake(rest []string) string {
 		return "--upstreams is missing: name the upstreams whose endpoints clients may have, as in --upstreams orders,cart"
 	case bad >= 0:
 		return fmt.Sprintf("--upstreams: %q is no name of an upstream", s.upstreams[bad])
+	case !isAddress(s.listen):
+		return fmt.Sprintf("--listen: %q is not HOST:PORT", s.listen)
+	case !isAddress(s.metrics):
+		return fmt.Sprintf("--metrics: %q is not HOST:PORT", s.metrics)
 	case (s.cert == "") != (s.key == ""):
 		return "--cert and --key belong together"
 	case s.clientCA != "" && s.cert == "":
@@ -80,12 +87,16 @@ func (s *settings) mistake(rest []string) string {
 	return ""
 }
 
+// isAddress reports whether text is HOST:PORT. The host may be empty.
+func isAddress(text string) bool {
+	_, port, _ := net.SplitHostPort(text)
+	_, err := strconv.ParseUint(port, 10, 16)
+	return err == nil
+}
+
 // isLoopback reports whether only this machine can reach an address.
 func isLoopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
+	host, _, _ := net.SplitHostPort(address)
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }

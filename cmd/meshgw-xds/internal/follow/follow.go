@@ -101,11 +101,11 @@ func (f *Follower) ask(ctx context.Context) (News, error) {
 		if err := f.read(ctx, status.Routes.Digest); err != nil {
 			return News{}, err
 		}
+		f.noteLeftOut(&status)
 	}
 	news := News{Draining: status.Node.State == api.StateDraining, Link: status.Listen.Mesh}
 	if next := f.mesh(&status); f.last == nil || !same(f.last, next) {
 		f.last, news.Mesh = next, next
-		f.noteLeftOut(&status)
 	}
 	return news, nil
 }

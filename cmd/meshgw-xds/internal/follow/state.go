@@ -64,12 +64,15 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	return all
 }
 
-// noteLeftOut logs the endpoints that clients can't call.
+// noteLeftOut logs the upstreams and endpoints that clients can't call with this table.
 func (f *Follower) noteLeftOut(status *api.Status) {
+	if missing := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return f.table.Service(name) != nil }); len(missing) > 0 {
+		f.log.Warn().Strs("upstreams", missing).Msg("--upstreams names upstreams that the route table does not have")
+	}
 	for i := range status.Upstreams {
 		u := &status.Upstreams[i]
 		for _, e := range u.Endpoints {
-			if at, err := url.Parse(e.URL); err == nil && at.Path != "" && f.last.Upstreams[u.Name] != nil {
+			if at, err := url.Parse(e.URL); err == nil && at.Path != "" && slices.Contains(f.names, u.Name) {
 				f.log.Warn().Str("upstream", u.Name).Str("endpoint", e.URL).Msg("clients don't get an endpoint: gRPC can't put a path before that of a call")
 			}
 		}
