@@ -24,6 +24,7 @@ import (
 const (
 	benchClients = 64
 	benchTime    = 4 * time.Second
+	mostRatio    = 1.8 // of the processor times that BenchmarkPublish compares
 )
 
 // BenchmarkPublish compares the processor time of a published event with that of the broker's client library and of a
@@ -52,6 +53,9 @@ func BenchmarkPublish(b *testing.B) {
 				b.ReportMetric(own, "µs/library")
 				b.ReportMetric(http, "µs/http")
 				b.ReportMetric(event/(own+http), "ratio")
+				if event > mostRatio*(own+http) {
+					b.Errorf("an event takes %.0f µs, more than %v times the %.0f of the library and the %.0f of HTTP", event, mostRatio, own, http)
+				}
 				for _, p := range []*process{library, plain, published, broker} {
 					p.kill()
 				}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -17,35 +18,39 @@ import (
 // full is set at night: more load, and each fault several times.
 func full() bool { return os.Getenv("MESHGW_FULL") != "" }
 
+// mostAhead is how many events clients may be ahead of the service. Publishing is faster than delivery: without a bound,
+// the wait for what was taken during one fault would pile up twice as much for the next.
+const mostAhead = 2000
+
 // load has clients that send the next event of their key once the last one was taken.
 type load struct {
 	t       *testing.T
-	copies  []string
 	taken   atomic.Int64
 	refused atomic.Int64
-	stop    chan struct{}
-	clients sync.WaitGroup
+	stop    func() // returns when each client's last event was taken
 }
 
-func startLoad(t *testing.T, clients int, pause time.Duration, copies ...string) *load {
+func startLoad(t *testing.T, s *service, clients int, pause time.Duration, copies ...string) *load {
 	t.Helper()
-	l := &load{t: t, copies: copies, stop: make(chan struct{})}
+	var running sync.WaitGroup
+	ctx, cancel := context.WithCancel(t.Context())
+	l := &load{t: t, stop: func() { cancel(); running.Wait() }}
+	t.Cleanup(l.stop)
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: clients}}
 	for c := range clients {
-		l.clients.Go(func() {
-			at := c
-			for n := 1; ; n++ {
-				for !l.send(client, l.copies[at%len(l.copies)], c, n) {
+		running.Go(func() {
+			for n, at := 1, c; ctx.Err() == nil; time.Sleep(pause) {
+				if delivered, _ := s.count(); int(l.taken.Load())-delivered > mostAhead {
+					time.Sleep(10 * time.Millisecond)
+					continue
+				}
+				for !l.send(client, copies[at%len(copies)], c, n) && t.Context().Err() == nil {
 					l.refused.Add(1)
 					at++ // a gateway has other copies to try, too
 					time.Sleep(50 * time.Millisecond)
 				}
 				l.taken.Add(1)
-				select {
-				case <-l.stop:
-					return
-				case <-time.After(pause):
-				}
+				n++
 			}
 		})
 	}
@@ -104,7 +109,7 @@ func TestKilledPartsLoseNothing(t *testing.T) {
 					return again(t, "copy", "--broker", url, "--listen", address(port), "--deliver", "orders=http://"+s.address)
 				})
 			}
-			l := startLoad(t, clients, pause, urls...)
+			l := startLoad(t, s, clients, pause, urls...)
 			l.flows(s)
 			for range rounds {
 				for i, fault := range []struct {
@@ -127,8 +132,7 @@ func TestKilledPartsLoseNothing(t *testing.T) {
 					t.Logf("%d %s: events flow after %v; of %d there were %d repeats", i, fault.name, time.Since(began).Round(time.Millisecond), l.taken.Load()-before, s.repeats()-repeats)
 				}
 			}
-			close(l.stop)
-			l.clients.Wait()
+			l.stop()
 			checkOrder(t, s.waitFor(int(l.taken.Load())))
 			for _, url := range urls {
 				p := &program{t: t, url: url}
@@ -141,10 +145,6 @@ func TestKilledPartsLoseNothing(t *testing.T) {
 
 // repeats returns how many events came again.
 func (s *service) repeats() int {
-	got := s.taken()
-	seen := map[string]bool{}
-	for _, d := range got {
-		seen[d.body] = true
-	}
-	return len(got) - len(seen)
+	_, n := s.count()
+	return n
 }

@@ -21,6 +21,7 @@ type service struct {
 	mu     sync.Mutex
 	answer func(w http.ResponseWriter, body string) // nil for 204
 	got    []delivery
+	bodies map[string]bool // of got
 }
 
 type delivery struct {
@@ -31,7 +32,7 @@ type delivery struct {
 
 func startService(t *testing.T, answer func(w http.ResponseWriter, body string)) *service {
 	t.Helper()
-	s := &service{t: t, address: address(freePort(t)), answer: answer}
+	s := &service{t: t, address: address(freePort(t)), answer: answer, bodies: map[string]bool{}}
 	s.start()
 	t.Cleanup(s.stop)
 	return s
@@ -69,6 +70,7 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if recorder.Code/100 == 2 {
 		s.got = append(s.got, delivery{r.Header.Get("ce-id"), r.Header.Get("event-key"), r.Header, string(body)})
+		s.bodies[string(body)] = true
 	}
 	maps.Copy(w.Header(), recorder.Header())
 	w.WriteHeader(recorder.Code)
@@ -87,22 +89,23 @@ func (s *service) taken() []delivery {
 	return append([]delivery(nil), s.got...)
 }
 
+// count returns how many different bodies the service has taken, and how many came again.
+func (s *service) count() (different, repeats int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.bodies), len(s.got) - len(s.bodies)
+}
+
 // waitFor waits until the service has taken n different bodies.
 func (s *service) waitFor(n int) []delivery {
 	s.t.Helper()
-	var got []delivery
 	eventually(s.t, fmt.Sprintf("the service gets %d events", n), func() error {
-		got = s.taken()
-		seen := map[string]bool{}
-		for _, d := range got {
-			seen[d.body] = true
-		}
-		if len(seen) < n {
-			return fmt.Errorf("it has %d", len(seen))
+		if has, _ := s.count(); has < n {
+			return fmt.Errorf("it has %d", has)
 		}
 		return nil
 	})
-	return got
+	return s.taken()
 }
 
 // checkOrder fails if the bodies of a key, which are KEY-NUMBER, came in another order. Repeats may come later.
