@@ -39,7 +39,7 @@ func (t *targets) Set(value string) error {
 	}
 	for _, other := range *t {
 		if other.topic == topic {
-			return fmt.Errorf("topic %s comes twice; run another copy with a --group of its own", topic)
+			return fmt.Errorf("topic %s comes twice; with Kafka, a copy with another --group gets all its events, too", topic)
 		}
 	}
 	*t = append(*t, target{topic, to})

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 func TestDeliveredInOrderByKey(t *testing.T) {
@@ -115,6 +118,7 @@ func TestDeadLettersCanBeRetriedAndDropped(t *testing.T) {
 			}
 		}
 		expect(command("show", "orders"), "bad1", "bad2", "422 Unprocessable Entity: no such article", "broken", "500")
+		expect(command("show", "orders-dead"), "bad1")
 		expect(command("show", "orders", "bad1"), "key: ann", "source: s", "\nbad1\n")
 		expect(command("drop", "orders"), "--all")
 		expect(command("drop", "orders", "bad2"), "1 dropped")
@@ -125,6 +129,57 @@ func TestDeadLettersCanBeRetriedAndDropped(t *testing.T) {
 		expect(command("show", "orders"), "has no dead letters")
 		eventually(t, "no dead letter is left", p.metric(`meshgw_events_dead_letters{topic="orders"} 0`))
 	})
+}
+
+func TestTheLargestEventCanBecomeADeadLetter(t *testing.T) {
+	t.Parallel()
+	s := startService(t, func(w http.ResponseWriter, body string) {
+		if body != "next" {
+			http.Error(w, strings.Repeat("a long reason ", 20), http.StatusBadRequest)
+		}
+	})
+	nats := startNATS(t, server.Options{MaxPayload: 500})
+	p := start(t, "--broker", nats.url(), "--deliver", "orders=http://"+s.address)
+	for size := 500; p.post("/publish/orders", strings.Repeat("x", size), "Event-Key: ann").status != 202; {
+		size--
+	}
+	p.post("/publish/orders", "next", "Event-Key: ann").want(t, 202, "")
+	s.waitFor(1)
+	var out strings.Builder
+	if err := letters(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, &out); err != nil || !strings.Contains(out.String(), "the log") {
+		t.Errorf("got %s, %v; want a letter whose reason is in the log", &out, err)
+	}
+}
+
+func TestLettersSayThatTheBrokerIsAway(t *testing.T) {
+	t.Parallel()
+	nats := startNATS(t, server.Options{})
+	nats.stop()
+	err := letters(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, io.Discard)
+	if want := "the broker is away: no connection to " + nats.url(); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestSecretsInTheURLOfAServiceAreNotLogged(t *testing.T) {
+	t.Parallel()
+	nats, s, port := startNATS(t, server.Options{}), startService(t, nil), freePort(t)
+	s.stop()
+	var log strings.Builder
+	running := startProcess(t, port, func() *exec.Cmd {
+		cmd := again(t, "copy", "--broker", nats.url(), "--listen", address(port), "--deliver", "orders=http://ann:secret@"+s.address+"/ship?key=secret")
+		cmd.Stderr = &log
+		return cmd
+	})
+	p := &program{t: t, url: "http://" + address(port)}
+	p.post("/publish/orders", "one").want(t, 202, "")
+	eventually(t, "delivery pauses", p.metric(`meshgw_events_paused{topic="orders"} 1`))
+	s.start()
+	s.waitFor(1)
+	running.kill()
+	if text := log.String(); strings.Contains(text, "secret") || !strings.Contains(text, s.address+"/ship") {
+		t.Errorf("want the URL without its secrets in:\n%s", text)
+	}
 }
 
 // metric checks that /metrics has a line.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"io/fs"
 	"os"
 )
 
@@ -11,6 +12,14 @@ import (
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
+
+// wrongFlag marks an error about what a flag says as a mistake, unless a file is missing, which may come yet.
+func wrongFlag(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return usageError{err}
+}
 
 // newFlags returns a set whose help begins with usage.
 func newFlags(usage string) *flag.FlagSet {

@@ -18,6 +18,9 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"--attempts 0":                                      "--attempts",
 		"--group a.b":                                       "--group",
 		"--broker amqp://127.0.0.1 --group mine":            "RabbitMQ has no groups",
+		"--listen 8090":                                     "is not HOST:PORT",
+		"--topics a/b":                                      "--topics",
+		"--broker nats://127.0.0.1 --tls-key key.pem":       "go together",
 		"letters show":                                      "a topic",
 		"letters drop orders":                               "--all",
 		"letters drop orders 7 --all":                       "--all",
@@ -32,8 +35,9 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"redis://127.0.0.1":      "is not like",
 		"nats://":                "HOST:PORT",
 		"kafka://127.0.0.1/path": "nothing after HOST:PORT",
+		"kafka://127.0.0.1:9o92": "is not HOST:PORT",
 	} {
-		if err := run(t.Context(), []string{"--broker", url}); err == nil || !strings.Contains(err.Error(), want) {
+		if err := run(t.Context(), []string{"--broker", url}); !errors.As(err, new(usageError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("--broker %q: got %v, want %s", url, err, want)
 		}
 	}

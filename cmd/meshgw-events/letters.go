@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -38,16 +40,22 @@ func letters(ctx context.Context, args []string, out io.Writer) error {
 	}
 	action, topic, ids := words[0], words[1], words[2:]
 	if err := publish.CheckTopic(topic); err != nil {
-		return err
+		return usageError{err}
 	}
+	topic = strings.TrimSuffix(topic, broker.DeadSuffix) // as the broker's own tools show it
 	if action != "show" && (len(ids) == 0) != *all {
 		return usageError{fmt.Errorf("letters %s: name the IDs, or say --all", action)}
 	}
 	opened, err := b.open(largest, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	if err != nil {
-		return err
+		return wrongFlag(err)
 	}
 	defer opened.Close()
+	ping, cancel := context.WithTimeout(ctx, publishTimeout)
+	defer cancel()
+	if err := opened.Ping(ping); err != nil {
+		return fmt.Errorf("%w: %w", broker.ErrAway, err)
+	}
 	box := &letterbox{broker: opened, topic: topic, ids: ids, out: out, found: map[string]bool{}}
 	return box.do(ctx, action)
 }
@@ -106,11 +114,15 @@ func (l *letterbox) publish(ctx context.Context, letter *event.Event) error {
 
 func (l *letterbox) print(format string, values ...any) { _, _ = fmt.Fprintf(l.out, format, values...) }
 
+func reason(letter *event.Event) string {
+	return cmp.Or(letter.Reason, "the log of meshgw-events has it")
+}
+
 // show prints a line for each letter, or all of those that were named.
 func (l *letterbox) show() func(*event.Event) (bool, error) {
 	if len(l.ids) > 0 {
 		return func(e *event.Event) (bool, error) {
-			l.print("reason: %s\nsince: %s\n", e.Reason, e.Published.Format(time.RFC3339))
+			l.print("reason: %s\nsince: %s\n", reason(e), e.Published.Format(time.RFC3339))
 			if e.Key != "" {
 				l.print("key: %s\n", event.Escape(e.Key))
 			}
@@ -126,7 +138,7 @@ func (l *letterbox) show() func(*event.Event) (bool, error) {
 		if l.count == 1 {
 			_, _ = fmt.Fprintln(w, "ID\tSINCE\tREASON")
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", event.Escape(e.Attribute("id")), e.Published.Format(time.RFC3339), e.Reason)
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", event.Escape(e.Attribute("id")), e.Published.Format(time.RFC3339), reason(e))
 		return false, w.Flush()
 	}
 }

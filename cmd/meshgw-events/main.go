@@ -94,6 +94,8 @@ const largest = 64 << 20
 // check finds values that no flag refuses by itself.
 func (s *settings) check() error {
 	switch {
+	case !isAddress(s.listen):
+		return fmt.Errorf("--listen: %q is not HOST:PORT", s.listen)
 	case s.maxSize < 1 || s.maxSize > largest:
 		return errors.New("--max-size: is not between 1 and 67108864")
 	case s.attempts < 1:

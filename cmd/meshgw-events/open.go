@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
@@ -67,7 +68,7 @@ func (f *brokerFlags) open(maxSize int, log *slog.Logger) (broker.Broker, error)
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			address = net.JoinHostPort(strings.Trim(address, "[]"), port)
 		}
-		if host, _, err := net.SplitHostPort(address); err != nil || host == "" || strings.ContainsAny(host, " ?#") {
+		if !isAddress(address) || address[0] == ':' || strings.ContainsAny(address, " ?#") {
 			return nil, fmt.Errorf("--broker: %q is not HOST:PORT", address)
 		}
 		s.Addresses = append(s.Addresses, address)
@@ -87,6 +88,13 @@ func (f *brokerFlags) open(maxSize int, log *slog.Logger) (broker.Broker, error)
 		return nil, fmt.Errorf("--broker: VHOST: %w", err)
 	}
 	return rabbit.Open(s, vhost)
+}
+
+// isAddress reports whether text is HOST:PORT. The host may be empty.
+func isAddress(text string) bool {
+	_, port, _ := net.SplitHostPort(text)
+	_, err := strconv.ParseUint(port, 10, 16)
+	return err == nil
 }
 
 func (f *brokerFlags) tlsConfig(wanted bool) (*tls.Config, error) {

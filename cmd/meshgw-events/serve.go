@@ -29,15 +29,15 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	}
 	topics, err := s.allowed()
 	if err != nil {
-		return err
+		return usageError{err}
 	}
 	guard, err := access.New(s.listen, s.access, log)
 	if err != nil {
-		return err
+		return wrongFlag(err)
 	}
 	b, err := s.broker.open(s.maxSize, log)
 	if err != nil {
-		return err
+		return wrongFlag(err)
 	}
 	defer b.Close()
 	listener, err := net.Listen("tcp", s.listen)

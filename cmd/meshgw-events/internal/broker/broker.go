@@ -96,7 +96,7 @@ func (s *Settings) Login() (user, password string, err error) {
 	}
 	data, err := os.ReadFile(s.LoginFile)
 	if err != nil {
-		return "", "", err
+		return "", "", fmt.Errorf("--broker-login: %w", err)
 	}
 	user, password, ok := strings.Cut(strings.TrimRight(string(data), "\r\n"), ":")
 	if !ok || user == "" || strings.Contains(password, "\n") {
@@ -113,8 +113,8 @@ const Partitions = 16
 const Unkeyed = "any"
 
 // Part returns the part of a topic that an event goes to.
-func Part(e *event.Event) string {
-	if e.Key == "" || e.Reason != "" {
+func Part(topic string, e *event.Event) string {
+	if e.Key == "" || strings.HasSuffix(topic, DeadSuffix) {
 		return Unkeyed
 	}
 	h := fnv.New32a()

@@ -4,10 +4,12 @@ package deliver
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -38,6 +40,9 @@ type Deliverer struct {
 
 // New returns a deliverer for up to atOnce events at a time.
 func New(s Settings, atOnce int) *Deliverer {
+	shown, _ := url.Parse(s.URL)         // the flag has checked it
+	shown.User, shown.RawQuery = nil, "" // either may be secret
+	s.Log = s.Log.With("url", shown.String())
 	return &Deliverer{Settings: s, door: newDoor(), client: &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would become a GET
@@ -94,13 +99,13 @@ func (d *Deliverer) Paused() float64 {
 func (d *Deliverer) open() {
 	if d.door.shut() {
 		d.door.open()
-		d.Log.Info("the service takes events again", "topic", d.Topic, "url", d.URL)
+		d.Log.Info("the service takes events again", "topic", d.Topic)
 	}
 }
 
 func (d *Deliverer) pause(wait time.Duration, reason string) {
 	if d.door.close(wait, time.Now()) {
-		d.Log.Warn("the service takes no events now", "topic", d.Topic, "url", d.URL, "reason", reason)
+		d.Log.Warn("the service takes no events now", "topic", d.Topic, "reason", reason)
 	}
 }
 
@@ -119,7 +124,7 @@ func (d *Deliverer) post(ctx context.Context, e *event.Event, attempt int) (r an
 	}
 	resp, err := d.client.Do(req)
 	if err != nil {
-		return r, err.Error()
+		return r, errors.Unwrap(err).Error() // a *url.Error, which would repeat the query
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // so that the connection can be used again
@@ -150,6 +155,10 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 			d.Stats.Dead.Add(1)
 			d.Log.Warn("an event became a dead letter", "topic", d.Topic, "id", e.Attribute("id"), "reason", reason)
 			return nil
+		}
+		if errors.Is(err, broker.ErrTooLarge) && letter.Reason != "" {
+			letter.Reason, failures = "", 0 // without it, the letter is no larger than the event; the log has it
+			continue
 		}
 		if failures == 1 {
 			d.Log.Error("store a dead letter; tried again until it works", "topic", broker.DeadTopic(d.Topic), "error", err)

@@ -19,7 +19,7 @@ type Event struct {
 	Trace       string // traceparent of the request that brought it, so that the delivery belongs to the same trace
 
 	Again  bool   // published again on purpose: a broker that drops repeats has to take it
-	Reason string // why it is a dead letter; "" if it is none
+	Reason string // why it is a dead letter; "" if it is none, or if the broker had no room for it
 
 	Published time.Time // known only of events that come from a broker
 }

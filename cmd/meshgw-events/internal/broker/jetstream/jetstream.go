@@ -65,14 +65,8 @@ func Open(s *broker.Settings) (*JetStream, error) {
 
 // login knows two kinds of files: the credentials that nsc writes, and USER:PASSWORD.
 func login(s *broker.Settings) (nats.Option, error) {
-	if s.LoginFile != "" {
-		data, err := os.ReadFile(s.LoginFile)
-		if err != nil {
-			return nil, err
-		}
-		if bytes.Contains(data, []byte("BEGIN NATS USER JWT")) {
-			return nats.UserCredentials(s.LoginFile), nil
-		}
+	if data, _ := os.ReadFile(s.LoginFile); bytes.Contains(data, []byte("BEGIN NATS USER JWT")) { // Login has the error
+		return nats.UserCredentials(s.LoginFile), nil
 	}
 	if _, _, err := s.Login(); err != nil {
 		return nil, err
@@ -98,7 +92,7 @@ func (j *JetStream) Ping(ctx context.Context) error {
 		if err := j.conn.LastError(); err != nil {
 			return err
 		}
-		return broker.ErrAway
+		return fmt.Errorf("no connection to %s", strings.Join(j.conn.Servers(), " or "))
 	}
 	_, err := j.js.AccountInfo(ctx)
 	return err
@@ -109,7 +103,7 @@ func (j *JetStream) Publish(ctx context.Context, topic string, e *event.Event) e
 	if err := j.declare(ctx, topic); err != nil {
 		return fmt.Errorf("%w: %w", broker.ErrAway, err)
 	}
-	msg := message(topic+"."+broker.Part(e), e)
+	msg := message(topic+"."+broker.Part(topic, e), e)
 	if !e.Again {
 		msg.Header[jetstream.MsgIDHeader] = []string{repeatID(e)}
 	}

@@ -3,6 +3,7 @@ package jetstream
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,6 +21,8 @@ const (
 	ackWait = 5 * time.Second
 	// progressEvery keeps an event that takes longer.
 	progressEvery = ackWait / 4
+	// notUnique is the server's code for a second consumer of the same events of a work queue.
+	notUnique = 10100
 )
 
 // Subscribe reads each part of the topic by a consumer that all copies of the group share.
@@ -51,6 +54,9 @@ func (j *JetStream) read(ctx context.Context, s *broker.Subscription, part strin
 		MaxAckPending: atOnce,
 		MaxDeliver:    -1,
 	})
+	if refused, ok := errors.AsType[*jetstream.APIError](err); ok && refused.ErrorCode == notUnique {
+		return fmt.Errorf("a --group other than %s has read stream %s, which gives its events to one only: %w", s.Group, streamName(s.Topic), err)
+	}
 	if err != nil {
 		return err
 	}

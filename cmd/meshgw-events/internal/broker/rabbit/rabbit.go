@@ -115,5 +115,5 @@ func (r *Rabbit) Ping(ctx context.Context) error {
 
 // Publish returns when a quorum of the queue's replicas has stored the event.
 func (r *Rabbit) Publish(ctx context.Context, topic string, e *event.Event) error {
-	return r.publisher.publish(ctx, queue{topic, broker.Part(e)}, message(e))
+	return r.publisher.publish(ctx, queue{topic, broker.Part(topic, e)}, message(e))
 }
