@@ -24,7 +24,7 @@
 //	engine, take, poll, receive    Engine: a node's part in all limits; requests; timers; messages
 //	lease, report, demand          a key at a node that uses it: tokens, and what it reports
 //	homes, home, grant, audit      a key at its home: reports in, leases out
-//	slots, queue                   both sides of concurrency limits, and of those at which requests queue
+//	slots, queue, spare            both sides of concurrency limits, and of those at which requests queue
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
 //	outbox                         messages, and their order when traffic is limited
 //	waitqueue                      requests that wait for the home

@@ -35,6 +35,7 @@ type Engine struct {
 	move            move
 	handoverRetries []handoverBatch // by time
 	ownReports      []ownReport
+	lingering       []lingering    // by time
 	visiting        []*entry       // reused by visitWoken and visitDue
 	messages        []wire.Message // reused by Receive
 	refreshedAt     time.Duration  // when membership was last computed

@@ -17,7 +17,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	now -= e.epoch
 	e.nextPoll.Store(math.MaxInt64)
 	out.reset()
-	if now-e.refreshedAt > time.Second {
+	if last := e.membership.Load(); last.known > len(last.live) && now-e.refreshedAt > time.Second {
 		e.refreshMembership(now) // failed nodes stop counting after some time
 	}
 	members := e.membership.Load()
@@ -25,12 +25,16 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.continueMove(now)
 	e.visitWoken(now, members)
 	e.visitDue(now, members)
+	e.endLingering(now)
 	e.flush(now, out, members)
 	e.answerOwnReports(now, members)
 	next = e.collectResolved(now, next, out)
 	e.evictIdle(now, members)
 	if len(e.ownReports) > 0 {
 		next = min(next, e.ownReports[0].dueAt)
+	}
+	if len(e.lingering) > 0 {
+		next = min(next, e.lingering[0].until)
 	}
 	next = max(now, e.outbox.nextFlush(now, e.wheel.Next(next)))
 	if len(e.move.keys) > 0 {
@@ -60,6 +64,9 @@ func (e *Engine) visitWoken(now time.Duration, members *membership) {
 		if en.slots != nil && en.waitlist != nil {
 			en.fill(now, members)
 			e.serveWaiting(now, en, members)
+		}
+		if en.slots != nil && en.slots.hasEnded {
+			e.afterRequest(now, en)
 		}
 	})
 }
@@ -184,6 +191,7 @@ func (e *Engine) answerOwn(now time.Duration, en *entry, r *wire.Report, members
 	e.recall(now, recall, en.key)
 	if ok {
 		e.applyGrant(now, en, e.self, g, members)
+		e.offerSlots(now, en.key, members)
 	}
 }
 

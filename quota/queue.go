@@ -3,6 +3,8 @@ package quota
 import (
 	"math"
 	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // maxLead is how much more than its part of a queue's slots a node may have had, in seconds of one slot, before it makes
@@ -35,15 +37,23 @@ func (pool *keyPool) partOf(holder *leaseholder, budget float64) float64 {
 	return math.Ceil(budget*float64(holder.demand)/pool.demand - epsilon)
 }
 
+// missing returns how many slots a holder has less than its part.
+func (pool *keyPool) missing(holder *leaseholder, budget float64) float64 {
+	if !holder.leased {
+		return 0
+	}
+	return pool.partOf(holder, budget) - holder.rate
+}
+
 // divideQueue returns how many slots a holder gets that wants some and keeps others. Of these it owes some to other
-// nodes: it gives them back as soon as its requests end.
-func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64) (slots, owed float64) {
+// nodes: it gives them back as soon as its requests end. crowded is set if others have too few.
+func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64) (slots, owed float64, crowded bool) {
 	part, free := pool.partOf(holder, budget), math.Floor(budget-pool.leasedRate)-kept
-	crowded, late, ahead := false, false, 0.0
+	late, ahead := false, 0.0
 	for i := range pool.holders {
 		other := &pool.holders[i]
-		missing := pool.partOf(other, budget) - other.rate
-		if other == holder || !other.leased || missing < 1 {
+		missing := pool.missing(other, budget)
+		if other == holder || missing < 1 {
 			continue
 		}
 		crowded = true
@@ -63,28 +73,61 @@ func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64
 	case late:
 		owed = min(kept, 1)
 	}
-	return slots, owed
+	return slots, owed, crowded
 }
 
-// nextInQueue returns the node that is furthest behind, if there is a free slot for it; else 0.
-func (pool *keyPool) nextInQueue(now time.Duration, reported *leaseholder, budget float64) NodeID {
+// offerSlot leases a free slot to the node that is furthest behind, by a second answer to its last report: to ask for a
+// new one would leave the slot unused for another round trip. node is 0 if there is no slot, or nobody waits for it. A node
+// that has not reported since heardSince may be dead, and gets none.
+func (pool *keyPool) offerSlot(k Key, budget float64, heardSince time.Duration) (node NodeID, g wire.Grant) {
 	if budget-pool.leasedRate < 1 {
-		return 0
+		return 0, g
 	}
 	var next *leaseholder
 	for i := range pool.holders {
 		other := &pool.holders[i]
-		if other != reported && other.leased && !other.recalled && now-other.reportedAt > minRecallGap &&
-			pool.partOf(other, budget)-other.rate >= 1 && (next == nil || other.tokens > next.tokens) {
+		if other.reportedAt >= heardSince && pool.missing(other, budget) >= 1 && (next == nil || other.tokens > next.tokens) {
 			next = other
 		}
 	}
 	if next == nil {
-		return 0
+		return 0, g
 	}
-	next.recalled = true
-	return next.node
+	next.rate++
+	pool.leasedRate++
+	return next.node, wire.Grant{
+		Key: uint64(k), Seq: next.seq, Count: next.charged, Rate: next.rate,
+		Saturated: next.rate < float64(next.demand), Crowded: pool.demand > budget,
+	}
 }
 
-// minRecallGap is the time after a report in which a node ignores that another one is asked for.
-const minRecallGap = 10 * time.Millisecond
+// offerSlots leases the free slots of a queue to nodes at which requests wait, after a report on k was answered.
+func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
+	pool := e.homes.byKey[k]
+	if pool == nil || !pool.limit.queues() || now < pool.recovery().oldLeasesUntil {
+		return
+	}
+	mesh := e.homes.meshState(now, k)
+	budget := pool.budget(&mesh)
+	for {
+		node, g := pool.offerSlot(k, budget, now-idlePeriods*members.period)
+		if node == 0 {
+			return
+		}
+		if node != e.self.id {
+			e.outbox.queueGrant(replyUrgent, recipient{node, k}, g)
+		} else if en := e.table.find(k); en != nil {
+			e.applyGrant(now, en, e.self, g, members)
+		}
+	}
+}
+
+// takeOffer takes the slots of a second answer to the last report: see offerSlot. It reports whether g is one. The answers
+// may come in any order, since the home takes no slot back before the next report.
+func (e *entry) takeOffer(homeNode *peer, g *wire.Grant) bool {
+	if e.slots == nil || !e.isLeased || g.Seq != e.seq || g.Seq != e.ackSeq || homeNode != e.homeNode || int64(g.Rate) <= e.slots.leased {
+		return false
+	}
+	e.slots.leased, e.rate, e.saturated, e.slots.crowded = int64(g.Rate), float32(g.Rate), g.Saturated, g.Crowded
+	return true
+}

@@ -2,8 +2,11 @@ package quota_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/quota"
 )
@@ -18,6 +21,11 @@ type crowd struct {
 	ask  quota.Ask
 	task time.Duration // that a request takes
 
+	pause    time.Duration // between a response and the next request of its client
+	requests int           // of each client; 0 = no end
+	balanced bool          // each request goes to a random node
+	lastEnd  time.Duration
+
 	now, most int   // requests in progress
 	served    []int // by node
 	refused   int
@@ -29,6 +37,8 @@ type client struct {
 	ticket  quota.Ticket // of a waiting request; 0 = it is in progress
 	since   time.Duration
 	endedAt time.Duration
+	sent    int
+	nextAt  time.Duration // when it sends the next request, if it has none; 0 = it has one
 }
 
 // run lets clients[i] clients send requests to node i for d.
@@ -46,12 +56,16 @@ func (c *crowd) run(d time.Duration, clients ...int) {
 		c.step()
 		for _, cl := range all {
 			switch answer, ok := c.answer(cl.node, cl.ticket); {
+			case cl.nextAt != 0:
 			case cl.ticket == 0 && c.mesh.now >= cl.endedAt:
 				c.now--
 				c.release(cl.node, c.ask)
-				c.next(cl)
+				c.lastEnd, cl.nextAt = c.mesh.now, c.mesh.now+c.pause
 			case cl.ticket != 0 && ok:
 				c.decided(cl, answer.Verdict)
+			}
+			if cl.nextAt == c.mesh.now && cl.sent != c.requests {
+				c.next(cl)
 			}
 		}
 	}
@@ -63,7 +77,10 @@ func (c *crowd) run(d time.Duration, clients ...int) {
 }
 
 func (c *crowd) next(cl *client) {
-	cl.since = c.mesh.now
+	cl.since, cl.nextAt = c.mesh.now, 0
+	if cl.sent++; c.balanced {
+		cl.node = c.rng.IntN(len(c.engines))
+	}
 	d := c.take(cl.node, c.ask)
 	if cl.ticket = d.Ticket; d.Verdict != quota.Wait {
 		c.decided(cl, d.Verdict)
@@ -124,6 +141,52 @@ func TestRequestsQueueForAConcurrencyLimit(t *testing.T) {
 			}
 		})
 	}
+}
+
+// With a client or none at each node, slots have to move all the time.
+func TestSlotsOfAQueueGoWhereRequestsWait(t *testing.T) {
+	t.Parallel()
+	const clients, requests, slots, task = 60, 20, 10, 20 * ms
+	for _, nodes := range []int{3, 10, 65} {
+		for _, balanced := range []bool{false, true} {
+			l := queue(slots)
+			c := crowd{mesh: newMesh(t, nodes, l), ask: ask(l, "all"), task: task, served: make([]int, nodes), pause: ms, requests: requests, balanced: balanced}
+			c.delay = func(*rand.Rand) time.Duration { return ms }
+			at := make([]int, nodes)
+			for i := range clients {
+				at[i%nodes]++
+			}
+			began, served := c.mesh.now, 0
+			c.run(4*time.Second, at...)
+			for _, n := range c.served {
+				served += n
+			}
+			part := (time.Duration(served) * task / slots).Seconds() / (c.lastEnd - began).Seconds()
+			t.Logf("%d nodes, balanced %v: %.2f of the possible rate, longest wait %v", nodes, balanced, part, c.longest)
+			if c.most > slots || served != clients*requests || part < .8 {
+				t.Errorf("%d at once, %d served; want %d, %d and 0.8 of the rate", c.most, served, slots, clients*requests)
+			}
+		}
+	}
+}
+
+func TestAQueueKeepsItsLimitWhateverIsLostOrLate(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(rt *rapid.T) {
+		l := queue(rapid.Int64Range(1, 12).Draw(rt, "slots"))
+		l.Isolated = 0 // else a node without answers may use slots besides
+		clients := rapid.SliceOfN(rapid.IntRange(0, 5), 2, 8).Draw(rt, "clients")
+		c := crowd{
+			mesh: newMesh(t, len(clients), l), ask: ask(l, "all"), served: make([]int, len(clients)), balanced: rapid.Bool().Draw(rt, "balanced"),
+			task: time.Duration(rapid.IntRange(1, 60).Draw(rt, "task")) * ms, pause: time.Duration(rapid.IntRange(0, 20).Draw(rt, "pause")) * ms,
+		}
+		longest := rapid.IntRange(1, 150).Draw(rt, "delay")
+		c.delay = func(r *rand.Rand) time.Duration { return time.Duration(1+r.IntN(longest)) * ms }
+		c.loss = rapid.SampledFrom([]float64{0, 0.2}).Draw(rt, "loss")
+		if c.run(2*time.Second, clients...); c.most > int(l.Slots) || c.refused > 0 {
+			rt.Errorf("%d at once of %d, %d refused", c.most, l.Slots, c.refused)
+		}
+	})
 }
 
 func TestTheQueueOfANodeAlone(t *testing.T) {

@@ -47,6 +47,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 					u = replyUrgent
 				}
 				e.outbox.queueGrant(u, recipient{from.id, Key(g.Key)}, g)
+				e.offerSlots(now, Key(g.Key), members)
 			}
 		case wire.KindLease, wire.KindReleased:
 			if en := e.table.find(Key(m.Grant.Key)); en != nil {
@@ -76,17 +77,20 @@ func (e *Engine) recall(now time.Duration, node NodeID, k Key) {
 func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Grant, members *membership) {
 	en.mu.Lock()
 	defer en.mu.Unlock()
-	if en.evicted || !en.applyGrant(now, from, g, members) {
+	switch {
+	case en.evicted:
 		return
-	}
-	if from != e.self {
+	case en.takeOffer(from, &g):
+	case !en.applyGrant(now, from, g, members):
+		return
+	case from != e.self:
 		from.unanswered = 0
 		trip := now - sentAt(g.Seq)
 		from.sample(trip)
 		e.roundTrips.sample(trip)
 	}
 	e.serveWaiting(now, en, members)
-	if en.reportDue {
+	if en.giveSpareBack(now); en.reportDue {
 		e.outbox.queueReport(en)
 	}
 }

@@ -16,6 +16,7 @@ type slotLease struct {
 	peak   int64 // highest used since the last report
 	denied int64 // slots denied since the last report
 	owed   int64 // slots of the lease that other nodes wait for: see divideQueue
+	spareSlots
 
 	// A late answer must not bring back slots that the home has leased to another node. For
 	// example, a node reports that it wants 10 slots, and then that it wants 2. If the first
@@ -52,16 +53,21 @@ func (s *slotLease) take(cost int64) {
 }
 
 // runningLow reports whether more slots will be needed soon.
-func (s *slotLease) runningLow(e *entry) bool { return !e.saturated && s.used*4 > s.leased*3 }
+func (s *slotLease) runningLow(e *entry) bool {
+	return !e.saturated && !s.crowded && s.used*4 > s.leased*3
+}
 
 // fillReport fills in what is used and wanted: the peak, a quarter more while requests
-// arrive, and what was denied.
+// arrive, and what was denied. While others queue, it is only what is needed now.
 func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	want := s.peak + e.waitingCost() + s.denied
+	if s.crowded {
+		want = s.used + e.waitingCost()
+	}
 	if e.limit.queues() {
 		r.Demand = float64(want)
 	}
-	if e.demand.rate > 0 {
+	if e.demand.rate > 0 && !s.crowded {
 		want += max(1, s.peak/4)
 	}
 	want = min(want, e.limit.Slots)
@@ -79,7 +85,7 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 }
 
 func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
-	s.leased, s.owed = int64(g.Rate), max(0, int64(-g.Tokens))
+	s.leased, s.owed, s.crowded = int64(g.Rate), max(0, int64(-g.Tokens)), g.Crowded
 	switch {
 	case g.Seq == e.seq: // no later report is unanswered
 		s.minWanted, s.prevMinWanted, s.minWantedFrom = math.MaxInt64, math.MaxInt64, e.seq+1
@@ -120,11 +126,11 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	if now < pool.recovery().oldLeasesUntil { // slots of the former home's leases may be in use
 		want = min(want, max(r.Claim, math.Floor(budget/float64(mesh.known))))
 	}
-	owed := 0.0
+	owed, crowded := 0.0, false
 	switch {
 	case pool.limit.queues():
 		pool.updateLead(holder, had, passed, budget)
-		holder.rate, owed = pool.divideQueue(holder, want, kept, budget)
+		holder.rate, owed, crowded = pool.divideQueue(holder, want, kept, budget)
 	case pool.demand > budget: // not enough for all: each gets its share at most
 		want = min(want, math.Ceil(max(budget, 0)*want/pool.demand))
 		fallthrough
@@ -135,13 +141,10 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	g = wire.Grant{
 		Key: r.Key, Seq: r.Seq, Count: r.Count, Rate: holder.rate, Tokens: -owed,
 		Level:     min(max(0, 1-pool.leasedRate/float64(pool.limit.Slots)), 1),
-		Saturated: holder.rate < wanted,
+		Saturated: holder.rate < wanted, Crowded: crowded,
 	}
 	if g.Saturated && r.Starving {
 		recall = pool.recallCandidate(now, holder, budget)
-	}
-	if recall == 0 && pool.limit.queues() {
-		recall = pool.nextInQueue(now, holder, budget)
 	}
 	return g, recall, true
 }

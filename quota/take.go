@@ -77,8 +77,12 @@ func (e *Engine) Release(asks []Ask) (flush bool) {
 			if en.waitlist != nil && !en.limit.queues() || en.slots.owed > 0 {
 				en.reportDue = true
 			}
-			e.wake(en) // Poll then gives the slots to waiting requests, and reports
-			flush = flush || en.reportDue || en.waitlist != nil
+			if en.slots.hasEnded = en.slots.crowded; en.slots.hasEnded {
+				e.table.wake(en)
+			} else {
+				e.wake(en) // Poll then gives the slots to waiting requests, and reports
+			}
+			flush = flush || en.reportDue || en.waitlist != nil || en.slots.hasEnded
 		}
 		en.mu.Unlock()
 	}

@@ -75,7 +75,7 @@ const (
 
 	kindMask     = 0x0f
 	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated
-	flagClaim    = 0x20
+	flagClaim    = 0x20 // in LEASE: crowded
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
 )
@@ -111,6 +111,10 @@ type Grant struct {
 	// period. With a rate, demand exceeds the limit, and the node got over 80 % of what it
 	// should. With slots, it got fewer than it wants.
 	Saturated bool
+
+	// Crowded means that requests queue for these slots at other nodes: the node gives back at
+	// once what it does not use.
+	Crowded bool
 }
 
 // A Handover is the message HANDOVER: how many tokens are missing from a key's pool. A
@@ -177,6 +181,9 @@ func (g *Grant) Append(b []byte) []byte {
 	}
 	if g.Saturated {
 		k |= flagStarving
+	}
+	if g.Crowded {
+		k |= flagClaim
 	}
 	b = binary.LittleEndian.AppendUint64(append(b, k), g.Key)
 	b = appendCount(b, g.Seq, maxSeq)
@@ -284,7 +291,7 @@ func (d *decoder) report(k byte, key uint64) Report {
 }
 
 func (d *decoder) grant(k byte, key uint64) Grant {
-	g := Grant{Key: key, Saturated: k&flagStarving != 0, Released: k&kindMask == byte(KindReleased)}
+	g := Grant{Key: key, Saturated: k&flagStarving != 0, Crowded: k&flagClaim != 0, Released: k&kindMask == byte(KindReleased)}
 	g.Seq = d.uvarint(maxSeq)
 	g.Count = d.uvarint(2 * maxSeq)
 	if g.Released {

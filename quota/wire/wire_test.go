@@ -56,7 +56,7 @@ func TestGrantsAreRoundedDown(t *testing.T) {
 			Key: 5, Seq: 9, Count: rapid.Int64Range(0, maxSeq).Draw(rt, "count"),
 			Tokens: rapid.Float64Range(-1e6, 1e6).Draw(rt, "tokens"), Rate: rapid.Float64Range(0, 1e6).Draw(rt, "rate"),
 			Deny: time.Duration(rapid.Int64Range(0, int64(time.Minute)).Draw(rt, "deny")), Level: rapid.Float64Range(0, 1).Draw(rt, "level"),
-			Saturated: rapid.Bool().Draw(rt, "saturated"),
+			Saturated: rapid.Bool().Draw(rt, "saturated"), Crowded: rapid.Bool().Draw(rt, "crowded"),
 		}
 		_, msgs, _, err := Decode(want.Append(Header{1, 1}.Append(nil)), nil)
 		if err != nil || len(msgs) != 1 {
@@ -66,7 +66,7 @@ func TestGrantsAreRoundedDown(t *testing.T) {
 		const milli = 0.001 + 2e-9
 		if got.Tokens > want.Tokens+1e-8 || got.Tokens < want.Tokens-milli || got.Rate > want.Rate+1e-8 || got.Rate < want.Rate-milli ||
 			got.Deny < want.Deny || got.Deny > want.Deny+time.Millisecond || got.Level > want.Level || got.Level < want.Level-1./255-1e-9 ||
-			got.Count != want.Count || got.Saturated != want.Saturated {
+			got.Count != want.Count || got.Saturated != want.Saturated || got.Crowded != want.Crowded {
 			rt.Errorf("%+v, want %+v", got, want)
 		}
 	})
