@@ -62,8 +62,8 @@ func (c onDemandCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (g *gateway) nodesForStarter() (all []ondemand.Node) {
-	for _, m := range g.mesh.Members() {
-		if m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
+	for _, info := range g.members.all() {
+		if m := &info.member; m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
 			all = append(all, ondemand.Node{Name: m.Name, Alive: m.Status == api.MemberAlive})
 		}
 	}

@@ -79,7 +79,7 @@ func (s *Starter) ServeStart(request []byte) ([]byte, error) {
 	if q.Final {
 		a, err = s.want(q.Upstream)
 	} else {
-		ctx, cancel := context.WithTimeout(context.Background(), askTimeout*3/4)
+		ctx, cancel := context.WithTimeout(context.Background(), recheckTimeout)
 		defer cancel()
 		a, err = s.askFirst(ctx, question{Upstream: q.Upstream, Final: true})
 	}

@@ -17,7 +17,8 @@ import (
 
 // mesh has nodes that share an upstream. Those in dead don't answer, and others don't know yet.
 type mesh struct {
-	table *routetable.Table
+	table  *routetable.Table
+	silent bool // dead nodes don't even refuse connections
 
 	mu     sync.Mutex
 	nodes  map[string]*Starter
@@ -65,8 +66,11 @@ func (m *mesh) isDead(name string) bool {
 	return m.dead[name]
 }
 
-func (m *mesh) call(_ context.Context, node, service string, request []byte) ([]byte, error) {
+func (m *mesh) call(ctx context.Context, node, service string, request []byte) ([]byte, error) {
 	switch {
+	case m.isDead(node) && m.silent:
+		<-ctx.Done()
+		return nil, ctx.Err()
 	case m.isDead(node):
 		return nil, errors.New("connection refused")
 	case service == StartService:
@@ -169,24 +173,32 @@ func TestOneNodeStartsAnUpstream(t *testing.T) {
 	}
 }
 
+// unused is the data plane of a node at which no requests wait.
+type unused struct{ Upstreams }
+
+func (unused) Wanted() []string { return nil }
+
 func TestTheNextNodeTakesOverWhenOneDiesDuringItsCall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t, 3)
-		m.takes = 20 * time.Second
-		nodes := order(m.nodes["n0"].aliveNodes(), "u")
-		m.run(t, func() {
-			m.set(func() { m.wanted = true })
-			time.Sleep(600 * time.Millisecond)
-			m.set(func() { m.dead[nodes[0]] = true })
-			time.Sleep(4 * time.Second)
-			m.set(func() {
-				if len(m.calls) != 2 || m.calls[1] != nodes[1]+" up" {
-					t.Errorf("called %v", m.calls)
-				}
-				m.wanted = false
+	for _, silent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMesh(t, 3)
+			m.takes, m.silent = 20*time.Second, silent
+			nodes := order(m.nodes["n0"].aliveNodes(), "u")
+			m.nodes[nodes[1]].cfg.Upstreams = unused{m} // so it has to be asked, which takes longest
+			m.run(t, func() {
+				m.set(func() { m.wanted = true })
+				time.Sleep(lookInterval + time.Millisecond)
+				m.set(func() { m.dead[nodes[0]] = true })
+				time.Sleep(4 * time.Second)
+				m.set(func() {
+					if len(m.calls) != 2 || m.calls[1] != nodes[1]+" up" {
+						t.Errorf("silent %v: called %v", silent, m.calls)
+					}
+					m.wanted = false
+				})
 			})
 		})
-	})
+	}
 }
 
 func TestAFailedStartIsTriedAgainAndSaysWhy(t *testing.T) {

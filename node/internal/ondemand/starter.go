@@ -19,8 +19,11 @@ const (
 
 const (
 	lookInterval = 100 * time.Millisecond
-	callTimeout  = time.Minute     // of the URLs: they may answer only when all is done
-	askTimeout   = 2 * time.Second // of another node
+	callTimeout  = time.Minute // of the URLs: they may answer only when all is done
+
+	// With askInterval these two are how long it takes until the next node calls, if the first has gone silent: 4 s at most.
+	askTimeout     = 1750 * time.Millisecond // of another node
+	recheckTimeout = time.Second             // of the nodes that the asking one could not reach
 )
 
 // Config is what a Starter needs. All fields are required.
@@ -88,10 +91,11 @@ func (s *Starter) Run(ctx context.Context) {
 	})
 	all.Go(func() {
 		loop.Every(ctx, time.Second, func(now time.Time) {
-			s.noteFailed(now)
-			for _, service := range s.cfg.Table().Services() {
-				if d := service.OnDemand; d != nil && d.Stop != "" && s.mayStop(now, service.Name, d.Idle) {
-					all.Go(func() { s.stop(ctx, service.Name, d) })
+			stoppable := s.stoppable()
+			s.noteFailed(now, len(stoppable) > 0)
+			for _, service := range stoppable {
+				if s.mayStop(now, service.Name, service.OnDemand.Idle) {
+					all.Go(func() { s.stop(ctx, service.Name, service.OnDemand) })
 				}
 			}
 		})

@@ -10,6 +10,16 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// stoppable returns the upstreams that are stopped when nobody uses them.
+func (s *Starter) stoppable() (all []*routetable.Service) {
+	for _, service := range s.cfg.Table().Services() {
+		if d := service.OnDemand; d != nil && d.Stop != "" {
+			all = append(all, service)
+		}
+	}
+	return all
+}
+
 // mayStop reports whether this node is responsible for an upstream, and it is time to find out if anybody uses it.
 func (s *Starter) mayStop(now time.Time, upstream string, idle time.Duration) bool {
 	s.mu.Lock()
@@ -86,9 +96,13 @@ func (s *Starter) isLost(node string) bool {
 	return known && time.Since(since) > mayReturn
 }
 
-// noteFailed notes which nodes have failed, and since when.
-func (s *Starter) noteFailed(now time.Time) {
-	nodes := s.cfg.Nodes()
+// noteFailed notes which nodes have failed, and since when. Unless that matters it forgets them, since there may be
+// thousands to look at.
+func (s *Starter) noteFailed(now time.Time, matters bool) {
+	var nodes []Node
+	if matters {
+		nodes = s.cfg.Nodes()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range nodes {
