@@ -78,11 +78,15 @@ func (m *talliedMesh) run(d time.Duration) {
 			m.send(n, answer, sender)
 		}
 		delete(m.onWay, m.now)
-		for _, n := range m.nodes {
-			message, to := n.tally.Next(m.now, m.rng.IntN)
-			for _, name := range to {
-				m.send(n, message, name)
-			}
+		m.sendDue()
+	}
+}
+
+func (m *talliedMesh) sendDue() {
+	for _, n := range m.nodes {
+		message, to := n.tally.Next(m.now, m.rng.IntN)
+		for _, name := range to {
+			m.send(n, message, name)
 		}
 	}
 }
