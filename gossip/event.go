@@ -18,19 +18,25 @@ func (q *eventQueue) HandleEvent(e serf.Event) {
 	}
 }
 
+// refreshInterval is how often the member list is rebuilt although no status has changed. That notes when peers were
+// last seen, and takes milliseconds in a large mesh.
+const refreshInterval = 20 * time.Second
+
 // eventLoop processes Serf's events until ctx ends. It reads the member list once for a
-// burst of events, and also every second: Serf sends no event when it marks a member as
-// leaving or takes that back.
+// burst of events, and also looks at it every second: Serf sends no event when it marks a
+// member as leaving or takes that back.
 func (m *membership) eventLoop(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+	var refreshed time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-			if s := m.serf.Load(); s != nil {
+		case now := <-tick.C:
+			if s := m.serf.Load(); s != nil && (now.Sub(refreshed) >= refreshInterval || !m.list.Load().hasStatusesOf(s.serf().Members())) {
 				m.refresh(s)
+				refreshed = now
 			}
 		case e := <-m.events:
 			burst := []serf.Event{e}

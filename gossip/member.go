@@ -134,6 +134,16 @@ func (l *memberList) isolated(now time.Time) bool {
 	return 2*alive < alive+failed
 }
 
+// hasStatusesOf reports whether the list has these members and no others, each with the same status.
+func (l *memberList) hasStatusesOf(members []serf.Member) bool {
+	for i := range members {
+		if l.byName[members[i].Name].Status != members[i].Status.String() {
+			return false
+		}
+	}
+	return len(members) == len(l.members)
+}
+
 // lacksPeerOf reports whether a live peer of the old list is gone or elsewhere.
 func (l *memberList) lacksPeerOf(old *memberList) bool {
 	return slices.ContainsFunc(old.peers, func(p memberlist.Address) bool {
@@ -229,8 +239,10 @@ func (m *membership) randomPeers(k int) []memberlist.Address {
 	peers := m.peers()
 	k = min(k, len(peers))
 	picked := make([]memberlist.Address, 0, k)
-	for _, i := range rand.Perm(len(peers))[:k] {
-		picked = append(picked, peers[i])
+	for len(picked) < k { // k is small, and there may be thousands to draw from
+		if peer := peers[rand.IntN(len(peers))]; !slices.Contains(picked, peer) {
+			picked = append(picked, peer)
+		}
 	}
 	return picked
 }

@@ -19,7 +19,7 @@ import (
 const (
 	healthInterval = 100 * time.Millisecond // how often the reports of other nodes are applied
 	loadInterval   = time.Second            // how often this node sends its spare capacity and a heartbeat
-	rttInterval    = 5 * time.Second        // how often round-trip times are read again; they change all the time
+	rttInterval    = 5 * time.Second        // how often round-trip times are read again, at most; they change all the time
 )
 
 // healthExchange publishes the endpoint health and spare capacity of this node, and passes
@@ -40,6 +40,9 @@ type healthExchange struct {
 	understood int       // see the function understood
 	living     int       // nodes, this one included
 
+	requests uint64    // received until usedAt
+	usedAt   time.Time // when one was last seen
+
 	reporting failover.Reporting
 	loads     failover.LoadSender
 	breakers  failover.OpenBreakers
@@ -58,10 +61,14 @@ func (x *healthExchange) run(ctx context.Context) {
 		if changed := x.updateMesh(now); changed {
 			x.plane.SetMesh(x.known)
 		}
+		due := now.Sub(reported) >= loadInterval
+		if !due && x.isIdle(now) {
+			return
+		}
 		if x.health.SetVerdicts(x.verdicts(now)) {
 			x.mesh.Push(healthState)
 		}
-		if now.Sub(reported) >= loadInterval {
+		if due {
 			reported = now
 			x.reportLoads(now)
 			if x.plane.Checks() && x.understood < roster.HeartbeatDatagrams {
@@ -71,6 +78,18 @@ func (x *healthExchange) run(ctx context.Context) {
 		x.sendHeartbeats(now)
 		x.askWorkloads(now)
 	})
+}
+
+// idleAfter is how long after the last request its mirrors and probes may still change the state of an endpoint.
+const idleAfter = 10 * time.Second
+
+// isIdle reports whether this node hardly learns anything about endpoints, since it neither has requests nor checks any.
+// Then it is enough to look at all of them once a second; there may be thousands.
+func (x *healthExchange) isIdle(now time.Time) bool {
+	if load := x.plane.Load(); load.Inflight > 0 || load.Requests != x.requests {
+		x.requests, x.usedAt = load.Requests, now
+	}
+	return now.Sub(x.usedAt) >= idleAfter && !x.plane.Checks()
 }
 
 // sendHeartbeats sends one to each node that checks the same endpoints and has to hear from this one now.
@@ -100,7 +119,7 @@ func (x *healthExchange) offeredCapacity() []failover.Load {
 // updateMesh makes a new snapshot of the live nodes if anything has changed, and returns whether it did.
 func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 	of := [...]uint64{x.members.mesh.Revision(), x.members.roster.Revision(), x.health.Revision()} // before the rest is read, so that no change is missed
-	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < rttInterval && maps.Equal(x.known.Trials, x.trials()) {
+	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) {
 		return false
 	}
 	x.known, x.knownAt, x.knownOf = x.meshSnapshot(), now, of

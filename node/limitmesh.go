@@ -16,8 +16,9 @@ import (
 type limitMesh struct{ *gateway }
 
 // Members returns the nodes that can be homes of keys, and those that could.
-func (g limitMesh) Members() []limits.Member {
-	members := g.members.all()
+func (g limitMesh) Members() []limits.Member { return g.members.now().forLimits() }
+
+func limitMembers(members []memberInfo) []limits.Member {
 	all := make([]limits.Member, 0, len(members))
 	for _, v := range members {
 		if !v.member.Node || v.report.ID == "" {

@@ -53,20 +53,51 @@ func (m *meter) measure(now time.Time, cpu time.Duration, requests uint64, infli
 func (g *gateway) reportLoad(ctx context.Context) {
 	var m meter
 	var o overload
-	var last time.Time
+	var pace reportPace
+	var compared *membersAt
 	loop.Every(ctx, 200*time.Millisecond, func(now time.Time) {
 		l := g.plane.Load()
 		load := m.measure(now, machine.CPUTime(), l.Requests, l.Inflight)
 		g.report.load.Store(&load)
 		g.shed(&o, o.observe(now, m.used, g.live.Load().ShedCPU, l.Arrived))
-		g.drift.Update(now, g.members.servedTables())
+		if members := g.members.now(); members != compared {
+			g.drift.Update(now, members.served)
+			compared = members
+		}
 		g.applyRotationRequests()
-		pause := max(time.Second, time.Duration(len(g.members.roster.Nodes()))*50*time.Millisecond)
-		if now.Sub(last) >= pause && g.report.isOutdated() {
+		nodes := len(g.members.roster.Nodes())
+		if pace.isDue(now, g.report.isOutdated(), nodes, g.members.isLarge(nodes) && g.report.differsLittle()) {
 			g.report.update()
-			last = now
 		}
 	})
+}
+
+// reportPace decides when a node sends its report again.
+type reportPace struct {
+	sent     time.Time
+	accurate time.Time // when the report was last not outdated
+}
+
+// isDue reports whether to send the report now. Each goes to all nodes, so one that can wait is sent only once it has been
+// outdated for ten pauses: else a few requests at each of many nodes would keep gossip full.
+func (p *reportPace) isDue(now time.Time, outdated bool, nodes int, canWait bool) bool {
+	pause := max(time.Second, time.Duration(nodes)*50*time.Millisecond)
+	due := outdated && now.Sub(p.sent) >= pause && (!canWait || now.Sub(p.accurate) >= 10*pause)
+	if due {
+		p.sent = now
+	}
+	if due || !outdated {
+		p.accurate = now
+	}
+	return due
+}
+
+// differsLittle reports whether two loads differ in no more than some dozen requests.
+func differsLittle(sent, now roster.Load) bool {
+	const few = 50
+	near := math.Abs(sent.RequestsPerSecond-now.RequestsPerSecond) <= few && math.Abs(float64(sent.Inflight-now.Inflight)) <= few
+	sent.RequestsPerSecond, sent.Inflight = now.RequestsPerSecond, now.Inflight
+	return near && !worthSending(sent, now)
 }
 
 // worthSending reports whether a load differs enough from the last reported one. This keeps

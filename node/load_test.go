@@ -26,3 +26,23 @@ func TestLoadIsSmoothedOverASecond(t *testing.T) {
 		t.Error("a hundred requests a second are not")
 	}
 }
+
+func TestALargeMeshHearsOfAFewRequestsOnlyIfTheyLast(t *testing.T) {
+	for _, tt := range []struct {
+		load  roster.Load
+		after time.Duration
+	}{
+		{roster.Load{RequestsPerSecond: 20}, 50 * time.Second},
+		{roster.Load{RequestsPerSecond: 200}, time.Second},
+		{roster.Load{RequestsPerSecond: 20, CPU: 0.5}, time.Second},
+	} {
+		var pace reportPace
+		began, after := time.Now(), time.Duration(0)
+		for outdated := false; !pace.isDue(began.Add(after), outdated, 100, differsLittle(roster.Load{}, tt.load)); outdated = true {
+			after += time.Second
+		}
+		if after != tt.after {
+			t.Errorf("%+v is reported after %v, want %v", tt.load, after, tt.after)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/drift"
+	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -61,6 +63,8 @@ type membersAt struct {
 	of     [2]uint64 // revisions of what it was made of
 	all    []memberInfo
 	served []drift.ServedTable
+
+	forLimits func() []limits.Member // the same list at each call
 }
 
 // isLarge reports whether a mesh with so many live nodes is large. There a few reporters of each region know what only
@@ -77,13 +81,13 @@ type memberInfo struct {
 func (m memberInfo) alive() bool { return m.member.Status == api.MemberAlive }
 
 // all returns all members by name, this node included. The result is shared and must not be modified. Round-trip times
-// may be a second old.
+// may be as old as rttAge.
 func (m members) all() []memberInfo { return m.now().all }
 
 // now returns all members. It makes the result anew only after a change.
 func (m members) now() *membersAt {
 	now, of := time.Now(), [...]uint64{m.mesh.Revision(), m.roster.Revision()} // before the rest is read, so that no change is missed
-	if last := m.last.Load(); last != nil && last.of == of && now.Sub(last.at) < time.Second {
+	if last := m.last.Load(); last != nil && last.of == of && now.Sub(last.at) < rttAge(len(last.all)) {
 		return last
 	}
 	known, noReport := m.mesh.Members(), new(roster.Node)
@@ -92,8 +96,15 @@ func (m members) now() *membersAt {
 		next.all[i] = memberInfo{member: member, report: cmp.Or(m.roster.Find(member.Name), noReport)}
 	}
 	next.served = servedTables(next.all)
+	next.forLimits = sync.OnceValue(func() []limits.Member { return limitMembers(next.all) })
 	m.last.Store(next)
 	return next
+}
+
+// rttAge returns how old round-trip times may be in a mesh of so many members. A node probes about one of them a second,
+// so in a large mesh the times change slowly.
+func rttAge(members int) time.Duration {
+	return max(time.Second, time.Duration(members)*20*time.Millisecond)
 }
 
 // understood returns in which ways all live nodes can get reports: see roster.Node.Reports.

@@ -82,7 +82,19 @@ func onlyTableChanged(sent, now roster.Node) bool {
 func (r *selfReport) isOutdated() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return worthSending(r.sent.Load, *r.load.Load()) || !r.roster.HasSelf() || r.sent.Routes.Version != r.routes().Version && !r.tallied()
+	return worthSending(r.sent.Load, *r.load.Load()) || r.isMissed()
+}
+
+// differsLittle reports whether the last report is right but for a few requests.
+func (r *selfReport) differsLittle() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return differsLittle(r.sent.Load, *r.load.Load()) && !r.isMissed()
+}
+
+// isMissed reports whether other nodes lack the report, or the table in it. The caller holds r.mu.
+func (r *selfReport) isMissed() bool {
+	return !r.roster.HasSelf() || r.sent.Routes.Version != r.routes().Version && !r.tallied()
 }
 
 func (r *selfReport) setPhase(p roster.Phase) {

@@ -46,6 +46,7 @@ type Limiter struct {
 
 // Mesh is what a Limiter needs of the mesh.
 type Mesh interface {
+	// Members returns a list that the Limiter keeps and does not modify.
 	Members() []Member
 	// Send sends a datagram to the Limiter of another node. It may get lost.
 	Send(member string, data []byte)

@@ -95,11 +95,16 @@ func (l *Limiter) refreshMembers(prober *prober) {
 	all, silent := l.mesh.Members(), l.engine.Silent()
 	var doubtful []string
 	for i := range all {
-		if m := &all[i]; m.State == quota.Failed || m.State == quota.Alive && slices.Contains(silent, m.ID) {
-			doubtful = append(doubtful, m.Addr)
-			if m.Refused = prober.isClosed(m.Addr); m.Refused {
-				m.State = quota.Failed // some seconds before the mesh agrees on it
-			}
+		if m := &all[i]; m.State != quota.Failed && (m.State != quota.Alive || !slices.Contains(silent, m.ID)) {
+			continue
+		}
+		if doubtful == nil {
+			all = slices.Clone(all) // it is shared
+		}
+		m := &all[i]
+		doubtful = append(doubtful, m.Addr)
+		if m.Refused = prober.isClosed(m.Addr); m.Refused {
+			m.State = quota.Failed // some seconds before the mesh agrees on it
 		}
 	}
 	prober.watch(doubtful)
