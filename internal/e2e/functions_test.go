@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,6 +21,7 @@ type function struct {
 	addr      string        // of the service
 	scheduler string        // URL
 	takes     time.Duration // until it runs
+	hangs     atomic.Bool   // the next start lasts until its caller dies, and comes to nothing
 	starts    atomic.Int64
 	stops     atomic.Int64
 	now, most atomic.Int64 // requests in progress
@@ -39,8 +42,12 @@ func newFunction(t *testing.T) *function {
 	f := &function{t: t, addr: ln.Addr().String(), takes: 2 * time.Second}
 	ln.Close()
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /thumbs/up", func(http.ResponseWriter, *http.Request) {
+	mux.HandleFunc("POST /thumbs/up", func(_ http.ResponseWriter, r *http.Request) {
 		f.starts.Add(1)
+		if f.hangs.Swap(false) {
+			<-r.Context().Done()
+			return
+		}
 		time.Sleep(f.takes)
 		f.run()
 	})
@@ -89,7 +96,7 @@ func (f *function) stop() {
 	}
 }
 
-// ServeHTTP answers after 20 ms, and closes the connection so that nothing is left when the function stops.
+// ServeHTTP answers after 20 ms or the time in the query, and closes the connection so that nothing is left when the function stops.
 func (f *function) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Connection", "close")
 	if r.URL.Path == "/healthz" {
@@ -98,7 +105,8 @@ func (f *function) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n := f.now.Add(1)
 	for most := f.most.Load(); n > most && !f.most.CompareAndSwap(most, n); most = f.most.Load() {
 	}
-	time.Sleep(20 * time.Millisecond)
+	takes, _ := time.ParseDuration(r.URL.RawQuery)
+	time.Sleep(cmp.Or(takes, 20*time.Millisecond))
 	f.now.Add(-1)
 	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"path":%q}`, r.URL.Path)
@@ -148,29 +156,17 @@ func TestFunctionsStartQueueAndAreGathered(t *testing.T) {
 	_, routes, _ := strings.Cut(string(page), "```yaml\n")
 	routes, _, _ = strings.Cut(routes, "```")
 	routes = strings.NewReplacer("http://thumbs:8080", "http://"+f.addr, "http://scaler", f.scheduler, "idle: 10m", "idle: 3s", "concurrency: 100", "concurrency: 10").Replace(routes)
-	a := w.start("a", "--access-log", "off", "--routes", w.save("routes.yaml", []byte(routes)))
-	nodes := []*process{a, w.start("b", "--access-log", "off", "--join", a.listen.Gossip), w.start("c", "--access-log", "off", "--join", a.listen.Gossip)}
-	allSee(t, 10*time.Second, nodes...)
-	eventually(t, 10*time.Second, "all have the routes", func() error {
-		for _, p := range nodes {
-			if s, err := p.status(); err != nil || len(s.Upstreams) == 0 {
-				return fmt.Errorf("%s has none: %w", p.name, err)
-			}
-		}
-		return nil
-	})
+	nodes := w.functionMesh(3, routes)
+	a := nodes[0]
 
-	failures, last := crowd(500, 1, "/home", nodes...)
-	t.Logf("500 clients: %d starts, %d failed, the last response %v after the start", f.starts.Load(), len(failures), last.Sub(f.upAt))
+	failures, _ := crowd(500, 1, "/home", nodes...)
 	if f.starts.Load() != 1 || len(failures) > 0 {
 		t.Errorf("%d starts; failed: %.500q", f.starts.Load(), failures)
 	}
 
 	for _, at := range [][]*process{nodes, nodes[:1]} {
 		f.most.Store(0)
-		began := time.Now()
-		failures, last := crowd(60, 10, "/thumbs/a", at...)
-		t.Logf("60 clients at %d nodes: %d at once, %.0f %% of the possible rate", len(at), f.most.Load(), 100*600*.02/10/last.Sub(began).Seconds())
+		failures, _ := crowd(60, 10, "/thumbs/a", at...)
 		if f.most.Load() > 10 || len(failures) > 0 {
 			t.Errorf("%d at once; failed: %.500q", f.most.Load(), failures)
 		}
@@ -186,39 +182,124 @@ func TestFunctionsStartQueueAndAreGathered(t *testing.T) {
 		t.Errorf("status does not show that it is asleep:\n%s", out)
 	}
 
-	// The node that calls is killed meanwhile.
-	done := make(chan []string)
-	go func() {
-		failures, _ := crowd(90, 1, "/thumbs/a", nodes...)
-		done <- failures
-	}()
-	var caller *process
-	eventually(t, 10*time.Second, "the function is started again", func() error {
+	f.killCaller(90, nodes)
+}
+
+// functionMesh starts nodes, and waits until all know each other and have the routes.
+func (w *world) functionMesh(size int, routes string) []*process {
+	w.t.Helper()
+	nodes := []*process{w.start("n0", "--access-log", "off", "--profile", "lan", "--routes", w.save("routes.yaml", []byte(routes)))}
+	return w.growTo(size, "n", nodes)
+}
+
+// growTo adds nodes to those that run until they are so many. Their names begin with prefix.
+func (w *world) growTo(size int, prefix string, nodes []*process) []*process {
+	w.t.Helper()
+	for len(nodes) < size {
+		nodes = append(nodes, w.start(fmt.Sprint(prefix, len(nodes)), "--access-log", "off", "--profile", "lan", "--join", nodes[0].listen.Gossip))
+	}
+	allSee(w.t, 20*time.Second, nodes...)
+	eventually(w.t, 10*time.Second, "all have the routes", func() error {
 		for _, p := range nodes {
-			if f.starts.Load() == 2 && strings.Count(p.log.String(), "starting an upstream") > strings.Count(p.log.String(), "could not start") && isLastCaller(p, nodes) {
-				caller = p
+			if s, err := p.status(); err != nil || len(s.Upstreams) == 0 {
+				return fmt.Errorf("%s has none: %w", p.name, err)
+			}
+		}
+		return nil
+	})
+	return nodes
+}
+
+// callsOf returns how often each of the nodes has called the scheduler for a start.
+func callsOf(nodes []*process) (calls []int) {
+	for _, p := range nodes {
+		calls = append(calls, strings.Count(p.log.String(), "starting an upstream on demand"))
+	}
+	return calls
+}
+
+// callerSince returns the node that has called since callsOf returned before.
+func (f *function) callerSince(before []int, nodes []*process) (caller *process) {
+	f.t.Helper()
+	eventually(f.t, 10*time.Second, "a node calls", func() error {
+		for i, calls := range callsOf(nodes) {
+			if calls > before[i] {
+				caller = nodes[i]
 				return nil
 			}
 		}
-		return fmt.Errorf("%d starts", f.starts.Load())
+		return errors.New("none has")
 	})
-	caller.kill()
-	for _, failure := range <-done {
-		if !strings.HasPrefix(failure, caller.name+": ") {
-			t.Errorf("a request at a node that lives failed: %s", failure)
-		}
-	}
-	if n := f.starts.Load(); n != 3 {
-		t.Errorf("%d starts, want a third one by another node", n)
-	}
+	return caller
 }
 
-// isLastCaller reports whether no other node has started the function more often: the same one does as long as it lives.
-func isLastCaller(p *process, nodes []*process) bool {
-	for _, other := range nodes {
-		if strings.Count(other.log.String(), "starting an upstream") > strings.Count(p.log.String(), "starting an upstream") {
-			return false
+// killCaller lets clients ask for the function, which does not run, and kills the node that starts it during its call. It
+// returns how long it took until the next one called.
+func (f *function) killCaller(clients int, nodes []*process) time.Duration {
+	f.t.Helper()
+	f.hangs.Store(true)
+	starts, calls, done := f.starts.Load(), callsOf(nodes), make(chan []string)
+	go func() {
+		failures, _ := crowd(clients, 1, "/thumbs/a", nodes...)
+		done <- failures
+	}()
+	caller := f.callerSince(calls, nodes)
+	started := func(times int64) time.Duration {
+		return eventually(f.t, 4*time.Second, "the scheduler is called", func() error {
+			if n := f.starts.Load() - starts; n < times {
+				return fmt.Errorf("%d times", n)
+			}
+			return nil
+		})
+	}
+	started(1)
+	caller.kill()
+	took := started(2)
+	for _, failure := range <-done {
+		if !strings.HasPrefix(failure, caller.name+": ") {
+			f.t.Errorf("a request at a node that lives failed: %s", failure)
 		}
 	}
-	return true
+	if n := f.starts.Load() - starts; n != 2 {
+		f.t.Errorf("%d calls, want a second one by another node", n)
+	}
+	return took
+}
+
+func TestAFunctionThatDoesNotStartSaysWhy(t *testing.T) {
+	t.Parallel()
+	w, f := newWorld(t), newFunction(t)
+	a := w.start("a")
+	w.run("meshgw", "routes", "apply", "--admin", a.listen.Admin, w.save("routes.yaml", fmt.Appendf(nil, `
+upstreams:
+  - {name: unknown, endpoints: [{url: "http://%[1]s"}], on_demand: {start: "%[2]s/unknown/up", wait: 1s}}
+  - {name: guarded, endpoints: [{url: "http://%[1]s"}], on_demand: {start: "http://%[3]s/v1/drain", wait: 0s}}
+routes:
+  - {name: unknown, match: [{path: /unknown}], upstream: unknown}
+  - {name: guarded, match: [{path: /guarded}], upstream: guarded}
+  - {name: page, match: [{path: /page}], upstream: guarded, error_pages: [{on: [503], body: "<p>One moment</p>"}]}
+`, f.addr, f.scheduler, a.listen.Admin)))
+
+	for path, says := range map[string]string{
+		"/unknown": "did not start within 1s. The call that starts it failed: status 404",
+		"/guarded": "address not allowed",
+		"/page":    "<p>One moment</p>",
+	} {
+		eventually(t, 5*time.Second, path+" says "+says, func() error {
+			got, err := a.get(path)
+			if err == nil && (got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") == "" || !strings.Contains(got.body, says)) {
+				err = fmt.Errorf("got %+v", got)
+			}
+			return err
+		})
+	}
+	a.finds(t, 5*time.Second, "upstreams", []string{"a"}, "unknown", "status 404")
+	if out := w.run("meshgw", "status", "--admin", a.listen.Admin); !strings.Contains(out, "the call that starts it failed: status 404") {
+		t.Errorf("status does not show why it fails to start:\n%s", out)
+	}
+	for _, series := range []string{`meshgw_on_demand{state="failing",upstream="unknown"}`, `meshgw_on_demand_calls_total{call="start",result="failed",upstream="unknown"}`} {
+		if a.metric(series) == 0 {
+			t.Errorf("there is no %s", series)
+		}
+	}
 }
