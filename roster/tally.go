@@ -30,6 +30,7 @@ type Tally struct {
 
 	news  bool      // others have to know more than the last message said
 	moved bool      // this node serves another table since then
+	since time.Time // when it began to serve its table
 	next  time.Time // when a message is due, if there are news or nodes missing
 }
 
@@ -52,6 +53,7 @@ const (
 	directTallies = 16
 	tallyFanout   = 2
 	tallyRound    = 100 * time.Millisecond // between messages with news
+	quickEdit     = 500 * time.Millisecond // until all serve an edit, as a rule
 	askInterval   = time.Second            // between messages without news, while nodes are missing
 )
 
@@ -69,7 +71,7 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 		return
 	}
 	if table := nodes[t.self].Table; table != t.table {
-		t.table, t.news, t.moved, t.next = table, true, true, now
+		t.table, t.news, t.moved, t.since, t.next = table, true, true, now, now
 		if len(nodes)-1 > directTallies {
 			t.next = now.Add(tallyRound) // until then many others have the edit, too
 		}
@@ -94,7 +96,7 @@ func (t *Tally) Next(now time.Time, random func(n int) int) (message []byte, to 
 	if !t.asks {
 		fanout = others
 	}
-	t.next = now.Add(tallyRound)
+	t.next = now.Add(t.round(now))
 	if !t.news {
 		t.next = now.Add(askInterval)
 	}
@@ -103,6 +105,12 @@ func (t *Tally) Next(now time.Time, random func(n int) int) (message []byte, to 
 		to = append(to, t.nodes[(t.self+1+(first+i)%others)%len(t.nodes)].Name)
 	}
 	return t.encode(), to
+}
+
+// round returns the time between two messages with news. If nodes take long to serve an edit, news trickle in all the
+// while, so it grows once a quick edit would be through.
+func (t *Tally) round(now time.Time) time.Duration {
+	return min(max(tallyRound, (now.Sub(t.since)-quickEdit)/2), askInterval/2)
 }
 
 // Receive adds the tally of another node. It returns those nodes that are now known to serve another table than before.
@@ -135,7 +143,7 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 	}
 	t.serving.addAll(m.serving)
 	if len(changed) > 0 && len(t.nodes)-1 > directTallies && !t.news {
-		t.news, t.next = true, now.Add(tallyRound)
+		t.news, t.next = true, now.Add(t.round(now))
 	}
 	if m.asks && !m.serving.has(t.self) && !t.news { // then others may not have heard this node either
 		t.news, t.moved, t.next = true, true, now.Add(tallyRound)

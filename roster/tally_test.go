@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -139,6 +140,20 @@ func TestAllNodesLearnThatAllServeAnEdit(t *testing.T) {
 		if m.run(15 * time.Second); m.bytesOfEach() > 0 {
 			t.Errorf("%d nodes: still sending although all is known", tt.size)
 		}
+	}
+}
+
+func TestAnEditThatIsServedSlowlyCostsLittleMore(t *testing.T) {
+	m := newTalliedMesh(100, 0, 1)
+	m.bytesOfEach()
+	for _, i := range m.rng.Perm(len(m.nodes)) {
+		m.serve(m.nodes[i], roster.Table{Version: 2, Digest: strings.Repeat("2", 64)})
+		m.run(40 * time.Millisecond)
+	}
+	m.run(3 * time.Second)
+	sent := m.bytesOfEach()
+	if t.Logf("%d bytes each", sent); m.wrong() > 0 || sent > 9_000 {
+		t.Errorf("3 s after the last node has it: %d wrong, %d bytes each; want none and at most 9,000", m.wrong(), sent)
 	}
 }
 
