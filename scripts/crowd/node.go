@@ -118,20 +118,23 @@ func await(limit time.Duration, what string, done func() bool) error {
 type use struct {
 	memory    float64 // bytes, at the end
 	cpu, sent float64 // seconds and bytes, per second
+	streamed  float64 // the part of sent that went by TCP: repairs, and comparisons of member lists
 }
 
 var (
-	gossipSent     = regexp.MustCompile(`(?m)^meshgw_gossip_bytes_total\{direction="out",kind="\w+"\} (\S+)`)
+	gossipSent     = regexp.MustCompile(`(?m)^meshgw_gossip_bytes_total\{direction="out",kind="(\w+)"\} (\S+)`)
 	residentMemory = regexp.MustCompile(`VmRSS:\s+(\d+)`)
 )
 
-// sent returns how many bytes of gossip the node has sent.
-func (n *node) sent() (total float64) {
+// sent returns how many bytes of gossip the node has sent, and how many of them in streams.
+func (n *node) sent() (total, streamed float64) {
 	for _, m := range gossipSent.FindAllStringSubmatch(n.get("/metrics"), -1) {
-		bytes, _ := strconv.ParseFloat(m[1], 64)
-		total += bytes
+		bytes, _ := strconv.ParseFloat(m[2], 64)
+		if total += bytes; m[1] == "stream" {
+			streamed += bytes
+		}
 	}
-	return total
+	return total, streamed
 }
 
 // cpu returns how many seconds of CPU time the node has used.
@@ -159,7 +162,8 @@ func (n *node) memory() float64 {
 // measure returns what nodes use, each of them on average.
 func measure(nodes []*node, window time.Duration) (u use) {
 	for _, n := range nodes {
-		u.sent -= n.sent()
+		sent, streamed := n.sent()
+		u.sent, u.streamed = u.sent-sent, u.streamed-streamed
 	}
 	for _, n := range nodes { // without what the metrics cost
 		u.cpu -= n.cpu()
@@ -172,10 +176,11 @@ func measure(nodes []*node, window time.Duration) (u use) {
 		u.memory += n.memory()
 	}
 	for _, n := range nodes {
-		u.sent += n.sent()
+		sent, streamed := n.sent()
+		u.sent, u.streamed = u.sent+sent, u.streamed+streamed
 	}
 	of := float64(len(nodes))
-	return use{u.memory / of, u.cpu / took / of, u.sent / took / of}
+	return use{u.memory / of, u.cpu / took / of, u.sent / took / of, u.streamed / took / of}
 }
 
 // printUse measures nodes and prints a row.

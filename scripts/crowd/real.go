@@ -12,13 +12,13 @@ import (
 
 const (
 	checkInterval = "10s"
-	nodesStarted  = 15 // a second
-	sampled       = 12 // nodes whose metrics are read, since that costs more than gossip
+	startPause    = 10 * time.Millisecond // after a node has started, for each one that has to learn of it on the same machine
+	sampled       = 12                    // nodes whose metrics are read, since that costs more than gossip
 )
 
 // measureReal measures a mesh of real nodes whose endpoints are checked: while it is idle, and what an edit costs.
 func measureReal(o options, dir string) error {
-	file, err := writeRoutes(o, dir, checkInterval)
+	file, err := writeRoutes(o, dir, "") // checks begin when all are there: each new node would move them to others
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,10 @@ func measureReal(o options, dir string) error {
 			return err
 		}
 		nodes = append(nodes, n)
-		time.Sleep(time.Second / nodesStarted)
+		if err := await(time.Minute, "a node serves", func() bool { return n.get("/readyz") != "" }); err != nil {
+			return err
+		}
+		time.Sleep(time.Duration(i) * startPause)
 	}
 	sample := nodes[:min(sampled, len(nodes))]
 	began := time.Now()
@@ -63,12 +66,28 @@ func measureReal(o options, dir string) error {
 		return err
 	}
 	fmt.Printf("%d nodes know each other %.0f s after the last one has started.\n\n", o.real, time.Since(began).Seconds())
+	if err := edit(o, 0); err != nil {
+		return err
+	}
 	time.Sleep(20 * time.Second) // the first health checks
-	_ = await(3*time.Minute, "news of the start have spread", func() bool { return measure(sample, 3*time.Second).sent < 3000 })
+	_ = await(time.Minute, "news of the start have spread", func() bool { return measure(sample, 3*time.Second).sent < 3000 })
 	fmt.Println("| a node | memory | CPU | gossip sent |\n| --- | --- | --- | --- |")
 	idle := printUse(fmt.Sprintf("of %d real ones, idle", o.real), sample, o.window)
 
-	doc, err := routeTable(o, checkInterval, 1)
+	edited := make(chan error, 1)
+	time.AfterFunc(time.Second, func() { edited <- edit(o, 1) })
+	busy := measure(sample, o.window)
+	if err := <-edited; err != nil {
+		return err
+	}
+	window := o.window.Seconds()
+	fmt.Printf("\nAn edit costs each %.1f kB, %.1f kB of it in streams.\n", (busy.sent-idle.sent)*window/1000, (busy.streamed-idle.streamed)*window/1000)
+	return nil
+}
+
+// edit applies the table with health checks and this number at the first node.
+func edit(o options, number int) error {
+	doc, err := routeTable(o, checkInterval, number)
 	if err != nil {
 		return err
 	}
@@ -78,15 +97,8 @@ func measureReal(o options, dir string) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	edited := make(chan error, 1)
-	time.AfterFunc(time.Second, func() {
-		_, err := client.Apply(ctx, doc, api.ApplyOptions{})
-		edited <- err
-	})
-	busy := measure(sample, o.window)
-	if err := <-edited; err != nil {
+	if _, err := client.Apply(ctx, doc, api.ApplyOptions{}); err != nil {
 		return fmt.Errorf("edit the routes: %w", err)
 	}
-	fmt.Printf("\nAn edit costs each %.1f kB.\n", (busy.sent-idle.sent)*o.window.Seconds()/1000)
 	return nil
 }
