@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// These are the figures of docs/functions.md. Of 66 nodes 65 are left when one is killed, so the mesh stays large.
+// Of 66 nodes 65 are left when one is killed, so the mesh stays large.
 func TestFunctionsAreInTime(t *testing.T) {
 	if !full() {
 		t.Skip("takes two minutes of all cores; MESHGW_FULL=1 runs it")
