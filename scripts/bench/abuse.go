@@ -65,7 +65,7 @@ func (b *bench) abuse() error {
 			"it does", "p99 of others, ms", "to nothing", "failed", "memory more, MiB", "its connections that were closed")
 		for _, a := range attackCases() {
 			median := func(column string) float64 { return got[i].median(a.name, column) }
-			rowf("%s | %.2f | %.2f | %.0f | %.1f | %.0f", a.name, median("p99"), got[i].ratio(a.name, "p99", "nothing"), median("failed"), median("more"), median("closed"))
+			rowf("%s | %.2f | %s | %.0f | %.1f | %.0f", a.name, median("p99"), got[i].ratio(a.name, "p99", "nothing"), median("failed"), median("more"), median("closed"))
 		}
 	}
 	return nil

@@ -149,7 +149,7 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 		if way.streams > 0 && way.calls == "" {
 			p99 = "not told"
 		}
-		rowf("%s | %.0f | %.2f | %.1f | %.2f | %s | %.0f", p.name, got.median(p.name, "rate"), got.ratio(p.name, "rate", ref),
+		rowf("%s | %.0f | %s | %.1f | %s | %s | %.0f", p.name, got.median(p.name, "rate"), got.ratio(p.name, "rate", ref),
 			got.median(p.name, "cpu"), got.ratio(p.name, "cpu", ref), p99, got.median(p.name, "bad"))
 	}
 }

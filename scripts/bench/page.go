@@ -81,7 +81,7 @@ func (b *bench) loadRows(peers []*peer, features bool, rows []loadRow) error {
 		_ = b.peerRow(r.title, func(_ int, p *peer) (string, error) { // no cell fails
 			cell := format(got.median(p.name, column))
 			if p.name != b.reference() {
-				cell += fmt.Sprintf(" (%.2f)", got.ratio(p.name, column, b.reference()))
+				cell += fmt.Sprintf(" (%s)", got.ratio(p.name, column, b.reference()))
 			}
 			return cell, nil
 		})

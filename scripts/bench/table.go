@@ -20,15 +20,23 @@ func (s samples) add(subject, column string, v float64) {
 
 func (s samples) median(subject, column string) float64 { return median(s[subject][column]) }
 
-// ratio is the median of the rounds' ratios to ref.
-func (s samples) ratio(subject, column, ref string) float64 {
+// ratio is the median of the rounds' ratios to ref, and their spread, as in "1.12, 0.98 to 1.20".
+func (s samples) ratio(subject, column, ref string) string {
 	var all []float64
 	for i, v := range s[subject][column] {
 		if base := s[ref][column]; i < len(base) && base[i] > 0 {
 			all = append(all, v/base[i])
 		}
 	}
-	return median(all)
+	return spread(all)
+}
+
+// spread is the median of v, with its least and its greatest value if these differ.
+func spread(v []float64) string {
+	if len(v) == 0 || slices.Min(v) == slices.Max(v) {
+		return fmt.Sprintf("%.2f", median(v))
+	}
+	return fmt.Sprintf("%.2f, %.2f to %.2f", median(v), slices.Min(v), slices.Max(v))
 }
 
 func median(v []float64) float64 {

@@ -1,0 +1,74 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// tail measures the slowest thousandth of the requests. meshgw is one of ten nodes then, checks its endpoint and gets an
+// edit each second. The other nine run only while the load's core has nothing else to do.
+func (b *bench) tail(meshgw *peer) error {
+	upstreams, err := b.upstreams(1)
+	if err != nil {
+		return err
+	}
+	other := *meshgw
+	other.binary, other.command = "chrt", func(s *setup) ([]string, error) {
+		args, err := meshgw.command(s)
+		return append([]string{"--idle", "0", meshgw.binary}, args...), err
+	}
+	const seed, seedAdmin = "127.0.0.1:8340", "127.0.0.1:8320"
+	for i := range busyNodes {
+		s := &setup{
+			Features: true, Checked: true, Upstreams: upstreams, Dir: filepath.Join(b.dir, fmt.Sprintf("tail-%d", i)), Node: fmt.Sprintf("tail-%d", i),
+			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seed,
+		}
+		s.routes(200)
+		if _, err := b.serve(&other, s, loadCore); err != nil {
+			return err
+		}
+	}
+	peers := slices.Clone(b.peers)
+	peers[slices.Index(peers, meshgw)] = meshgw.variant(meshgw.name, func(s *setup) { s.Checked, s.Join = true, seed })
+	ctx, stop := context.WithCancel(b.ctx)
+	edited := make(chan error, 1)
+	go func() { edited <- editEachSecond(ctx, seedAdmin) }()
+	got, err := b.latencyRounds(peers, 3000)
+	stop()
+	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct")
+	for _, name := range append([]string{"direct"}, names(peers)...) {
+		above := slices.Clone(got[name]["p999"])
+		for i := range min(len(above), len(got["direct"]["p999"])) {
+			above[i] -= got["direct"]["p999"][i]
+		}
+		row(name, spread(got[name]["p999"]), spread(above))
+	}
+	return errors.Join(err, <-edited)
+}
+
+// editEachSecond changes a route at the admin port of a node, until ctx ends.
+func editEachSecond(ctx context.Context, admin string) error {
+	for n := 0; ; n++ {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Second):
+		}
+		file := fmt.Sprintf("routes: [{name: edited, hosts: [e%d.example.com], upstream: up}]", n)
+		resp, err := http.Post("http://"+admin+"/v1/routes?strict=false", "application/yaml", strings.NewReader(file))
+		if err != nil {
+			return err
+		}
+		if _ = resp.Body.Close(); resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("an edit was answered with %s", resp.Status)
+		}
+	}
+}
