@@ -17,6 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/mesh"
@@ -80,7 +81,7 @@ func (c *Controller) run(ctx context.Context) error {
 	if w.mesh, err = mesh.Open(ctx, c.Mesh); err != nil {
 		return err
 	}
-	w.settings.Region, w.settings.Experimental = w.mesh.Region, isExperimental
+	w.settings.Region, w.settings.Experimental, w.settings.Checker = w.mesh.Region, isExperimental, new(certificates.Checker)
 	if kinds.ingresses {
 		w.ingresses = &ingresses{c.Ingresses, ingress.Translator{Settings: ingress.Settings{Settings: w.settings, Classes: c.Classes, Config: c.Config}}, map[string]time.Time{}}
 	}

@@ -38,17 +38,11 @@ const eventsLast = time.Hour
 
 // add adds to a plan what Ingresses ask for.
 func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.Plan, c *derive.Cluster) (*ingress.Result, error) {
-	var (
-		all        networkingv1.IngressList
-		configMaps corev1.ConfigMapList
-		secrets    corev1.SecretList
-	)
-	for _, list := range []client.ObjectList{&all, &configMaps, &secrets} {
-		if err := objects.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
-			return nil, fmt.Errorf("list %T: %w", list, err)
-		}
+	var all networkingv1.IngressList
+	if err := objects.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list Ingresses: %w", err)
 	}
-	return i.translator.Add(to, &ingress.Cluster{Ingresses: all.Items, ConfigMaps: configMaps.Items, Secrets: secrets.Items, Services: c.Services, Slices: c.Slices}), nil
+	return i.translator.Add(to, &ingress.Cluster{Ingresses: all.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices}), nil
 }
 
 // tellIngresses writes what is different as events, and the addresses.

@@ -1,8 +1,6 @@
 package derive
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,10 +10,9 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/meshgw/meshgw/routetable"
-)
 
-// caKey is the key of a ConfigMap that has the certificates of authorities.
-const caKey = "ca.crt"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
+)
 
 // certificates returns the Secrets with the certificates of an HTTPS listener.
 func (b *builder) certificates(l *listener) (all []*corev1.Secret, p *problem) {
@@ -48,7 +45,7 @@ func (b *builder) certificate(kind, from string, ref gateway.SecretObjectReferen
 	case secret == nil || secret.Type != corev1.SecretTypeTLS:
 		return nil, &problem{invalid, fmt.Sprintf("there is no Secret %s/%s of the type %s", namespace, ref.Name, corev1.SecretTypeTLS)}
 	}
-	if _, err := tls.X509KeyPair(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]); err != nil {
+	if err := b.Checker.Check(secret); err != nil {
 		return nil, &problem{invalid, fmt.Sprintf("Secret %s/%s: %v", namespace, ref.Name, err)}
 	}
 	return secret, nil
@@ -74,8 +71,8 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	if ca, isSecret := strings.CutPrefix(at.TLS.ClientCA, "secret:"); isSecret {
 		l.needs = append(l.needs, "secret/"+ca)
 	}
-	certificates, _ := b.certificates(l) // it was checked
-	for _, s := range certificates {
+	secrets, _ := b.certificates(l) // it was checked
+	for _, s := range secrets {
 		files, needs := b.addSecret(s)
 		l.needs = append(l.needs, needs...)
 		if !slices.Contains(at.TLS.Certificates, files) {
@@ -120,15 +117,16 @@ func (b *builder) authorities(g *ourGateway, v *gateway.FrontendTLSValidation) (
 }
 
 // authority returns the certificates that a ConfigMap has, or why there are none.
-func (b *builder) authority(namespace, name string) (certificates, why string) {
+func (b *builder) authority(namespace, name string) (all, why string) {
 	found := b.configMaps[namespace+"/"+name]
 	if found == nil {
 		return "", fmt.Sprintf("there is no ConfigMap %s/%s", namespace, name)
 	}
-	if !x509.NewCertPool().AppendCertsFromPEM([]byte(found.Data[caKey])) {
-		return "", fmt.Sprintf("ConfigMap %s/%s has no certificate as %s", namespace, name, caKey)
+	all = found.Data[certificates.CAKey]
+	if err := certificates.CheckCAs(all); err != nil {
+		return "", fmt.Sprintf("ConfigMap %s/%s: %v", namespace, name, err)
 	}
-	return strings.TrimSuffix(found.Data[caKey], "\n") + "\n", ""
+	return strings.TrimSuffix(all, "\n") + "\n", ""
 }
 
 // clientCert is the certificate that a Gateway shows to endpoints.

@@ -23,8 +23,8 @@ type Cluster struct {
 	Grants     []gatewayv1beta1.ReferenceGrant // a version that clusters have had for long
 	Services   []corev1.Service
 	Slices     []discoveryv1.EndpointSlice
-	Secrets    []corev1.Secret    // with certificates
-	ConfigMaps []corev1.ConfigMap // with certificates of authorities
+	Secrets    []corev1.Secret
+	ConfigMaps []corev1.ConfigMap
 	Namespaces []corev1.Namespace
 
 	ListenerSets []gateway.ListenerSet

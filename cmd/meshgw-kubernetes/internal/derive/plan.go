@@ -8,6 +8,8 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/meshgw/meshgw/routetable"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 )
 
 // Settings are what a Plan depends on besides the cluster.
@@ -18,6 +20,8 @@ type Settings struct {
 	Nodes      map[string]string // labels of their pods
 
 	Experimental bool // the cluster has the experimental channel of the Gateway API
+
+	Checker *certificates.Checker // of Secrets; may be nil
 }
 
 // Plan is what the mesh and the cluster should have.

@@ -15,6 +15,8 @@ import (
 	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/check"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 )
 
 // guard sets who is let in.
@@ -110,9 +112,9 @@ func (t *translation) certificate() *routetable.Auth {
 		t.close("auth-tls-verify-client", "%s is not supported: a certificate is asked for or not", verify)
 		return nil
 	}
-	ca := string(secret.Data["ca.crt"])
-	if ca == "" {
-		t.close("auth-tls-secret", "the Secret has no ca.crt")
+	ca := string(secret.Data[certificates.CAKey])
+	if err := certificates.CheckCAs(ca); err != nil {
+		t.close("auth-tls-secret", "%v", err)
 		return nil
 	}
 	if t.clientCA == "" {

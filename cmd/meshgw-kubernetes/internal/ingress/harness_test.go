@@ -191,6 +191,8 @@ func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
 	}
 	secret("cert", map[string][]byte{"tls.crt": cert, "tls.key": keyPEM})
 	secret("ca", map[string][]byte{"ca.crt": cert})
+	damaged := slices.Concat(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der[:50]})) // as a chain that was cut
+	secret("damaged", map[string][]byte{"tls.crt": damaged, "tls.key": keyPEM, "ca.crt": damaged})
 	secret("users", map[string][]byte{"auth": []byte("ann:$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//\n")}) // secret
 	secret("map", map[string][]byte{"ann": []byte("$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//")})
 	pair, err := tls.X509KeyPair(cert, keyPEM)

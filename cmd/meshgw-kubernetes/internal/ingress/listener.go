@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"crypto/tls"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,7 +54,7 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 				if !b.IsPart {
 					o.tell(subject, "there is no Secret %s yet", key)
 				}
-			} else if err := b.checkCertificate(s); err != nil {
+			} else if err := b.Checker.Check(s); err != nil {
 				o.tell(subject, "Secret %s: %v", key, err)
 			} else {
 				found[key] = s
@@ -74,20 +73,3 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 	}
 	return out
 }
-
-// checkCertificate returns why nodes would refuse a certificate.
-func (t *Translator) checkCertificate(s *corev1.Secret) error {
-	version := string(s.UID) + "/" + s.ResourceVersion
-	err, known := t.checked[version]
-	if !known || version == "/" {
-		_, err = tls.X509KeyPair(s.Data[corev1.TLSCertKey], s.Data[corev1.TLSPrivateKeyKey])
-		if t.checked == nil || len(t.checked) > 2*maxCertificates {
-			t.checked = map[string]error{}
-		}
-		t.checked[version] = err
-	}
-	return err
-}
-
-// maxCertificates is how many certificates a cluster may have so that each is checked once.
-const maxCertificates = 50_000

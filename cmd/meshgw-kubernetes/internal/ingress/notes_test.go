@@ -74,6 +74,8 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 		{annotations: `auth-type: basic, auth-secret: none`, subject: "auth-secret"},
 		{annotations: `auth-type: basic, auth-secret: other/users`, subject: "auth-secret"},
 		{annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: optional`, subject: "auth-tls-verify-client"},
+		{annotations: `auth-tls-secret: shop/damaged`, subject: "auth-tls-secret"},
+		{annotations: `backend-protocol: HTTPS, proxy-ssl-secret: shop/cert, proxy-ssl-verify: "on"`, subject: "proxy-ssl-secret"},
 		{annotations: `auth-tls-secret: shop/ca, auth-tls-match-cn: CN=a`, subject: "auth-tls-match-cn"},
 		{annotations: `whitelist-source-range: "10.0.0.0/8, office"`, subject: "whitelist-source-range"},
 		{annotations: `modsecurity-snippet: SecRuleEngine On`, subject: "modsecurity-snippet"},

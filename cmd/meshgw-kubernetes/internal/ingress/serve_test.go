@@ -87,6 +87,7 @@ func scenes() []scene {
 		}},
 		{name: "open", annotations: `enable-global-auth: "false"`, asks: [][]string{{"GET http /", "200"}}},
 		{name: "certificate", hasTLS: true, annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: "on"`, asks: [][]string{{"GET https / ssl-client-verify: x, ssl-client-subject-dn: CN=root", "200", "got ssl-client-verify: SUCCESS", "!subject-dn"}}},
+		{name: "damaged", hasTLS: true, annotations: `auth-tls-secret: shop/damaged`, asks: [][]string{{"GET https /", "503"}}},
 		{name: "secure", annotations: `backend-protocol: HTTPS`, paths: []string{"/ tls Prefix"}, asks: [][]string{{"GET http /", "tls got GET"}}},
 		{name: "verified", annotations: `backend-protocol: HTTPS, proxy-ssl-secret: shop/ca, proxy-ssl-verify: "on", proxy-ssl-name: a.test`, paths: []string{"/ tls Prefix"}, asks: [][]string{{"GET http /", "502"}}},
 		{name: "grpc", annotations: `backend-protocol: GRPC`, paths: []string{"/ h2c Prefix"}, asks: [][]string{{"GET http /", "h2c got GET", "by HTTP/2.0"}}},
@@ -133,6 +134,9 @@ func scenes() []scene {
 		{name: "sizes", annotations: `proxy-body-size: 2k`, asks: [][]string{{"POST http / x-size: 2048", "200"}, {"POST http / x-size: 2049", "413"}}},
 		{name: "unlimited", annotations: `proxy-body-size: "0"`, asks: [][]string{{"POST http / x-size: 20000000", "200"}}},
 		{name: "times", annotations: `proxy-read-timeout: "3600", proxy-send-timeout: "3600", proxy-next-upstream: "error timeout http_502", proxy-next-upstream-tries: "2", proxy-next-upstream-timeout: "10"`, asks: [][]string{{"GET http /", "200"}}},
+		{name: "*.wild"},
+		{name: "exact.wild", paths: []string{"/ web Exact"}, asks: [][]string{{"GET http /", "200"}, {"GET http /a", "404"}}},
+		{name: "part", annotations: `server-alias: part.wild.test`, paths: []string{"/app web Prefix"}},
 		{name: "alias", annotations: `server-alias: "second.test, third.test"`, asks: [][]string{{"GET http /", "200"}}},
 	}
 }
@@ -153,9 +157,9 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 		if paths == nil {
 			paths = []string{"/ web Prefix"}
 		}
-		ing := newIngress(t, s.name, s.name+".test", s.annotations, paths...)
+		ing := newIngress(t, strings.TrimPrefix(s.name, "*."), s.name+".test", s.annotations, paths...)
 		if s.hasTLS {
-			ing.Spec.TLS = []networkingv1.IngressTLS{{Hosts: []string{s.name + ".test"}, SecretName: "cert"}}
+			ing.Spec.TLS = []networkingv1.IngressTLS{{Hosts: []string{s.name + ".test"}, SecretName: "cert"}, {SecretName: "damaged"}}
 		}
 		c.Ingresses = append(c.Ingresses, ing)
 		if s.canary != "" {
@@ -166,6 +170,8 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 	site := serve(t, c, certificate)
 	for _, s := range append(scenes(),
 		scene{name: "bare", asks: [][]string{{"GET http /a", "308", "location: http://www.bare.test/a"}}},
+		scene{name: "any.wild", asks: [][]string{{"GET http /a", "200"}}},
+		scene{name: "part.wild", asks: [][]string{{"GET http /app", "200"}, {"GET http /a", "404"}}},
 		scene{name: "third", asks: [][]string{{"GET http /a", "web got GET /a for third.test"}}},
 	) {
 		for _, ask := range s.asks {

@@ -166,12 +166,12 @@ func (s *server) find(l *location) *location {
 	return s.locations[i]
 }
 
-// widerServer reports whether requests that s leaves would fall to another host.
-func (b *builder) widerServer(s *server) bool {
-	if s.host == "*" {
+// hasWiderServer reports whether requests that the routes of a host leave would fall to another one.
+func (b *builder) hasWiderServer(host string) bool {
+	if host == "*" {
 		return false
 	}
-	for rest := strings.TrimPrefix(s.host, "*."); ; {
+	for rest := strings.TrimPrefix(host, "*."); ; {
 		_, parent, found := strings.Cut(rest, ".")
 		if !found {
 			return b.servers["*"] != nil

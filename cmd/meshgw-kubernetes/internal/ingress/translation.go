@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	networkingv1 "k8s.io/api/networking/v1"
+
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
@@ -28,11 +30,9 @@ type translation struct {
 func (b *builder) addRoutes(s *server) {
 	hasPatterns, hosts := s.hasPatterns(), append([]string{s.host}, s.aliases...)
 	unknown := map[*location]string{}
-	for _, l := range s.locations {
-		if why := ""; hasPatterns {
-			if why = l.closeUnknownPatterns(); why != "" {
-				unknown[l] = why
-			}
+	if hasPatterns {
+		for _, l := range s.locations {
+			unknown[l] = l.closeUnknownPatterns()
 		}
 	}
 	created := s.createdAt(hasPatterns)
@@ -46,7 +46,10 @@ func (b *builder) addRoutes(s *server) {
 		}
 		t.translate()
 	}
-	if !slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" }) && b.widerServer(s) {
+	takesAll := func(l *location) bool {
+		return l.path == "/" && (hasPatterns || l.kind != networkingv1.PathTypeExact)
+	}
+	if !slices.ContainsFunc(s.locations, takesAll) && slices.ContainsFunc(hosts, b.hasWiderServer) {
 		b.plan.Table.Routes = append(b.plan.Table.Routes, routetable.Route{
 			Name: b.name("none", hostName(s.host)), Hosts: hosts, Listeners: []string{b.listener(httpPort), b.listener(httpsPort)}, TLS: "off",
 			Respond: &routetable.Respond{Status: http.StatusNotFound},

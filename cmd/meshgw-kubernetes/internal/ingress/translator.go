@@ -32,11 +32,9 @@ type Cluster struct {
 	ConfigMaps []corev1.ConfigMap
 }
 
-// Translator translates Ingresses. It remembers which certificates are valid, since that takes long to find out, and
-// the ConfigMap.
+// Translator translates Ingresses. It remembers the ConfigMap.
 type Translator struct {
 	Settings
-	checked    map[string]error  // by uid and version of a Secret
 	lastConfig map[string]string // what the ConfigMap had
 }
 

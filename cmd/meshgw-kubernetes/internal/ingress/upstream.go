@@ -13,6 +13,7 @@ import (
 
 	"github.com/meshgw/meshgw/routetable"
 
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
@@ -169,11 +170,16 @@ func (t *translation) upstreamTLS(l *location) *routetable.UpstreamTLS {
 	tls := &routetable.UpstreamTLS{ServerName: t.of.own("proxy-ssl-name")}
 	secret := t.secretOf(t.of, "proxy-ssl-secret")
 	if secret == nil {
-		tls.InsecureSkipVerify = true
+		tls.InsecureSkipVerify = t.of.own("proxy-ssl-secret") == "" // other paths of the Ingress share this upstream
 		return tls
 	}
-	if ca := secret.Data["ca.crt"]; t.of.own("proxy-ssl-verify") == "on" && len(ca) > 0 {
-		tls.CA = t.addSecret(secret, "ca", string(ca))
+	if t.of.own("proxy-ssl-verify") == "on" {
+		ca := string(secret.Data[certificates.CAKey])
+		if err := certificates.CheckCAs(ca); err != nil {
+			t.close("proxy-ssl-secret", "%v", err)
+			return nil
+		}
+		tls.CA = t.addSecret(secret, "ca", ca)
 		if tls.ServerName == "" {
 			tls.ServerName = l.service.Name + "." + l.of.Namespace + ".svc"
 		}
@@ -181,6 +187,10 @@ func (t *translation) upstreamTLS(l *location) *routetable.UpstreamTLS {
 		tls.InsecureSkipVerify = true
 	}
 	if cert, key := secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]; len(cert) > 0 && len(key) > 0 {
+		if err := t.Checker.Check(secret); err != nil {
+			t.close("proxy-ssl-secret", "%v", err)
+			return nil
+		}
 		tls.Cert, tls.Key = t.addSecret(secret, "cert", string(cert)), t.addSecret(secret, "key", string(key))
 	}
 	return tls
