@@ -1,7 +1,9 @@
 package derive
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -13,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
@@ -26,6 +29,7 @@ type ourPolicy struct {
 	upstream routetable.Upstream
 	secrets  map[string]string    // that the mesh needs for the route
 	problem  *problem             // why it does not hold
+	misfit   *problem             // why it does not hold for one of its Services
 	gateways map[*ourGateway]bool // whose requests it is for
 }
 
@@ -112,70 +116,77 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 	for i := range part.Limits {
 		l := part.Limits[i]
 		l.Name = TableName(b.Region, "policy", p.Namespace, p.Name, strconv.Itoa(i))
-		if why := firstError(&l); why != "" {
-			return invalid(fmt.Sprintf("spec.route.limits[%d]", i), fmt.Errorf("%s", why))
+		if why := validate(fmt.Sprintf("spec.route.limits[%d]", i), &l); why != nil {
+			return why
 		}
 		p.limits, p.route.Limits = append(p.limits, l), append(p.route.Limits, l.Name)
 	}
 	for i := range part.Auth {
-		auth, why := b.readAuth(p, &part.Auth[i], i)
+		way, why := b.readAuth(p, &part.Auth[i], i)
 		if why != nil {
 			return why.in(fmt.Sprintf("spec.route.auth[%d]", i))
 		}
-		p.route.Auth = append(p.route.Auth, auth)
+		p.route.Auth = append(p.route.Auth, way)
 	}
 	checked := p.route
 	checked.Respond = &routetable.Respond{Status: 200} // an action is needed
-	if why := firstError(&checked); why != "" {
-		return invalid("spec.route", fmt.Errorf("%s", why))
-	}
-	return nil
+	return validate("spec.route", &checked)
 }
 
 // readAuth finds the Secret or the Service that a way to authenticate needs.
-func (b *builder) readAuth(p *ourPolicy, part *authPart, index int) (auth routetable.Auth, why *problem) {
-	if auth = part.Auth; auth.JWT != nil && !strings.HasPrefix(auth.JWT.JWKS, "https://") { // nor a file of the nodes
-		return auth, &problem{string(gateway.PolicyReasonInvalid), "jwt.jwks: expected an https:// URL"}
+func (b *builder) readAuth(p *ourPolicy, part *authPart, index int) (out routetable.Auth, why *problem) {
+	switch out = part.Auth; {
+	case out.JWT != nil && !strings.HasPrefix(out.JWT.JWKS, "https://"): // nor a file of the nodes
+		why = invalid("jwt.jwks", errors.New("expected an https:// URL"))
+	case part.Basic != nil:
+		out.Basic, why = b.readUsers(p, part.Basic.Secret, index)
+	case part.Forward != nil:
+		out.Forward = &part.Forward.ForwardAuth
+		out.Forward.URL, why = b.serviceURL(p, part.Forward.Service, part.Forward.Path)
 	}
-	if part.Basic != nil {
-		ref := part.Basic.Secret
-		namespace, why := b.permitted(p, "Secret", "basic.secret", ref)
-		if why != nil {
-			return auth, why
-		}
-		secret := b.secrets[namespace+"/"+ref.Name]
-		if secret == nil || len(secret.Data[usersKey]) == 0 {
-			return auth, &problem{string(gateway.PolicyReasonInvalid), fmt.Sprintf("basic.secret: there is no Secret %s/%s with the key %s", namespace, ref.Name, usersKey)}
-		}
-		name := TableName(b.Region, "policy", p.Namespace, p.Name, strconv.Itoa(index), "users")
-		p.secrets[name], auth.Basic = string(secret.Data[usersKey]), &routetable.Basic{File: "secret:" + name}
-	}
-	if part.Forward != nil {
-		ref := part.Forward.Service
-		namespace, why := b.permitted(p, "Service", "forward.service", ref)
-		if why != nil {
-			return auth, why
-		}
-		service := b.services[namespace+"/"+ref.Name]
-		if service == nil || service.Spec.ClusterIP == "" || service.Spec.ClusterIP == corev1.ClusterIPNone {
-			return auth, &problem{string(gateway.PolicyReasonInvalid), fmt.Sprintf("forward.service: there is no Service %s/%s with a cluster IP", namespace, ref.Name)}
-		}
-		to := part.Forward.ForwardAuth
-		to.URL = "http://" + net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(ref.Port))) + part.Forward.Path
-		auth.Forward = &to
-	}
-	return auth, nil
+	return out, why
 }
 
-// permitted returns the namespace of an object that a policy refers to, or why it may not.
-func (b *builder) permitted(p *ourPolicy, kind, field string, ref objectRef) (namespace string, why *problem) {
-	if namespace = ref.Namespace; namespace == "" {
-		namespace = p.Namespace
+// readUsers gives the mesh the users of a Secret.
+func (b *builder) readUsers(p *ourPolicy, ref objectRef, index int) (*routetable.Basic, *problem) {
+	const field = "basic.secret"
+	name, why := b.permitted(p, "Secret", field, ref)
+	if why != nil {
+		return nil, why
 	}
+	secret := b.secrets[name]
+	if secret == nil || len(secret.Data[usersKey]) == 0 {
+		return nil, invalid(field, fmt.Errorf("there is no Secret %s with the key %s", name, usersKey))
+	}
+	if _, err := auth.ParsePasswords(secret.Data[usersKey]); err != nil {
+		return nil, invalid(field, fmt.Errorf("the Secret %s: %w", name, err))
+	}
+	users := TableName(b.Region, "policy", p.Namespace, p.Name, strconv.Itoa(index), "users")
+	p.secrets[users] = string(secret.Data[usersKey])
+	return &routetable.Basic{File: "secret:" + users}, nil
+}
+
+// serviceURL returns the URL of a path at an auth service.
+func (b *builder) serviceURL(p *ourPolicy, ref objectRef, path string) (string, *problem) {
+	const field = "forward.service"
+	name, why := b.permitted(p, "Service", field, ref)
+	if why != nil {
+		return "", why
+	}
+	service := b.services[name]
+	if service == nil || service.Spec.ClusterIP == "" || service.Spec.ClusterIP == corev1.ClusterIPNone {
+		return "", invalid(field, fmt.Errorf("there is no Service %s with a cluster IP", name))
+	}
+	return "http://" + net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(ref.Port))) + path, nil
+}
+
+// permitted returns NAMESPACE/NAME of an object that a policy refers to, or why it may not.
+func (b *builder) permitted(p *ourPolicy, kind, field string, ref objectRef) (name string, why *problem) {
+	namespace := cmp.Or(ref.Namespace, p.Namespace)
 	if !b.mayRefer(policy.Kind, p.Namespace, kind, namespace, ref.Name) {
 		return "", &problem{string(gateway.RouteReasonRefNotPermitted), fmt.Sprintf("%s: no ReferenceGrant in %s lets a Policy of %s use its %ss", field, namespace, p.Namespace, kind)}
 	}
-	return namespace, nil
+	return namespace + "/" + ref.Name, nil
 }
 
 // readUpstream reads what a policy says of upstreams, and returns what is wrong with it.
@@ -183,11 +194,8 @@ func (p *ourPolicy) readUpstream() *problem {
 	if err := read(p.Spec.Upstream, &p.upstream); err != nil {
 		return invalid("spec.upstream", err)
 	}
-	p.upstream.Name = "policy"
-	if why := firstError(&p.upstream); why != "" {
-		return invalid("spec.upstream", fmt.Errorf("%s", why))
-	}
-	return nil
+	p.upstream.Name, p.upstream.Protocol = "policy", "h2c" // with which every health check goes
+	return validate("spec.upstream", &p.upstream)
 }
 
 func read(part *runtime.RawExtension, to any) error {
@@ -197,23 +205,23 @@ func read(part *runtime.RawExtension, to any) error {
 	return json.Unmarshal(part.Raw, to)
 }
 
-// firstError returns the first error of an object of the table, with its field; empty if there is none.
-func firstError(o routetable.Object) string {
+// validate returns the first error of an object of the table, which a field of a policy has; nil if there is none.
+func validate(field string, o routetable.Object) *problem {
 	problems := routetable.ValidateObject(o).Errors()
 	if len(problems) == 0 {
-		return ""
+		return nil
 	}
-	return strings.TrimPrefix(problems[0].Path+": "+problems[0].Message, ": ")
+	return &problem{string(gateway.PolicyReasonInvalid), strings.TrimSuffix(field+"."+problems[0].Path, ".") + ": " + problems[0].Message}
 }
 
 // applyTo gives a route the settings of the policy. What the route says itself holds. A policy that is wrong may be what
 // protects it, so then all requests get an error.
 func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 	if p.problem != nil {
-		*r = routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Match: r.Match, Respond: &routetable.Respond{Status: 500}}
+		*r = Failing(r)
 		return
 	}
-	r.Allow, r.Deny, r.Auth, r.Limits = p.route.Allow, p.route.Deny, p.route.Auth, p.route.Limits
+	r.Allow, r.Deny, r.Auth, r.Tenants, r.Limits = p.route.Allow, p.route.Deny, p.route.Auth, p.route.Tenants, p.route.Limits
 	r.Compress, r.EncodedSlashes, r.ErrorPages, r.Upgrade = p.route.Compress, p.route.EncodedSlashes, p.route.ErrorPages, p.route.Upgrade
 	if p.route.MaxBody != nil {
 		r.MaxBody = p.route.MaxBody
@@ -239,5 +247,9 @@ func (p *ourPolicy) configure(u *routetable.Upstream) {
 	}
 	own := p.upstream
 	own.Name, own.Protocol, own.Endpoints, own.TLS = u.Name, u.Protocol, u.Endpoints, u.TLS
+	if why := validate("spec.upstream", &own); why != nil { // nodes would refuse the whole table
+		p.misfit = why
+		return
+	}
 	*u = own
 }

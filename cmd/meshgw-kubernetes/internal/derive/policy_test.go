@@ -1,6 +1,9 @@
 package derive_test
 
 import (
+	"encoding/json"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +22,8 @@ func policyFor(t *testing.T, name, kind, target, settings string) policy.Policy 
 	t.Helper()
 	return parse[policy.Policy](t, `{metadata: {name: `+name+`, namespace: shop}, spec: {targetRefs: [{group: "", kind: `+kind+`, name: `+target+`}], `+settings+`}}`)
 }
+
+const ann = "ann:$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//\n" // a line of a password file
 
 func TestTheNearestPolicyHolds(t *testing.T) {
 	t.Parallel()
@@ -52,17 +57,19 @@ func TestTheNearestPolicyHolds(t *testing.T) {
 func TestAWrongPolicyIsTold(t *testing.T) {
 	t.Parallel()
 	for settings, want := range map[string]string{
+		`route: {auth: [{basic: {secret: {name: plain}}}]}`:                                 "False Invalid: spec.route.auth[0].basic.secret: the Secret shop/plain: ",
 		`route: {limits: [{burst: 5}]}`:                                                     "False Invalid: spec.route.limits[0]: expected rate, concurrency or both",
-		`route: {allow: {cidrs: [x]}}`:                                                      "False Invalid: spec.route: allow.cidrs[0]: expected a network such as 10.0.0.0/8, got \"x\"",
+		`route: {allow: {cidrs: [x]}}`:                                                      "False Invalid: spec.route.allow.cidrs[0]: expected a network such as 10.0.0.0/8, got \"x\"",
 		`route: {auth: [{basic: {secret: {name: none}}}]}`:                                  "False Invalid: spec.route.auth[0].basic.secret: there is no Secret shop/none with the key auth",
 		`route: {auth: [{basic: {secret: {name: users, namespace: bank}}}]}`:                "False RefNotPermitted: spec.route.auth[0].basic.secret: no ReferenceGrant in bank lets a Policy of shop use its Secrets",
 		`route: {auth: [{forward: {service: {name: login, namespace: bank, port: 80}}}]}`:   "False RefNotPermitted: spec.route.auth[0].forward.service: no ReferenceGrant in bank lets a Policy of shop use its Services",
 		`route: {auth: [{forward: {service: {name: cart, port: 8080}, login_url: "a b"}}]}`: "False Invalid: spec.route.auth[0].forward.service: there is no Service shop/cart with a cluster IP",
 	} {
 		c := shop(t, cartRoute)
+		c.Secrets = []corev1.Secret{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "plain"}, Data: map[string][]byte{"auth": []byte("ann")}}}
 		c.Policies = []policy.Policy{policyFor(t, "p", "HTTPRoute", "cart", settings)}
 		plan := from(t, c)
-		if got := conditionOf(t, plan, derive.Answer{}, "p", "Accepted"); got != want {
+		if got := conditionOf(t, plan, derive.Answer{}, "p", "Accepted"); !strings.HasPrefix(got, want) {
 			t.Errorf("%s:\ngot  %q\nwant %q", settings, got, want)
 		}
 		if r := plan.Table.Routes[0]; r.Respond == nil || r.Respond.Status != 500 || r.Split != nil {
@@ -75,7 +82,7 @@ func TestAPolicyNamesSecretsAndServices(t *testing.T) {
 	t.Parallel()
 	c := shop(t, cartRoute)
 	users := parse[corev1.Secret](t, `{metadata: {name: users, namespace: bank}, type: Opaque}`)
-	users.Data = map[string][]byte{"auth": []byte("a:$2y$05$x\n")}
+	users.Data = map[string][]byte{"auth": []byte(ann)}
 	c.Secrets = []corev1.Secret{users}
 	c.Services = append(c.Services, parse[corev1.Service](t, `{metadata: {name: login, namespace: shop}, spec: {clusterIP: 10.96.0.7, ports: [{port: 80}]}}`))
 	c.Grants = []gatewayv1beta1.ReferenceGrant{parse[gatewayv1beta1.ReferenceGrant](t, `{metadata: {name: g, namespace: bank}, spec: {from: [{group: meshgw.github.io, kind: Policy, namespace: shop}], to: [{group: "", kind: Secret}]}}`)}
@@ -83,7 +90,7 @@ func TestAPolicyNamesSecretsAndServices(t *testing.T) {
 		`route: {auth: [{basic: {secret: {name: users, namespace: bank}}}, {forward: {service: {name: login, port: 80}, path: /check, copy_headers: [x-user]}}, {jwt: {jwks: "https://a.example/keys", algorithms: [ES256]}}]}`)}
 	plan := from(t, c)
 	auth := plan.Table.Routes[0].Auth
-	if len(auth) != 3 || auth[0].Basic.File != "secret:eu.policy.shop.p.0.users" || plan.Secrets["eu.policy.shop.p.0.users"] != "a:$2y$05$x\n" ||
+	if len(auth) != 3 || auth[0].Basic.File != "secret:eu.policy.shop.p.0.users" || plan.Secrets["eu.policy.shop.p.0.users"] != ann ||
 		auth[1].Forward.URL != "http://10.96.0.7:80/check" || auth[2].JWT.JWKS != "https://a.example/keys" {
 		t.Errorf("got %+v and the secrets %v; %s", auth, plan.Secrets, conditionOf(t, plan, derive.Answer{}, "p", "Accepted"))
 	}
@@ -106,5 +113,52 @@ func TestAPolicyChoosesNoHostsOrEndpoints(t *testing.T) {
 	}
 	if got := conditionOf(t, plan, derive.Answer{}, "r", "Accepted"); got == "" {
 		t.Error("the policy has no status")
+	}
+}
+
+// Each key that a Policy may have reaches the table as it is written.
+func TestEachKeyOfAPolicyHolds(t *testing.T) {
+	t.Parallel()
+	route := parse[map[string]any](t, `{allow: {cidrs: [10.0.0.0/8]}, deny: {cidrs: [10.0.0.1]}, auth: [{api_key: {header: x-key}}, {mtls: {}}], tenants: [acme], compress: {min_bytes: 5},
+  encoded_slashes: keep, error_pages: [{body: sorry}], limits: [{rate: 5/s}], max_body: 1MiB, retries: {attempts: 3}, timeouts: {request: 5s}, upgrade: websocket}`)
+	upstream := parse[map[string]any](t, `{balance: {policy: ewma}, circuit_breaker: {consecutive_failures: 9}, failover: {regions: [us]}, health_check: {path: /well}, max_connections: 7,
+  max_pending: 8, outlier: {max_ejected_percent: 10}, retries: {budget_percent: 5}, timeouts: {connect: 1s}}`)
+	if !slices.Equal(slices.Sorted(maps.Keys(route)), policy.RouteKeys()) || !slices.Equal(slices.Sorted(maps.Keys(upstream)), policy.UpstreamKeys()) {
+		t.Fatalf("want a value for each of %v and %v", policy.RouteKeys(), policy.UpstreamKeys())
+	}
+	asJSON := func(value any) string {
+		text, err := json.Marshal(value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	c := shop(t, cartRoute)
+	c.Policies = []policy.Policy{policyFor(t, "r", "HTTPRoute", "cart", "route: "+asJSON(route)), policyFor(t, "u", "Service", "cart", "upstream: "+asJSON(upstream))}
+	table := derive.From(c, derive.Settings{Controller: "meshgw.github.io/gateway", Region: "eu"}).Table
+	route["limits"] = []any{"eu.policy.shop.r.0"}
+	for text, want := range map[string]map[string]any{asJSON(table.Routes[0]): route, asJSON(table.Upstreams[0]): upstream} {
+		got := parse[map[string]any](t, text)
+		for key := range want {
+			if !reflect.DeepEqual(got[key], want[key]) {
+				t.Errorf("%s: got %v, want %v", key, got[key], want[key])
+			}
+		}
+	}
+}
+
+// Whether a health check goes with an upstream depends on its protocol, which the Service says.
+func TestAHealthCheckByGRPCNeedsHTTP2(t *testing.T) {
+	t.Parallel()
+	for protocol, want := range map[string]string{
+		"kubernetes.io/h2c": "True Accepted", "http": "False Invalid: spec.upstream.health_check.grpc: needs an upstream with protocol h2c or h2",
+	} {
+		c := shop(t, cartRoute)
+		c.Services[0].Spec.Ports[0].AppProtocol = &protocol
+		c.Policies = []policy.Policy{policyFor(t, "p", "Service", "cart", `upstream: {health_check: {grpc: {}}}`)}
+		plan := from(t, c)
+		if got, check := conditionOf(t, plan, derive.Answer{}, "p", "Accepted"), plan.Table.Upstreams[0].HealthCheck; got != want || (check == nil) != (protocol == "http") {
+			t.Errorf("%s: got %q and %+v, want %q", protocol, got, check, want)
+		}
 	}
 }

@@ -40,7 +40,7 @@ func (b *builder) addRule(r *route, index int, hosts map[string][]string) {
 	rule.unsupported = cmp.Or(b.addBackends(r, rule, &out), b.addFilters(r, rule, &out), addRetries(rule, &out))
 	switch {
 	case rule.unsupported != nil: // it may be what protects a backend
-		out = routetable.Route{Created: out.Created, TLS: out.TLS, Match: out.Match, Respond: &routetable.Respond{Status: 500}}
+		out = Failing(&out)
 	case out.Split == nil: // nothing is sent on
 		out.Rewrite, out.Mirrors = nil, nil
 	default:
@@ -209,4 +209,10 @@ func duration(d *gateway.Duration) *routetable.Duration {
 	}
 	parsed, _ := time.ParseDuration(string(*d)) // the API server has checked it
 	return (*routetable.Duration)(&parsed)
+}
+
+// Failing returns a route that answers the requests of r with 500: they must not fall to another route, which may be
+// less guarded.
+func Failing(r *routetable.Route) routetable.Route {
+	return routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Match: r.Match, Respond: &routetable.Respond{Status: 500}}
 }

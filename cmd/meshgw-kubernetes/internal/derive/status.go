@@ -56,7 +56,7 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 		}
 	}
 	for _, policy := range p.policies {
-		verdict := ancestry{policy.Generation, policy.Status.Ancestors, policy.gateways, policy.problem, nil}
+		verdict := ancestry{policy.Generation, policy.Status.Ancestors, policy.gateways, cmp.Or(policy.problem, policy.misfit), nil}
 		if next := verdict.statuses(p.controller); !reflect.DeepEqual(next, policy.Status.Ancestors) {
 			o := policy.DeepCopy()
 			o.Status.Ancestors = next

@@ -96,7 +96,7 @@ func TestWhatIsRefusedHoldsUpNothingElse(t *testing.T) {
 	good := routetable.Route{Name: "good", Respond: &routetable.Respond{Status: 204}}
 	badMatch := routetable.Route{Name: "bad-match", Match: []routetable.Match{{PathRegex: "/(?!a)"}}, Respond: &routetable.Respond{Status: 204}}
 	badHeader := routetable.Route{
-		Name: "bad-header", Match: []routetable.Match{{Path: "/a"}}, Redirect: &routetable.Redirect{Scheme: "https"},
+		Name: "bad-header", Match: []routetable.Match{{Path: "/a"}}, Respond: &routetable.Respond{Status: 204},
 		ResponseHeaders: &routetable.HeaderOps{Set: map[string]string{"connection": "close"}},
 	}
 	refused, err := open(t, n).Write(t.Context(), time.Now(), &derive.Plan{

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 // table is the part of the route table that this program has written.
@@ -82,10 +85,10 @@ func leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool) {
 		return bad[o.ID().String()]
 	}
 	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool { return isBad(&l) })
-	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool { return isBad(&r) && r.Respond != nil })
+	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool { return isBad(&r) && reflect.DeepEqual(r, derive.Failing(&r)) })
 	for i := range spec.Routes {
 		if r := &spec.Routes[i]; isBad(r) {
-			spec.Routes[i] = routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Match: r.Match, Created: r.Created, TLS: r.TLS, Respond: &routetable.Respond{Status: 500}}
+			*r = derive.Failing(r)
 		}
 	}
 	return found

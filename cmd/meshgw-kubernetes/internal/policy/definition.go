@@ -12,7 +12,7 @@ import (
 // RouteKeys returns the keys of a route that a Policy may have. None chooses hosts, paths, listeners, endpoints, priority
 // or files. Headers, redirects, mirrors and CORS are filters of the Gateway API.
 func RouteKeys() []string {
-	return []string{"allow", "auth", "compress", "deny", "encoded_slashes", "error_pages", "limits", "max_body", "retries", "timeouts", "upgrade"}
+	return []string{"allow", "auth", "compress", "deny", "encoded_slashes", "error_pages", "limits", "max_body", "retries", "tenants", "timeouts", "upgrade"}
 }
 
 // UpstreamKeys returns the keys of an upstream that a Policy may have. TLS has BackendTLSPolicy.
@@ -81,7 +81,7 @@ func routeSchema() object {
 		"auth": object{
 			"type": "array", "description": "one of them must accept the request; none = no authentication",
 			"items": object{"type": "object", "minProperties": 1, "maxProperties": 1, "properties": object{
-				"jwt": jwt, "forward": forward, "mtls": object{"type": "object", "description": "a client certificate: mtls: {}"},
+				"jwt": jwt, "api_key": d.without("APIKey"), "forward": forward, "mtls": object{"type": "object", "description": "a client certificate: mtls: {}"},
 				"basic": object{"type": "object", "required": []any{"secret"}, "properties": object{"secret": reference(nil)}, "description": "the users of a Secret: its key auth has lines of USER:HASH, as htpasswd -B writes them"},
 			}},
 		},

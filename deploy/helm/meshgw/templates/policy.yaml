@@ -45,6 +45,14 @@ spec:
                       maxProperties: 1
                       minProperties: 1
                       properties:
+                        api_key:
+                          description: APIKey accepts requests with the API key of
+                            a tenant.
+                          properties:
+                            header:
+                              description: default x-api-key
+                              type: string
+                          type: object
                         basic:
                           description: 'the users of a Secret: its key auth has lines
                             of USER:HASH, as htpasswd -B writes them'
@@ -330,6 +338,11 @@ spec:
                           type: string
                         type: array
                     type: object
+                  tenants:
+                    description: only requests of these tenants; none = all requests
+                    items:
+                      type: string
+                    type: array
                   timeouts:
                     description: instead of those of the upstream
                     properties:
