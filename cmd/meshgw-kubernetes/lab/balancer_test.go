@@ -44,8 +44,8 @@ func (b *balancer) start(ctx context.Context) error {
 }
 
 func (b *balancer) run(ctx context.Context) {
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		services, err := b.lab.client.CoreV1().Services("").List(ctx, metav1.ListOptions{})
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		services, err := b.lab.client.CoreV1().Services("meshgw").List(ctx, metav1.ListOptions{})
 		if err != nil {
 			continue // the API server is away
 		}

@@ -58,13 +58,10 @@ const (
 )
 
 // A controller that starts soon has the nodes serve a large cluster, and then what changes.
-func TestALargeClusterIsServed(t *testing.T) {
+func TestManyRoutesAreServed(t *testing.T) {
 	s := openShop(t, "large")
 	serveEndpoints(t)
-	for _, c := range here.copies {
-		signal(t, c.Process, syscall.SIGKILL)
-	}
-	here.copies = nil
+	killControllers(t)
 	all, creating := make([]*discoveryv1.EndpointSlice, manyServices), new(errgroup.Group)
 	creating.SetLimit(16)
 	for i := range all {
@@ -83,8 +80,16 @@ func TestALargeClusterIsServed(t *testing.T) {
 	for i := range all {
 		within(t, time.Minute, "all routes are served", func() error { return s.answers(t.Context(), i, endpointsOf(i)) })
 	}
-	t.Logf("%d routes with %d endpoints are served %v after the start; %s", manyServices, manyServices*perService, time.Since(start), cpuTimes(t))
+	holdTo(t, fmt.Sprintf("from the start until %d routes with %d endpoints are served", manyServices, manyServices*perService), 10*time.Second, time.Since(start))
 	measureChanges(t, s, all[0])
+}
+
+func killControllers(t *testing.T) {
+	t.Helper()
+	for _, c := range here.copies {
+		signal(t, c.Process, syscall.SIGKILL)
+	}
+	here.copies = nil
 }
 
 // measureChanges changes the endpoint of service 0 again and again.
@@ -100,8 +105,16 @@ func measureChanges(t *testing.T, s *shop, of *discoveryv1.EndpointSlice) {
 		took = append(took, within(t, time.Minute, "the change holds", func() error { return s.answers(t.Context(), 0, []string{address}) }))
 		time.Sleep(300 * time.Millisecond)
 	}
-	slices.Sort(took)
-	t.Logf("a changed EndpointSlice holds at all nodes after %v, at most %v; %s", took[len(took)/2], took[len(took)-1], cpuTimes(t))
+	holdTo(t, "until a changed EndpointSlice holds at all nodes", 500*time.Millisecond, took...)
+}
+
+// holdTo tells how long something took, and fails if that was ever longer than limit.
+func holdTo(t *testing.T, what string, limit time.Duration, took ...time.Duration) {
+	t.Helper()
+	t.Logf("%s: %v; %s", what, took, cpuTimes(t))
+	if longest := slices.Max(took); longest > limit {
+		t.Errorf("%s: %v, want at most %v", what, longest, limit)
+	}
 }
 
 // cpuTimes says what the controller and the nodes have computed so far, which other work on the machine changes little.

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -62,10 +61,7 @@ func TestAnIngressIsServed(t *testing.T) {
 func TestManyIngressesAreServed(t *testing.T) {
 	s := openShop(t, "ingresses")
 	serveEndpoints(t)
-	for _, c := range here.copies {
-		signal(t, c.Process, syscall.SIGKILL)
-	}
-	here.copies = nil
+	killControllers(t)
 	creating := new(errgroup.Group)
 	creating.SetLimit(32)
 	for i := range manyIngresses {
@@ -81,13 +77,15 @@ func TestManyIngressesAreServed(t *testing.T) {
 	for i := range manyIngresses {
 		within(t, time.Minute, "all Ingresses are served", func() error { return s.answersIngress(t.Context(), i) })
 	}
-	t.Logf("%d Ingresses are served %v after the start; %s", manyIngresses, time.Since(start), cpuTimes(t))
+	holdTo(t, fmt.Sprintf("from the start until %d Ingresses are served", manyIngresses), 15*time.Second, time.Since(start))
+	var took []time.Duration
 	for i := manyIngresses; i < manyIngresses+10; i++ {
 		if err := s.addIngress(t, i); err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("one more is served after %v; %s", within(t, time.Minute, "one more is served", func() error { return s.answersIngress(t.Context(), i) }), cpuTimes(t))
+		took = append(took, within(t, time.Minute, "one more is served", func() error { return s.answersIngress(t.Context(), i) }))
 	}
+	holdTo(t, "until one more is served", 2*time.Second, took...)
 }
 
 // addIngress makes an Ingress for a host, and its Service with an endpoint.

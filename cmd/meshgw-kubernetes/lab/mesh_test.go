@@ -150,7 +150,7 @@ func (l *lab) startController() error {
 	l.started++
 	name := fmt.Sprintf("controller-%d", l.started)
 	cmd, err := l.command(name, []string{"KUBECONFIG=" + l.door.kubeconfig, "MESHGW_TOKEN=" + programToken}, "meshgw-kubernetes", "--admin", "http://"+nodeAt(1)+":9901",
-		"--ingress-class", "nginx", "--publish-status")
+		"--ingress-class", "nginx", "--publish-status", "--scaler", "") // the copies share their addresses with each other and with the load balancers
 	if err != nil {
 		return err
 	}
