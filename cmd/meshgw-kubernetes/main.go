@@ -18,6 +18,7 @@ import (
 	"github.com/go-logr/logr"
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -47,6 +48,7 @@ func run() error {
 	admin := flag.String("admin", "http://meshgw-gossip:9901", "admin `URL` of the nodes in this cluster; the variable MESHGW_TOKEN has the token, which needs the role source")
 	namespace := flag.String("namespace", "meshgw", "`NAMESPACE` of the nodes, where Gateways get their Services")
 	nodes := flag.String("nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the pods of the nodes, as NAME=VALUE,...")
+	domain := flag.String("local-services", "", "give each Gateway a Service in its own namespace, too, by which pods reach it: the `DOMAIN` of the cluster, such as cluster.local (default: none)")
 	classes := flag.String("ingress-class", "", "serve the Ingresses of these classes, as ingress-nginx does: `NAME,...`, such as nginx (default: none)")
 	ingressConfig := flag.String("ingress-config", "", "ConfigMap of ingress-nginx, as `NAMESPACE/NAME`, whose settings hold for these Ingresses")
 	publish := flag.Bool("publish-status", false, "write the address of the load balancer into the status of these Ingresses; ingress-nginx must have ended, or both overwrite each other")
@@ -55,6 +57,9 @@ func run() error {
 	selector, err := labels.ConvertSelectorToLabelsMap(*nodes)
 	if err != nil {
 		return fmt.Errorf("--nodes: %w", err)
+	}
+	if *domain != "" && len(validation.IsDNS1123Subdomain(*domain)) > 0 {
+		return fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", *domain)
 	}
 	connections := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute} // many sets are written at once
 	client, err := api.New(*admin, os.Getenv("MESHGW_TOKEN"), &http.Client{Transport: connections})
@@ -73,7 +78,7 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	c := &controller.Controller{
-		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: *namespace, Nodes: selector},
+		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: *namespace, Nodes: selector, LocalDomain: *domain},
 		Ingresses: controller.Ingresses{Classes: split(*classes), Config: *ingressConfig, PublishStatus: *publish},
 	}
 	group, ctx := errgroup.WithContext(ctx)

@@ -56,6 +56,7 @@ spec:
             - --admin=http://meshgw-gossip:9901
             - --namespace=meshgw
             - --nodes=app=meshgw
+            # - --local-services=cluster.local # with local-services.yaml: Gateways get a Service in their namespace, too
             # - --ingress-class=nginx # with ingress.yaml: serves Ingresses, too
           env:
             - {name: MESHGW_TOKEN, valueFrom: {secretKeyRef: {name: meshgw-kubernetes, key: token}}}

@@ -115,11 +115,14 @@ func (l *lab) install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	more, err := os.ReadFile(filepath.Join(filepath.Dir(l.manifest), "ingress.yaml"))
-	if err != nil {
-		return err
+	for _, name := range []string{"ingress.yaml", "local-services.yaml"} {
+		more, err := os.ReadFile(filepath.Join(filepath.Dir(l.manifest), name))
+		if err != nil {
+			return err
+		}
+		text = slices.Concat(text, []byte("\n---\n"), more)
 	}
-	for document := range bytes.SplitSeq(slices.Concat(text, []byte("\n---\n"), more), []byte("\n---\n")) {
+	for document := range bytes.SplitSeq(text, []byte("\n---\n")) {
 		o := new(unstructured.Unstructured)
 		if err := yaml.Unmarshal(document, &o.Object); err != nil {
 			return fmt.Errorf("%s: %w", l.manifest, err)
@@ -150,7 +153,8 @@ func (l *lab) startController() error {
 	l.started++
 	name := fmt.Sprintf("controller-%d", l.started)
 	cmd, err := l.command(name, []string{"KUBECONFIG=" + l.door.kubeconfig, "MESHGW_TOKEN=" + programToken}, "meshgw-kubernetes", "--admin", "http://"+nodeAt(1)+":9901",
-		"--ingress-class", "nginx", "--publish-status", "--scaler", "") // the copies share their addresses with each other and with the load balancers
+		"--ingress-class", "nginx", "--publish-status", "--local-services", "cluster.local",
+		"--scaler", "") // the copies share their addresses with each other and with the load balancers
 	if err != nil {
 		return err
 	}

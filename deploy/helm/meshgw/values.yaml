@@ -32,6 +32,7 @@ kubernetes:
   enabled: false
   replicas: 2 # one works, the others wait for its end
   image: "" # REPOSITORY; default is that of the nodes with -kubernetes at its end
+  localServices: "" # the cluster's domain, such as cluster.local: each Gateway gets a Service in its own namespace, too
   ingress:
     class: "" # NAME,... of the classes whose Ingresses are served as by ingress-nginx, such as nginx; empty = none
     config: "" # NAMESPACE/NAME of the ConfigMap of ingress-nginx

@@ -66,7 +66,7 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := writer{settings: c.Settings, services: map[string]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1)}
+	w := writer{settings: c.Settings, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1)}
 	if w.cluster, err = client.New(c.Cluster, client.Options{Scheme: scheme}); err != nil {
 		return err
 	}
@@ -102,9 +102,9 @@ type writer struct {
 	settings derive.Settings
 	cluster  client.Client
 	mesh     *mesh.Mesh
-	services map[string]*corev1.Service // as they were written
-	changed  chan struct{}              // has a value if there is something to do
-	latest   chan verdict               // that the cluster is to be told
+	services map[client.ObjectKey]*corev1.Service // as they were written
+	changed  chan struct{}                        // has a value if there is something to do
+	latest   chan verdict                         // that the cluster is to be told
 
 	kinds     kinds
 	ingresses *ingresses // nil = none are served

@@ -17,24 +17,25 @@ import (
 
 // writeServices makes the Services of Gateways those that are wanted. One that is refused holds up no other.
 func (w *writer) writeServices(ctx context.Context, all, wanted []corev1.Service) (err error) {
-	existing := map[string]*corev1.Service{}
+	existing := map[client.ObjectKey]*corev1.Service{}
 	for i := range all {
-		if s := &all[i]; derive.IsForGateway(s, w.settings.Namespace) {
-			existing[s.Name] = s
+		if s := &all[i]; w.settings.Owns(s) {
+			existing[client.ObjectKeyFromObject(s)] = s
 		}
 	}
 	for i := range wanted {
 		s := &wanted[i]
-		is := existing[s.Name]
-		delete(existing, s.Name)
-		if is != nil && derive.HasAll(is, s) && reflect.DeepEqual(w.services[s.Name], s) {
+		name := client.ObjectKeyFromObject(s)
+		is := existing[name]
+		delete(existing, name)
+		if is != nil && derive.HasAll(is, s) && reflect.DeepEqual(w.services[name], s) {
 			continue
 		}
 		if refusal := w.apply(ctx, s); refusal != nil {
-			err = errors.Join(err, fmt.Errorf("write Service %s: %w", s.Name, refusal))
+			err = errors.Join(err, fmt.Errorf("write Service %s: %w", name, refusal))
 			continue
 		}
-		w.services[s.Name] = s
+		w.services[name] = s
 	}
 	for name, s := range existing {
 		if refusal := w.cluster.Delete(ctx, s); refusal != nil && !apierrors.IsNotFound(refusal) {

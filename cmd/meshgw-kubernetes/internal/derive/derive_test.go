@@ -238,3 +238,21 @@ func TestGrantsLetRoutesUseServicesOfOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestAGatewayMayHaveANameInItsNamespace(t *testing.T) {
+	t.Parallel()
+	c := shop(t)
+	settings := derive.Settings{Controller: "meshgw.github.io/gateway", Region: "eu", Namespace: "meshgw", LocalDomain: "cluster.local"}
+	all := derive.From(c, settings).Services
+	if len(all) != 2 || all[1].Namespace != "shop" || all[1].Name != "web-meshgw" || all[1].Spec.ExternalName != all[0].Name+".meshgw.svc.cluster.local" {
+		t.Fatalf("got %+v", all)
+	}
+	c.Services = append(c.Services, all[1])
+	if got := derive.From(c, settings).Services[1].Name; got != "web-meshgw" {
+		t.Errorf("once it is there: got %s", got)
+	}
+	c.Services[1] = parse[corev1.Service](t, `{metadata: {name: web-meshgw, namespace: shop}}`)
+	if got := derive.From(c, settings).Services[1].Name; got == "web-meshgw" || settings.Owns(&c.Services[1]) {
+		t.Errorf("the Service of somebody else is taken: got %s", got)
+	}
+}

@@ -7,11 +7,11 @@ import (
 )
 
 // supportedFeatures returns what the official suite tests of us, in the order that the API wants.
-func supportedFeatures(isExperimental bool) (all []gateway.SupportedFeature) {
+func supportedFeatures(s Settings) (all []gateway.SupportedFeature) {
 	for _, name := range []gateway.FeatureName{
 		"BackendTLSPolicy", "BackendTLSPolicySANValidation", "GRPCRoute", "GRPCRouteNamedRouteRule", "Gateway", "GatewayAddressEmpty", "GatewayBackendClientCertificate",
 		"GatewayFrontendClientCertificateValidation", "GatewayHTTPListenerIsolation",
-		"GatewayHTTPSListenerDetectMisdirectedRequests", "GatewayStaticAddresses", "HTTPRoute", "HTTPRoute303RedirectStatusCode",
+		"GatewayHTTPSListenerDetectMisdirectedRequests", "GatewayInfrastructure", "GatewayPort8080", "GatewayStaticAddresses", "HTTPRoute", "HTTPRoute303RedirectStatusCode",
 		"HTTPRoute307RedirectStatusCode", "HTTPRoute308RedirectStatusCode", "HTTPRouteBackendProtocolH2C", "HTTPRouteBackendProtocolWebSocket",
 		"HTTPRouteBackendRequestHeaderModification", "HTTPRouteBackendTimeout", "HTTPRouteCORS", "HTTPRouteDestinationPortMatching", "HTTPRouteHostRewrite",
 		"HTTPRouteMethodMatching", "HTTPRouteNamedRouteRule", "HTTPRouteParentRefPort", "HTTPRoutePathRedirect", "HTTPRoutePathRewrite",
@@ -19,7 +19,10 @@ func supportedFeatures(isExperimental bool) (all []gateway.SupportedFeature) {
 		"HTTPRouteRequestTimeout", "HTTPRouteResponseHeaderModification", "HTTPRouteRetry", "HTTPRouteRetryBackendTimeout", "HTTPRouteRetryConnectionError",
 		"HTTPRouteSchemeRedirect", "ListenerSet", "ReferenceGrant",
 	} {
-		if isExperimental || !strings.HasPrefix(string(name), "HTTPRouteRetry") { // the standard channel has no field for it
+		switch {
+		case strings.HasPrefix(string(name), "HTTPRouteRetry") && !s.Experimental: // the standard channel has no field for it
+		case name == "GatewayInfrastructure" && s.LocalDomain == "": // which wants an object in the Gateway's namespace
+		default:
 			all = append(all, gateway.SupportedFeature{Name: name})
 		}
 	}

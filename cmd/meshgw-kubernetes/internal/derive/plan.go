@@ -14,10 +14,11 @@ import (
 
 // Settings are what a Plan depends on besides the cluster.
 type Settings struct {
-	Controller string            // spec.controllerName of our GatewayClasses
-	Region     string            // of the nodes in this cluster
-	Namespace  string            // of their pods
-	Nodes      map[string]string // labels of their pods
+	Controller  string            // spec.controllerName of our GatewayClasses
+	Region      string            // of the nodes in this cluster
+	Namespace   string            // of their pods
+	Nodes       map[string]string // labels of their pods
+	LocalDomain string            // of the cluster, with which Gateways get a Service in their own namespace, too; empty = they don't
 
 	Experimental bool // the cluster has the experimental channel of the Gateway API
 
@@ -29,15 +30,15 @@ type Plan struct {
 	Table    *routetable.Spec
 	Sets     map[string][]string // addresses of endpoint sets, HOST:PORT
 	Secrets  map[string]string   // content of secrets of the mesh
-	Services []corev1.Service    // a load balancer for each Gateway
+	Services []corev1.Service    // a load balancer for each Gateway, and perhaps a local name of it
 
-	controller     gateway.GatewayController
-	isExperimental bool
-	classes        []*gateway.GatewayClass // ours
-	gateways       []*ourGateway
-	routes         []*route // that refer to our Gateways, or did
-	policies       []*ourPolicy
-	tlsPolicies    []*tlsPolicy
+	controller  gateway.GatewayController
+	features    []gateway.SupportedFeature
+	classes     []*gateway.GatewayClass // ours
+	gateways    []*ourGateway
+	routes      []*route // that refer to our Gateways, or did
+	policies    []*ourPolicy
+	tlsPolicies []*tlsPolicy
 }
 
 // builder builds a Plan.
@@ -60,7 +61,7 @@ func From(c *Cluster, s Settings) *Plan {
 	b := &builder{
 		index: newIndex(c), Settings: s, backends: map[string]backend{}, gateways: map[string]*ourGateway{}, sets: map[string]*listenerSet{}, serviceTLS: map[string]*serviceTLS{},
 		byPort: map[string]*ourGateway{}, policies: map[string]*ourPolicy{}, conflicting: map[string][]*ourPolicy{},
-		plan: &Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}, controller: gateway.GatewayController(s.Controller), isExperimental: s.Experimental},
+		plan: &Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}, controller: gateway.GatewayController(s.Controller), features: supportedFeatures(s)},
 	}
 	b.addGateways()
 	b.addTLSPolicies()

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -22,16 +23,16 @@ const (
 	gatewayOfKey = "meshgw.github.io/gateway" // an annotation
 )
 
-// IsForGateway reports whether a Service was made for a Gateway.
-func IsForGateway(s *corev1.Service, nodes string) bool {
-	return s.Namespace == nodes && s.Labels[managedBy] == manager
+// Owns reports whether this program has made a Service, and may change it.
+func (s Settings) Owns(service *corev1.Service) bool {
+	return service.Labels[managedBy] == manager && (service.Namespace == s.Namespace || s.LocalDomain != "" && service.Spec.Type == corev1.ServiceTypeExternalName)
 }
 
 // usedPorts returns the ports of the nodes that belong to Gateways.
 func (b *builder) usedPorts() map[int32]bool {
 	used := map[int32]bool{}
 	for i := range b.Services {
-		if s := &b.Services[i]; IsForGateway(s, b.Namespace) {
+		if s := &b.Services[i]; s.Namespace == b.Namespace && b.Owns(s) {
 			for _, p := range s.Spec.Ports {
 				used[p.TargetPort.IntVal] = true
 			}
@@ -68,8 +69,13 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 	for at, i := range opened {
 		g.ports[at].limitHosts(&b.plan.Table.Listeners[i])
 	}
-	if len(ports) > 0 {
-		b.plan.Services = append(b.plan.Services, b.serviceOf(g, ports))
+	if len(ports) == 0 {
+		return
+	}
+	balancer := b.serviceOf(g, ports)
+	b.plan.Services = append(b.plan.Services, balancer)
+	if b.LocalDomain != "" && g.Namespace != b.Namespace {
+		b.plan.Services = append(b.plan.Services, b.localService(g, &balancer))
 	}
 }
 
@@ -86,6 +92,27 @@ func (b *builder) serviceOf(g *ourGateway, ports []corev1.ServicePort) corev1.Se
 		}
 	}
 	s.Labels[managedBy], s.Annotations[gatewayOfKey] = manager, key(g)
+	if len(validation.IsValidLabelValue(g.Name)) == 0 {
+		s.Labels[gateway.GatewayNameLabelKey] = g.Name
+	}
+	return s
+}
+
+// localService returns another name of a Gateway's load balancer, in the Gateway's namespace. It is NAME-CLASS, as the
+// Gateway API recommends, unless that is taken or no name of a Service.
+func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.Service {
+	s := corev1.Service{
+		TypeMeta: balancer.TypeMeta,
+		ObjectMeta: metav1.ObjectMeta{
+			Name: g.Name + "-" + string(g.Spec.GatewayClassName), Namespace: g.Namespace, Labels: balancer.Labels, Annotations: balancer.Annotations,
+			OwnerReferences: []metav1.OwnerReference{{APIVersion: gateway.GroupVersion.String(), Kind: "Gateway", Name: g.Name, UID: g.UID}},
+		},
+		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain},
+	}
+	other := b.services[key(&s)]
+	if len(validation.IsDNS1035Label(s.Name)) > 0 || other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g)) {
+		s.Name = balancer.Name
+	}
 	return s
 }
 
@@ -130,7 +157,7 @@ func HasAll(s, want *corev1.Service) bool {
 		return true
 	}
 	return contains(s.Labels, want.Labels) && contains(s.Annotations, want.Annotations) && maps.Equal(s.Spec.Selector, want.Spec.Selector) &&
-		s.Spec.LoadBalancerIP == want.Spec.LoadBalancerIP &&
+		s.Spec.LoadBalancerIP == want.Spec.LoadBalancerIP && s.Spec.ExternalName == want.Spec.ExternalName &&
 		slices.EqualFunc(s.Spec.Ports, want.Spec.Ports, func(a, b corev1.ServicePort) bool {
 			return a.Name == b.Name && a.Port == b.Port && a.TargetPort == b.TargetPort
 		})

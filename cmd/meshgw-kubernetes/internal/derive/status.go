@@ -34,7 +34,7 @@ func (a *Answer) refusal(objects []string) *problem {
 // Statuses returns the objects whose status changes, with the new one.
 func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 	for _, class := range p.classes {
-		if next := classStatus(class, p.isExperimental); !reflect.DeepEqual(next, class.Status) {
+		if next := classStatus(class, p.features); !reflect.DeepEqual(next, class.Status) {
 			o := class.DeepCopy()
 			o.Status = next
 			changed = append(changed, o)
@@ -91,12 +91,12 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 	return changed
 }
 
-func classStatus(class *gateway.GatewayClass, isExperimental bool) gateway.GatewayClassStatus {
+func classStatus(class *gateway.GatewayClass, features []gateway.SupportedFeature) gateway.GatewayClassStatus {
 	var refusal *problem
 	if class.Spec.ParametersRef != nil {
 		refusal = &problem{string(gateway.GatewayClassReasonInvalidParameters), "spec.parametersRef: there are no parameters"}
 	}
-	next := gateway.GatewayClassStatus{Conditions: slices.Clone(class.Status.Conditions), SupportedFeatures: supportedFeatures(isExperimental)}
+	next := gateway.GatewayClassStatus{Conditions: slices.Clone(class.Status.Conditions), SupportedFeatures: features}
 	setVerdict(&next.Conditions, class.Generation, "Accepted", string(gateway.GatewayClassReasonAccepted), refusal)
 	return next
 }

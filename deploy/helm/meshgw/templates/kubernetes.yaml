@@ -20,6 +20,9 @@ rules:
   - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status, listenersets/status, httproutes/status, grpcroutes/status, backendtlspolicies/status], verbs: [update]}
   - {apiGroups: [meshgw.github.io], resources: [policies], verbs: [list, watch]}
   - {apiGroups: [meshgw.github.io], resources: [policies/status], verbs: [update]}
+  {{- if .Values.kubernetes.localServices }}
+  - {apiGroups: [""], resources: [services], verbs: [create, patch, delete]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -98,6 +101,9 @@ spec:
             - --admin=http://{{ include "meshgw.name" . }}-gossip:9901
             - --namespace={{ .Release.Namespace }}
             - --nodes=app.kubernetes.io/name=meshgw,app.kubernetes.io/instance={{ .Release.Name }}
+            {{- with .Values.kubernetes.localServices }}
+            - {{ printf "--local-services=%s" . | quote }}
+            {{- end }}
             {{- with .Values.kubernetes.ingress }}
             {{- if .class }}
             - {{ printf "--ingress-class=%s" .class | quote }}
