@@ -112,10 +112,10 @@ func (d *Redirect) destination(from *Origin) (scheme string, port int) {
 	return scheme, port
 }
 
-// LeadsBack reports whether the redirect leads to the URL that it comes from.
+// LeadsBack reports whether the redirect leads to the URL that it comes from, and must not.
 func (r *Rule) LeadsBack(from *Origin) bool {
 	scheme, port := r.Redirect.destination(from)
-	if scheme != from.Scheme || port != from.Port {
+	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port {
 		return false
 	}
 	if to := r.Redirect.Host; to != "" && (!strings.EqualFold(to, string(from.Host)) || len(from.Base) > 0) {

@@ -242,6 +242,7 @@ type Redirect struct {
 	Path       string  `json:"path,omitempty"`
 	PathPrefix *string `json:"path_prefix,omitempty"` // replaces the prefix that matched
 	Status     int     `json:"status,omitempty"`      // 301, 302 (default), 303, 307 or 308
+	AllowLoop  bool    `json:"allow_loop,omitempty"`  // also redirects to the URL that was requested, such as by 303 after a POST; by default that is an error
 }
 
 // Mirror sends copies of some requests to another upstream and ignores the responses.

@@ -42,21 +42,7 @@ func (b *builder) addFilters(r *route, rule *rule, out *routetable.Route) *probl
 			return unsupported(fmt.Sprintf("%s.type: %s is not supported", field, f.Type))
 		}
 	}
-	if d := out.Redirect; d != nil && *d == (routetable.Redirect{Status: d.Status}) {
-		redirectBack(out)
-	}
 	return nil
-}
-
-// redirectBack redirects to the URL that was requested, with the status of out.Redirect, such as 303 after a POST. The
-// table takes such a redirect for a loop.
-func redirectBack(out *routetable.Route) {
-	edits := routetable.HeaderOps{Set: map[string]string{}}
-	if out.ResponseHeaders != nil {
-		edits = *out.ResponseHeaders
-	}
-	edits.Set["location"] = "${request.path}?${request.query}"
-	out.ResponseHeaders, out.Respond, out.Redirect = &edits, &routetable.Respond{Status: out.Redirect.Status}, nil
 }
 
 // addBackendFilters adds the filters of a single backend. It returns which one is not supported.
@@ -107,6 +93,7 @@ func path(m *gateway.HTTPPathModifier) (whole string, prefix *string) {
 func redirect(f *gateway.HTTPRequestRedirectFilter) *routetable.Redirect {
 	to := &routetable.Redirect{Status: valueOr(f.StatusCode, 302), Scheme: valueOr(f.Scheme, ""), Host: string(valueOr(f.Hostname, "")), Port: int(valueOr(f.Port, 0))}
 	to.Path, to.PathPrefix = path(f.Path)
+	to.AllowLoop = true // as the Gateway API has it
 	return to
 }
 
