@@ -24,11 +24,12 @@ import (
 )
 
 const (
-	checkEvery = 10 * time.Second       // without a change
-	retryAfter = time.Second            // after an error
-	waitNodes  = 200 * time.Millisecond // until nodes are asked again whether they have opened a port
-	collect    = 50 * time.Millisecond  // changes that come together
-	timeout    = 30 * time.Second       // of everything that is done at once
+	checkEvery  = 10 * time.Second       // without a change
+	retryAfter  = time.Second            // after an error
+	waitNodes   = 200 * time.Millisecond // until nodes are asked again whether they have opened a port
+	collect     = 20 * time.Millisecond  // changes that come together
+	tellAtLeast = time.Second            // of a verdict's statuses, before a newer one is taken
+	timeout     = 30 * time.Second       // of everything that is done at once
 )
 
 // Controller writes to a mesh and to a cluster.

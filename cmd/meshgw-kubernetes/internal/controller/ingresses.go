@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/parallel"
 )
 
 // Ingresses says which Ingresses are served, if any.
@@ -45,41 +45,33 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 	return i.translator.Add(to, &ingress.Cluster{Ingresses: all.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices}), nil
 }
 
-// tellIngresses writes what is different as events, and the addresses.
-func (w *writer) tellIngresses(ctx context.Context, result *ingress.Result, refused map[string]string) error {
-	now := time.Now()
-	for name, at := range w.ingresses.told {
-		if now.Sub(at) >= eventsLast {
-			delete(w.ingresses.told, name) // so that it is written again
-		}
-	}
-	var events []*corev1.Event
+// news returns events that say what is different and were not written yet, and the Ingresses whose address changes.
+func (i *ingresses) news(result *ingress.Result, refused map[string]string, now time.Time) (all []client.Object) {
+	maps.DeleteFunc(i.told, func(_ string, at time.Time) bool { return now.Sub(at) >= eventsLast }) // so that they are written again
 	for _, of := range result.Notes(refused) {
 		for _, n := range of.Notes {
-			e := newEvent(of.Ingress, n, now)
-			if _, isTold := w.ingresses.told[e.Namespace+"/"+e.Name]; !isTold {
-				events = append(events, e)
+			if e := newEvent(of.Ingress, n, now); i.told[e.Namespace+"/"+e.Name].IsZero() {
+				all = append(all, e)
 			}
 		}
 	}
-	err := parallel.Each(events, func(e *corev1.Event) error {
-		err := w.cluster.Create(ctx, e)
-		if err == nil || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) || apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-			return nil
+	if i.PublishStatus {
+		for _, ing := range result.Statuses() {
+			all = append(all, ing)
 		}
-		return fmt.Errorf("write an event of Ingress %s/%s: %w", e.Namespace, e.InvolvedObject.Name, err)
-	})
-	if err != nil {
-		return err
 	}
-	for _, e := range events {
-		w.ingresses.told[e.Namespace+"/"+e.Name] = now
-		slog.Warn("Ingress is served differently than by ingress-nginx", "ingress", e.Namespace+"/"+e.InvolvedObject.Name, "reason", e.Message)
+	return all
+}
+
+func (w *writer) writeEvent(ctx context.Context, e *corev1.Event) error {
+	of := e.Namespace + "/" + e.InvolvedObject.Name
+	err := w.cluster.Create(ctx, e)
+	if err != nil && !apierrors.IsAlreadyExists(err) && !apierrors.IsNotFound(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+		return fmt.Errorf("write an event of Ingress %s: %w", of, err)
 	}
-	if !w.ingresses.PublishStatus {
-		return nil
-	}
-	return parallel.Each(result.Statuses(), func(ing *networkingv1.Ingress) error { return w.writeStatus(ctx, ing) })
+	w.ingresses.told[e.Namespace+"/"+e.Name] = time.Now()
+	slog.Warn("Ingress is served differently than by ingress-nginx", "ingress", of, "reason", e.Message)
+	return nil
 }
 
 // newEvent returns an event whose name depends on what it says, so that nothing is told twice.

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/parallel"
 )
 
 // verdict is what the mesh has said to a plan.
@@ -47,18 +48,29 @@ func (w *writer) tellLatest(ctx context.Context) error {
 	}
 }
 
+// tell writes one status or event after the other, so that thousands of them do not keep the API server from telling of
+// new endpoints. It leaves the rest to a newer verdict, but not at once: endpoints may change all the time.
 func (w *writer) tell(ctx context.Context, v verdict) (err error) {
+	all, start := v.plan.Statuses(v.answer), time.Now()
+	if v.ingress != nil {
+		all = append(all, w.ingresses.news(v.ingress, v.answer.Refused, start)...)
+	}
+	for _, o := range all {
+		if ctx.Err() != nil || time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0) {
+			break
+		}
+		err = errors.Join(err, w.tellOne(ctx, o))
+	}
+	return err
+}
+
+func (w *writer) tellOne(ctx context.Context, o client.Object) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if v.ingress != nil {
-		err = w.tellIngresses(ctx, v.ingress, v.answer.Refused)
+	if e, isEvent := o.(*corev1.Event); isEvent {
+		return w.writeEvent(ctx, e)
 	}
-	return errors.Join(err, parallel.Each(v.plan.Statuses(v.answer), func(o client.Object) error {
-		if len(w.latest) > 0 {
-			return nil // there is a newer one
-		}
-		return w.writeStatus(ctx, o)
-	}))
+	return w.writeStatus(ctx, o)
 }
 
 func (w *writer) writeStatus(ctx context.Context, o client.Object) error {

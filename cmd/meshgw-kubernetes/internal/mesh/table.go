@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -21,31 +20,32 @@ import (
 type table struct {
 	client  *api.Client
 	source  string
-	applied []byte            // the route file; nil = unknown
+	applied *routetable.Spec  // nil = unknown
 	digest  string            // of the whole table then
-	refused map[string]string // of that file
+	refused map[string]string // of applied
 }
 
 // apply applies a table without the objects that the mesh refuses: one of them must not hold up the others. It adds to
 // refused why.
-func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) error {
-	file, err := routefile.EncodeJSON(spec)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(file, t.applied) {
-		if t.refused, err = t.write(ctx, *spec, file); err != nil {
+func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) (err error) {
+	if !reflect.DeepEqual(spec, t.applied) {
+		t.applied = nil // a write that fails may have arrived
+		if t.refused, err = t.write(ctx, *spec); err != nil {
 			return fmt.Errorf("write the route table: %w", err)
 		}
-		t.applied = file
+		t.applied = spec
 	}
 	maps.Copy(refused, t.refused)
 	return nil
 }
 
-func (t *table) write(ctx context.Context, spec routetable.Spec, file []byte) (refused map[string]string, err error) {
+func (t *table) write(ctx context.Context, spec routetable.Spec) (refused map[string]string, err error) {
 	refused = map[string]string{}
 	for {
+		file, err := routefile.EncodeJSON(&spec)
+		if err != nil {
+			return nil, err
+		}
 		applied, err := t.client.Apply(ctx, file, api.ApplyOptions{Source: t.source, Message: "changed in Kubernetes"})
 		problem, _ := errors.AsType[*api.Problem](err)
 		if problem == nil {
@@ -63,9 +63,6 @@ func (t *table) write(ctx context.Context, spec routetable.Spec, file []byte) (r
 		}
 		if !leaveOut(&spec, bad) {
 			return nil, err // it is not about objects of ours
-		}
-		if file, err = routefile.EncodeJSON(&spec); err != nil {
-			return nil, err
 		}
 	}
 }

@@ -5,15 +5,13 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 
-	"github.com/meshgw/meshgw/api"
+	"golang.org/x/sync/errgroup"
 
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/parallel"
+	"github.com/meshgw/meshgw/api"
 )
 
 // values are the endpoint sets or the secrets that the mesh has of this program.
@@ -59,25 +57,34 @@ const atOnce = 64 // those that wait for the disk of a node share a write
 
 // put writes the values that the mesh does not have, and adds to refused why it does not take some.
 func (v *values) put(ctx context.Context, want, refused map[string]string) error {
-	var mu sync.Mutex // guards v.known and refused
-	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(name string) bool {
-		known, ok := v.known[name]
-		return ok && known == v.told(want[name])
-	})
-	return parallel.Most(atOnce, changed, func(name string) error {
-		err := v.write(ctx, name, want[name])
-		mu.Lock()
-		defer mu.Unlock()
-		switch problem, _ := errors.AsType[*api.Problem](err); {
-		case err == nil:
-			v.known[name] = v.told(want[name])
-		case problem != nil && (problem.Status == http.StatusUnprocessableEntity || problem.Status == http.StatusConflict):
-			refused[v.kind+"/"+name] = problem.Error()
-		default:
-			return fmt.Errorf("write %s %s: %w", v.kind, name, err)
+	var changed []string
+	for name, content := range want {
+		if known, ok := v.known[name]; !ok || known != v.told(content) {
+			changed = append(changed, name)
 		}
-		return nil
-	})
+	}
+	var (
+		writing errgroup.Group
+		mu      sync.Mutex // guards v.known and refused
+	)
+	writing.SetLimit(atOnce)
+	for _, name := range changed {
+		writing.Go(func() error {
+			err := v.write(ctx, name, want[name])
+			mu.Lock()
+			defer mu.Unlock()
+			switch problem, _ := errors.AsType[*api.Problem](err); {
+			case err == nil:
+				v.known[name] = v.told(want[name])
+			case problem != nil && (problem.Status == http.StatusUnprocessableEntity || problem.Status == http.StatusConflict):
+				refused[v.kind+"/"+name] = problem.Error()
+			default:
+				return fmt.Errorf("write %s %s: %w", v.kind, name, err)
+			}
+			return nil
+		})
+	}
+	return writing.Wait()
 }
 
 // removeOthers removes the values that are not wanted any more.
