@@ -160,16 +160,11 @@ func (r *Routes) prepare(file *routefile.File, e replica.Edit, dryRun bool) (p *
 	for _, c := range p.Diff() {
 		changed[c.Kind+"/"+c.Name] = true
 	}
-	all := append(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec))...)
+	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)))
 	if next := p.Table(); next != nil {
 		all = append(all, next.Unused(file.Spec)...)
 	}
-	for _, w := range file.Locate(all) {
-		if changed[w.Object] {
-			warnings = append(warnings, w)
-		}
-	}
-	return p, warnings, nil
+	return p, file.Locate(slices.DeleteFunc(all, func(w routetable.Problem) bool { return !changed[w.Object] })), nil
 }
 
 // Rollback restores the content of an older version as a new version.
