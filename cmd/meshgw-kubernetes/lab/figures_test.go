@@ -46,7 +46,11 @@ func TestRolloutsLoseNoRequest(t *testing.T) {
 		})
 	}
 	sent, errs := stop()
-	t.Logf("%d of %d requests failed, at %.0f/s", len(errs), sent, float64(sent)/time.Since(start).Seconds())
+	rate := float64(sent) / time.Since(start).Seconds()
+	t.Logf("%d of %d requests failed, at %.0f/s", len(errs), sent, rate)
+	if rate < 900 {
+		t.Error("requests were held up")
+	}
 	if len(errs) > 0 {
 		t.Errorf("such as %v", errs[0])
 	}

@@ -75,6 +75,9 @@ func startAt(cmd *exec.Cmd, link, address string) error {
 	); err != nil {
 		return err
 	}
+	if err := os.WriteFile("/proc/sys/net/ipv4/neigh/"+link+"/proxy_delay", []byte("0"), 0o644); err != nil { // or a new pod is silent for up to 0.8 s
+		return err
+	}
 	_, err = ready.Write([]byte("\n"))
 	return err
 }
