@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,6 +29,7 @@ const (
 	retryAfter  = time.Second            // after an error
 	waitNodes   = 200 * time.Millisecond // until nodes are asked again whether they have opened a port
 	collect     = 20 * time.Millisecond  // changes that come together
+	longestRest = 20 * time.Millisecond  // after a status; what takes longer is the way, not work
 	tellAtLeast = time.Second            // of a verdict's statuses, before a newer one is taken
 	timeout     = 30 * time.Second       // of everything that is done at once
 )
@@ -67,7 +69,7 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := writer{settings: c.Settings, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1)}
+	w := writer{settings: c.Settings, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1), written: map[types.UID]string{}}
 	if w.cluster, err = client.New(c.Cluster, client.Options{Scheme: scheme}); err != nil {
 		return err
 	}
@@ -106,6 +108,7 @@ type writer struct {
 	services map[client.ObjectKey]*corev1.Service // as they were written
 	changed  chan struct{}                        // has a value if there is something to do
 	latest   chan verdict                         // that the cluster is to be told
+	written  map[types.UID]string                 // the versions of objects that have got a new status, until no status is left to write
 
 	kinds     kinds
 	ingresses *ingresses // nil = none are served

@@ -48,18 +48,35 @@ func (w *writer) tellLatest(ctx context.Context) error {
 	}
 }
 
-// tell writes one status or event after the other, so that thousands of them do not keep the API server from telling of
-// new endpoints. It leaves the rest to a newer verdict, but not at once: endpoints may change all the time.
+// tell writes one status or event after the other, and rests as long as each takes: thousands of them must not keep the
+// API server from telling of new endpoints. It leaves the rest to a newer verdict, but not at once, since endpoints may
+// change all the time.
 func (w *writer) tell(ctx context.Context, v verdict) (err error) {
 	all, start := v.plan.Statuses(v.answer), time.Now()
 	if v.ingress != nil {
 		all = append(all, w.ingresses.news(v.ingress, v.answer.Refused, start)...)
 	}
+	isOutdated := false
 	for _, o := range all {
 		if ctx.Err() != nil || time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0) {
-			break
+			return err
 		}
-		err = errors.Join(err, w.tellOne(ctx, o))
+		if w.written[o.GetUID()] == o.GetResourceVersion() && o.GetUID() != "" { // the verdict is older than that write
+			isOutdated = true
+			continue
+		}
+		begin := time.Now()
+		if refusal := w.tellOne(ctx, o); apierrors.IsConflict(refusal) {
+			isOutdated = true
+		} else {
+			err = errors.Join(err, refusal)
+		}
+		pause(ctx, min(time.Since(begin), longestRest), nil)
+	}
+	if isOutdated {
+		wake(w.changed)
+	} else if len(all) == 0 {
+		clear(w.written)
 	}
 	return err
 }
@@ -70,15 +87,12 @@ func (w *writer) tellOne(ctx context.Context, o client.Object) error {
 	if e, isEvent := o.(*corev1.Event); isEvent {
 		return w.writeEvent(ctx, e)
 	}
-	return w.writeStatus(ctx, o)
-}
-
-func (w *writer) writeStatus(ctx context.Context, o client.Object) error {
-	switch err := w.cluster.Status().Update(ctx, o); {
-	case apierrors.IsConflict(err): // it has changed
-		wake(w.changed)
-	case err != nil && !apierrors.IsNotFound(err):
+	version := o.GetResourceVersion()
+	if err := w.cluster.Status().Update(ctx, o); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("write the status of %T %s/%s: %w", o, o.GetNamespace(), o.GetName(), err)
+	}
+	if o.GetResourceVersion() != version {
+		w.written[o.GetUID()] = version
 	}
 	return nil
 }

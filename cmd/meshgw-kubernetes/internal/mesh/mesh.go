@@ -39,18 +39,23 @@ func Open(ctx context.Context, client *api.Client) (*Mesh, error) {
 	if caller.Role != api.RoleSource {
 		return nil, fmt.Errorf("the token has the role %s: it needs the role source, so that people's routes stay apart", caller.Role)
 	}
-	all, err := client.Mesh(ctx)
+	own, err := ownNode(ctx, client)
 	if err != nil {
 		return nil, fmt.Errorf("ask the mesh for its nodes: %w", err)
 	}
 	source, _, _ := strings.Cut(caller.Name, "@")
-	m := &Mesh{client: client, source: source, sets: endpointSets(client), secrets: secrets(client), table: table{client: client, source: source}}
+	return &Mesh{Region: own.Node.Region, client: client, source: source, sets: endpointSets(client), secrets: secrets(client), table: table{client: client, source: source}}, nil
+}
+
+// ownNode returns the report of the node that answers. Its status has the same, but also every endpoint.
+func ownNode(ctx context.Context, client *api.Client) (api.MeshNode, error) {
+	all, err := client.Mesh(ctx)
 	for _, member := range all.Members {
 		if member.Node.Name == all.Node {
-			m.Region = member.Node.Region
+			return member, err
 		}
 	}
-	return m, nil
+	return api.MeshNode{}, err
 }
 
 // Write makes the mesh what plan says. What routes need is there before them, and goes after them. It returns why the
@@ -103,8 +108,8 @@ func (m *Mesh) compare(ctx context.Context) error {
 			m.secrets.known[s.Name] = s.SHA256
 		}
 	}
-	status, err := m.client.Status(ctx)
-	if err == nil && status.Routes.Digest != m.table.digest {
+	own, err := ownNode(ctx, m.client)
+	if err == nil && (own.Routes.Digest != m.table.digest || m.table.isInDoubt) {
 		m.table.applied = nil // it is written again, which makes no version unless something is missing
 	}
 	return err

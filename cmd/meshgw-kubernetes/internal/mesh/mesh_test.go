@@ -35,10 +35,8 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method + " " + r.URL.Path {
 	case "GET /v1/caller":
 		answer = api.Caller{Name: "kubernetes@127.0.0.1", Role: api.RoleSource}
-	case "GET /v1/status":
-		answer = api.Status{Routes: api.RoutesStatus{Digest: n.digest}}
 	case "GET /v1/mesh":
-		answer = api.Mesh{}
+		answer = api.Mesh{Members: []api.MeshNode{{Routes: api.RoutesVersion{Digest: n.digest}}}}
 	case "GET /v1/endpoint-sets", "GET /v1/secrets":
 		answer = []string{}
 	case "POST /v1/secrets":
@@ -155,6 +153,19 @@ func TestOnlyChangesAreWrittenAndInAnOrderThatServesAllRequests(t *testing.T) {
 		}
 		if !slices.Equal(n.changes, step.want) {
 			t.Errorf("got %v, want %v", n.changes, step.want)
+		}
+	}
+}
+
+// A node may refuse an object only because its secret is still on the way.
+func TestWhatIsRefusedIsTriedOnceMore(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	m, now := open(t, n), time.Now()
+	plan := &derive.Plan{Table: &routetable.Spec{Routes: []routetable.Route{{Name: "bad", Respond: &routetable.Respond{Status: 99}}}}}
+	for minute, want := range []int{2, 4, 4} { // with the route, and with an error in its place
+		if _, err := m.Write(t.Context(), now.Add(time.Duration(minute)*time.Minute), plan); err != nil || len(n.changes) != want {
+			t.Errorf("after %d min: %d writes, want %d: %v", minute, len(n.changes), want, err)
 		}
 	}
 }

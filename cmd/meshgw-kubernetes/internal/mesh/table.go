@@ -23,30 +23,35 @@ type table struct {
 	applied *routetable.Spec  // nil = unknown
 	digest  string            // of the whole table then
 	refused map[string]string // of applied
+
+	isInDoubt bool // refused is new: a secret may just not have reached all nodes yet
 }
 
 // apply applies a table without the objects that the mesh refuses: one of them must not hold up the others. It adds to
 // refused why.
 func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) (err error) {
 	if !reflect.DeepEqual(spec, t.applied) {
+		// To ask all nodes first doubles the work. What they may lack are ports and their certificates.
+		isRoutine := t.applied != nil && len(t.refused) == 0 && reflect.DeepEqual(spec.Listeners, t.applied.Listeners)
+		before := t.refused
 		t.applied = nil // a write that fails may have arrived
-		if t.refused, err = t.write(ctx, *spec); err != nil {
+		if t.refused, err = t.write(ctx, *spec, isRoutine); err != nil {
 			return fmt.Errorf("write the route table: %w", err)
 		}
-		t.applied = spec
+		t.applied, t.isInDoubt = spec, len(t.refused) > 0 && !maps.Equal(t.refused, before)
 	}
 	maps.Copy(refused, t.refused)
 	return nil
 }
 
-func (t *table) write(ctx context.Context, spec routetable.Spec) (refused map[string]string, err error) {
+func (t *table) write(ctx context.Context, spec routetable.Spec, force bool) (refused map[string]string, err error) {
 	refused = map[string]string{}
 	for {
 		file, err := routefile.EncodeJSON(&spec)
 		if err != nil {
 			return nil, err
 		}
-		applied, err := t.client.Apply(ctx, file, api.ApplyOptions{Source: t.source, Message: "changed in Kubernetes"})
+		applied, err := t.client.Apply(ctx, file, api.ApplyOptions{Source: t.source, Force: force, Message: "changed in Kubernetes"})
 		problem, _ := errors.AsType[*api.Problem](err)
 		if problem == nil {
 			t.digest = applied.Digest
