@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -44,11 +45,13 @@ type State struct {
 	Replica
 	cfg     Config
 	unsaved chan struct{} // gossip has changed the state
+	begun   atomic.Uint64 // writes of the file
 
 	mu    sync.Mutex // held while the file is written
 	keys  Keyring    // nil = the file is not encrypted
 	saved []byte     // digest of what is on disk
 	key   string     // with which that is encrypted
+	write uint64     // which of begun that was
 }
 
 // New returns the state of replica. Load reads the copy.
@@ -131,8 +134,13 @@ func (s *State) Publish() {
 // Save writes the file unless it is up to date, and encrypted with the primary key. Of calls that wait
 // for each other the first one writes for all.
 func (s *State) Save() error {
+	before := s.begun.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.write > before {
+		return nil // what has changed since then has callers of its own
+	}
+	write := s.begun.Add(1)
 	digest, key := s.Digest(), "" // before the snapshot, which may have more
 	if s.keys != nil {
 		key = s.keys.PrimaryKey()
@@ -147,6 +155,6 @@ func (s *State) Save() error {
 	if err := s.cfg.Dir.Write(s.cfg.File, data); err != nil {
 		return fmt.Errorf("save %s: %w", s.cfg.File, err)
 	}
-	s.saved, s.key = digest, key
+	s.saved, s.key, s.write = digest, key, write
 	return nil
 }
