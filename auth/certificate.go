@@ -9,8 +9,9 @@ import (
 // Certificate holds the names of a client certificate, which the TLS stack has verified. It
 // is immutable.
 type Certificate struct {
-	names   []string
-	expires time.Time
+	names      []string
+	expires    time.Time
+	serverName string
 }
 
 // NewCertificate reads a verified client certificate. Its names are its subject alternative
@@ -30,6 +31,14 @@ func NewCertificate(leaf *x509.Certificate) *Certificate {
 	}
 	return c
 }
+
+// ShownTo returns the certificate as a client has shown it in a connection to serverName.
+func (c *Certificate) ShownTo(serverName string) *Certificate {
+	return &Certificate{c.names, c.expires, serverName}
+}
+
+// ServerName returns the host for which the certificate was verified; empty = the client has named none.
+func (c *Certificate) ServerName() string { return c.serverName }
 
 // Names returns the subject alternative names. The caller must not change them.
 func (c *Certificate) Names() []string { return c.names }

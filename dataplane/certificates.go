@@ -12,7 +12,7 @@ func clientCertificate(state tls.ConnectionState) *auth.Certificate {
 	if len(state.VerifiedChains) == 0 {
 		return nil
 	}
-	return auth.NewCertificate(state.VerifiedChains[0][0])
+	return auth.NewCertificate(state.VerifiedChains[0][0]).ShownTo(state.ServerName)
 }
 
 // linkCertificate returns the verified certificate of the other end of a link; nil if there is no

@@ -71,9 +71,12 @@ func (g *gateway) missingFor() func(*routetable.Rule) []string {
 // has.
 func (g *gateway) settingsMissingFor() func(*routetable.Rule) []string {
 	known, ok := g.members.knownListeners(g.identity.ID, g.listenerNames())
+	asksClients := g.cfg.Listen.AsksClients() || slices.ContainsFunc(g.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
+		return l.TLS != nil && len(l.TLS.CAs().Files()) > 0
+	})
 	return func(rule *routetable.Rule) (all []string) {
 		for _, a := range rule.Auth {
-			if a.MTLS != nil && !g.cfg.Listen.AsksClients() {
+			if a.MTLS != nil && !asksClients {
 				all = append(all, "auth by mtls accepts no request, because this node has no listen.https.client_ca")
 			}
 		}

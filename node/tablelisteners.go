@@ -164,14 +164,17 @@ func (g *gateway) listenerTLS(spec *routetable.Listener) (*edgetls.Certificates,
 	for i, c := range spec.TLS.Certificates {
 		pairs[i] = edgetls.File(c)
 	}
-	certificates, err := edgetls.LoadFrom(g.readFileOrSecret, pairs, spec.TLS.ClientCA, nil)
+	certificates, err := edgetls.LoadFrom(g.readFileOrSecret, pairs, spec.TLS.CAs(), nil)
 	if err != nil {
 		return nil, nil, err
 	}
 	secure := certificates.Config()
 	secure.Time = g.env.now
-	if spec.TLS.ClientCertRequired {
+	switch {
+	case spec.TLS.ClientCertRequired:
 		secure.ClientAuth = tls.RequireAndVerifyClientCert
+	case spec.TLS.AnyClientCert:
+		secure.ClientAuth = tls.RequestClientCert
 	}
 	return certificates, secure, nil
 }

@@ -31,7 +31,7 @@ type compiler struct {
 func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c := compiler{
 		Table: &Table{
-			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners),
+			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners), clientCAs: clientCAsOf(o.Listeners),
 			serviceByName: make(map[string]*Service, len(o.Upstreams)), limitByName: make(map[string]*LimitRule, len(o.Limits)),
 			rules: make([]*Rule, 0, len(o.Routes)),
 		},

@@ -73,15 +73,15 @@ func (l *listenerHosts) refusal(serverName string, host []byte) (status int) {
 	return 0
 }
 
-// narrowest returns the number of the narrowest pattern that covers a host; 0 if none does.
-func narrowest[T string | []byte](patterns map[string]int, host T) int {
-	if n := patterns[string(host)]; n > 0 {
-		return n
+// narrowest returns the value of the narrowest pattern that covers a host; zero if none does.
+func narrowest[V any, T string | []byte](patterns map[string]V, host T) V {
+	if value, found := patterns[string(host)]; found {
+		return value
 	}
 	for i := 1; i < len(host); i++ {
 		if host[i] == '.' {
-			if n := patterns[string(host[i:])]; n > 0 {
-				return n
+			if value, found := patterns[string(host[i:])]; found {
+				return value
 			}
 		}
 	}
@@ -105,8 +105,12 @@ func (v *validator) listener(l *Listener) {
 		return
 	}
 	v.hosts("tls.separate_hosts", l.TLS.SeparateHosts)
+	v.hostClientCAs(l.TLS.HostClientCAs)
 	if l.TLS.ClientCertRequired && l.TLS.ClientCA == "" {
 		v.errorf("tls.client_cert_required", "needs client_ca, which verifies the certificates")
+	}
+	if l.TLS.AnyClientCert && len(l.TLS.CAs().files) > 0 {
+		v.errorf("tls.any_client_cert", "cannot be combined with client_ca or host_client_cas, which refuse other certificates")
 	}
 	if len(l.TLS.Certificates) == 0 {
 		v.errorf("tls.certificates", "expected at least one certificate, with cert and key")

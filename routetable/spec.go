@@ -394,7 +394,10 @@ type ListenerTLS struct {
 	Certificates []CertificateFiles `json:"certificates"`        // chosen by the name that the client asks for; the first is for all others
 	ClientCA     string             `json:"client_ca,omitempty"` // PEM file or secret with the CAs of client certificates; empty = none are requested
 
+	HostClientCAs map[string]string `json:"host_client_cas,omitempty"` // instead of client_ca for some hosts or patterns. Their certificates hold for no host with other CAs
+
 	ClientCertRequired bool     `json:"client_cert_required,omitempty"` // clients without a certificate can't connect; by default they can, and auth of the route decides
+	AnyClientCert      bool     `json:"any_client_cert,omitempty"`      // without CAs: clients are asked for a certificate, and connect with any or none. It authenticates nobody
 	SeparateHosts      []string `json:"separate_hosts,omitempty"`       // hosts or patterns with connections of their own: an HTTP/2 request for another host than these were opened for gets 421
 }
 

@@ -22,6 +22,7 @@ type Table struct {
 
 	listeners     []*Listener
 	listenerHosts map[string]*listenerHosts // of those that don't serve all hosts alike
+	clientCAs     map[string]ClientCAs      // of those with host_client_cas
 
 	ruleIndexLimit int // above every Rule.Index
 	serviceByName  map[string]*Service

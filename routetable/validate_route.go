@@ -88,14 +88,19 @@ func (v *validator) hosts(at string, hosts []string) {
 	}
 	for i, host := range hosts {
 		field := check.Element(at, i)
-		name := strings.TrimPrefix(host, "*.")
-		if host != "*" && (!canonical.IsHost(name) || strings.HasSuffix(name, ".")) {
+		if host != "*" && !IsHostPattern(host) {
 			v.errorf(field, `expected "*", a host name or "*." and a host name, without port, got %q%s`, host, asciiHint(host))
 		}
 		if slices.ContainsFunc(hosts[:i], func(o string) bool { return strings.EqualFold(o, host) }) {
 			v.warnf(field, "duplicate host %s", host)
 		}
 	}
+}
+
+// IsHostPattern reports whether s is a host name, or "*." and a host name.
+func IsHostPattern(s string) bool {
+	name := strings.TrimPrefix(s, "*.")
+	return canonical.IsHost(name) && !strings.HasSuffix(name, ".")
 }
 
 // asciiHint returns the end of an error message about a host with letters outside ASCII.

@@ -238,9 +238,10 @@ func (an *Authentication) acquirePasswordCheck() bool {
 // checkCertificate accepts client certificates that the listener has verified.
 func (an *Authentication) checkCertificate(x *exchange.Exchange) *authError {
 	switch {
-	case x.SNI != "" && x.SNI != string(x.Host):
+	case x.SNI != "" && x.SNI != string(x.Host),
+		x.ClientCert != nil && !x.Rule.Table.Compiled.TrustsCertificate(x.Listener, x.ClientCert.ServerName(), x.Host):
 		// HTTP/2 clients may reuse a connection for other hosts. The certificate was presented for
-		// the first host only.
+		// the first host only, whose CAs may be others.
 		return &authError{problem.Error{Code: problem.BadRequest, Status: 421, Detail: "The connection was opened for another host: open a new one for this request."}, rankNotAllowed}
 	case x.ClientCert == nil:
 		return missingCredentials(x)

@@ -28,6 +28,28 @@ type Automatic interface {
 	TLSChallenge(ctx context.Context, serverName string) *tls.Certificate
 }
 
+// ClientCAs says which CAs verify client certificates.
+type ClientCAs interface {
+	// Files returns all PEM files with CAs.
+	Files() []string
+	// For returns the one for a connection to serverName; empty = no certificate is requested.
+	For(serverName string) string
+}
+
+// sameCAs is a file with the CAs for all hosts; empty = none.
+type sameCAs string
+
+// Files implements ClientCAs.
+func (file sameCAs) Files() []string {
+	if file == "" {
+		return nil
+	}
+	return []string{string(file)}
+}
+
+// For implements ClientCAs.
+func (file sameCAs) For(string) string { return string(file) }
+
 // ChallengeProtocol is the ALPN protocol of handshakes in which an ACME authority verifies who
 // has a name. No request follows.
 const ChallengeProtocol = "acme-tls/1"
@@ -36,10 +58,10 @@ const ChallengeProtocol = "acme-tls/1"
 type Certificates struct {
 	read      func(path string) ([]byte, error)
 	files     []File
-	clientCA  string
+	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
 	pairs     atomic.Pointer[[]tls.Certificate]
-	clientCAs atomic.Pointer[x509.CertPool]
+	pools     atomic.Pointer[map[string]*x509.CertPool] // by file
 }
 
 // Load reads files. Clients that ask for a name without a certificate get the first one. clientCA
@@ -52,12 +74,12 @@ func Load(files []File, clientCA string) (*Certificates, error) {
 // LoadWith is Load for listeners that also serve automatic certificates. Those from files win
 // for their names. There may be no files.
 func LoadWith(files []File, clientCA string, automatic Automatic) (*Certificates, error) {
-	return LoadFrom(os.ReadFile, files, clientCA, automatic)
+	return LoadFrom(os.ReadFile, files, sameCAs(clientCA), automatic)
 }
 
-// LoadFrom is LoadWith for files that read returns.
-func LoadFrom(read func(path string) ([]byte, error), files []File, clientCA string, automatic Automatic) (*Certificates, error) {
-	c := &Certificates{read: read, files: files, clientCA: clientCA, automatic: automatic}
+// LoadFrom is LoadWith for files that read returns, and CAs that may differ by host.
+func LoadFrom(read func(path string) ([]byte, error), files []File, clientCAs ClientCAs, automatic Automatic) (*Certificates, error) {
+	c := &Certificates{read: read, files: files, clientCAs: clientCAs, automatic: automatic}
 	return c, c.Reload()
 }
 
@@ -74,25 +96,24 @@ func (c *Certificates) Reload() error {
 			errs[i] = fmt.Errorf("read certificate: %w", err)
 		}
 	}
-	pool, err := c.readPool()
-	if err := errors.Join(append(errs, err)...); err != nil {
+	pools := map[string]*x509.CertPool{}
+	for _, file := range c.clientCAs.Files() {
+		var err error
+		if pools[file], err = pemfile.Pool(file, c.read); err != nil {
+			errs = append(errs, fmt.Errorf("read CA of clients: %w", err))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 	c.pairs.Store(&pairs)
-	c.clientCAs.Store(pool)
+	c.pools.Store(&pools)
 	return nil
 }
 
-// readPool reads the CAs of client certificates; nil if there are none.
-func (c *Certificates) readPool() (*x509.CertPool, error) {
-	if c.clientCA == "" {
-		return nil, nil //nolint:nilnil // no pool means no client certificates
-	}
-	pool, err := pemfile.Pool(c.clientCA, c.read)
-	if err != nil {
-		return nil, fmt.Errorf("read CA of clients: %w", err)
-	}
-	return pool, nil
+// poolFor returns the CAs of client certificates for a server name; nil if there are none.
+func (c *Certificates) poolFor(serverName string) *x509.CertPool {
+	return (*c.pools.Load())[c.clientCAs.For(serverName)]
 }
 
 // Leaves returns the certificates without their chains.
@@ -111,11 +132,14 @@ func (c *Certificates) Config() *tls.Config {
 		NextProtos:     []string{"h2", "http/1.1"},
 		GetCertificate: c.choose,
 	}
-	if c.clientCA != "" {
+	if len(c.clientCAs.Files()) > 0 {
 		base.ClientAuth, base.VerifyConnection = tls.VerifyClientCertIfGiven, c.verifyResumed
-		base.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			now := base.Clone()
-			now.GetConfigForClient, now.ClientCAs = nil, c.clientCAs.Load()
+			now.GetConfigForClient, now.ClientCAs = nil, c.poolFor(hello.ServerName)
+			if now.ClientCAs == nil {
+				now.ClientAuth = tls.NoClientCert // or the CAs of the system would do
+			}
 			return now, nil
 		}
 	}
@@ -154,7 +178,7 @@ func (c *Certificates) verifyResumed(state tls.ConnectionState) error {
 		between.AddCert(cert)
 	}
 	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
-		Roots: c.clientCAs.Load(), Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Roots: c.poolFor(state.ServerName), Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	return err
 }

@@ -62,7 +62,9 @@ func (b *builder) addSecret(s *corev1.Secret) (files routetable.CertificateFiles
 func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	if at.TLS == nil {
 		at.TLS = new(routetable.ListenerTLS)
-		if v := l.gateway.validation(l.Port); v != nil && v.Mode != gateway.AllowInsecureFallback { // which takes clients without a certificate, and with any
+		if v := l.gateway.validation(l.Port); v != nil && v.Mode == gateway.AllowInsecureFallback {
+			at.TLS.AnyClientCert = true
+		} else if v != nil {
 			name := TableName(b.Region, l.gateway.Namespace, l.gateway.Name, strconv.Itoa(int(l.Port)), "client-ca")
 			b.plan.Secrets[name], _ = b.authorities(l.gateway, v)
 			at.TLS.ClientCA, at.TLS.ClientCertRequired = "secret:"+name, true

@@ -94,8 +94,7 @@ func (t *translation) secretOf(o *object, annotation string) *corev1.Secret {
 	return secret
 }
 
-// certificate asks for a client certificate. All paths of a host do as soon as one Ingress says so, and all hosts have
-// the same CAs.
+// certificate asks for a client certificate. All paths of a host do as soon as one Ingress says so.
 func (t *translation) certificate() *routetable.Auth {
 	if t.server.guard == nil {
 		return nil
@@ -117,10 +116,8 @@ func (t *translation) certificate() *routetable.Auth {
 		t.close("auth-tls-secret", "%v", err)
 		return nil
 	}
-	if t.clientCA == "" {
-		t.clientCA = t.addSecret(secret, "ca", ca)
-	} else if t.plan.Secrets[strings.TrimPrefix(t.clientCA, "secret:")] != ca {
-		t.close("auth-tls-secret", "another Ingress has other CAs, and all hosts have the same")
+	for _, host := range t.route.Hosts {
+		t.clientCAs[host] = t.addSecret(secret, "ca", ca)
 	}
 	t.setRequest("ssl-client-verify", "SUCCESS")
 	for _, name := range []string{"ssl-client-cert", "ssl-client-subject-dn", "ssl-client-issuer-dn"} {

@@ -2,6 +2,7 @@ package ingress_test
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -166,8 +167,8 @@ func addService(t *testing.T, c *ingress.Cluster, name string, kind string) {
 	c.Services, c.Slices = append(c.Services, s), append(c.Slices, slice)
 }
 
-// addSecrets adds a certificate for all hosts that is a CA, too, and passwords.
-func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
+// newCertificate returns a certificate for all hosts that is a CA, too.
+func newCertificate(t *testing.T) (cert, keyPEM []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -185,13 +186,21 @@ func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, keyPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+}
+
+// addSecrets adds certificates and passwords. It returns the certificate that the Secret ca trusts.
+func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
+	t.Helper()
+	cert, keyPEM := newCertificate(t)
+	otherCA, _ := newCertificate(t)
 	secret := func(name string, data map[string][]byte) {
 		c.Secrets = append(c.Secrets, corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}, Data: data})
 	}
 	secret("cert", map[string][]byte{"tls.crt": cert, "tls.key": keyPEM})
 	secret("ca", map[string][]byte{"ca.crt": cert})
-	damaged := slices.Concat(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der[:50]})) // as a chain that was cut
+	secret("other-ca", map[string][]byte{"ca.crt": otherCA})
+	damaged := slices.Concat(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("cut")}))
 	secret("damaged", map[string][]byte{"tls.crt": damaged, "tls.key": keyPEM, "ca.crt": damaged})
 	secret("users", map[string][]byte{"auth": []byte("ann:$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//\n")}) // secret
 	secret("map", map[string][]byte{"ann": []byte("$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//")})
@@ -204,9 +213,9 @@ func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
 
 // site is a node that serves a cluster.
 type site struct {
-	ports  map[string]string // addresses of http and https
-	client http.Client
-	result *ingress.Result
+	ports      map[string]string // addresses of http and https
+	clientCert tls.Certificate
+	result     *ingress.Result
 }
 
 // serve has a new node serve a cluster.
@@ -214,7 +223,7 @@ func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate) *site 
 	t.Helper()
 	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
 	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu", Namespace: "meshgw"}, Classes: []string{"nginx"}, Config: "nginx/config"}}
-	s := &site{ports: map[string]string{}, result: translator.Add(plan, c)}
+	s := &site{ports: map[string]string{}, clientCert: certificate, result: translator.Add(plan, c)}
 	for i := range plan.Table.Listeners { // the usual ports may be taken on this machine
 		l := &plan.Table.Listeners[i]
 		free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -240,15 +249,12 @@ func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate) *site 
 		}
 		return err
 	})
-	s.client = http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{certificate}}},
-	}
 	return s
 }
 
 // ask sends a request such as "POST https /path?a=1 NAME: VALUE, NAME: VALUE" to a host, and returns the response as
-// text: "200", the headers, and the body. A body is as long as the header x-size says.
+// text: "200", the headers, and the body. A body is as long as the header x-size says; x-opened-for names another host
+// for TLS.
 func (s *site) ask(t *testing.T, host, request string) string {
 	t.Helper()
 	words := strings.SplitN(request, " ", 4)
@@ -269,7 +275,9 @@ func (s *site) ask(t *testing.T, host, request string) string {
 		t.Fatal(err)
 	}
 	r.Host, r.Header = host, header
-	resp, err := s.client.Do(r)
+	resp, err := (&http.Transport{
+		DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: cmp.Or(header.Get("X-Opened-For"), host), InsecureSkipVerify: true, Certificates: []tls.Certificate{s.clientCert}},
+	}).RoundTrip(r)
 	if err != nil {
 		return err.Error()
 	}

@@ -64,7 +64,8 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 	if len(found) == 0 {
 		return nil
 	}
-	out := &routetable.ListenerTLS{ClientCA: b.clientCA}
+	out := &routetable.ListenerTLS{ClientCA: b.clientCAs["*"], HostClientCAs: maps.Clone(b.clientCAs)}
+	delete(out.HostClientCAs, "*")
 	for _, key := range slices.Sorted(maps.Keys(found)) {
 		s := found[key]
 		out.Certificates = append(out.Certificates, routetable.CertificateFiles{

@@ -87,6 +87,9 @@ func scenes() []scene {
 		}},
 		{name: "open", annotations: `enable-global-auth: "false"`, asks: [][]string{{"GET http /", "200"}}},
 		{name: "certificate", hasTLS: true, annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: "on"`, asks: [][]string{{"GET https / ssl-client-verify: x, ssl-client-subject-dn: CN=root", "200", "got ssl-client-verify: SUCCESS", "!subject-dn"}}},
+		{name: "other-ca", hasTLS: true, annotations: `auth-tls-secret: other-ca, server-alias: "alias-ca.test, no:host"`, asks: [][]string{
+			{"GET https /", "unknown certificate authority"}, {"GET https / x-opened-for: certificate.test", "421"}, {"GET https / x-opened-for: plain.test", "401"},
+		}},
 		{name: "damaged", hasTLS: true, annotations: `auth-tls-secret: shop/damaged`, asks: [][]string{{"GET https /", "503"}}},
 		{name: "secure", annotations: `backend-protocol: HTTPS`, paths: []string{"/ tls Prefix"}, asks: [][]string{{"GET http /", "tls got GET"}}},
 		{name: "verified", annotations: `backend-protocol: HTTPS, proxy-ssl-secret: shop/ca, proxy-ssl-verify: "on", proxy-ssl-name: a.test`, paths: []string{"/ tls Prefix"}, asks: [][]string{{"GET http /", "502"}}},
@@ -172,6 +175,7 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 		scene{name: "bare", asks: [][]string{{"GET http /a", "308", "location: http://www.bare.test/a"}}},
 		scene{name: "any.wild", asks: [][]string{{"GET http /a", "200"}}},
 		scene{name: "part.wild", asks: [][]string{{"GET http /app", "200"}, {"GET http /a", "404"}}},
+		scene{name: "alias-ca", asks: [][]string{{"GET https /", "unknown certificate authority"}}},
 		scene{name: "third", asks: [][]string{{"GET http /a", "web got GET /a for third.test"}}},
 	) {
 		for _, ask := range s.asks {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // server has what all Ingresses say of a host, as nginx does. A host that has one answers only there: requests do not
@@ -69,11 +71,16 @@ func (b *builder) addServers() {
 			}
 		}
 	}
-	for _, s := range b.servers {
+	isAlias := map[string]bool{}
+	for _, s := range b.sortedServers() {
 		if s.fallback != nil && !slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" }) {
 			s.add(s.fallback)
 		}
-		s.aliases = slices.DeleteFunc(s.aliases, func(alias string) bool { return b.servers[alias] != nil }) // they have their own
+		s.aliases = slices.DeleteFunc(s.aliases, func(alias string) bool { // a name has one server, with its guards
+			isTaken := isAlias[alias] || b.servers[alias] != nil
+			isAlias[alias] = true
+			return isTaken
+		})
 	}
 }
 
@@ -136,8 +143,8 @@ func (b *builder) sortedServers() (all []*server) {
 // aliasesOf returns further hosts of an Ingress.
 func (b *builder) aliasesOf(o *object) (all []string) {
 	for _, alias := range o.list("server-alias") {
-		if strings.HasPrefix(alias, "~") {
-			o.tell("server-alias", "hosts by pattern are not served: %s", alias)
+		if !routetable.IsHostPattern(alias) {
+			o.tell("server-alias", `expected a host name or "*." and a host name, got %q`, alias)
 			continue
 		}
 		all = append(all, strings.ToLower(alias))

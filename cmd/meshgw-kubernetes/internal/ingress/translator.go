@@ -60,7 +60,7 @@ type builder struct {
 	secrets    map[string]*corev1.Secret
 	configMaps map[string]*corev1.ConfigMap
 	servers    map[string]*server // by host
-	clientCA   string             // how the table refers to the CAs of client certificates
+	clientCAs  map[string]string  // how the table refers to the CAs of client certificates, by host
 	added      map[string]bool    // limits and upstreams of the table
 }
 
@@ -83,7 +83,7 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 	b := &builder{
-		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{},
+		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, clientCAs: map[string]string{},
 		services: byKey(c.Services), secrets: byKey(c.Secrets), configMaps: byKey(c.ConfigMaps), slices: map[string][]*discoveryv1.EndpointSlice{},
 	}
 	for i := range c.Slices {

@@ -1,0 +1,63 @@
+package routetable
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// ClientCAs says which CAs verify the client certificates of a listener, by host. It is immutable.
+type ClientCAs struct {
+	files map[string]string // by host, without its asterisk; empty = all others
+}
+
+// CAs returns client_ca and host_client_cas together.
+func (l *ListenerTLS) CAs() ClientCAs {
+	files := map[string]string{}
+	if l.ClientCA != "" {
+		files[""] = l.ClientCA
+	}
+	for host, file := range l.HostClientCAs {
+		files[strings.TrimPrefix(host, "*")] = file
+	}
+	return ClientCAs{files}
+}
+
+// Files returns each file or secret with CAs once.
+func (c ClientCAs) Files() []string { return slices.Compact(slices.Sorted(maps.Values(c.files))) }
+
+// For returns the file or secret for a connection to serverName; empty = no certificate is requested.
+func (c ClientCAs) For(serverName string) string {
+	return narrowest(c.files, strings.ToLower(serverName))
+}
+
+// TrustsCertificate reports whether a client certificate holds for a host, if a listener has verified it for serverName:
+// both must have the same CAs.
+func (t *Table) TrustsCertificate(listener, serverName string, host []byte) bool {
+	c, differ := t.clientCAs[listener]
+	return !differ || c.For(serverName) == narrowest(c.files, host)
+}
+
+// clientCAsOf returns the CAs of the listeners whose hosts have different ones.
+func clientCAsOf(listeners []*Listener) map[string]ClientCAs {
+	all := map[string]ClientCAs{}
+	for _, l := range listeners {
+		if l.TLS != nil && len(l.TLS.HostClientCAs) > 0 {
+			all[l.Name] = l.TLS.CAs()
+		}
+	}
+	return all
+}
+
+func (v *validator) hostClientCAs(files map[string]string) {
+	for _, host := range slices.Sorted(maps.Keys(files)) {
+		switch field := "tls.host_client_cas." + host; {
+		case host == "*":
+			v.errorf(field, "the CAs for all other hosts are in client_ca")
+		case !IsHostPattern(host) || host != strings.ToLower(host):
+			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
+		case files[host] == "":
+			v.errorf(field, "expected a PEM file or secret with CAs")
+		}
+	}
+}
