@@ -196,6 +196,21 @@ func TestARouteAdmitsByItsWays(t *testing.T) {
 	}
 }
 
+func TestARouteMayNeedAllItsWays(t *testing.T) {
+	t.Parallel()
+	spec := behind(startRecorder(t, nil).addr, routetable.Auth{APIKey: &routetable.APIKey{}}, routetable.Auth{Basic: &routetable.Basic{File: "users"}})
+	spec.Routes[0].Satisfy = "all"
+	g := startGateway(t, dataplane.Config{Credentials: newCredentials(t)}, spec)
+	const key = "x-api-key: acme-key\r\n"
+	for fields, want := range map[string]int{
+		"": 401, key: 401, basic("ann:apple"): 401, key + basic("ann:pear"): 401, "x-api-key: no\r\n" + basic("ann:apple"): 401, key + basic("ann:apple"): 200,
+	} {
+		if a, body := g.ask(t, fields); a.StatusCode != want {
+			t.Errorf("%q: got %d %s, want %d", fields, a.StatusCode, body, want)
+		}
+	}
+}
+
 func TestARouteIsForItsTenantsAlone(t *testing.T) {
 	up := startRecorder(t, nil)
 	spec := toUpstream(up.addr)

@@ -28,6 +28,7 @@ func words() map[string][]any {
 		"Failover.via":          {"mesh", "direct"},
 		"Route.encoded_slashes": {"reject", "keep"},
 		"Route.tls":             {"auto", "off"},
+		"Route.satisfy":         {"any", "all"},
 		"Route.upgrade":         {"any", "websocket", "off"},
 		"Retries.on":            {"connect_failure", "reset", "stalled", 500, 502, 503, 504, "500", "502", "503", "504"},
 		"Route.priority":        priorities,

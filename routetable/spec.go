@@ -170,6 +170,7 @@ type Route struct {
 	Deny            *CIDRs         `json:"deny,omitempty"`     // not these client addresses
 	Priority        string         `json:"priority,omitempty"` // under overload low is rejected first: critical, high, normal (default) or low
 	Auth            []Auth         `json:"auth,omitempty"`     // one of them must accept the request; none = no authentication
+	Satisfy         string         `json:"satisfy,omitempty"`  // how many of auth must accept the request: any (default) or all
 	Tenants         []string       `json:"tenants,omitzero"`   // only requests of these tenants; none = all requests
 	CORS            *CORS          `json:"cors,omitempty"`
 	Compress        *Compress      `json:"compress,omitempty"`    // of responses

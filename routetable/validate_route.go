@@ -55,6 +55,11 @@ func (v *validator) route(r *Route) {
 			v.auth(check.Element("auth", i), &r.Auth[i])
 		}
 	}
+	if !slices.Contains([]string{"", "any", "all"}, r.Satisfy) {
+		v.errorf("satisfy", "expected any or all, got %q", r.Satisfy)
+	} else if r.Satisfy != "" && len(r.Auth) == 0 {
+		v.errorf("satisfy", "needs auth")
+	}
 	v.cors(r.CORS)
 	v.compress(r.Compress)
 	v.respond("respond", r.Respond)

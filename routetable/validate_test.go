@@ -152,6 +152,8 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{answer("encoded_slashes: decode"), "expected reject or keep"},
 		{answer("created: yesterday"), "routes[0].created (route/r): expected a time such as 2026-01-31T12:00:00Z"},
 		{answer("upgrade: none"), "expected any, websocket or off"},
+		{answer("auth: [{mtls: {}}], satisfy: both"), "satisfy (route/r): expected any or all"},
+		{answer("satisfy: all"), "satisfy (route/r): needs auth"},
 		{answer("auth: [{}]"), "expected one of jwt"},
 		{answer("auth: [{jwt: {jwks: f, algorithms: [none]}}]"), "expected one of RS256"},
 		{answer("auth: [{forward: {url: /x}}]"), "expected an http:// or https:// URL"},

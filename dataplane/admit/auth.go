@@ -28,8 +28,8 @@ type Authentication struct {
 	ResponseBuffers *sync.Pool
 }
 
-// authenticate accepts a request that one of the rule's methods accepts. It runs after the cheaper
-// checks of admit, and before limits, which may count by tenant.
+// authenticate accepts a request that one of the rule's methods accepts, or all. It runs after the
+// cheaper checks of admit, and before limits, which may count by tenant.
 func (an *Authentication) authenticate(x *exchange.Exchange, load *Load) bool {
 	a := x.Rule.Auth
 	if x.Preflight {
@@ -42,10 +42,13 @@ func (an *Authentication) authenticate(x *exchange.Exchange, load *Load) bool {
 	var why *authError
 	for i := range a.Methods {
 		r := an.check(x, &a.Methods[i], load)
-		if r == nil {
+		switch {
+		case r == nil && (!a.NeedsAll || i == len(a.Methods)-1):
 			return true
-		}
-		if why == nil || r.rank > why.rank {
+		case r != nil && a.NeedsAll:
+			x.Result.Problem = &r.Error
+			return false
+		case r != nil && (why == nil || r.rank > why.rank):
 			why = r
 		}
 	}

@@ -14,6 +14,7 @@ import (
 // Auth is the authentication of a rule.
 type Auth struct {
 	Methods          []AuthMethod    // one of them must accept; none = no authentication
+	NeedsAll         bool            // all of them must
 	CopiedHeaders    []string        // headers that only auth services may set
 	MissingChallenge []message.Field // challenges if there are no credentials
 	InvalidChallenge []message.Field // challenges if the credentials are wrong
@@ -41,7 +42,7 @@ type AuthBuilder struct {
 
 // build makes the authentication of a rule of p.
 func (b *AuthBuilder) build(r *routetable.Rule, p *Table) *Auth {
-	a := &Auth{}
+	a := &Auth{NeedsAll: r.Spec != nil && r.Spec.Satisfy == "all"}
 	for i := range r.Auth {
 		m := b.method(&r.Auth[i], p)
 		a.Methods = append(a.Methods, m)

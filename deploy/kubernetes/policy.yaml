@@ -337,6 +337,13 @@ spec:
                           type: string
                         type: array
                     type: object
+                  satisfy:
+                    description: 'how many of auth must accept the request: any (default)
+                      or all'
+                    enum:
+                    - any
+                    - all
+                    type: string
                   tenants:
                     description: only requests of these tenants; none = all requests
                     items:

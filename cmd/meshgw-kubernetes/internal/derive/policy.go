@@ -222,6 +222,7 @@ func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 		return
 	}
 	r.Allow, r.Deny, r.Auth, r.Tenants, r.Limits = p.route.Allow, p.route.Deny, p.route.Auth, p.route.Tenants, p.route.Limits
+	r.Satisfy = p.route.Satisfy
 	r.Compress, r.EncodedSlashes, r.ErrorPages, r.Upgrade = p.route.Compress, p.route.EncodedSlashes, p.route.ErrorPages, p.route.Upgrade
 	if p.route.MaxBody != nil {
 		r.MaxBody = p.route.MaxBody

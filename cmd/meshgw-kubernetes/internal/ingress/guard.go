@@ -35,16 +35,28 @@ func (t *translation) guard() {
 	if blocked := t.config.value("block-cidrs", ""); blocked != "" {
 		t.route.Deny = t.addNetworks(t.route.Deny, "block-cidrs", splitList(blocked))
 	}
-	for _, way := range []func() *routetable.Auth{t.certificate, t.password, t.loginService} {
-		if a := way(); a != nil {
-			t.route.Auth = append(t.route.Auth, *a)
+	t.authenticate()
+}
+
+// authenticate sets the logins that a request has to pass. A client certificate is needed whatever satisfy says.
+func (t *translation) authenticate() {
+	add := func(way *routetable.Auth) {
+		if way != nil {
+			t.route.Auth = append(t.route.Auth, *way)
 		}
 	}
-	if len(t.route.Auth) > 1 {
-		t.close("auth", "a request would have to pass one of certificate, password and auth-url, not all of them")
-	}
-	if t.of.own("satisfy") == "any" && len(t.route.Auth) > 0 && (t.route.Allow != nil || t.route.Deny != nil) {
+	add(t.certificate())
+	certified := len(t.route.Auth)
+	add(t.password())
+	add(t.loginService())
+	switch logins, isAny := len(t.route.Auth)-certified, t.of.own("satisfy") == "any"; {
+	case isAny && logins > 0 && (t.route.Allow != nil || t.route.Deny != nil):
 		t.close("satisfy", "a request has to pass the address lists and the login, not one of them")
+	case isAny && logins > 1 && certified > 0:
+		t.close("satisfy", "beside a client certificate a request has to pass password and auth-url, not one of them")
+	case isAny && logins > 1: // as routes have it by default
+	case len(t.route.Auth) > 1:
+		t.route.Satisfy = "all"
 	}
 }
 

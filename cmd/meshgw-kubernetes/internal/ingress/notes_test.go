@@ -69,7 +69,7 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 		{annotations: `auth-url: "https://login.example.com/?to=$request_uri"`, subject: "auth-url"},
 		{annotations: `auth-url: "http://a.example.com", auth-method: POST`, subject: "auth-method"},
 		{annotations: `auth-url: "http://a.example.com", auth-snippet: "proxy_set_header X-Secret a;"`, config: `allow-snippet-annotations: "true"`, subject: "auth-snippet"},
-		{annotations: `auth-url: "http://a.example.com", auth-type: basic, auth-secret: users`, subject: "auth"},
+		{annotations: `auth-url: "http://a.example.com", auth-type: basic, auth-secret: users, auth-tls-secret: ca, satisfy: any`, subject: "satisfy"},
 		{annotations: `auth-type: digest, auth-secret: users`, subject: "auth-type"},
 		{annotations: `auth-type: basic, auth-secret: none`, subject: "auth-secret"},
 		{annotations: `auth-type: basic, auth-secret: other/users`, subject: "auth-secret"},

@@ -24,7 +24,10 @@ type scene struct {
 	asks        [][]string // a request, and what its response has; what begins with ! it has not
 }
 
-const login = "https://login.test/start"
+const (
+	login    = "https://login.test/start"
+	password = "authorization: Basic YW5uOnNlY3JldA==" // of ann
+)
 
 // scenes has each annotation that is translated.
 func scenes() []scene {
@@ -75,6 +78,15 @@ func scenes() []scene {
 		}},
 		{name: "passwords", annotations: `auth-type: basic, auth-secret: shop/map, auth-secret-type: auth-map`, asks: [][]string{{"GET http / authorization: Basic YW5uOnNlY3JldA==", "200"}, {"GET http / authorization: Basic YW5uOngK", "401"}}},
 		{name: "any", annotations: `satisfy: any, auth-type: basic, auth-secret: users, whitelist-source-range: 10.0.0.0/8`, asks: [][]string{{"GET http / authorization: Basic YW5uOnNlY3JldA==", "503"}}},
+		{name: "both", annotations: `auth-type: basic, auth-secret: users, auth-url: "https://login.test/auth"`, asks: [][]string{
+			{"GET http / " + password, "401"}, {"GET http / x-login: ann", "401"}, {"GET http / x-login: ann, " + password, "200"},
+		}},
+		{name: "either", annotations: `satisfy: any, auth-type: basic, auth-secret: users, auth-url: "https://login.test/auth"`, asks: [][]string{
+			{"GET http /", "401"}, {"GET http / " + password, "200"}, {"GET http / x-login: ann", "200"},
+		}},
+		{name: "certified", hasTLS: true, annotations: `satisfy: any, auth-type: basic, auth-secret: users, auth-tls-secret: ca`, asks: [][]string{
+			{"GET https /", "401"}, {"GET https / x-opened-for: plain.test, " + password, "401"}, {"GET https / " + password, "200"},
+		}},
 		{name: "other-secret", annotations: `auth-type: basic, auth-secret: other/users`, asks: [][]string{{"GET http /", "503"}}},
 		{
 			name: "login", annotations: `auth-url: "https://$host/auth", auth-signin: "https://$host/start?rd=$escaped_request_uri", auth-response-headers: "X-User,X-Asked", auth-method: GET`,
