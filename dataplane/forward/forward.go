@@ -132,7 +132,7 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoin
 	if x.Attempt.Timeout > 0 && x.Attempt.Timeout-time.Since(x.Start) <= pause || !exemptFromBudget && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget) {
 		return nil
 	}
-	// This comes last, since it may use up the trial request of an open breaker.
+	// This comes last, since it may use up the probe of an open breaker.
 	e, err := fw.pickForRetry(x, f)
 	switch {
 	case err != nil && (f.unprocessed || retries.SameEndpoint):

@@ -20,7 +20,7 @@ import (
 	"github.com/meshgw/meshgw/telemetry"
 )
 
-// A retry that has become the trial request of a half-open endpoint is sent there: no other
+// A retry that has become the probe of a half-open endpoint is sent there: no other
 // request may go there before the outcome is known.
 func TestARetryThatIsATrialRequestIsSentToThatEndpoint(t *testing.T) {
 	table, problems := routetable.Compile(&routetable.Spec{
@@ -61,6 +61,6 @@ func TestARetryThatIsATrialRequestIsSentToThatEndpoint(t *testing.T) {
 		t.Fatalf("the sibling is %v", state)
 	}
 	if e := retry(); e != sibling {
-		t.Errorf("it is the trial request of %s, and goes to %s", sibling.Address.URL, e.Address.URL)
+		t.Errorf("it is the probe of %s, and goes to %s", sibling.Address.URL, e.Address.URL)
 	}
 }

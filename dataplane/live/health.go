@@ -183,7 +183,7 @@ func (u *Upstream) DetectFrozen(now time.Time, plan *RegionPlan) {
 
 // openUnresponsive opens the breakers of endpoints whose clients give up without a
 // response, if another endpoint or region can serve them. It also notes whether one of the
-// endpoints waits for a trial request.
+// endpoints waits for a probe.
 func (u *Upstream) openUnresponsive(now time.Time, plan *RegionPlan) {
 	u.LocalBalancer.OpenUnresponsive(now, plan.HasOtherRegion())
 	for region, balancer := range u.remoteBalancers {
