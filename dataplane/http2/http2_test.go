@@ -246,6 +246,7 @@ func TestTheGoroutinesOfABurstServeTheNextOne(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		synctest.Wait() // or the first to return could serve the last request
 		close(begin)
 		synctest.Wait()
 		if kept := handlers() - before; kept != burst {
