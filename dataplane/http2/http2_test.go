@@ -173,10 +173,16 @@ func TestAConnectionWithoutStreamsEndsAfterAWhile(t *testing.T) {
 	})
 }
 
-// handlers returns how many goroutines handle requests, or wait for the next one.
-func handlers() int {
+// handlers returns how many goroutines of this test handle requests, or wait for the next one. Those of an earlier test
+// in real time may still be ending.
+func handlers() (n int) {
 	stacks := make([]byte, 1<<20)
-	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("http2.(*Conn).runHandler("))
+	for stack := range bytes.SplitSeq(stacks[:runtime.Stack(stacks, true)], []byte("\n\n")) {
+		if bytes.Contains(stack, []byte("synctest bubble")) && bytes.Contains(stack, []byte("http2.(*Conn).runHandler(")) {
+			n++
+		}
+	}
+	return n
 }
 
 func TestOneGoroutineServesRequestsInTurnAndEndsWhenIdle(t *testing.T) {
