@@ -31,21 +31,21 @@ routes:
   - {name: thumbs, match: [{path_prefix: /thumbs}], upstream: thumbs}
   - {name: few, match: [{path_prefix: /few}], upstream: thumbs, limits: [few]}
 `, f.addr, f.scheduler))
-			time.Sleep(settled)
+			time.Sleep(meshSettled)
 
 			caller := f.startsInTime("all well", nodes)
 			f.queuesInTime(nodes, tt.times, tt.task)
 			f.queuesInTime(nodes[:1], tt.times, tt.task)
 
 			f.stop()
-			time.Sleep(settled)
+			time.Sleep(meshSettled)
 			caller.kill()
 			nodes = slices.DeleteFunc(nodes, func(p *process) bool { return p == caller })
 			f.startsInTime("the node that should call is killed", nodes)
 
 			f.stop()
 			nodes = w.growTo(size, "spare", nodes)
-			time.Sleep(settled)
+			time.Sleep(meshSettled)
 			took := f.killCaller(500, nodes)
 			if t.Logf("a node is killed during its call: the next one calls after %v", took.Round(time.Millisecond)); took > 4*time.Second {
 				t.Error("want at most 4 s")
@@ -54,8 +54,8 @@ routes:
 	}
 }
 
-// settled is the time after which the last start is forgotten, and limits no longer allow for new members.
-const settled = 4 * time.Second
+// meshSettled is the time after which the last start is forgotten, and limits no longer allow for new members.
+const meshSettled = 4 * time.Second
 
 // startsInTime lets 500 clients ask for the function, which does not run. It returns the node that has started it.
 func (f *function) startsInTime(when string, nodes []*process) *process {
