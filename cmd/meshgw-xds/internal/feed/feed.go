@@ -75,6 +75,8 @@ func (f *Feed) of(client *core.Node) *region {
 // CreateWatch implements cache.Cache. Types that there is nothing of are never answered: an error would end the stream, and with it
 // all other types.
 func (f *Feed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cache.Response) (func(), error) {
+	f.mu.Lock() // until the watch is there: a listener that is missing in a response counts as removed
+	defer f.mu.Unlock()
 	if c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNames()); c != nil {
 		return c.CreateWatch(r, sub, to)
 	}
@@ -83,6 +85,8 @@ func (f *Feed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cac
 
 // CreateDeltaWatch implements cache.Cache.
 func (f *Feed) CreateDeltaWatch(r *cache.DeltaRequest, sub cache.Subscription, to chan cache.DeltaResponse) (func(), error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNamesSubscribe()); c != nil {
 		return c.CreateDeltaWatch(r, sub, to)
 	}
@@ -95,9 +99,8 @@ func (f *Feed) Fetch(context.Context, *cache.Request) (cache.Response, error) {
 }
 
 // cacheFor returns the resources of a type for a client, among them those for the names that it asks for; nil if there are none.
+// The caller holds f.mu.
 func (f *Feed) cacheFor(client *core.Node, typ string, names []string) *cache.LinearCache {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	r := f.of(client)
 	if typ == resource.ListenerType {
 		r.want(f.mesh, names, client.GetId())

@@ -146,9 +146,11 @@ func TestOnlyWhatHasChangedIsSentAgain(t *testing.T) {
 	if n := len(first.GetResources()); n != 2 {
 		t.Fatalf("got %d listeners, want one for each name", n)
 	}
+	f.Set(mesh("orders")) // as it was, before the client has acknowledged
 	c.ask(&discovery.DiscoveryRequest{ResourceNames: names, ResponseNonce: first.GetNonce(), VersionInfo: first.GetVersionInfo()})
-	f.Set(mesh("orders"))         // as it was
-	f.Set(mesh("orders", "cart")) // cart is no longer unknown
+	time.Sleep(20 * time.Millisecond) // in which the same would be sent again
+	f.Set(mesh("orders"))             // and after
+	f.Set(mesh("orders", "cart"))     // cart is no longer unknown
 	if second := c.answer(); content(second) == content(first) {
 		t.Errorf("got the same again: %v", second)
 	}

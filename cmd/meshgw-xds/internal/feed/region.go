@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/envoyproxy/go-control-plane/pkg/cache/types"
 	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
@@ -17,6 +18,9 @@ import (
 const (
 	maxNames = 10_000 // that clients of a region may ask for at once; beyond it they wait until others have gone
 	maxName  = 300    // bytes; a host with a port has less
+
+	// keepName is how long a name stays when no client waits for news of it. None does between a response and its next request.
+	keepName = time.Minute
 )
 
 // served returns the types that there are resources of, in the order of additions: nothing names what clients don't have yet.
@@ -32,13 +36,18 @@ type region struct {
 	metrics *metrics
 	caches  map[string]*cache.LinearCache // by type
 	content map[string]resources          // of these caches
-	names   map[string]string             // that clients have asked for, and what was logged of each
+	names   map[string]*askedName         // that clients have asked for
+}
+
+type askedName struct {
+	wanted   time.Time // when a client was last seen to want it
+	problems string    // that were logged
 }
 
 type resources = map[string]types.Resource
 
 func newRegion(name, prefix string, log zerolog.Logger, metrics *metrics) *region {
-	r := &region{name: name, log: log, metrics: metrics, caches: map[string]*cache.LinearCache{}, content: map[string]resources{}, names: map[string]string{}}
+	r := &region{name: name, log: log, metrics: metrics, caches: map[string]*cache.LinearCache{}, content: map[string]resources{}, names: map[string]*askedName{}}
 	for _, typ := range served() {
 		r.caches[typ] = cache.NewLinearCache(typ, cache.WithVersionPrefix(prefix+"/"+name+"/"))
 		r.content[typ] = resources{}
@@ -48,7 +57,7 @@ func newRegion(name, prefix string, log zerolog.Logger, metrics *metrics) *regio
 
 // update makes the resources what m says. Those that are as they were are not sent again.
 func (r *region) update(m *translate.Mesh) {
-	r.forgetNames()
+	r.forgetNames(keepName)
 	now := map[string]resources{resource.ClusterType: {}, resource.EndpointType: {}, resource.ListenerType: {}}
 	add := func(typ, name string, res types.Resource) { now[typ][name] = res }
 	cluster, none := translate.Nowhere()
@@ -97,28 +106,29 @@ func (r *region) put(typ string, changed resources, gone []string) {
 
 // want makes listeners for names that a client asks for.
 func (r *region) want(m *translate.Mesh, names []string, client string) {
-	changed := resources{}
+	if len(r.names)+len(names) > maxNames {
+		r.forgetNames(0)
+	}
+	changed, now := resources{}, time.Now()
 	for _, name := range names {
-		if _, known := r.names[name]; known || name == "" || len(name) > maxName {
-			continue
+		if asked := r.names[name]; asked != nil {
+			asked.wanted = now
+		} else if name != "" && len(name) <= maxName && len(r.names) < maxNames {
+			r.names[name] = &askedName{wanted: now}
+			changed[name] = r.listener(m, name, client)
 		}
-		if len(r.names) >= maxNames {
-			r.forgetNames()
-		}
-		if len(r.names) >= maxNames {
-			continue
-		}
-		r.names[name] = ""
-		changed[name] = r.listener(m, name, client)
 	}
 	r.put(resource.ListenerType, changed, nil)
 }
 
-// forgetNames forgets the names that no client waits for news of. Who is about to do so asks again.
-func (r *region) forgetNames() {
+// forgetNames forgets the names that no client has wanted for so long. Who wants one later asks again.
+func (r *region) forgetNames(unwanted time.Duration) {
 	var gone []string
-	for name := range r.names {
-		if r.caches[resource.ListenerType].NumWatches(name) == 0 {
+	now := time.Now()
+	for name, asked := range r.names {
+		if r.caches[resource.ListenerType].NumWatches(name) > 0 {
+			asked.wanted = now
+		} else if now.Sub(asked.wanted) >= unwanted {
 			delete(r.names, name)
 			gone = append(gone, name)
 		}
@@ -130,10 +140,10 @@ func (r *region) forgetNames() {
 func (r *region) listener(m *translate.Mesh, name, client string) types.Resource {
 	target := m.Target(name)
 	problems := target.Unknown + fmt.Sprint(target.Refusals)
-	if problems == r.names[name] {
+	if problems == r.names[name].problems {
 		return target.Listener
 	}
-	r.names[name] = problems
+	r.names[name].problems = problems
 	if target.Unknown != "" {
 		r.metrics.unknown.Inc()
 		r.log.Warn().Str("name", name).Str("client", client).Str("reason", target.Unknown).Msg("a client asks for an unknown name")
