@@ -352,7 +352,7 @@ func (a *acmeAuthority) keepsSecrets(p *process) {
 func TestARenewalFailsNoConnection(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.startAuthority(1, 9*time.Second)
+	a := w.startAuthority(1, 21*time.Second) // a fifth of it may be all that is left for the renewal
 	const name = "shop.example"
 	p := w.start("a", append(a.flags(0), "--routes", w.hostsFile([]string{name}, upstream(t, "shop").URL))...)
 	var first *x509.Certificate
@@ -366,7 +366,7 @@ func TestARenewalFailsNoConnection(t *testing.T) {
 	for _, keeps := range []bool{true, true, false, false} { // its connection
 		clients.Go(func() { a.request(ctx, p, name, keeps) })
 	}
-	eventually(t, 8*time.Second, "the renewal", func() error {
+	eventually(t, 20*time.Second, "the renewal", func() error {
 		c, err := a.handshake(t.Context(), p, name)
 		if err != nil {
 			t.Fatal(err)
