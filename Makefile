@@ -1,4 +1,4 @@
-GO_TOOL := go tool -modfile=tools.mod
+GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
 # Names the tests that failed at the end. Up to five of them run once more, by themselves: on a
 # busy machine a process may get no CPU for seconds. What passes only then is still listed.
 GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped --rerun-fails=1 --rerun-fails-max-failures 5 --rerun-fails-abort-on-data-race
@@ -48,7 +48,7 @@ AT_ONCE := -parallel 4
 .PHONY: test
 test: ## every test that needs nothing but Go, real processes included
 	$(GO_TEST) --packages './internal/e2e ./...' -- -shuffle=on $(AT_ONCE) -timeout 30m
-	for m in $(MODULES); do (cd $$m && go test -shuffle=on ./...) || exit; done
+	for m in $(MODULES); do (cd $$m && $(GO_TEST) --packages ./... -- -shuffle=on) || exit; done
 
 # Not raced: packages that start no goroutine, even in their tests; the commands, which are clients. Of quota, failover and
 # the simulated meshes only what runs at once. See race-e2e for processes.
@@ -90,7 +90,7 @@ test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Pro
 .PHONY: lint
 lint: ## golangci-lint, the import diagram among it; changes nothing
 	$(GO_TOOL) golangci-lint run
-	for m in $(MODULES); do (cd $$m && go tool -modfile=$(CURDIR)/tools.mod golangci-lint run --build-tags kubernetes) || exit; done
+	for m in $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --build-tags kubernetes) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
 
 .PHONY: vuln
@@ -186,7 +186,7 @@ trial-sim: ## trials of route tables simulated, TRIALS of each kind (default 100
 test-dist: ## build packages, image and chart, install each and send it a request, as root (Debian)
 	scripts/install-tools.sh rpm:rpm curl:curl
 	$(MAKE) dist DIST='-platforms linux/amd64'
-	cd scripts/dist && go tool -modfile=../../tools.mod golangci-lint run
+	cd scripts/dist && $(GO_TOOL) golangci-lint run
 	go -C scripts/dist test -count=1 ./...
 
 .PHONY: fuzz-short
