@@ -3,7 +3,7 @@
 //
 // server.go sorts Ingresses by host and path, path.go says which requests a path gets. translation.go turns a path
 // into routes, with a file for each subject: guard.go for who is let in, upstream.go for Services, headers.go,
-// traffic.go, snippet.go. config.go and annotations.go have what ingress-nginx can be told, listener.go the ports.
+// traffic.go, snippet.go; part.go and rank.go for the paths that snippets name. config.go and annotations.go have what ingress-nginx can be told, listener.go the ports.
 //
 // What is not translated is a Note. Where it may decide who is let in, the path answers 503.
 //

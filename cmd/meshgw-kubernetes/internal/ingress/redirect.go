@@ -61,10 +61,9 @@ func (t *translation) redirectTo(to string, code int) bool {
 // redirectRoot redirects requests for / of the host.
 func (t *translation) redirectRoot() {
 	to := t.of.own("app-root")
-	if !strings.HasPrefix(to, "/") || t.added["root of "+t.server.host] {
+	if !strings.HasPrefix(to, "/") || !t.isFirst("root of "+t.server.host) {
 		return
 	}
-	t.added["root of "+t.server.host] = true
 	r := t.bare()
 	r.Match, r.Listeners = []routetable.Match{{Path: "/"}}, []string{t.listener(httpPort), t.listener(httpsPort)}
 	r.Redirect = &routetable.Redirect{Path: to, Status: http.StatusFound}
@@ -80,10 +79,9 @@ func (t *translation) redirectWWW() {
 	if !hasWWW {
 		other = "www." + other
 	}
-	if t.servers[other] != nil || t.added["redirect of "+other] {
+	if t.servers[other] != nil || !t.isFirst("redirect of "+other) {
 		return
 	}
-	t.added["redirect of "+other] = true
 	t.addOne("www", routetable.Route{
 		Hosts: []string{other}, TLS: "off", Created: t.route.Created, Listeners: []string{t.listener(httpPort), t.listener(httpsPort)},
 		Redirect: &routetable.Redirect{Host: t.server.host, Status: t.redirectCode()},

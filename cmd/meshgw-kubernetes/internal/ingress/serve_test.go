@@ -21,6 +21,7 @@ type scene struct {
 	paths       []string // PATH SERVICE TYPE; default "/ web Prefix"
 	hasTLS      bool
 	canary      string     // annotations of a second Ingress with the same paths, to the Service canary
+	locked      string     // path of a second Ingress to the Service web, which wants a password
 	asks        [][]string // a request, and what its response has; what begins with ! it has not
 }
 
@@ -133,6 +134,25 @@ func scenes() []scene {
 			{"GET http /robots.txt", "200"},
 			{"GET http /health", "200", "content-type: text/html", "well"},
 		}},
+		{
+			name: "hidden", annotations: `rewrite-target: /$2, server-snippet: 'location ~* /actuator { deny all; } location ~* "^/api/(a|b)$|\.env" { return 410; } location ^~ /api/own { return 404; }'`,
+			paths: []string{"/api(/|$)(.*) web ImplementationSpecific", "/api/with/a/long/name(/|$)(.*) canary ImplementationSpecific"}, asks: [][]string{
+				{"GET http /api/users", "web got GET /users "}, {"GET http /api/with/a/long/name/a", "canary got GET /a "}, {"GET http /api/Actuator/env", "403"},
+				{"GET http /api/with/a/long/name/actuator", "403"}, {"GET http /api/actuator/.env", "403"}, {"GET http /API/a", "410"}, {"GET http /api/x/.env", "410"}, {"GET http /api/owner", "404"},
+			},
+		},
+		{
+			name: "stripped", annotations: `configuration-snippet: 'rewrite ^/app/(.*)$ /$1 break; rewrite ^/shop/(.*)$ /s/$1 break;'`, paths: []string{"/app web Prefix", "/shop canary Prefix"},
+			locked: "/app/admin", hasTLS: true, asks: [][]string{
+				{"GET https /app/a", "web got GET /a "}, {"GET https /app", "web got GET /app "}, {"GET https /shop/a", "canary got GET /s/a "}, {"GET https /app/admin/a", "401"},
+				{"GET http /app/a", "308"}, {"GET http /app/a x-forwarded-proto: https", "web got GET /a "}, {"GET https /a", "404"},
+			},
+		},
+		{name: "wider", annotations: `configuration-snippet: 'rewrite ^/(.*)$ /x/$1 break;'`, paths: []string{"/app web Prefix"}, asks: [][]string{{"GET http /app/a", "503"}, {"GET http /a", "404"}}},
+		{name: "leaving", annotations: `server-snippet: 'rewrite ^/old/(.*)$ /$1 last; rewrite ^/a$ /b last;'`, locked: "/admin", asks: [][]string{
+			{"GET http /old/admin", "503"}, {"GET http /a", "web got GET /b "}, {"GET http /admin", "401"},
+		}},
+		{name: "shut", annotations: `configuration-snippet: 'rewrite ^/a$ /b break;', modsecurity-snippet: SecRuleEngine On`, asks: [][]string{{"GET http /a", "503"}}},
 		{name: "returns", annotations: `configuration-snippet: 'return 410 "gone";'`, asks: [][]string{{"GET http /", "410", "gone"}}},
 		{name: "condition", annotations: `configuration-snippet: 'if ($http_x_key != "a") { return 403; }'`, asks: [][]string{{"GET http / x-key: a", "503"}}},
 		{name: "headers", annotations: `custom-headers: shop/headers`, asks: [][]string{{"GET http /", "x-custom: yes", "!x-other"}}},
@@ -177,6 +197,9 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 			ing.Spec.TLS = []networkingv1.IngressTLS{{Hosts: []string{s.name + ".test"}, SecretName: "cert"}, {SecretName: "damaged"}}
 		}
 		c.Ingresses = append(c.Ingresses, ing)
+		if s.locked != "" {
+			c.Ingresses = append(c.Ingresses, newIngress(t, s.name+"-locked", s.name+".test", `auth-type: basic, auth-secret: users`, s.locked+" web Prefix"))
+		}
 		if s.canary != "" {
 			c.Ingresses = append(c.Ingresses, newIngress(t, s.name+"-canary", s.name+".test", s.canary, "/ canary Prefix"))
 		}

@@ -20,6 +20,9 @@ type server struct {
 	fallback  *location // for what no location takes
 	guard     *object   // whose client certificates all paths want; nil = none
 	snippet   *object   // whose server-snippet holds for all paths; nil = none
+
+	routes     []rankedRoute
+	needsRanks bool // snippets have paths that the table would try in another order
 }
 
 // location is a path of a host.

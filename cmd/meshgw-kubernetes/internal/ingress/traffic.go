@@ -38,8 +38,7 @@ func (t *translation) limit(annotation string, l routetable.Limit) {
 		return
 	}
 	t.route.Limits = append(t.route.Limits, l.Name)
-	if !t.added["limit "+l.Name] {
-		t.added["limit "+l.Name] = true
+	if t.isFirst("limit " + l.Name) {
 		t.plan.Table.Limits = append(t.plan.Table.Limits, l)
 	}
 }
@@ -126,9 +125,7 @@ func (t *translation) mirror() {
 		return
 	}
 	t.route.Mirror = &routetable.Mirror{Upstream: name, Percent: 100}
-	if t.added["upstream "+name] {
-		return
+	if t.isFirst("upstream " + name) {
+		t.plan.Table.Upstreams = append(t.plan.Table.Upstreams, to)
 	}
-	t.added["upstream "+name] = true
-	t.plan.Table.Upstreams = append(t.plan.Table.Upstreams, to)
 }

@@ -20,6 +20,8 @@ type translation struct {
 	*location
 	route    routetable.Route // for all requests to the location
 	isClosed bool             // what may decide who is let in is not translated
+	rank     rank
+	parts    []*translation // for some of the paths, by snippets
 
 	isUnchanged bool // of a part: its requests need no route
 
@@ -37,7 +39,7 @@ func (b *builder) addRoutes(s *server) {
 	}
 	created := s.createdAt(hasPatterns)
 	for _, l := range s.locations {
-		t := &translation{builder: b, location: l}
+		t := &translation{builder: b, location: l, rank: rank{length: len(l.path)}}
 		t.route = routetable.Route{
 			Hosts: hosts, Match: s.matches(l, hasPatterns), Created: created[l], TLS: "off", Listeners: []string{b.listener(httpPort), b.listener(httpsPort)},
 		}
@@ -45,6 +47,9 @@ func (b *builder) addRoutes(s *server) {
 			t.close("path "+l.path, "what follows is a pattern that RE2 does not have: %s", why)
 		}
 		t.translate()
+	}
+	if s.needsRanks {
+		orderByRank(b.plan.Table.Routes, s.routes)
 	}
 	takesAll := func(l *location) bool {
 		return l.path == "/" && (hasPatterns || l.kind != networkingv1.PathTypeExact)
@@ -96,13 +101,29 @@ func (t *translation) translate() {
 	if t.isClosed {
 		r = t.closed()
 	}
-	if t.redirectsToHTTPS() {
-		t.addRedirectToHTTPS(r)
-		r.Listeners = []string{t.listener(httpsPort)}
-	}
-	t.add("", r)
+	t.addServed("", r)
+	t.addParts()
 	t.redirectRoot()
 	t.redirectWWW()
+}
+
+// addServed adds a route, and the redirect to HTTPS that comes before it.
+func (t *translation) addServed(kind string, r routetable.Route) {
+	if t.redirectsToHTTPS() {
+		t.addRedirectToHTTPS(kind, r)
+		r.Listeners = []string{t.listener(httpsPort)}
+	}
+	t.add(kind, r)
+}
+
+// subKind joins kinds of routes, of which the first may be empty.
+func subKind(kind, sub string) string { return strings.TrimPrefix(kind+"-"+sub, "-") }
+
+// isFirst reports whether something was not added yet, and notes that it is now.
+func (b *builder) isFirst(what string) bool {
+	was := b.added[what]
+	b.added[what] = true
+	return !was
 }
 
 // bare returns a route for the same requests that does nothing yet.
@@ -131,6 +152,7 @@ func (t *translation) addOne(kind string, r routetable.Route) {
 		number += "-" + kind
 	}
 	r.Name = t.name(t.of.Namespace, t.of.Name, number)
+	t.server.routes = append(t.server.routes, rankedRoute{len(t.plan.Table.Routes), t.rank})
 	t.plan.Table.Routes = append(t.plan.Table.Routes, r)
 	t.of.routes = append(t.of.routes, r.Name)
 }
@@ -153,7 +175,7 @@ func (t *translation) addCanary(kind string, r *routetable.Route) {
 	choose := func(name, upstream string, condition func(*routetable.Match)) {
 		chosen := *r
 		chosen.Match, chosen.Split = with(r.Match, condition), []routetable.Split{{Upstream: upstream, Weight: 1}}
-		t.addOne(strings.TrimPrefix(kind+"-"+name, "-"), chosen)
+		t.addOne(subKind(kind, name), chosen)
 	}
 	if header := c.own("canary-by-header"); header != "" {
 		is := func(value string) func(*routetable.Match) {
@@ -190,16 +212,16 @@ func (t *translation) redirectsToHTTPS() bool {
 	return t.of.isOn("force-ssl-redirect", false) || t.server.hasTLS && t.of.isOn("ssl-redirect", true)
 }
 
-func (t *translation) addRedirectToHTTPS(served routetable.Route) {
+func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {
 	r := t.bare()
 	r.Listeners, r.Redirect = []string{t.listener(httpPort)}, &routetable.Redirect{Scheme: "https", Status: t.redirectCode()}
-	t.addOne("http", r)
+	t.addOne(subKind(kind, "http"), r)
 	if t.config.isOn("use-forwarded-headers", false) { // a proxy in front may have ended TLS
 		served.Listeners = r.Listeners
 		served.Match = with(served.Match, func(m *routetable.Match) {
 			m.Headers = append(m.Headers, routetable.NameValue{Name: "x-forwarded-proto", Value: "https", IgnoreCase: true})
 		})
-		t.add("forwarded", served)
+		t.add(subKind(kind, "forwarded"), served)
 	}
 }
 

@@ -58,10 +58,9 @@ func (t *translation) rewrite() *routetable.Rewrite {
 // are the location's, which may be a canary; all others are those of t.
 func (t *translation) addUpstream(l *location) string {
 	name := t.name(l.of.Namespace, l.of.Name, l.service.Name, portName(l))
-	if t.added["upstream "+name] {
+	if !t.isFirst("upstream " + name) {
 		return name
 	}
-	t.added["upstream "+name] = true
 	u := routetable.Upstream{Name: name, Balance: t.balance(l.of)}
 	scheme := t.protocol(&u, l)
 	if at := t.endpoint(l, scheme); at != "" {

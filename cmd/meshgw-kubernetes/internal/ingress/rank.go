@@ -1,0 +1,81 @@
+package ingress
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// rank says in which order nginx tries what a host has; the highest comes first.
+type rank struct {
+	kind   rankKind
+	length int // of the path
+	place  int // of a part of a snippet: the earlier, the higher; 0 for a location
+}
+
+type rankKind int
+
+const (
+	byPath rankKind = iota
+	rewriteOfServer
+	patternOfSnippet
+)
+
+func (r rank) compare(o rank) int {
+	return cmp.Or(cmp.Compare(r.kind, o.kind), cmp.Compare(r.length, o.length), cmp.Compare(r.place, o.place))
+}
+
+// rankedRoute is a route of a host, by its index in the table.
+type rankedRoute struct {
+	index int
+	rank  rank
+}
+
+// orderByRank has the table try routes by their ranks. It prefers patterns to prefixes, and of these the one with the
+// longer literal beginning, then the longer one. So all become patterns that only differ in length.
+func orderByRank(routes []routetable.Route, ranked []rankedRoute) {
+	slices.SortStableFunc(ranked, func(a, b rankedRoute) int { return a.rank.compare(b.rank) })
+	below, longest := 0, 0 // lengths of the patterns of lower ranks, and of all so far
+	for i, r := range ranked {
+		if i > 0 && r.rank != ranked[i-1].rank {
+			below = longest
+		}
+		route := &routes[r.index]
+		route.Match = with(route.Match, func(m *routetable.Match) {
+			if m.PathPrefix != "" {
+				m.PathPrefix, m.PathRegex = "", regexp.QuoteMeta(strings.TrimSuffix(m.PathPrefix, "/"))+"(?:/.*)?"
+			}
+			if m.PathRegex != "" {
+				m.PathRegex = longerThan(below, `\B`+m.PathRegex) // which holds before the first slash, and is no literal
+				longest = max(longest, len(m.PathRegex))
+			}
+		})
+	}
+}
+
+// longerThan appends empty groups to a pattern until it has more than length bytes.
+func longerThan(length int, pattern string) string {
+	for len(pattern) <= length {
+		pattern += "(?:)"
+	}
+	return pattern
+}
+
+// literalStart returns the text with which all matches of a pattern begin.
+func literalStart(pattern string) string {
+	p, err := regexp.Compile(strings.TrimPrefix(pattern, "^"))
+	if err != nil {
+		return ""
+	}
+	start, _ := p.LiteralPrefix()
+	return start
+}
+
+// overlap reports whether a path can begin with both a and b.
+func overlap(a, b string) bool {
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
