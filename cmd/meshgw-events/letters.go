@@ -13,6 +13,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/printable"
+
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
@@ -115,7 +117,7 @@ func (l *letterbox) publish(ctx context.Context, letter *event.Event) error {
 func (l *letterbox) print(format string, values ...any) { _, _ = fmt.Fprintf(l.out, format, values...) }
 
 func reason(letter *event.Event) string {
-	return cmp.Or(letter.Reason, "the log of meshgw-events has it")
+	return cmp.Or(printable.Line(letter.Reason), "the log of meshgw-events has it")
 }
 
 // show prints a line for each letter, or all of those that were named.
@@ -129,7 +131,7 @@ func (l *letterbox) show() func(*event.Event) (bool, error) {
 			for _, a := range e.Attributes {
 				l.print("%s: %s\n", a.Name, event.Escape(a.Value))
 			}
-			_, err := fmt.Fprintf(l.out, "\n%s\n", e.Data)
+			_, err := fmt.Fprintf(l.out, "\n%s\n", printable.Lines(string(e.Data)))
 			return false, err
 		}
 	}

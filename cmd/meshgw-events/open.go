@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
+	"github.com/meshgw/meshgw/internal/pemfile"
+
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker/jetstream"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker/kafka"
@@ -104,16 +106,16 @@ func (f *brokerFlags) tlsConfig(wanted bool) (*tls.Config, error) {
 	config := &tls.Config{}
 	var err error
 	if f.ca != "" {
-		if config.RootCAs, err = access.Pool(f.ca); err != nil {
+		if config.RootCAs, err = pemfile.Pool(f.ca, os.ReadFile); err != nil {
 			return nil, fmt.Errorf("--broker-ca: %w", err)
 		}
 	}
 	if f.cert != "" || f.key != "" {
-		if _, err := tls.LoadX509KeyPair(f.cert, f.key); err != nil {
+		if _, err := pemfile.Pair(f.cert, f.key, os.ReadFile); err != nil {
 			return nil, fmt.Errorf("--broker-cert, --broker-key: %w", err)
 		}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { // it may have been renewed
-			cert, err := tls.LoadX509KeyPair(f.cert, f.key)
+			cert, err := pemfile.Pair(f.cert, f.key, os.ReadFile)
 			return &cert, err
 		}
 	}

@@ -4,13 +4,14 @@ package access
 import (
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"strings"
+
+	"github.com/meshgw/meshgw/internal/pemfile"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/files"
 )
@@ -51,7 +52,7 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 		return g, nil
 	}
 	cert, err := files.Read(log, func() (*tls.Certificate, error) {
-		c, err := tls.LoadX509KeyPair(s.Cert, s.Key)
+		c, err := pemfile.Pair(s.Cert, s.Key, os.ReadFile)
 		return &c, err
 	}, s.Cert, s.Key)
 	if err != nil {
@@ -59,25 +60,12 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 	}
 	g.TLS = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return cert.Get(), nil }}
 	if s.ClientCA != "" {
-		if g.TLS.ClientCAs, err = Pool(s.ClientCA); err != nil {
+		if g.TLS.ClientCAs, err = pemfile.Pool(s.ClientCA, os.ReadFile); err != nil {
 			return nil, fmt.Errorf("--tls-client-ca: %w", err)
 		}
 		g.TLS.ClientAuth = tls.VerifyClientCertIfGiven // who has none may have a token, or ask for the health only
 	}
 	return g, nil
-}
-
-// Pool reads certificates of CAs.
-func Pool(path string) (*x509.CertPool, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(data) {
-		return nil, fmt.Errorf("%s: has no certificate in PEM", path)
-	}
-	return pool, nil
 }
 
 // Allows decides by the header field Authorization and the state of the connection, nil without TLS.
@@ -96,12 +84,12 @@ func (g *Guard) Allows(authorization []byte, state *tls.ConnectionState) bool {
 }
 
 func readTokens(path string) (map[digest]bool, error) {
-	data, err := os.ReadFile(path)
+	data, err := files.ReadText(path)
 	if err != nil {
 		return nil, err
 	}
 	tokens := map[digest]bool{}
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(data) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			tokens[sha256.Sum256([]byte(line))] = true
 		}

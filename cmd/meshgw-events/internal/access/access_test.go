@@ -37,7 +37,7 @@ func TestNoPortIsOpenToStrangers(t *testing.T) {
 
 func TestOnlyTokensOfTheFileAreAllowed(t *testing.T) {
 	tokens := filepath.Join(t.TempDir(), "tokens")
-	if err := os.WriteFile(tokens, []byte("# shop\n one \ntwo\n\n"), 0o600); err != nil {
+	if err := os.WriteFile(tokens, []byte("\ufeff one \r\n# shop\r\ntwo\n\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	guard, err := access.New("127.0.0.1:0", access.Settings{Tokens: tokens}, slog.New(slog.DiscardHandler))

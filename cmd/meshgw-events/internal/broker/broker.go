@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/files"
 )
 
 // Publisher takes events for good.
@@ -94,11 +94,11 @@ func (s *Settings) Login() (user, password string, err error) {
 	if s.LoginFile == "" {
 		return s.User, s.Password, nil
 	}
-	data, err := os.ReadFile(s.LoginFile)
+	data, err := files.ReadText(s.LoginFile)
 	if err != nil {
 		return "", "", fmt.Errorf("--broker-login: %w", err)
 	}
-	user, password, ok := strings.Cut(strings.TrimRight(string(data), "\r\n"), ":")
+	user, password, ok := strings.Cut(strings.TrimRight(data, "\n"), ":")
 	if !ok || user == "" || strings.Contains(password, "\n") {
 		return "", "", fmt.Errorf("%s: is not one line of USER:PASSWORD", s.LoginFile)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // Keep calls run again and again until ctx ends: each time it returns, something has broken.
@@ -19,18 +21,8 @@ func Keep(ctx context.Context, log *slog.Logger, topic string, run func(context.
 			why = err.Error()
 			log.Warn("events don't come; tried again until they do", "topic", topic, "error", err)
 		}
-		if !Pause(ctx, again) {
+		if !loop.Pause(ctx, again) {
 			return
 		}
-	}
-}
-
-// Pause waits until d has passed, and reports whether it has: false if ctx has ended first.
-func Pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

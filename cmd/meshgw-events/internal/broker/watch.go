@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 const (
@@ -34,7 +36,7 @@ func (w *Watch) Heard() {
 
 // Run looks after the broker until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
-	for Pause(ctx, pingEvery) {
+	for loop.Pause(ctx, pingEvery) {
 		w.Check(ctx)
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/loop"
+
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/answer"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
@@ -82,7 +84,7 @@ func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 		if failures++; verdict == answer.Refused || failures >= d.Attempts {
 			return d.bury(ctx, e, reason)
 		}
-		if !broker.Pause(ctx, answer.Backoff(failures)) {
+		if !loop.Pause(ctx, answer.Backoff(failures)) {
 			return ctx.Err()
 		}
 	}
@@ -163,7 +165,7 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 		if failures == 1 {
 			d.Log.Error("store a dead letter; tried again until it works", "topic", broker.DeadTopic(d.Topic), "error", err)
 		}
-		if !broker.Pause(ctx, answer.Backoff(failures)) {
+		if !loop.Pause(ctx, answer.Backoff(failures)) {
 			return ctx.Err()
 		}
 	}

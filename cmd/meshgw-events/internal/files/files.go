@@ -2,11 +2,14 @@
 package files
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/textfile"
 )
 
 // checkEvery is how long a change may go unnoticed.
@@ -54,6 +57,18 @@ func (v *Value[T]) Get() T {
 		v.log.Info("read again", "files", v.paths)
 	}
 	return v.current
+}
+
+// ReadText returns the text of a file, however an editor has saved it.
+func ReadText(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	if data, err = textfile.Decode(data); err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return string(data), nil
 }
 
 func (v *Value[T]) times() []time.Time {

@@ -3,6 +3,8 @@ package kafka
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // room bounds how many events are held. One goroutine takes, any number give back.
@@ -35,9 +37,6 @@ func (r *room) take(n int) { r.free.Add(int64(-n)) }
 
 func (r *room) give() {
 	if r.free.Add(1) == 1 {
-		select {
-		case r.freed <- struct{}{}:
-		default:
-		}
+		loop.Wake(r.freed)
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/meshgw/meshgw/internal/loop"
+
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 )
@@ -44,7 +46,7 @@ func (r *Rabbit) connect(ctx context.Context, tried func()) {
 		if err != nil {
 			r.publisher.lost(err)
 			tried()
-			broker.Pause(ctx, reconnectAfter)
+			loop.Pause(ctx, reconnectAfter)
 			continue
 		}
 		closed, blocked := conn.NotifyClose(make(chan *amqp.Error, 1)), conn.NotifyBlocked(make(chan amqp.Blocking, 1))
