@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	"sigs.k8s.io/yaml"
 
+	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
@@ -113,6 +114,9 @@ func readFile(c *ingress.Cluster, name string) error {
 		text, err = io.ReadAll(os.Stdin)
 	}
 	if err != nil {
+		return err
+	}
+	if text, err = textfile.DecodeUTF8(text); err != nil { // PowerShell saves what kubectl prints in UTF-16
 		return err
 	}
 	for i, document := range bytes.Split(append([]byte("\n"), text...), []byte("\n---")) {

@@ -30,6 +30,17 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 			t.Errorf("want %q, got\n%s", want, out.String())
 		}
 	}
+	fromPowerShell := []byte{0xff, 0xfe}
+	for _, c := range []byte(strings.ReplaceAll(text, "\n", "\r\n")) {
+		fromPowerShell = append(fromPowerShell, c, 0)
+	}
+	if err := os.WriteFile(file, fromPowerShell, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var again bytes.Buffer
+	if err := runCheck([]string{"-f", file}, &again); again.String() != out.String() {
+		t.Errorf("in UTF-16: got %v and\n%s", err, again.String())
+	}
 	if err := os.WriteFile(file, []byte("a: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

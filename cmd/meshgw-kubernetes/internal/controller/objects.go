@@ -20,6 +20,7 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 	gatewayv1beta1 "sigs.k8s.io/gateway-api/apis/v1beta1"
 
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
 )
@@ -88,7 +89,7 @@ func (k kinds) secrets() fields.Selector {
 	)
 }
 
-// maxConfigMap is the size up to which ConfigMaps are kept: those with authorities, headers and settings of ingress-nginx are smaller.
+// maxConfigMap is the size up to which ConfigMaps are kept: those with headers and settings of ingress-nginx are smaller.
 const maxConfigMap = 64 << 10
 
 // withoutLargeData removes what neither a Gateway nor an Ingress can want.
@@ -103,7 +104,7 @@ func withoutLargeData(o any) (any, error) {
 		size += len(value)
 	}
 	if size > maxConfigMap {
-		c.Data = nil
+		maps.DeleteFunc(c.Data, func(key, _ string) bool { return key != certificates.CAKey }) // a bundle of all public authorities is larger
 	}
 	return c, nil
 }
