@@ -1,25 +1,41 @@
 package dataplane
 
 import (
+	"context"
 	"math"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/live"
 )
 
-// Wanted returns the upstreams that are started on demand and for which requests wait, by name. It has to be called ten times a
-// second, since it also notes which of them are in use.
-func (s *Server) Wanted() (all []string) {
-	now := time.Now()
-	for _, u := range s.table.Load().Maintained() {
+// AwaitWanted returns the upstreams that are started on demand and for which requests wait, by name: as soon as there are any,
+// and ten times a second at most. It returns nil if ctx ends first.
+func (s *Server) AwaitWanted(ctx context.Context) []string {
+	select {
+	case all := <-s.wanted:
+		return all
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// lookAtOnDemand notes which upstreams that are started on demand are in use, and tells AwaitWanted of those that have to start.
+func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
+	var wanted []string
+	for _, u := range table.Maintained() {
 		if u.OnDemand == nil {
 			continue
 		}
 		if u.LookAtUse(now); u.Standby(now).Wanted {
-			all = append(all, u.Name)
+			wanted = append(wanted, u.Name)
 		}
 	}
-	return all
+	if wanted != nil {
+		select {
+		case s.wanted <- wanted:
+		default: // it is told the next time
+		}
+	}
 }
 
 // SetCause notes why an upstream that is started on demand does not start; empty = nothing is wrong.

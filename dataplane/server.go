@@ -71,12 +71,13 @@ type Server struct {
 	dialer          *dial.Dialer
 	endpoints       *endpoint.Node
 	regions         *live.Planner
+	wanted          chan []string // see AwaitWanted
 }
 
 // New returns a Server with an empty table, and registers its metrics with reg. Serve starts it.
 func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	cfg = cfg.withDefaults()
-	s := &Server{cfg: cfg, log: log}
+	s := &Server{cfg: cfg, log: log, wanted: make(chan []string)}
 	resolve, cancelHostLookups := discovery.Cancellable(cfg.Resolve)
 	s.cfg.Resolve = resolve
 	s.unroutedTraffic = cfg.Traffic.Series("")

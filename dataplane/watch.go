@@ -35,6 +35,7 @@ func (s *Server) watch(stop <-chan struct{}) {
 				outliersAt = now
 			}
 			s.regions.CheckTable(now, table, detectOutliers)
+			s.lookAtOnDemand(now, table)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (s *Starter) ask(ctx context.Context, upstream string) {
 
 // askFirst asks the responsible nodes that come before this one, and then this one.
 func (s *Starter) askFirst(ctx context.Context, q question) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cutOffAfter)
 	defer cancel()
 	request, err := json.Marshal(q)
 	if err != nil {

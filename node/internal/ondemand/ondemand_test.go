@@ -97,7 +97,10 @@ func (m *mesh) post(node, url string) error {
 	return m.fail
 }
 
-func (m *mesh) Wanted() []string {
+const lookInterval = 100 * time.Millisecond
+
+func (m *mesh) AwaitWanted(context.Context) []string {
+	time.Sleep(lookInterval)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.wanted {
@@ -176,7 +179,32 @@ func TestOneNodeStartsAnUpstream(t *testing.T) {
 // unused is the data plane of a node at which no requests wait.
 type unused struct{ Upstreams }
 
-func (unused) Wanted() []string { return nil }
+func (unused) AwaitWanted(ctx context.Context) []string {
+	<-ctx.Done()
+	return nil
+}
+
+func TestOneNodeCallsWhenSeveralAreSilent(t *testing.T) {
+	for silent, want := range map[int]time.Duration{2: 5 * time.Second, 4: 9 * time.Second, 64: 9 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMesh(t, 65)
+			m.takes, m.silent = 20*time.Second, true
+			nodes := order(m.nodes["n0"].aliveNodes(), "u")
+			for _, name := range nodes[:silent] {
+				m.dead[name] = true
+			}
+			m.run(t, func() {
+				m.set(func() { m.wanted = true })
+				time.Sleep(want)
+				m.set(func() {
+					if len(m.calls) != 1 || m.calls[0] != nodes[silent]+" up" {
+						t.Errorf("%d are silent: called %v", silent, m.calls)
+					}
+				})
+			})
+		})
+	}
+}
 
 func TestTheNextNodeTakesOverWhenOneDiesDuringItsCall(t *testing.T) {
 	for _, silent := range []bool{false, true} {

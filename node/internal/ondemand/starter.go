@@ -18,12 +18,15 @@ const (
 )
 
 const (
-	lookInterval = 100 * time.Millisecond
-	callTimeout  = time.Minute // of the URLs: they may answer only when all is done
+	callTimeout = time.Minute // of the URLs: they may answer only when all is done
 
 	// With askInterval these two are how long it takes until the next node calls, if the first has gone silent: 4 s at most.
 	askTimeout     = 1750 * time.Millisecond // of another node
 	recheckTimeout = time.Second             // of the nodes that the asking one could not reach
+
+	// cutOffAfter is when a node that gets no answer from any other makes the call itself. With less, all nodes would call
+	// whenever the first few are silent.
+	cutOffAfter = 5 * askTimeout
 )
 
 // Config is what a Starter needs. All fields are required.
@@ -47,8 +50,8 @@ type Node struct {
 
 // Upstreams is what the data plane knows of upstreams that are started on demand.
 type Upstreams interface {
-	// Wanted returns those for which requests wait, by name.
-	Wanted() []string
+	// AwaitWanted returns those for which requests wait, by name: as soon as there are any, and ten times a second at most.
+	AwaitWanted(ctx context.Context) []string
 	// SetCause notes why an upstream does not start; empty = nothing is wrong.
 	SetCause(upstream, cause string)
 	// Rest notes that an upstream may be stopped, if it was not used for idle. It returns how long ago it was used.
@@ -100,13 +103,13 @@ func (s *Starter) Run(ctx context.Context) {
 			}
 		})
 	})
-	loop.Every(ctx, lookInterval, func(now time.Time) {
-		for _, upstream := range s.cfg.Upstreams.Wanted() {
-			if s.mayAsk(now, upstream) {
+	for ctx.Err() == nil {
+		for _, upstream := range s.cfg.Upstreams.AwaitWanted(ctx) {
+			if s.mayAsk(time.Now(), upstream) {
 				all.Go(func() { s.ask(ctx, upstream) })
 			}
 		}
-	})
+	}
 }
 
 func (s *Starter) aliveNodes() []string {
