@@ -34,13 +34,27 @@ func InSteps(all []*Upstream) iter.Seq[*Upstream] {
 // CheckTable keeps the state of endpoints and auth services up to date. It is called every 100 ms.
 // detectOutliers is set every failover.OutlierInterval.
 func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
-	for u := range InSteps(t.Maintained()) {
+	var due []*Upstream
+	words := p.Mesh.Load().Words
+	for _, u := range t.Maintained() {
+		if detectOutliers || !u.canWait(now, words) {
+			due = append(due, u)
+		}
+	}
+	for u := range InSteps(due) {
 		t.shareWorkloads(now, u)
 		p.checkEndpoints(now, u, detectOutliers)
 	}
 	for _, a := range t.allAuthServices() {
 		a.closeStaleConns()
 	}
+}
+
+// canWait reports whether nothing can be learnt about u before its next plan: it is healthy, and has neither requests nor
+// health checks. Of thousands of upstreams that is true for most.
+func (u *Upstream) canWait(now time.Time, words uint64) bool {
+	plan := u.RegionPlan.Load()
+	return plan != nil && plan.holds(now, words) && u.OnDemand == nil && endpoint.CheckInterval(u.Service) == 0 && u.Shared.Traffic.isIdle()
 }
 
 func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool) {

@@ -18,7 +18,7 @@ import (
 // other regions, in the failover order of the upstream, and what no region has capacity for
 // is rejected.
 //
-// Each upstream has a RegionPlan with these shares. It is checked every 100 ms, and replaced
+// Each upstream has a RegionPlan with these shares. It is checked every 100 ms while in use, and replaced
 // at least once a second; at each check while this region is not fully healthy or does not
 // serve everything. For each request, a region is drawn by the shares, and a balancer picks
 // an endpoint there.
@@ -71,10 +71,15 @@ const steadyFor = time.Second
 // one at once.
 const StaleAfter = 10 * time.Millisecond
 
+// holds reports whether p can be kept while this region stays healthy. words is Mesh.Words.
+func (p *RegionPlan) holds(now time.Time, words uint64) bool {
+	return p.steady && p.revision == words && now.Sub(p.MadeAt) < steadyFor
+}
+
 // refreshPlan measures the traffic of u, replaces its plan if that is due, and returns it.
 func (p *Planner) refreshPlan(now time.Time, u *Upstream) *RegionPlan {
 	plan := u.RegionPlan.Load()
-	if plan == nil || !plan.steady || now.Sub(plan.MadeAt) >= steadyFor || plan.revision != p.Mesh.Load().Words {
+	if plan == nil || !plan.holds(now, p.Mesh.Load().Words) {
 		return p.UpdatePlan(now, u)
 	}
 	if health, _ := u.LocalBalancer.Health(); health < 1 {

@@ -65,11 +65,7 @@ func (r TrafficRates) served() float64 {
 func (t *Traffic) measure(now time.Time, inflight int, pending int64) TrafficRates {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	next := trafficCounts{forwardedIn: t.ForwardedIn.Load(), forwardedServed: t.ForwardedServed.Load()}
-	for p := range t.FromClients {
-		next.fromClients[p] = t.FromClients[p].Load()
-	}
-	passed := now.Sub(t.at)
+	next, passed := t.counts(), now.Sub(t.at)
 	if !t.at.IsZero() && passed > 0 {
 		weight := 1 - math.Exp(-passed.Seconds()/rateWindow.Seconds())
 		update := func(rate *float64, n uint64) { *rate += weight * (float64(n)/passed.Seconds() - *rate) }
@@ -83,6 +79,22 @@ func (t *Traffic) measure(now time.Time, inflight int, pending int64) TrafficRat
 	}
 	t.at, t.previous = now, next
 	return t.rates
+}
+
+func (t *Traffic) counts() trafficCounts {
+	c := trafficCounts{forwardedIn: t.ForwardedIn.Load(), forwardedServed: t.ForwardedServed.Load()}
+	for p := range t.FromClients {
+		c.fromClients[p] = t.FromClients[p].Load()
+	}
+	return c
+}
+
+// isIdle reports whether no request has begun or been in progress for about ten seconds.
+func (t *Traffic) isIdle() bool {
+	const hardlyAny = 1e-4 // what is left of one request after ten times rateWindow
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.counts() == t.previous && t.rates.demand()+t.rates.forwardedIn+t.rates.inflight < hardlyAny
 }
 
 func (t *Traffic) latestRates() TrafficRates {
