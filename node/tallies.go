@@ -32,14 +32,16 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 	var tally roster.Tally
 	var of [2]uint64 // revisions of the nodes that the tally knows
 	understands := false
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
+		pause := 100 * time.Millisecond
+		if !understands || tally.IsSettled() {
+			pause = time.Second // only to notice other nodes
+		}
 		var message []byte
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-t.moved:
 		case message = <-t.inbox:
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -15,9 +14,8 @@ import (
 // Unlike in talliedMesh, nodes only count whom they know to serve the edit, since each list of all takes 640 kB.
 func TestTenThousandNodesLearnThatAllServeAnEdit(t *testing.T) {
 	if os.Getenv("MESHGW_FULL") == "" {
-		t.Skip("takes minutes and 10 GB of memory; MESHGW_FULL=1 runs it")
+		t.Skip("takes a minute; MESHGW_FULL=1 runs it")
 	}
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(9 << 30))
 	const size, maxDatagram = 10_000, 1400
 	one, two := roster.Table{Version: 1, Digest: strings.Repeat("1", 64)}, roster.Table{Version: 2, Digest: strings.Repeat("2", 64)}
 	m := &talliedMesh{rng: rand.New(rand.NewPCG(1, 0)), now: time.Unix(1e9, 0), byName: map[string]*talliedNode{}, onWay: map[time.Time][]packet{}, loss: 0.01}

@@ -57,10 +57,12 @@ const (
 	askInterval   = time.Second            // between messages without news, while nodes are missing
 )
 
-// Update replaces what is known of the living nodes. self is the ID of this one, which is among them.
+// Update replaces what is known of the living nodes. self is the ID of this one, which is among them. The Tally may keep
+// nodes, but does not modify them.
 func (t *Tally) Update(now time.Time, self string, nodes []Served) {
-	nodes = slices.Clone(nodes)
-	slices.SortFunc(nodes, func(a, b Served) int { return cmp.Compare(a.ID, b.ID) })
+	if byID := func(a, b Served) int { return cmp.Compare(a.ID, b.ID) }; !slices.IsSortedFunc(nodes, byID) {
+		nodes = slices.SortedFunc(slices.Values(nodes), byID)
+	}
 	var hash xxhash.Digest
 	for _, n := range nodes {
 		_, _ = hash.WriteString(n.ID)
@@ -83,14 +85,18 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 	}
 }
 
+// IsSettled reports whether all is known and told, so that no message will be due before the next Update or Receive.
+func (t *Tally) IsSettled() bool {
+	return t.self < 0 || len(t.nodes) < 2 || !t.news && t.serving.size() == len(t.nodes)
+}
+
 // Next returns the message that is due at now, and the names of the nodes to send it to. There is none if all is known
 // and told. random returns a number below n.
 func (t *Tally) Next(now time.Time, random func(n int) int) (message []byte, to []string) {
-	others := len(t.nodes) - 1
-	missing := t.serving.size() < len(t.nodes)
-	if t.self < 0 || others < 1 || !t.news && !missing || now.Before(t.next) {
+	if t.IsSettled() || now.Before(t.next) {
 		return nil, nil
 	}
+	others := len(t.nodes) - 1
 	fanout := min(tallyFanout, others)
 	t.asks = !t.moved || others > directTallies // else all others say it themselves about now
 	if !t.asks {
@@ -132,16 +138,10 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 	case m.table.Version == t.table.Version && m.table != t.table:
 		return nil, nil, "" // two edits at the same time; the nodes are about to merge them
 	}
-	for i := range t.nodes {
-		if i != t.self && m.serving.has(i) && t.nodes[i].Table != m.table {
-			t.nodes[i].Table = m.table
-			changed = append(changed, t.nodes[i])
-		}
-	}
 	if m.table != t.table { // this node will get the newer table soon
-		return changed, nil, ""
+		return t.movedTo(m.table, m.serving), nil, ""
 	}
-	t.serving.addAll(m.serving)
+	changed = t.movedTo(m.table, t.serving.addAll(m.serving))
 	if len(changed) > 0 && len(t.nodes)-1 > directTallies && !t.news {
 		t.news, t.next = true, now.Add(t.round(now))
 	}
@@ -154,16 +154,31 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 	return changed, nil, ""
 }
 
+// movedTo returns those of some other nodes that were not known to serve table, with that table.
+func (t *Tally) movedTo(table Table, some bitset) (moved []Served) {
+	for i := range t.nodes {
+		if some.has(i) && i != t.self && t.nodes[i].Table != table {
+			moved = append(moved, t.nodes[i])
+			moved[len(moved)-1].Table = table
+		}
+	}
+	return moved
+}
+
 // A bitset is a set of indexes. While it spreads, it has few of them at first and lacks few at last, so it is sent packed.
 type bitset []byte
 
 func (b bitset) add(i int)      { b[i/8] |= 1 << (i % 8) }
 func (b bitset) has(i int) bool { return b[i/8]&(1<<(i%8)) != 0 }
 
-func (b bitset) addAll(o bitset) {
+// addAll adds the indexes of o, and returns those that were new.
+func (b bitset) addAll(o bitset) (added bitset) {
+	added = make(bitset, len(b))
 	for i := range b {
+		added[i] = o[i] &^ b[i]
 		b[i] |= o[i]
 	}
+	return added
 }
 
 func (b bitset) size() (n int) {
