@@ -20,6 +20,10 @@ import (
 const (
 	headTimeout = 10 * time.Second // from the first byte of a request to the end of its head
 	parkAfter   = time.Second      // a connection that has been idle for this long needs no goroutine
+
+	// parkNewAfter is parkAfter for a new connection. Many are opened only to be at hand, and what the goroutines of a
+	// burst of them have taken is never all given back.
+	parkNewAfter = 100 * time.Millisecond
 )
 
 // servedConn is a client's connection while it has a goroutine: until it ends or is parked. It sets the deadlines,
@@ -38,6 +42,7 @@ type servedConn struct {
 	callbackRead
 	awaitedSince time.Time       // since when the next request has been awaited
 	isHTTP1      bool            // known since the first request
+	isNew        bool            // it has not been parked, nor in use for parkNewAfter
 	parkable     syscall.RawConn // the socket, also under TLS, if the IdlePoller can wait for it; else nil
 	isParked     bool            // the IdlePoller is to wait for the next request
 	peeked       []byte
@@ -77,7 +82,7 @@ func (c *servedConn) serve() {
 		c.serveHTTP2(already)
 		return
 	}
-	c.isHTTP1 = true
+	c.isHTTP1, c.isNew = true, true
 	c.serveHTTP1(f)
 }
 
@@ -162,10 +167,12 @@ func (c *servedConn) serveInPlace() bool {
 func (c *servedConn) awaitRequest(within time.Duration) *downstreamH1 {
 	c.awaitedSince = time.Now() // exact: if the deadline below had passed already, a parked connection would be parked again unread
 	mayPark := c.isHTTP1 && c.parkable != nil
-	if mayPark {
-		within = parkAfter
-	}
-	for {
+	for ; ; c.isNew = false {
+		if mayPark && c.isNew {
+			within = parkNewAfter
+		} else if mayPark {
+			within = parkAfter
+		}
 		deadline := c.awaitedSince.Add(within)
 		// An earlier deadline is moved when it passes, which is rare.
 		if c.readDeadline.IsZero() || deadline.Before(c.readDeadline) {
