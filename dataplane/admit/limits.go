@@ -44,7 +44,7 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 	asks := checker.asks(x)
 	d := checker.Limiter.Take(asks)
 	if d.Verdict == quota.Wait {
-		d = checker.wait(x, d.Ticket)
+		d, x.WaitedForLimit = checker.wait(x, d.Ticket), true
 		if d.Verdict == quota.Deny && isGone(x) {
 			return x.Result.Reject(exchange.ClientClosed())
 		}

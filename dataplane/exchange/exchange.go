@@ -97,9 +97,10 @@ type Decision struct {
 	AuthUpstreamFields []message.Field        // headers for the upstream from the auth service
 	AuthClientFields   []message.Field        // headers for the client from the auth service
 
-	LimitDecision quota.Decision // Limit is nil if no limit applied
-	LimitAsks     [quota.MaxAsks]quota.Ask
-	HeldLimits    []quota.Ask // concurrency slots that finish releases
+	LimitDecision  quota.Decision // Limit is nil if no limit applied
+	LimitAsks      [quota.MaxAsks]quota.Ask
+	HeldLimits     []quota.Ask // concurrency slots that finish releases
+	WaitedForLimit bool
 }
 
 // Result is the response to the client, and what logs and metrics record about it.

@@ -77,7 +77,10 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		x.Rule = own
 		x.ReplacedHeaders |= own.ReplacedHeaders
 	}
-	now := time.Now()
+	now := x.Start // to read the clock takes a hundredth of a request
+	if x.MayHaveWaited() {
+		now = time.Now()
+	}
 	e, err := fw.pick(x, now)
 	if err != nil {
 		if e = fw.awaitFirst(x); e == nil {
