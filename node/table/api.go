@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -307,10 +308,7 @@ func apiMistakes(problems routetable.Problems) (all []api.Mistake) {
 
 func apiPending(object, reason string) api.Pending {
 	kind, name, _ := strings.Cut(object, "/")
-	if kind == "" {
-		kind = "changeset"
-	}
-	return api.Pending{Kind: kind, Name: name, Reason: reason}
+	return api.Pending{Kind: cmp.Or(kind, "changeset"), Name: name, Reason: reason}
 }
 
 // diffOf returns a change of an object as a unified diff of its YAML.

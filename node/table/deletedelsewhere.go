@@ -38,9 +38,8 @@ func (f *routeFile) findDeleted() {
 	}
 	f.deleted = nil
 	for _, r := range f.routes.store.History() { // the newest first
-		d := deletedElsewhere{node: r.Stamp.Node, at: r.At}
-		byFile := false
-		d.path, byFile = strings.CutPrefix(r.Author, author(""))
+		path, byFile := strings.CutPrefix(r.Author, fileAuthor)
+		d := deletedElsewhere{node: r.Stamp.Node, path: path, at: r.At}
 		for _, c := range r.Changes {
 			id := c.Kind + "/" + c.Name
 			if o, ok := mine[id]; ok && c.After == nil && byFile && d.node != f.routes.cfg.Node {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,11 +58,7 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 		e.Upstream = strings.Join(upstreams, ", ")
 	}
 	for _, n := range found.Near {
-		why := strings.Join(n.Failed, ", ")
-		if n.Lost != "" {
-			why = n.Lost
-		}
-		e.Near = append(e.Near, api.NearbyRoute{Route: n.Route, Why: why})
+		e.Near = append(e.Near, api.NearbyRoute{Route: n.Route, Why: cmp.Or(n.Lost, strings.Join(n.Failed, ", "))})
 	}
 	return e, nil
 }
@@ -102,21 +99,14 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 		}
 		fields.header[textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))] = strings.TrimSpace(value)
 	}
-	request := &routetable.Request{Listener: "http", Method: []byte(strings.ToUpper(q.Method)), Fields: fields}
-	if q.Method == "" {
-		request.Method = []byte(http.MethodGet)
-	}
+	request := &routetable.Request{Listener: "http", Method: []byte(strings.ToUpper(cmp.Or(q.Method, http.MethodGet))), Fields: fields}
 	if u.Scheme == "https" {
 		request.Listener = "https"
 	}
 	if !message.IsToken(request.Method) {
 		return nil, bad(fmt.Errorf("method %q is malformed", q.Method))
 	}
-	host := u.Host
-	if named := fields.header["Host"]; named != "" {
-		host = named
-	}
-	if host != "" {
+	if host := cmp.Or(fields.header["Host"], u.Host); host != "" {
 		if request.Host, _, err = canonical.ParseHost(nil, []byte(host)); err != nil {
 			return nil, bad(err)
 		}
@@ -143,9 +133,5 @@ func (e requestFields) Header(name string) ([]byte, bool) {
 
 // Query implements routetable.Fields.
 func (e requestFields) Query(name string) ([]byte, bool) {
-	values, ok := e.query[name]
-	if !ok {
-		return nil, false
-	}
-	return []byte(values[0]), true
+	return []byte(e.query.Get(name)), e.query.Has(name)
 }

@@ -80,7 +80,7 @@ func newRouteFile(cfg Config, r *Routes) (*routeFile, error) {
 		f.release()
 		return f, nil
 	}
-	f.awaitsMesh = f.path != "" && !cfg.Alone && r.Table().Version() == 0
+	f.awaitsMesh = !cfg.Alone && r.Table().Version() == 0
 	return f, nil
 }
 
@@ -251,12 +251,8 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 		objects: sourceObjects(file), read: read.paths, nothing: read.nothing,
 		changed: f.applied.Path != f.path || f.applied.SHA256 != read.sum,
 		omits: func(name, kind string) bool {
-			for _, s := range read.sources {
-				if s.Name == name {
-					return routefile.DeclaresNone(files.Lookup, kind, s)
-				}
-			}
-			return false
+			i := slices.IndexFunc(read.sources, func(s routefile.Source) bool { return s.Name == name })
+			return i >= 0 && routefile.DeclaresNone(files.Lookup, kind, read.sources[i])
 		},
 	}
 	c := diffSource(f.lastApplied(now), now, f.routes.store.Trace)

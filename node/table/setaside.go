@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // setAside returns the changes that this node has and does not serve, because they ended its
@@ -78,12 +78,7 @@ func (r *Routes) restoreProven() error {
 // ends.
 func (r *Routes) proveTables(ctx context.Context) {
 	wait := probationInterval
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for loop.Pause(ctx, wait) {
 		wait = probationInterval
 		if err := r.saveProven(); err != nil {
 			wait = provenAfter

@@ -47,16 +47,9 @@ func sameObject(kind string, a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	again := func(data []byte) []byte {
-		o := routetable.NewObject(kind)
-		if o == nil || json.Unmarshal(data, o) != nil {
-			return nil
-		}
-		data, _ = json.Marshal(o)
-		return data
-	}
-	text := again(a)
-	return text != nil && bytes.Equal(text, again(b))
+	unchanged := func(routetable.Object) {}
+	text := edited(kind, a, unchanged)
+	return text != nil && bytes.Equal(text, edited(kind, b, unchanged))
 }
 
 // sourceChange is the difference between the route file and what was last applied.

@@ -87,11 +87,8 @@ func unservedReason(unserved []replica.Unserved) string {
 		return ""
 	}
 	first, why := unserved[0], "held back"
-	for _, h := range unserved {
-		if h.Foreign {
-			first, why = h, "older binary"
-			break
-		}
+	if i := slices.IndexFunc(unserved, func(u replica.Unserved) bool { return u.Foreign }); i >= 0 {
+		first, why = unserved[i], "older binary"
 	}
 	text := why + ": "
 	if first.Object != "" {

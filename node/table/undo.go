@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -23,9 +24,7 @@ func (r *Routes) Undo(_ context.Context, version string, o api.ApplyOptions) (ap
 	if err != nil {
 		return api.Applied{}, err
 	}
-	if edit.Message == "" {
-		edit.Message = "undo of " + version
-	}
+	edit.Message = cmp.Or(edit.Message, "undo of "+version)
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) {
 		rev, err := r.store.Show(stamp)
 		if err != nil {
