@@ -181,14 +181,10 @@ func (a *authority) register(ctx context.Context, client *acme.Client, key strin
 	known := acme.Account{PrivateKey: signer}
 	account, err := client.GetAccount(ctx, known)
 	if _, refused := errors.AsType[acme.Problem](err); refused {
-		var failed error
-		if account, failed = a.create(ctx, client, signer); failed != nil {
-			account, err = client.GetAccount(ctx, known) // another node may have used the binding meanwhile
-			if err != nil {
-				err = failed
+		if account, err = a.create(ctx, client, signer); err != nil {
+			if opened, missing := client.GetAccount(ctx, known); missing == nil { // another node may have used the binding meanwhile
+				account, err = opened, nil
 			}
-		} else {
-			err = nil
 		}
 	}
 	if err != nil {

@@ -242,6 +242,13 @@ func (a *Automatic) look(now time.Time) issuance.View {
 	return a.view
 }
 
+// lastView returns the last result of look.
+func (a *Automatic) lastView() issuance.View {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.view
+}
+
 // beginOrders begins the orders that are due. It returns when to look again.
 func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (next time.Time) {
 	now, names := a.now(), a.wanted()
@@ -261,7 +268,7 @@ func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (n
 			a.log.Error().Int("names", issuance.MaxNames).Msg("there is no room for the certificates of more names; those of names that are not used any more go when they expire")
 		}
 	}
-	key := a.accountKey(view)
+	key := a.accountKey()
 	if key == "" {
 		return now.Add(time.Second)
 	}
@@ -310,8 +317,8 @@ func (a *Automatic) release(name string) {
 
 // accountKey returns the key of the mesh's account. One node makes it; until it has arrived
 // here it is empty.
-func (a *Automatic) accountKey(view issuance.View) string {
-	if key := a.store.Account(); key != "" || (issuance.View{Nodes: view.Nodes}).Owner("") != a.self {
+func (a *Automatic) accountKey() string {
+	if key := a.store.Account(); key != "" || !a.ownsAccount() {
 		return key
 	}
 	key, err := newAccountKey()
@@ -327,9 +334,7 @@ func (a *Automatic) accountKey(view issuance.View) string {
 
 // ownsAccount reports whether this node is the one that opens the account.
 func (a *Automatic) ownsAccount() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return (issuance.View{Nodes: a.view.Nodes}).Owner("") == a.self
+	return (issuance.View{Nodes: a.lastView().Nodes}).Owner("") == a.self
 }
 
 // order orders the certificate of a name and records the result.

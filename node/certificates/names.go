@@ -41,7 +41,7 @@ func newNames(setting []string, rules []*routetable.Rule) *names {
 	}
 	for _, name := range setting {
 		if name != AllRoutes && name != MarkedRoutes {
-			n.wanted = append(n.wanted, strings.ToLower(name))
+			n.wanted = append(n.wanted, name)
 		}
 	}
 	for host, words := range n.words {
@@ -49,8 +49,7 @@ func newNames(setting []string, rules []*routetable.Rule) *names {
 			n.wanted = append(n.wanted, host)
 		}
 	}
-	slices.Sort(n.wanted)
-	n.wanted = slices.Compact(n.wanted)
+	n.wanted = lowered(n.wanted)
 	return n
 }
 

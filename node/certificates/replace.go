@@ -55,7 +55,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	}
 	a := r.automatic
 	scopes := a.store.Scopes()
-	for _, node := range r.view().Nodes {
+	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
 			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would go on with the old account, because its release is older. Upgrade it first", node)
 		}
@@ -79,12 +79,6 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	return nil
 }
 
-func (r *Replacer) view() issuance.View {
-	r.automatic.mu.Lock()
-	defer r.automatic.mu.Unlock()
-	return r.automatic.view
-}
-
 // Status returns how far the last Replace is.
 func (r *Replacer) Status() api.Replacement {
 	a, all := r.automatic, api.Replacement{Certificates: []api.ReplacedCertificate{}}
@@ -102,7 +96,7 @@ func (r *Replacer) Status() api.Replacement {
 		all.Account = api.AccountClosed
 	}
 	replaced, lives := a.store.ReplacedCertificates(), a.store.Certificates()
-	for _, s := range a.store.Status(a.now(), r.view(), slices.Sorted(maps.Keys(replaced))) {
+	for _, s := range a.store.Status(a.now(), a.lastView(), slices.Sorted(maps.Keys(replaced))) {
 		all.Certificates = append(all.Certificates, apiReplaced(s, replaced[s.Name], lives))
 	}
 	return all
@@ -146,7 +140,7 @@ func (r *Replacer) Run(ctx context.Context) {
 
 // revoke has old certificates revoked. It returns whether none is left.
 func (r *Replacer) revoke(ctx context.Context, now time.Time) (done bool) {
-	a, view := r.automatic, r.view()
+	a, view := r.automatic, r.automatic.lastView()
 	nodes, lives, done := issuance.View{Nodes: view.Nodes}, a.store.Certificates(), true
 	for name, old := range a.store.ReplacedCertificates() {
 		if old.IsDone() {
@@ -170,7 +164,7 @@ func (r *Replacer) closeAccount(ctx context.Context, now time.Time, old issuance
 	if old.IsDone() {
 		return true
 	}
-	if (issuance.View{Nodes: r.view().Nodes}).Owner("") == a.self && !a.store.OrderingSince(now, old.At) {
+	if a.ownsAccount() && !a.store.OrderingSince(now, old.At) {
 		r.settle(ctx, "", old, a.authority.closeAccount(ctx, old.Key))
 	}
 	return false

@@ -12,9 +12,7 @@ const maxLacking = 50 // names that a status lists
 // Status sums up the certificates of the names that this node serves, except for those from
 // files.
 func (a *Automatic) Status() *api.Certificates {
-	a.mu.Lock()
-	view := a.view
-	a.mu.Unlock()
+	view := a.lastView()
 	own, sum := a.store.Scopes()[a.self], &api.Certificates{Local: a.mesh.Push == nil}
 	var waiting []api.Certificate // without a problem
 	for _, s := range a.store.Status(a.now(), view, a.wanted()) {
