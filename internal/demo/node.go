@@ -91,7 +91,7 @@ func (n *node) waitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
 	for {
-		if err := n.readReadyFile(); err == nil || !errors.Is(err, os.ErrNotExist) {
+		if err := n.readReadyFile(); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 		select {

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -43,14 +44,10 @@ type noticed struct {
 
 // plus returns what was noticed in both times together.
 func (n noticed) plus(o noticed) noticed {
-	sum := noticed{
+	return noticed{
 		requests: n.requests + o.requests, limited: n.limited + o.limited, cut: n.cut + o.cut, failed: n.failed + o.failed,
-		slowest: max(n.slowest, o.slowest), late: max(n.late, o.late), reason: n.reason,
+		slowest: max(n.slowest, o.slowest), late: max(n.late, o.late), reason: cmp.Or(o.reason, n.reason),
 	}
-	if o.reason != "" {
-		sum.reason = o.reason
-	}
-	return sum
 }
 
 // busy is how late a process is on a machine that has too little CPU for the demo.

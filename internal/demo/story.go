@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/loop"
@@ -208,12 +209,9 @@ func (d *demo) tenantFloods() scene {
 		takes:   watching + lingers + time.Second,
 		strike: func(ctx context.Context) error {
 			ctx, cancel := context.WithCancel(ctx)
-			ended := make(chan struct{})
-			go func() {
-				defer close(ended)
-				d.clients.load(ctx, floodRate, floodTenant, func() *tally { return flood })
-			}()
-			stop = func() { cancel(); <-ended }
+			var flooding sync.WaitGroup
+			flooding.Go(func() { d.clients.load(ctx, floodRate, floodTenant, func() *tally { return flood }) })
+			stop = func() { cancel(); flooding.Wait() }
 			return nil
 		},
 		repair: func(context.Context) error { stop(); return nil },
