@@ -66,8 +66,6 @@ func (n *Node) silentNode(u api.Unanswered) doctor.Unreachable {
 	return s
 }
 
-func (n *Node) facts() doctor.Facts { return n.factsWith(n.reachability.probe(n.mesh)) }
-
 // factsWith returns the facts of this node. reached says which nodes answer packets; those that it lacks count
 // as if they did.
 func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {

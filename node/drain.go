@@ -48,23 +48,13 @@ func (a *availability) Undrain() {
 // markStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
 // they would count as failed for days. One node does it for all.
 func (g *gateway) markStopped(time.Time) {
-	for _, m := range g.mesh.Members() {
-		if m.Node && m.Status == api.MemberFailed && g.members.hasLowestName() && g.members.lastPhase(m.Name) == roster.Draining {
+	for _, info := range g.members.all() {
+		if m := &info.member; m.Node && m.Status == api.MemberFailed && info.report.Phase == roster.Draining && g.members.hasLowestName() {
 			if err := g.mesh.MarkLeft(m.Name); err != nil {
 				g.log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
 			}
 		}
 	}
-}
-
-// lastPhase returns what a member has last reported of itself; empty if it has not.
-func (m members) lastPhase(name string) roster.Phase {
-	for _, info := range m.all() {
-		if info.member.Name == name {
-			return info.report.Phase
-		}
-	}
-	return ""
 }
 
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an

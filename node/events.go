@@ -30,11 +30,9 @@ const (
 func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 	all := api.Events{Events: []api.Event{}, Unanswered: []api.Unanswered{}}
 	if mesh {
-		var answers []calls.Answer[[]api.Event]
-		answers, all.Unanswered = calls.Decode[[]api.Event](n.callAll(ctx, eventsService, n.eventsQuery()))
-		for _, a := range answers {
-			all.Events = append(all.Events, a.Value...)
-		}
+		var byNode [][]api.Event
+		byNode, all.Unanswered = calls.Values[[]api.Event](n.callAll(ctx, eventsService, n.eventsQuery()))
+		all.Events = append(all.Events, slices.Concat(byNode...)...)
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
 	}

@@ -53,12 +53,7 @@ func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
 	if g.isAlone() || waited >= limits.CreateSecretAfter {
 		return true
 	}
-	select {
-	case <-g.mesh.Synced(limitsState):
-		return g.members.hasLowestName()
-	default:
-		return false
-	}
+	return isClosed(g.mesh.Synced(limitsState)) && g.members.hasLowestName()
 }
 
 // RefusesConnection connects to the gossip address of a failed member.

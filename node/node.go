@@ -172,7 +172,7 @@ func (n *Node) Reload() error {
 	check(n.reloadCertificates(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
 	n.credentials.Reload()
 	err := errors.Join(errs...)
-	n.unfinishedWork.recordReload(err)
+	n.unfinishedWork.failedReload.Store(errorLines(err))
 	n.log.Info().Msg("reloaded")
 	err = errors.Join(badSettings, err)
 	if fileErr := n.routes.RecheckFile(); fileErr != nil { // it is watched, logged and reported by itself

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -58,15 +59,9 @@ func (p *peerSaver) run(ctx context.Context) {
 // samePeers compares names and addresses. The time when a peer was last seen counts only by
 // the minute.
 func samePeers(a, b []gossip.Peer) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i].Name != b[i].Name || a[i].Addr != b[i].Addr || b[i].Seen.Sub(a[i].Seen) > time.Minute {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(a, b, func(was, now gossip.Peer) bool {
+		return was.Name == now.Name && was.Addr == now.Addr && now.Seen.Sub(was.Seen) <= time.Minute
+	})
 }
 
 // memberChanged saves the peers at once, because a node without seeds could not rejoin after a

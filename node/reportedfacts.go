@@ -11,7 +11,7 @@ import (
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
 func (n *Node) reportedFacts() doctor.Facts {
 	if n.members.measuresPeers(n.mesh.Members()) {
-		return n.facts()
+		return n.factsWith(n.reachability.probe(n.mesh))
 	}
 	f := n.factsWith(nil)
 	f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -31,11 +32,9 @@ func (n *Node) Request(ctx context.Context, id string, mesh bool) (api.RequestTr
 	notFound := "this node does not remember request %q: ?mesh=1 searches all nodes"
 	if mesh {
 		notFound = "no node remembers request %q: it does not exist or is too old"
-		var answers []calls.Answer[[]api.RequestRecord]
-		answers, trace.Unanswered = calls.Decode[[]api.RequestRecord](n.callAll(ctx, requestService, []byte(id)))
-		for _, a := range answers {
-			trace.Seen = append(trace.Seen, a.Value...)
-		}
+		var byNode [][]api.RequestRecord
+		byNode, trace.Unanswered = calls.Values[[]api.RequestRecord](n.callAll(ctx, requestService, []byte(id)))
+		trace.Seen = append(trace.Seen, slices.Concat(byNode...)...)
 	} else {
 		trace.Seen = append(trace.Seen, n.requestSeen(id)...)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -66,18 +67,14 @@ func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (
 	}()
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		now, ok := n.members.roster.ByName(name)
 		if ok && now.ID == to.report.ID && (now.Phase == roster.Draining) == drain {
 			return apiNode(now), nil
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, 20*time.Millisecond) {
 			return api.Node{}, api.NewProblem(http.StatusGatewayTimeout,
 				"%s did not do it within %v, and the request was withdrawn. If it runs an older release, use its own admin port", name, rotateTimeout)
-		case <-tick.C:
 		}
 	}
 }

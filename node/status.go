@@ -88,7 +88,7 @@ func millis(d time.Duration) *float64 {
 	if d == 0 {
 		return nil
 	}
-	return new(float64(d.Microseconds()) / 1000)
+	return new(inMilliseconds(d))
 }
 
 // Responses to Serf queries, which can have 1 KB.

@@ -45,7 +45,6 @@ func (a *tableDiscovery) run(ctx context.Context) {
 		return
 	}
 	began, pause := time.Now(), 50*time.Millisecond
-	lateYet := false
 	for {
 		changed := a.changed() // read before the peers are asked, so that no change is missed
 		asked := a.fetchOnce(ctx)
@@ -65,8 +64,7 @@ func (a *tableDiscovery) run(ctx context.Context) {
 			return
 		}
 		a.pendingReason.Store(&why)
-		if !lateYet && waited >= table.StartTimeout {
-			lateYet = true
+		if waited >= table.StartTimeout && !isClosed(a.late) {
 			close(a.late)
 		}
 		next := pause

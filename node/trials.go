@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
@@ -109,12 +110,7 @@ func olderNodes(c api.RoutesCheck) (all []string) {
 }
 
 func changesLimits(changes []api.Change) bool {
-	for _, c := range changes {
-		if c.Kind == routetable.KindLimit || c.Kind == routetable.KindTenant {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(changes, func(c api.Change) bool { return c.Kind == routetable.KindLimit || c.Kind == routetable.KindTenant })
 }
 
 // Trials returns the running trial and those that have ended.

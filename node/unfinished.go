@@ -64,9 +64,6 @@ func loaded(p *atomic.Pointer[[]string]) []string {
 	return nil
 }
 
-// recordReload keeps the errors of the last reload.
-func (l *unfinishedWork) recordReload(err error) { l.failedReload.Store(errorLines(err)) }
-
 func errorLines(err error) *[]string {
 	if err == nil {
 		return new([]string)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/roster"
@@ -13,25 +12,11 @@ import (
 
 // workloads finds out what other nodes have in progress at an endpoint that answers nobody here. It may be busy with
 // that, and not frozen.
-type workloads struct {
-	self    string
-	region  string
-	members members
-	plane   *dataplane.Server
-	send    func(node string, datagram []byte)
-}
-
-func (g *gateway) workloads() *workloads {
-	return &workloads{self: g.cfg.Node.Name, region: g.cfg.Node.Region, members: g.members, plane: g.plane, send: func(node string, datagram []byte) {
-		g.mesh.SendDatagram(node, workloadDatagrams, datagram)
-	}}
-}
-
-func (g *gateway) receiveWorkload(datagram []byte) { g.workloads().receive(datagram) }
+type workloads struct{ *gateway }
 
 // ask asks all nodes for their workload at the endpoints in doubt; in a large mesh those of this region, since hundreds
 // may ask at the same time. It is called every 100 ms, since datagrams get lost.
-func (w *workloads) ask(now time.Time) {
+func (w workloads) ask(now time.Time) {
 	addresses := w.plane.EndpointsInDoubt()
 	if len(addresses) == 0 {
 		return
@@ -39,17 +24,17 @@ func (w *workloads) ask(now time.Time) {
 	all := w.members.all()
 	large := w.members.isLarge(len(all))
 	for some := range slices.Chunk(addresses, failover.MaxWorkloads) {
-		question := failover.AppendWorkloadMessage(nil, now, failover.WorkloadMessage{Node: w.self, Asked: some})
+		question := failover.AppendWorkloadMessage(nil, now, failover.WorkloadMessage{Node: w.cfg.Node.Name, Asked: some})
 		for _, info := range all {
-			if info.alive() && !info.member.Self && info.report.Reports >= roster.HeartbeatDatagrams && (!large || info.member.Region == w.region) {
-				w.send(info.member.Name, question)
+			if info.alive() && !info.member.Self && info.report.Reports >= roster.HeartbeatDatagrams && (!large || info.member.Region == w.cfg.Node.Region) {
+				w.mesh.SendDatagram(info.member.Name, workloadDatagrams, question)
 			}
 		}
 	}
 }
 
 // receive takes a datagram of another node. A malformed one counts as lost.
-func (w *workloads) receive(datagram []byte) {
+func (w workloads) receive(datagram []byte) {
 	now := time.Now()
 	m, err := failover.DecodeWorkloadMessage(now, datagram)
 	if err != nil {
@@ -60,7 +45,7 @@ func (w *workloads) receive(datagram []byte) {
 		return isLoopback(address) && !w.isOnThisMachine(m.Node)
 	}))
 	if len(told) > 0 {
-		w.send(m.Node, failover.AppendWorkloadMessage(nil, now, failover.WorkloadMessage{Node: w.self, Told: told}))
+		w.mesh.SendDatagram(m.Node, workloadDatagrams, failover.AppendWorkloadMessage(nil, now, failover.WorkloadMessage{Node: w.cfg.Node.Name, Told: told}))
 	}
 }
 
@@ -70,9 +55,9 @@ func isLoopback(hostPort string) bool {
 }
 
 // isOnThisMachine reports whether a node has the same IP address as this one.
-func (w *workloads) isOnThisMachine(node string) bool {
+func (w workloads) isOnThisMachine(node string) bool {
 	var self, other netip.AddrPort
-	for _, m := range w.members.mesh.Members() {
+	for _, m := range w.mesh.Members() {
 		if m.Self {
 			self = addrOf(m)
 		}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -219,9 +220,7 @@ func load(flags map[string][]string, environ []string, configFile string) (draft
 	d := draft{origin: map[string]string{}}
 	d.defaults()
 	env := environment(environ)
-	if configFile == "" {
-		configFile = env[envPrefix+"CONFIG"]
-	}
+	configFile = cmp.Or(configFile, env[envPrefix+"CONFIG"])
 	if configFile != "" {
 		d.given = d.file(configFile)
 		d.findSecrets(configFile)

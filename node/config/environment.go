@@ -34,10 +34,7 @@ func bare(value string) string {
 // mistypedVariables returns a warning for each variable that looks like a misspelt one. Others are no
 // mistake: Kubernetes sets some for a service called meshgw, such as MESHGW_SERVICE_HOST.
 func mistypedVariables(env map[string]string) (warnings []string) {
-	known := map[string]struct{}{}
-	for _, name := range []string{"CONFIG", "TOKEN", "CA", "CERT", "KEY"} { // all but the first are for other commands
-		known[name] = struct{}{}
-	}
+	known := map[string]struct{}{"CONFIG": {}, "TOKEN": {}, "CA": {}, "CERT": {}, "KEY": {}} // all but the first are for other commands
 	for _, s := range settings() {
 		known[strings.TrimPrefix(s.Env(), envPrefix)] = struct{}{}
 	}

@@ -104,10 +104,8 @@ func (c Config) Warnings() []string {
 	all := slices.Clone(c.mistyped)
 	if c.Gossip.KeyringFile == "" {
 		all = append(all, "gossip on "+c.Gossip.Bind+" is not encrypted: set --keyring to encrypt it and to accept nodes on other machines")
-	} else {
-		if c.Gossip.RPCAuth == "" {
-			all = append(all, "every local user can read and change the gossip keys over Serf's RPC: set --rpc-auth")
-		}
+	} else if c.Gossip.RPCAuth == "" {
+		all = append(all, "every local user can read and change the gossip keys over Serf's RPC: set --rpc-auth")
 	}
 	all = append(all, c.exposedFiles()...)
 	if !Loopback(c.Listen.Admin) && c.AdminTokensFile != "" && c.AdminTLS.Cert == "" {

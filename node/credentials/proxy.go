@@ -87,15 +87,13 @@ func (f *fetcher) getByProxy(ctx context.Context, address string) ([]byte, error
 		})
 	}
 	ask("through the proxy", byProxy{f})
-	patience := time.NewTimer(headStart)
-	defer patience.Stop()
 	select {
 	case first := <-answers:
 		if first.err == nil {
 			return first.data, nil
 		}
 		answers <- first
-	case <-patience.C:
+	case <-time.After(headStart):
 	}
 	ask("directly", f.direct)
 	first := <-answers

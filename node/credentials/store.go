@@ -211,13 +211,11 @@ func (s *Store) reloadIfChanged(source *source) {
 
 // awaitFetch waits for one fetch, up to unknownKeyWait.
 func (s *Store) awaitFetch(source *source) {
-	timer := time.NewTimer(unknownKeyWait)
-	defer timer.Stop()
 	fetched := source.await()
 	loop.Wake(s.wakeup)
 	select {
 	case <-fetched:
-	case <-timer.C:
+	case <-time.After(unknownKeyWait):
 	}
 }
 

@@ -34,11 +34,9 @@ func (d *Dir) Note(name string, data []byte) {
 	}
 	idle := n.idle
 	n.mu.Unlock()
-	timeout := time.NewTimer(noteWait)
-	defer timeout.Stop()
 	select {
 	case <-idle:
-	case <-timeout.C:
+	case <-time.After(noteWait):
 	}
 }
 

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,12 +56,7 @@ func (s *Convergence) update(now time.Time, tables []ServedTable) (oldest time.T
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	served := func(version uint64) bool {
-		for _, h := range tables {
-			if h.Alive && h.Version < version {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(tables, func(h ServedTable) bool { return h.Alive && h.Version < version })
 	}
 	for len(s.edits) > 0 && served(s.edits[0].version) {
 		s.seconds.Observe(now.Sub(s.edits[0].at).Seconds())
@@ -87,10 +83,8 @@ func (s *Convergence) Run(ctx context.Context, tables func() []ServedTable) {
 			if oldest.IsZero() {
 				break
 			}
-			select {
-			case <-ctx.Done():
+			if !loop.Pause(ctx, min(max(now.Sub(oldest)/10, soonest), latest)) {
 				return
-			case <-time.After(min(max(now.Sub(oldest)/10, soonest), latest)):
 			}
 		}
 	}

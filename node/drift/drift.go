@@ -111,12 +111,8 @@ func (d *Watch) Duration(now time.Time) time.Duration {
 func (d *Watch) updateUnreachable(now time.Time, tables []ServedTable) {
 	lost := map[string]time.Time{}
 	for _, h := range tables {
-		if h.Alive {
-			continue
-		}
-		lost[h.Name] = now
-		if since, ok := d.unreachable[h.Name]; ok {
-			lost[h.Name] = since
+		if !h.Alive {
+			lost[h.Name] = cmp.Or(d.unreachable[h.Name], now)
 		}
 	}
 	d.unreachable = lost

@@ -72,8 +72,12 @@ func checkHealthEntry(key string, value []byte) (err error) {
 
 // SetVerdicts replaces the verdicts of this node and returns whether they changed.
 func (h *State) SetVerdicts(verdicts []failover.Verdict) (news bool) {
-	key := verdictsPrefix + h.self
 	value := failover.AppendVerdicts(nil, failover.Verdicts{Incarnation: h.incarnation, Region: h.region, Verdicts: verdicts})
+	return h.put(verdictsPrefix+h.self, value)
+}
+
+// put replaces an entry of this node and returns whether it changed.
+func (h *State) put(key string, value []byte) (news bool) {
 	// The incarnation is the upper half of the version, so that a restarted node replaces its
 	// earlier entries.
 	news = h.Put(key, uint64(h.incarnation)<<32, value)
@@ -96,9 +100,7 @@ func (h *State) SetLoads(loads []failover.Load) {
 	}
 	value := failover.AppendLoads(nil, failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: h.reportedLoads})
 	h.mu.Unlock()
-	if h.Put(key, uint64(h.incarnation)<<32, value) {
-		h.refresh(time.Time{}, key)
-	}
+	h.put(key, value)
 }
 
 // Heartbeat tells all nodes that this one still checks endpoints. It is for meshes with nodes that do not understand

@@ -27,9 +27,7 @@ func (h *State) SetSum(sum []failover.Load) {
 	h.mu.Unlock()
 	for i, part := range parts {
 		value := failover.AppendLoads(nil, failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: part})
-		if key := sumKey(h.self, i); h.Put(key, uint64(h.incarnation)<<32, value) {
-			h.refresh(time.Time{}, key)
-		}
+		h.put(sumKey(h.self, i), value)
 	}
 	h.deleteSum(h.self, len(parts)) // those of an earlier start, too
 }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -81,11 +82,7 @@ func (h *History) seriesOf(route string) *series {
 
 // prune removes the routes without a request in the last hour.
 func (h *History) prune(now int64) {
-	for route, s := range h.routes {
-		if s.newest() <= now-Steps {
-			delete(h.routes, route)
-		}
-	}
+	maps.DeleteFunc(h.routes, func(_ string, s *series) bool { return s.newest() <= now-Steps })
 }
 
 func (s *series) newest() (step int64) {

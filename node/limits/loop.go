@@ -185,13 +185,8 @@ func (l *Limiter) saveLoop(ctx context.Context) {
 		case <-l.unsaved:
 		}
 		began := time.Now()
-		if !l.save() {
-			continue
-		}
-		select {
-		case <-ctx.Done():
+		if l.save() && !loop.Pause(ctx, min(20*time.Since(began), maxSavePause)) {
 			return
-		case <-time.After(min(20*time.Since(began), maxSavePause)):
 		}
 	}
 }

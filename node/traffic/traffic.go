@@ -115,10 +115,7 @@ func (c *nodeCounts) keepBusiest(n int) {
 	if len(c.Routes) <= n {
 		return
 	}
-	names, kept := make([]string, 0, len(c.Routes)), map[string]telemetry.Count{}
-	for name := range c.Routes {
-		names = append(names, name)
-	}
+	names, kept := slices.Collect(maps.Keys(c.Routes)), map[string]telemetry.Count{}
 	for _, of := range []func(telemetry.Count) uint64{
 		func(c telemetry.Count) uint64 { return c.Requests },
 		func(c telemetry.Count) uint64 { return c.Errors },

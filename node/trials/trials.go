@@ -273,9 +273,7 @@ func (t *Trials) Serving(inUse *routetable.Table) *Serving {
 		return nil
 	}
 	s := &Serving{Ref: r.Ref(), Table: r.candidate, Split: r.Split(r.Share), Key: r.Key, Preview: r.PreviewSecret(), Counter: r.counter}
-	for _, c := range r.Changes {
-		s.All = s.All || c.Kind == routetable.KindTenant || c.Kind == routetable.KindAccess
-	}
+	s.All = slices.ContainsFunc(r.Changes, func(c trial.Change) bool { return c.Kind == routetable.KindTenant || c.Kind == routetable.KindAccess })
 	return s
 }
 
@@ -397,10 +395,7 @@ func (r *running) refusedBy(now time.Time, members []Member) string {
 		if _, knows := r.Nodes[m.ID]; knows || m.ID == "" {
 			continue
 		}
-		since, known := r.absent[m.ID]
-		if !known {
-			since = now
-		}
+		since := cmp.Or(r.absent[m.ID], now)
 		if now.Sub(since) >= refusedAfter {
 			return m.Name
 		}
@@ -494,10 +489,7 @@ func (t *Trials) forget(now time.Time) {
 	}
 	strays := map[string]time.Time{}
 	for _, ref := range t.set.Strays() {
-		since, known := t.strays[ref]
-		if !known {
-			since = now
-		}
+		since := cmp.Or(t.strays[ref], now)
 		if now.Sub(since) >= keepStrays {
 			old = append(old, ref)
 		} else {

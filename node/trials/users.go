@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/trial"
 )
@@ -96,7 +97,7 @@ func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base
 	if next.Steps[0] > running.Share {
 		t.grow(running, next.Steps[0])
 	}
-	begun := t.show(running)
+	begun := t.ShowTrial(running)
 	begun.Preview = next.PreviewSecret()
 	return begun, nil
 }
@@ -111,8 +112,6 @@ func newSeed() string {
 func (t *Trials) awaitHolders(ctx context.Context, ref string) {
 	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		running := t.current()
 		if running == nil || running.Ref() != ref {
@@ -122,13 +121,8 @@ func (t *Trials) awaitHolders(ctx context.Context, ref string) {
 			state := running.Nodes[m.ID]
 			return !state.Holds && state.Problem == ""
 		})
-		if !silent {
+		if !silent || !loop.Pause(ctx, 10*time.Millisecond) {
 			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
 		}
 	}
 }
@@ -156,9 +150,6 @@ func (t *Trials) Find(content string) (running, ended *trial.Known) {
 	}
 	return running, ended
 }
-
-// ShowTrial returns a trial for users.
-func (t *Trials) ShowTrial(k *trial.Known) api.Trial { return t.show(k) }
 
 // Running reports whether a trial is running.
 func (t *Trials) Running() bool { return t.current() != nil }
@@ -197,7 +188,7 @@ func (t *Trials) Grow(share, by string) (api.Trial, error) {
 	}
 	t.cfg.Log.Info().Str("trial", running.ID()).Str("by", by).Float64("percent", next.Percent()).Msg("trial grown by a user")
 	t.grow(running, next)
-	return t.show(running), nil
+	return t.ShowTrial(running), nil
 }
 
 // Promote applies the change for all clients.
@@ -224,10 +215,10 @@ func (t *Trials) Stop(reason string) (api.Trial, error) {
 	}
 	for _, k := range t.set.All() {
 		if k.Ref() == running.Ref() {
-			return t.show(&k), nil
+			return t.ShowTrial(&k), nil
 		}
 	}
-	return t.show(running), nil
+	return t.ShowTrial(running), nil
 }
 
 // Show returns all trials that this node knows of.
@@ -235,9 +226,9 @@ func (t *Trials) Show() api.Trials {
 	shown := api.Trials{Ended: []api.Trial{}}
 	for _, k := range slices.Backward(t.set.All()) {
 		if k.End != nil {
-			shown.Ended = append(shown.Ended, t.show(&k))
+			shown.Ended = append(shown.Ended, t.ShowTrial(&k))
 		} else {
-			shown.Running = new(t.show(&k)) // the first one to begin is the last here
+			shown.Running = new(t.ShowTrial(&k)) // the first one to begin is the last here
 		}
 	}
 	slices.SortStableFunc(shown.Ended, func(a, b api.Trial) int { return b.End.At.Compare(a.End.At) })
@@ -250,12 +241,13 @@ func (t *Trials) ShowRunning() *api.Trial {
 	if running == nil {
 		return nil
 	}
-	shown := t.show(running)
+	shown := t.ShowTrial(running)
 	shown.Changes = []api.Change{}
 	return &shown
 }
 
-func (t *Trials) show(k *trial.Known) api.Trial {
+// ShowTrial returns a trial for users.
+func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 	s := api.Trial{
 		ID: k.ID(), At: k.At, By: k.Author, Message: k.Message, Share: k.Share.Percent() / 100, Steps: []float64{},
 		ForMillis: k.StepFor.Milliseconds(), Key: string(k.Key), Usual: k.Usual, Changes: []api.Change{}, Nodes: []api.TrialNode{},
