@@ -88,3 +88,11 @@ func TestANodeThatStartsAloneKeepsWhatItCanServe(t *testing.T) {
 	first.startWith(cfg)
 	first.expect("r=one") // there is nothing better to serve
 }
+
+func TestANodeStartsAloneWithANewListenerInItsFile(t *testing.T) {
+	t.Parallel()
+	n := newFileNode(t, "r=one")
+	n.write("listeners: [{name: more, address: '127.0.0.1:8081'}]\n" + fileOf("r=two"))
+	n.start()
+	n.expect("r=two")
+}

@@ -123,6 +123,8 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		Edited:           func() {}, ReportChanged: func() {},
 		Lacks: cfg.Lacks, Obstacle: r.ownObstacle,
 		Synced: func() bool { return true },
+
+		LacksForListeners: func([]routetable.Listener) []api.Mistake { return nil }, // the node tries again to open what it cannot
 	}
 	if cfg.Lacks == nil {
 		r.hooks.Lacks = func([]*routetable.Rule, []*routetable.Service) []api.Mistake { return nil }
