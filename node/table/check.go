@@ -104,8 +104,8 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 			continue
 		}
 		err := objects.Decode(object)
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok || errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, nil, errors.Join(syntax, err)
+		if _, ok := errors.AsType[*json.SyntaxError](err); ok || errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, nil, err
 		}
 		if err != nil {
 			problems = append(problems, api.Mistake{Object: id, Detail: "not supported by this release: " + err.Error()})
