@@ -56,7 +56,7 @@ func (n *Node) serveRequest(request []byte) ([]byte, error) {
 func (n *Node) requestSeen(id string) []api.RequestRecord {
 	all := []api.RequestRecord{}
 	records := n.requests.Find(id)
-	for i := range records[max(0, len(records)-maxRecordsPerID):] {
+	for i := max(0, len(records)-maxRecordsPerID); i < len(records); i++ {
 		all = append(all, apiRequestSeen(n.cfg.Node, &records[i]))
 	}
 	return all
