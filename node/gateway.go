@@ -308,7 +308,6 @@ func (g *gateway) tableServed() {
 	g.publishTables()
 	g.syncListeners()
 	g.plane.EndMetrics()
-	g.credentials.Retain(g.routes.Table())
 	g.updateCertificateNames()
 	g.report.publish()
 	loop.Wake(g.tallies.moved)

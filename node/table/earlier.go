@@ -20,7 +20,7 @@ type earlierFile struct {
 // earlierFiles returns the earlier files of this node, with the objects that the current file lacks
 // and that nobody has changed since.
 func (f *routeFile) earlierFiles(current []sourceObject) (all []earlierFile) {
-	files, last := slices.Clone(f.applied.Earlier), &f.applied
+	files, last, isHere := slices.Clone(f.applied.Earlier), &f.applied, idsOf(current)
 	if last.Path != "" {
 		files = append(files, earlierFile{last.Path, last.Objects, last.Released})
 	}
@@ -30,7 +30,7 @@ func (f *routeFile) earlierFiles(current []sourceObject) (all []earlierFile) {
 		}
 		var left []sourceObject
 		for _, o := range e.Objects {
-			if !o.Hidden && len(present([]sourceObject{o}, current)) == 0 && f.routes.store.Trace(o.id(), o.Data).Holds {
+			if !o.Hidden && !isHere[o.ID] && f.routes.store.Trace(o.id(), o.Data).Holds {
 				left = append(left, o)
 			}
 		}

@@ -294,10 +294,10 @@ func sourceObjects(file *routefile.File) []sourceObject {
 
 // lastApplied returns what was last applied from the file, as far as it is known.
 func (f *routeFile) lastApplied(now fileState) appliedSource {
-	was := f.applied
+	was, isHere := f.applied, idsOf(now.objects)
 	if was.Path == "" || was.Files != nil {
 		if was.Path != f.path { // the other file never contained the objects that are missing here
-			was.Objects = present(was.Objects, now.objects)
+			was.Objects = slices.DeleteFunc(slices.Clone(was.Objects), func(o sourceObject) bool { return !isHere[o.ID] })
 		}
 		return was
 	}
@@ -309,7 +309,7 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 	for _, o := range store.Owned(f.path, author(f.path)) {
 		owned[o.String()] = true
 		object := sourceObject{ID: o.String(), File: f.path, Data: o.Content}
-		if here := present([]sourceObject{object}, now.objects); o.Node == f.routes.cfg.Node || len(here) > 0 {
+		if o.Node == f.routes.cfg.Node || isHere[object.ID] {
 			was.Objects = append(was.Objects, object) // an object from another node's file may only be deleted by that file
 		}
 	}
@@ -321,18 +321,13 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 	return was
 }
 
-// present returns the objects of all whose names are in now.
-func present(all, now []sourceObject) (here []sourceObject) {
-	there := make(map[string]bool, len(now))
-	for _, o := range now {
-		there[o.ID] = true
+// idsOf returns the set of the ids of objects.
+func idsOf(objects []sourceObject) map[string]bool {
+	ids := make(map[string]bool, len(objects))
+	for _, o := range objects {
+		ids[o.ID] = true
 	}
-	for _, o := range all {
-		if there[o.ID] {
-			here = append(here, o)
-		}
-	}
-	return here
+	return ids
 }
 
 // markUnapplied returns a copy of objects in which those that the mesh never had are marked as

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -237,7 +238,7 @@ func truncate(text string) string {
 	if len(text) <= limit {
 		return text
 	}
-	return text[:limit] + "..."
+	return strings.ToValidUTF8(text[:limit], "") + "..."
 }
 
 // Serving is the table on trial as the data plane needs it.
