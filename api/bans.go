@@ -53,9 +53,5 @@ func post[T any](ctx context.Context, c *Client, path string, v any) (T, error) 
 	if err != nil {
 		return zero, fmt.Errorf("encode %s: %w", path, err)
 	}
-	a, err := c.do(ctx, http.MethodPost, path, nil, body, contentType("application/json"))
-	if err != nil {
-		return zero, err
-	}
-	return decode[T](a.body)
+	return decode[T](c.do(ctx, http.MethodPost, path, nil, body, contentType("application/json")))
 }

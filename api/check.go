@@ -130,11 +130,6 @@ func joinSome(names []string) string {
 
 // inObject returns the text of a mistake whose field is relative to its object.
 func (m Mistake) inObject() string {
-	var parts []string
-	for _, part := range []string{strings.Replace(m.Object, "/", " ", 1), m.Field, m.Detail} {
-		if part != "" {
-			parts = append(parts, part)
-		}
-	}
-	return strings.Join(parts, ": ")
+	parts := []string{strings.Replace(m.Object, "/", " ", 1), m.Field, m.Detail}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ": ")
 }

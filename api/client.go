@@ -143,27 +143,23 @@ func (c *Client) Validate(ctx context.Context, doc []byte) error {
 // Check asks all nodes whether they could serve the table after Apply. Nodes of older releases
 // return a *Problem with status 404.
 func (c *Client) Check(ctx context.Context, doc []byte, o ApplyOptions) (RoutesCheck, error) {
-	a, err := c.sendChange(ctx, "/v1/routes/check", doc, ApplyOptions{Prune: o.Prune, IfMatch: o.IfMatch, Source: o.Source}, nil)
-	if err != nil {
-		return RoutesCheck{}, err
-	}
-	return decode[RoutesCheck](a.body)
+	return decode[RoutesCheck](c.sendChange(ctx, "/v1/routes/check", doc, ApplyOptions{Prune: o.Prune, IfMatch: o.IfMatch, Source: o.Source}, nil))
 }
 
 // Apply applies a route file, YAML or JSON. If ApplyOptions.Wait times out, the error is
 // nil and Applied.Wait is not Done.
 func (c *Client) Apply(ctx context.Context, doc []byte, o ApplyOptions) (Applied, error) {
-	return c.change(ctx, "/v1/routes", doc, o, nil)
+	return decode[Applied](c.sendChange(ctx, "/v1/routes", doc, o, nil))
 }
 
 // Rollback restores the content of a version, VERSION or VERSION@NODE, as a new version.
 func (c *Client) Rollback(ctx context.Context, version string, o ApplyOptions) (Applied, error) {
-	return c.change(ctx, "/v1/routes/rollback", nil, o, url.Values{"version": {version}})
+	return decode[Applied](c.sendChange(ctx, "/v1/routes/rollback", nil, o, url.Values{"version": {version}}))
 }
 
 // Undo takes back what a version, VERSION or VERSION@NODE, changed, and keeps later edits.
 func (c *Client) Undo(ctx context.Context, version string, o ApplyOptions) (Applied, error) {
-	return c.change(ctx, "/v1/routes/undo", nil, o, url.Values{"version": {version}})
+	return decode[Applied](c.sendChange(ctx, "/v1/routes/undo", nil, o, url.Values{"version": {version}}))
 }
 
 // History returns the last changesets, newest first.
@@ -189,14 +185,6 @@ func (r ExplainRequest) query() url.Values {
 		query.Set("client", r.Client)
 	}
 	return query
-}
-
-func (c *Client) change(ctx context.Context, path string, doc []byte, o ApplyOptions, query url.Values) (Applied, error) {
-	a, err := c.sendChange(ctx, path, doc, o, query)
-	if err != nil {
-		return Applied{}, err
-	}
-	return decode[Applied](a.body)
 }
 
 // sendChange sends a route file with its options. query may be nil.
@@ -286,12 +274,7 @@ func parseProblem(resp *http.Response, body []byte) *Problem {
 }
 
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {
-	a, err := c.do(ctx, http.MethodGet, path, query, nil, http.Header{"Accept": {"application/json"}})
-	if err != nil {
-		var zero T
-		return zero, err
-	}
-	return decode[T](a.body)
+	return decode[T](c.do(ctx, http.MethodGet, path, query, nil, http.Header{"Accept": {"application/json"}}))
 }
 
 // ofMesh returns the query that asks for the data of all nodes, or of the node alone.
@@ -302,9 +285,13 @@ func ofMesh(mesh bool) url.Values {
 	return url.Values{"mesh": {"1"}}
 }
 
-func decode[T any](body []byte) (T, error) {
+// decode takes what do returns, and decodes the response as a T.
+func decode[T any](a response, err error) (T, error) {
 	var v T
-	if err := json.Unmarshal(body, &v); err != nil {
+	if err != nil {
+		return v, err
+	}
+	if err := json.Unmarshal(a.body, &v); err != nil {
 		return v, fmt.Errorf("decode the response: %w: is it the admin address of a meshgw node?", err)
 	}
 	return v, nil
