@@ -22,9 +22,7 @@ type idleConns struct {
 func (c *idleConns) track(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(c.conns, conn); i >= 0 {
-		c.conns = slices.Delete(c.conns, i, i+1)
-	}
+	c.conns = slices.DeleteFunc(c.conns, func(idle net.Conn) bool { return idle == conn })
 	if state != http.StateIdle {
 		return
 	}

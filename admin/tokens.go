@@ -35,7 +35,7 @@ type Token struct {
 	Role string
 	sum  [sha256.Size]byte
 	san  string // name in a client certificate, instead of a token
-	weak bool   // shorter than minToken
+	weak bool   // shorter than minTokenLength
 }
 
 // Tokens lists all callers with access.

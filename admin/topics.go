@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -99,15 +100,10 @@ func withoutNodeRoutes(t api.Traffic) api.Traffic {
 // thousands in a large mesh. The members come with the topic mesh.
 func withoutGoodReports(s api.Status) api.Status {
 	s.Members = []api.Member{}
+	isGood := func(v api.Verdict) bool { return v.Check != "down" && v.Breaker == "closed" }
 	for _, u := range s.Upstreams {
-		for i := range u.Endpoints {
-			var bad []api.Verdict
-			for _, v := range u.Endpoints[i].Verdicts {
-				if v.Check == "down" || v.Breaker != "closed" {
-					bad = append(bad, v)
-				}
-			}
-			u.Endpoints[i].Verdicts = bad
+		for i, e := range u.Endpoints {
+			u.Endpoints[i].Verdicts = slices.DeleteFunc(slices.Clone(e.Verdicts), isGood)
 		}
 	}
 	return s
