@@ -209,11 +209,11 @@ func waitIdle(ctx context.Context, w io.Writer, client *api.Client, endpoint str
 		switch text := strings.Join(busy, "\n  "); {
 		case text != "" && now.After(deadline):
 			return fmt.Errorf("%s cannot be stopped yet:\n  %s", endpoint, text)
-		case text != "" && text != printed:
-			printf(w, "  %s\n", text)
-			printed, idleSince = text, time.Time{}
 		case text != "":
-			idleSince = time.Time{}
+			if text != printed {
+				printf(w, "  %s\n", text)
+			}
+			printed, idleSince = text, time.Time{}
 		case idleSince.IsZero():
 			idleSince = now
 		case now.Sub(idleSince) >= idleSettled:

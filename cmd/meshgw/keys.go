@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 func keysCommand() *cobra.Command {
@@ -176,10 +177,8 @@ func (r *keyRotation) retry(ctx context.Context, step func() (lack string, err e
 			said = lack
 			printf(r.out, "waiting: %s\n", lack)
 		}
-		select {
-		case <-ctx.Done():
+		if !loop.Pause(ctx, 500*time.Millisecond) {
 			return fmt.Errorf("the rotation is not finished: %s", said)
-		case <-time.After(500 * time.Millisecond):
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -188,9 +189,7 @@ func endText(t *api.Trial) string {
 		api.TrialApplied: "applied for all", api.TrialTakenBack: "taken back", api.TrialStopped: "stopped",
 		api.TrialOvertaken: "ended by another change", api.TrialUndecided: "ended undecided", api.TrialUnservable: "ended, since nodes cannot serve it",
 	}[t.End.Kind]
-	if what == "" {
-		what = t.End.Kind // of a later release
-	}
+	what = cmp.Or(what, t.End.Kind) // of a later release
 	after := time.Duration(t.End.AfterMillis) * time.Millisecond
 	if after > time.Minute {
 		after = after.Round(time.Second)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -68,10 +69,7 @@ func printRegions(w io.Writer, members []api.MeshNode) {
 			r = &region{members: map[string]int{}}
 			regions[n.Node.Region] = r
 		}
-		state := lastingState(n)
-		if state == "" {
-			state = n.Status
-		}
+		state := cmp.Or(lastingState(n), n.Status)
 		if r.members[state]++; n.Status == api.MemberAlive {
 			r.alive, r.cpu, r.rps = r.alive+1, r.cpu+n.Load.CPU, r.rps+n.Load.RPS
 		}
