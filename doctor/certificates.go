@@ -53,13 +53,8 @@ func (r Survey) certificates() api.Check {
 		}
 		return what, renewCommand(cert.Use)
 	})
-	c.Findings = append(c.Findings, r.unissued()...)
-	c.Findings = append(c.Findings, r.unverified()...)
-	c.Findings = append(c.Findings, r.differingCerts()...)
-	c.Findings = append(c.Findings, r.differingKeys()...)
-	c.Findings = append(c.Findings, r.overusedKeys()...)
-	c.Findings = append(c.Findings, r.reloadErrors()...)
-	c.Findings = append(c.Findings, r.unfinishedRotation(r.failedMembers(r.strays()))...)
+	c.Findings = slices.Concat(c.Findings, r.unissued(), r.unverified(), r.differingCerts(), r.differingKeys(), r.overusedKeys(),
+		r.reloadErrors(), r.unfinishedRotation(r.failedMembers(r.strays())))
 	c.Notes = r.openRPCNotes()
 	c.Summary = "gossip is not encrypted; "
 	if r.isEncrypted() {
@@ -125,12 +120,7 @@ func (r Survey) hasFailedOrder(c Certificate) bool {
 
 // unverified returns a finding for each upstream whose endpoints may show any certificate.
 func (r Survey) unverified() []api.Finding {
-	var upstreams groups[string]
-	for _, a := range r.Answers {
-		for _, name := range a.Unverified {
-			upstreams.add(name, a.Node, time.Time{})
-		}
-	}
+	upstreams := grouped(r, func(a NodeReport) []string { return a.Unverified })
 	return upstreams.findings(func(name string, _ []string) (what, next string) {
 		return "upstream " + name + " accepts every certificate (insecure_skip_verify): whoever is on the way to its endpoints can read and change the requests",
 			showTable + " # tls.ca names the CA to verify them by"
@@ -221,12 +211,7 @@ func (r Survey) differingKeys() (all []api.Finding) {
 // openRPCNotes notes nodes on which every local user can read the gossip keys through Serf RPC.
 // This is the default, and safe on a machine without other users.
 func (r Survey) openRPCNotes() []api.Finding {
-	var open []string
-	for _, a := range r.Answers {
-		if a.OpenRPC {
-			open = append(open, a.Node)
-		}
-	}
+	open := r.nodesWhere(func(a NodeReport) bool { return a.OpenRPC })
 	if len(open) == 0 {
 		return nil
 	}

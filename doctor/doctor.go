@@ -61,7 +61,7 @@ func Diagnose(r Survey) api.Diagnosis {
 // cause.
 const maxFindings = 20
 
-// limitFindings returns at most mostFindings and counts the rest. The result is never nil.
+// limitFindings returns at most maxFindings and counts the rest. The result is never nil.
 func limitFindings(all []api.Finding) []api.Finding {
 	if more := len(all) - maxFindings; more > 0 {
 		all = append(all[:maxFindings:maxFindings], api.Finding{What: fmt.Sprintf("and %d more", more), Next: all[maxFindings].Next})
@@ -74,11 +74,31 @@ func limitFindings(all []api.Finding) []api.Finding {
 	return append([]api.Finding{}, all...)
 }
 
+// nodesWhere returns the nodes for whose reports holds is true.
+func (r Survey) nodesWhere(holds func(NodeReport) bool) (nodes []string) {
+	for _, a := range r.Answers {
+		if holds(a) {
+			nodes = append(nodes, a.Node)
+		}
+	}
+	return nodes
+}
+
 // groups merges equal findings of several nodes.
 type groups[K comparable] struct {
 	keys  []K
 	nodes map[K][]string
 	since map[K]time.Time
+}
+
+// grouped returns the keys that keysOf finds in the reports, each with the nodes that report it.
+func grouped[K comparable](r Survey, keysOf func(NodeReport) []K) (g groups[K]) {
+	for _, a := range r.Answers {
+		for _, key := range keysOf(a) {
+			g.add(key, a.Node, time.Time{})
+		}
+	}
+	return g
 }
 
 func (g *groups[K]) add(key K, node string, since time.Time) {

@@ -71,12 +71,7 @@ func (r Survey) load() api.Check {
 
 // sheddingNodes reports the nodes that reject requests because they are out of CPU.
 func (r Survey) sheddingNodes() []api.Finding {
-	var nodes []string
-	for _, a := range r.Answers {
-		if a.Shedding {
-			nodes = append(nodes, a.Node)
-		}
-	}
+	nodes := r.nodesWhere(func(a NodeReport) bool { return a.Shedding })
 	if len(nodes) == 0 {
 		return nil
 	}

@@ -55,22 +55,12 @@ func (r Survey) members() api.Check {
 	if len(r.Answers) > 1 && len(links)+len(lost.keys)+len(strays.keys) == 0 {
 		c.Summary += ", all reach each other"
 	}
-	c.Findings = append(c.Findings, links...)
-	c.Findings = append(c.Findings, r.clocks()...)
-	c.Findings = append(c.Findings, mismatches...)
-	c.Findings = append(c.Findings, r.forgottenDrains()...)
-	c.Findings = append(c.Findings, r.staleSettings()...)
-	c.Findings = append(c.Findings, r.unreachedSeeds()...)
-	var builds groups[string]
-	for _, a := range r.Answers {
-		builds.add(a.Build, a.Node, time.Time{})
-	}
+	c.Findings = slices.Concat(c.Findings, links, r.clocks(), mismatches, r.forgottenDrains(), r.staleSettings(), r.unreachedSeeds())
+	builds := grouped(r, func(a NodeReport) []string { return []string{a.Build} })
 	if len(builds.keys) > 1 {
-		for _, build := range builds.keys {
-			c.Notes = append(c.Notes, api.Finding{
-				What: fmt.Sprintf("%s %s meshgw %s", joinSome(builds.nodes[build]), verb(len(builds.nodes[build]), "runs", "run"), build), Nodes: builds.nodes[build], Next: showStatus,
-			})
-		}
+		c.Notes = builds.findings(func(build string, nodes []string) (what, next string) {
+			return fmt.Sprintf("%s %s meshgw %s", joinSome(nodes), verb(len(nodes), "runs", "run"), build), showStatus
+		})
 	}
 	return c
 }
@@ -183,25 +173,19 @@ func (r Survey) reporters(nodes []string, member string) string {
 }
 
 // aliveFor returns the nodes that see a member alive.
-func (r Survey) aliveFor(name string) (nodes []string) {
-	for _, a := range r.Answers {
-		if slices.ContainsFunc(a.Members, func(m Member) bool { return m.Name == name && m.Status == api.MemberAlive }) {
-			nodes = append(nodes, a.Node)
-		}
-	}
-	return nodes
+func (r Survey) aliveFor(name string) []string {
+	return r.nodesWhere(func(a NodeReport) bool {
+		return slices.ContainsFunc(a.Members, func(m Member) bool { return m.Name == name && m.Status == api.MemberAlive })
+	})
 }
 
 // partition reports failures that look like a network partition rather than crashes, and which
 // of the lost members they explain.
 func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map[string]bool) {
 	explained = map[string]bool{}
-	var isolated []string
+	isolated := r.nodesWhere(func(a NodeReport) bool { return a.Isolated })
 	regions, gone, in := map[string]int{}, map[string]int{}, map[string]string{}
 	for _, a := range r.Answers {
-		if a.Isolated {
-			isolated = append(isolated, a.Node)
-		}
 		for _, m := range append(a.Members, Member{Name: a.Node, Region: a.Region}) {
 			if _, seen := in[m.Name]; seen {
 				continue
@@ -251,11 +235,7 @@ func (r Survey) strays() (strays groups[Stray]) {
 	if r.isCutOff() {
 		return strays
 	}
-	for _, a := range r.Answers {
-		for _, s := range a.Strays {
-			strays.add(s, a.Node, time.Time{})
-		}
-	}
+	strays = grouped(r, func(a NodeReport) []Stray { return a.Strays })
 	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool { return len(strays.nodes[s]) == 1 && r.reached(s.Name) })
 	slices.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
 	return strays
@@ -348,10 +328,7 @@ func (r Survey) mergeLinks(links []api.Finding) []api.Finding {
 // isUnreachable reports whether a node does not respond and cannot be reached by any other. Then
 // the node is the problem, not a connection.
 func (r Survey) isUnreachable(name string) bool {
-	if !slices.ContainsFunc(r.Silent, func(s Unreachable) bool { return s.Name == name }) {
-		return false
-	}
-	return !r.reached(name)
+	return slices.ContainsFunc(r.Silent, func(s Unreachable) bool { return s.Name == name }) && !r.reached(name)
 }
 
 func oneWayText(from, to string) string {

@@ -59,7 +59,7 @@ func (r Survey) traffic() api.Check {
 			if p.errorsUnusual() {
 				next = showErrors
 			}
-			c.Findings = append(c.Findings, api.Finding{What: "route " + routeLabel(route) + ": " + what, Nodes: nodes[route], Next: next})
+			c.Findings = append(c.Findings, api.Finding{What: "route " + cmp.Or(route, "(none)") + ": " + what, Nodes: nodes[route], Next: next})
 		}
 	}
 	c.Summary = plural(judged, "route") + " with the usual traffic"
@@ -82,13 +82,6 @@ func (r Survey) routesOfGoneUpstreams() map[string]bool {
 		}
 	}
 	return routes
-}
-
-func routeLabel(route string) string {
-	if route == "" {
-		return "(none)"
-	}
-	return route
 }
 
 // anomalies describes the differences to the baseline.

@@ -246,12 +246,7 @@ func (r Survey) unfinishedRotation(lost groups[string]) []api.Finding {
 
 // closedRegions reports regions that could not take over requests.
 func (r Survey) closedRegions() []api.Finding {
-	var ways groups[ClosedRegion]
-	for _, a := range r.Answers {
-		for _, c := range a.Unfinished.ClosedWays {
-			ways.add(c, a.Node, time.Time{})
-		}
-	}
+	ways := grouped(r, func(a NodeReport) []ClosedRegion { return a.Unfinished.ClosedWays })
 	return ways.findings(func(c ClosedRegion, nodes []string) (what, next string) {
 		next = helpMeshCert
 		if c.Host != "" {

@@ -142,12 +142,13 @@ func (all *upstreamReports) down() (found []api.Finding) {
 		if !all.isDown(at) {
 			continue
 		}
-		f := api.Finding{Nodes: all.reportingNodes(at), Next: showUpstream(at.upstream)}
+		f := api.Finding{Next: showUpstream(at.upstream)}
 		var causes []string
 		for _, s := range all.out.keys {
 			if s.place() != at {
 				continue
 			}
+			f.Nodes = append(f.Nodes, all.out.nodes[s]...)
 			causes = append(causes, fmt.Sprintf("%s is out of service: %s", s.url, joinSome(all.causes[s])))
 			if since := all.out.since[s]; since.After(f.Since) { // the last one decides
 				f.Since = since
@@ -156,6 +157,8 @@ func (all *upstreamReports) down() (found []api.Finding) {
 				f.Next = onNode(all.out.nodes[s][0], testEndpoint(s.url))
 			}
 		}
+		slices.Sort(f.Nodes)
+		f.Nodes = slices.Compact(f.Nodes)
 		f.What = fmt.Sprintf("%s has no endpoint in service%s: %s", at.upstream, inRegion(at.region), joinSome(causes))
 		if share := all.share[at.upstream]; share > 0 && all.isGone(at.upstream) {
 			f.What += fmt.Sprintf("; %.0f %% of the requests are rejected", 100*share)
@@ -184,17 +187,6 @@ func (all *upstreamReports) withoutFailover() []api.Finding {
 	return all.alone.findings(func(key [2]string, _ []string) (what, next string) {
 		return fmt.Sprintf("%s cannot fail over: %s", key[0], key[1]), showUpstream(key[0])
 	})
-}
-
-// reportingNodes returns the nodes that report an endpoint of at to be out of service.
-func (all *upstreamReports) reportingNodes(at place) (nodes []string) {
-	for _, s := range all.out.keys {
-		if s.place() == at {
-			nodes = append(nodes, all.out.nodes[s]...)
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
 }
 
 func byUpstream(a, b place) int {
