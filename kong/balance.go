@@ -61,18 +61,17 @@ const perTargetHost = "*"
 
 func (i *importer) policy(object string, from *upstream) *routetable.Balance {
 	if hash := cmp.Or(from.HashOn, "none"); hash != "none" || from.Algorithm == "consistent-hashing" {
-		by := &routetable.Hash{Header: from.HashOnHeader}
+		by := &routetable.Hash{ClientIP: true}
 		switch hash {
-		case "header":
 		case "ip":
-			by = &routetable.Hash{ClientIP: true}
+		case "header":
+			by = &routetable.Hash{Header: from.HashOnHeader}
 		case "cookie":
 			by = &routetable.Hash{Cookie: from.HashOnCookie}
 		case "path":
 			by = &routetable.Hash{Path: true}
 		default:
 			i.note(object, "hash_on %s is not supported: the client's address is used instead", hash)
-			by = &routetable.Hash{ClientIP: true}
 		}
 		return &routetable.Balance{Policy: "consistent_hash", Hash: by}
 	}

@@ -3,6 +3,8 @@ package kong
 import (
 	"slices"
 	"strings"
+
+	"github.com/meshgw/meshgw/routetable/match"
 )
 
 // A host is a name, a pattern such as *.example.com, or * for any host. An empty list means
@@ -16,13 +18,7 @@ func hostsOrAny(hosts []string) []string {
 }
 
 // isWithin reports whether pattern b matches every host that a matches.
-func isWithin(a, b string) bool {
-	if b == "*" || a == b {
-		return true
-	}
-	suffix, wild := strings.CutPrefix(b, "*")
-	return wild && strings.HasSuffix(a, suffix) && len(a) > len(suffix)
-}
+func isWithin(a, b string) bool { return match.HostMatches(b, a) }
 
 // areWithin reports whether the patterns b match every host that the patterns a match.
 func areWithin(a, b []string) bool {

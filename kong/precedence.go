@@ -1,6 +1,7 @@
 package kong
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -47,10 +48,7 @@ func (d *document) plugins() *plugins {
 		}
 	}
 	all.names = slices.SortedFunc(maps.Keys(names), func(a, b string) int {
-		if order := executionOrder(a) - executionOrder(b); order != 0 {
-			return order
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(executionOrder(a)-executionOrder(b), strings.Compare(a, b))
 	})
 	return all
 }

@@ -95,11 +95,11 @@ func notBeginningWith(texts []string, atBorder bool) string {
 	}
 	alternatives = append([]string{"[^" + strings.ReplaceAll(excluded, "-", `\-`) + "].*"}, alternatives...)
 	pattern := "(?:" + strings.Join(alternatives, "|") + ")"
-	if len(alternatives) == 1 {
-		pattern = alternatives[0]
-	}
-	if !atBorder {
-		pattern = "(?:" + strings.Join(alternatives, "|") + ")?"
+	switch {
+	case !atBorder:
+		return pattern + "?"
+	case len(alternatives) == 1:
+		return alternatives[0]
 	}
 	return pattern
 }

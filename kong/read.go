@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -207,11 +208,7 @@ func markReferences(n *yaml.Node) {
 func holdsReference(n *yaml.Node) bool {
 	n = followAlias(n)
 	if n.Kind == yaml.SequenceNode {
-		for _, item := range n.Content {
-			if followAlias(item).Kind == yaml.ScalarNode && holdsReference(item) {
-				return true
-			}
-		}
+		return slices.ContainsFunc(n.Content, func(item *yaml.Node) bool { return followAlias(item).Kind == yaml.ScalarNode && holdsReference(item) })
 	}
 	return n.Kind == yaml.ScalarNode && externalReferences.MatchString(n.Value)
 }

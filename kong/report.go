@@ -1,11 +1,11 @@
 package kong
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 )
 
 // Note describes a difference between the Kong file and the result.
@@ -68,11 +68,7 @@ func line(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	cut := limit
-	for !utf8.RuneStart(text[cut]) {
-		cut--
-	}
-	return text[:cut] + "..."
+	return strings.ToValidUTF8(text[:limit], "") + "..."
 }
 
 // Annotate adds notes as comments to doc, the result in YAML. Each comment is above the
@@ -109,14 +105,6 @@ func Annotate(doc []byte, notes []Note) []byte {
 // sorted puts notes about closed routes first, because these must be solved before the
 // migration.
 func sorted(notes []Note) []Note {
-	slices.SortStableFunc(notes, func(a, b Note) int {
-		switch {
-		case a.Closed == b.Closed:
-			return 0
-		case a.Closed:
-			return -1
-		}
-		return 1
-	})
+	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(oneIf(b.Closed), oneIf(a.Closed)) })
 	return notes
 }

@@ -1,7 +1,7 @@
 package kong
 
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
 	"net/url"
 	"slices"
@@ -55,8 +55,7 @@ func kongMessage(status int, text string) string {
 	if text == "" {
 		return ""
 	}
-	body, _ := json.Marshal(map[string]string{"message": text}) //nolint:errchkjson // a string can always be written
-	return string(body)
+	return asJSON(map[string]string{"message": text})
 }
 
 // redirect converts the plugin that redirects clients.
@@ -77,9 +76,7 @@ func (i *importer) redirect(a *action, p *plugin) error {
 	to := &routetable.Redirect{Scheme: u.Scheme, Host: u.Hostname(), Status: c.Status}
 	to.Port, _ = strconv.Atoi(u.Port())
 	if !c.KeepPath {
-		if to.Path = u.EscapedPath(); to.Path == "" {
-			to.Path = "/"
-		}
+		to.Path = cmp.Or(u.EscapedPath(), "/")
 	}
 	a.to.Upstream, a.to.Rewrite, a.to.RequestHeaders, a.to.MaxBody, a.to.Redirect = "", nil, nil, nil, to
 	return i.rejectUnknown(c.Rest, nil)

@@ -118,7 +118,7 @@ func (s *service) readURL() (why string) {
 	if !canonical.IsHost(s.Host) {
 		return "expected a host without scheme, port and path, got " + s.Host
 	}
-	if s.Path != "" && !isValidMatch(&routetable.Route{Match: []routetable.Match{{PathPrefix: s.Path}}}) {
+	if s.Path != "" && !isPath(s.Path) {
 		return "its path is not valid in meshgw"
 	}
 	return ""

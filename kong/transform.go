@@ -42,10 +42,7 @@ func (i *importer) requestTransformer(a *action, p *plugin) error {
 	if t.Method != "" {
 		return fmt.Errorf("it changes the method to %s, which meshgw cannot do", t.Method)
 	}
-	rewrite := routetable.Rewrite{}
-	if a.to.Rewrite != nil {
-		rewrite = *a.to.Rewrite
-	}
+	rewrite := *cmp.Or(a.to.Rewrite, &routetable.Rewrite{})
 	if uri := t.Replace.URI; uri != "" {
 		if rewrite.Path = uri; strings.Contains(uri, "$(") || !isValidMatch(&routetable.Route{Match: []routetable.Match{{Path: uri}}}) {
 			return fmt.Errorf("it changes the path to %s, and meshgw changes paths only to constant ones", uri)

@@ -114,10 +114,7 @@ func (i *importer) convert(r *rule) *routetable.Route {
 	if path == "" && prefix == nil {
 		return &to
 	}
-	w := routetable.Rewrite{}
-	if to.Rewrite != nil {
-		w = *to.Rewrite
-	}
+	w := *cmp.Or(to.Rewrite, &routetable.Rewrite{})
 	if w.Path == "" { // otherwise a plugin has set the path
 		w.Path, w.PathPrefix = path, prefix
 	}
