@@ -10,7 +10,7 @@ import (
 )
 
 // Conflict is a pair of different writes that replaced the same version of an object,
-// because neither author had versions the other's write. Nodes with the same history find the
+// because neither author had seen the other's write. Nodes with the same history find the
 // same conflicts.
 type Conflict struct {
 	Kind, Name    string
@@ -18,7 +18,7 @@ type Conflict struct {
 	WinnerData    json.RawMessage // nil = deleted
 	LoserData     json.RawMessage // nil = deleted
 
-	// Resolved means that the object was written again by an author who had versions both
+	// Resolved means that the object was written again by an author who had seen both
 	// writes.
 	Resolved bool
 }
@@ -70,7 +70,7 @@ func (s *state) findConflicts() []Conflict {
 	return out
 }
 
-// isSequential reports whether each author had versions all earlier changesets, so that there can
+// isSequential reports whether each author had seen all earlier changesets, so that there can
 // be no conflict.
 func (s *state) isSequential() bool {
 	for i, c := range s.history {

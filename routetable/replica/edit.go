@@ -68,7 +68,7 @@ func (s *Store) Prepare(e Edit) (*PreparedEdit, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.prepareWrites(st, editInfo{author: e.Author, message: e.Message, at: e.At}, writes)
+	p, err := s.prepareWrites(st, &changeset{author: e.Author, message: e.Message, at: e.At, writes: writes})
 	if err != nil {
 		return nil, err
 	}
@@ -108,18 +108,18 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 			writes = st.appendWrite(writes, k, data, st.sourceOf(k))
 		}
 	}
-	return s.prepareWrites(st, editInfo{by.Author, by.Message, target.stamp.String(), by.At}, writes)
+	return s.prepareWrites(st, &changeset{author: by.Author, message: by.Message, at: by.At, rollback: target.stamp.String(), writes: writes})
 }
 
-func (s *Store) prepareWrites(st *state, n editInfo, writes []write) (*PreparedEdit, error) {
-	if len(writes) > maxObjects {
-		return nil, fmt.Errorf("the edit changes %d objects, at most %d are allowed: split it", len(writes), maxObjects)
+func (s *Store) prepareWrites(st *state, c *changeset) (*PreparedEdit, error) {
+	if len(c.writes) > maxObjects {
+		return nil, fmt.Errorf("the edit changes %d objects, at most %d are allowed: split it", len(c.writes), maxObjects)
 	}
 	p := &PreparedEdit{base: st, next: st}
-	if len(writes) == 0 {
+	if len(c.writes) == 0 {
 		return p, nil
 	}
-	p.next, p.changeset = st.commit(s.node, n, writes)
+	p.next, p.changeset = st.commit(s.node, c), c
 	if p.next.checkSize(1) != nil && (len(p.next.entries) > len(st.entries) || p.next.size() > st.size()) { // after a merge a table may exceed the limits; edits that make it smaller are allowed
 		return nil, fmt.Errorf("the table would exceed %d objects or %d MiB", maxObjects, maxTableBytes>>20)
 	}

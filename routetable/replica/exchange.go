@@ -41,7 +41,7 @@ func (s *Store) Delta(digest []byte) ([]byte, error) {
 			return st.appendState(header, d.versions, false)
 		}), nil
 	case maps.Equal(d.versions, st.versions):
-		// The same changesets but different content: a node has dropped its disk and reused
+		// The same changesets but different content: a node has lost its disk and reused
 		// versions.
 		return st.appendFullState(header), nil
 	}

@@ -98,15 +98,13 @@ func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) 
 // nil means that the object did not exist.
 func (s *state) at(stamp crdt.Stamp) map[routetable.ID][]byte {
 	then := map[routetable.ID][]byte{}
-	decided := map[routetable.ID]bool{}
 	for _, c := range s.history {
 		for _, w := range c.writes {
 			if c.stamp.Compare(stamp) <= 0 {
 				then[w.ID] = w.data
-			} else if _, known := then[w.ID]; !known && !decided[w.ID] {
+			} else if _, known := then[w.ID]; !known {
 				then[w.ID] = w.before
 			}
-			decided[w.ID] = true
 		}
 	}
 	return then

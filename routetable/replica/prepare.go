@@ -2,11 +2,11 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/routetable"
@@ -85,11 +85,7 @@ func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) 
 		if len(data) > maxObject {
 			return nil, fmt.Errorf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, len(data), maxObject)
 		}
-		source := e.Source
-		if source == "" {
-			source = s.sourceOf(id)
-		}
-		writes = s.appendWrite(writes, id, data, source)
+		writes = s.appendWrite(writes, id, data, cmp.Or(e.Source, s.sourceOf(id)))
 	}
 	for _, old := range s.sorted {
 		if s.deletes(e, written, old) {
@@ -144,20 +140,10 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 	return append(writes, w)
 }
 
-// editInfo describes an edit for the history.
-type editInfo struct {
-	author, message, rollback string
-	at                        time.Time
-}
-
-// commit builds a changeset of writes and returns the new state with it. It sets the stamps
-// of writes.
-func (s *state) commit(node string, n editInfo, writes []write) (*state, *changeset) {
-	c := &changeset{
-		stamp:     crdt.Stamp{Version: s.highest() + 1, Node: node},
-		dependsOn: s.recent(), author: n.author, message: n.message, at: n.at, rollback: n.rollback,
-		writes: writes,
-	}
+// commit completes a changeset that has its writes and what the history tells of the edit, and returns the
+// new state with it. It sets the stamps of the writes.
+func (s *state) commit(node string, c *changeset) *state {
+	c.stamp, c.dependsOn = crdt.Stamp{Version: s.highest() + 1, Node: node}, s.recent()
 	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {
@@ -168,7 +154,7 @@ func (s *state) commit(node string, n editInfo, writes []write) (*state, *change
 	c.encode()
 	next := s.clone()
 	next.apply(c)
-	return next.finish(), c
+	return next.finish()
 }
 
 // highest returns the highest version known, including changesets that wait.
