@@ -142,11 +142,7 @@ func compileHeaderOps(ops *HeaderOps) *HeaderEdit {
 	if ops == nil {
 		return nil
 	}
-	e := &HeaderEdit{Set: parseValues(sortedFields(ops.Set)), Add: parseValues(sortedFields(ops.Add))}
-	for _, name := range ops.Remove {
-		e.Remove = append(e.Remove, strings.ToLower(name))
-	}
-	return e
+	return &HeaderEdit{Set: parseValues(sortedFields(ops.Set)), Add: parseValues(sortedFields(ops.Add)), Remove: lowerCased(ops.Remove)}
 }
 
 // names reports whether e removes or sets the named header. e may be nil.

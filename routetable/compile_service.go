@@ -103,17 +103,12 @@ func compileHealthCheck(h *HealthCheck) *HealthCheck {
 	if h == nil {
 		return nil
 	}
-	return &HealthCheck{
-		Path:           h.Path,
-		GRPC:           h.GRPC,
-		Host:           h.Host,
-		Headers:        h.Headers,
-		Statuses:       h.Statuses,
-		Interval:       cmp.Or(h.Interval, Duration(2*time.Second)),
-		Timeout:        cmp.Or(h.Timeout, Duration(time.Second)),
-		UnhealthyAfter: cmp.Or(h.UnhealthyAfter, 3),
-		HealthyAfter:   cmp.Or(h.HealthyAfter, 2),
-	}
+	all := *h
+	all.Interval = cmp.Or(h.Interval, Duration(2*time.Second))
+	all.Timeout = cmp.Or(h.Timeout, Duration(time.Second))
+	all.UnhealthyAfter = cmp.Or(h.UnhealthyAfter, 3)
+	all.HealthyAfter = cmp.Or(h.HealthyAfter, 2)
+	return &all
 }
 
 // mergeTimeouts returns base with the timeouts that are set in t.

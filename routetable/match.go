@@ -72,10 +72,13 @@ func conditionsOf(rules []*Rule) iter.Seq[*match.Route[Rule]] {
 
 // compileMatches compiles the matches of a rule.
 func compileMatches(r *Rule) []match.Match[Rule] {
-	matches := matchesOf(r.Spec)
+	matches := r.Spec.Match
+	if len(matches) == 0 {
+		matches = []Match{{}} // matches everything
+	}
 	out := make([]match.Match[Rule], len(matches))
 	for i, m := range matches {
-		out[i] = match.Match[Rule]{Of: r, Order: i, Further: compileConditions(r.Spec, m)}
+		out[i] = match.Match[Rule]{Of: r, Order: i, Further: compileConditions(r.Spec, &m)}
 		switch {
 		case m.PathRegex != "":
 			out[i].PathRegex(m.PathRegex)
@@ -101,18 +104,6 @@ func compileConditions(r *Route, m *Match) *match.Conditions {
 }
 
 func asWritten(name string) string { return name }
-
-// matchesOf returns the matches of a route, or one that matches everything if it has none.
-func matchesOf(r *Route) []*Match {
-	if len(r.Match) == 0 {
-		return []*Match{{}}
-	}
-	out := make([]*Match, len(r.Match))
-	for i := range r.Match {
-		out[i] = &r.Match[i]
-	}
-	return out
-}
 
 // firstOfEach keeps the first condition of each name, as the Gateway API demands.
 func firstOfEach(list []NameValue, canonical func(string) string) []match.Value {

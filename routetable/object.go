@@ -193,13 +193,7 @@ func (s *Spec) sorted(bad map[ID]bool) Objects {
 // byName returns pointers to the objects that are not in bad, sorted by name. Of duplicates
 // it returns the first.
 func byName[T any, P object[T]](objects []T, bad map[ID]bool) []P {
-	out := make([]P, 0, len(objects))
-	for i := range objects {
-		p := P(&objects[i])
-		if len(bad) == 0 || !bad[p.ID()] {
-			out = append(out, p)
-		}
-	}
+	out := slices.DeleteFunc(pointers[T, P](objects), func(p P) bool { return bad[p.ID()] })
 	slices.SortStableFunc(out, func(a, b P) int { return strings.Compare(a.ID().Name, b.ID().Name) })
 	return slices.CompactFunc(out, func(a, b P) bool { return a.ID() == b.ID() })
 }

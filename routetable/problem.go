@@ -2,6 +2,7 @@ package routetable
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/internal/printable"
@@ -103,14 +104,8 @@ func (ps Problems) Errors() Problems { return ps.bySeverity(Error) }
 func (ps Problems) Warnings() Problems { return ps.bySeverity(Warning) }
 
 func (ps Problems) bySeverity(s Severity) Problems {
-	count := 0
-	for i := range ps {
-		if ps[i].Severity == s {
-			count++
-		}
-	}
-	if count == len(ps) { // avoids a copy in the usual case; the list may be very long
-		return ps[:count:count]
+	if !slices.ContainsFunc(ps, func(p Problem) bool { return p.Severity != s }) { // avoids a copy in the usual case; the list may be very long
+		return slices.Clip(ps)
 	}
 	var out Problems
 	for _, p := range ps {

@@ -3,6 +3,7 @@ package routetable
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"slices"
 )
 
@@ -19,11 +20,7 @@ func RefusingRoute(data []byte) (*Route, error) {
 	if err := json.Unmarshal(data, &keys); err != nil {
 		return nil, err
 	}
-	for key := range keys {
-		if !isConditionKey(key) {
-			delete(keys, key)
-		}
-	}
+	maps.DeleteFunc(keys, func(key string, _ json.RawMessage) bool { return !isConditionKey(key) })
 	known, err := json.Marshal(keys)
 	if err != nil {
 		return nil, err

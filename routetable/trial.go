@@ -1,6 +1,7 @@
 package routetable
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"strconv"
@@ -17,12 +18,7 @@ const percent = 100 // one percent as a Share
 const defaultTrial = 10 * time.Minute
 
 // Duration returns how long a trial takes.
-func (t *Trial) Duration() time.Duration {
-	if t.For == 0 {
-		return defaultTrial
-	}
-	return time.Duration(t.For)
-}
+func (t *Trial) Duration() time.Duration { return cmp.Or(time.Duration(t.For), defaultTrial) }
 
 // String returns the share as users write it, such as 5%.
 func (s Share) String() string { return strconv.FormatFloat(float64(s)/percent, 'f', -1, 64) + "%" }

@@ -170,6 +170,14 @@ func (v *validator) objectName(name string) {
 	}
 }
 
+// keyword checks a field that is empty or one of two or more keywords.
+func (v *validator) keyword(field, value string, keywords ...string) {
+	if value != "" && !slices.Contains(keywords, value) {
+		last := len(keywords) - 1
+		v.errorf(field, "expected %s or %s, got %q", strings.Join(keywords[:last], ", "), keywords[last], value)
+	}
+}
+
 // choice is one of several fields that exclude each other.
 type choice struct {
 	name  string

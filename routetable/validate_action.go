@@ -97,9 +97,7 @@ func (v *validator) rewrite(r *Route) {
 			v.errorf("redirect.path_prefix", "match[%d] does not match by path_prefix, so there is no prefix to replace", i)
 		}
 	}
-	if d.Scheme != "" && d.Scheme != "http" && d.Scheme != "https" {
-		v.errorf("redirect.scheme", "expected http or https, got %q", d.Scheme)
-	}
+	v.keyword("redirect.scheme", d.Scheme, "http", "https")
 	if d.Host != "" {
 		v.Host("redirect.host", d.Host)
 	}

@@ -20,9 +20,7 @@ func (v *validator) limit(l *Limit) {
 		v.rate("", l.Rate, l.Burst, l.Concurrency)
 	}
 	v.limitKey(l.Key)
-	if l.Scope != "" && l.Scope != "mesh" && l.Scope != "node" {
-		v.errorf("scope", "expected mesh or node, got %q", l.Scope)
-	}
+	v.keyword("scope", l.Scope, "mesh", "node")
 	switch wait, _, ok := limitWait(l.Wait); {
 	case !ok && l.mayQueue():
 		v.errorf("wait", "expected auto or a duration up to %s, got %q", maxQueueWait, l.Wait)

@@ -29,12 +29,8 @@ func (v *validator) route(r *Route) {
 		v.errorf("created", "expected a time such as 2026-01-31T12:00:00Z, got %q", r.Created)
 	}
 	v.automaticTLS(r)
-	if e := r.EncodedSlashes; e != "" && e != "reject" && e != "keep" {
-		v.errorf("encoded_slashes", "expected reject or keep, got %q", e)
-	}
-	if !slices.Contains([]string{"", "any", "websocket", "off"}, r.Upgrade) {
-		v.errorf("upgrade", "expected any, websocket or off, got %q", r.Upgrade)
-	}
+	v.keyword("encoded_slashes", r.EncodedSlashes, "reject", "keep")
+	v.keyword("upgrade", r.Upgrade, "any", "websocket", "off")
 	v.action(r)
 	v.rewrite(r)
 	v.headerOps("request_headers", r.RequestHeaders)
@@ -118,12 +114,8 @@ func asciiHint(host string) string {
 
 // automaticTLS checks whether certificates can be ordered for the hosts of a route.
 func (v *validator) automaticTLS(r *Route) {
-	switch r.TLS {
-	case "", "off":
-		return
-	case "auto":
-	default:
-		v.errorf("tls", "expected auto or off, got %q", r.TLS)
+	v.keyword("tls", r.TLS, "auto", "off")
+	if r.TLS != "auto" {
 		return
 	}
 	if len(r.Hosts) == 0 {

@@ -117,18 +117,14 @@ func (v *validator) sticky(s *Sticky) {
 	if s.MaxAge != 0 && s.MaxAge < Duration(time.Second) {
 		v.errorf("balance.sticky.max_age", "expected at least 1s, got %s", s.MaxAge)
 	}
-	if !slices.Contains([]string{"", "lax", "strict", "none"}, s.SameSite) {
-		v.errorf("balance.sticky.same_site", "expected lax, strict or none, got %q", s.SameSite)
-	}
+	v.keyword("balance.sticky.same_site", s.SameSite, "lax", "strict", "none")
 }
 
 func (v *validator) failover(f *Failover) {
 	if f == nil {
 		return
 	}
-	if f.Via != "" && f.Via != "mesh" && f.Via != "direct" {
-		v.errorf("failover.via", "expected mesh or direct, got %q", f.Via)
-	}
+	v.keyword("failover.via", f.Via, "mesh", "direct")
 	if !v.Bounded("failover.regions", len(f.Regions)) {
 		return
 	}

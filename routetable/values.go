@@ -67,7 +67,8 @@ func (b Bytes) MarshalText() ([]byte, error) {
 // UnmarshalText parses a whole number of bytes, KiB, MiB, GiB or TiB.
 func (b *Bytes) UnmarshalText(text []byte) error {
 	digits := strings.TrimRight(string(text), "BKMGTi")
-	unit, known := byteUnit(string(text[len(digits):]))
+	units := map[string]int64{"": 1, "B": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}
+	unit, known := units[string(text[len(digits):])]
 	n, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil || !known || n < 0 || n > math.MaxInt64/unit {
 		return errors.New("expected a size such as 512, 64KiB or 10MiB")
@@ -78,22 +79,6 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 
 // UnmarshalJSON parses a string, or a number of bytes.
 func (b *Bytes) UnmarshalJSON(data []byte) error { return b.UnmarshalText(unquoted(data)) }
-
-func byteUnit(name string) (size int64, known bool) {
-	switch name {
-	case "", "B":
-		return 1, true
-	case "KiB":
-		return 1 << 10, true
-	case "MiB":
-		return 1 << 20, true
-	case "GiB":
-		return 1 << 30, true
-	case "TiB":
-		return 1 << 40, true
-	}
-	return 0, false
-}
 
 // String returns r in the syntax of a route file.
 func (r Rate) String() string {
@@ -116,26 +101,12 @@ func (r Rate) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Rate) UnmarshalText(text []byte) error {
 	number, unit, _ := strings.Cut(string(text), "/")
 	n, err := strconv.ParseInt(number, 10, 64)
-	per, known := ratePer(unit)
+	per, known := map[string]time.Duration{"s": time.Second, "m": time.Minute, "h": time.Hour, "d": day}[unit]
 	if err != nil || !known || n < 0 {
 		return fmt.Errorf("expected a rate such as 100/s, 10/m, 5/h or 1/d")
 	}
 	*r = Rate{N: n, Per: per}
 	return nil
-}
-
-func ratePer(unit string) (per time.Duration, known bool) {
-	switch unit {
-	case "s":
-		return time.Second, true
-	case "m":
-		return time.Minute, true
-	case "h":
-		return time.Hour, true
-	case "d":
-		return day, true
-	}
-	return 0, false
 }
 
 // unquoted returns the content of a JSON string, or a number unchanged. It does not decode

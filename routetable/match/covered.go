@@ -1,6 +1,7 @@
 package match
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -84,10 +85,7 @@ func (m *Match[R]) coversPath(o *Match[R]) bool {
 	if o.regex != nil {
 		return !isMore && len(start) <= o.literal && strings.HasPrefix(strings.TrimPrefix(o.pattern(), "^"), start)
 	}
-	path := o.path
-	if path == "" {
-		path = "/"
-	}
+	path := cmp.Or(o.path, "/")
 	return strings.HasPrefix(path, start) && (!isMore || len(path) > len(start))
 }
 

@@ -41,7 +41,7 @@ func (older Older[R]) reason(a, b *Evaluation[R]) (why string, order int) {
 	}{
 		{"the more exact host", compareHosts(a.host, b.host)},
 		{"the more exact kind of path", cmp.Compare(a.pathKind(), b.pathKind())},
-		{"the longer prefix", cmp.Compare(b.prefixLength(), a.prefixLength())},
+		{"the longer prefix", cmp.Compare(b.Prefix(), a.Prefix())},
 		{"the longer literal beginning of its pattern", cmp.Compare(b.literal, a.literal)},
 		{"the longer pattern", cmp.Compare(b.patternLength(), a.patternLength())},
 		{"a method", methods},
@@ -82,13 +82,6 @@ func (m *Match[R]) patternLength() int {
 		return 0
 	}
 	return len(m.regex.String())
-}
-
-func (m *Match[R]) prefixLength() int {
-	if !m.byPrefix {
-		return 0
-	}
-	return len(m.path)
 }
 
 // pathKind orders exact paths before patterns before prefixes.

@@ -36,10 +36,7 @@ func (n *prefix[R]) deepest(path []byte) *prefix[R] {
 // with "/" and does not end with it.
 func (n *prefix[R]) node(path string) *prefix[R] {
 	for path != "" {
-		segment := path[1:]
-		if end := strings.IndexByte(segment, '/'); end >= 0 {
-			segment = segment[:end]
-		}
+		segment, _, _ := strings.Cut(path[1:], "/")
 		path = path[1+len(segment):]
 		if n.children == nil {
 			n.children = map[string]*prefix[R]{}

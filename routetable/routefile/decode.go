@@ -77,8 +77,9 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		d.text(n, at, u)
 		return
 	}
-	if name := shorthandKey(v.Type()); name != "" && n.shape == scalar {
-		n = n.asValueOf(name)
+	// endpoints: ["http://10.0.0.1"] is short for endpoints: [{url: "http://10.0.0.1"}].
+	if n.shape == scalar && v.Type() == reflect.TypeFor[routetable.Endpoint]() {
+		n = n.asValueOf("url")
 	}
 	want := scalar
 	switch v.Kind() {
@@ -108,15 +109,6 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 	default:
 		d.scalar(n, at, v)
 	}
-}
-
-// shorthandKey returns the key that a single value is short for: endpoints: ["http://10.0.0.1"]
-// means endpoints: [{url: "http://10.0.0.1"}].
-func shorthandKey(t reflect.Type) string {
-	if t == reflect.TypeFor[routetable.Endpoint]() {
-		return "url"
-	}
-	return ""
 }
 
 // asValueOf returns a mapping with n as the value of the key name.

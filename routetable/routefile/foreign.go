@@ -1,6 +1,10 @@
 package routefile
 
-import "github.com/meshgw/meshgw/routetable"
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable"
+)
 
 // foreignKey is a top-level key of files that people take for route files.
 type foreignKey struct {
@@ -27,10 +31,7 @@ func foreignKeys() []foreignKey {
 // foreign reports whether a file was written for something else, with one error that says so. Errors
 // about each of its keys would hide the cause.
 func foreign(root *node) (p routetable.Problem, is bool) {
-	hasList := false
-	for _, name := range objectLists() {
-		hasList = hasList || root.key(name) != nil
-	}
+	hasList := slices.ContainsFunc(objectLists(), func(name string) bool { return root.key(name) != nil })
 	for _, other := range foreignKeys() {
 		if k := root.key(other.name); k != nil && (!hasList || !other.shared) {
 			return k.problem("", "%s", other.advice), true

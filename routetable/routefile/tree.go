@@ -289,21 +289,14 @@ func (g *treeBuilder) scalar(at *yaml.Node) *node {
 }
 
 func (g *treeBuilder) setText(n *node, text string, quoted bool) {
-	n.text, n.quoted = text, quoted
-	if text := g.expanded(n, n.text); text != n.text {
-		n.text, n.quoted = text, false // in a flow mapping ${ needs quotes, but the variable may contain a number
+	expanded, placeholders, err := expand(text, g.env)
+	if err != nil {
+		g.reportNode(n, "%v", err)
 	}
+	n.text, n.placeholders = expanded, placeholders
+	n.quoted = quoted && expanded == text // in a flow mapping ${ needs quotes, but the variable may contain a number
 }
 
 func quoted(at *yaml.Node) bool {
 	return at.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
-}
-
-func (g *treeBuilder) expanded(n *node, text string) string {
-	text, placeholders, err := expand(text, g.env)
-	n.placeholders = placeholders
-	if err != nil {
-		g.reportNode(n, "%v", err)
-	}
-	return text
 }
