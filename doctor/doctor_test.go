@@ -748,3 +748,17 @@ func TestATrialIsNotedWithNodesThatHaveNoPartInIt(t *testing.T) {
 		t.Errorf("OK %v, noted %q, want %q", d.OK, noted, want)
 	}
 }
+
+func TestALagCountsFromItsEarliestReport(t *testing.T) {
+	report := func(node string, since time.Time) doctor.NodeReport {
+		lag := api.DriftNode{Name: "c", RoutesVersion: 1, VersionsBehind: 1, Reason: "not received yet", Since: since}
+		return doctor.NodeReport{Facts: doctor.Facts{Node: node, Routes: api.RoutesStatus{Version: 2}, Drift: api.Drift{Nodes: []api.DriftNode{lag}}}}
+	}
+	earliest := now.Add(-time.Minute)
+	for _, asked := range []string{"a", "b"} {
+		d := doctor.Diagnose(doctor.Survey{Node: asked, Now: now, Answers: []doctor.NodeReport{report("a", earliest), report("b", now)}})
+		if got := d.Checks[0].Findings; len(got) != 1 || !got[0].Since.Equal(earliest) {
+			t.Errorf("asked at %s: got %+v, want one finding since %v", asked, got, earliest)
+		}
+	}
+}

@@ -162,7 +162,8 @@ func (r Survey) reportedLags(self map[string]api.RoutesStatus) (all []api.DriftN
 				all[i].Since = lag.Since
 			}
 			if a.Node == r.Node {
-				lag.Since, all[i] = all[i].Since, lag
+				lag.Since = all[i].Since
+				all[i] = lag
 			}
 		}
 	}
