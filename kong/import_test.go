@@ -396,6 +396,20 @@ func TestFilesThatAreNoneOfKongsAreRefused(t *testing.T) {
 	}
 }
 
+func TestAnEmptyElementOfAListIsRefusedWithItsPlace(t *testing.T) {
+	for doc, want := range map[string]string{
+		"services:\n  -\n":                      "3:",
+		"plugins: [null]":                       "2:11:",
+		"services: [{host: a, routes: [~]}]":    "2:31:",
+		"x: &a [~]\nconsumer_group_plugins: *a": "2:8:",
+	} {
+		_, _, err := kong.Import([]byte("_format_version: '3.0'\n" + doc))
+		if err == nil || !strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), "got nothing") {
+			t.Errorf("%q: got %v, want an error at %s", doc, err, want)
+		}
+	}
+}
+
 func FuzzImport(f *testing.F) {
 	f.Add([]byte("_format_version: \"3.0\"\nservices: [{name: a, url: http://b, routes: [{paths: [/c], plugins: [{name: cors}]}]}]"))
 	f.Add([]byte("_format_version: \"1.1\"\nservices: [{name: a, host: b, routes: [{headers: {x: [y]}}]}]\nupstreams: [{name: b, targets: [{target: c}]}]"))

@@ -45,6 +45,9 @@ func read(doc []byte) (*document, error) {
 			setDefaults(object, &defaults, kind)
 		}
 	}
+	if at := emptyObject(root); at != nil {
+		return nil, routetable.Problems{{Line: at.Line, Column: at.Column, Message: "expected a mapping, got nothing: remove this element of the list"}}
+	}
 	if err := root.Decode(&d); err != nil {
 		return nil, problemsOf(err)
 	}
@@ -89,6 +92,28 @@ func bounded(n *yaml.Node, depth int, remaining *int) bool {
 		}
 	}
 	return true
+}
+
+// emptyObject returns the first null in a list of objects, or nil. The decoder would make it a nil pointer.
+func emptyObject(n *yaml.Node) *yaml.Node {
+	for i, child := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 1 && isObjectList(followAlias(n.Content[i-1]).Value) {
+			list := followAlias(child)
+			at := slices.IndexFunc(list.Content, func(item *yaml.Node) bool { return followAlias(item).ShortTag() == "!!null" })
+			if list.Kind == yaml.SequenceNode && at >= 0 {
+				return list.Content[at]
+			}
+		}
+		if found := emptyObject(child); found != nil {
+			return found
+		}
+	}
+	return nil
+}
+
+func isObjectList(key string) bool {
+	_, is := lists()[key]
+	return is || key == "consumer_group_consumers" || key == "consumer_group_plugins"
 }
 
 // decode decodes one field of a mapping if it is present.
