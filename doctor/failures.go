@@ -42,7 +42,7 @@ func (r Survey) failures() api.Check {
 		}
 	}
 	keys := slices.SortedFunc(maps.Keys(sums), func(a, b alike) int {
-		return cmp.Or(cmp.Compare(sums[b].Count, sums[a].Count), cmp.Compare(a.route, b.route), cmp.Compare(a.err, b.err))
+		return cmp.Or(cmp.Compare(sums[b].Count, sums[a].Count), cmp.Compare(a.route, b.route), cmp.Compare(a.err, b.err), cmp.Compare(a.upstream, b.upstream))
 	})
 	upstreams := r.collectUpstreams()
 	for _, key := range keys {

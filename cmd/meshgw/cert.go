@@ -142,7 +142,10 @@ func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifeti
 	if err := writePEM(outKey, "PRIVATE KEY", keyDER); err != nil {
 		return err
 	}
-	return writePEM(out, "CERTIFICATE", der)
+	if err := writePEM(out, "CERTIFICATE", der); err != nil {
+		return errors.Join(err, os.Remove(outKey)) // it would belong to no certificate
+	}
+	return nil
 }
 
 func writePEM(path, kind string, der []byte) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -53,8 +54,8 @@ func keyChangeCommand(use, short string, args cobra.PositionalArgs, change func(
 			return err
 		}
 		printf(cmd.OutOrStdout(), "%s: done on %d of %d members\n", c.Fingerprint, c.Done, c.Members)
-		for name, why := range c.Failed {
-			printf(cmd.OutOrStdout(), "  %s: %s\n", name, why)
+		for _, name := range slices.Sorted(maps.Keys(c.Failed)) {
+			printf(cmd.OutOrStdout(), "  %s: %s\n", name, c.Failed[name])
 		}
 		if c.Done < c.Members {
 			return errPrinted

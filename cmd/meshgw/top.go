@@ -76,7 +76,7 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	if more := len(routes) - rows; more > 0 {
+	if more := len(routes) - max(rows, 0); more > 0 {
 		printf(w, "and %s\n", count(more, "more route"))
 	}
 	printUnanswered(w, traffic.Unanswered)
