@@ -17,28 +17,41 @@ const (
 	busyRate  = 50
 )
 
+// Where the first of these nodes listens.
+const seedAddr, seedAdmin = "127.0.0.1:8340", "127.0.0.1:8320"
+
+// otherNodes starts them on the load's core. Their names and directories begin with name.
+func (b *bench) otherNodes(p *peer, name string, checked bool) (all []*process, err error) {
+	upstreams, err := b.upstreams(1)
+	if err != nil {
+		return nil, err
+	}
+	for i := range busyNodes {
+		node := fmt.Sprintf("%s-%d", name, i)
+		s := &setup{
+			Features: true, Checked: checked, Upstreams: upstreams, Dir: filepath.Join(b.dir, node), Node: node,
+			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seedAddr,
+		}
+		s.routes(200)
+		run, err := b.serve(p, s, loadCore)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, run)
+	}
+	return all, nil
+}
+
 // busy measures what it costs to be a member of a mesh of ten nodes that work. A
 // node alone runs beside the same nine, so that the load's core is as full. What a
 // core could do is not asked, since the other nine share the load's: at the same
 // rate for both, what more of its core the member uses is what it could do less.
 func (b *bench) busy(p *peer) error {
-	upstreams, err := b.upstreams(1)
+	others, err := b.otherNodes(p, "busy", false)
 	if err != nil {
 		return err
 	}
-	seed := ""
-	for i := range busyNodes {
-		s := &setup{
-			Features: true, Upstreams: upstreams, Threads: 1, Dir: filepath.Join(b.dir, fmt.Sprintf("busy-%d", i)),
-			Listen: fmt.Sprintf("127.0.0.1:%d", 8300+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i),
-			Node: fmt.Sprintf("busy-%d", i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seed,
-		}
-		s.routes(200)
-		run, err := b.serve(p, s, loadCore)
-		if err != nil {
-			return err
-		}
-		seed = "127.0.0.1:8340"
+	for _, run := range others {
 		load := run.plan("1k")
 		load.Rate, load.Conns, load.Length = busyRate, 2, time.Hour
 		if _, err := b.start(loadCore, b.part("open", load)...); err != nil {
@@ -47,7 +60,7 @@ func (b *bench) busy(p *peer) error {
 	}
 	subjects := []*peer{
 		p.variant("alone", nil),
-		p.variant("in a mesh of ten busy nodes", func(s *setup) { s.Join = seed }),
+		p.variant("in a mesh of ten busy nodes", func(s *setup) { s.Join = seedAddr }),
 	}
 	return b.latencyOf(subjects, 1000) // with more, the load's core is full
 }

@@ -51,18 +51,18 @@ func (b *bench) instructionsOf(i int, p *peer) (http1, http2 float64, err error)
 		}
 		return append([]string{"GODEBUG=asyncpreemptoff=1", "valgrind", "-q", "--tool=callgrind", "--callgrind-out-file=" + s.Dir + "/callgrind.%p", binary}, args...), err
 	}
-	return b.countInstructions(&counted, i, countedRequests)
+	return b.countInstructions(&counted, i)
 }
 
 // countInstructions runs p under valgrind, and counts for both versions of HTTP.
-func (b *bench) countInstructions(p *peer, i, requests int) (http1, http2 float64, err error) {
+func (b *bench) countInstructions(p *peer, i int) (http1, http2 float64, err error) {
 	run, err := b.launch(p, i, false, 1)
 	if err != nil {
 		return 0, 0, err
 	}
 	counts := [2]float64{}
 	for version, way := range [][]string{{"--h1", run.setup.URL("/1k")}, {"-m", "16", "http://" + run.setup.HTTP2 + "/1k"}} {
-		load := append([]string{"h2load", "-c", "8", "-n", strconv.Itoa(requests)}, way...)
+		load := append([]string{"h2load", "-c", "8", "-n", strconv.Itoa(countedRequests)}, way...)
 		if _, err := b.loader(load...); err != nil { // connections and pools are in place from here on
 			return 0, 0, err
 		}
@@ -70,7 +70,7 @@ func (b *bench) countInstructions(p *peer, i, requests int) (http1, http2 float6
 			return 0, 0, err
 		}
 		text, err := b.loader(load...)
-		if err == nil && int(number(text, `(\d+) succeeded`)) != requests {
+		if err == nil && int(number(text, `(\d+) succeeded`)) != countedRequests {
 			err = fmt.Errorf("not every request succeeded: %s", text)
 		}
 		if err == nil {
@@ -88,7 +88,7 @@ func (b *bench) countInstructions(p *peer, i, requests int) (http1, http2 float6
 			if err != nil {
 				return 0, 0, err
 			}
-			counts[version] += number(dump, `(?m)^summary: (\d+)`) / float64(requests)
+			counts[version] += number(dump, `(?m)^summary: (\d+)`) / countedRequests
 		}
 	}
 	return counts[0], counts[1], nil

@@ -64,7 +64,7 @@ func (b *bench) h2load(p *process, w way, seconds int) (loadRun, error) {
 
 // loader runs a program that loads a peer, and returns what it prints.
 func (b *bench) loader(command ...string) ([]byte, error) {
-	text, err := b.onLoadCore(command...).CombinedOutput()
+	text, err := b.onCore(loadCore, command...).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %s", command[0], err, text)
 	}

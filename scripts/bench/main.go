@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -49,8 +50,6 @@ type bench struct {
 	backends []*process // of those that run
 }
 
-var errUnpinned = errors.New("two cores are needed: one for the proxy, one for the load")
-
 func measure(ctx context.Context, args []string) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	meshgw := f.String("meshgw", "bin/meshgw", "the meshgw to measure")
@@ -88,8 +87,8 @@ func measure(ctx context.Context, args []string) error {
 
 // prepare finds out who is there, and says who is not.
 func (b *bench) prepare(meshgw, against, only string) error {
-	if cores() < 2 {
-		return errUnpinned
+	if runtime.NumCPU() < 2 {
+		return errors.New("two cores are needed: one for the proxy, one for the load")
 	}
 	if err := os.Setenv("OPENSSL_CONF", os.DevNull); err != nil { // this machine's OpenSSL settings may ask for keys that browsers do not
 		return err
@@ -100,9 +99,9 @@ func (b *bench) prepare(meshgw, against, only string) error {
 		}
 	}
 	for _, p := range peers(meshgw, against) {
-		switch {
+		switch _, err := exec.LookPath(p.binary); {
 		case only != "" && !slices.Contains(strings.Split(only, ","), p.name):
-		case !p.installed():
+		case err != nil:
 			fmt.Fprintf(os.Stderr, "bench: %s is not installed and is left out\n", p.name)
 		default:
 			b.peers = append(b.peers, p)
@@ -119,7 +118,7 @@ func (b *bench) prepare(meshgw, against, only string) error {
 // heading says what was measured where.
 func (b *bench) heading(args []string) {
 	fmt.Printf("%s, commit %s, %s, %d cores, Linux %s. `make bench BENCH='%s'`\n\n",
-		time.Now().Format(time.DateOnly), oneLine("git", "describe", "--always", "--dirty"), cpuModel(), cores(), oneLine("uname", "-r"), strings.Join(args, " "))
+		time.Now().Format(time.DateOnly), oneLine("git", "describe", "--always", "--dirty"), cpuModel(), runtime.NumCPU(), oneLine("uname", "-r"), strings.Join(args, " "))
 	for _, p := range b.peers {
 		fmt.Printf("- %s: %s\n", p.name, oneLine(p.binary, p.version...))
 	}

@@ -15,10 +15,8 @@ import (
 
 // reference is whom ratios are to: nginx, or else the first.
 func (b *bench) reference() string {
-	for _, p := range b.peers {
-		if p.name == "nginx" {
-			return p.name
-		}
+	if slices.Contains(names(b.peers), "nginx") {
+		return "nginx"
 	}
 	return b.peers[0].name
 }

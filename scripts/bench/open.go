@@ -20,7 +20,7 @@ import (
 
 // loaded is what the clients of an open load saw.
 type loaded struct {
-	Sent, Failed  int
+	Failed        int
 	Kinds         map[string]int // of failures
 	IdleClosed    int            // connections that ended while nothing was asked
 	P50, P99, Max float64        // ms from when a request was due
@@ -162,7 +162,6 @@ func (l *load) answered(at time.Time) {
 	took := time.Since(at)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.found.Sent++
 	if at.Sub(l.start) >= l.Warm {
 		l.took = append(l.took, took)
 	}
@@ -173,7 +172,6 @@ func (l *load) answered(at time.Time) {
 func (l *load) failed(at time.Time, kind string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.found.Sent++
 	l.found.Failed++
 	l.found.Kinds[kind]++
 	l.found.LastFailure = max(l.found.LastFailure, at.Sub(l.start).Seconds())

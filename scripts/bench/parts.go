@@ -57,14 +57,14 @@ func (b *bench) part(name string, p plan) []string {
 	return []string{b.self, name, string(text)}
 }
 
-// onLoadCore is a command on the core that load generators share with upstreams.
-func (b *bench) onLoadCore(command ...string) *exec.Cmd {
-	return exec.CommandContext(b.ctx, "taskset", append([]string{"-c", loadCore}, command...)...)
+// onCore is a command that runs on one core.
+func (b *bench) onCore(core string, command ...string) *exec.Cmd {
+	return exec.CommandContext(b.ctx, "taskset", append([]string{"-c", core}, command...)...)
 }
 
 // client runs a client to its end, and decodes what it found. meanwhile may be nil.
 func (b *bench) client(command []string, found any, meanwhile func() error) error {
-	cmd := b.onLoadCore(command...)
+	cmd := b.onCore(loadCore, command...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, os.Stderr
 	if err := cmd.Start(); err != nil {

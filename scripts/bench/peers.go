@@ -26,7 +26,6 @@ type setup struct {
 	HTTP2         string // where HTTP/2 is spoken in clear: at Listen, but for nginx
 	Upstreams     []string
 	Dir           string // of its own
-	Threads       int
 	Hosts         []string
 	Prefixes      []string
 	Certificate   string // a file with key and certificate: TLS is spoken at Listen; empty = none is
@@ -87,12 +86,6 @@ type peer struct {
 	vary    func(s *setup)                   // makes it another subject
 	script  string                           // of wrk, for its load; empty = none
 	grpc    bool                             // its template knows setup.GRPC
-}
-
-// installed reports whether its binary is there.
-func (p *peer) installed() bool {
-	_, err := exec.LookPath(p.binary)
-	return err == nil
 }
 
 func peers(meshgw, against string) []*peer {

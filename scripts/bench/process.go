@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -21,10 +20,8 @@ import (
 // Which core does what.
 const (
 	proxyCore = "0"
-	loadCore  = "1"
+	loadCore  = "1" // load generators share it with upstreams
 )
-
-func cores() int { return runtime.NumCPU() }
 
 func cpuModel() string {
 	text, _ := os.ReadFile("/proc/cpuinfo")
@@ -48,7 +45,7 @@ func (p *process) plan(body string) plan {
 
 // start runs a program on one core.
 func (b *bench) start(core string, command ...string) (*process, error) {
-	cmd := exec.CommandContext(b.ctx, "taskset", append([]string{"-c", core}, command...)...)
+	cmd := b.onCore(core, command...)
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	p := &process{Cmd: cmd}
@@ -102,7 +99,7 @@ func (b *bench) launch(p *peer, n int, features bool, upstreams int) (*process, 
 		return nil, err
 	}
 	s := &setup{
-		Features: features, Upstreams: addrs, Threads: 1, Dir: filepath.Join(b.dir, fmt.Sprintf("%s-%d-%v", p.name, n, features)),
+		Features: features, Upstreams: addrs, Dir: filepath.Join(b.dir, fmt.Sprintf("%s-%d-%v", p.name, n, features)),
 		Listen: fmt.Sprintf("127.0.0.1:%d", 8100+n), Admin: fmt.Sprintf("127.0.0.1:%d", 8200+n),
 	}
 	s.HTTP2 = s.Listen

@@ -7,37 +7,26 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // tail measures the slowest thousandth of the requests. meshgw is one of ten nodes then, checks its endpoint and gets an
 // edit each second. The other nine run only while the load's core has nothing else to do.
 func (b *bench) tail(meshgw *peer) error {
-	upstreams, err := b.upstreams(1)
-	if err != nil {
-		return err
-	}
 	other := *meshgw
 	other.binary, other.command = "chrt", func(s *setup) ([]string, error) {
 		args, err := meshgw.command(s)
 		return append([]string{"--idle", "0", meshgw.binary}, args...), err
 	}
-	const seed, seedAdmin = "127.0.0.1:8340", "127.0.0.1:8320"
-	for i := range busyNodes {
-		s := &setup{
-			Features: true, Checked: true, Upstreams: upstreams, Dir: filepath.Join(b.dir, fmt.Sprintf("tail-%d", i)), Node: fmt.Sprintf("tail-%d", i),
-			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seed,
-		}
-		s.routes(200)
-		if _, err := b.serve(&other, s, loadCore); err != nil {
-			return err
-		}
+	if _, err := b.otherNodes(&other, "tail", true); err != nil {
+		return err
 	}
 	peers := slices.Clone(b.peers)
-	peers[slices.Index(peers, meshgw)] = meshgw.variant(meshgw.name, func(s *setup) { s.Checked, s.Join = true, seed })
+	peers[slices.Index(peers, meshgw)] = meshgw.variant(meshgw.name, func(s *setup) { s.Checked, s.Join = true, seedAddr })
 	ctx, stop := context.WithCancel(b.ctx)
 	edited := make(chan error, 1)
 	go func() { edited <- editEachSecond(ctx, seedAdmin) }()
@@ -56,12 +45,7 @@ func (b *bench) tail(meshgw *peer) error {
 
 // editEachSecond changes a route at the admin port of a node, until ctx ends.
 func editEachSecond(ctx context.Context, admin string) error {
-	for n := 0; ; n++ {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(time.Second):
-		}
+	for n := 0; loop.Pause(ctx, time.Second); n++ {
 		file := fmt.Sprintf("routes: [{name: edited, hosts: [e%d.example.com], upstream: up}]", n)
 		resp, err := http.Post("http://"+admin+"/v1/routes?strict=false", "application/yaml", strings.NewReader(file))
 		if err != nil {
@@ -71,4 +55,5 @@ func editEachSecond(ctx context.Context, admin string) error {
 			return fmt.Errorf("an edit was answered with %s", resp.Status)
 		}
 	}
+	return nil
 }
