@@ -20,7 +20,7 @@ type Delay struct {
 
 // Delay delays all that h sends.
 func (h Host) Delay(by time.Duration) (*Delay, error) {
-	r := &Delay{host: h, out: -1}
+	r := &Delay{host: h}
 	if err := inNamespace(h.Space, r.open); err != nil {
 		return nil, fmt.Errorf("delay %s: %w", h.IP, err)
 	}
@@ -110,10 +110,6 @@ func (r *Delay) run(by time.Duration) {
 // End lets packets go at once again.
 func (r *Delay) End() {
 	_ = IP("-n "+r.host.Space+" rule del priority 20", "-n "+r.host.Space+" rule del priority 10")
-	if r.tun != nil {
-		_ = r.tun.Close()
-	}
-	if r.out >= 0 {
-		_ = unix.Close(r.out)
-	}
+	_ = r.tun.Close()
+	_ = unix.Close(r.out)
 }

@@ -91,8 +91,6 @@ func (w *scenarioRun) always(words []string) error {
 	return nil
 }
 
-func (w *scenarioRun) require(words []string) error { return w.judge(words) }
-
 func (w *scenarioRun) whole(names []string) error {
 	return w.each(names, func(m *machine) error {
 		s, err := w.status(m)
@@ -187,7 +185,7 @@ func (w *scenarioRun) metric(words []string) error {
 
 // sample adds up the samples of a node whose line begins with prefix.
 func (w *scenarioRun) sample(m *machine, prefix string) (sum float64, err error) {
-	samples, err := get(w.ctx, "http://"+m.IP+":"+adminPort+"/metrics", w.token)
+	samples, err := get(w.ctx, "http://"+m.IP+":"+adminPort+"/metrics", adminToken)
 	if err != nil {
 		return 0, err
 	}

@@ -6,9 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -115,12 +117,14 @@ func usage(out io.Writer, flags *flag.FlagSet) {
 	say(out, "scripts/chaos [flags] [SCENARIO...]: all of them, where none is named\n\n")
 	flags.PrintDefaults()
 	say(out, "\nThe steps of a scenario:\n\n")
-	for _, v := range inOrder(verbs()) {
-		say(out, "  %s\n", v)
-	}
+	listVerbs(out, verbs())
 	say(out, "\nWhat within, always and require take; \"not\" before it turns it round:\n\n")
-	for _, c := range inOrder(conditions()) {
-		say(out, "  %s\n", c)
+	listVerbs(out, conditions())
+}
+
+func listVerbs(out io.Writer, table map[string]verb) {
+	for _, name := range slices.Sorted(maps.Keys(table)) {
+		say(out, "  %-58s %s\n", table[name].usage, table[name].about)
 	}
 }
 

@@ -19,7 +19,6 @@ type scenarioRun struct {
 	ctx      context.Context //nolint:containedctx // it ends with the run
 	out      io.Writer
 	dir      string
-	token    string
 	script   *script
 	began    time.Time
 	lan      *rig.LAN
@@ -43,7 +42,7 @@ func play(ctx context.Context, out io.Writer, s *script, programs *builds, keep 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	w := &scenarioRun{
-		ctx: ctx, out: out, dir: dir, token: adminToken, script: s, builds: programs,
+		ctx: ctx, out: out, dir: dir, script: s, builds: programs,
 		machines: map[string]*machine{}, loads: map[string]*load{}, delays: map[string]*rig.Delay{},
 	}
 	defer func() {
@@ -103,7 +102,7 @@ func (w *scenarioRun) prepare() (err error) {
 	if err := rig.Run("", build, "cert", "ca", "--out", w.path("ca.pem"), "--out-key", w.path("ca-key.pem")); err != nil {
 		return err
 	}
-	if err := os.WriteFile(w.path("tokens"), []byte("chaos write "+w.token+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(w.path("tokens"), []byte("chaos write "+adminToken+"\n"), 0o600); err != nil {
 		return err
 	}
 	w.lan, err = rig.NewLAN()
@@ -134,7 +133,7 @@ func (w *scenarioRun) addNode(name string, a args) (*machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.admin, err = api.New(net.JoinHostPort(m.IP, adminPort), w.token, nil); err != nil {
+	if m.admin, err = api.New(net.JoinHostPort(m.IP, adminPort), adminToken, nil); err != nil {
 		return nil, err
 	}
 	if len(w.seeds) < 3 {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -24,17 +23,6 @@ type verb struct {
 	least        int // words that it needs
 	usage, about string
 	do           func(*scenarioRun, []string) error
-}
-
-func (v verb) String() string { return fmt.Sprintf("%-58s %s", v.usage, v.about) }
-
-// inOrder is the entries of a table by name.
-func inOrder[T any](table map[string]T) []T {
-	var all []T
-	for _, name := range slices.Sorted(maps.Keys(table)) {
-		all = append(all, table[name])
-	}
-	return all
 }
 
 func verbs() map[string]verb {
@@ -73,7 +61,7 @@ func verbs() map[string]verb {
 		"told":           {3, "told D NODE TEXT", "the doctor there finds it in time, and the command that it names works", (*scenarioRun).told},
 		"within":         {2, "within D CONDITION", "waits for it, that long at most", (*scenarioRun).within},
 		"always":         {2, "always D CONDITION", "it has to hold all that time", (*scenarioRun).always},
-		"require":        {1, "require CONDITION", "it has to hold now", (*scenarioRun).require},
+		"require":        {1, "require CONDITION", "it has to hold now", (*scenarioRun).judge},
 	}
 }
 
@@ -232,7 +220,7 @@ func (w *scenarioRun) command(words []string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, build, append(words[1:], "--admin", "http://"+m.IP+":"+adminPort, "--token", w.token)...)
+	cmd := exec.CommandContext(ctx, build, append(words[1:], "--admin", "http://"+m.IP+":"+adminPort, "--token", adminToken)...)
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
