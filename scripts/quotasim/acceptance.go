@@ -108,13 +108,10 @@ func (rs runs) worst(scenario string) result {
 }
 
 // measure returns the worst figures of all scenarios.
-func (w requirement) measure(rs runs) (r result) {
-	for i, name := range w.scenarios {
-		if one := rs.worst(name); i == 0 {
-			r = one
-		} else {
-			r = r.worst(one)
-		}
+func (w requirement) measure(rs runs) result {
+	r := rs.worst(w.scenarios[0])
+	for _, name := range w.scenarios[1:] {
+		r = r.worst(rs.worst(name))
 	}
 	return r
 }

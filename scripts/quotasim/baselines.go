@@ -39,11 +39,6 @@ type localLimiter struct {
 	buckets []bucket
 }
 
-type bucket struct {
-	tokens float64
-	at     time.Duration
-}
-
 func (a *localLimiter) start(s *sim) {
 	a.sim, a.buckets = s, make([]bucket, s.nodes)
 	for i := range a.buckets {
@@ -61,14 +56,7 @@ func (a *localLimiter) part(node int) (rate, burst float64) {
 
 func (a *localLimiter) take(node int) bool {
 	rate, burst := a.part(node)
-	b, cost := &a.buckets[node], float64(a.sim.cost)
-	b.tokens = min(burst, b.tokens+(a.sim.now-b.at).Seconds()*rate)
-	b.at = a.sim.now
-	if b.tokens < cost-1e-9 {
-		return false
-	}
-	b.tokens -= cost
-	return true
+	return a.buckets[node].take(a.sim.now, limit{rate, burst}, a.sim.cost)
 }
 
 // asWindow is the limit as a number of requests per window, for algorithms that count so.

@@ -14,7 +14,6 @@ type quotaLimiter struct {
 	incarnations      []uint32
 	knownIncarnations [][]uint32      // by node: which incarnation of each other node it knows
 	nextPoll          []time.Duration // of each engine
-	waiting           []map[quota.Ticket]struct{}
 	asks              []quota.Ask
 	out               quota.Output
 }
@@ -31,20 +30,12 @@ func (m *quotaLimiter) start(s *sim) {
 	m.engines = make([]*quota.Engine, s.nodes)
 	m.incarnations = make([]uint32, s.nodes)
 	m.nextPoll = make([]time.Duration, s.nodes)
-	m.waiting = make([]map[quota.Ticket]struct{}, s.nodes)
 	m.knownIncarnations = make([][]uint32, s.nodes)
 	for i := range m.engines {
 		m.knownIncarnations[i] = make([]uint32, s.nodes)
-	}
-	for i := range m.engines {
 		m.startEngine(i, -time.Hour)
 	}
-	s.onMembership = m.updateMembers
-	s.onFault = func(f fault) {
-		if f.kind == restart {
-			m.restart(f.node)
-		}
-	}
+	s.onMembership, s.onRestart = m.updateMembers, m.restart
 }
 
 // restart starts a node again in its next incarnation. Each other node learns of that at
@@ -71,7 +62,7 @@ func (m *quotaLimiter) startEngine(i int, at time.Duration) {
 	})
 	m.engines[i].Configure(at+s.offset[i], []*quota.Limit{m.asks[0].Limit})
 	m.setMembers(i, at)
-	m.nextPoll[i], m.waiting[i] = never, make(map[quota.Ticket]struct{})
+	m.nextPoll[i] = never
 }
 
 // clock is the time that node i's clock shows.
@@ -108,7 +99,6 @@ func (m *quotaLimiter) setMembers(i int, at time.Duration) {
 func (m *quotaLimiter) take(i int) bool {
 	d := m.engines[i].Take(m.clock(i), m.asks)
 	if d.Verdict == quota.Wait {
-		m.waiting[i][d.Ticket] = struct{}{}
 		m.wake(i, d.Until-m.sim.offset[i])
 	}
 	if d.Flush {
@@ -146,11 +136,8 @@ func (m *quotaLimiter) poll(i int) {
 		})
 	}
 	for _, r := range m.out.Resolved {
-		if _, ok := m.waiting[i][r.Ticket]; ok {
-			delete(m.waiting[i], r.Ticket)
-			if r.Decision.Verdict == quota.Allow {
-				s.admit(i)
-			}
+		if r.Decision.Verdict == quota.Allow {
+			s.admit(i)
 		}
 	}
 	m.wake(i, max(next, s.now+100*time.Microsecond))

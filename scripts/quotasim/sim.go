@@ -108,15 +108,14 @@ type sim struct {
 	known        [][]bool        // by node: which others it knows
 	offset       []time.Duration // of each node's clock
 	onMembership func(node int)  // called when the node's view changed
-	onFault      func(f fault)
+	onRestart    func(node int)
 
-	bytes       []float64
-	admitted    []float64 // tokens per slot
-	ideal       []float64 // what a central bucket would have admitted
-	admittedBy  []float64 // requests by node
-	offeredAt   []float64 // requests by node
-	idealTokens float64
-	idealAt     time.Duration
+	bytes      []float64
+	admitted   []float64 // tokens per slot
+	ideal      []float64 // what a central bucket would have admitted
+	admittedBy []float64 // requests by node
+	offeredAt  []float64 // requests by node
+	central    bucket    // the ideal: one bucket that all nodes use without delay
 }
 
 // at schedules do for t.
@@ -202,9 +201,9 @@ func (s *sim) inject(f fault) {
 	case overload:
 		s.overloaded[f.node] = true
 	case restart:
-	}
-	if s.onFault != nil {
-		s.onFault(f)
+		if s.onRestart != nil {
+			s.onRestart(f.node)
+		}
 	}
 }
 
@@ -279,15 +278,19 @@ func (s *sim) admit(node int) {
 	s.admittedBy[node]++
 }
 
-// takeIdeal decides on a request as the ideal would: one bucket that all nodes use
-// without delay.
-func (s *sim) takeIdeal() bool {
-	s.idealTokens = min(s.limit.burst, s.idealTokens+(s.now-s.idealAt).Seconds()*s.limit.rate)
-	s.idealAt = s.now
-	if s.idealTokens < float64(s.cost)-1e-9 {
+// bucket is a token bucket.
+type bucket struct {
+	tokens float64
+	at     time.Duration
+}
+
+func (b *bucket) take(now time.Duration, l limit, cost int64) bool {
+	b.tokens = min(l.burst, b.tokens+(now-b.at).Seconds()*l.rate)
+	b.at = now
+	if b.tokens < float64(cost)-1e-9 {
 		return false
 	}
-	s.idealTokens -= float64(s.cost)
+	b.tokens -= float64(cost)
 	return true
 }
 
@@ -349,7 +352,7 @@ func run(sc scenario, a limiter) result {
 // offer sends one request to the limiter, and to the ideal, in the k-th slot.
 func (s *sim) offer(a limiter, node, k int) {
 	s.offeredAt[node]++
-	if s.takeIdeal() {
+	if s.central.take(s.now, s.limit, s.cost) {
 		s.ideal[k] += float64(s.cost)
 	}
 	if a.take(node) {
@@ -368,21 +371,15 @@ func (s *sim) advance(t time.Duration) {
 }
 
 func newSim(sc scenario) *sim {
-	if sc.sync == 0 {
-		sc.sync = 100 * time.Millisecond
-	}
+	sc.sync = cmp.Or(sc.sync, 100*time.Millisecond)
 	if sc.net.maxDelay == 0 {
 		sc.net.minDelay, sc.net.maxDelay = time.Millisecond, 10*time.Millisecond
 	}
-	if sc.net.dup == 0 {
-		sc.net.dup = 0.01
-	}
+	sc.net.dup = cmp.Or(sc.net.dup, 0.01)
 	if sc.shortWindow == 0 {
 		sc.shortWindow, sc.longWindow = time.Second, 10*time.Second
 	}
-	if sc.limit.rate == 0 {
-		sc.limit = limit{1000, 100}
-	}
+	sc.limit = cmp.Or(sc.limit, limit{1000, 100})
 	sc.duration, sc.cost = cmp.Or(sc.duration, 30*time.Second), max(sc.cost, 1)
 	n := sc.nodes
 	s := &sim{
@@ -390,7 +387,7 @@ func newSim(sc scenario) *sim {
 		alive: make([]bool, n), refuses: make([]bool, n), group: make([]int, n), outboundDown: make([]bool, n), inboundDown: make([]bool, n), overloaded: make([]bool, n), offset: make([]time.Duration, n),
 		views: make([][]bool, n), known: make([][]bool, n),
 		bytes: make([]float64, n), admittedBy: make([]float64, n), offeredAt: make([]float64, n),
-		admitted: make([]float64, sc.duration/slotLength), ideal: make([]float64, sc.duration/slotLength), idealTokens: sc.limit.burst,
+		admitted: make([]float64, sc.duration/slotLength), ideal: make([]float64, sc.duration/slotLength), central: bucket{tokens: sc.limit.burst},
 	}
 	for i := range n {
 		s.alive[i] = !sc.joinsLater[i]
