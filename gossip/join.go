@@ -71,20 +71,7 @@ func newJoiner(local *localNode, members *membership, address *ownAddress, calls
 // callers, until ctx ends. It fails only if another node has this node's name or id.
 func (j *joiner) run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return j.rejoin(ctx) })
-	group.Go(func() error { j.repairMembers(ctx); return nil })
-	group.Go(func() error { j.resolveConflicts(ctx); return nil })
-	for range callbackWorkers {
-		group.Go(func() error { j.checkCallers(ctx); return nil })
-	}
-	return group.Wait()
-}
-
-// rejoin searches for missing seeds and peers until ctx ends. Each seed has its own
-// goroutine, so that a slow name server delays only its seed.
-func (j *joiner) rejoin(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, seed := range j.cfg.Seeds {
+	for _, seed := range j.cfg.Seeds { // each has its own goroutine, so that a slow name server delays only its seed
 		group.Go(func() error {
 			return j.retryLoop(ctx, func() (bool, error) { return j.joinSeed(ctx, seed) })
 		})
@@ -92,6 +79,11 @@ func (j *joiner) rejoin(ctx context.Context) error {
 	group.Go(func() error {
 		return j.retryLoop(ctx, func() (bool, error) { return j.joinMissing(ctx) })
 	})
+	group.Go(func() error { j.repairMembers(ctx); return nil })
+	group.Go(func() error { j.resolveConflicts(ctx); return nil })
+	for range callbackWorkers {
+		group.Go(func() error { j.checkCallers(ctx); return nil })
+	}
 	return group.Wait()
 }
 

@@ -53,20 +53,19 @@ const (
 
 // memberList is an immutable snapshot of Serf's member list.
 type memberList struct {
-	members     []Member // sorted by name
-	byName      map[string]Member
-	peers       []memberlist.Address // live nodes, without this one
-	failedSince map[string]time.Time // when each failed member was first seen as failed
-	hash        uint64               // hash of the live members and their addresses, to compare lists between nodes
-	changedAt   time.Time            // when hash last changed
-	revision    uint64               // increased when members has changed
+	members   []Member // sorted by name
+	byName    map[string]Member
+	peers     []memberlist.Address // live nodes, without this one
+	hash      uint64               // hash of the live members and their addresses, to compare lists between nodes
+	changedAt time.Time            // when hash last changed
+	revision  uint64               // increased when members has changed
 }
 
 // newMemberList returns the list that follows old when Serf has the given members.
 func newMemberList(old *memberList, self string, members []serf.Member, now time.Time) *memberList {
 	next := &memberList{
 		members: make([]Member, 0, len(members)), byName: make(map[string]Member, len(members)), peers: make([]memberlist.Address, 0, len(members)),
-		failedSince: map[string]time.Time{}, changedAt: old.changedAt,
+		changedAt: old.changedAt,
 	}
 	for _, sm := range members {
 		member := Member{
@@ -82,11 +81,7 @@ func newMemberList(old *memberList, self string, members []serf.Member, now time
 		case sm.Status == serf.StatusAlive:
 			next.peers = append(next.peers, memberlist.Address{Addr: member.Addr, Name: member.Name})
 		case sm.Status == serf.StatusFailed:
-			member.Failed = now
-			if since, ok := old.failedSince[member.Name]; ok {
-				member.Failed = since
-			}
-			next.failedSince[member.Name] = member.Failed
+			member.Failed = cmp.Or(old.byName[member.Name].Failed, now)
 		}
 		next.members = append(next.members, member)
 		next.byName[member.Name] = member
@@ -127,7 +122,7 @@ func (l *memberList) isolated(now time.Time) bool {
 		case !member.Node:
 		case member.Status == serf.StatusAlive.String():
 			alive++
-		case member.Status == serf.StatusFailed.String() && now.Sub(l.failedSince[member.Name]) < missingWindow:
+		case member.Status == serf.StatusFailed.String() && now.Sub(member.Failed) < missingWindow:
 			failed++
 		}
 	}

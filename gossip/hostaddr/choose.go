@@ -106,3 +106,26 @@ func SourceOf(ip netip.Addr) netip.Addr {
 	defer func() { _ = c.Close() }()
 	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
+
+// upInterfaces returns what every system tells of the interfaces that are up: names and addresses.
+func upInterfaces() ([]Interface, error) {
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	var all []Interface
+	for _, i := range interfaces {
+		addrs, err := i.Addrs()
+		if i.Flags&net.FlagUp == 0 || err != nil {
+			continue // it was removed meanwhile
+		}
+		n := Interface{Name: i.Name}
+		for _, a := range addrs {
+			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+				n.Addrs = append(n.Addrs, prefix.Addr().Unmap())
+			}
+		}
+		all = append(all, n)
+	}
+	return all, nil
+}

@@ -1,11 +1,10 @@
 package hostaddr
 
 import (
-	"bufio"
 	"cmp"
+	"encoding/hex"
 	"io/fs"
 	"math"
-	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -16,28 +15,18 @@ import (
 // Interfaces returns the interfaces of this machine that are up.
 func Interfaces() ([]Interface, error) {
 	system := os.DirFS("/")
-	interfaces, err := net.Interfaces()
+	all, err := upInterfaces()
 	if err != nil {
 		return nil, err
 	}
 	default4, default6 := defaultRoutes(system)
 	unwanted := addrFlags(system)
-	var all []Interface
-	for _, i := range interfaces {
-		addrs, err := i.Addrs()
-		if i.Flags&net.FlagUp == 0 || err != nil {
-			continue // it was removed meanwhile
-		}
-		n := Interface{Name: i.Name, Default4: i.Name == default4, Default6: i.Name == default6}
-		n.Bridge = isContainerBridge(system, i.Name)
-		for _, a := range addrs {
-			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
-				n.Addrs = append(n.Addrs, prefix.Addr().Unmap())
-			}
-		}
+	for i := range all {
+		n := &all[i]
+		n.Default4, n.Default6 = n.Name == default4, n.Name == default6
+		n.Bridge = isContainerBridge(system, n.Name)
 		slices.SortStableFunc(n.Addrs, func(a, b netip.Addr) int { return cmp.Compare(unwanted[a], unwanted[b]) })
 		n.Addrs = slices.DeleteFunc(n.Addrs, func(ip netip.Addr) bool { return unwanted[ip] == unusable })
-		all = append(all, n)
 	}
 	return all, nil
 }
@@ -97,14 +86,12 @@ func addrFlags(system fs.FS) map[netip.Addr]int {
 		if len(f) < 6 || len(f[0]) != 32 {
 			return
 		}
-		var groups []string
-		for i := 0; i < 32; i += 4 {
-			groups = append(groups, f[0][i:i+4])
-		}
-		ip, err := netip.ParseAddr(strings.Join(groups, ":"))
+		raw, err := hex.DecodeString(f[0])
 		flags, err2 := strconv.ParseUint(f[4], 16, 32)
-		switch {
-		case err != nil || err2 != nil:
+		if err != nil || err2 != nil {
+			return
+		}
+		switch ip := netip.AddrFrom16([16]byte(raw)); {
 		case flags&(0x08|0x40) != 0: // IFA_F_DADFAILED, IFA_F_TENTATIVE
 			all[ip] = unusable
 		case flags&0x20 != 0: // IFA_F_DEPRECATED
@@ -117,12 +104,11 @@ func addrFlags(system fs.FS) map[netip.Addr]int {
 }
 
 func eachLine(system fs.FS, name string, line func(fields []string)) {
-	f, err := system.Open(name)
+	text, err := fs.ReadFile(system, name)
 	if err != nil {
 		return // for example, a kernel without IPv6
 	}
-	defer func() { _ = f.Close() }()
-	for s := bufio.NewScanner(f); s.Scan(); {
-		line(strings.Fields(s.Text()))
+	for one := range strings.Lines(string(text)) {
+		line(strings.Fields(one))
 	}
 }

@@ -29,10 +29,7 @@ type inboundStreams struct {
 
 // admit registers a new stream. It returns nil if there are too many.
 func (s *inboundStreams) admit(c net.Conn) *inboundStream {
-	ip, _, err := net.SplitHostPort(c.RemoteAddr().String())
-	if err != nil {
-		ip = ""
-	}
+	ip, _, _ := net.SplitHostPort(c.RemoteAddr().String()) // empty if it has none
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open >= maxStreams || s.perIP[ip] >= maxStreamsPerIP {

@@ -68,18 +68,12 @@ func New(cfg Config) *Transport {
 	}
 }
 
-// start begins to receive. The first FinalAdvertiseAddr calls it, when memberlist is ready
-// to handle messages.
-func (t *Transport) start() {
-	t.wg.Go(t.receive)
-	t.wg.Go(t.accept)
-}
-
 // FinalAdvertiseAddr implements memberlist.Transport.
 func (t *Transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	t.advertiseOnce.Do(func() {
 		t.OnAdvertise()
-		t.start()
+		t.wg.Go(t.receive) // memberlist is ready to handle messages now
+		t.wg.Go(t.accept)
 	})
 	return t.IP, t.Port, nil
 }
