@@ -2,8 +2,6 @@ package failover
 
 import (
 	"fmt"
-	"strings"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -119,18 +117,4 @@ func decodeReport[T any](b []byte, fieldsOf func(*T) protofields.Message) (incar
 		}
 	}
 	return incarnation, region, items, nil
-}
-
-func text(f protofields.Field, limit int) (string, error) {
-	if f.Type != protowire.BytesType || len(f.Bytes) > limit || !utf8.Valid(f.Bytes) {
-		return "", ErrMalformed
-	}
-	return string(f.Bytes), nil
-}
-
-func appendText(b []byte, num protowire.Number, s string) []byte {
-	if s = strings.ToValidUTF8(s[:min(len(s), maxText)], ""); s == "" {
-		return b
-	}
-	return protowire.AppendString(protowire.AppendTag(b, num, protowire.BytesType), s)
 }

@@ -276,7 +276,7 @@ func (e *Endpoint) jitter(now time.Time) float64 {
 	return fraction(scramble(e.hash ^ e.addressHash ^ uint64(now.UnixNano())))
 }
 
-// setGate sets or clears a bit. The caller holds e.mu.
+// setGate sets or clears bits. The caller holds e.mu.
 func (e *Endpoint) setGate(bit uint32, on bool) {
 	if on {
 		e.gate.Or(bit)

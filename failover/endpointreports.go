@@ -67,17 +67,14 @@ func (h EndpointReports) Partners() []string {
 // Assigned reports whether this node has to check the endpoint now.
 func (h EndpointReports) Assigned() bool {
 	var seen [MaxCheckers]NodeReport
-	self := -1
 	for i, id := range h.Checkers {
-		if id == h.Self {
-			self = i
-		}
 		for _, w := range h.Witnesses {
 			if w.ID == id {
 				seen[i] = w
 			}
 		}
 	}
+	self := slices.Index(h.Checkers, h.Self)
 	return self == 0 || self == 1 || self == 2 && ThirdNeeded(seen[0], seen[1])
 }
 

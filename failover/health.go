@@ -4,15 +4,6 @@ package failover
 // failed health checks ignored. A candidate that must be probed first is not healthy.
 // Of several priority levels, the healthiest counts.
 func (b *Balancer) Health() (health, unchecked float64) {
-	if b.nextPriority != nil {
-		health, unchecked = b.nextPriority.Health()
-	}
-	h, u := b.firstPriorityHealth()
-	return max(health, h), max(unchecked, u)
-}
-
-// firstPriorityHealth is Health of the first priority level only.
-func (b *Balancer) firstPriorityHealth() (health, unchecked float64) {
 	for i := range b.candidates {
 		c := &b.candidates[i]
 		gate := c.endpoint.gate.Load() & gateUnusable
@@ -22,6 +13,10 @@ func (b *Balancer) firstPriorityHealth() (health, unchecked float64) {
 		if gate&^gateChecks == 0 {
 			unchecked += c.weight / b.weights
 		}
+	}
+	if b.nextPriority != nil {
+		h, u := b.nextPriority.Health()
+		health, unchecked = max(health, h), max(unchecked, u)
 	}
 	return min(1, health), min(1, unchecked)
 }

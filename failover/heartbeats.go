@@ -81,7 +81,9 @@ const (
 )
 
 // AppendHeartbeat appends the datagram by which a node sends a heartbeat.
-func AppendHeartbeat(b []byte, node string) []byte { return appendText(b, fieldSender, node) }
+func AppendHeartbeat(b []byte, node string) []byte {
+	return protofields.Message{fieldSender: &node}.Append(b, maxText)
+}
 
 // AppendToldLoads appends the datagram by which a node tells loads to a reporter. It is a heartbeat, too.
 func AppendToldLoads(b []byte, node string, loads Loads) []byte {
@@ -91,13 +93,11 @@ func AppendToldLoads(b []byte, node string, loads Loads) []byte {
 // DecodeHeartbeat returns the node that has sent a heartbeat, and the loads that it tells. The error is ErrMalformed.
 func DecodeHeartbeat(b []byte) (node string, loads Loads, err error) {
 	for f, err := range protofields.All(b) {
-		if err != nil {
-			return "", loads, err
-		}
-		switch f.Num {
-		case fieldSender:
-			node, err = text(f, maxText)
-		case fieldLoads:
+		switch {
+		case err != nil:
+		case f.Num == fieldSender:
+			err = protofields.Message{fieldSender: &node}.Set(f, maxText)
+		case f.Num == fieldLoads:
 			loads, err = DecodeLoads(f.Bytes)
 		}
 		if err != nil {

@@ -10,9 +10,7 @@ func (e *Endpoint) Renew(now time.Time) {
 		e.clearCause(cause)
 	}
 	e.breaker = Breaker{ClosedAt: now} // failures from before don't count
-	for _, bit := range [...]uint32{gateFailing, gateReached, gateAnswers} {
-		e.setGate(bit, false)
-	}
+	e.setGate(gateFailing|gateReached|gateAnswers, false)
 	e.unresponsive.Store(false)
 	e.abandoned.Store(nil)
 }

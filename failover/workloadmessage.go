@@ -33,9 +33,9 @@ const MaxWorkloads = 16
 //
 // Times are told by their age, since clocks differ.
 func AppendWorkloadMessage(b []byte, now time.Time, m WorkloadMessage) []byte {
-	b = appendText(b, 1, m.Node)
+	b = protofields.Message{1: &m.Node}.Append(b, maxText)
 	for _, address := range m.Asked {
-		b = appendText(b, 2, address)
+		b = protofields.Message{2: &address}.Append(b, maxText)
 	}
 	for _, told := range m.Told {
 		newest, passed := ageOf(now, told.Newest), ageOf(now, told.Passed)
@@ -73,10 +73,10 @@ func DecodeWorkloadMessage(now time.Time, b []byte) (m WorkloadMessage, err erro
 		}
 		switch f.Num {
 		case 1:
-			m.Node, err = text(f, maxText)
+			err = protofields.Message{1: &m.Node}.Set(f, maxText)
 		case 2:
 			var address string
-			address, err = text(f, maxText)
+			err = protofields.Message{2: &address}.Set(f, maxText)
 			m.Asked = append(m.Asked, address)
 		case 3:
 			var told EndpointWorkload
