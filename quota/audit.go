@@ -1,6 +1,9 @@
 package quota
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // audit measures how exactly limits are kept, from the reports that arrive at this node
 // as a home. Engine.loopMu guards it.
@@ -47,11 +50,7 @@ func (a *audit) record(now time.Duration, pool *keyPool, holder *leaseholder, us
 
 // keepOnly deletes the counts of limits that no longer exist.
 func (a *audit) keepOnly(limits map[limitID]*Limit) {
-	for id := range a.overshoot {
-		if limits[id] == nil {
-			delete(a.overshoot, id)
-		}
-	}
+	maps.DeleteFunc(a.overshoot, func(id limitID, _ float64) bool { return limits[id] == nil })
 }
 
 // overshoot charges usedTokens to a bucket that represents the exact limit, and returns how

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"maps"
 	"math"
 	"runtime"
 	"slices"
@@ -119,10 +120,8 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	now -= e.epoch
-	missing := make(map[NodeID]bool, len(e.peers))
-	for id := range e.peers {
-		missing[id] = id != e.self.id
-	}
+	missing := maps.Clone(e.peers)
+	delete(missing, e.self.id)
 	for _, m := range members {
 		delete(missing, m.ID)
 		if m.ID == e.self.id {
@@ -144,11 +143,9 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		p.state, p.refused = m.State, m.Refused
 		p.hasFailed = m.State == Failed || p.hasFailed && m.State != Left
 	}
-	for id, gone := range missing {
-		if gone {
-			e.peers[id].state = Left
-			delete(e.peers, id)
-		}
+	for id, p := range missing {
+		p.state = Left
+		delete(e.peers, id)
 	}
 	e.refreshMembership(now)
 }

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/quota/wire"
@@ -164,11 +165,7 @@ func (o *Output) reset() {
 // next returns the index of one more datagram, with a reused buffer if there is one.
 func (o *Output) next() int {
 	n := len(o.Datagrams)
-	if n < cap(o.Datagrams) {
-		o.Datagrams = o.Datagrams[:n+1]
-	} else {
-		o.Datagrams = append(o.Datagrams, Datagram{})
-	}
+	o.Datagrams = slices.Grow(o.Datagrams, 1)[:n+1]
 	if o.Datagrams[n].Data == nil {
 		o.Datagrams[n].Data = make([]byte, 0, MaxDatagram)
 	}

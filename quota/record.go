@@ -192,12 +192,10 @@ func (hs *homes) pruneRecords(now time.Duration, most int) {
 		if n--; n < 0 {
 			return
 		}
-		kept := rs[:0]
-		for i := range rs {
-			if l := hs.limits[limitID(rs[i].Limit)]; l != nil && rs[i].taken(wallTime, l) > 0 {
-				kept = append(kept, rs[i])
-			}
-		}
+		kept := slices.DeleteFunc(rs, func(r Record) bool {
+			l := hs.limits[limitID(r.Limit)]
+			return l == nil || r.taken(wallTime, l) == 0
+		})
 		if len(kept) == 0 {
 			delete(hs.records, k)
 		} else {
