@@ -2,7 +2,6 @@ package issuance
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -52,13 +51,6 @@ func (s *Store) Clean(now time.Time, used []string) {
 	s.certificates, s.orders = maps.Collect(maps.All(s.certificates)), maps.Collect(maps.All(s.orders))
 }
 
-// sawNodes notes that these nodes are in the mesh. The caller holds s.mu.
-func (s *Store) sawNodes(now time.Time, nodes []string) {
-	for _, node := range nodes {
-		s.seen[node] = now
-	}
-}
-
 // check rejects records that have ended. load ignores what it cannot decode.
 func (s *Store) check(key string, value []byte) error {
 	if s.hasEnded(key, value) {
@@ -78,7 +70,7 @@ func (s *Store) hasEnded(key string, value []byte) bool {
 		at, known := e.seen[name]
 		return known && e.now.Sub(at) > maxAbsence
 	}
-	if _, found := slices.BinarySearch(e.used, name); found {
+	if has(e.used, name) {
 		return false
 	}
 	switch kind {

@@ -57,7 +57,9 @@ func (v View) Owner(name string) (owner string) {
 func (s *Store) Plan(now time.Time, view View, names []string) (due []string, next time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sawNodes(now, view.Nodes)
+	for _, node := range view.Nodes {
+		s.seen[node] = now
+	}
 	next = now.Add(lookInterval)
 	limits := s.limits(now)
 	for _, name := range names {

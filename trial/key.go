@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -21,10 +22,7 @@ const headerPrefix = "header:"
 
 // ParseKey parses a key as users write it. Header names get lower case.
 func ParseKey(text string) (Key, error) {
-	k := Key(strings.ToLower(text))
-	if k == "" {
-		k = ByClientIP
-	}
+	k := cmp.Or(Key(strings.ToLower(text)), ByClientIP)
 	return k, k.check()
 }
 

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -212,10 +213,7 @@ func (s *Set) All() []Known {
 		all = append(all, k)
 	}
 	slices.SortFunc(all, func(a, b Known) int {
-		if c := a.stamp().Compare(b.stamp()); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Seed, b.Seed)
+		return cmp.Or(a.stamp().Compare(b.stamp()), strings.Compare(a.Seed, b.Seed))
 	})
 	return all
 }
