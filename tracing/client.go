@@ -195,7 +195,7 @@ func (c *client) post(ctx context.Context, body []byte) (*http.Response, []byte,
 // readAnswer returns what a collector says about spans that it has taken, or nil.
 func readAnswer(answer []byte) error {
 	partly := subfield(answer, 1).Bytes // if it is malformed, the spans were taken anyway
-	p := partialSuccess{rejected: int(subfield(partly, 1).Number), reason: shortened(string(subfield(partly, 2).Bytes))}
+	p := partialSuccess{rejected: max(0, int(subfield(partly, 1).Number)), reason: shortened(string(subfield(partly, 2).Bytes))}
 	if p == (partialSuccess{}) {
 		return nil
 	}
