@@ -29,6 +29,9 @@ func lookupSRV(ctx context.Context, servers *dns.ClientConfig, name string) (rec
 			return nil, 0, err
 		}
 	}
+	if len(servers.Servers) == 0 {
+		return nil, 0, fmt.Errorf("look up SRV of %s: no name server is configured", name)
+	}
 	var answer *dns.Msg
 	for _, full := range servers.NameList(name) {
 		for _, server := range servers.Servers {

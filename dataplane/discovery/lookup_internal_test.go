@@ -35,3 +35,9 @@ func TestReadSRV(t *testing.T) {
 		}
 	}
 }
+
+func TestALookupWithoutNameServersFails(t *testing.T) {
+	if records, _, err := lookupSRV(t.Context(), &dns.ClientConfig{}, "_http._tcp.a.test."); err == nil {
+		t.Errorf("got %v, want an error", records)
+	}
+}
