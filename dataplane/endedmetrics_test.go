@@ -39,3 +39,12 @@ func TestMetricsEndWithTheirRoute(t *testing.T) {
 		t.Error("a route and an upstream that are gone still have metrics")
 	}
 }
+
+func TestMetricsCanBeReadWhenTwoRegionsHaveTheSameAddress(t *testing.T) {
+	up := startRecorder(t, nil)
+	spec, url := toUpstream(up.addr), "http://"+up.addr
+	spec.Upstreams[0].Endpoints = []routetable.Endpoint{{URL: url, Region: "east"}, {URL: url, Region: "west"}}
+	if g := startGateway(t, dataplane.Config{}, spec); !g.labelled(t, "endpoint", url) {
+		t.Errorf("no metric has the endpoint %s", url)
+	}
+}

@@ -63,14 +63,19 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(of, prometheus.GaugeValue, value, labels...)
 	}
 	type key struct{ upstream, region, state string }
-	counts := map[key]int{}
+	type circuit struct{ upstream, endpoint string } // several regions may have the same URL
+	counts, circuits := map[key]int{}, map[circuit]float64{}
 	for _, e := range c.server.Upstreams() {
 		counts[key{e.Upstream, e.Region, e.State}]++
 		value := 0.0
 		if e.State == failover.Open.String() {
 			value = 1
 		}
-		gauge(open, value, e.Upstream, e.Endpoint)
+		at := circuit{e.Upstream, e.Endpoint}
+		circuits[at] = max(circuits[at], value)
+	}
+	for at, value := range circuits {
+		gauge(open, value, at.upstream, at.endpoint)
 	}
 	for k, n := range counts {
 		gauge(endpoints, float64(n), k.upstream, k.region, k.state)
