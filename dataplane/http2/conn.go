@@ -251,8 +251,6 @@ func (c *Conn) takesData() bool {
 
 const clientPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-var errPreface = connError{ProtocolError, "preface"}
-
 // preface exchanges the connection prefaces.
 func (c *Conn) preface() error {
 	c.interval = c.cfg.Silence
@@ -266,19 +264,20 @@ func (c *Conn) preface() error {
 	c.out.buf = appendSettings(c.out.buf, setting{settingStreams, uint32(c.cfg.Streams)}, setting{settingHeadLimit, uint32(c.cfg.HeadLimit)})
 	c.out.buf = appendWindowUpdate(c.out.buf, 0, connWindow-defaultWindow)
 	c.mu.Unlock()
-	for len(c.in.buffered()) < len(clientPreface) {
-		if b := c.in.buffered(); string(b) != clientPreface[:len(b)] {
-			return errPreface
+	for {
+		b := c.in.buffered()
+		n := min(len(b), len(clientPreface))
+		if string(b[:n]) != clientPreface[:n] {
+			return connError{ProtocolError, "preface"}
+		}
+		if n == len(clientPreface) {
+			c.in.r += n
+			return nil
 		}
 		if err := c.waitForInput(); err != nil {
 			return err
 		}
 	}
-	if string(c.in.buffered()[:len(clientPreface)]) != clientPreface {
-		return errPreface
-	}
-	c.in.r += len(clientPreface)
-	return nil
 }
 
 // checkFirstBytes lets Config.Check inspect the endpoint's first bytes.
@@ -470,9 +469,7 @@ func (c *Conn) handlePing(f frame, p []byte) {
 		c.wasUsed = true
 		c.out.buf = appendPing(c.out.buf, true, p)
 	case c.goAwaySent: // everything that the client sent before it got the first GOAWAY has arrived
-		if c.sendLastGoAway(); len(c.streams) == 0 { // and it has read everything
-			c.closeSoon()
-		}
+		c.sendLastGoAway() // closes if there is no stream: it has read everything
 	default:
 		c.pingSent = false
 	}

@@ -20,9 +20,8 @@ type Head struct {
 
 // headDecoder decodes header blocks.
 type headDecoder struct {
-	hpack     *hpack.Decoder
-	limit     int // bytes of a head
-	maxFields int
+	hpack *hpack.Decoder
+	limit int // bytes of a head
 
 	head         Head // of the current block; its Fields are reused for the next one
 	size         int
@@ -42,7 +41,7 @@ const (
 )
 
 func newHeadDecoder(limit int) *headDecoder {
-	d := &headDecoder{limit: limit, maxFields: message.MaxFields}
+	d := &headDecoder{limit: limit}
 	d.hpack = hpack.NewDecoder(4096, d.add)
 	return d
 }
@@ -95,7 +94,7 @@ func (d *headDecoder) add(f hpack.HeaderField) {
 			return
 		}
 	}
-	if len(d.head.Fields) > d.maxFields { // one more than allowed shows that there were too many
+	if len(d.head.Fields) > message.MaxFields { // one more than allowed shows that there were too many
 		return
 	}
 	d.head.Fields = append(d.head.Fields, message.Field{Name: name, Value: value, ID: id})
@@ -147,14 +146,14 @@ func (d *headDecoder) addPseudo(name, value string) {
 }
 
 // checkRequest returns why the head of a request is malformed; empty if it is valid.
-func (d *headDecoder) checkRequest(extended bool) string {
+func (d *headDecoder) checkRequest() string {
 	const all = seenMethod | seenScheme | seenPath
 	switch {
 	case d.malformed != "":
 		return d.malformed
-	case d.pseudoFields&seenStatus != 0, d.pseudoFields&seenMethod == 0, d.pseudoFields&seenProtocol != 0 && !extended:
+	case d.pseudoFields&seenStatus != 0, d.pseudoFields&seenMethod == 0, d.pseudoFields&seenProtocol != 0:
 		return "pseudo-header"
-	case string(d.head.Method) == "CONNECT" && d.pseudoFields&seenProtocol == 0:
+	case string(d.head.Method) == "CONNECT":
 		if d.pseudoFields != seenMethod|seenAuthority {
 			return "pseudo-header"
 		}

@@ -172,12 +172,9 @@ func (c *Conn) handleReset(stream uint32, code Code) error {
 func (c *Conn) resetStream(stream uint32, code Code) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.streams[stream]
-	if s == nil {
-		c.out.buf = appendReset(c.out.buf, stream, code)
-		return
+	c.out.buf = appendReset(c.out.buf, stream, code)
+	if s := c.streams[stream]; s != nil {
+		s.fail(&ResetError{Code: code})
+		c.removeStream(s)
 	}
-	c.out.buf = appendReset(c.out.buf, s.id, code)
-	s.fail(&ResetError{Code: code})
-	c.removeStream(s)
 }

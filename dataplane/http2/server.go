@@ -31,7 +31,7 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 	}
 	c.skipsIDs = c.skipsIDs || f.stream > c.lastStream+2
 	c.lastStream, c.wasUsed = f.stream, true
-	if why := c.decoder.checkRequest(false); why != "" {
+	if why := c.decoder.checkRequest(); why != "" {
 		return streamError{ProtocolError, why}
 	}
 	// Reset streams count until their handler returns. A client may cancel as many as it may open.

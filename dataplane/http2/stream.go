@@ -282,15 +282,7 @@ func (s *Stream) Waiting() (n int, all bool) {
 }
 
 // AwaitBody waits until some of the body has arrived or has ended, up to the given time.
-func (s *Stream) AwaitBody(most time.Duration) {
-	s.conn.mu.Lock()
-	defer s.conn.mu.Unlock()
-	for by := time.Now().Add(most); s.body.size == 0 && !s.peerDone && s.err == nil; {
-		if !s.conn.wait(&s.reader, by) {
-			return
-		}
-	}
-}
+func (s *Stream) AwaitBody(most time.Duration) { s.AwaitEnd(0, most) }
 
 // AwaitEnd waits until the body has ended or is larger than size, up to the given time.
 func (s *Stream) AwaitEnd(size int, most time.Duration) {
