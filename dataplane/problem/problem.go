@@ -3,6 +3,7 @@
 package problem
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 
@@ -37,41 +38,29 @@ const (
 
 // String returns the code as users see it; empty for NoError.
 func (c Code) String() string {
-	switch c {
-	case NoRoute:
-		return "no_route"
-	case BadRequest:
-		return "bad_request"
-	case TooLarge:
-		return "too_large"
-	case Denied:
-		return "denied"
-	case Unauthenticated:
-		return "unauthenticated"
-	case QuotaExceeded:
-		return "quota_exceeded"
-	case ConcurrencyExceeded:
-		return "concurrency_exceeded"
-	case Overloaded:
-		return "overloaded"
-	case NoHealthyUpstream:
-		return "no_healthy_upstream"
-	case CircuitOpen:
-		return "circuit_open"
-	case PendingFull:
-		return "pending_full"
-	case ConnectFailure:
-		return "connect_failure"
-	case UpstreamTimeout:
-		return "upstream_timeout"
-	case UpstreamReset:
-		return "upstream_reset"
-	case ForwardLoop:
-		return "forward_loop"
-	case RedirectLoop:
-		return "redirect_loop"
+	if int(c) < len(names) {
+		return names[c]
 	}
 	return ""
+}
+
+var names = [...]string{ //nolint:gochecknoglobals // a table, never written
+	NoRoute:             "no_route",
+	BadRequest:          "bad_request",
+	TooLarge:            "too_large",
+	Denied:              "denied",
+	Unauthenticated:     "unauthenticated",
+	QuotaExceeded:       "quota_exceeded",
+	ConcurrencyExceeded: "concurrency_exceeded",
+	Overloaded:          "overloaded",
+	NoHealthyUpstream:   "no_healthy_upstream",
+	CircuitOpen:         "circuit_open",
+	PendingFull:         "pending_full",
+	ConnectFailure:      "connect_failure",
+	UpstreamTimeout:     "upstream_timeout",
+	UpstreamReset:       "upstream_reset",
+	ForwardLoop:         "forward_loop",
+	RedirectLoop:        "redirect_loop",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -144,10 +133,7 @@ type AuthResponse struct {
 
 // StatusCode returns the HTTP status of the response.
 func (r Error) StatusCode() int {
-	if r.Status != 0 {
-		return r.Status
-	}
-	return r.Code.Status()
+	return cmp.Or(r.Status, r.Code.Status())
 }
 
 // GRPCStatus returns the gRPC status of the response.
