@@ -228,12 +228,10 @@ func (an *Authentication) checkPassword(x *exchange.Exchange, users *auth.Users)
 // acquirePasswordCheck waits up to passwordCheckWait for a free slot, and reports whether it got
 // one.
 func (an *Authentication) acquirePasswordCheck() bool {
-	timer := time.NewTimer(passwordCheckWait)
-	defer timer.Stop()
 	select {
 	case an.PasswordChecks <- struct{}{}:
 		return true
-	case <-timer.C:
+	case <-time.After(passwordCheckWait):
 		return false
 	}
 }

@@ -55,10 +55,8 @@ func (lc *Load) Tarpit(x *exchange.Exchange) {
 	defer lc.waiting.Add(-1)
 	x.Disconnect.Start(lc.Pauses.Now())
 	defer x.Disconnect.Stop()
-	timer := time.NewTimer(time.Duration(shed[x.Priority] * float64(tarpitTime)))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(time.Duration(shed[x.Priority] * float64(tarpitTime))):
 	case <-x.Disconnect.Done:
 	}
 }

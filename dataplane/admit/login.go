@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 )
@@ -34,11 +35,7 @@ func loginRedirect(x *exchange.Exchange, loginURL string, said *problem.AuthResp
 func askedURL(x *exchange.Exchange, whole bool) []byte {
 	var b []byte
 	if whole {
-		scheme := "http://"
-		if x.HTTPS {
-			scheme = "https://"
-		}
-		b = append([]byte(scheme), x.PublicAuthority(x.Authority)...)
+		b = append([]byte(headers.SchemeOf(x.HTTPS)+"://"), x.PublicAuthority(x.Authority)...)
 	}
 	return append(append(b, x.Proxied.Prefix...), x.UpstreamPath...)
 }

@@ -48,23 +48,14 @@ func NotModified(c *routetable.Compress, asked, fields []message.Field) (varies,
 	if media != nil {
 		return true, ChooseEncoding(asked, c.Encodings) != "" && !ForbidsTransform(asked)
 	}
-	tag := valueOf(fields, "etag")
-	for held := range message.ListMembers(valueOf(asked, "if-none-match")) {
+	tag, _ := message.Named(fields, "etag")
+	tags, _ := message.Named(asked, "if-none-match")
+	for held := range message.ListMembers(tags) {
 		if weak, ok := bytes.CutPrefix(held, []byte("W/")); ok && bytes.Equal(weak, tag) {
 			return true, true
 		}
 	}
 	return true, false
-}
-
-// valueOf returns the value of the first field called name; nil if there is none.
-func valueOf(fields []message.Field, name string) []byte {
-	for i := range fields {
-		if message.EqualFold(fields[i].Name, name) {
-			return fields[i].Value
-		}
-	}
-	return nil
 }
 
 // matchesType reports whether media matches one of types, each a media type such as text/html,

@@ -35,9 +35,9 @@ func NewHosts(lookup Lookup, log zerolog.Logger, spawn func(func()), changed fun
 		case now.gone && changed:
 			log.Warn().Str("name", name).Err(now.err).Msg("name does not exist any more")
 		case now.err != nil && before == nil:
-			log.Warn().Str("name", name).Stringers("addresses", stringers(now.found)).Err(now.err).Msg("addresses not found; the last ones stay")
+			log.Warn().Str("name", name).Stringers("addresses", zerolog.AsStringers(now.found)).Err(now.err).Msg("addresses not found; the last ones stay")
 		case now.err == nil && (changed || before != nil):
-			log.Info().Str("name", name).Stringers("addresses", stringers(now.found)).Msg("addresses found")
+			log.Info().Str("name", name).Stringers("addresses", zerolog.AsStringers(now.found)).Msg("addresses found")
 		}
 	}
 	return h
@@ -80,12 +80,4 @@ func resolve(ctx context.Context, lookup Lookup, host string) ([]netip.Addr, err
 		addresses[i] = ip.Unmap()
 	}
 	return addresses, nil
-}
-
-func stringers(addresses []netip.Addr) []fmt.Stringer {
-	all := make([]fmt.Stringer, len(addresses))
-	for i, ip := range addresses {
-		all[i] = ip
-	}
-	return all
 }

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -52,11 +53,7 @@ func (n *names[T]) set(wanted map[string]bool) {
 			pending = append(pending, n.start(name))
 		}
 	}
-	for name := range n.known {
-		if !wanted[name] {
-			delete(n.known, name)
-		}
-	}
+	maps.DeleteFunc(n.known, func(name string, _ *result[T]) bool { return !wanted[name] })
 	n.mu.Unlock()
 	timeout := time.After(firstWait)
 	for _, done := range pending {

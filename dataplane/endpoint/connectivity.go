@@ -133,13 +133,20 @@ func (e *Endpoint) Reconnect(now time.Time) {
 		return
 	}
 	e.node.Spawn(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), maxRetry)
-		defer cancel()
-		if c, err := e.Pool.Dial(ctx); err == nil {
-			_ = c.Close()
-		}
+		e.acceptsConn(maxRetry)
 		e.health.retried(time.Now())
 	})
+}
+
+// acceptsConn reports whether a connection can be opened in time, and closes it.
+func (e *Endpoint) acceptsConn(timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	c, err := e.Pool.Dial(ctx)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err == nil
 }
 
 // retryDue reports whether to connect again now. If so, retried must follow.

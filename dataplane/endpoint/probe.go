@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,10 +102,7 @@ func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) 
 	if resp.StatusCode != http.StatusOK {
 		return resp.StatusCode, nil
 	}
-	code := resp.Trailer.Get("Grpc-Status")
-	if code == "" {
-		code = resp.Header.Get("Grpc-Status") // a response without a body has it here
-	}
+	code := cmp.Or(resp.Trailer.Get("Grpc-Status"), resp.Header.Get("Grpc-Status")) // a response without a body has it in the header
 	if code != "0" {
 		return 0, fmt.Errorf("health check returned grpc-status %q", code)
 	}

@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"context"
 	"net/http"
 	"time"
 
@@ -28,12 +27,5 @@ func (e *Endpoint) isStarted(spec *routetable.HealthCheck) bool {
 		status, err := e.probe(spec, time.Duration(spec.Timeout))
 		return err == nil && spec.IsGood(status) && (spec.GRPC == nil || status == http.StatusOK)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	c, err := e.Pool.Dial(ctx)
-	if err != nil {
-		return false
-	}
-	_ = c.Close()
-	return true
+	return e.acceptsConn(time.Second)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/dial"
@@ -185,20 +186,17 @@ func (all Siblings) otherReached(i int) error {
 // address. The reason also lists the others that are out of use.
 func (all Siblings) Summary(now time.Time) failover.State {
 	best := failover.State{Status: failover.Open + 1}
-	reasons := ""
+	var reasons []string
 	for _, e := range all {
 		state := e.Status(now)
 		if state.Status < best.Status {
 			best = state
 		}
 		if state.Status != failover.Closed && (!e.health.connectivity.neverReached() || !e.State.OnlyUnreachable()) {
-			if reasons != "" {
-				reasons += "; "
-			}
-			reasons += e.IP.String() + ": " + state.Reason
+			reasons = append(reasons, e.IP.String()+": "+state.Reason)
 		}
 	}
-	best.Reason = reasons
+	best.Reason = strings.Join(reasons, "; ")
 	return best
 }
 

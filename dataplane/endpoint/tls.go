@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -24,12 +25,9 @@ func TLSConfigWith(spec routetable.UpstreamTLS, host string, protocol routetable
 	readPEM := func(path string) ([]byte, error) { return secrets.Read(path, maxPEM) }
 	cfg := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
-		ServerName:         host,
+		ServerName:         cmp.Or(spec.ServerName, host),
 		NextProtos:         ALPN(protocol),
 		ClientSessionCache: tls.NewLRUClientSessionCache(0),
-	}
-	if spec.ServerName != "" {
-		cfg.ServerName = spec.ServerName
 	}
 	if spec.CA != "" {
 		var err error

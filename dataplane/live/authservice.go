@@ -3,6 +3,7 @@ package live
 import (
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
@@ -45,10 +46,8 @@ func (a *AuthService) closeStaleConns() {
 // validator has accepted the URL.
 func (b *AuthBuilder) service(address string, p *Table) *AuthService {
 	a := p.authServices[address]
-	if a == nil {
-		if old := b.Table.Load(); old != nil {
-			a = old.authServices[address]
-		}
+	if old := b.Table.Load(); a == nil && old != nil {
+		a = old.authServices[address]
 	}
 	if a == nil {
 		a = b.newService(address)
@@ -99,10 +98,8 @@ func (p *Table) RetireAuthServices(to *Table) {
 }
 
 // allAuthServices returns the auth services of the table and of the one on trial.
-func (p *Table) allAuthServices() (all []*AuthService) {
-	for _, a := range p.authServices {
-		all = append(all, a)
-	}
+func (p *Table) allAuthServices() []*AuthService {
+	all := slices.Collect(maps.Values(p.authServices))
 	if p.Trial != nil {
 		for _, a := range p.Trial.Live.authServices {
 			if !slices.Contains(all, a) {

@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -156,12 +157,9 @@ func (u *Upstream) allGateways() (endpoints []*endpoint.Endpoint, balancers []*f
 	u.Shared.regionMu.Lock()
 	defer u.Shared.regionMu.Unlock()
 	for _, g := range u.Shared.gateways {
-		if len(g.endpointOf) == 0 {
-			continue
-		}
-		balancers, endpoints = append(balancers, g.balancer), slices.Grow(endpoints, len(g.endpointOf))
-		for _, e := range g.endpointOf {
-			endpoints = append(endpoints, e)
+		if len(g.endpointOf) > 0 {
+			balancers = append(balancers, g.balancer)
+			endpoints = slices.AppendSeq(slices.Grow(endpoints, len(g.endpointOf)), maps.Values(g.endpointOf))
 		}
 	}
 	return endpoints, balancers

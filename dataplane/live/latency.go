@@ -1,6 +1,7 @@
 package live
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/meshgw/meshgw/failover"
@@ -30,9 +31,5 @@ func (l *routeLatencies) of(route string) *failover.TypicalLatency {
 func (l *routeLatencies) prune(exists func(route string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for route := range l.byRoute {
-		if !exists(route) {
-			delete(l.byRoute, route)
-		}
-	}
+	maps.DeleteFunc(l.byRoute, func(route string, _ *failover.TypicalLatency) bool { return !exists(route) })
 }

@@ -74,8 +74,7 @@ func (h *histograms) Describe(to chan<- *prometheus.Desc) { to <- h.desc }
 
 // Collect implements prometheus.Collector.
 func (h *histograms) Collect(to chan<- prometheus.Metric) {
-	h.all.Range(func(value, one any) bool {
+	for value, one := range h.all.Range {
 		to <- one.(*Histogram).metric(h.desc, value.(string))
-		return true
-	})
+	}
 }

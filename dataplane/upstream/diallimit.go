@@ -52,9 +52,7 @@ type dialGrant struct {
 // connection, if any, has become idle meanwhile, and the endpoint may have closed it.
 func (p *Pool) AcquireDial(ctx context.Context, left <-chan struct{}) (*Conn, error) {
 	p.mu.Lock()
-	if n := len(p.idle); n > 0 {
-		c := p.idle[n-1]
-		p.idle = p.idle[:n-1]
+	if c := p.popIdle(); c != nil {
 		p.mu.Unlock()
 		return c, nil
 	}

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -13,13 +14,7 @@ import (
 // RoundTrip performs the reserved exchange for callers that use net/http: health checks
 // and mirrored requests. The caller must close the response body.
 func (c *HTTP2Conn) RoundTrip(req *http.Request) (*http.Response, error) {
-	host, path := req.Host, req.URL.Opaque
-	if host == "" {
-		host = req.URL.Host
-	}
-	if path == "" {
-		path = req.URL.RequestURI()
-	}
+	host, path := cmp.Or(req.Host, req.URL.Host), cmp.Or(req.URL.Opaque, req.URL.RequestURI())
 	block := http2.AppendRequest(nil, req.Method, req.URL.Scheme, []byte(host), []byte(path), "")
 	for name, values := range req.Header {
 		for _, value := range values {
@@ -40,16 +35,13 @@ func (c *HTTP2Conn) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		stop()
 		s.Close(http2.Cancel)
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), err)
 	}
-	resp.Body.(*roundTripBody).stop = stop // set by readResponse
+	resp.Body = &roundTripBody{stream: s, resp: resp, stop: stop}
 	return resp, nil
 }
 
-// readResponse sends the body of req and returns the final response.
+// readResponse sends the body of req and returns the final response, without its Body.
 func readResponse(s *http2.Stream, req *http.Request) (*http.Response, error) {
 	if req.Body != nil {
 		if _, err := io.Copy(s, req.Body); err != nil {
@@ -64,12 +56,9 @@ func readResponse(s *http2.Stream, req *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		if h.Status < 200 {
-			continue
+		if h.Status >= 200 {
+			return &http.Response{StatusCode: h.Status, Proto: "HTTP/2.0", ProtoMajor: 2, Header: headerOf(h.Fields), Trailer: http.Header{}, Request: req}, nil
 		}
-		resp := &http.Response{StatusCode: h.Status, Proto: "HTTP/2.0", ProtoMajor: 2, Header: headerOf(h.Fields), Trailer: http.Header{}, Request: req}
-		resp.Body = &roundTripBody{stream: s, resp: resp}
-		return resp, nil
 	}
 	return nil, message.ErrResponse
 }

@@ -30,7 +30,7 @@ func AppendObject(dst []byte, all []Response) []byte {
 			dst = append(dst, ',')
 		}
 		r := &all[i]
-		dst = append(appendText(dst, r.Name), `:{"status":`...)
+		dst = append(appendJSON(dst, r.Name), `:{"status":`...)
 		dst = appendJSON(dst, r.Status)
 		dst = append(r.appendBody(append(dst, `,"body":`...)), '}')
 	}
@@ -44,10 +44,8 @@ func (r *Response) appendBody(dst []byte) []byte {
 	case bytes.Contains(bytes.ToLower(r.ContentType), []byte("json")) && json.Valid(r.Body):
 		return append(dst, bytes.TrimSpace(r.Body)...)
 	}
-	return appendText(dst, string(r.Body))
+	return appendJSON(dst, string(r.Body))
 }
-
-func appendText(dst []byte, text string) []byte { return appendJSON(dst, text) }
 
 // appendJSON appends a value that can always be encoded.
 func appendJSON(dst []byte, value any) []byte {

@@ -31,14 +31,7 @@ type pattern[L any] struct {
 
 // Add adds the limit for descriptors of a domain. An entry is KEY=VALUE, where * stands for any text, or KEY.
 func (t *Tree[L]) Add(domain string, entries []string, limit *L) {
-	if t.domains == nil {
-		t.domains = map[string]*level[L]{}
-	}
-	at := t.domains[domain]
-	if at == nil {
-		at = &level[L]{}
-		t.domains[domain] = at
-	}
+	at := levelAt(&t.domains, domain)
 	for _, e := range entries {
 		at = at.add(e)
 	}
@@ -49,22 +42,9 @@ func (v *level[L]) add(entry string) *level[L] {
 	key, value, hasValue := strings.Cut(entry, "=")
 	switch {
 	case !hasValue:
-		if v.keys == nil {
-			v.keys = map[string]*level[L]{}
-		}
-		if v.keys[key] == nil {
-			v.keys[key] = &level[L]{}
-		}
-		return v.keys[key]
+		return levelAt(&v.keys, key)
 	case !strings.Contains(value, "*"):
-		if v.values == nil {
-			v.values = map[keyValue]*level[L]{}
-		}
-		k := keyValue{key, value}
-		if v.values[k] == nil {
-			v.values[k] = &level[L]{}
-		}
-		return v.values[k]
+		return levelAt(&v.values, keyValue{key, value})
 	}
 	parts := strings.Split(value, "*")
 	for i := range v.patterns {
@@ -76,6 +56,17 @@ func (v *level[L]) add(entry string) *level[L] {
 	v.patterns = append(v.patterns, pattern[L]{key, parts, next})
 	slices.SortStableFunc(v.patterns, func(a, b pattern[L]) int { return cmp.Compare(b.length(), a.length()) })
 	return next
+}
+
+// levelAt returns the level for a key. It makes the level, and the map, if there is none yet.
+func levelAt[K comparable, L any](levels *map[K]*level[L], key K) *level[L] {
+	if *levels == nil {
+		*levels = map[K]*level[L]{}
+	}
+	if (*levels)[key] == nil {
+		(*levels)[key] = &level[L]{}
+	}
+	return (*levels)[key]
 }
 
 // Find returns the limit for a descriptor, or nil. It appends to subject what the limit counts by: the values that are
@@ -126,11 +117,10 @@ func (p *pattern[L]) fits(value string) bool {
 	}
 	rest := value[len(first) : len(value)-len(last)]
 	for _, part := range p.parts[1 : len(p.parts)-1] {
-		i := strings.Index(rest, part)
-		if i < 0 {
+		var found bool
+		if _, rest, found = strings.Cut(rest, part); !found {
 			return false
 		}
-		rest = rest[i+len(part):]
 	}
 	return true
 }
