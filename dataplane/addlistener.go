@@ -8,26 +8,34 @@ import (
 
 // AddListener serves the clients of ln besides those of Serve, from when that runs until it ends or
 // RemoveListener is called. An error of ln is logged, and ends only this listener.
-func (s *Server) AddListener(ln *Listener) { s.added.add(s, ln) }
-
-// RemoveListener closes ln, and its connections once their requests have ended, after Config.DrainFinish in
-// any case. It does not wait for that.
-func (s *Server) RemoveListener(ln *Listener) { s.added.remove(s, ln) }
-
-// addedListeners are the listeners that come and go while a Server runs.
-type addedListeners struct {
-	mu      sync.Mutex
-	open    []*Listener
-	serving bool // Serve runs, and is not about to end
-}
-
-func (a *addedListeners) add(s *Server, ln *Listener) {
+func (s *Server) AddListener(ln *Listener) {
+	a := &s.added
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.open = append(a.open, ln)
 	if a.serving {
 		s.spawn(func() { s.acceptAdded(ln) })
 	}
+}
+
+// RemoveListener closes ln, and its connections once their requests have ended, after Config.DrainFinish in
+// any case. It does not wait for that.
+func (s *Server) RemoveListener(ln *Listener) {
+	a := &s.added
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.open = slices.DeleteFunc(a.open, func(o *Listener) bool { return o == ln })
+	_ = ln.Close()
+	if a.serving {
+		s.spawn(func() { s.clients.finishOf(ln, time.Now().Add(s.settings.Load().DrainFinish)) })
+	}
+}
+
+// addedListeners are the listeners that come and go while a Server runs.
+type addedListeners struct {
+	mu      sync.Mutex
+	open    []*Listener
+	serving bool // Serve runs, and is not about to end
 }
 
 // start serves the listeners that were added before.
@@ -49,16 +57,6 @@ func (a *addedListeners) stop() (open []Listener) {
 		open = append(open, *ln)
 	}
 	return open
-}
-
-func (a *addedListeners) remove(s *Server, ln *Listener) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.open = slices.DeleteFunc(a.open, func(o *Listener) bool { return o == ln })
-	_ = ln.Close()
-	if a.serving {
-		s.spawn(func() { s.clients.finishOf(ln, time.Now().Add(s.settings.Load().DrainFinish)) })
-	}
 }
 
 func (s *Server) acceptAdded(ln *Listener) {

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -74,11 +75,7 @@ func (c *clientConns) closeExpired(now time.Time) {
 func (c *clientConns) all() []*clientConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := make([]*clientConn, 0, len(c.open))
-	for conn := range c.open {
-		all = append(all, conn)
-	}
-	return all
+	return slices.AppendSeq(make([]*clientConn, 0, len(c.open)), maps.Keys(c.open))
 }
 
 // clientConns are the open connections of clients.

@@ -169,9 +169,7 @@ func (c *clientConn) slowSince(now time.Time) int64 {
 	switch {
 	case state == connClosed:
 		return 0
-	case since == 0 && state == connActive:
-		return c.progress.stalledSince(socket.Unwrap(c.Conn), now)
-	case state == connLingering && c.isReceiving():
+	case since == 0 && state == connActive, state == connLingering && c.isReceiving():
 		return c.progress.stalledSince(socket.Unwrap(c.Conn), now)
 	case since != 0 && socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))): // this node has not read it yet
 		return 0

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/internal/gather"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
@@ -19,35 +20,17 @@ import (
 // maxPart is the largest body of a part in bytes. All parts are held in memory.
 const maxPart = 1 << 20
 
-// answerGathered answers with the responses to several paths of the same host. They are requests of this node to itself,
-// so that the routes of these paths decide on everything else.
-func (s *Server) answerGathered(x *exchange.Exchange) {
-	var body []byte
-	answered := s.limits.Check(x) && mayGather(x)
-	if answered {
-		body, answered = s.gather(x)
-	}
-	x.BeginResponse(&s.responsePool)
-	if answered {
-		s.responder.SendLocal(x, 200, message.Append(nil, "content-type", []byte("application/json")), body)
-		return
-	}
-	s.sendError(x)
-}
-
-func mayGather(x *exchange.Exchange) bool {
+// gather returns a body with the responses to several paths of the same host. They are requests of this node to itself,
+// so that the routes of these paths decide on everything else. It returns false if it has rejected the request, as when a
+// required part has failed.
+func (s *Server) gather(x *exchange.Exchange) (body []byte, ok bool) {
 	if _, isPart := x.Downstream.(*part); isPart {
-		return x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
+		return nil, x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
 	}
 	if string(x.Method) != "GET" && !x.IsHead() {
 		allowed := message.Append(nil, "allow", []byte("GET, HEAD"))
-		return x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
+		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
 	}
-	return true
-}
-
-// gather returns the body of the response, or false and an error if a required part has failed.
-func (s *Server) gather(x *exchange.Exchange) (body []byte, ok bool) {
 	parts := make([]part, len(x.Rule.Gather))
 	done := make(chan struct{})
 	var all sync.WaitGroup
@@ -148,12 +131,8 @@ func isOfBody(f *message.Field) bool {
 
 // attempt returns what the record of the client's request says about the part.
 func (p *part) attempt(x *exchange.Exchange) telemetry.Attempt {
-	scheme := "http://"
-	if x.HTTPS {
-		scheme = "https://"
-	}
 	return telemetry.Attempt{
-		Endpoint: scheme + string(x.Authority) + string(p.x.Path), Region: p.server.cfg.Region, Outcome: failover.OK.String(), Status: p.response.Status,
+		Endpoint: headers.SchemeOf(x.HTTPS) + "://" + string(x.Authority) + string(p.x.Path), Region: p.server.cfg.Region, Outcome: failover.OK.String(), Status: p.response.Status,
 		After: p.x.Start.Sub(x.Start), Took: time.Since(p.x.Start), SpanID: p.span,
 	}
 }

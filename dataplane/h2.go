@@ -16,16 +16,12 @@ const (
 	h2WriteTimeout = 10 * time.Second // for the client to accept some bytes
 )
 
-// h2ServerConfig returns what all HTTP/2 connections of clients have in common.
-func h2ServerConfig() *http2.Config {
-	return &http2.Config{Reply: h2PingTimeout, Progress: h2WriteTimeout, Streams: h2MaxStreams}
-}
-
 // h2Config returns the settings for the connection, if it speaks HTTP/2.
 func (c *clientConn) h2Config() *http2.Config {
-	cfg := *c.server.h2Config
-	cfg.HeadLimit, cfg.Silence, cfg.Idle = c.server.cfg.MaxHeader, min(h2PingAfter, c.idleTimeout), c.idleTimeout
-	return &cfg
+	return &http2.Config{
+		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams,
+		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout, Progress: h2WriteTimeout,
+	}
 }
 
 // downstreamH2 is the Downstream of one HTTP/2 request.

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"maps"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -97,20 +98,11 @@ func (c *cooldown) add(addr netip.Addr, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.next) >= maxCooldowns {
-		c.prune(now)
+		maps.DeleteFunc(c.next, func(_ netip.Addr, next time.Time) bool { return next.Before(now) }) // their cooldown is over
 	}
 	from, next := exchange.ClientNetwork(addr), now.Add(cooldownInterval)
 	if len(c.next) < maxCooldowns && next.After(c.next[from]) {
 		c.next[from] = next
-	}
-}
-
-// prune removes addresses whose cooldown is over. c.mu is held.
-func (c *cooldown) prune(now time.Time) {
-	for addr, next := range c.next {
-		if next.Before(now) {
-			delete(c.next, addr)
-		}
 	}
 }
 
@@ -119,11 +111,9 @@ func (c *cooldown) wait(addr netip.Addr, now time.Time) (time.Duration, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	from := exchange.ClientNetwork(addr)
-	next, ok := c.next[from]
+	next := c.next[from]
 	switch {
-	case !ok:
-		return 0, true
-	case next.Before(now):
+	case next.Before(now): // also if there is none
 		delete(c.next, from)
 		return 0, true
 	case next.Sub(now) > maxCooldown:

@@ -16,9 +16,9 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/forward"
 	"github.com/meshgw/meshgw/dataplane/headers"
-	"github.com/meshgw/meshgw/dataplane/http2"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/match"
+	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/respond"
@@ -55,7 +55,6 @@ type Server struct {
 	responsePool    sync.Pool // *ResponseScratch
 	h1Pool          sync.Pool // *h1
 	h2Pool          sync.Pool // *h2
-	h2Config        *http2.Config
 	draining        atomic.Bool
 	finishBy        atomic.Int64 // when the last requests have to end, as a moment; 0 = the node is not stopping
 	publishMu       sync.Mutex
@@ -88,7 +87,6 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.responsePool.New = func() any { return new(exchange.ResponseScratch) }
 	s.h1Pool.New = func() any { return newDownstreamH1(s) }
 	s.h2Pool.New = func() any { return newDownstreamH2(s) }
-	s.h2Config = h2ServerConfig()
 	s.evictor = &evictor{
 		clients: &s.clients, sweepUpstreams: func(now time.Time) { s.table.Load().Sweep(now) },
 		metrics: s.metrics, log: log, spawn: s.spawn, dialTurn: make(chan struct{}, 1),
@@ -172,28 +170,26 @@ func (s *Server) handle(x *exchange.Exchange) {
 	s.sendError(x)
 }
 
-// answerByNode answers a request of which the route needs no upstream.
+// answerByNode answers a request of which the route needs no upstream: a call of Envoy's rate limit service, or one
+// for a gathered response.
 func (s *Server) answerByNode(x *exchange.Exchange) {
-	if x.Rule.RateLimits {
-		s.answerRateLimits(x)
-		return
-	}
-	s.answerGathered(x)
-}
-
-// answerRateLimits answers Envoy's rate limit service.
-func (s *Server) answerRateLimits(x *exchange.Exchange) {
-	var response []byte
+	var body []byte
 	answered := s.limits.Check(x)
-	if answered {
-		response, answered = s.limits.AnswerRateLimits(x)
+	switch {
+	case answered && x.Rule.RateLimits:
+		body, answered = s.limits.AnswerRateLimits(x)
+	case answered:
+		body, answered = s.gather(x)
 	}
 	x.BeginResponse(&s.responsePool)
-	if answered {
-		s.responder.SendGRPC(x, response)
-		return
+	switch {
+	case !answered:
+		s.sendError(x)
+	case x.Rule.RateLimits:
+		s.responder.SendGRPC(x, body)
+	default:
+		s.responder.SendLocal(x, 200, message.Append(nil, "content-type", []byte("application/json")), body)
 	}
-	s.sendError(x)
 }
 
 // matchAndAdmit identifies the client, matches the route and checks whether the request is allowed.

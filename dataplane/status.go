@@ -151,7 +151,14 @@ func (s *Server) Unanswered() []UnansweredStatus {
 	now := time.Now()
 	var all []UnansweredStatus
 	for _, u := range s.table.Load().Upstreams {
-		all = append(all, unanswered(u, now)...)
+		for _, e := range u.Endpoints {
+			if abandoned, conclusive := e.State.Abandonments(now); conclusive {
+				all = append(all, UnansweredStatus{
+					Upstream: u.Name, Endpoint: e.Address.URL, Region: e.State.Region(),
+					Clients: abandoned.Count, Since: abandoned.Since, InUse: e.State.Usable(),
+				})
+			}
+		}
 	}
 	return all
 }
@@ -215,19 +222,6 @@ type UnansweredStatus struct {
 	Clients  int // requests that were abandoned
 	Since    time.Time
 	InUse    bool // it still gets requests, because nothing else can serve them
-}
-
-// unanswered returns the unresponsive endpoints of u.
-func unanswered(u *live.Upstream, now time.Time) (all []UnansweredStatus) {
-	for _, e := range u.Endpoints {
-		if abandoned, conclusive := e.State.Abandonments(now); conclusive {
-			all = append(all, UnansweredStatus{
-				Upstream: u.Name, Endpoint: e.Address.URL, Region: e.State.Region(),
-				Clients: abandoned.Count, Since: abandoned.Since, InUse: e.State.Usable(),
-			})
-		}
-	}
-	return all
 }
 
 // TenantLimit returns the name of a tenant's limit, as in LimitStatus and in responses.
