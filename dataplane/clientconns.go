@@ -112,7 +112,7 @@ func (c *clientConns) limit(all, perIP int) {
 func (c *clientConns) add(conn *clientConn, counted bool) (refused string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.open) >= c.max {
+	if len(c.open) >= c.max || c.draining { // an added listener may accept one more while it is closed
 		return "full"
 	}
 	if refused = c.countLocked(conn, counted); refused == "" {

@@ -3,6 +3,7 @@
 package tunnel
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -60,7 +61,7 @@ func (s *idleTimer) pump(dst, src net.Conn, first []byte) (int64, error) {
 			s.since.Store(int64(time.Since(s.begun)))
 			written, writeErr := writeWithTimeout(dst, buf[:n])
 			total += written
-			err = errors.Join(err, writeErr)
+			err = cmp.Or(writeErr, err) // the end of src must not hide it
 		}
 	}
 	if !errors.Is(err, io.EOF) {
