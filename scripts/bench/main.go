@@ -107,6 +107,9 @@ func (b *bench) prepare(meshgw, against, only string) error {
 			b.peers = append(b.peers, p)
 		}
 	}
+	if len(b.peers) == 0 {
+		return fmt.Errorf("-only %s: none of them is installed", only)
+	}
 	var err error
 	if b.self, err = os.Executable(); err != nil {
 		return err
