@@ -146,7 +146,7 @@ bench: build ## meshgw beside nginx, HAProxy and, where installed, Caddy and Tra
 profile: build ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
 	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
 	go -C scripts build -o ../bin/bench ./bench
-	bin/bench -only meshgw -measure profile -seconds 15
+	bin/bench -only meshgw -measure profile -seconds 40
 
 .PHONY: bench-go
 bench-go: ## the benchmarks that stand beside the code

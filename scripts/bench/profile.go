@@ -25,7 +25,8 @@ func (b *bench) profile() error {
 	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", node.setup.Admin, b.seconds*len(ways))
 	recorded := make(chan error, 1)
 	go func() {
-		recorded <- exec.CommandContext(b.ctx, "go", "tool", "pprof", "-proto", "-output", profileFile, url).Run()
+		const kernel = `linux\.Syscall6$` // beside its time the compiler would take most of our own functions for cold
+		recorded <- exec.CommandContext(b.ctx, "go", "tool", "pprof", "-proto", "-ignore", kernel, "-output", profileFile, url).Run()
 	}()
 	for _, way := range ways {
 		if _, err := b.load(node, way, "", b.seconds); err != nil {
