@@ -39,13 +39,14 @@ func run(ctx context.Context, args []string) error {
 // bench is one run: what to measure, of whom, where the tables go. It has many methods: one or more
 // for each measurement.
 type bench struct {
-	ctx     context.Context //nolint:containedctx // of the whole program
-	self    string
-	peers   []*peer
-	rounds  int
-	seconds int
-	dir     string
-	running []*process
+	ctx      context.Context //nolint:containedctx // of the whole program
+	self     string
+	peers    []*peer
+	rounds   int
+	seconds  int
+	together bool // all peers are loaded at the same time
+	dir      string
+	running  []*process
 
 	backends []*process // of those that run
 }
@@ -58,10 +59,11 @@ func measure(ctx context.Context, args []string) error {
 	what := f.String("measure", "page", "page = the table of docs/performance.md; or some of plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,reload,scale,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo")
 	rounds := f.Int("rounds", 3, "rounds of each measurement")
 	seconds := f.Int("seconds", 2, "length of a run")
+	together := f.Bool("together", false, "load all peers at the same time, on their one core: each has fewer requests/s, but a busy machine slows all alike")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	b := &bench{ctx: ctx, rounds: *rounds, seconds: *seconds}
+	b := &bench{ctx: ctx, rounds: *rounds, seconds: *seconds, together: *together}
 	if err := b.prepare(*meshgw, *against, *only); err != nil {
 		return err
 	}

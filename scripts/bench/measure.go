@@ -9,8 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // reference is whom ratios are to: nginx, or else the first.
@@ -41,6 +44,20 @@ func (b *bench) inTurn(subjects []*process, f func(i int) error) error {
 			if err := f((k + round) % len(subjects)); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// atOnce does f to all subjects at the same time, in every round.
+func (b *bench) atOnce(subjects []*process, f func(i int) error) error {
+	for range b.rounds {
+		var round errgroup.Group
+		for i := range subjects {
+			round.Go(func() error { return f(i) })
+		}
+		if err := round.Wait(); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -121,12 +138,18 @@ func (b *bench) loadRounds(subjects []*process, peers []*peer, way way) (samples
 			return nil, err
 		}
 	}
-	got := samples{}
-	return got, b.inTurn(subjects, func(i int) error {
+	got, rounds := samples{}, b.inTurn
+	if b.together {
+		rounds = b.atOnce
+	}
+	var mu sync.Mutex // guards got
+	return got, rounds(subjects, func(i int) error {
 		before := subjects[i].cpu()
 		done, err := b.load(subjects[i], way, peers[i].script, b.seconds)
 		used := subjects[i].cpu() - before
 		name := peers[i].name
+		mu.Lock()
+		defer mu.Unlock()
 		got.add(name, "rate", done.Rate)
 		got.add(name, "cpu", float64(used.Microseconds())/max(1, done.Requests))
 		got.add(name, "p99", done.P99)
