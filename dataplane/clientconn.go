@@ -38,7 +38,7 @@ type clientConn struct {
 	webSocket    atomic.Pointer[webSocket] // nil = the connection is no WebSocket
 	parkedAt     socket.Ticket
 
-	mu          sync.Mutex // guards the rest
+	mu          sync.Mutex // guards the rest against streams of HTTP/2; HTTP/1.1 has one goroutine
 	lastRequest []byte     // id of the last request that has ended; empty if its response was cut off
 }
 

@@ -83,13 +83,11 @@ func (c *clientConn) Close() error {
 	return socket.Close(c.Conn)
 }
 
-// requestEnded records the last request, whose response was sent unless err is set.
+// requestEnded records the last request, whose response was sent unless err is set. Over HTTP/2 the caller holds c.mu.
 func (c *clientConn) requestEnded(id []byte, err error) {
-	c.mu.Lock()
 	if c.lastRequest = c.lastRequest[:0]; err == nil {
 		c.lastRequest = append(c.lastRequest, id...)
 	}
-	c.mu.Unlock()
 }
 
 // reportLoss writes to the access log if the connection has ended before the client had all of the last

@@ -241,6 +241,6 @@ func (c *servedConn) acquireH1() (*downstreamH1, error) {
 
 // markIdle marks the connection as idle. It reports whether another request may follow.
 func (c *servedConn) markIdle() bool {
-	c.inMessage.Store(false)
+	c.endMessage()
 	return c.state.CompareAndSwap(connActive, moment(c.server.pauses.Now())) && !c.server.clients.closing.Load()
 }

@@ -16,8 +16,15 @@ const (
 
 // beginHead and endHead enclose the reading of a head.
 func (c *servedConn) beginHead() {
-	c.inMessage.Store(false)
+	c.endMessage()
 	c.readingHead = true
+}
+
+// endMessage notes that the connection may end. Most requests have no body, and to look is cheaper than to store.
+func (c *servedConn) endMessage() {
+	if c.inMessage.Load() {
+		c.inMessage.Store(false)
+	}
 }
 
 func (c *servedConn) endHead() {
