@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"hash/maphash"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -185,8 +184,13 @@ type journal struct {
 }
 
 type chunk struct {
-	data []byte   // for each record: length, hash of the request id, encoded record
-	tags []uint16 // for each record: a part of its hash, so that a search reads only the chunks that may have it
+	data []byte // for each record: length, hash of the request id, encoded record
+	tags []tag  // for each record, so that a search reads only those that may be the one
+}
+
+type tag struct {
+	hash  uint16 // see tagOf
+	begin uint16 // in data, which has at most largeChunk bytes
 }
 
 // tagOf returns bits of a hash that the shard does not depend on.
@@ -240,7 +244,7 @@ func (c *chunk) add(sum uint64, r *Record, limit int) (size int, fits bool) {
 		return size, false
 	}
 	binary.LittleEndian.PutUint32(data[begin:], uint32(size-4))
-	c.data, c.tags = data, append(c.tags, tagOf(sum))
+	c.data, c.tags = data, append(c.tags, tag{tagOf(sum), uint16(begin)}) //nolint:gosec // see tag
 	return size, true
 }
 
@@ -259,15 +263,15 @@ func (j *journal) nextChunk() chunk {
 func (j *journal) all(sum uint64) func(yield func([]byte) bool) {
 	return func(yield func([]byte) bool) {
 		for _, c := range j.chunks {
-			if sum != 0 && !slices.Contains(c.tags, tagOf(sum)) {
-				continue
-			}
-			for rest := c.data; len(rest) > 0; {
+			for _, t := range c.tags {
+				if t.hash != tagOf(sum) && sum != 0 {
+					continue
+				}
+				rest := c.data[t.begin:]
 				size := 4 + int(binary.LittleEndian.Uint32(rest))
 				if s := binary.LittleEndian.Uint64(rest[4:]); (s == sum || sum == 0) && !yield(rest[headSize:size]) {
 					return
 				}
-				rest = rest[size:]
 			}
 		}
 	}
