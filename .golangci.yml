@@ -184,7 +184,7 @@ linters:
         files:
           list-mode: strict
           files: ["**/internal/files/*.go", "!$test"]
-          allow: [$gostd]
+          allow: [$gostd, github.com/meshgw/meshgw/internal/textfile]
         printable:
           list-mode: strict
           files: ["**/internal/printable/*.go", "!$test"]
