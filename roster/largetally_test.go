@@ -14,7 +14,7 @@ import (
 // Unlike in talliedMesh, nodes only count whom they know to serve the edit, since each list of all takes 640 kB.
 func TestTenThousandNodesLearnThatAllServeAnEdit(t *testing.T) {
 	if os.Getenv("MESHGW_FULL") == "" {
-		t.Skip("takes a minute; MESHGW_FULL=1 runs it")
+		t.Skip("takes two minutes; MESHGW_FULL=1 runs it")
 	}
 	const size, maxDatagram = 10_000, 1400
 	one, two := roster.Table{Version: 1, Digest: strings.Repeat("1", 64)}, roster.Table{Version: 2, Digest: strings.Repeat("2", 64)}

@@ -151,6 +151,9 @@ func (b *process) checkTable(table *routetable.Table, must []*changeset) {
 	if w.ledger.check(table, must) == nil {
 		return
 	}
+	if b.hasSetAside() {
+		must = nil // it still has them, which settle checks
+	}
 	if err := b.loadHistory(); err != nil {
 		if !b.killed.Load() && !b.stopped() {
 			w.log.fail("%s does not return its history: %v", b.machine.name, err)
@@ -160,6 +163,11 @@ func (b *process) checkTable(table *routetable.Table, must []*changeset) {
 	if err := w.ledger.check(table, must); err != nil && !b.killed.Load() {
 		w.log.fail("%s serves an impossible table at %s: %v", b.machine.name, table.Stamp(), err)
 	}
+}
+
+// hasSetAside reports whether the node serves an older table, since it died twice soon after a change.
+func (b *process) hasSetAside() bool {
+	return slices.ContainsFunc(b.node.Status().Routes.Pending, func(p api.Pending) bool { return p.Kind == "version" })
 }
 
 func (b *process) stopped() bool {

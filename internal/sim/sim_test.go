@@ -41,6 +41,7 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 		94,           // a peer that was cut off while a node changed its address kept the old one
 		74, 158, 311, // after a lost disk and a clock set back, peers used the node's former identity
 		426,   // a peer that was cut off delayed the exchange with all others
+		559,   // a node that had crashed twice set an edit aside, which was taken for its loss
 		71,    // a late leave message made a peer mark a returned node as left forever
 		50031, // a member that returned after leaving was shown as leaving until the next change of members
 	} {
