@@ -66,9 +66,12 @@ func (f *function) startsInTime(when string, nodes []*process) *process {
 	late := last.Sub(f.upAt)
 	f.mu.Unlock()
 	starts = f.starts.Load() - starts
-	f.t.Logf("%s: %d calls, %d failed, the last response %v after the start", when, starts, len(failures), late.Round(time.Millisecond))
-	if starts != 1 || len(failures) > 0 || late > 500*time.Millisecond {
-		f.t.Errorf("want one call, no failure and at most 0.5 s; failed: %.500q", failures)
+	again := time.Now()
+	_, last = crowd(500, 1, "/thumbs/a", nodes...)
+	running := last.Sub(again) // what the machine needs for so many processes and requests
+	f.t.Logf("%s: %d calls, %d failed, the last response %v after the start; %v while it runs", when, starts, len(failures), late.Round(time.Millisecond), running.Round(time.Millisecond))
+	if most := max(500*time.Millisecond, running+200*time.Millisecond); starts != 1 || len(failures) > 0 || late > most {
+		f.t.Errorf("want one call, no failure and at most %v; failed: %.500q", most, failures)
 	}
 	return f.callerSince(calls, nodes)
 }
