@@ -222,7 +222,7 @@ func (s *Server) sendError(x *exchange.Exchange) {
 // finish ends the exchange after the last byte of the response, or with the error that stopped it.
 // The Downstream calls it once.
 func (s *Server) finish(x *exchange.Exchange, err error) {
-	now := x.Now()
+	now := time.Now()
 	if x.Attempt.Conn != nil || x.Attempt.HTTP2 != nil {
 		s.forwarder.ReleaseUpstream(x, now, err)
 	} else {

@@ -15,9 +15,6 @@ func (x *Exchange) ResponseTimeout() time.Duration {
 	return x.Target.Timeouts.Request
 }
 
-// Now returns the time. It reads only the monotonic clock, where time.Now reads the wall clock, too.
-func (x *Exchange) Now() time.Time { return x.Start.Add(time.Since(x.Start)) }
-
 // MayHaveWaited reports whether more than microseconds may have passed since Start: for a body, which over HTTP/2
 // may be empty, for credentials or for a limit.
 func (x *Exchange) MayHaveWaited() bool {

@@ -44,7 +44,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		x.Attempt.Wait.Look(begun, func() failover.Expectation { return expect(x) })
 	}
 	f, kind := fw.roundTrip(x, e, begun)
-	now := x.Now()
+	now := time.Now()
 	pageTime := x.Attempt.Wait.End(now)
 	x.Attempt.Duration = now.Sub(begun)
 	if f != nil && isAbandoned(x, f, begun) {

@@ -79,7 +79,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	}
 	now := x.Start // to read the clock takes a hundredth of a request
 	if x.MayHaveWaited() {
-		now = x.Now()
+		now = time.Now()
 	}
 	e, err := fw.pick(x, now)
 	if err != nil {
