@@ -131,7 +131,7 @@ linters:
         datadir:
           list-mode: strict
           files: ["**/node/datadir/*.go", "!$test"]
-          allow: [$gostd, github.com/google/uuid, github.com/rs/zerolog]
+          allow: [$gostd, github.com/meshgw/meshgw/internal/disk, github.com/google/uuid, github.com/rs/zerolog]
         protofields:
           list-mode: strict
           files: ["**/internal/protofields/*.go", "!$test"]

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/internal/disk"
 )
 
 const lockFile = "lock"
@@ -133,7 +135,7 @@ func (d *Dir) write(name string, data []byte) error {
 		return err
 	}
 	defer func() { _ = dir.Close() }()
-	return dir.Sync()
+	return disk.Sync(dir)
 }
 
 // WriteJSON writes v as JSON.
@@ -155,7 +157,7 @@ func (d *Dir) WriteKeeping(name string, data []byte) error {
 	path := filepath.Join(d.path, name)
 	_ = os.Remove(path + Previous + ".new") // left by a crash
 	if os.Link(path, path+Previous+".new") == nil {
-		_ = os.Rename(path+Previous+".new", path+Previous)
+		_ = disk.Rename(path+Previous+".new", path+Previous)
 	}
 	return d.Write(name, data)
 }
@@ -185,7 +187,7 @@ func Replace(path string, data []byte) error {
 	if err := writeSynced(path+".new", data); err != nil {
 		return err
 	}
-	return os.Rename(path+".new", path)
+	return disk.Rename(path+".new", path)
 }
 
 // ReplaceAnywhere is Replace for a file that may be writable without its folder, as one that is mounted
@@ -218,7 +220,7 @@ func writeSynced(path string, data []byte) error {
 	}
 	_, err = f.Write(data)
 	if err == nil {
-		err = f.Sync()
+		err = disk.Sync(f)
 	}
 	return errors.Join(err, f.Close())
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/disk"
 )
 
 // noteWait is how long Note waits for the disk.
@@ -57,7 +59,7 @@ func (d *Dir) writeNotes() {
 			path := filepath.Join(d.path, name)
 			err := os.WriteFile(path+".new", data, 0o600)
 			if err == nil {
-				err = os.Rename(path+".new", path)
+				err = disk.Rename(path+".new", path)
 			}
 			if err != nil {
 				d.log.Warn().Err(err).Str("file", name).Msg("could not write a file of the data directory")
