@@ -55,7 +55,7 @@ func (c *clientConn) run(serve func(*servedConn)) {
 	c.server.clients.setServed(served, true)
 	serve(served)
 	c.server.clients.setServed(served, false)
-	if served.isParked && c.SetReadDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
+	if served.isParked && c.SetDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
 		return // resume may be running already
 	}
 	c.closeGracefully()

@@ -9,40 +9,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
-
-// watchDisconnects checks waiting clients until stop is closed.
-func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
-	ticker := time.NewTicker(exchange.DisconnectPoll)
-	defer ticker.Stop()
-	var waiting []*servedConn
-	for {
-		select {
-		case now := <-ticker.C:
-			waiting = c.waiting(waiting[:0])
-			for _, conn := range waiting {
-				conn.disconnect.Check(now, conn.peerState)
-			}
-			clear(waiting)
-		case <-stop:
-			return
-		}
-	}
-}
-
-// waiting appends the connections whose clients wait for an endpoint. The caller checks them
-// without c.mu.
-func (c *clientConns) waiting(conns []*servedConn) []*servedConn {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for conn := range c.served {
-		if conn.disconnect.IsWaiting() {
-			conns = append(conns, conn)
-		}
-	}
-	return conns
-}
 
 // closeIdle closes up to n connections that have been idle from then to now, those with the longest
 // idle time first, and returns how many.
@@ -59,16 +28,6 @@ func (c *clientConns) closeIdle(n int, now, then time.Time) (closed int) {
 		}
 	}
 	return closed
-}
-
-// closeExpired closes the connections that have been idle for too long at now. Those that are
-// not parked also notice it themselves.
-func (c *clientConns) closeExpired(now time.Time) {
-	for _, conn := range c.all() {
-		if since := conn.state.Load(); since > 0 && moment(now)-since >= int64(conn.idleTimeout) && !socket.HasUnread(socket.Raw(socket.Unwrap(conn.Conn))) {
-			conn.closeIfIdle()
-		}
-	}
 }
 
 // all returns the open connections.
@@ -90,6 +49,7 @@ type clientConns struct {
 	drained       chan struct{}      // closed when draining and no connection is open
 	closing       atomic.Bool        // idle connections are closed at once
 	idle          *socket.IdlePoller // set by Serve; nil = connections keep their goroutines
+	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
 
 	cooldown      cooldown     // for clients that abused HTTP/2
 	proxyWarnedAt atomic.Int64 // when a missing PROXY header was last logged, as a moment

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -50,6 +51,8 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	s.pauses.Start(time.Now())
 	if slices.ContainsFunc(lns, isSocket) {
 		socket.PrepareDescriptors()
+		s.clients.pacer = pacing.New(&s.load.Inflight)
+		defer s.clients.pacer.Close()
 		if s.clients.idle = socket.NewIdlePoller(); s.clients.idle != nil {
 			s.spawn(s.clients.idle.Run)
 		}
@@ -65,6 +68,7 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	stopWatching := make(chan struct{})
 	s.spawn(func() { s.watch(stopWatching) })
 	s.spawn(func() { s.clients.watchDisconnects(stopWatching) })
+	s.spawn(func() { s.clients.closeExpired(stopWatching) })
 	var err error
 	select {
 	case <-ctx.Done():

@@ -4,8 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"crypto/tls"
+	"errors"
+	"io"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
@@ -61,6 +64,27 @@ func TestConnectionsThatAreIdleForLongHaveNoGoroutine(t *testing.T) {
 		g.stop()
 		if n := g.Load().Clients; n != 0 {
 			t.Errorf("%d connections are counted after the end", n)
+		}
+	}
+}
+
+// The node looks at a few hundred at a time, while others go.
+func TestMoreThanAThousandIdleConnectionsExpire(t *testing.T) {
+	t.Parallel()
+	g := startGateway(t, dataplane.Config{IdleTimeout: 2 * time.Second}, toUpstream(startRecorder(t, nil).addr))
+	var conns []*client
+	for range 1300 {
+		c := g.dial(t)
+		if a, _, _ := c.send(get).answer("GET"); a.StatusCode != 200 {
+			t.Fatal(a.StatusCode)
+		}
+		conns = append(conns, c)
+	}
+	by := time.Now().Add(30 * time.Second)
+	for i, c := range conns {
+		_ = c.SetReadDeadline(by)
+		if _, err := c.r.ReadByte(); !errors.Is(err, io.EOF) {
+			t.Fatalf("connection %d: got %v, want its end", i, err)
 		}
 	}
 }

@@ -227,8 +227,9 @@ func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
 	return c.acquireH1()
 }
 
-// acquireH1 takes a Downstream from the pool and lets it read the available input.
+// acquireH1 takes a Downstream from the pool, once a request may begin, and lets it read the available input.
 func (c *servedConn) acquireH1() (*downstreamH1, error) {
+	c.server.clients.pacer.Wait(1)
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
 	f.conn, f.closeAfter, f.headRead = c, false, false
 	f.in.Reset(c)

@@ -8,7 +8,7 @@ import (
 )
 
 // watch does the periodic work until stop is closed: it keeps the state of endpoints up to
-// date, looks up their names again, and closes connections that have been idle too long.
+// date, looks up their names again, and closes idle connections to them.
 func (s *Server) watch(stop <-chan struct{}) {
 	tick := time.NewTicker(pause.Interval)
 	defer tick.Stop()
@@ -28,7 +28,6 @@ func (s *Server) watch(stop <-chan struct{}) {
 			if now.Sub(sweptAt) >= sweepEvery {
 				sweptAt = now
 				table.Sweep(now)
-				s.clients.closeExpired(now)
 			}
 			detectOutliers := now.Sub(outliersAt) >= failover.OutlierInterval
 			if detectOutliers {

@@ -26,6 +26,9 @@ type Config struct {
 	// nil = no check.
 	Check func(first []byte) error
 
+	// Pace returns when so many new requests of a client may be served. Nothing is read meanwhile. nil = at once.
+	Pace func(requests int)
+
 	Streams int // that a client may open concurrently; 0 for connections to endpoints
 }
 

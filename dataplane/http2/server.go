@@ -73,6 +73,9 @@ func (c *Conn) startHandlers() {
 	if len(c.starting) == 0 {
 		return
 	}
+	if c.cfg.Pace != nil {
+		c.cfg.Pace(len(c.starting))
+	}
 	reset, now := c.starting[:0], time.Now()
 	c.mu.Lock()
 	for _, s := range c.starting {

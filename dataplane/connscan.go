@@ -1,0 +1,75 @@
+package dataplane
+
+import (
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/socket"
+)
+
+// A scan of all connections pauses after each step, so that no request waits for all of it.
+const (
+	scanStep  = 512 // connections; to ask the kernel about each takes about half a millisecond
+	scanPause = time.Millisecond
+)
+
+// watchDisconnects checks clients that wait for an endpoint, until stop is closed.
+func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
+	scan(stop, exchange.DisconnectPoll, inSteps(&c.mu, c.served), func(conn *servedConn, now time.Time) {
+		conn.disconnect.Check(now, conn.peerState)
+	})
+}
+
+// closeExpired closes connections that have been idle for too long, until stop is closed. Those that are not parked also
+// notice it themselves.
+func (c *clientConns) closeExpired(stop <-chan struct{}) {
+	scan(stop, sweepEvery, inSteps(&c.mu, c.open), func(conn *clientConn, now time.Time) {
+		if since := conn.state.Load(); since > 0 && moment(now)-since >= int64(conn.idleTimeout) && !socket.HasUnread(socket.Raw(socket.Unwrap(conn.Conn))) {
+			conn.closeIfIdle()
+		}
+	})
+}
+
+// scan visits the connections of all steps in each interval, until stop is closed.
+func scan[C any](stop <-chan struct{}, interval time.Duration, steps iter.Seq[[]C], visit func(conn C, now time.Time)) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case <-tick.C:
+		}
+		for step := range steps {
+			now := time.Now()
+			for _, conn := range step {
+				visit(conn, now)
+			}
+		}
+	}
+}
+
+// inSteps yields the connections of a set that mu guards, without holding mu. Those that are added or removed meanwhile may
+// be among them or not.
+func inSteps[C comparable](mu *sync.Mutex, set map[C]struct{}) iter.Seq[[]C] {
+	return func(yield func([]C) bool) {
+		var step []C
+		mu.Lock()
+		for conn := range set {
+			if step = append(step, conn); len(step) < scanStep {
+				continue
+			}
+			mu.Unlock()
+			if !yield(step) {
+				return
+			}
+			step = step[:0]
+			time.Sleep(scanPause)
+			mu.Lock()
+		}
+		mu.Unlock()
+		yield(step)
+	}
+}

@@ -1,0 +1,103 @@
+// Package pacing lets a busy node finish requests before it begins more.
+//
+// Go's scheduler runs all goroutines that are ready before it polls the network again. If hundreds of requests arrive at
+// once, all of them are forwarded before the first response is read: each takes buffers and a connection of its own, and
+// has left the CPU's caches when it goes on. A Pacer lets them begin in batches, with a poll before each. It does not limit
+// how many are in progress, so a slow endpoint delays nobody else.
+package pacing
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	batchPerCPU = 32 // requests whose memory fits in the cache of a core
+	fewBatches  = 2  // with fewer requests in progress there is nothing to gain
+
+	// A poll that is this late was made by the runtime's monitor, since other work never ends. It polls only every 10 ms.
+	latePoll = 8 * time.Millisecond
+)
+
+// Pacer decides when requests begin. It is safe for concurrent use. A nil Pacer lets all begin at once.
+type Pacer struct {
+	size       int64 // of a batch
+	inProgress *atomic.Int64
+	poller     *poller
+	left       atomic.Int64 // requests that may begin without a poll; negative while some wait
+
+	mu   sync.Mutex // guards last and its size
+	last *batch     // nil = none waits
+}
+
+// batch is a number of requests that wait for the same poll. The first one waits for it, the others for begun.
+type batch struct {
+	size   int64
+	begun  chan struct{}
+	isLate bool // the batches behind it do not wait for polls of their own
+}
+
+// New returns a Pacer that reads the number of requests in progress from inProgress; nil if the system has no descriptors
+// for it.
+func New(inProgress *atomic.Int64) *Pacer {
+	poller, err := newPoller()
+	if err != nil {
+		return nil
+	}
+	return &Pacer{size: batchPerCPU * int64(runtime.GOMAXPROCS(0)), inProgress: inProgress, poller: poller}
+}
+
+// Close frees the descriptors. Nobody may be waiting.
+func (p *Pacer) Close() {
+	if p != nil {
+		p.poller.close()
+	}
+}
+
+// Wait returns when so many requests may begin. Those that have to wait begin in the order of their calls.
+func (p *Pacer) Wait(requests int) {
+	if p == nil || p.inProgress.Load() < fewBatches*p.size && p.left.Load() >= 0 {
+		return
+	}
+	if p.left.Add(-int64(requests)) < 0 {
+		p.queue(int64(requests))
+	}
+}
+
+// queue waits until the batch that has room for the requests begins.
+func (p *Pacer) queue(requests int64) {
+	p.mu.Lock()
+	before := p.last
+	if before != nil && before.size < p.size {
+		before.size += requests
+		p.mu.Unlock()
+		<-before.begun
+		return
+	}
+	b := &batch{size: requests, begun: make(chan struct{})}
+	p.last = b
+	p.mu.Unlock()
+	if before != nil {
+		<-before.begun
+		b.isLate = before.isLate
+	}
+	if !b.isLate {
+		asked := time.Now()
+		p.poller.awaitPoll()
+		b.isLate = time.Since(asked) >= latePoll
+	}
+	p.begin(b)
+}
+
+// begin lets the requests of b go on. If nobody waits behind them, new ones may fill the batch.
+func (p *Pacer) begin(b *batch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.last == b {
+		p.last = nil
+		p.left.Store(max(0, p.size-b.size))
+	}
+	close(b.begun)
+}
