@@ -20,8 +20,8 @@ const (
 // Where the first of these nodes listens.
 const seedAddr, seedAdmin = "127.0.0.1:8340", "127.0.0.1:8320"
 
-// otherNodes starts them on the load's core. Their names and directories begin with name.
-func (b *bench) otherNodes(p *peer, name string, checked bool) (all []*process, err error) {
+// otherNodes starts them on the load's core. Their names begin with name, and their files are below dir.
+func (b *bench) otherNodes(p *peer, name, dir string, checked bool) (all []*process, err error) {
 	upstreams, err := b.upstreams(1)
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (b *bench) otherNodes(p *peer, name string, checked bool) (all []*process, 
 	for i := range busyNodes {
 		node := fmt.Sprintf("%s-%d", name, i)
 		s := &setup{
-			Features: true, Checked: checked, Upstreams: upstreams, Dir: filepath.Join(b.dir, node), Node: node,
+			Features: true, Checked: checked, Upstreams: upstreams, Dir: filepath.Join(dir, node), Node: node,
 			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seedAddr,
 		}
 		s.routes(200)
@@ -47,7 +47,7 @@ func (b *bench) otherNodes(p *peer, name string, checked bool) (all []*process, 
 // core could do is not asked, since the other nine share the load's: at the same
 // rate for both, what more of its core the member uses is what it could do less.
 func (b *bench) busy(p *peer) error {
-	others, err := b.otherNodes(p, "busy", false)
+	others, err := b.otherNodes(p, "busy", b.dir, false)
 	if err != nil {
 		return err
 	}

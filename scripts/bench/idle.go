@@ -31,7 +31,8 @@ func allIdleClients() []idleClients {
 	}
 }
 
-// memoryWith is the memory of a fresh process, and with its clients, in KiB. pair is a certificate.
+// memoryWith is the memory of a process before and with its clients, in KiB. pair is a certificate. Before them one client
+// sends as many requests as all of them will: what a proxy keeps of each request is not the memory of a connection.
 func (b *bench) memoryWith(i int, p *peer, clients idleClients, pair string) (before, after float64, err error) {
 	defer b.stopAll()
 	if clients.tls {
@@ -41,10 +42,15 @@ func (b *bench) memoryWith(i int, p *peer, clients idleClients, pair string) (be
 	if err != nil {
 		return 0, 0, err
 	}
+	first, err := clients.connect(run, &net.TCPAddr{IP: net.IPv4(127, 0, 1, 1)}, clients.n)
+	if err != nil {
+		return 0, 0, fmt.Errorf("the first client: %w", err)
+	}
+	_ = first.Close()
 	time.Sleep(settled)
 	before = run.memory()
 	for k := range clients.n {
-		c, err := clients.connect(run, &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+k%8))}) // ports of one address may not do
+		c, err := clients.connect(run, &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+k%8))}, 1) // ports of one address may not do
 		if err != nil {
 			return 0, 0, fmt.Errorf("client %d: %w", k, err)
 		}
@@ -54,8 +60,8 @@ func (b *bench) memoryWith(i int, p *peer, clients idleClients, pair string) (be
 	return before, run.memory(), nil
 }
 
-// connect opens a connection from an address, and asks once over it.
-func (clients idleClients) connect(to *process, from net.Addr) (net.Conn, error) {
+// connect opens a connection from an address, and sends so many requests over it.
+func (clients idleClients) connect(to *process, from net.Addr, requests int) (net.Conn, error) {
 	p := to.plan("1k")
 	if clients.http2 {
 		if !clients.tls {
@@ -65,12 +71,22 @@ func (clients idleClients) connect(to *process, from net.Addr) (net.Conn, error)
 		if err != nil {
 			return nil, err
 		}
-		return c.conn, c.get(p.Host, p.Path)
+		return c.conn, repeat(requests, func() error { return c.get(p.Host, p.Path) })
 	}
 	c, err := dial(p.Addr, from, clients.tls, "http/1.1")
 	if err != nil {
 		return nil, err
 	}
-	_, _, err = ask(c, bufio.NewReader(c), p.request())
-	return c, err
+	r := bufio.NewReader(c)
+	return c, repeat(requests, func() error {
+		_, _, err := ask(c, r, p.request())
+		return err
+	})
+}
+
+func repeat(times int, f func() error) (err error) {
+	for i := 0; i < times && err == nil; i++ {
+		err = f()
+	}
+	return err
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -193,7 +194,7 @@ func (b *bench) openLoad(p *process, rate float64, length, warm time.Duration, a
 func (b *bench) latency() error { return b.latencyOf(b.peers, 3000) }
 
 func (b *bench) latencyOf(peers []*peer, rate float64) error {
-	got, err := b.latencyRounds(peers, rate)
+	got, err := b.latencyRounds(peers, rate, func(string) {})
 	table(fmt.Sprintf("latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s", rate, b.rounds, b.seconds),
 		"", "p50 ms", "p99 ms", "p99.9 ms", "p50 added ms", "p99 added ms", "of a core", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
@@ -204,8 +205,8 @@ func (b *bench) latencyOf(peers []*peer, rate float64) error {
 	return err
 }
 
-// latencyRounds measures the peers, and the upstream itself as "direct", at a fixed rate.
-func (b *bench) latencyRounds(peers []*peer, rate float64) (samples, error) {
+// latencyRounds measures the peers, and the upstream itself as "direct", at a fixed rate. It tells next whose turn it is.
+func (b *bench) latencyRounds(peers []*peer, rate float64, next func(name string)) (samples, error) {
 	subjects, err := b.subjects(peers, true)
 	if err != nil {
 		return nil, err
@@ -213,6 +214,7 @@ func (b *bench) latencyRounds(peers []*peer, rate float64) (samples, error) {
 	all, called := append([]*process{b.backends[0]}, subjects...), append([]string{"direct"}, names(peers)...)
 	got := samples{}
 	return got, b.inTurn(all, func(i int) error {
+		next(called[i])
 		length, before := time.Duration(b.seconds+1)*time.Second, all[i].cpu()
 		found, err := b.openLoad(all[i], rate, length, time.Second, nil)
 		got.add(called[i], "cpu", 100*(all[i].cpu()-before).Seconds()/length.Seconds())
@@ -298,6 +300,16 @@ func (b *bench) scale(meshgw *peer) error {
 		meshgw.variant("10,000 routes", func(s *setup) { s.routes(10_000) }),
 	}
 	return b.loadAll(routes, true, small(), routes[0].name)
+}
+
+// cores measures what a request costs meshgw with a second core. On a machine with only two, it shares that with the load.
+func (b *bench) cores(meshgw *peer) error {
+	second := loadCore
+	if runtime.NumCPU() > 2 {
+		second = "2"
+	}
+	subjects := []*peer{meshgw.variant("one core", nil), meshgw.variant("two cores", func(s *setup) { s.Cores = proxyCore + "," + second })}
+	return b.loadAll(subjects, true, append(small(), way{body: "1k", conns: 512}), subjects[0].name)
 }
 
 // limits measures what it costs meshgw to hold requests to a limit that is never

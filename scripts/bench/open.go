@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"sync"
@@ -45,7 +46,9 @@ type load struct {
 const patience = 3 * time.Second
 
 func open(p plan) error {
-	runtime.GOMAXPROCS(4) // the clock's thread sleeps in the kernel, and must not keep the others waiting
+	runtime.GOMAXPROCS(4)  // the clock's thread sleeps in the kernel, and must not keep the others waiting
+	debug.SetGCPercent(-1) // its own collections would be the slowest thousandth
+	debug.SetMemoryLimit(256 << 20)
 	l := &load{plan: p, request: p.request(), found: loaded{Kinds: map[string]int{}, Worst: make([]float64, int(p.Length/(100*time.Millisecond))+1)}}
 	l.run()
 	slices.Sort(l.took)

@@ -32,6 +32,7 @@ type setup struct {
 	Keys          bool   // the limit is by the header x-key
 	Unlimited     bool   // there is none after all; meshgw only
 	Checked       bool   // the upstreams are checked every 5 s; meshgw only
+	Cores         string // that it runs on; empty = proxyCore
 	GRPC          string // a gRPC server, for calls of grpcMethod; empty = none
 
 	Node, Bind, Join string // of meshgw; empty = "bench", any port, a mesh of its own

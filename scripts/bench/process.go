@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -43,10 +44,10 @@ func (p *process) plan(body string) plan {
 	return plan{Addr: p.setup.Listen, TLS: p.setup.Certificate != "", Host: p.host, Path: p.path + "/" + body}
 }
 
-// start runs a program on one core.
+// start runs a program on one core, or on several with commas between them.
 func (b *bench) start(core string, command ...string) (*process, error) {
 	cmd := b.onCore(core, command...)
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", 1+strings.Count(core, ",")))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	p := &process{Cmd: cmd}
 	if err := cmd.Start(); err != nil {
@@ -107,7 +108,7 @@ func (b *bench) launch(p *peer, n int, features bool, upstreams int) (*process, 
 	if p.vary != nil {
 		p.vary(s)
 	}
-	run, err := b.serve(p, s, proxyCore)
+	run, err := b.serve(p, s, cmp.Or(s.Cores, proxyCore))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.name, err)
 	}
