@@ -18,18 +18,18 @@ const (
 )
 
 // Where the first of these nodes listens.
-const seedAddr, seedAdmin = "127.0.0.1:8340", "127.0.0.1:8320"
+const seedAddr = "127.0.0.1:8340"
 
-// otherNodes starts them on the load's core. Their names begin with name, and their files are below dir.
-func (b *bench) otherNodes(p *peer, name, dir string, checked bool) (all []*process, err error) {
+// otherNodes starts them on the load's core.
+func (b *bench) otherNodes(p *peer) (all []*process, err error) {
 	upstreams, err := b.upstreams(1)
 	if err != nil {
 		return nil, err
 	}
 	for i := range busyNodes {
-		node := fmt.Sprintf("%s-%d", name, i)
+		node := fmt.Sprint("busy-", i)
 		s := &setup{
-			Features: true, Checked: checked, Upstreams: upstreams, Dir: filepath.Join(dir, node), Node: node,
+			Features: true, Upstreams: upstreams, Dir: filepath.Join(b.dir, node), Node: node,
 			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seedAddr,
 		}
 		s.routes(200)
@@ -47,7 +47,7 @@ func (b *bench) otherNodes(p *peer, name, dir string, checked bool) (all []*proc
 // core could do is not asked, since the other nine share the load's: at the same
 // rate for both, what more of its core the member uses is what it could do less.
 func (b *bench) busy(p *peer) error {
-	others, err := b.otherNodes(p, "busy", b.dir, false)
+	others, err := b.otherNodes(p)
 	if err != nil {
 		return err
 	}

@@ -194,7 +194,7 @@ func (b *bench) openLoad(p *process, rate float64, length, warm time.Duration, a
 func (b *bench) latency() error { return b.latencyOf(b.peers, 3000) }
 
 func (b *bench) latencyOf(peers []*peer, rate float64) error {
-	got, err := b.latencyRounds(peers, rate, func(string) {})
+	got, err := b.latencies(peers, rate)
 	table(fmt.Sprintf("latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s", rate, b.rounds, b.seconds),
 		"", "p50 ms", "p99 ms", "p99.9 ms", "p50 added ms", "p99 added ms", "of a core", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
@@ -205,12 +205,17 @@ func (b *bench) latencyOf(peers []*peer, rate float64) error {
 	return err
 }
 
-// latencyRounds measures the peers, and the upstream itself as "direct", at a fixed rate. It tells next whose turn it is.
-func (b *bench) latencyRounds(peers []*peer, rate float64, next func(name string)) (samples, error) {
+// latencies measures the peers, and the upstream itself as "direct", at a fixed rate.
+func (b *bench) latencies(peers []*peer, rate float64) (samples, error) {
 	subjects, err := b.subjects(peers, true)
 	if err != nil {
 		return nil, err
 	}
+	return b.latencyRounds(subjects, peers, rate, func(string) {})
+}
+
+// latencyRounds is latencies for peers that run, each as the subject of its index. It tells next whose turn it is.
+func (b *bench) latencyRounds(subjects []*process, peers []*peer, rate float64, next func(name string)) (samples, error) {
 	all, called := append([]*process{b.backends[0]}, subjects...), append([]string{"direct"}, names(peers)...)
 	got := samples{}
 	return got, b.inTurn(all, func(i int) error {

@@ -105,7 +105,7 @@ func (b *bench) peerRow(title string, cell func(i int, p *peer) (string, error))
 
 func (b *bench) latencyRow(rate float64) error {
 	defer b.stopAll()
-	got, err := b.latencyRounds(b.peers, rate, func(string) {})
+	got, err := b.latencies(b.peers, rate)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // they are killed, and clients, which print what they found as JSON.
 func parts() map[string]func(plan) error {
 	return map[string]func(plan) error{
-		"backend": backend, "answers": answers, "sink": sink, // servers
+		"backend": backend, "answers": answers, "sink": sink, "members": members, // servers
 		"open": open, "closed": closed, "calls": calls, "attack": attack, // clients
 	}
 }
