@@ -9,6 +9,9 @@ import (
 	"github.com/meshgw/meshgw/roster"
 )
 
+// tallyPause is the time between two looks at the nodes while it is not known that all serve the same table.
+const tallyPause = 100 * time.Millisecond
+
 // tallies finds out which nodes serve which table, while all nodes can: see roster.Tally.
 type tallies struct {
 	inbox chan []byte   // messages of other nodes
@@ -31,9 +34,10 @@ func (t *tallies) receive(message []byte) {
 func (t *tallies) run(ctx context.Context, id string, members members, mesh *gossip.Mesh) {
 	var tally roster.Tally
 	var of [2]uint64 // revisions of the nodes that the tally knows
+	var updated time.Time
 	understands := false
 	for {
-		pause := 100 * time.Millisecond
+		pause := tallyPause
 		if !understands || tally.IsSettled() {
 			pause = time.Second // only to notice other nodes
 		}
@@ -46,8 +50,9 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 		case message = <-t.inbox:
 		}
 		now := time.Now()
-		if current := [...]uint64{mesh.Revision(), members.roster.Revision()}; current != of {
-			of = current
+		isDue := message == nil || now.Sub(updated) >= tallyPause // most messages change the roster, and the tally knows that
+		if current := [...]uint64{mesh.Revision(), members.roster.Revision()}; current != of && isDue {
+			of, updated = current, now
 			all := members.all()
 			understands = understood(all) >= roster.Tallies
 			tally.Update(now, id, servedByLive(all))

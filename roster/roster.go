@@ -26,6 +26,7 @@ type Roster struct {
 	revision     atomic.Uint64
 	mu           sync.Mutex        // guards the rebuilding of nodes, and the rest
 	byID         map[string]Node   // the reports, decoded
+	order        []string          // keys of byID, as Nodes sorts them; nil if nodes or names have changed since
 	incarnations map[string]uint32 // last seen, by node ID
 }
 
@@ -108,9 +109,14 @@ func (r *Roster) refresh(id string) (newStart bool) {
 	n, err := decode(id, value)
 	if !ok || err != nil {
 		delete(r.byID, id)
+		r.order = nil
 		return false
 	}
-	if old := r.byID[id]; old.Incarnation == n.Incarnation && old.Routes.Version > n.Routes.Version {
+	old, exists := r.byID[id]
+	if !exists || old.Name != n.Name {
+		r.order = nil
+	}
+	if old.Incarnation == n.Incarnation && old.Routes.Version > n.Routes.Version {
 		n.Routes.Version, n.Routes.Digest = old.Routes.Version, old.Routes.Digest // by SetServed; the report is older
 	}
 	r.byID[id] = n
@@ -144,8 +150,13 @@ func (r *Roster) Nodes() []Node {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	nodes := slices.AppendSeq(make([]Node, 0, len(r.byID)), maps.Values(r.byID))
-	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	if r.order == nil {
+		r.order = slices.SortedFunc(maps.Keys(r.byID), func(a, b string) int { return cmp.Or(cmp.Compare(r.byID[a].Name, r.byID[b].Name), cmp.Compare(a, b)) })
+	}
+	nodes := make([]Node, len(r.order))
+	for i, id := range r.order {
+		nodes[i] = r.byID[id]
+	}
 	r.nodes.Store(&nodes)
 	return nodes
 }

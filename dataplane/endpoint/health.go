@@ -46,11 +46,24 @@ type Evaluation struct {
 // IsDue reports whether reports have to be evaluated at now, and if so notes that they are.
 // revision changes with the reports; check is the result of this node's own checks.
 func (e *Evaluation) IsDue(now time.Time, revision uint64, check failover.CheckVerdict) bool {
-	if e.revision == revision && e.check == check && now.Sub(e.at) < time.Second {
+	if e.revision == revision && e.holds(now, check) {
 		return false
 	}
 	*e = Evaluation{revision: revision, check: check, at: now}
 	return true
+}
+
+// holds reports whether e is still valid, if the reports have not changed.
+func (e *Evaluation) holds(now time.Time, check failover.CheckVerdict) bool {
+	return e.check == check && now.Sub(e.at) < time.Second
+}
+
+// IsHealthDue reports whether UpdateHealth has something to do even if no report has changed.
+func (e *Endpoint) IsHealthDue(now time.Time) bool {
+	h := e.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.evaluation.holds(now, h.check.Verdict) || h.assigned && !h.checking && h.check.Due(now)
 }
 
 // UpdateHealth applies what the nodes of the region report on the endpoint, and starts a

@@ -2,6 +2,7 @@ package live
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
@@ -50,11 +51,29 @@ func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
 	}
 }
 
-// canWait reports whether nothing can be learnt about u before its next plan: it is healthy, and has neither requests nor
-// health checks. Of thousands of upstreams that is true for most.
+// canWait reports whether nothing can be learnt about u before its next plan: it has no requests, and nothing has to be
+// checked or probed. Of thousands of upstreams that is true for most.
 func (u *Upstream) canWait(now time.Time, words uint64) bool {
 	plan := u.RegionPlan.Load()
-	return plan != nil && plan.holds(now, words) && u.OnDemand == nil && endpoint.CheckInterval(u.Service) == 0 && u.Shared.Traffic.isIdle()
+	switch {
+	case plan == nil || !plan.isRecent(now, words) || u.OnDemand != nil || !u.Shared.Traffic.isIdle():
+		return false
+	case !plan.steady:
+		return u.isOnlyElsewhere(plan)
+	case u.Check == nil:
+		return true
+	}
+	health, _ := u.LocalBalancer.Health()
+	return health == 1 && !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.IsHealthDue(now) })
+}
+
+// isOnlyElsewhere reports whether this node connects to no endpoint of u itself, and waits for no gateway or region to recover.
+func (u *Upstream) isOnlyElsewhere(plan *RegionPlan) bool {
+	if u.Direct || slices.Contains(plan.Split.Held, true) || slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.Local }) {
+		return false
+	}
+	gateways, _ := u.allGateways()
+	return !plan.Split.Dark || len(gateways) == 0
 }
 
 func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool) {

@@ -71,15 +71,15 @@ const steadyFor = time.Second
 // one at once.
 const StaleAfter = 10 * time.Millisecond
 
-// holds reports whether p can be kept while this region stays healthy. words is Mesh.Words.
-func (p *RegionPlan) holds(now time.Time, words uint64) bool {
-	return p.steady && p.revision == words && now.Sub(p.MadeAt) < steadyFor
+// isRecent reports whether p can be kept as long as the health of endpoints stays. words is Mesh.Words.
+func (p *RegionPlan) isRecent(now time.Time, words uint64) bool {
+	return p.revision == words && now.Sub(p.MadeAt) < steadyFor
 }
 
 // refreshPlan measures the traffic of u, replaces its plan if that is due, and returns it.
 func (p *Planner) refreshPlan(now time.Time, u *Upstream) *RegionPlan {
 	plan := u.RegionPlan.Load()
-	if plan == nil || !plan.holds(now, p.Mesh.Load().Words) {
+	if plan == nil || !plan.steady || !plan.isRecent(now, p.Mesh.Load().Words) {
 		return p.UpdatePlan(now, u)
 	}
 	if health, _ := u.LocalBalancer.Health(); health < 1 {

@@ -74,14 +74,29 @@ func measureReal(o options, dir string) error {
 	fmt.Println("| a node | memory | CPU | gossip sent |\n| --- | --- | --- | --- |")
 	idle := printUse(fmt.Sprintf("of %d real ones, idle", o.real), sample, o.window)
 
+	return printEdits(o, sample, idle)
+}
+
+// printEdits prints what an edit costs beyond idle. It takes the mean of several, since comparisons of member lists are
+// rare and larger than that.
+func printEdits(o options, sample []*node, idle use) error {
+	const edits, between = 4, 10 * time.Second // all nodes together take some seconds of CPU for one
 	edited := make(chan error, 1)
-	time.AfterFunc(time.Second, func() { edited <- edit(o, 1) })
-	busy := measure(sample, o.window)
+	go func() {
+		var err error
+		for i := 1; i <= edits && err == nil; i++ {
+			time.Sleep(between)
+			err = edit(o, i)
+		}
+		edited <- err
+	}()
+	window := (edits + 1) * between
+	busy := measure(sample, window)
 	if err := <-edited; err != nil {
 		return err
 	}
-	window := o.window.Seconds()
-	fmt.Printf("\nAn edit costs each %.1f kB, %.1f kB of it in streams.\n", (busy.sent-idle.sent)*window/1000, (busy.streamed-idle.streamed)*window/1000)
+	each := window.Seconds() / edits / 1000
+	fmt.Printf("\nAn edit costs each %.1f kB, %.1f kB of it in streams.\n", (busy.sent-idle.sent)*each, (busy.streamed-idle.streamed)*each)
 	return nil
 }
 
