@@ -71,12 +71,32 @@ func (a *tableDiscovery) run(ctx context.Context) {
 		if waited < table.StartTimeout { // a node without peers is ready exactly then
 			next = min(pause, table.StartTimeout-waited)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		case <-time.After(next):
+		if a.wait(ctx, next, changed, func() bool { return a.whyUnknown(asked, waited) == "" }) {
 			pause = min(2*pause, time.Second)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// wait reports whether the pause has passed. It ends earlier if the table changes, or if the last answers are enough by now,
+// since reports of nodes have arrived.
+func (a *tableDiscovery) wait(ctx context.Context, pause time.Duration, changed <-chan struct{}, isEnough func() bool) (passed bool) {
+	end, look := time.After(pause), time.NewTicker(100*time.Millisecond)
+	defer look.Stop()
+	for {
+		select {
+		case <-end:
+			return true
+		case <-ctx.Done():
+			return false
+		case <-changed:
+			return false
+		case <-look.C:
+			if isEnough() {
+				return false
+			}
 		}
 	}
 }
