@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,7 +26,6 @@ type replicator struct {
 	onListMismatch func(addr string)                                                    // called if a peer has another member list
 
 	replicas       map[string]*replica
-	broadcasts     broadcastQueue
 	rejectLogLimit tokenBucket // for log lines about rejected data, which a hostile peer can send without end
 }
 
@@ -36,10 +36,8 @@ func newReplicator(local *localNode, members *membership, dial func(ctx context.
 		rejectLogLimit: tokenBucket{rate: 2},
 	}
 	for name, state := range states {
-		r.replicas[name] = newReplica(name, state)
+		r.replicas[name] = newReplica(name, state, members)
 	}
-	r.broadcasts.RetransmitMult = 4
-	r.broadcasts.NumNodes = func() int { return len(members.peers()) + 1 }
 	return r
 }
 
@@ -53,6 +51,7 @@ type replica struct {
 	inbox       chan wire.Message
 	outOfSync   chan wire.Message
 	wake        chan struct{}
+	broadcasts  broadcastQueue
 	pushLimit   tokenBucket   // limits direct pushes, for each state separately, so that frequent load reports do not delay routes
 	pushPending atomic.Bool   // push changes to peers now, not only with the next gossip round
 	madeHere    atomic.Bool   // a change was made on this node, so no other node is pushing it yet
@@ -60,8 +59,11 @@ type replica struct {
 	syncOnce    sync.Once
 }
 
-func newReplica(name string, state State) *replica {
-	return &replica{name: name, state: state, inbox: make(chan wire.Message, 512), outOfSync: make(chan wire.Message, 16), wake: make(chan struct{}, 1), synced: make(chan struct{}), pushLimit: tokenBucket{rate: 250}}
+func newReplica(name string, state State, members *membership) *replica {
+	r := &replica{name: name, state: state, inbox: make(chan wire.Message, 512), outOfSync: make(chan wire.Message, 16), wake: make(chan struct{}, 1), synced: make(chan struct{}), pushLimit: tokenBucket{rate: 250}}
+	r.broadcasts.RetransmitMult = 4
+	r.broadcasts.NumNodes = func() int { return len(members.peers()) + 1 }
+	return r
 }
 
 // markSynced records that this replica was in sync with a peer's.
@@ -180,7 +182,7 @@ func (rep *replicator) sendChanges(r *replica) {
 // sendToPeers queues msg for the gossip rounds and pushes it to fanout random peers.
 func (rep *replicator) sendToPeers(r *replica, msg wire.Message, fanout int) {
 	encoded := msg.Encode()
-	rep.broadcasts.enqueue(encoded)
+	r.broadcasts.enqueue(encoded)
 	if fanout == 0 {
 		return
 	}
@@ -237,18 +239,25 @@ func (rep *replicator) tryEnqueue(queue chan wire.Message, msg wire.Message) {
 	}
 }
 
-// nextBroadcasts returns the messages for the next packet of a gossip round.
-func (rep *replicator) nextBroadcasts(overhead, limit int) [][]byte {
+// nextBroadcasts returns the messages for the next packet of a gossip round. Short queues come first: else an edit of the
+// routes would wait for the reports of all nodes that have just started.
+func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
+	var waiting []*broadcastQueue
 	for _, r := range rep.replicas {
-		rep.sendChanges(r)
+		if rep.sendChanges(r); r.broadcasts.NumQueued() > 0 {
+			waiting = append(waiting, &r.broadcasts)
+		}
 	}
-	if limit <= overhead {
-		return nil
+	slices.SortFunc(waiting, func(a, b *broadcastQueue) int { return a.NumQueued() - b.NumQueued() })
+	for _, q := range waiting {
+		for _, msg := range q.GetBroadcasts(overhead, limit) {
+			all, limit = append(all, msg), limit-len(msg)-overhead
+		}
 	}
-	return rep.broadcasts.GetBroadcasts(overhead, limit)
+	return all
 }
 
-// broadcastQueue has the messages for memberlist's gossip rounds.
+// broadcastQueue has the messages of one State for memberlist's gossip rounds.
 type broadcastQueue struct {
 	memberlist.TransmitLimitedQueue
 }

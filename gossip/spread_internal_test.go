@@ -45,7 +45,7 @@ func newWideMesh(t *testing.T, size int) *wideMesh {
 	local, members := localForTest(t, "all share this list", "10.0.0.1:7946", Config{}, all...)
 	for i := range size {
 		rep, state := newReplicator(local, members, nil, nil), newMapState()
-		rep.replicas["s"] = newReplica("s", state)
+		rep.replicas["s"] = newReplica("s", state, members)
 		rep.replicas["s"].inbox = nil // it is not used, and large
 		rep.send = func(peer memberlist.Address, msg []byte) { m.send(i, peer, msg) }
 		m.nodes, m.states = append(m.nodes, rep), append(m.states, state)
@@ -86,6 +86,27 @@ func (m *wideMesh) step() {
 				m.send(i, peer, msg)
 			}
 		}
+	}
+}
+
+func TestAnEditDoesNotWaitForTheReportsOfAllNodes(t *testing.T) {
+	m := newWideMesh(t, 100)
+	rep, reports := m.nodes[0], newMapState()
+	rep.replicas["reports"] = newReplica("reports", reports, rep.members)
+	for i := range 100 {
+		reports.Put(strconv.Itoa(i), 0, make([]byte, 1100))
+	}
+	m.states[0].Put("route", 0, make([]byte, 400))
+	var states []string
+	for _, data := range rep.nextBroadcasts(0, MaxDatagram) {
+		msg, err := wire.DecodeMessage(data[1:])
+		if err != nil {
+			t.Fatal(err)
+		}
+		states = append(states, msg.State)
+	}
+	if !slices.Contains(states, "s") {
+		t.Errorf("the next packet has changes of %q, want the edit among them", states)
 	}
 }
 

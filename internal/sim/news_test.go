@@ -11,7 +11,8 @@ import (
 )
 
 // TestNewsInALargeMesh checks how long it takes until nodes that start together are a mesh, until all serve an edit, and
-// until all know that a node has died. It holds for MESHGW_NODES=100, too, which takes a minute of CPU time.
+// until all know that a node has died. MESHGW_NODES=100 takes a minute of CPU time; there about one death in twenty is known
+// later, since nodes probe each other at random.
 func TestNewsInALargeMesh(t *testing.T) {
 	nodes := int(number(t, "MESHGW_NODES", 30))
 	for seed := range seeds(t, 1) {
