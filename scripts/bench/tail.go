@@ -15,6 +15,9 @@ import (
 	"github.com/meshgw/meshgw/internal/loop"
 )
 
+// directWithEdits is the upstream itself while there are edits, whose played nodes take time from the load.
+const directWithEdits = "direct, with edits"
+
 // tail measures the slowest thousandth of the requests. meshgw is one of ten nodes then, checks its endpoint and gets an
 // edit each second, but not in the turns of others, which have the same core.
 func (b *bench) tail(meshgw *peer) error {
@@ -28,24 +31,28 @@ func (b *bench) tail(meshgw *peer) error {
 	if err != nil {
 		return err
 	}
-	var isMeasured atomic.Bool
+	var hasEdits atomic.Bool
 	var editing sync.WaitGroup
 	defer editing.Wait()
 	ctx, stop := context.WithCancel(b.ctx)
 	defer stop()
 	editing.Go(func() {
 		loop.Every(ctx, time.Second, func(time.Time) {
-			if isMeasured.Load() {
+			if hasEdits.Load() {
 				_ = others.Process.Signal(editSignal) // checkMesh tells if they are gone
 			}
 		})
 	})
-	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) { isMeasured.Store(name == meshgw.name) })
+	subjects, peers = append(subjects, b.backends[0]), append(peers, &peer{name: directWithEdits})
+	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) { hasEdits.Store(name == meshgw.name || name == directWithEdits) })
 	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
-		above := slices.Clone(got[name]["p999"])
-		for i := range min(len(above), len(got["direct"]["p999"])) {
-			above[i] -= got["direct"]["p999"][i]
+		above, direct := slices.Clone(got[name]["p999"]), got["direct"]["p999"]
+		if name == meshgw.name {
+			direct = got[directWithEdits]["p999"]
+		}
+		for i := range min(len(above), len(direct)) {
+			above[i] -= direct[i]
 		}
 		row(name, spread(got[name]["p999"]), spread(above), spread(got[name]["failed"]))
 	}
