@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/metrics"
@@ -42,6 +43,8 @@ type Forwarder struct {
 	Table    *atomic.Pointer[live.Table]
 	Tunnels  *tunnel.Registry
 	Draining *atomic.Bool // the node is about to stop
+
+	sends pacing.Sends // over HTTP/1.1; a connection of HTTP/2 batches its frames itself
 }
 
 // Forward gets the response of an endpoint, and retries as the upstream allows. There is nothing to

@@ -65,13 +65,14 @@ func (fw *Forwarder) dial(e *endpoint.Endpoint, deadline time.Time, left <-chan 
 	}
 }
 
-func (c http1Exchange) send(begun time.Time, timeout time.Duration) error {
+func (c http1Exchange) send(fw *Forwarder, begun time.Time, timeout time.Duration) error {
 	x, conn := c.x, c.x.Attempt.Conn
 	x.Attempt.Response = upstream.NewResponse(conn, x.Target.Timeouts.Idle, &x.Scratch.ResponseMemory)
 	x.Attempt.Body = &x.Attempt.Response
 	if err := conn.SetWriteTimeout(begun, timeout); err != nil {
 		return err
 	}
+	fw.sends.Yield()
 	if x.Body == nil {
 		return conn.WriteRequest(x.Scratch.Request)
 	}

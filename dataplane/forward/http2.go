@@ -59,7 +59,7 @@ func (c *http2Exchange) connect(_ *Forwarder, begun time.Time, timeout time.Dura
 	return nil // setStream notices if abort was called
 }
 
-func (c *http2Exchange) send(begun time.Time, timeout time.Duration) error {
+func (c *http2Exchange) send(_ *Forwarder, begun time.Time, timeout time.Duration) error {
 	x, protocol := c.x, ""
 	if x.Upgrade != nil {
 		protocol = "websocket"

@@ -20,7 +20,7 @@ type upstreamExchange interface {
 	connect(fw *Forwarder, begun time.Time, timeout time.Duration) error
 
 	// send sends the head in x.Scratch.Request, and a body that is buffered.
-	send(begun time.Time, timeout time.Duration) error
+	send(fw *Forwarder, begun time.Time, timeout time.Duration) error
 
 	// sendBody begins to send x.Body, concurrently with the response. responded says that the response has begun.
 	sendBody(fw *Forwarder, responded bool) error
@@ -103,7 +103,7 @@ func (fw *Forwarder) mayRedial(x *exchange.Exchange, err error, begun *time.Time
 // exchangeHeads sends the request over a connection, and waits for the head of the final response. A small body is sent
 // with the head, a streamed one concurrently with the response, which may begin early.
 func (fw *Forwarder) exchangeHeads(x *exchange.Exchange, c upstreamExchange, begun time.Time, timeout time.Duration) error {
-	if err := c.send(begun, timeout); err != nil {
+	if err := c.send(fw, begun, timeout); err != nil {
 		return err
 	}
 	if x.Body != nil {

@@ -1,4 +1,4 @@
-// Package pacing lets a busy node finish requests before it begins more.
+// Package pacing orders the work of a busy node: it finishes requests before it begins more, and sends them in bursts.
 //
 // Go's scheduler runs all goroutines that are ready before it polls the network again. If hundreds of requests arrive at
 // once, all of them are forwarded before the first response is read: each takes buffers and a connection of its own, and

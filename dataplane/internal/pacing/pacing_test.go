@@ -11,11 +11,16 @@ import (
 	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 )
 
+func useProcessors(t *testing.T, n int) {
+	t.Helper()
+	before := runtime.GOMAXPROCS(n)
+	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+}
+
 // busyPacer returns a Pacer of a node with some processors and many requests in progress, none of which ends.
 func busyPacer(t *testing.T, processors int) *pacing.Pacer {
 	t.Helper()
-	before := runtime.GOMAXPROCS(processors)
-	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	useProcessors(t, processors)
 	var inProgress atomic.Int64
 	inProgress.Store(100_000)
 	p := pacing.New(&inProgress)
@@ -74,15 +79,7 @@ func TestResponsesAreReadBeforeAllRequestsOfABurstBegin(t *testing.T) {
 func TestWorkThatNeverEndsDoesNotHoldBackEachBatch(t *testing.T) {
 	const batches, goal = 300, time.Second // a poll for each would take 3 s
 	p := busyPacer(t, 1)
-	var done atomic.Bool
-	var work sync.WaitGroup
-	defer work.Wait()
-	defer done.Store(true)
-	work.Go(func() {
-		for !done.Load() {
-			runtime.Gosched()
-		}
-	})
+	workForEver(t)
 	got := leastOf(goal, func() time.Duration {
 		began := time.Now()
 		var all sync.WaitGroup
