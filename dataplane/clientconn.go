@@ -4,7 +4,6 @@ import (
 	"crypto/x509"
 	"net"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,8 +27,7 @@ type clientConn struct {
 	countedPerIP     bool // it is in clientConns.perIP
 	isLink           bool // from another gateway
 
-	closeOnce    sync.Once
-	unacked      int // bytes that the client had not acknowledged at the end
+	unacked      atomic.Int32 // bytes that the client had not acknowledged at the end
 	private      exchange.PrivateConn
 	state        atomic.Int64 // connActive, connClosed, connLingering, or since when it has been idle, as a moment
 	waitingSince atomic.Int64 // since when the client has been slow to send a first request, the rest of a head or more of a body, as a moment; 0 = it is not awaited
@@ -37,9 +35,6 @@ type clientConn struct {
 	h2           atomic.Pointer[h2Conn]    // nil = HTTP/1.1
 	webSocket    atomic.Pointer[webSocket] // nil = the connection is no WebSocket
 	parkedAt     socket.Ticket
-
-	mu          sync.Mutex // guards the rest against streams of HTTP/2; HTTP/1.1 has one goroutine
-	lastRequest []byte     // id of the last request that has ended; empty if its response was cut off
 }
 
 const (
@@ -48,9 +43,19 @@ const (
 	connLingering // see closeGracefully
 )
 
+// start serves a new connection. That of a load balancer begins with a PROXY header.
+func (c *clientConn) start(isBalanced bool) {
+	c.run(func(served *servedConn) {
+		if !isBalanced || c.readProxyHeader() {
+			served.serve()
+		}
+	})
+}
+
 // run calls serve, and then closes the connection, unless the IdlePoller takes it over.
 func (c *clientConn) run(serve func(*servedConn)) {
 	served := &servedConn{clientConn: c}
+	served.lastRequest = served.lastRequestRoom[:0]
 	served.disconnect.Reset()
 	c.server.clients.setServed(served, true)
 	serve(served)
@@ -59,6 +64,7 @@ func (c *clientConn) run(serve func(*servedConn)) {
 		return // resume may be running already
 	}
 	c.closeGracefully()
+	served.reportLoss()
 	c.server.clients.remove(c)
 }
 

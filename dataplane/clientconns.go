@@ -130,7 +130,6 @@ func (c *clientConns) setServed(conn *servedConn, served bool) {
 
 func (c *clientConns) remove(conn *clientConn) {
 	conn.private.Close()
-	conn.reportLoss()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, conn)

@@ -79,12 +79,14 @@ func (c *clientConn) CloseWrite() error {
 
 // Close closes the connection immediately. It first looks at what the client has not acknowledged.
 func (c *clientConn) Close() error {
-	c.closeOnce.Do(func() { c.unacked, _ = socket.Unacked(socket.Raw(socket.Unwrap(c.Conn))) })
+	if n, _ := socket.Unacked(socket.Raw(socket.Unwrap(c.Conn))); n > 0 { // 0 if it was closed before
+		c.unacked.Store(int32(n)) //nolint:gosec // the kernel counts in 32 bits
+	}
 	return socket.Close(c.Conn)
 }
 
-// requestEnded records the last request, whose response was sent unless err is set. Over HTTP/2 the caller holds c.mu.
-func (c *clientConn) requestEnded(id []byte, err error) {
+// requestEnded records the last request, whose response was sent unless err is set. Over HTTP/2 the caller holds c.lastMu.
+func (c *servedConn) requestEnded(id []byte, err error) {
 	if c.lastRequest = c.lastRequest[:0]; err == nil {
 		c.lastRequest = append(c.lastRequest, id...)
 	}
@@ -92,11 +94,11 @@ func (c *clientConn) requestEnded(id []byte, err error) {
 
 // reportLoss writes to the access log if the connection has ended before the client had all of the last
 // response.
-func (c *clientConn) reportLoss() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.unacked > farewell && len(c.lastRequest) > 0 {
-		c.server.settings.Load().recorder.WriteLoss(c.lastRequest, c.peer, c.unacked)
+func (c *servedConn) reportLoss() {
+	c.lastMu.Lock()
+	defer c.lastMu.Unlock()
+	if unacked := int(c.unacked.Load()); unacked > farewell && len(c.lastRequest) > 0 {
+		c.server.settings.Load().recorder.WriteLoss(c.lastRequest, c.peer, unacked)
 	}
 }
 

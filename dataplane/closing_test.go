@@ -118,6 +118,16 @@ func TestFramesOfRequestsAfterAGoAwayEndNoOthers(t *testing.T) {
 
 func TestAResponseThatDoesNotArriveIsLogged(t *testing.T) {
 	t.Parallel()
+	for _, after := range []time.Duration{0, 1500 * time.Millisecond} { // an idle connection is parked after a second
+		t.Run(fmt.Sprint("reset after ", after), func(t *testing.T) {
+			t.Parallel()
+			checkLossIsLogged(t, after)
+		})
+	}
+}
+
+func checkLossIsLogged(t *testing.T, resetAfter time.Duration) {
+	t.Helper()
 	const size = 512 << 10
 	up := startRecorder(t, always(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("a", size))))
 	g := startGateway(t, dataplane.Config{Requests: telemetry.NewRing(16, 1<<20)}, toUpstream(up.addr))
@@ -132,6 +142,7 @@ func TestAResponseThatDoesNotArriveIsLogged(t *testing.T) {
 	if log := g.log.String(); strings.Contains(log, "client_gone") {
 		t.Fatalf("the node could not send all: %s", log)
 	}
+	time.Sleep(resetAfter)
 	line.Close() // with unread data, so it resets the connection
 	waitFor(t, func() bool { return strings.Contains(g.log.String(), `"message":"response lost"`) })
 	if log := g.log.String(); strings.Count(log, `"request_id":"tail-1"`) != 2 || strings.Count(log, `"path":"/tail"`) != 2 {

@@ -106,9 +106,9 @@ func (f *downstreamH2) finish(err error) {
 		}
 	}
 	f.server.finish(&f.x, err)
-	f.conn.client.mu.Lock()
+	f.conn.client.lastMu.Lock()
 	f.conn.client.requestEnded(f.x.RequestID, err)
-	f.conn.client.mu.Unlock()
+	f.conn.client.lastMu.Unlock()
 	f.x.EndResponse(&f.server.responsePool)
 }
 

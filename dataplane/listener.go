@@ -18,6 +18,9 @@ import (
 )
 
 func remoteIP(c net.Conn) netip.Addr {
+	if at, ok := c.RemoteAddr().(*net.TCPAddr); ok && at.IP != nil { // without the garbage of String
+		return at.AddrPort().Addr().Unmap().WithZone("")
+	}
 	if at, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
 		return at.Addr().Unmap().WithZone("")
 	}
@@ -144,11 +147,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 			_ = c.Close()
 			continue
 		}
-		go client.run(func(served *servedConn) {
-			if !balanced || client.readProxyHeader(c) {
-				served.serve()
-			}
-		})
+		go client.start(balanced)
 		s.evictor.evictForNextConn(c, stop)
 	}
 }

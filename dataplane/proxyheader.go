@@ -3,17 +3,17 @@ package dataplane
 import (
 	"crypto/tls"
 	"errors"
-	"net"
 	"net/netip"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
-// readProxyHeader reads the PROXY header with which conn, a connection from a load balancer,
+// readProxyHeader reads the PROXY header with which a connection from a load balancer
 // begins, and nothing after it. It reports whether the connection may be served.
-func (c *clientConn) readProxyHeader(conn net.Conn) bool {
-	s := c.server
+func (c *clientConn) readProxyHeader() bool {
+	s, conn := c.server, socket.Unwrap(c.Conn)
 	err := conn.SetReadDeadline(time.Now().Add(headTimeout))
 	var from proxyproto.Client
 	if err == nil {

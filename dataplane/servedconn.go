@@ -47,6 +47,10 @@ type servedConn struct {
 	isParked     bool            // the IdlePoller is to wait for the next request
 	peeked       []byte
 
+	lastMu          sync.Mutex // guards lastRequest against streams of HTTP/2; HTTP/1.1 has one goroutine
+	lastRequest     []byte     // id of the last request that has ended; empty if its response was cut off
+	lastRequestRoom [36]byte   // for a UUID
+
 	bodyMu         sync.Mutex // guards the rest
 	readingStopped bool       // reads of the body fail
 }
@@ -194,16 +198,23 @@ func (c *servedConn) awaitRequest(within time.Duration) *downstreamH1 {
 		}
 		switch now := time.Now(); {
 		case now.Sub(c.awaitedSince) < within: // the deadline is from an earlier request
-		case mayPark:
+		case mayPark && c.isAcknowledged():
 			c.isParked = true
 			return nil
-		case !c.server.pauses.Since(c.awaitedSince):
-			return nil
+		case mayPark, c.server.pauses.Since(c.awaitedSince): // after a pause it may have arrived meanwhile
+			c.awaitedSince = now
 		default:
-			c.awaitedSince = now // it may have arrived meanwhile
+			return nil
 		}
 		c.readDeadline = time.Time{}
 	}
+}
+
+// isAcknowledged reports whether the client has all that was sent. Until then reportLoss needs the last request, which a
+// parked connection forgets.
+func (c *servedConn) isAcknowledged() bool {
+	unacked, _ := socket.Unacked(c.parkable)
+	return unacked == 0
 }
 
 // readFirstBytes waits for input, and returns the Downstream that has read it.

@@ -26,6 +26,9 @@ func Wrap(c net.Conn) net.Conn {
 	return &Conn{TCPConn: tcp, raw: raw}
 }
 
+// SyscallConn implements syscall.Conn. Unlike that of net.TCPConn it allocates nothing.
+func (c *Conn) SyscallConn() (syscall.RawConn, error) { return c.raw, nil }
+
 // Read waits for data and reads it.
 func (c *Conn) Read(p []byte) (int, error) {
 	if len(p) == 0 {

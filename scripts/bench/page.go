@@ -119,7 +119,7 @@ func (b *bench) memoryRows(pair string) error {
 	for _, clients := range allIdleClients() {
 		failed = append(failed, b.peerRow("memory of an idle connection, "+clients.name, func(i int, p *peer) (string, error) {
 			before, after, err := b.memoryWith(i, p, clients, pair)
-			return fmt.Sprintf("%.1f KiB", (after-before)/float64(clients.n)), err
+			return fmt.Sprintf("%.2f KiB", (after-before)/float64(clients.n)), err
 		}))
 	}
 	return errors.Join(failed...)
