@@ -27,7 +27,7 @@ func (b *bench) tail(meshgw *peer) error {
 	if err != nil {
 		return err
 	}
-	others, err := b.start(loadCore, b.part("members", plan{Addr: seedAddr})...)
+	others, err := b.start(loadCore, append([]string{"chrt", "--idle", "0"}, b.part("members", plan{Addr: seedAddr})...)...)
 	if err != nil {
 		return err
 	}
