@@ -1,6 +1,7 @@
 package dataplane_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -24,19 +25,74 @@ func (g *gateway) labelled(t *testing.T, label, value string) bool {
 	return false
 }
 
-func TestMetricsEndWithTheirRoute(t *testing.T) {
-	up := startRecorder(t, nil)
-	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
-	g.dial(t).send("GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n").answer("GET")
-	waitFor(t, func() bool { return g.labelled(t, "route", "all") && g.labelled(t, "upstream", "up") })
-	none, err := routetable.Compile(new(routetable.Spec))
-	if err != nil {
+// routeTo returns a table with a route for all requests and its upstream.
+func routeTo(route, upstream, addr string) *routetable.Spec {
+	spec := toUpstream(addr)
+	spec.Routes[0], spec.Upstreams[0].Name = routetable.Route{Name: route, Upstream: upstream}, upstream
+	return spec
+}
+
+func compile(t *testing.T, spec *routetable.Spec) *routetable.Table {
+	t.Helper()
+	table, problems := routetable.Compile(spec)
+	if err := problems.Err(); err != nil {
 		t.Fatal(err)
 	}
-	g.Publish(none)
-	g.EndMetrics()
-	if g.labelled(t, "route", "all") || g.labelled(t, "upstream", "up") {
-		t.Error("a route and an upstream that are gone still have metrics")
+	return table
+}
+
+func TestMetricsEndWithTheirRouteOrUpstream(t *testing.T) {
+	up := startRecorder(t, nil)
+	for _, c := range []struct {
+		name, label, value string
+		next               *routetable.Spec
+	}{
+		{"an empty table", "route", "all", new(routetable.Spec)},
+		{"another route", "route", "all", routeTo("other", "up", up.addr)},
+		{"another upstream", "upstream", "up", routeTo("all", "other", up.addr)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			g := startGateway(t, dataplane.Config{}, routeTo("all", "up", up.addr))
+			g.get(t, "/")
+			waitFor(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, c.label, c.value) })
+			if g.Publish(compile(t, c.next)); g.labelled(t, c.label, c.value) {
+				t.Errorf("the %s %s is gone, but has metrics", c.label, c.value)
+			}
+		})
+	}
+}
+
+func TestMetricsOfARouteOnTrialEndWithTheTrial(t *testing.T) {
+	g := startGateway(t, dataplane.Config{}, fixed("a", "old"))
+	tr := try(t, g, fixed("a", "old"), fixed("added", "new"), 0)
+	g.get(t, "/added", dataplane.PreviewHeader+": "+previewSecret)
+	waitFor(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, "route", "added") })
+	if g.Publish(tr.store.Table()); g.labelled(t, "route", "added") {
+		t.Error("the route of a trial that has ended has metrics")
+	}
+}
+
+func TestATableThatKeepsAllRoutesDoesNotReadTheirMetrics(t *testing.T) {
+	const routes = 500
+	spec := new(routetable.Spec)
+	for i := range routes {
+		spec.Routes = append(spec.Routes, fixed(fmt.Sprint("r", i), "ok").Routes...)
+	}
+	g := startGateway(t, dataplane.Config{}, spec)
+	for _, r := range spec.Routes {
+		g.get(t, "/"+r.Name)
+	}
+	var next []*routetable.Table
+	for _, name := range []string{"a", "r25a", "z"} {
+		spec.Routes = append(spec.Routes, fixed(name, "ok").Routes...)
+		next = append(next, compile(t, spec))
+	}
+	got := testing.AllocsPerRun(len(next)-1, func() { // it runs once more
+		g.Publish(next[0])
+		next = next[1:]
+	})
+	if got >= routes {
+		t.Errorf("an added route takes %.0f allocations, want fewer than the %d routes", got, routes)
 	}
 }
 

@@ -52,6 +52,9 @@ func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 	s.tunnels.RoutesChanged(hasRoute)
 	s.cfg.Traffic.Prune(func(route string) bool { return route == "" || hasRoute(route) })
 	old.Retire(next)
+	if !old.NamesStayIn(next) { // it reads all series, which takes longer than the rest of an edit
+		s.EndMetrics()
+	}
 }
 
 // Unsupported lists the settings of r that the data plane does not support, in the

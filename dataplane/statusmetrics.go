@@ -10,8 +10,8 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-// EndMetrics deletes the metrics of routes and upstreams that are no longer in the table. If
-// requests in flight create them again, the next call deletes them.
+// EndMetrics deletes the metrics of routes and upstreams that are no longer in the table. Publish
+// calls it when there are such. If requests in flight create them again, the next call deletes them.
 func (s *Server) EndMetrics() {
 	t := s.table.Load()
 	s.requestMetrics.DeleteEnded(func(route string) bool { return t.Rule(route) != nil }, func(upstream string) bool { return t.Service(upstream) != nil })
@@ -30,7 +30,7 @@ type collector struct {
 	cleaned atomic.Int64 // when it last called EndMetrics, as a moment
 }
 
-// cleanEvery is how often metrics are looked through without a change of the table.
+// cleanEvery is how often metrics are looked through while no route or upstream ends.
 const cleanEvery = 10 * time.Minute
 
 func (c *collector) descriptions() (pending, limit, endpoints, open, away *prometheus.Desc) {

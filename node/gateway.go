@@ -307,7 +307,6 @@ func (g *gateway) createDataPlane() {
 func (g *gateway) tableServed() {
 	g.publishTables()
 	g.syncListeners()
-	g.plane.EndMetrics()
 	g.updateCertificateNames()
 	g.report.publish()
 	loop.Wake(g.tallies.moved)

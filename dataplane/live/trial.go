@@ -180,6 +180,26 @@ func (p *Table) Service(name string) *routetable.Service {
 	return u
 }
 
+// NamesStayIn reports whether next has all routes and upstreams of p. It may be false for any trial that ends.
+func (p *Table) NamesStayIn(next *Table) bool {
+	if p.Trial != nil && (next.Trial == nil || next.Trial.Table != p.Trial.Table) {
+		return false
+	}
+	was, is := p.Compiled, next.Compiled
+	return was == is || isSubsequence(was.Rules(), is.Rules(), func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }) &&
+		isSubsequence(was.Services(), is.Services(), func(a, b *routetable.Service) bool { return a.Name == b.Name })
+}
+
+// isSubsequence reports whether all has the elements of part, in the same order.
+func isSubsequence[E any](part, all []E, equal func(a, b E) bool) bool {
+	for _, e := range all {
+		if len(part) > 0 && equal(part[0], e) {
+			part = part[1:]
+		}
+	}
+	return len(part) == 0
+}
+
 // HasUpstreams reports whether p has all upstreams of a rule. A table on trial has only those of
 // rules that differ.
 func (p *Table) HasUpstreams(r *routetable.Rule) bool {
