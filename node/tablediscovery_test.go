@@ -70,3 +70,26 @@ func TestANodeThatFindsOnlyItselfWaitsNoLongerThanTheTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestANodeDoesNotWaitForItsNextQuestionOnceNobodyMayBringATable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const reportAfter = 3*time.Second + time.Millisecond // it asks only once a second by then
+		began := time.Now()
+		d := tableDiscovery{
+			fetch:   func(context.Context) []gossip.FetchResult { return []gossip.FetchResult{{Name: "b"}} },
+			version: func() uint64 { return 0 }, changed: func() <-chan struct{} { return nil },
+			expectedTable: func([]string) string {
+				if time.Since(began) < reportAfter {
+					return "b has not reported yet"
+				}
+				return ""
+			},
+			hasSeeds: true, known: make(chan struct{}), late: make(chan struct{}),
+		}
+		d.run(t.Context())
+		if late := time.Since(began) - reportAfter; late < 0 || late > 100*time.Millisecond {
+			t.Errorf("known %v after the report, want within 100ms", late)
+		}
+	})
+}
