@@ -72,7 +72,9 @@ func (c http1Exchange) send(fw *Forwarder, begun time.Time, timeout time.Duratio
 	if err := conn.SetWriteTimeout(begun, timeout); err != nil {
 		return err
 	}
-	fw.sends.Yield()
+	if x.Protocol != "HTTP/2" { // streams of a connection begin in bursts anyway
+		fw.sends.Yield()
+	}
 	if x.Body == nil {
 		return conn.WriteRequest(x.Scratch.Request)
 	}

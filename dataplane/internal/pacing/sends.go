@@ -5,9 +5,11 @@ import (
 	"sync/atomic"
 )
 
-// sentAtOnce is how many requests do not yield after one that has yielded alone. On a node with idle processors each yield
-// wakes a thread, which takes a tenth of a request's CPU time.
-const sentAtOnce = 16
+// A yield is not free: on a node with idle processors it wakes a thread, which takes a tenth of a request's CPU time.
+const (
+	minBurst   = 4  // requests; fewer gain nothing
+	sentAtOnce = 32 // requests that do not yield after a smaller burst
+)
 
 // Sends lets requests that are ready at the same time be sent one right after the other. An endpoint then wakes up once for
 // all of them, and the kernel's code stays in the CPU's caches. It is safe for concurrent use, and its zero value is ready.
@@ -24,7 +26,7 @@ func (s *Sends) Yield() {
 	}
 	isFirst := s.yielding.Add(1) == 1
 	runtime.Gosched()
-	if isLast := s.yielding.Add(-1) == 0; isFirst && isLast {
+	if burst := s.yielding.Add(-1) + 1; isFirst && burst < minBurst {
 		s.atOnce.Store(sentAtOnce)
 	}
 }
