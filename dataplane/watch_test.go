@@ -40,6 +40,21 @@ func TestChecksTakeEndpointsOutAndBack(t *testing.T) {
 	waitFor(t, func() bool { return strings.Contains(g.log.String(), `"state":"unhealthy"`) })
 }
 
+// An upstream without requests is looked at only once a second, unless a check is due.
+func TestChecksOfAnIdleUpstreamKeepAShortInterval(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	spec := toUpstream(up.addr)
+	spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}
+	g := startGateway(t, dataplane.Config{}, spec)
+	waitFor(t, func() bool { return len(g.Verdicts()) == 1 && len(up.seen()) >= 5 })
+	until(t, "there are five checks in two seconds", func() bool {
+		before := len(up.seen())
+		time.Sleep(2 * time.Second)
+		return len(up.seen())-before >= 5
+	})
+}
+
 func TestLastEndpointIsTriedInTheBackground(t *testing.T) {
 	var down atomic.Bool
 	up := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
