@@ -14,12 +14,14 @@ import (
 // The connections are in an epoll instance, which the runtime's poller watches like a
 // socket.
 type IdlePoller struct {
-	epoll *os.File
-	fd    int // of epoll
+	epoll     *os.File
+	fd        int              // of epoll
+	watchFunc func(fd uintptr) // watch; a closure for each socket would leave holes between the objects that stay
 
-	mu     sync.Mutex // guards the rest, and all Tickets
-	last   Ticket
-	resume map[Ticket]func()
+	mu       sync.Mutex // guards the rest, and all Tickets
+	last     Ticket
+	resume   map[Ticket]func()
+	watchErr error // result of watch
 }
 
 // Ticket identifies a connection in an IdlePoller, which sets it. A descriptor would not
@@ -36,7 +38,9 @@ func NewIdlePoller() *IdlePoller {
 		_ = unix.Close(fd)
 		return nil
 	}
-	return &IdlePoller{epoll: os.NewFile(uintptr(fd), "idle connections"), fd: fd, resume: map[Ticket]func(){}}
+	p := &IdlePoller{epoll: os.NewFile(uintptr(fd), "idle connections"), fd: fd, resume: map[Ticket]func(){}}
+	p.watchFunc = p.watch
+	return p
 }
 
 // Run resumes connections until Close is called.
@@ -67,21 +71,23 @@ func (p *IdlePoller) Close() error { return p.epoll.Close() }
 // Add waits for input on a socket, or its end, and then calls resume once, in a goroutine
 // of its own. It sets at for Remove. It returns false if the socket was closed.
 func (p *IdlePoller) Add(raw syscall.RawConn, at *Ticket, resume func()) bool {
-	added := false
-	_ = raw.Control(func(fd uintptr) { // an error means that it was closed
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.last++
-		event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT, Fd: int32(p.last), Pad: int32(p.last >> 32)} //nolint:gosec // both halves
-		err := unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, int(fd), &event)
-		if err == syscall.EEXIST { //nolint:errorlint // a bare errno
-			err = unix.EpollCtl(p.fd, unix.EPOLL_CTL_MOD, int(fd), &event)
-		}
-		if added = err == nil; added {
-			*at, p.resume[p.last] = p.last, resume
-		}
-	})
-	return added
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.last++
+	if raw.Control(p.watchFunc) != nil || p.watchErr != nil {
+		return false
+	}
+	*at, p.resume[p.last] = p.last, resume
+	return true
+}
+
+// watch adds a socket to the epoll instance, with the last ticket. p.mu is held.
+func (p *IdlePoller) watch(fd uintptr) {
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT, Fd: int32(p.last), Pad: int32(p.last >> 32)} //nolint:gosec // both halves
+	p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, int(fd), &event)
+	if p.watchErr == syscall.EEXIST { //nolint:errorlint // a bare errno
+		p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_MOD, int(fd), &event)
+	}
 }
 
 // Remove is called after a socket was closed. It reports whether resume will not be called
@@ -96,7 +102,7 @@ func (p *IdlePoller) Remove(at *Ticket) bool {
 
 // take removes the connection of an event, and returns its function; nil if it was removed.
 func (p *IdlePoller) take(event *unix.EpollEvent) func() {
-	t := Ticket(uint32(event.Fd)) | Ticket(uint32(event.Pad))<<32 //nolint:gosec // as Add has split it
+	t := Ticket(uint32(event.Fd)) | Ticket(uint32(event.Pad))<<32 //nolint:gosec // as watch has split it
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	resume := p.resume[t]
