@@ -180,7 +180,7 @@ func (p *Table) Service(name string) *routetable.Service {
 	return u
 }
 
-// NamesStayIn reports whether next has all routes and upstreams of p. It may be false for any trial that ends.
+// NamesStayIn reports whether next has all routes and upstreams of p. It is false whenever a trial ends.
 func (p *Table) NamesStayIn(next *Table) bool {
 	if p.Trial != nil && (next.Trial == nil || next.Trial.Table != p.Trial.Table) {
 		return false

@@ -27,7 +27,8 @@ func (b *bench) tail(meshgw *peer) error {
 	if err != nil {
 		return err
 	}
-	others, err := b.start(loadCore, append([]string{"chrt", "--idle", "0"}, b.part("members", plan{Addr: seedAddr})...)...)
+	afterTheLoad := []string{"chrt", "--idle", "0"} // else the played nodes hold up the load for milliseconds
+	others, err := b.start(loadCore, append(afterTheLoad, b.part("members", plan{Addr: seedAddr})...)...)
 	if err != nil {
 		return err
 	}
