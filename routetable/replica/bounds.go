@@ -70,23 +70,12 @@ func (s *state) addToHistory(c *changeset) bool {
 
 // trim drops the oldest tombstones and the oldest entries of the version vector.
 func (s *state) trim() {
-	var tombs []*entry
-	for _, e := range s.entries {
-		if e.deleted() {
-			tombs = append(tombs, e)
-		}
-	}
+	tombs := s.entries.filter((*entry).deleted)
 	if n := len(tombs) - maxTombstones; n > 0 {
-		slices.SortFunc(tombs, func(a, b *entry) int { return a.stamp.Compare(b.stamp) })
-		if dropped := tombs[n-1].stamp; s.floor.Less(dropped) {
-			s.floor = dropped
-		}
+		byAge := slices.SortedFunc(slices.Values(tombs), func(a, b *entry) int { return a.stamp.Compare(b.stamp) })
+		s.raise(byAge[n-1].stamp)
 	}
-	for _, e := range tombs {
-		if e.stamp.Compare(s.floor) <= 0 {
-			delete(s.entries, e.ID)
-		}
-	}
+	s.entries = s.entries.without(tombs.filter(func(e *entry) bool { return e.stamp.Compare(s.floor) <= 0 }))
 	if n := len(s.versions) - maxAuthors; n > 0 {
 		oldest := slices.SortedFunc(maps.Keys(s.versions), func(a, b string) int {
 			return crdt.Stamp{Version: s.versions[a], Node: a}.Compare(crdt.Stamp{Version: s.versions[b], Node: b})

@@ -53,7 +53,7 @@ func (s *state) findConflicts() []Conflict {
 	for _, f := range parted {
 		winner := slices.MaxFunc(branches[f], func(a, b write) int { return newestDescendant(branches, a).Compare(newestDescendant(branches, b)) })
 		versions := map[string]uint64{}
-		if e := s.entries[f.ID]; e != nil {
+		if e := s.entries.get(f.ID); e != nil {
 			versions = after[e.stamp]
 		}
 		for _, loser := range branches[f] {

@@ -104,7 +104,7 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	}
 	var writes []write
 	for k, data := range st.at(target.stamp) {
-		if e := st.entries[k]; e == nil || !isProgram(e.source) {
+		if e := st.entries.get(k); e == nil || !isProgram(e.source) {
 			writes = st.appendWrite(writes, k, data, st.sourceOf(k))
 		}
 	}

@@ -132,7 +132,7 @@ const maxWrites = 32
 
 func (s *state) writesSince(changesets map[string]uint64) (all Writes) {
 	objects := map[crdt.Stamp]int{}
-	for _, e := range s.sorted {
+	for _, e := range s.entries {
 		if e.stamp.Version > changesets[e.stamp.Node] {
 			objects[e.stamp]++
 		}
@@ -150,7 +150,7 @@ func (s *state) has(w Writes) bool {
 	for _, c := range w {
 		objects[c.Stamp] = 0
 	}
-	for _, e := range s.sorted {
+	for _, e := range s.entries {
 		if n, ok := objects[e.stamp]; ok {
 			objects[e.stamp] = n + 1
 		}

@@ -72,9 +72,9 @@ func (s *Store) SpecAt(version crdt.Stamp) (*routetable.Spec, error) {
 // version.
 func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) {
 	content := map[routetable.ID][]byte{}
-	for k, e := range s.entries {
+	for _, e := range s.entries {
 		if !e.deleted() {
-			content[k] = e.data
+			content[e.ID] = e.data
 		}
 	}
 	if version.IsZero() {

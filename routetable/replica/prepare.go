@@ -28,7 +28,7 @@ func (s *state) checkConditions(e Edit) error {
 // objects that e does not change: a merge can cause these.
 func (s *state) check(e Edit, written map[routetable.ID]bool) (warnings routetable.Problems, err error) {
 	merged := e.Spec.Objects()
-	for _, entry := range s.sorted {
+	for _, entry := range s.entries {
 		if !written[entry.ID] && entry.fault == "" && !entry.deleted() && !s.deletes(e, written, entry) {
 			merged.Add(entry.object)
 		}
@@ -87,7 +87,7 @@ func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) 
 		}
 		writes = s.appendWrite(writes, id, data, cmp.Or(e.Source, s.sourceOf(id)))
 	}
-	for _, old := range s.sorted {
+	for _, old := range s.entries {
 		if s.deletes(e, written, old) {
 			owner := ""
 			if isProgram(old.source) {
@@ -100,7 +100,7 @@ func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) 
 		if e.Part {
 			break
 		}
-		if old := s.entries[routetable.ParseID(object)]; old == nil || old.deleted() {
+		if old := s.entries.get(routetable.ParseID(object)); old == nil || old.deleted() {
 			return nil, fmt.Errorf("delete %s: it does not exist", object)
 		}
 	}
@@ -118,7 +118,7 @@ func (s *state) deletes(e Edit, written map[routetable.ID]bool, old *entry) bool
 }
 
 func (s *state) sourceOf(k routetable.ID) string {
-	if old := s.entries[k]; old != nil && !old.deleted() {
+	if old := s.entries.get(k); old != nil && !old.deleted() {
 		return old.source
 	}
 	return ""
@@ -128,7 +128,7 @@ func (s *state) sourceOf(k routetable.ID) string {
 // the object has this content already.
 func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source string) []write {
 	w := write{entry: &entry{ID: k, source: source, data: data}}
-	if old := s.entries[k]; old != nil {
+	if old := s.entries.get(k); old != nil {
 		same := old.deleted() == (data == nil) && bytes.Equal(old.data, data)
 		if same && (data == nil || source == "" || old.source != "") {
 			return writes // a file can take over an object that no file owns, but not one that another file owns

@@ -30,7 +30,7 @@ func (s *state) checkOwners(e Edit) error {
 	all := e.Spec.Objects()
 	for o := range all.All {
 		id := o.ID()
-		old := s.entries[id]
+		old := s.entries.get(id)
 		switch {
 		case id.Kind == routetable.KindSetting:
 			errs = append(errs, routetable.Problem{Object: id.String(), Message: "a program can't write settings of the whole table, such as " + id.Name})

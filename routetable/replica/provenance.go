@@ -19,7 +19,7 @@ type Trace struct {
 // Trace looks for content, in canonical JSON, in the current object and in the history.
 func (s *Store) Trace(id routetable.ID, content []byte) (t Trace) {
 	st := s.currentState()
-	e := st.entries[id]
+	e := st.entries.get(id)
 	if e == nil {
 		return Trace{Whole: true}
 	}
@@ -48,7 +48,7 @@ type Owned struct {
 // of its edits.
 func (s *Store) Owned(source, author string) (all []Owned) {
 	st := s.currentState()
-	for _, e := range st.sorted {
+	for _, e := range st.entries {
 		if e.deleted() || e.source != source {
 			continue
 		}
@@ -81,7 +81,7 @@ func (p *PreparedEdit) Sources() map[routetable.ID]string {
 		return owners
 	}
 	for _, w := range p.changeset.writes {
-		if e := p.base.entries[w.ID]; e != nil && !e.deleted() && e.source != "" {
+		if e := p.base.entries.get(w.ID); e != nil && !e.deleted() && e.source != "" {
 			owners[w.ID] = e.source
 		}
 	}

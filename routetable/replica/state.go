@@ -14,7 +14,7 @@ import (
 // state is everything that a Store replicates. It is immutable once it is published. It has many
 // methods: each reads or prepares a part of the next state, which is published as a whole.
 type state struct {
-	entries  map[routetable.ID]*entry
+	entries  entries
 	floor    crdt.Stamp        // tombstones up to it are dropped
 	versions map[string]uint64 // version vector: the newest changeset applied from each node
 	history  []*changeset      // the oldest first
@@ -26,9 +26,6 @@ type state struct {
 
 // derived has values that are computed once, when the state is complete.
 type derived struct {
-	sorted        []*entry // all entries, sorted by ID
-	previous      []*entry // order of the state that this one is a copy of
-	added         []*entry // entries that were added or replaced since
 	digest        []byte
 	contentDigest string // Table.Digest
 
@@ -36,57 +33,34 @@ type derived struct {
 	deltas    *deltaCache
 }
 
-// finish computes the derived values. It starts from the old order, because sorting an almost
-// sorted slice is fast.
+// finish computes the derived values.
 func (s *state) finish() *state {
-	order := make([]*entry, 0, len(s.entries))
-	for _, old := range append(s.previous, s.added...) {
-		if e := s.entries[old.ID]; e != nil {
-			order = append(order, e)
-		}
-	}
-	slices.SortFunc(order, func(a, b *entry) int { return a.Compare(b.ID) })
-	s.sorted, s.previous, s.added = slices.Compact(order), nil, nil
 	s.digest, s.contentDigest = s.encodeDigest(), routetable.Digest(s.contents)
 	s.conflicts, s.deltas = sync.OnceValue(s.findConflicts), new(deltaCache)
 	return s
 }
 
 func newState() *state {
-	return &state{entries: map[routetable.ID]*entry{}, versions: map[string]uint64{}, blocked: map[crdt.Stamp]*changeset{}}
+	return &state{versions: map[string]uint64{}, blocked: map[crdt.Stamp]*changeset{}}
 }
 
 func (s *state) clone() *state {
 	return &state{
-		entries: maps.Clone(s.entries), floor: s.floor, versions: maps.Clone(s.versions),
+		entries: s.entries, floor: s.floor, versions: maps.Clone(s.versions),
 		history: slices.Clone(s.history), blocked: maps.Clone(s.blocked),
-		derived: derived{previous: slices.Clip(s.sorted)},
 	}
 }
 
-// find returns the index of an entry in order. Entries of deleted objects count, too.
-func (s *derived) find(k routetable.ID) (at int, found bool) {
-	return slices.BinarySearchFunc(s.sorted, k, func(e *entry, k routetable.ID) int { return e.Compare(k) })
-}
-
-// grow grows the map for n more entries.
-func (s *state) grow(n int) {
-	if n > len(s.entries) {
-		entries := make(map[routetable.ID]*entry, len(s.entries)+n)
-		maps.Copy(entries, s.entries)
-		s.entries = entries
-	}
-}
-
-// put adds an entry if it is newer than the present one. It reports whether it did.
-func (s *state) put(e *entry) bool {
-	old := s.entries[e.ID]
-	if old == nil && s.forgot(e.stamp) || old != nil && !e.newer(old) {
-		return false
-	}
-	s.entries[e.ID] = e
-	s.added = append(s.added, e)
-	return true
+// put adds those of some entries that are newer than the present ones. It reports whether there were any.
+func (s *state) put(some entries) bool {
+	newer := some.filter(func(e *entry) bool {
+		if old := s.entries.get(e.ID); old != nil {
+			return e.newer(old)
+		}
+		return !s.forgot(e.stamp)
+	})
+	s.entries = s.entries.with(newer)
+	return len(newer) > 0
 }
 
 // join merges another state. whole means that o is a complete state and not a delta. It
@@ -94,20 +68,11 @@ func (s *state) put(e *entry) bool {
 // the other node has deleted them and dropped the tombstones.
 func (s *state) join(o *state, whole bool) (changed bool, dropped []*entry) {
 	if whole {
-		for k, e := range s.entries {
-			if _, there := o.find(k); !there && o.forgot(e.stamp) {
-				delete(s.entries, k)
-				changed = true
-				if !e.deleted() {
-					dropped = append(dropped, e)
-				}
-			}
-		}
+		gone := s.entries.filter(func(e *entry) bool { return o.forgot(e.stamp) && o.entries.get(e.ID) == nil })
+		s.entries, changed = s.entries.without(gone), len(gone) > 0
+		dropped = gone.filter(func(e *entry) bool { return !e.deleted() })
 	}
-	s.grow(len(o.sorted))
-	for _, e := range o.sorted {
-		changed = s.put(e) || changed
-	}
+	changed = s.put(o.entries) || changed
 	if whole {
 		changed = s.raise(o.floor) || changed
 	}
@@ -124,10 +89,11 @@ func (s *state) join(o *state, whole bool) (changed bool, dropped []*entry) {
 
 // apply applies a changeset. All changesets that it depends on must be applied already.
 func (s *state) apply(c *changeset) (changed bool) {
-	s.grow(len(c.writes))
-	for _, w := range c.writes {
-		changed = s.put(w.entry) || changed
+	written := make(entries, len(c.writes))
+	for i, w := range c.writes {
+		written[i] = w.entry
 	}
+	changed = s.put(written)
 	changed = s.raise(c.floor) || changed
 	changed = s.advance(c.stamp) || changed
 	changed = s.addToHistory(c) || changed
@@ -207,7 +173,7 @@ func (s *state) newest() crdt.Stamp {
 func (s *state) sum() [sha256.Size]byte {
 	h := sha256.New()
 	var content []byte
-	for _, e := range s.sorted {
+	for _, e := range s.entries {
 		content = binary.BigEndian.AppendUint64(append(content[:0], e.sum[:]...), e.stamp.Version)
 		content = routetable.AppendContent(content, e.stamp.Node, "", nil)
 		h.Write(content)
@@ -223,13 +189,13 @@ func (s *state) sum() [sha256.Size]byte {
 // kinds come last.
 func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 	kinds := routetable.Kinds()
-	for rank := range len(kinds) + 1 {
-		for _, e := range s.sorted {
-			at := slices.Index(kinds, e.Kind)
-			if at < 0 {
-				at = len(kinds)
-			}
-			if at == rank && !e.deleted() && !yield(e.ID, e.data) {
+	var parts []entries
+	for _, kind := range kinds {
+		parts = append(parts, s.entries.ofKind(kind))
+	}
+	for _, part := range append(parts, s.entries.filter(func(e *entry) bool { return !slices.Contains(kinds, e.Kind) })) {
+		for _, e := range part {
+			if !e.deleted() && !yield(e.ID, e.data) {
 				return
 			}
 		}
@@ -238,8 +204,8 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 
 // servable returns the objects that this version can serve, and what stands in for the other routes.
 func (s *state) servable() (all routetable.Objects) {
-	all.Routes, all.Stamps = make([]*routetable.Route, 0, len(s.sorted)), make([]crdt.Stamp, 0, len(s.sorted))
-	for _, e := range s.sorted {
+	all.Routes, all.Stamps = make([]*routetable.Route, 0, len(s.entries)), make([]crdt.Stamp, 0, len(s.entries))
+	for _, e := range s.entries {
 		switch {
 		case e.fault == "":
 			all.Add(e.object)
@@ -260,7 +226,7 @@ func (s *state) servable() (all routetable.Objects) {
 // different versions have the same digest. With a route whose requests this version does not know, the
 // old table stays: another route, which may be open, would get them.
 func (s *state) table(old *routetable.Table) *routetable.Table {
-	if old.Version() > 0 && slices.ContainsFunc(s.sorted, func(e *entry) bool { return e.isUnclear }) {
+	if old.Version() > 0 && slices.ContainsFunc(s.entries, func(e *entry) bool { return e.isUnclear }) {
 		return old
 	}
 	return old.Recompile(s.servable(), s.newest(), s.contentDigest)

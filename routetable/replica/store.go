@@ -90,7 +90,7 @@ func (s *Store) currentState() *state {
 func (s *Store) Spec() *routetable.Spec {
 	spec := new(routetable.Spec)
 	var objects objectReader
-	for _, e := range s.currentState().sorted {
+	for _, e := range s.currentState().entries {
 		if e.object == nil {
 			continue
 		}

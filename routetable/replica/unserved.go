@@ -29,7 +29,7 @@ func (s *Store) Unserved() []Unserved {
 		return s.state, s.current.Load()
 	}()
 	var out []Unserved
-	for _, e := range st.sorted {
+	for _, e := range st.entries {
 		if e.fault != "" {
 			out = append(out, Unserved{Object: e.String(), Stamp: e.stamp, Reason: e.fault, Foreign: true})
 		}

@@ -65,7 +65,7 @@ func (r reader) entry(data []byte) (*entry, error) {
 	if e.Kind == "" || !routetable.IsName(e.Name) || e.stamp.IsZero() || len(e.unknown) > maxObject {
 		return nil, wireErrorf("invalid", "object %q", e.ID)
 	}
-	if old := r.known.entries[e.ID]; old != nil && old.sameAs(e, object) {
+	if old := r.known.entries.get(e.ID); old != nil && old.sameAs(e, object) {
 		return old, nil
 	}
 	if object != nil {
@@ -213,7 +213,7 @@ func (r reader) write(data []byte) (w write, _ error) {
 // the object, which is then not copied.
 func (r reader) before(e *entry, data []byte) ([]byte, error) {
 	if e != nil {
-		if old := r.known.entries[e.ID]; old != nil && !old.deleted() && bytes.Equal(old.data, data) {
+		if old := r.known.entries.get(e.ID); old != nil && !old.deleted() && bytes.Equal(old.data, data) {
 			return old.data, nil
 		}
 	}

@@ -11,12 +11,15 @@ import (
 )
 
 // wireState is a decoded state: a complete one, or only what a node with the version vector base
-// lacks. Its entries are only in order, not in the map.
+// lacks.
 type wireState struct {
 	*state
 	base  map[string]uint64
 	whole bool
 }
+
+// entryOverhead is about how many bytes an entry takes besides its data.
+const entryOverhead = 128
 
 func (s *state) appendFullState(b []byte) []byte {
 	return s.appendState(b, nil, true)
@@ -35,26 +38,34 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 	for _, c := range s.history {
 		size += len(c.raw) + 3*len(c.writes)
 	}
+	if whole {
+		size = max(size, s.size()+entryOverhead*len(s.entries))
+	}
 	start := len(b)
 	b = slices.Grow(b, size+1024)
-	sent := make([]bool, len(s.sorted)) // entries sent as part of a changeset; in a young table these are most
+	sent := make([]bool, len(s.entries)) // entries sent as part of a changeset; in a young table these are most
 	for _, c := range s.history {
 		if !wanted(c.stamp) {
 			continue
 		}
 		b = appendMessage(b, 4, c.raw)
 		var current []byte
+		at := 0
 		for i, w := range c.writes {
-			if at, found := s.find(w.ID); found && s.sorted[at] == w.entry {
+			if at == len(s.entries) || s.entries[at] != w.entry { // else it follows the last one, as in a whole file
+				at, _ = s.entries.find(w.ID)
+			}
+			if at < len(s.entries) && s.entries[at] == w.entry {
 				current = protowire.AppendVarint(current, uint64(i))
 				sent[at] = true
+				at++
 			}
 		}
 		if current != nil {
 			b = appendMessage(b, 7, current)
 		}
 	}
-	for i, e := range s.sorted {
+	for i, e := range s.entries {
 		if wanted(e.stamp) && !sent[i] {
 			b = appendEntry(b, 1, e)
 		}
@@ -107,18 +118,18 @@ func (r reader) state(data []byte) (*wireState, error) {
 }
 
 func (p *wireState) add(e *entry) error {
-	if len(p.sorted) == 2*maxObjects {
+	if len(p.entries) == 2*maxObjects {
 		return wireErrorf("invalid", "more than %d objects", 2*maxObjects)
 	}
-	p.sorted = append(p.sorted, e)
+	p.entries = append(p.entries, e)
 	return nil
 }
 
 // sort sorts the entries and returns an error for duplicates.
 func (p *wireState) sort() error {
-	slices.SortFunc(p.sorted, func(a, b *entry) int { return a.Compare(b.ID) })
-	for i, e := range p.sorted {
-		if i > 0 && p.sorted[i-1].ID == e.ID {
+	slices.SortFunc(p.entries, func(a, b *entry) int { return a.Compare(b.ID) })
+	for i, e := range p.entries {
+		if i > 0 && p.entries[i-1].ID == e.ID {
 			return wireErrorf("invalid", "object %s twice", e.ID)
 		}
 	}
@@ -127,7 +138,7 @@ func (p *wireState) sort() error {
 
 // addCurrent adds the writes of c with these indexes.
 func (p *wireState) addCurrent(c *changeset, numbers []byte) error {
-	p.sorted = slices.Grow(p.sorted, min(len(c.writes), len(numbers)))
+	p.entries = slices.Grow(p.entries, min(len(c.writes), len(numbers)))
 	for len(numbers) > 0 {
 		i, n := protowire.ConsumeVarint(numbers)
 		if n < 0 || i >= uint64(len(c.writes)) {
@@ -190,7 +201,7 @@ func (m *message) newest() (newest uint64) {
 		return newest
 	}
 	newest = max(newest, m.state.floor.Version)
-	for _, e := range m.state.sorted {
+	for _, e := range m.state.entries {
 		newest = max(newest, e.stamp.Version)
 	}
 	for _, c := range m.state.history {
