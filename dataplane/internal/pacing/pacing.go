@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/netpoll"
 )
 
 const (
@@ -25,7 +27,7 @@ const (
 type Pacer struct {
 	size       int64 // of a batch
 	inProgress *atomic.Int64
-	poller     *poller
+	polls      *netpoll.Waiter
 	left       atomic.Int64 // requests that may begin without a poll; negative while some wait
 
 	mu   sync.Mutex // guards last and its size
@@ -42,17 +44,17 @@ type batch struct {
 // New returns a Pacer that reads the number of requests in progress from inProgress; nil if the system has no descriptors
 // for it.
 func New(inProgress *atomic.Int64) *Pacer {
-	poller, err := newPoller()
+	polls, err := netpoll.NewWaiter()
 	if err != nil {
 		return nil
 	}
-	return &Pacer{size: batchPerCPU * int64(runtime.GOMAXPROCS(0)), inProgress: inProgress, poller: poller}
+	return &Pacer{size: batchPerCPU * int64(runtime.GOMAXPROCS(0)), inProgress: inProgress, polls: polls}
 }
 
 // Close frees the descriptors. Nobody may be waiting.
 func (p *Pacer) Close() {
 	if p != nil {
-		p.poller.close()
+		p.polls.Close()
 	}
 }
 
@@ -85,7 +87,7 @@ func (p *Pacer) queue(requests int64) {
 	}
 	if !b.isLate {
 		asked := time.Now()
-		p.poller.awaitPoll()
+		p.polls.Wait()
 		b.isLate = time.Since(asked) >= latePoll
 	}
 	p.begin(b)

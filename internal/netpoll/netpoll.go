@@ -1,0 +1,58 @@
+// Package netpoll waits for Go's scheduler to poll the network. It does so only when no goroutine is ready to run, or
+// after 10 ms; runtime.Gosched does not make it.
+package netpoll
+
+import (
+	"errors"
+	"os"
+	"syscall"
+)
+
+// Waiter waits for the next poll. It sends itself a byte: the kernel reports that after all sockets that were readable
+// before. It is safe for concurrent use: callers wait in turn, each for a poll of its own.
+type Waiter struct {
+	sender   int // descriptor
+	receiver *os.File
+	raw      syscall.RawConn // of receiver
+}
+
+// NewWaiter returns an error if the system has no two descriptors left.
+func NewWaiter() (*Waiter, error) {
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, fd := range pair {
+		syscall.CloseOnExec(fd)
+		err = errors.Join(err, syscall.SetNonblock(fd, true))
+	}
+	w := &Waiter{sender: pair[0], receiver: os.NewFile(uintptr(pair[1]), "netpoll")} //nolint:gosec // a descriptor is not negative
+	if err == nil {
+		w.raw, err = w.receiver.SyscallConn()
+	}
+	if err != nil {
+		w.Close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// Wait returns after the next poll, or at once if anything fails. The goroutines that the poll has woken may not have run yet.
+func (w *Waiter) Wait() {
+	signal, isSent := make([]byte, 1), false
+	_ = w.raw.Read(func(fd uintptr) bool {
+		if isSent {
+			_, _ = syscall.Read(int(fd), signal) //nolint:gosec // a descriptor fits
+			return true
+		}
+		_, err := syscall.Write(w.sender, signal)
+		isSent = err == nil
+		return !isSent
+	})
+}
+
+// Close frees the descriptors, and ends all waits.
+func (w *Waiter) Close() {
+	_ = w.receiver.Close() // first, since it waits for a callback that may be using the sender
+	_ = syscall.Close(w.sender)
+}
