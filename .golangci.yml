@@ -131,7 +131,7 @@ linters:
         datadir:
           list-mode: strict
           files: ["**/node/datadir/*.go", "!$test"]
-          allow: [$gostd, github.com/meshgw/meshgw/internal/disk, github.com/google/uuid, github.com/rs/zerolog]
+          allow: [$gostd, github.com/meshgw/meshgw/internal/disk, github.com/google/uuid, github.com/rs/zerolog, github.com/meshgw/meshgw/internal/background]
         protofields:
           list-mode: strict
           files: ["**/internal/protofields/*.go", "!$test"]
@@ -180,7 +180,7 @@ linters:
         loop:
           list-mode: strict
           files: ["**/internal/loop/*.go", "!$test"]
-          allow: [$gostd]
+          allow: [$gostd, github.com/meshgw/meshgw/internal/background]
         files:
           list-mode: strict
           files: ["**/internal/files/*.go", "!$test"]
@@ -209,7 +209,7 @@ linters:
         gossip:
           list-mode: lax
           files: ["**/gossip/*.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/keyring]
+          allow: [github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/keyring, github.com/meshgw/meshgw/internal/background]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: gossip moves keys and bytes}
             - {pkg: github.com/valyala/fasthttp, desc: gossip serves no HTTP}
@@ -245,7 +245,7 @@ linters:
         metrics:
           list-mode: strict
           files: ["**/dataplane/metrics/*.go", "!$test"]
-          allow: [$gostd, github.com/meshgw/meshgw/failover, github.com/prometheus/client_golang/prometheus]
+          allow: [$gostd, github.com/meshgw/meshgw/failover, github.com/prometheus/client_golang/prometheus, github.com/meshgw/meshgw/internal/background]
         live:
           list-mode: strict
           files: ["**/dataplane/live/*.go", "!$test"]

@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/printable"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node"
@@ -112,15 +113,16 @@ func runLogged(ctx context.Context, cfg config.Config, settings *config.Sources,
 	signal.Ignore(syscall.SIGPIPE)
 	defer signal.Reset(syscall.SIGPIPE)
 	machine.BoundMemory()
+	defer background.Enable()()
 	lines := new(telemetry.Lines)
 	log := openLog(cfg.Log, stderr, lines)
 	logging, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var background sync.WaitGroup
-	background.Go(func() { log.Run(logging) })
-	background.Go(func() { machine.ReleaseGarbage(logging) })
+	var running sync.WaitGroup
+	running.Go(func() { log.Run(logging) })
+	running.Go(func() { machine.ReleaseGarbage(logging) })
 	err := runNode(ctx, node.New(cfg, thisBuild().Version, log).WithEnvironment(node.Environment{Lines: lines, Settings: settings}), cfg.Warnings(), log)
 	stop()
-	background.Wait()
+	running.Wait()
 	return err
 }
 

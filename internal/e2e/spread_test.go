@@ -17,13 +17,18 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// tenNodes is a mesh of ten.
+// tenNodes is a mesh of ten. Every third node has one processor, and so works in steps.
 func tenNodes(t *testing.T) []*process {
 	t.Helper()
 	w := newWorld(t)
 	nodes := []*process{w.start("n0")}
 	for i := 1; i < 10; i++ {
-		nodes = append(nodes, w.launch(fmt.Sprintf("n%d", i), "--join", nodes[0].listen.Gossip))
+		processors := func(p *process) {
+			if i%3 == 0 {
+				p.cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
+			}
+		}
+		nodes = append(nodes, w.launchWith(fmt.Sprintf("n%d", i), processors, "--join", nodes[0].listen.Gossip))
 	}
 	for _, p := range nodes[1:] {
 		p.waitReady()

@@ -4,6 +4,8 @@ package loop
 import (
 	"context"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/background"
 )
 
 // Every calls do in each interval until ctx ends.
@@ -15,6 +17,7 @@ func Every(ctx context.Context, interval time.Duration, do func(now time.Time)) 
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
+			background.Yield()
 			do(now)
 		}
 	}
