@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
+	"github.com/meshgw/meshgw/internal/background"
 )
 
 // replicator keeps the States of this node in sync with their replicas on other nodes. It
@@ -128,6 +129,7 @@ func (rep *replicator) mergeMessage(r *replica, msg wire.Message) {
 // merge applies data from a peer. Rejected data is counted, and logged at a limited rate: a
 // hostile or newer peer can send it without end.
 func (rep *replicator) merge(r *replica, data []byte) error {
+	background.Yield()
 	err := r.state.Merge(data)
 	if err == nil {
 		return nil
@@ -191,6 +193,7 @@ func (rep *replicator) sendToPeers(r *replica, msg wire.Message, fanout int) {
 			rep.stats.pushesHeld.Add(1)
 			return
 		}
+		background.Yield()
 		rep.send(peer, encoded)
 	}
 }
@@ -250,6 +253,7 @@ func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	}
 	slices.SortFunc(waiting, func(a, b *broadcastQueue) int { return a.NumQueued() - b.NumQueued() })
 	for _, q := range waiting {
+		background.Yield()
 		for _, msg := range q.GetBroadcasts(overhead, limit) {
 			all, limit = append(all, msg), limit-len(msg)-overhead
 		}

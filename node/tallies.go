@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -71,6 +72,7 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 		}
 		next, to := tally.Next(now, rand.IntN)
 		for _, node := range to {
+			background.Yield()
 			mesh.SendDatagram(node, nodesState, next)
 		}
 	}
