@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/disk"
 )
 
@@ -127,6 +128,7 @@ func (d *Dir) Unsaved() (why string) {
 }
 
 func (d *Dir) write(name string, data []byte) error {
+	background.Yield()
 	if err := Replace(filepath.Join(d.path, name), data); err != nil {
 		return err
 	}
@@ -202,7 +204,7 @@ func ReplaceAnywhere(path string, data []byte) error {
 	return err
 }
 
-// writeNow writes to a pipe or a device, and fails if nobody reads.
+// writeNow writes to the start of a file that exists. If it is a pipe, it fails if nobody reads.
 func writeNow(path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0) //nolint:gosec // the path is the operator's
 	if err != nil {

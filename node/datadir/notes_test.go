@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 
@@ -41,6 +42,21 @@ func TestACrashSaysWhy(t *testing.T) {
 	} {
 		if got := crashReason(output); got != want {
 			t.Errorf("%q: got %q, want %q", output, got, want)
+		}
+	}
+}
+
+func TestANoteReplacesTheLastOneWhateverItsSize(t *testing.T) {
+	path, large := t.TempDir(), strings.Repeat("x", 10_000)
+	for _, want := range []string{"first", "again", "no", "longer", "", "", large + "a", large + "b"} {
+		d, err := Open(path, zerolog.Nop())
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.Note("note", []byte(want))
+		d.Close()
+		if got, err := d.Read("note"); err != nil || string(got) != want {
+			t.Errorf("got %.20q of %d bytes and %v, want %.20q of %d", got, len(got), err, want, len(want))
 		}
 	}
 }

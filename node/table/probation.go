@@ -2,6 +2,7 @@ package table
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"sync"
 	"time"
@@ -161,5 +162,5 @@ func (p *probation) save() {
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
 	}
-	p.dir.Note(runFile, data)
+	p.dir.Note(runFile, fmt.Appendf(nil, "%-1023s\n", data)) // of a constant size, as a rule, so that it is written in place
 }
