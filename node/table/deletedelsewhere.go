@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/routetable/replica"
 )
 
 // deletedElsewhere are objects of this route file that the file of another node has deleted. Most
@@ -25,8 +27,12 @@ func (f *routeFile) findDeleted() {
 		return
 	}
 	f.lookedAt = digest
+	history := f.routes.store.History() // the newest first
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.deleted = nil; !slices.ContainsFunc(history, f.deletesElsewhere) {
+		return // as usual, and the file may have many objects
+	}
 	mine := map[string]sourceObject{}
 	for _, o := range f.applied.Objects {
 		if !o.Hidden {
@@ -36,13 +42,11 @@ func (f *routeFile) findDeleted() {
 	for _, o := range f.kept {
 		delete(mine, o.ID)
 	}
-	f.deleted = nil
-	for _, r := range f.routes.store.History() { // the newest first
-		path, byFile := strings.CutPrefix(r.Author, fileAuthor)
-		d := deletedElsewhere{node: r.Stamp.Node, path: path, at: r.At}
+	for _, r := range history {
+		d, deletes := deletedElsewhere{node: r.Stamp.Node, path: strings.TrimPrefix(r.Author, fileAuthor), at: r.At}, f.deletesElsewhere(r)
 		for _, c := range r.Changes {
 			id := c.Kind + "/" + c.Name
-			if o, ok := mine[id]; ok && c.After == nil && byFile && d.node != f.routes.cfg.Node {
+			if o, ok := mine[id]; ok && c.After == nil && deletes {
 				d.objects = append(d.objects, o)
 			}
 			delete(mine, id) // earlier changes do not matter
@@ -51,6 +55,12 @@ func (f *routeFile) findDeleted() {
 			f.deleted = append(f.deleted, d)
 		}
 	}
+}
+
+// deletesElsewhere reports whether the file of another node has deleted objects with r.
+func (f *routeFile) deletesElsewhere(r replica.Revision) bool {
+	return strings.HasPrefix(r.Author, fileAuthor) && r.Stamp.Node != f.routes.cfg.Node &&
+		slices.ContainsFunc(r.Changes, func(c replica.Change) bool { return c.After == nil })
 }
 
 // deletedProblems returns what to do about deletedElsewhere. The caller holds mu.

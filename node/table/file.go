@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/routetable"
@@ -176,6 +177,7 @@ func (f *routeFile) read() (r readFiles, err error) {
 	if err != nil {
 		return r, fmt.Errorf("read route file: %w", err)
 	}
+	background.Yield()
 	r.sources, err = disk.Include(files.Lookup, file)
 	sum, size := sha256.New(), int64(0)
 	for i, s := range r.sources {
@@ -184,6 +186,7 @@ func (f *routeFile) read() (r readFiles, err error) {
 		if i > 0 { // the first file is hashed without a separator, as in older versions
 			sum.Write(fmt.Appendf(nil, "\x00%s\x00%d\x00", s.Name, len(s.Data)))
 		}
+		background.Yield()
 		sum.Write(s.Data)
 	}
 	f.paths = slices.Clone(r.paths)

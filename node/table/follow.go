@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -42,6 +43,7 @@ func (f *routeFile) watch(ctx context.Context) {
 			asked <- err // it has room
 			asked = nil
 		}
+		background.Yield()
 		f.findDeleted()
 		f.endWait()
 		f.markSettled()

@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
@@ -130,6 +131,7 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		r.hooks.Lacks = func([]*routetable.Rule, []*routetable.Service) []api.Mistake { return nil }
 	}
 	r.probation = openProbation(dir, cfg.Now())
+	r.store.SetYield(background.Yield)
 	r.store.SetGate(r.probation)
 	if err := r.restore(); err != nil {
 		return nil, fmt.Errorf("read table: %w", err)
@@ -160,6 +162,7 @@ func (r *Routes) Run(ctx context.Context) {
 	wg.Go(func() { r.saveLoop(ctx) })
 	wg.Go(func() { r.proveTables(ctx) })
 	for {
+		background.Yield()
 		changed := r.store.Changed()
 		r.serve()
 		r.tellSetAside()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
@@ -56,6 +57,7 @@ func (r *Routes) saveLoop(ctx context.Context) {
 			}
 		case <-save:
 			save = nil
+			background.Yield()
 			if err := r.save(); err != nil {
 				r.log.Error().Err(err).Msg("route table not saved, will try again")
 				save = time.After(saveRetry)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -47,7 +48,7 @@ func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 	all := slices.DeleteFunc(r.store.Unserved(), func(u replica.Unserved) bool {
 		return routetable.ParseID(u.Object).Kind == routetable.KindSetting // of a newer release; clients get the same
 	})
-	for _, rule := range table.Rules() {
+	for rule := range background.InSteps(table.Rules()) {
 		if missing := r.cfg.Unsupported(rule); len(missing) > 0 {
 			all = append(all, replica.Unserved{
 				Object: "route/" + rule.Name, Stamp: rule.Stamp,
@@ -120,7 +121,7 @@ func (r *Routes) Pending() []api.Pending {
 		all = append(all, apiPending(h.Object, h.Reason))
 	}
 	missing := r.hooks.MissingFor()
-	for _, rule := range r.Table().Rules() {
+	for rule := range background.InSteps(r.Table().Rules()) {
 		for _, reason := range missing(rule) {
 			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason})
 		}

@@ -1,6 +1,7 @@
 package routefile
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,14 +85,14 @@ func fileValue(reference string, env func(string) (string, bool)) (string, error
 // FilesIn returns the files that ${file:PATH} names in sources, each once. Some may be in comments.
 func FilesIn(sources []Source) (paths []string) {
 	for _, s := range sources {
-		for rest := string(s.Data); ; {
-			_, after, found := strings.Cut(rest, "${"+filePrefix)
+		for rest := s.Data; ; {
+			_, after, found := bytes.Cut(rest, []byte("${"+filePrefix))
 			if !found {
 				break
 			}
-			path, _, _ := strings.Cut(after, "}")
-			if !slices.Contains(paths, path) {
-				paths = append(paths, path)
+			path, _, _ := bytes.Cut(after, []byte("}"))
+			if !slices.Contains(paths, string(path)) {
+				paths = append(paths, string(path))
 			}
 			rest = after
 		}
