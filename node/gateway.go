@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/bans"
@@ -276,6 +277,7 @@ func (g *gateway) prepareReport() {
 func (g *gateway) createDataPlane() {
 	g.requests = telemetry.NewRing(g.cfg.Requests.Records, g.cfg.Requests.Bytes)
 	g.traffic = telemetry.NewTraffic()
+	g.traffic.SetYield(background.Yield)
 	g.reports = traffic.New(traffic.Config{
 		Node: g.cfg.Node.Name, Region: g.cfg.Node.Region, Now: g.env.now, CPU: func() float64 { return g.report.load.Load().CPU },
 		Members: func() int { return len(g.mesh.Members()) }, CallAll: g.callAll, Call: g.callNode,

@@ -21,7 +21,7 @@ func (t *Traffic) History() map[string]History {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all := map[string]History{}
-	for route, s := range t.series {
+	for route, s := range t.all {
 		if h := s.baseline.history(); h.Rate > 0 || h.UsualRate > 0.01 {
 			all[route] = h
 		}

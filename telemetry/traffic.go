@@ -16,17 +16,34 @@ const (
 // Traffic counts the requests of the last Window by route. It is safe for concurrent use,
 // but one goroutine must call Advance every SlotLength.
 type Traffic struct {
-	slot      atomic.Uint32 // current slot
-	elsewhere regionCounts
+	slot            atomic.Uint32 // current slot
+	elsewhere       regionCounts
+	series          sync.Map     // of *Series, by route
+	slotsSincePrune atomic.Int64 // they are the baseline of a new series
+	yield           func()
 
-	mu              sync.Mutex // guards the rest
-	series          map[string]*Series
-	filled          int // complete slots, at most slots
-	slotsSincePrune int // slots since the last Keep, which are the baseline of a new series
+	mu     sync.Mutex // guards filled and the baselines; requests never take it
+	filled int        // complete slots, at most slots
 }
 
 // NewTraffic returns an empty Traffic.
-func NewTraffic() *Traffic { return &Traffic{series: map[string]*Series{}} }
+func NewTraffic() *Traffic { return &Traffic{yield: func() {}} }
+
+// SetYield has t call yield while it goes through many routes, so that other goroutines can go first. yield must not use t.
+// SetYield must be called before other methods.
+func (t *Traffic) SetYield(yield func()) { t.yield = yield }
+
+// all yields the series by route.
+func (t *Traffic) all(next func(route string, s *Series) bool) {
+	const step = 64 // about 0.1 ms of counting
+	seen := 0
+	t.series.Range(func(route, s any) bool {
+		if seen++; seen%step == 0 {
+			t.yield()
+		}
+		return next(route.(string), s.(*Series))
+	})
+}
 
 // Series counts the requests of one route. It allocates most of its memory with the first
 // request.
@@ -56,6 +73,9 @@ func (s *slot) requests() (n uint32) {
 }
 
 func (s *slot) clear() {
+	if s.requests() == 0 {
+		return
+	}
 	for i := range s.classes {
 		s.classes[i].Store(0)
 	}
@@ -74,17 +94,14 @@ type Request struct {
 }
 
 // Series returns the counters of a route, and creates them on first use. The baseline of
-// new counters has no requests since the last Keep, because the route cannot be older
+// new counters has no requests since the last Prune, because the route cannot be older
 // than that.
 func (t *Traffic) Series(route string) *Series {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	s := t.series[route]
-	if s == nil {
-		s = &Series{traffic: t, baseline: idleBaseline(t.slotsSincePrune)}
-		t.series[route] = s
+	s, ok := t.series.Load(route)
+	if !ok {
+		s, _ = t.series.LoadOrStore(route, &Series{traffic: t, baseline: idleBaseline(int(t.slotsSincePrune.Load()))})
 	}
-	return s
+	return s.(*Series)
 }
 
 // Prune removes the series of routes that no longer exist, after their last requests have
@@ -92,10 +109,10 @@ func (t *Traffic) Series(route string) *Series {
 func (t *Traffic) Prune(has func(route string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.slotsSincePrune = 0
-	for route, s := range t.series {
+	t.slotsSincePrune.Store(0)
+	for route, s := range t.all {
 		if !has(route) && s.count(t.filled).Requests == 0 {
-			delete(t.series, route)
+			t.series.Delete(route)
 		}
 	}
 }
@@ -136,7 +153,7 @@ func (t *Traffic) Advance() {
 	defer t.mu.Unlock()
 	ended := t.slot.Load()
 	next := (ended + 1) % (slots + 1)
-	for _, s := range t.series {
+	for _, s := range t.all {
 		all := s.slots.Load()
 		if all == nil {
 			s.baseline.add(0, 0)
@@ -148,7 +165,7 @@ func (t *Traffic) Advance() {
 	t.elsewhere.clear(next)
 	t.slot.Store(next)
 	t.filled = min(t.filled+1, slots)
-	t.slotsSincePrune++
+	t.slotsSincePrune.Add(1)
 }
 
 // Count has the requests of one window.
@@ -205,7 +222,7 @@ func (s *Series) count(filled int) Count {
 	}
 	filling := s.traffic.slot.Load()
 	for i := range all {
-		if uint32(i) != filling {
+		if uint32(i) != filling && all[i].requests() > 0 {
 			all[i].addTo(&c)
 		}
 	}
@@ -230,7 +247,7 @@ func (t *Traffic) Routes() map[string]Count {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all := map[string]Count{}
-	for route, s := range t.series {
+	for route, s := range t.all {
 		if c := s.count(t.filled); c.Requests > 0 {
 			all[route] = c
 		}

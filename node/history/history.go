@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -59,6 +60,7 @@ func (h *History) Add(now time.Time, routes map[string]telemetry.Count, cpu floa
 	}
 	var sum telemetry.Count
 	for route, count := range routes {
+		background.Yield()
 		sum.Merge(count)
 		if s := h.seriesOf(route); s != nil {
 			s.at(step).add(count)
