@@ -66,7 +66,7 @@ func (n *Node) silentNode(u api.Unanswered) doctor.Unreachable {
 	return s
 }
 
-// factsWith returns the facts of this node. reached says which nodes answer packets; those that it lacks count
+// factsWith returns the facts of this node, without its traffic. reached says which nodes answer packets; those that it lacks count
 // as if they did.
 func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 	status := n.Status()
@@ -79,7 +79,6 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 		Errors:       recentFailures(n.requests, n.env.now()),
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
-		Traffic:      trafficHistory(n.traffic),
 	}
 	for _, c := range n.mesh.UnreachableCallers() {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})

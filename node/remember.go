@@ -37,14 +37,13 @@ func (n *Node) rememberFindings(ctx context.Context) {
 	n.remember(last)
 }
 
-// diagnoseSelf diagnoses this node by what it knows without asking others.
+// diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
+// is not wrong later.
 func (n *Node) diagnoseSelf() api.Diagnosis {
 	now := n.env.now().UTC()
 	facts := n.factsWith(nil)
 	facts.Past = nil
-	d := doctor.Diagnose(doctor.Survey{Node: n.cfg.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
-	d.Checks = slices.DeleteFunc(d.Checks, func(c api.Check) bool { return c.Name == api.CheckTraffic }) // what is unusual once is not wrong later
-	return d
+	return doctor.Diagnose(doctor.Survey{Node: n.cfg.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
 }
 
 // remember adds the findings of d to the memory, and saves it if it has to be.

@@ -9,11 +9,14 @@ import (
 
 // reportedFacts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
-func (n *Node) reportedFacts() doctor.Facts {
+func (n *Node) reportedFacts() (f doctor.Facts) {
+	traffic := trafficHistory(n.traffic) // before the facts, whose clock is read last
 	if n.members.measuresPeers(n.mesh.Members()) {
-		return n.factsWith(n.reachability.probe(n.mesh))
+		f = n.factsWith(n.reachability.probe(n.mesh))
+	} else {
+		f = n.factsWith(nil)
+		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
 	}
-	f := n.factsWith(nil)
-	f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
+	f.Traffic = traffic
 	return f
 }
