@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
@@ -212,7 +211,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	m.HandleFunc("GET /ui/", s.page)
 	m.HandleFunc("GET /healthz", s.healthz)
 	m.HandleFunc("GET /readyz", s.readyz)
-	m.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{EnableOpenMetrics: true}))
+	m.Handle("GET /metrics", metricsHandler(metrics))
 	get("/v1/status", show(s.node.Status))
 	get("/v1/mesh", show(s.node.Mesh))
 	get("/v1/upstreams", show(func() []api.Upstream { return s.node.Status().Upstreams }))

@@ -1,9 +1,11 @@
 package admin_test
 
 import (
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -610,6 +612,26 @@ func TestMetricsAreOpenMetricsOnRequest(t *testing.T) {
 	resp, body := ask(t, "GET", start(t, &node{}, nil, false)+"/metrics", "", "Accept", "application/openmetrics-text; version=1.0.0")
 	if !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/openmetrics-text") || !strings.HasSuffix(body, "# EOF\n") {
 		t.Errorf("%s: %s", resp.Header.Get("Content-Type"), body)
+	}
+}
+
+func TestMetricsAreCompressedOnRequest(t *testing.T) {
+	n, metrics := &node{}, prometheus.NewRegistry()
+	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "requests_total"}, []string{"route"})
+	metrics.MustRegister(requests)
+	for i := range 1000 {
+		requests.WithLabelValues(fmt.Sprint(i)).Inc()
+	}
+	server := httptest.NewServer(admin.New(n, n, nil, false, metrics, zerolog.Nop()))
+	defer server.Close()
+	_, want := ask(t, "GET", server.URL+"/metrics", "", "Accept-Encoding", "identity")
+	resp, body := ask(t, "GET", server.URL+"/metrics", "", "Accept-Encoding", "gzip")
+	text, err := gzip.NewReader(strings.NewReader(body))
+	if err != nil || resp.Header.Get("Content-Encoding") != "gzip" {
+		t.Fatalf("the encoding is %q: %v", resp.Header.Get("Content-Encoding"), err)
+	}
+	if got, err := io.ReadAll(text); err != nil || string(got) != want || strings.Count(want, "requests_total{") != 1000 {
+		t.Errorf("got %d bytes and %v, want the %d of all routes", len(got), err, len(want))
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/meshgw/meshgw/internal/background"
 )
 
 // buckets are the upper bounds of duration buckets, in ns: 1e6 is 1 ms.
@@ -75,6 +77,7 @@ func (h *histograms) Describe(to chan<- *prometheus.Desc) { to <- h.desc }
 // Collect implements prometheus.Collector.
 func (h *histograms) Collect(to chan<- prometheus.Metric) {
 	for value, one := range h.all.Range {
+		background.Yield()
 		to <- one.(*Histogram).metric(h.desc, value.(string))
 	}
 }
