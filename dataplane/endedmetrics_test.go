@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/telemetry"
 )
 
 // labelled reports whether any metric has that value of that label.
@@ -93,6 +94,26 @@ func TestATableThatKeepsAllRoutesDoesNotReadTheirMetrics(t *testing.T) {
 	})
 	if got >= routes {
 		t.Errorf("an added route takes %.0f allocations, want fewer than the %d routes", got, routes)
+	}
+}
+
+func TestTrafficOfARemovedRouteEndsWithALaterTable(t *testing.T) {
+	traffic := telemetry.NewTraffic()
+	g := startGateway(t, dataplane.Config{Traffic: traffic}, fixed("removed", "ok"))
+	g.get(t, "/removed")
+	waitFor(t, func() bool { return g.Load().Inflight == 0 })
+	traffic.Advance()
+	removed := traffic.Series("removed")
+	for _, body := range []string{"first", "second"} {
+		if g.publish(t, fixed("other", body)); traffic.Routes()["removed"].Requests != 1 {
+			t.Fatalf("with the %s table the last request is not counted any more", body)
+		}
+	}
+	for range telemetry.Window / telemetry.SlotLength {
+		traffic.Advance()
+	}
+	if g.publish(t, fixed("other", "third")); traffic.Series("removed") == removed {
+		t.Error("the counters are kept")
 	}
 }
 

@@ -48,13 +48,23 @@ func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 	if old == nil {
 		return
 	}
-	hasRoute := func(name string) bool { return next.Rule(name) != nil }
-	s.tunnels.RoutesChanged(hasRoute)
-	s.cfg.Traffic.Prune(func(route string) bool { return route == "" || hasRoute(route) })
+	s.tunnels.RoutesChanged(func(name string) bool { return next.Rule(name) != nil })
+	hasEnded := !old.NamesStayIn(next) // to look up all series takes longer than the rest of an edit
+	s.pruneTraffic(next, hasEnded || s.keepsEndedTraffic)
 	old.Retire(next)
-	if !old.NamesStayIn(next) { // it reads all series, which takes longer than the rest of an edit
+	if hasEnded {
 		s.EndMetrics()
 	}
+}
+
+// pruneTraffic removes the counts of routes that next lacks, if there may be any. The caller holds s.publishMu.
+func (s *Server) pruneTraffic(next *live.Table, mayHaveEnded bool) {
+	s.keepsEndedTraffic = false
+	s.cfg.Traffic.Prune(func(route string) bool {
+		has := !mayHaveEnded || route == "" || next.Rule(route) != nil
+		s.keepsEndedTraffic = s.keepsEndedTraffic || !has
+		return has
+	})
 }
 
 // Unsupported lists the settings of r that the data plane does not support, in the

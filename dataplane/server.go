@@ -71,6 +71,8 @@ type Server struct {
 	endpoints       *endpoint.Node
 	regions         *live.Planner
 	wanted          chan []string // see AwaitWanted
+
+	keepsEndedTraffic bool // counts of removed routes may be left, since they had recent requests; guarded by publishMu
 }
 
 // New returns a Server with an empty table, and registers its metrics with reg. Serve starts it.

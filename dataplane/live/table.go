@@ -64,8 +64,11 @@ type Target struct {
 // Retire closes what p has and the next table has not.
 func (p *Table) Retire(next *Table) {
 	kept, states := map[*upstream.Pool]bool{}, map[*UpstreamState]bool{}
+	hasEnded := !p.NamesStayIn(next)
 	for _, u := range next.Maintained() {
-		u.Shared.latencies.prune(func(route string) bool { return route == "" || next.Rule(route) != nil })
+		if hasEnded {
+			u.Shared.latencies.prune(func(route string) bool { return route == "" || next.Rule(route) != nil })
+		}
 		states[u.Shared] = true
 		for _, e := range u.Endpoints {
 			kept[e.Pool] = true
