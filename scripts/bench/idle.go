@@ -12,7 +12,7 @@ import (
 // idleClients are connections that do one request each and then nothing.
 type idleClients struct {
 	name       string
-	n          int
+	n, rounds  int
 	tls, http2 bool
 }
 
@@ -24,10 +24,10 @@ const (
 
 func allIdleClients() []idleClients {
 	return []idleClients{
-		{name: "HTTP/1.1", n: mostIdle},
-		{name: "HTTP/2 in clear", n: mostIdle, http2: true},
-		{name: "HTTP/1.1 over TLS", n: idleHandshakes, tls: true},
-		{name: "HTTP/2 over TLS", n: idleHandshakes, tls: true, http2: true},
+		{name: "HTTP/1.1", n: mostIdle, rounds: 3}, // some MiB of garbage change this figure by half
+		{name: "HTTP/2 in clear", n: mostIdle, rounds: 1, http2: true},
+		{name: "HTTP/1.1 over TLS", n: idleHandshakes, rounds: 1, tls: true},
+		{name: "HTTP/2 over TLS", n: idleHandshakes, rounds: 1, tls: true, http2: true},
 	}
 }
 

@@ -145,8 +145,9 @@ func (b *bench) loadRounds(subjects []*process, peers []*peer, way way) (samples
 	}
 	var mu sync.Mutex // guards got
 	return got, rounds(subjects, func(i int) error {
-		before := subjects[i].cpu()
+		before, core := subjects[i].cpu(), watchCore(loadCore)
 		done, err := b.load(subjects[i], way, peers[i].script, b.seconds)
+		idle, _ := core()
 		used := subjects[i].cpu() - before
 		name := peers[i].name
 		mu.Lock()
@@ -155,6 +156,7 @@ func (b *bench) loadRounds(subjects []*process, peers []*peer, way way) (samples
 		got.add(name, "cpu", float64(used.Microseconds())/max(1, done.Requests))
 		got.add(name, "p99", done.P99)
 		got.add(name, "bad", done.Bad)
+		got.add(name, "idle", idle)
 		return err
 	})
 }
@@ -165,14 +167,14 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 		kind = "features on"
 	}
 	table(fmt.Sprintf("%s, %v, %d rounds of %d s", kind, way, b.rounds, b.seconds),
-		"", "requests/s", "to "+ref, "CPU µs/request", "to "+ref, "p99 under full load, ms", "failed")
+		"", "requests/s", "to "+ref, "CPU µs/request", "to "+ref, "p99 under full load, ms", "core of the load idle", "failed")
 	for _, p := range peers {
 		p99 := fmt.Sprintf("%.1f", got.median(p.name, "p99"))
 		if way.streams > 0 && way.calls == "" {
 			p99 = "not told"
 		}
-		rowf("%s | %.0f | %s | %.1f | %s | %s | %.0f", p.name, got.median(p.name, "rate"), got.ratio(p.name, "rate", ref),
-			got.median(p.name, "cpu"), got.ratio(p.name, "cpu", ref), p99, got.median(p.name, "bad"))
+		rowf("%s | %.0f | %s | %.1f | %s | %s | %.0f %% | %.0f", p.name, got.median(p.name, "rate"), got.ratio(p.name, "rate", ref),
+			got.median(p.name, "cpu"), got.ratio(p.name, "cpu", ref), p99, got.median(p.name, "idle"), got.median(p.name, "bad"))
 	}
 }
 
@@ -221,7 +223,10 @@ func (b *bench) latencyRounds(subjects []*process, peers []*peer, rate float64, 
 	return got, b.inTurn(all, func(i int) error {
 		next(called[i])
 		length, before := time.Duration(b.seconds+1)*time.Second, all[i].cpu()
+		core := watchCore(loadCore)
 		found, err := b.openLoad(all[i], rate, length, time.Second, nil)
+		_, stolen := core()
+		got.add(called[i], "stolen", stolen)
 		got.add(called[i], "cpu", 100*(all[i].cpu()-before).Seconds()/length.Seconds())
 		got.add(called[i], "p50", found.P50)
 		got.add(called[i], "p99", found.P99)

@@ -118,8 +118,15 @@ func (b *bench) memoryRows(pair string) error {
 	var failed []error
 	for _, clients := range allIdleClients() {
 		failed = append(failed, b.peerRow("memory of an idle connection, "+clients.name, func(i int, p *peer) (string, error) {
-			before, after, err := b.memoryWith(i, p, clients, pair)
-			return fmt.Sprintf("%.2f KiB", (after-before)/float64(clients.n)), err
+			var each []float64
+			for range clients.rounds {
+				before, after, err := b.memoryWith(i, p, clients, pair)
+				if err != nil {
+					return "", err
+				}
+				each = append(each, (after-before)/float64(clients.n))
+			}
+			return spread(each) + " KiB", nil
 		}))
 	}
 	return errors.Join(failed...)

@@ -46,7 +46,7 @@ func (b *bench) tail(meshgw *peer) error {
 	})
 	subjects, peers = append(subjects, b.backends[0]), append(peers, &peer{name: directWithEdits})
 	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) { hasEdits.Store(name == meshgw.name || name == directWithEdits) })
-	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct", "failed")
+	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct", "% stolen by the host", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
 		above, direct := slices.Clone(got[name]["p999"]), got["direct"]["p999"]
 		if name == meshgw.name {
@@ -55,7 +55,7 @@ func (b *bench) tail(meshgw *peer) error {
 		for i := range min(len(above), len(direct)) {
 			above[i] -= direct[i]
 		}
-		row(name, spread(got[name]["p999"]), spread(above), spread(got[name]["failed"]))
+		row(name, spread(got[name]["p999"]), spread(above), spread(got[name]["stolen"]), spread(got[name]["failed"]))
 	}
 	return errors.Join(err, b.checkMesh(subjects[at]))
 }
