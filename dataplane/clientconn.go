@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"net"
 	"net/netip"
@@ -16,6 +17,7 @@ import (
 // while the connection is idle: a node may have a million. What serving takes is in servedConn.
 type clientConn struct {
 	net.Conn
+	tcp              socket.Conn // below Conn, if that is TCP. As a small object of its own it would keep garbage from being released
 	server           *Server
 	listener         *Listener
 	peer             netip.Addr
@@ -42,6 +44,17 @@ const (
 	connClosed
 	connLingering // see closeGracefully
 )
+
+func newClientConn(s *Server, ln *Listener, accepted net.Conn) *clientConn {
+	c := &clientConn{Conn: accepted, server: s, listener: ln, peer: remoteIP(accepted), secure: ln.TLS != nil, isLink: ln.Link}
+	if tcp, ok := socket.Wrap(accepted).(*socket.Conn); ok {
+		c.tcp, c.Conn = *tcp, &c.tcp
+	}
+	if c.secure {
+		c.Conn = tls.Server(&tlsSocket{Conn: c.Conn}, ln.TLS)
+	}
+	return c
+}
 
 // start serves a new connection. That of a load balancer begins with a PROXY header.
 func (c *clientConn) start(isBalanced bool) {

@@ -128,11 +128,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 		default:
 			return err
 		}
-		c = socket.Wrap(c)
-		client := &clientConn{Conn: c, server: s, listener: ln, peer: remoteIP(c), secure: ln.TLS != nil, isLink: ln.Link}
-		if client.secure {
-			client.Conn = tls.Server(&tlsSocket{Conn: c}, ln.TLS)
-		}
+		client := newClientConn(s, ln, c)
 		settings := s.settings.Load()
 		client.idleTimeout = settings.IdleTimeout
 		if ln.Link || settings.identity.IsTrustedProxy(client.peer) {
