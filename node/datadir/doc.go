@@ -1,4 +1,4 @@
-// Package datadir stores the files that a node needs after a restart. Files are replaced
+// Package datadir stores the files that a node needs after a restart. Files but notes are replaced
 // by rename, and damaged ones are set aside with a message: none keeps a node from starting.
 //
 //   - identity.json: the node's id, its name, how often it has started

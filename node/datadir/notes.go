@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/disk"
 )
 
@@ -26,7 +25,7 @@ type notes struct {
 
 // Note replaces a small file. The content outlives the process at once, but maybe not the
 // machine. If the disk is slow, Note returns before the file is written; the newest content
-// follows. It is fastest for up to 4 KiB, and as many as before.
+// follows. A note of up to 4 KiB that keeps its size is written in place.
 func (d *Dir) Note(name string, data []byte) {
 	n := &d.notes
 	n.mu.Lock()
@@ -60,7 +59,6 @@ func (d *Dir) writeNotes() {
 		}
 		n.mu.Unlock()
 		for name, data := range pending {
-			background.Yield()
 			if err := writeNote(filepath.Join(d.path, name), data); err != nil {
 				d.log.Warn().Err(err).Str("file", name).Msg("could not write a file of the data directory")
 			}
@@ -68,7 +66,7 @@ func (d *Dir) writeNotes() {
 	}
 }
 
-// writeNote writes in place if it can. A new file takes ten times the CPU, and its rename waits for the disk.
+// writeNote writes in place if it can. A new file takes several times the CPU, and its rename waits for the disk.
 func writeNote(path string, data []byte) error {
 	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(data)) && len(data) <= pageSize && writeNow(path, data) == nil {
 		return nil
