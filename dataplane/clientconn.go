@@ -17,7 +17,7 @@ import (
 // while the connection is idle: a node may have a million. What serving takes is in servedConn.
 type clientConn struct {
 	net.Conn
-	tcp              socket.Conn // below Conn, if that is TCP. As a small object of its own it would keep garbage from being released
+	tcp              socket.Conn // Conn, or what is below TLS. An object of its own would lie among garbage, whose pages it would hold
 	server           *Server
 	listener         *Listener
 	peer             netip.Addr

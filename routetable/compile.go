@@ -71,12 +71,12 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 // rules that are in only one of the two tables. Both lists are sorted by name.
 func (c *compiler) compileRoutes(routes []*Route, stamps []crdt.Stamp) (changed []*Rule) {
 	old := c.old.rules
-	onlyRoutes := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits) // have changed
+	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits)
 	for i, route := range routes {
 		for len(old) > 0 && old[0].Spec != route && old[0].Name < route.Name {
 			changed, old = append(changed, old[0]), old[1:]
 		}
-		if len(old) > 0 && old[0].Spec == route && (onlyRoutes || c.sameReferences(route)) {
+		if len(old) > 0 && old[0].Spec == route && (onlyRoutesChanged || c.sameReferences(route)) {
 			c.rules, old = append(c.rules, old[0]), old[1:]
 			continue
 		}

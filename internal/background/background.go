@@ -13,7 +13,7 @@ import (
 	"github.com/meshgw/meshgw/internal/netpoll"
 )
 
-// minStep is how long work goes on before it yields again. A yield takes 5 to 10 µs.
+// minStep is how long work goes on before it yields again: far longer than the three system calls of a yield take.
 const minStep = 100 * time.Microsecond
 
 var current atomic.Pointer[yielder] //nolint:gochecknoglobals // a process has one scheduler
