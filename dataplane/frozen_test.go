@@ -81,15 +81,17 @@ func TestAnUnknownPageIsNotSentToAFrozenEndpoint(t *testing.T) {
 	}
 	workerA.Lock()
 	time.Sleep(150 * time.Millisecond) // it has been quiet
-	for _, path := range []string{"/new", "/other", "/third", "/fourth"} {
-		ask(path)
+	var paths []string
+	for len(paths) < 4 || len(paths) < 26 && g.Upstreams()[0].State != "stalled" { // the balancer picks by chance
+		paths = append(paths, "/new-"+string(rune('a'+len(paths))))
+		ask(paths[len(paths)-1])
 	}
 	if state := g.Upstreams()[0].State; state != "stalled" {
 		t.Errorf("the frozen endpoint is %s", state)
 	}
 	workerA.Unlock()
 	until(t, "both are in use", func() bool { return g.Upstreams()[0].State == "closed" && g.Upstreams()[1].State == "closed" })
-	for _, path := range []string{"/new", "/other", "/third", "/fourth"} {
+	for _, path := range paths {
 		if n := a.count("GET "+path) + b.count("GET "+path); n != 1 {
 			t.Errorf("%s was begun %d times", path, n)
 		}
