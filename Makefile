@@ -7,8 +7,8 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
 # for it once more takes minutes.
 PGO := auto
 export GOFLAGS := $(GOFLAGS) -pgo=off
-# Modules of their own, so that the gateway keeps its size and its dependencies.
-MODULES := scripts cmd/meshgw-kubernetes cmd/meshgw-xds cmd/meshgw-events
+# Development tools have a module of their own, which keeps their dependencies out of the programs.
+MODULES := scripts
 # Without what only debuggers read, which is a quarter of the program.
 BUILD := CGO_ENABLED=0 go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/
 
@@ -22,7 +22,7 @@ build: ## bin/meshgw and bin/serf, the stock Serf CLI of the same version
 
 .PHONY: build-events
 build-events: ## bin/meshgw-events, which puts Kafka, RabbitMQ or NATS behind HTTP
-	cd cmd/meshgw-events && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o ../../bin/ .
+	$(BUILD) ./cmd/meshgw-events
 
 .PHONY: dist
 dist: ## dist/: archives, packages, container image, Helm chart, bill of materials and checksums
@@ -52,7 +52,7 @@ test: ## every test that needs nothing but Go, real processes included
 
 # Not raced: packages that start no goroutine, even in their tests; the commands, which are clients. Of quota, failover and
 # the simulated meshes only what runs at once. See race-e2e for processes.
-UNRACED := /(cmd/meshgw|internal/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
+UNRACED := /(cmd|internal/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 .PHONY: race
 race: ## most of it again under the race detector (needs a C compiler)
 	$(GO_TEST) --packages "$$(go list ./... | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)' | xargs)" -- -race -shuffle=on -short $(AT_ONCE) -timeout 30m
@@ -89,8 +89,7 @@ test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Pro
 
 .PHONY: lint
 lint: ## golangci-lint, the import diagram among it; changes nothing
-	$(GO_TOOL) golangci-lint run
-	for m in $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --build-tags kubernetes) || exit; done
+	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --build-tags kubernetes) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
 
 .PHONY: vuln
