@@ -65,6 +65,15 @@ func (p *DisconnectWatcher) CloseOnDisconnect(c io.Closer) {
 	}
 }
 
+// ReleaseConn undoes CloseOnDisconnect. It must be called before the connection is given to another
+// exchange. It returns false if the client has disconnected, because the connection is closed then.
+func (p *DisconnectWatcher) ReleaseConn() (isOpen bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.conn = nil
+	return !p.isClosed
+}
+
 // WatchAfter delays the checks until u has ended.
 func (p *DisconnectWatcher) WatchAfter(u *Upload) {
 	p.mu.Lock()

@@ -171,8 +171,8 @@ func (fw *Forwarder) closeUpstream(x *exchange.Exchange) {
 // ReleaseUpstream returns the connection and the slot, and reports the outcome for the endpoint.
 func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err error) {
 	clean := err == nil && x.Attempt.Conn != nil && x.Attempt.Response.Reusable() && x.Attempt.FinishUpload() && !x.IsBodyUnsent()
-	switch {
-	case !clean:
+	switch isOpen := x.Disconnect.ReleaseConn(); {
+	case !clean || !isOpen:
 		fw.closeUpstream(x)
 	case x.Attempt.Private && x.Trusted && x.Attempt.Response.Status != 401:
 		// The client has logged in, but others may use its proxy's connection to this node, too.

@@ -23,7 +23,9 @@ func checkUpgrade(x *exchange.Exchange) error {
 // Tunnel connects the client with the endpoint until both have ended, and closes both connections. The
 // client speaks the new protocol only after the body of its request.
 func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
-	shut := func() { _, _ = client.Close(), x.Attempt.Conn.Close() } // may be closed already
+	// A timer may call shut after the tunnel has ended, when x already serves another client.
+	conn := x.Attempt.Conn
+	shut := func() { _, _ = client.Close(), conn.Close() } // may be closed already
 	defer shut()
 	if x.Forwarded == nil {
 		defer fw.Tunnels.Add(x.Rule.Name, shut, func(route string) bool { return fw.Table.Load().Rule(route) != nil })()
