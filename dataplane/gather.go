@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"sync"
 	"time"
 
@@ -20,16 +21,16 @@ import (
 // maxPart is the largest body of a part in bytes. All parts are held in memory.
 const maxPart = 1 << 20
 
-// gather returns a body with the responses to several paths of the same host. They are requests of this node to itself,
+// gather returns the headers and a body with the responses to several paths of the same host. They are requests of this node to itself,
 // so that the routes of these paths decide on everything else. It returns false if it has rejected the request, as when a
 // required part has failed.
-func (s *Server) gather(x *exchange.Exchange) (body []byte, ok bool) {
+func (s *Server) gather(x *exchange.Exchange) (fields []message.Field, body []byte, ok bool) {
 	if _, isPart := x.Downstream.(*part); isPart {
-		return nil, x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
+		return nil, nil, x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
 	}
 	if string(x.Method) != "GET" && !x.IsHead() {
 		allowed := message.Append(nil, "allow", []byte("GET, HEAD"))
-		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
+		return nil, nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
 	}
 	parts := make([]part, len(x.Rule.Gather))
 	done := make(chan struct{})
@@ -51,7 +52,7 @@ func (s *Server) gather(x *exchange.Exchange) (body []byte, ok bool) {
 			parts[i].disconnect.SetClosed()
 		}
 		<-done
-		return nil, x.Result.Reject(exchange.ClientClosed())
+		return nil, nil, x.Result.Reject(exchange.ClientClosed())
 	}
 	x.Disconnect.Stop()
 	x.Scratch.Request = x.Scratch.Request[:0] // of an earlier request
@@ -62,10 +63,23 @@ func (s *Server) gather(x *exchange.Exchange) (body []byte, ok bool) {
 	}
 	for i := range responses {
 		if r := &responses[i]; x.Rule.Gather[i].Required && !r.IsSuccess() {
-			return nil, x.Result.Reject(problem.Error{Code: problem.UpstreamReset, Detail: fmt.Sprintf("The required part %s of the response failed with status %d.", r.Name, r.Status)})
+			return nil, nil, x.Result.Reject(problem.Error{Code: problem.UpstreamReset, Detail: fmt.Sprintf("The required part %s of the response failed with status %d.", r.Name, r.Status)})
 		}
 	}
-	return gather.AppendObject(nil, responses), true
+	return gatheredFields(x, responses), gather.AppendObject(nil, responses), true
+}
+
+// gatheredFields returns the headers of a gathered response.
+func gatheredFields(x *exchange.Exchange, responses []gather.Response) []message.Field {
+	fields := message.Append(nil, "content-type", []byte("application/json"))
+	_, authorizations := message.Named(x.Fields, "authorization")
+	if value := gather.CacheControl(responses, authorizations > 0, time.Now()); value != "" {
+		fields = message.Append(fields, "cache-control", []byte(value))
+	}
+	if value := gather.Vary(responses); value != "" {
+		fields = message.Append(fields, "vary", []byte(value))
+	}
+	return fields
 }
 
 // part is the Downstream of a request for a part.
@@ -84,7 +98,7 @@ func (p *part) prepare(s *Server, from *exchange.Exchange, of *routetable.Gather
 	x := &p.x
 	x.Reset()
 	x.Downstream, x.Start, x.Disconnect, x.Priority = p, time.Now(), &p.disconnect, failover.Normal
-	x.Listener, x.Peer, x.PeerHeaders, x.Secure, x.ClientCert, x.SNI = from.Listener, from.Peer, from.PeerHeaders, from.Secure, from.ClientCert, from.SNI
+	x.Listener, x.Peer, x.PeerHeaders, x.Secure, x.ClientCert, x.SNI = from.Listener, from.Peer, from.PeerHeaders, from.Secure, from.ConnCert, from.SNI
 	x.Protocol, x.Method = from.Protocol, []byte("GET")
 	x.Fields = p.appendFields(nil, from)
 	x.FieldIDs = message.IDsOf(x.Fields)
@@ -97,13 +111,25 @@ func (p *part) prepare(s *Server, from *exchange.Exchange, of *routetable.Gather
 	}
 }
 
-// appendFields appends the fields of the request: those of the client, with the same request id and, if this node takes
-// part in traces, with a span of its own.
+// appendFields appends the fields of the request: those of the client, as the auth service of the route has changed them,
+// with the same request id and, if this node takes part in traces, with a span of its own.
 func (p *part) appendFields(fields []message.Field, from *exchange.Exchange) []message.Field {
 	isTraced := p.server.cfg.Traced != nil
-	for i := range from.Fields {
-		if f := &from.Fields[i]; f.ID != message.RequestID && (!isTraced || f.ID != message.Traceparent) && !isOfBody(f) {
-			fields = append(fields, *f)
+	hopByHop := message.ConnectionOptions(nil, from.Fields)
+	for _, f := range from.Fields {
+		switch {
+		case f.ID == message.RequestID, f.ID == message.Connection, isTraced && f.ID == message.Traceparent, isOfBody(&f):
+		case f.ID != message.XForwardedFor && from.IsReplacedByAuth(f.Name): // a part has the same client address
+		case f.ID == message.Other && message.ContainsToken(hopByHop, f.Name):
+			f.ID = message.HopByHop // without Connection, which could also name the headers of the auth service
+			fields = append(fields, f)
+		default:
+			fields = append(fields, f)
+		}
+	}
+	for _, f := range from.AuthUpstreamFields {
+		if (f.ID == message.Other || f.ID == message.XForwardedOther) && !isOfBody(&f) {
+			fields = append(fields, f)
 		}
 	}
 	fields = append(fields, message.Field{Name: []byte("x-request-id"), Value: from.RequestID, ID: message.RequestID})
@@ -151,12 +177,11 @@ func (p *part) StopBody() {}
 
 // Send implements exchange.Downstream.
 func (p *part) Send(x *exchange.Exchange, r *exchange.Response) {
-	p.response.Status = r.Status
+	p.response.Status, p.response.Header = r.Status, make(http.Header, len(r.Fields))
 	for i := range r.Fields {
-		if r.Fields[i].ID == message.ContentType || message.EqualFold(r.Fields[i].Name, "content-type") {
-			p.response.ContentType = append([]byte(nil), r.Fields[i].Value...)
-		}
+		p.response.Header.Add(string(r.Fields[i].Name), string(r.Fields[i].Value))
 	}
+	p.response.ContentType = []byte(p.response.Header.Get("Content-Type"))
 	err := p.read(r)
 	switch {
 	case p.disconnect.HasClosed():
@@ -193,6 +218,7 @@ func (p *part) read(r *exchange.Response) error {
 func (p *part) fail(e problem.Error) error {
 	p.x.Result.Problem, p.x.Result.Status = &e, e.StatusCode()
 	p.response.Status, p.response.ContentType = e.StatusCode(), []byte("application/problem+json")
+	p.response.Header.Set("Cache-Control", "no-store")
 	p.response.Body = e.AppendBody(nil, p.x.RequestID)
 	return errors.New(e.Detail)
 }

@@ -175,13 +175,14 @@ func (s *Server) handle(x *exchange.Exchange) {
 // answerByNode answers a request of which the route needs no upstream: a call of Envoy's rate limit service, or one
 // for a gathered response.
 func (s *Server) answerByNode(x *exchange.Exchange) {
+	var fields []message.Field
 	var body []byte
 	answered := s.limits.Check(x)
 	switch {
 	case answered && x.Rule.RateLimits:
 		body, answered = s.limits.AnswerRateLimits(x)
 	case answered:
-		body, answered = s.gather(x)
+		fields, body, answered = s.gather(x)
 	}
 	x.BeginResponse(&s.responsePool)
 	switch {
@@ -190,7 +191,7 @@ func (s *Server) answerByNode(x *exchange.Exchange) {
 	case x.Rule.RateLimits:
 		s.responder.SendGRPC(x, body)
 	default:
-		s.responder.SendLocal(x, 200, message.Append(nil, "content-type", []byte("application/json")), body)
+		s.responder.SendGathered(x, fields, body)
 	}
 }
 
@@ -201,7 +202,8 @@ func (s *Server) matchAndAdmit(x *exchange.Exchange) bool {
 	if x.Link {
 		return identity.IdentifyLinked(x) && s.matcher.MatchLinked(x) && s.load.HasCapacity(x)
 	}
-	if !identity.Identify(x) {
+	x.ConnCert = x.ClientCert // Identify may replace ClientCert with the certificate that a trusted proxy reports
+	if !identity.Identify(x) || !s.matcher.CheckCertificate(x) {
 		return false
 	}
 	s.matcher.ChooseTable(x)

@@ -34,16 +34,27 @@ func (c ClientCAs) For(serverName string) string {
 // TrustsCertificate reports whether a client certificate holds for a host, if a listener has verified it for serverName:
 // both must have the same CAs.
 func (t *Table) TrustsCertificate(listener, serverName string, host []byte) bool {
-	c, differ := t.clientCAs[listener]
-	return !differ || c.For(serverName) == narrowest(c.files, host)
+	c := t.clientCerts[listener]
+	return !c.byHost || c.cas.For(serverName) == narrowest(c.cas.files, host)
 }
 
-// clientCAsOf returns the CAs of the listeners whose hosts have different ones.
-func clientCAsOf(listeners []*Listener) map[string]ClientCAs {
-	all := map[string]ClientCAs{}
-	for _, l := range listeners {
-		if l.TLS != nil && len(l.TLS.HostClientCAs) > 0 {
-			all[l.Name] = l.TLS.CAs()
+// RequiresCertificate reports whether a listener has client_cert_required.
+func (t *Table) RequiresCertificate(listener string) bool { return t.clientCerts[listener].required }
+
+// certificateRule says how a listener treats client certificates.
+type certificateRule struct {
+	cas      ClientCAs
+	byHost   bool // hosts have different CAs
+	required bool
+	program  string // the program that owns the listener, if any
+}
+
+// certificateRules returns the rules of the listeners with TLS, by name.
+func certificateRules(o *Objects) map[string]certificateRule {
+	all := map[string]certificateRule{}
+	for _, l := range o.Listeners {
+		if l.TLS != nil {
+			all[l.Name] = certificateRule{cas: l.TLS.CAs(), byHost: len(l.TLS.HostClientCAs) > 0, required: l.TLS.ClientCertRequired, program: o.programOf(l)}
 		}
 	}
 	return all

@@ -31,7 +31,7 @@ type compiler struct {
 func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c := compiler{
 		Table: &Table{
-			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners), clientCAs: clientCAsOf(o.Listeners),
+			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners), clientCerts: certificateRules(&o),
 			serviceByName: make(map[string]*Service, len(o.Upstreams)), limitByName: make(map[string]*LimitRule, len(o.Limits)),
 			rules: make([]*Rule, 0, len(o.Routes)),
 		},
@@ -57,22 +57,22 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	}
 	for i, tenant := range o.Tenants {
 		r := compileTenant(tenant)
-		r.Index = i
+		r.Index, r.program = i, o.programOf(tenant)
 		c.tenants = append(c.tenants, r)
 	}
 	c.tenantBy = indexTenants(c.tenants)
 	c.access = compileAccess(o.Access)
-	changed := c.compileRoutes(o.Routes, o.Stamps)
+	changed := c.compileRoutes(&o)
 	c.index = t.index.Update(conditionsOf(c.rules), conditionsOf(changed), older)
 	return c.Table
 }
 
 // compileRoutes compiles the routes, or takes their rules from the old table. It returns the
 // rules that are in only one of the two tables. Both lists are sorted by name.
-func (c *compiler) compileRoutes(routes []*Route, stamps []crdt.Stamp) (changed []*Rule) {
+func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
 	old := c.old.rules
 	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits)
-	for i, route := range routes {
+	for i, route := range o.Routes {
 		for len(old) > 0 && old[0].Spec != route && old[0].Name < route.Name {
 			changed, old = append(changed, old[0]), old[1:]
 		}
@@ -81,9 +81,9 @@ func (c *compiler) compileRoutes(routes []*Route, stamps []crdt.Stamp) (changed 
 			continue
 		}
 		r := c.compileRoute(route)
-		r.Index = -1
-		if stamps != nil {
-			r.Stamp = stamps[i]
+		r.Index, r.program = -1, o.programOf(route)
+		if o.Stamps != nil {
+			r.Stamp = o.Stamps[i]
 		}
 		c.rules, changed = append(c.rules, r), append(changed, r)
 	}

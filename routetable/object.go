@@ -107,6 +107,10 @@ type Objects struct {
 	Access    []*Access
 	Listeners []*Listener
 	Trial     *Trial // nil = none
+
+	// ProgramOf returns the name of the program that owns an object, or "" if no program does. If it
+	// is nil, no object belongs to a program.
+	ProgramOf func(ID) string
 }
 
 // Add appends o to the list of its kind.

@@ -21,6 +21,8 @@ type Rule struct {
 	Spec  *Route     // the route as written
 	Stamp crdt.Stamp // the changeset that wrote the route
 
+	program string // the program that owns the route, if any
+
 	// Broken is the reason why the route answers all requests with 503, such as a missing
 	// upstream. It is empty if the route works.
 	Broken string
@@ -187,6 +189,8 @@ type TenantRule struct {
 	Burst       int64
 	Concurrency int
 	Shadow      bool // as in LimitRule
+
+	program string // the program that owns the tenant, if any
 }
 
 // Priority decides which requests are rejected first under overload.

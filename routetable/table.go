@@ -21,8 +21,8 @@ type Table struct {
 	trial    *Trial
 
 	listeners     []*Listener
-	listenerHosts map[string]*listenerHosts // of those that don't serve all hosts alike
-	clientCAs     map[string]ClientCAs      // of those with host_client_cas
+	listenerHosts map[string]*listenerHosts  // of those that don't serve all hosts alike
+	clientCerts   map[string]certificateRule // of the listeners that verify client certificates
 
 	ruleIndexLimit int // above every Rule.Index
 	serviceByName  map[string]*Service

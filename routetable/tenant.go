@@ -18,16 +18,9 @@ type tenantIndex struct {
 }
 
 // TenantByHeader returns the tenant that the headers name, or nil. Call it only for
-// requests of trusted proxies.
+// requests of trusted proxies. It ignores the tenants of programs: see TenantsOf.
 func (t *Table) TenantByHeader(fields Fields) *TenantRule {
-	for _, name := range t.tenantBy.header {
-		if value, ok := fields.Header(name); ok {
-			if tenant := t.tenantBy.headers[name][string(value)]; tenant != nil {
-				return tenant
-			}
-		}
-	}
-	return nil
+	return t.TenantsOf(nil).ByHeader(fields.Header)
 }
 
 // TenantByAPIKey returns the tenant with the API key of this SHA-256, or nil.

@@ -26,6 +26,9 @@ func (a *Access) Admit(x *exchange.Exchange) bool {
 	case !a.Authn.authenticate(x, a.Load):
 		return false
 	case !admitsTenant(x):
+		if x.ForeignCert {
+			return x.Result.Reject(exchange.Misdirected())
+		}
 		return x.Result.Reject(problem.Error{Code: problem.Denied, Detail: "The route is not open to this tenant."})
 	}
 	return true

@@ -29,14 +29,21 @@ type Authentication struct {
 }
 
 // authenticate accepts a request that one of the rule's methods accepts, or all. It runs after the
-// cheaper checks of admit, and before limits, which may count by tenant.
+// cheaper checks of admit, and before limits, which may count by tenant. From then on the client's
+// values of copy_headers are ignored, even if no auth service was asked.
 func (an *Authentication) authenticate(x *exchange.Exchange, load *Load) bool {
+	accepted := an.checkMethods(x, load)
+	x.AuthHeaders = x.Rule.Auth.CopiedHeaders
+	return accepted
+}
+
+func (an *Authentication) checkMethods(x *exchange.Exchange, load *Load) bool {
 	a := x.Rule.Auth
 	if x.Preflight {
 		return true // browsers never send credentials with them (Fetch, section 4.8)
 	}
 	if len(a.Methods) == 0 {
-		an.tenantFromCert(x, x.ClientCert)
+		an.tenantFromCert(x)
 		return true
 	}
 	var why *authError
@@ -103,29 +110,16 @@ func authUnavailable(detail string) *authError {
 	return &authError{problem.Error{Code: problem.Unauthenticated, Status: 503, Detail: detail, Fields: message.Append(nil, "retry-after", []byte("1"))}, rankUndecided}
 }
 
-// tenantFromCert sets the tenant from a client certificate, which may be nil.
-func (an *Authentication) tenantFromCert(x *exchange.Exchange, c *auth.Certificate) {
-	if c == nil || !c.Valid(an.Now()) {
-		return
-	}
-	for _, name := range c.Names() {
-		if t := x.Rule.Table.Compiled.TenantBySAN(name); t != nil {
-			x.SetTenant(t)
-			return
-		}
-	}
-}
-
 // checkAPIKey accepts the API keys of tenants.
 func checkAPIKey(x *exchange.Exchange, header string) *authError {
-	key, count := message.Named(x.Fields, header)
+	key, count := message.Named(x.FieldsFor(header), header)
 	switch {
 	case count == 0:
 		return missingCredentials(x)
 	case count > 1:
 		return invalidCredentials(x, "The request has more than one API key.")
 	}
-	t := x.Rule.Table.Compiled.TenantByAPIKey(auth.HashKey(key))
+	t := tenantsOf(x).ByAPIKey(auth.HashKey(key))
 	if t == nil {
 		return invalidCredentials(x, "The API key is not valid.")
 	}
@@ -135,7 +129,7 @@ func checkAPIKey(x *exchange.Exchange, header string) *authError {
 
 // authorization returns the value of Authorization; nil unless the request has exactly one.
 func authorization(x *exchange.Exchange) []byte {
-	value, count := message.Named(x.Fields, "authorization")
+	value, count := message.Named(x.FieldsFor("authorization"), "authorization")
 	if count != 1 {
 		return nil // with two, an upstream might use the other one
 	}
@@ -170,19 +164,6 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 		return invalidCredentials(x, "The issuer, audience or type of the token does not match this route.")
 	}
 	return invalidCredentials(x, "The token is malformed, or its signature cannot be verified.")
-}
-
-// tenantFromJWT sets the tenant from the claims of the token.
-func tenantFromJWT(x *exchange.Exchange, t *auth.Token) {
-	table := x.Rule.Table.Compiled
-	for _, name := range table.TenantClaims() {
-		for _, value := range t.Claim(name) {
-			if owner := table.TenantByClaim(name, value); owner != nil {
-				x.SetTenant(owner)
-				return
-			}
-		}
-	}
 }
 
 const (
@@ -239,16 +220,15 @@ func (an *Authentication) acquirePasswordCheck() bool {
 // checkCertificate accepts client certificates that the listener has verified.
 func (an *Authentication) checkCertificate(x *exchange.Exchange) *authError {
 	switch {
-	case x.SNI != "" && x.SNI != string(x.Host),
-		x.ClientCert != nil && !x.Rule.Table.Compiled.TrustsCertificate(x.Listener, x.ClientCert.ServerName(), x.Host):
+	case x.ForeignCert, x.SNI != "" && x.SNI != string(x.Host):
 		// HTTP/2 clients may reuse a connection for other hosts. The certificate was presented for
 		// the first host only, whose CAs may be others.
-		return &authError{problem.Error{Code: problem.BadRequest, Status: 421, Detail: "The connection was opened for another host: open a new one for this request."}, rankNotAllowed}
+		return &authError{exchange.Misdirected(), rankNotAllowed}
 	case x.ClientCert == nil:
 		return missingCredentials(x)
 	case !x.ClientCert.Valid(an.Now()):
 		return invalidCredentials(x, "The client's certificate has expired.")
 	}
-	an.tenantFromCert(x, x.ClientCert)
+	an.tenantFromCert(x)
 	return nil
 }

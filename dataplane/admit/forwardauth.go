@@ -30,7 +30,8 @@ func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMet
 		return authUnavailable("The auth service could not be reached.")
 	case said.Status/100 == 2:
 		copyAuthHeaders(x, m.Forward, said.Fields)
-		an.tenantFromCert(x, x.ClientCert)
+		tenantFromAuthService(x)
+		an.tenantFromCert(x)
 		return nil
 	case said.Status == 401:
 		if m.Forward.LoginURL != "" {
@@ -55,6 +56,11 @@ func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMet
 // copyAuthHeaders keeps the headers that the upstream and the client get. The client always gets
 // Set-Cookie: else it would lose a session that the service has renewed.
 func copyAuthHeaders(x *exchange.Exchange, from *routetable.ForwardAuth, fields []message.Field) {
+	if x.AuthHeaders == nil {
+		x.AuthHeaders = from.CopyHeaders
+	} else {
+		x.AuthHeaders = slices.Concat(x.AuthHeaders, from.CopyHeaders)
+	}
 	for i := range fields {
 		f := &fields[i]
 		for _, name := range from.CopyHeaders {

@@ -37,5 +37,11 @@ func askedURL(x *exchange.Exchange, whole bool) []byte {
 	if whole {
 		b = append([]byte(headers.SchemeOf(x.HTTPS)+"://"), x.PublicAuthority(x.Authority)...)
 	}
-	return append(append(b, x.Proxied.Prefix...), x.UpstreamPath...)
+	return appendLocalPath(b, string(x.Proxied.Prefix)+string(x.UpstreamPath))
+}
+
+// appendLocalPath appends path in a form that browsers resolve on the same host. They would read a
+// host name after two slashes, and they treat a backslash as a slash.
+func appendLocalPath(b []byte, path string) []byte {
+	return append(append(b, '/'), strings.ReplaceAll(strings.TrimLeft(path, "/"), `\`, "%5C")...)
 }

@@ -1,14 +1,72 @@
 package admit
 
-import "github.com/meshgw/meshgw/dataplane/exchange"
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/auth"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// tenantsOf returns the tenants that the route of the request recognizes.
+func tenantsOf(x *exchange.Exchange) routetable.RouteTenants {
+	return x.Rule.Table.Compiled.TenantsOf(x.Rule.Rule)
+}
 
 // tenantFromHeader sets the tenant from a header, which only trusted proxies may send. Credentials
-// take precedence: see authenticate.
+// take precedence: see authenticate. Headers in copy_headers are left to the auth service.
 func tenantFromHeader(x *exchange.Exchange) {
 	if !x.Trusted {
 		return
 	}
-	if t := x.Rule.Table.Compiled.TenantByHeader(&x.Scratch.View); t != nil {
+	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
+		if slices.Contains(x.Rule.Auth.CopiedHeaders, name) {
+			return nil, false
+		}
+		return x.Header(name)
+	})
+	if t != nil {
 		x.SetTenant(t)
+	}
+}
+
+// tenantFromAuthService sets the tenant from a header that an auth service set, unless the request
+// already has a tenant.
+func tenantFromAuthService(x *exchange.Exchange) {
+	if x.Tenant != nil {
+		return
+	}
+	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
+		value, count := message.Named(x.AuthUpstreamFields, name)
+		return value, count > 0
+	})
+	if t != nil {
+		x.SetTenant(t)
+	}
+}
+
+// tenantFromCert sets the tenant from the client certificate, if there is one.
+func (an *Authentication) tenantFromCert(x *exchange.Exchange) {
+	if x.ClientCert == nil || !x.ClientCert.Valid(an.Now()) {
+		return
+	}
+	for _, name := range x.ClientCert.Names() {
+		if t := tenantsOf(x).BySAN(name); t != nil {
+			x.SetTenant(t)
+			return
+		}
+	}
+}
+
+// tenantFromJWT sets the tenant from the claims of the token.
+func tenantFromJWT(x *exchange.Exchange, t *auth.Token) {
+	for _, name := range x.Rule.Table.Compiled.TenantClaims() {
+		for _, value := range t.Claim(name) {
+			if owner := tenantsOf(x).ByClaim(name, value); owner != nil {
+				x.SetTenant(owner)
+				return
+			}
+		}
 	}
 }

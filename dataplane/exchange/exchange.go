@@ -23,7 +23,6 @@ import (
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/canonical"
-	"github.com/meshgw/meshgw/routetable/match"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -31,6 +30,11 @@ import (
 func (x *Exchange) RejectOverloaded(m *metrics.Requests, reason, detail string) bool {
 	m.Shed.WithLabelValues(x.Priority.String(), reason).Inc()
 	return x.Result.Reject(problem.Error{Code: problem.Overloaded, Detail: detail})
+}
+
+// Misdirected is the error for a request that must not use a connection that was opened for another host.
+func Misdirected() problem.Error {
+	return problem.Error{Code: problem.BadRequest, Status: 421, Detail: "The connection was opened for another host: open a new one for this request."}
 }
 
 // Exchange is one request with its response. Fields are grouped by the step that mainly sets them:
@@ -67,7 +71,9 @@ type Exchange struct {
 	Link        bool              // received on a mesh link, so from another gateway
 	Certificate *x509.Certificate // of the other gateway, verified; nil = a link without TLS
 	Secure      bool              // TLS ends at this node, or at a TCP load balancer in front of it
-	ClientCert  *auth.Certificate // verified certificate of the client; nil = none
+	ClientCert  *auth.Certificate // verified certificate of the client, if it counts for the host and route of the request
+	ConnCert    *auth.Certificate // certificate that the TLS handshake verified, whether or not it counts
+	ForeignCert bool              // the client's certificate was verified for a host with other CAs, so ClientCert is nil
 	SNI         string            // TLS server name of an HTTP/2 connection, which clients may reuse for other hosts; empty = that of the request
 
 	Client    netip.Addr // address of the client: the peer, or what trusted proxies report
@@ -94,6 +100,7 @@ type Decision struct {
 	StickyEndpoint     *endpoint.Endpoint     // from the client's cookie; nil = none
 	ReplacedHeaders    live.GatewayHeaders    // gateway headers that the route's request_headers replace
 	ForwarderEdits     *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
+	AuthHeaders        []string               // names of the headers that Header reads from AuthUpstreamFields, and not from the client
 	AuthUpstreamFields []message.Field        // headers for the upstream from the auth service
 	AuthClientFields   []message.Field        // headers for the client from the auth service
 
@@ -216,16 +223,6 @@ func (x *Exchange) Find(id message.ID) (value []byte, count int) {
 	return message.Find(x.Fields, id)
 }
 
-// Header returns the first field named name, which is in lower case.
-func (x *Exchange) Header(name string) ([]byte, bool) {
-	for i := range x.Fields {
-		if message.EqualFold(x.Fields[i].Name, name) {
-			return x.Fields[i].Value, true
-		}
-	}
-	return nil, false
-}
-
 // queryValue returns the first query parameter named name, decoded as forms are.
 func (x *Exchange) queryValue(name string) ([]byte, bool) {
 	rest := x.Query
@@ -301,19 +298,6 @@ func (x *Exchange) IsIdempotent() bool {
 	}
 	_, keyed := x.Header("idempotency-key")
 	return keyed
-}
-
-// Cookie returns the value of the cookie named name.
-func (x *Exchange) Cookie(name string) []byte {
-	for i := range x.Fields {
-		if !message.EqualFold(x.Fields[i].Name, "cookie") {
-			continue
-		}
-		if value, found := match.Cookie(x.Fields[i].Value, name); found {
-			return value
-		}
-	}
-	return nil
 }
 
 // IsFinalHop reports whether the request is OPTIONS with Max-Forwards: 0, which the gateway itself

@@ -21,7 +21,7 @@ func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
 		if t.Upstream.Sticky == nil {
 			continue
 		}
-		if e := fw.Sticky.Cookies(t.Upstream).Endpoints[string(x.Cookie(t.Upstream.Sticky.Cookie))]; e != nil {
+		if e := fw.Sticky.Cookies(t.Upstream).Endpoints[string(x.StickyCookie(t.Upstream.Sticky.Cookie))]; e != nil {
 			x.Target, x.StickyEndpoint = t, e
 			return
 		}

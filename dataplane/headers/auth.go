@@ -29,7 +29,12 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	b = h.appendForwardedToAuth(b, x)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
-		if f := &x.Fields[i]; h.sentToAuthService(f) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) {
+		if f := &x.Fields[i]; h.sentToAuthService(f) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
+			b = f.AppendTo(b)
+		}
+	}
+	for i := range x.AuthUpstreamFields { // from an earlier auth service of the route
+		if f := &x.AuthUpstreamFields[i]; h.sentToAuthService(f) {
 			b = f.AppendTo(b)
 		}
 	}
@@ -67,19 +72,6 @@ func (h *Writer) sentToAuthService(f *message.Field) bool {
 		}
 	}
 	return true
-}
-
-// setByAuth reports whether only an auth service may set the header called name.
-func setByAuth(x *exchange.Exchange, name []byte) bool {
-	if x.Rule.Auth == nil {
-		return false // the gateway that forwarded the request has checked it
-	}
-	for _, copied := range x.Rule.Auth.CopiedHeaders {
-		if message.EqualFold(name, copied) {
-			return true
-		}
-	}
-	return false
 }
 
 // appendAuthFields appends the headers for the upstream from auth services.

@@ -59,5 +59,5 @@ func isMetadata(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoint) bo
 	}
 	edit := x.Rule.RequestHeaders
 	return message.Identify(alias) == message.Other && !message.ContainsToken(x.Scratch.ConnectionOptions, alias) &&
-		!live.IsEdited(edit, alias) && !live.IsAdded(edit, alias) && !setByAuth(x, alias) && !HasField(x.AuthUpstreamFields, alias)
+		!live.IsEdited(edit, alias) && !live.IsAdded(edit, alias) && !x.IsReplacedByAuth(alias) && !HasField(x.AuthUpstreamFields, alias)
 }

@@ -173,7 +173,7 @@ func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.
 				continue
 			}
 		}
-		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !live.IsEdited(x.Rule.RequestHeaders, f.Name) && !setByAuth(x, f.Name) {
+		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !live.IsEdited(x.Rule.RequestHeaders, f.Name) && !x.IsReplacedByAuth(f.Name) {
 			b = f.AppendTo(b)
 		}
 	}
@@ -347,7 +347,7 @@ func (h *Writer) appendCookie(fields []message.Field, x *exchange.Exchange) []me
 		return fields // the remote gateway has added it
 	}
 	name := h.sticky.Cookies(x.Target.Upstream).Values[x.Attempt.Endpoint]
-	if x.Attempt.Endpoint == x.StickyEndpoint && string(x.Cookie(sticky.Cookie)) == name {
+	if x.Attempt.Endpoint == x.StickyEndpoint && string(x.StickyCookie(sticky.Cookie)) == name {
 		return fields
 	}
 	value := append([]byte(sticky.Cookie), '=')

@@ -32,7 +32,7 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 	switch p.Compiled.Refusal(x.Listener, x.SNI, x.Host) {
 	case 0:
 	case http.StatusMisdirectedRequest:
-		return x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: http.StatusMisdirectedRequest, Detail: "The connection was opened for another host: open a new one for this request."})
+		return x.Result.Reject(exchange.Misdirected())
 	default:
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This port does not serve the host of the request."})
 	}
@@ -46,6 +46,7 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the request."})
 	}
 	x.Rule, x.MatchedPrefix = m.Rules.Rule(hit.Rule, p), hit.Prefix
+	m.limitCertificateToOwner(x)
 	if hit.Rule.Redirect != nil {
 		if loop := redirectLoop(x, hit); loop != nil {
 			return x.Result.Reject(*loop)

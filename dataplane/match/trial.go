@@ -81,11 +81,12 @@ func (m *Matcher) trialKey(x *exchange.Exchange, p *live.Table) uint64 {
 // shownTenant returns the tenant that a request shows by a trusted header, an API key or a
 // certificate. Tokens are not read: they are verified later. rule may be nil.
 func shownTenant(x *exchange.Exchange, table *routetable.Table, rule *routetable.Rule) *routetable.TenantRule {
+	tenants := table.TenantsOf(rule)
 	if rule != nil {
 		for i := range rule.Auth {
 			if a := rule.Auth[i].APIKey; a != nil {
 				if key, count := message.Named(x.Fields, a.Header); count == 1 {
-					if t := table.TenantByAPIKey(auth.HashKey(key)); t != nil {
+					if t := tenants.ByAPIKey(auth.HashKey(key)); t != nil {
 						return t
 					}
 				}
@@ -94,13 +95,13 @@ func shownTenant(x *exchange.Exchange, table *routetable.Table, rule *routetable
 	}
 	if x.ClientCert != nil {
 		for _, name := range x.ClientCert.Names() {
-			if t := table.TenantBySAN(name); t != nil {
+			if t := tenants.BySAN(name); t != nil {
 				return t
 			}
 		}
 	}
 	if x.Trusted {
-		return table.TenantByHeader(&x.Scratch.View)
+		return tenants.ByHeader(x.Header)
 	}
 	return nil
 }

@@ -21,6 +21,14 @@ func ProgramOf(source string) (name string, ok bool) { return strings.CutPrefix(
 
 func isProgram(source string) bool { return strings.HasPrefix(source, programPrefix) }
 
+// programOf returns the name of the program that owns an object, or "" if no program does.
+func (s *state) programOf(id routetable.ID) string {
+	if name, ok := ProgramOf(s.sourceOf(id)); ok {
+		return name
+	}
+	return ""
+}
+
 // checkOwners returns an error if a program would write objects of others.
 func (s *state) checkOwners(e Edit) error {
 	if !isProgram(e.Source) {

@@ -4,6 +4,7 @@ package gather
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"unicode/utf8"
 )
 
@@ -12,6 +13,7 @@ type Response struct {
 	Name        string
 	Status      int
 	ContentType []byte
+	Header      http.Header // only what is about caching is used
 	Body        []byte
 }
 

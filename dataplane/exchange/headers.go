@@ -1,0 +1,54 @@
+package exchange
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/routetable/match"
+)
+
+// Header returns the first value of the request header called name, which is in lower case. After
+// forward authentication, a header in copy_headers has the value that the auth service set. If the
+// service did not set the header, it is missing, whatever the client sent.
+func (x *Exchange) Header(name string) ([]byte, bool) {
+	fields := x.FieldsFor(name)
+	for i := range fields {
+		if message.EqualFold(fields[i].Name, name) {
+			return fields[i].Value, true
+		}
+	}
+	return nil, false
+}
+
+// FieldsFor returns the fields in which to look for the request header called name, which is in
+// lower case: the fields of the auth service or the fields of the client.
+func (x *Exchange) FieldsFor(name string) []message.Field {
+	if slices.Contains(x.AuthHeaders, name) {
+		return x.AuthUpstreamFields
+	}
+	return x.Fields
+}
+
+// IsReplacedByAuth reports whether an auth service replaces the client's header called name.
+func (x *Exchange) IsReplacedByAuth(name []byte) bool {
+	return slices.ContainsFunc(x.AuthHeaders, func(replaced string) bool { return message.EqualFold(name, replaced) })
+}
+
+// Cookie returns the value of the cookie called name. Like Header, it prefers the auth service to the client.
+func (x *Exchange) Cookie(name string) []byte { return cookieIn(x.FieldsFor("cookie"), name) }
+
+// StickyCookie returns the value of the cookie for sticky sessions. The gateway gave this cookie to
+// the client, so an auth service does not replace it.
+func (x *Exchange) StickyCookie(name string) []byte { return cookieIn(x.Fields, name) }
+
+func cookieIn(fields []message.Field, name string) []byte {
+	for i := range fields {
+		if !message.EqualFold(fields[i].Name, "cookie") {
+			continue
+		}
+		if value, found := match.Cookie(fields[i].Value, name); found {
+			return value
+		}
+	}
+	return nil
+}
