@@ -17,7 +17,7 @@ type LimitUse struct {
 // values of all nodes are added, and Mode is the worst of them.
 type LimitKey struct {
 	Key      string      `json:"key"`             // hash in hex
-	Of       string      `json:"of,omitempty"`    // subject, such as tenant=acme; empty = unknown, or all requests together
+	Of       string      `json:"of,omitempty"`    // subject, such as tenant=acme or x-api-key=(hidden:1f2e3d4c); empty = unknown, or all requests together
 	Kind     string      `json:"kind"`            // rate or concurrency
 	Home     string      `json:"home"`            // node that gives out the leases; empty before the first lease
 	Mode     string      `json:"mode"`            // normal, waiting, partitioned or isolated
@@ -41,7 +41,7 @@ type LimitUser struct {
 }
 
 // Limits returns the limits with their use on this node or, if mesh is set, on all nodes.
-// key selects a limit by its name, or keys by their hash or a part of their subject;
+// key selects a limit by its name, or keys by their hash, a part of their subject or a whole hidden value;
 // empty selects all.
 func (c *Client) Limits(ctx context.Context, key string, mesh bool) ([]LimitUse, error) {
 	query := url.Values{}

@@ -49,8 +49,8 @@ func (n *Node) limitStatus() []api.Limit {
 }
 
 // Limits returns the limits and the nodes that use them, as this node knows them or, with
-// mesh, as all nodes do together. key selects a limit by name, or a key by its hash or a part
-// of its name; if it is empty, all are returned.
+// mesh, as all nodes do together. key selects a limit by name, or a key by its hash, a part
+// of its name or a hidden value; if it is empty, all are returned.
 func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse {
 	if !mesh {
 		return n.limitUse(key)
@@ -58,7 +58,7 @@ func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse
 	var sum limits.Sum
 	answers, unanswered := calls.Decode[[]api.LimitUse](n.callAll(ctx, limitService, []byte(key)))
 	for _, a := range answers {
-		sum.Add(a.Node, a.Value)
+		sum.Add(a.Node, n.limiter.Redact(a.Value, key))
 	}
 	return sum.Limits(unanswered)
 }

@@ -22,9 +22,13 @@ func limitsShowCommand() *cobra.Command {
 		Long: `show prints the limits of the whole mesh, the busiest keys first. KEY selects a limit by
 its name, or keys by their hash or by part of their subject, such as tenant=acme.
 
+A value from a header or an Envoy descriptor may be a credential, so it is shown as a
+short hash, such as x-api-key=(hidden:1f2e3d4c). Client addresses are shown as they are.
+To find the key of a value that you know, give the whole value as KEY.
+
 The home of a key is the node that counts its requests and gives leases to the other
 nodes. If the mode of a key is not normal, the next line gives the reason.`,
-		Example: "  meshgw limits show\n  meshgw limits show orders-per-tenant\n  meshgw limits show tenant=acme",
+		Example: "  meshgw limits show\n  meshgw limits show orders-per-tenant\n  meshgw limits show tenant=acme\n  meshgw limits show \"x-api-key=$KEY\"",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")

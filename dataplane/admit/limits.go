@@ -15,6 +15,7 @@ type Limiter interface {
 	// Key returns the key of a subject of l.
 	Key(l *quota.Limit, subject []byte) quota.Key
 	// Name stores the subject of a key in readable form. It is called for those decisions that have First set.
+	// Quoted values in the subject come from the client and may be credentials, so they must not be shown.
 	Name(k quota.Key, subject string)
 	// Take counts one request against all of asks, and returns the decision. It does not keep the
 	// slice.
@@ -138,7 +139,8 @@ func (checker *Limits) labelKeys(x *exchange.Exchange, asks []quota.Ask) {
 	}
 }
 
-// subjectName returns the value of key for the request in readable form.
+// subjectName returns the value of key for the request in readable form. The values of headers are quoted, and may
+// be credentials.
 func subjectName(x *exchange.Exchange, key []routetable.KeyPart) string {
 	var b []byte
 	for i, part := range key {
@@ -157,13 +159,10 @@ func subjectName(x *exchange.Exchange, key []routetable.KeyPart) string {
 		case routetable.KeyHeader:
 			value, _ := x.Header(part.Header)
 			b = append(append(b, part.Header...), '=')
-			b = strconv.AppendQuoteToASCII(b, string(value[:min(len(value), maxHeaderLabel)]))
+			b = strconv.AppendQuoteToASCII(b, string(value))
 		case routetable.KeyRoute:
 			b = append(append(b, "route="...), x.Rule.Name...)
 		}
 	}
 	return string(b)
 }
-
-// maxHeaderLabel is how many bytes of a header's value subjectName includes.
-const maxHeaderLabel = 64

@@ -105,13 +105,17 @@ func (l *Limiter) Key(of *quota.Limit, subject []byte) quota.Key {
 // maxNames is how many keys have a readable name.
 const maxNames = 4096
 
-// Name implements dataplane.Limiter.
+// Name implements dataplane.Limiter. It keeps only hashes of the values that may be credentials.
 func (l *Limiter) Name(k quota.Key, subject string) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, ok := l.names[k]; ok {
+	_, known := l.names[k]
+	l.mu.Unlock()
+	if known {
 		return
 	}
+	subject = hideValues(l.Secret(), subject) // without the lock, because the value may be long
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for old := range l.names {
 		if len(l.names) < maxNames {
 			break

@@ -15,17 +15,18 @@ const maxShownKeys = 20
 const tenantPrefix = "tenant/"
 
 // Usage returns those of all that have to do with asked, with their keys as this node knows them.
-// asked is empty, the name of a limit, the hash of a key, or a part of a key's name.
+// asked is empty, the name of a limit, the hash of a key, a part of a key's name, or a whole value that is
+// hidden in the name.
 func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 	byLimit := map[string][]api.LimitKey{}
 	for name, k := range l.keys() {
 		byLimit[name] = append(byLimit[name], k)
 	}
-	used := []api.LimitUse{}
+	used, forms := []api.LimitUse{}, hiddenForms(l.Secret(), asked)
 	for _, limit := range all {
 		keys := byLimit[limit.Name]
 		use := api.LimitUse{Limit: limit, Tracked: len(keys)}
-		if keys = matchingKeys(limit.Name, keys, asked); keys == nil {
+		if keys = matchingKeys(limit.Name, keys, asked, forms...); keys == nil {
 			continue
 		}
 		use.Keys = busiest(keys)
@@ -34,10 +35,25 @@ func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 	return used
 }
 
+// Redact returns the answer of another node as Usage would return it. Nodes of version 0.3.0 and earlier send the
+// values of headers, and find them by any part, which would let a caller guess a value piece by piece.
+func (l *Limiter) Redact(answer []api.LimitUse, asked string) (used []api.LimitUse) {
+	forms := hiddenForms(l.Secret(), asked)
+	for _, use := range answer {
+		for i := range use.Keys {
+			use.Keys[i].Of = hideValues(l.Secret(), use.Keys[i].Of)
+		}
+		if use.Keys = matchingKeys(use.Name, use.Keys, asked, forms...); use.Keys != nil {
+			used = append(used, use)
+		}
+	}
+	return used
+}
+
 // matchingKeys returns the keys of a limit that match asked: all if it is empty or the limit's
-// name, otherwise those with that hash or with asked in their name. It returns nil if asked
+// name, otherwise those with that hash, or with asked or one of its hidden forms in their name. It returns nil if asked
 // has nothing to do with the limit.
-func matchingKeys(limit string, keys []api.LimitKey, asked string) []api.LimitKey {
+func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...string) []api.LimitKey {
 	all := append([]api.LimitKey{}, keys...)
 	of := ""
 	if tenant, ok := strings.CutPrefix(limit, tenantPrefix); ok {
@@ -49,7 +65,10 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string) []api.LimitKe
 	if asked == "" || asked == limit || asked == of {
 		return all
 	}
-	all = slices.DeleteFunc(all, func(k api.LimitKey) bool { return k.Key != asked && !strings.Contains(k.Of, asked) })
+	all = slices.DeleteFunc(all, func(k api.LimitKey) bool {
+		inName := func(text string) bool { return strings.Contains(k.Of, text) }
+		return k.Key != asked && !inName(asked) && !slices.ContainsFunc(forms, inName)
+	})
 	if len(all) == 0 {
 		return nil
 	}

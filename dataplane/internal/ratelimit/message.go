@@ -30,8 +30,8 @@ type Descriptor struct {
 // Entry is a part of a Descriptor.
 type Entry struct{ Key, Value []byte }
 
-// maxShownValue is how many bytes of a value String includes.
-const maxShownValue = 64
+// maxShownKey is how many bytes of a key String includes.
+const maxShownKey = 64
 
 // String returns the entries in readable form, such as path="/login" remote_address="192.0.2.1".
 func (d *Descriptor) String() string {
@@ -40,9 +40,9 @@ func (d *Descriptor) String() string {
 		if i > 0 {
 			b = append(b, ' ')
 		}
-		key := strconv.QuoteToASCII(string(e.Key[:min(len(e.Key), maxShownValue)]))
+		key := strconv.QuoteToASCII(string(e.Key[:min(len(e.Key), maxShownKey)]))
 		b = append(append(b, key[1:len(key)-1]...), '=')
-		b = strconv.AppendQuoteToASCII(b, string(e.Value[:min(len(e.Value), maxShownValue)]))
+		b = strconv.AppendQuoteToASCII(b, string(e.Value))
 	}
 	return string(b)
 }
