@@ -19,6 +19,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
@@ -46,6 +47,7 @@ func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
 			continue
 		}
+		redactFacts(&a.Value)
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
 	}
 	slices.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
@@ -53,6 +55,20 @@ func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 		round.Silent = append(round.Silent, n.silentNode(u))
 	}
 	return doctor.Diagnose(round)
+}
+
+// redactFacts removes secrets from the errors in the route file and settings of a node. Nodes of version 0.3.0
+// and earlier report them unchanged.
+func redactFacts(f *doctor.Facts) {
+	for i := range f.Routes.Pending {
+		f.Routes.Pending[i].Reason = redact.Problems(f.Routes.Pending[i].Reason)
+	}
+	for i, text := range f.Unfinished.BadSettings {
+		f.Unfinished.BadSettings[i] = redact.URLs(text)
+	}
+	for i := range f.Past {
+		f.Past[i].What = redact.Problems(f.Past[i].What)
+	}
 }
 
 // silentNode returns what gossip knows about a node that did not answer.

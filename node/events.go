@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/node/calls"
 )
 
@@ -33,12 +35,29 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 		var byNode [][]api.Event
 		byNode, all.Unanswered = calls.Values[[]api.Event](n.callAll(ctx, eventsService, n.eventsQuery()))
 		all.Events = append(all.Events, slices.Concat(byNode...)...)
+		for _, e := range all.Events {
+			redactFileProblems(e)
+		}
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
 	}
 	slices.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
 	all.Events = all.Events[:min(len(all.Events), maxEvents)]
 	return all
+}
+
+// redactFileProblems removes secrets from an event about the route file or the settings of a node. Nodes of
+// version 0.3.0 and earlier log the faulty lines of these files.
+func redactFileProblems(e api.Event) {
+	if !strings.HasPrefix(e.Message, "route file ") && !strings.HasPrefix(e.Message, "the settings ") {
+		return
+	}
+	for _, name := range [...]string{zerolog.ErrorFieldName, "reason"} {
+		var text string
+		if json.Unmarshal(e.Fields[name], &text) == nil {
+			e.Fields[name], _ = json.Marshal(redact.Problems(text)) // a string can always be encoded
+		}
+	}
 }
 
 // eventsQuery asks each node for fewer events in a large mesh.

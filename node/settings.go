@@ -1,10 +1,12 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/node/config"
 )
 
@@ -15,6 +17,9 @@ func (n *Node) reloadSettings() error {
 		return nil
 	}
 	cfg, change, err := n.env.Settings.Reload()
+	if err != nil {
+		err = errors.New(redact.URLs(err.Error()))
+	}
 	n.unfinishedWork.badSettings.Store(errorLines(err))
 	if err != nil {
 		n.log.Error().Err(err).Msg("the settings have a mistake, with which this node would not start again; none has changed")

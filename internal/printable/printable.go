@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/internal/textfile"
 )
 
@@ -108,7 +109,7 @@ func Short(s string) string {
 }
 
 // Message does the same as fmt.Sprintf, but shortens strings that are formatted with %q and
-// appends a description of invisible characters in them.
+// appends a description of invisible characters in them. It hides user:password@ in these strings.
 func Message(format string, args ...any) string {
 	next, hidden := 0, ""
 	for i := 0; i < len(format) && next < len(args); i++ {
@@ -122,7 +123,7 @@ func Message(format string, args ...any) string {
 		}
 		if text, ok := args[next].(string); ok && format[i] == 'q' {
 			hidden = cmp.Or(hidden, textfile.Invisible(text))
-			args[next] = Short(text)
+			args[next] = Short(redact.Userinfo(text))
 		}
 		next++
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -106,9 +107,9 @@ func (f *routeFile) problems() (all []error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if mistakes, ok := errors.AsType[routetable.Problems](f.err); ok {
-		all = append(all, errors.New(mistakes.Brief()))
+		all = append(all, errors.New(redact.Problems(mistakes.Brief())))
 	} else if f.err != nil {
-		all = append(all, f.err)
+		all = append(all, errors.New(redact.Problems(f.err.Error())))
 	}
 	var hidden []sourceObject
 	for _, o := range f.hidden {
@@ -143,7 +144,7 @@ func (f *routeFile) setError(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil && (f.err == nil || f.err.Error() != err.Error()) {
-		f.log.Error().Err(err).Str("file", f.path).Msg("route file not applied; the current routes stay in use")
+		f.log.Error().Str(zerolog.ErrorFieldName, redact.Problems(err.Error())).Str("file", f.path).Msg("route file not applied; the current routes stay in use")
 	}
 	f.err = err
 }
@@ -381,7 +382,7 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 	}
 	f.log.Info().Str("file", f.path).Uint64("routes_version", p.Stamp().Version).Int("changes", len(p.Diff())).Msg("route file applied")
 	if len(warnings) > 0 && f.path != upstreamFlag { // with the flag nobody can heed them
-		f.log.Warn().Str("file", f.path).Int("warnings", len(warnings)).Str("reason", warnings[0].Error()).Msg("route file applied with warnings; meshgw routes validate lists them")
+		f.log.Warn().Str("file", f.path).Int("warnings", len(warnings)).Str("reason", redact.Problems(warnings[0].Error())).Msg("route file applied with warnings; meshgw routes validate lists them")
 	}
 	return p, nil
 }
