@@ -18,21 +18,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// SecretiveRoutes is implemented by Routes that can hide secrets from callers with the role read.
-type SecretiveRoutes interface {
-	// DocumentForReaders is Document without secrets. Apply restores them in what it returns.
-	DocumentForReaders(version string, asJSON bool) (doc []byte, of api.RoutesVersion, err error)
-	// HistoryForReaders is History without secrets.
-	HistoryForReaders() []api.Changeset
-}
-
 func (s *Server) document(w http.ResponseWriter, r *http.Request) {
 	asJSON := wantsJSON(r.Header.Get("Accept"))
-	read := s.routes.Document
-	if secretive, ok := s.routes.(SecretiveRoutes); ok && callerOf(r).Role != RoleWrite {
-		read = secretive.DocumentForReaders
-	}
-	doc, of, err := read(r.URL.Query().Get("version"), asJSON)
+	doc, of, err := s.viewFor(r).Document(r.URL.Query().Get("version"), asJSON)
 	if err != nil {
 		writeError(w, err)
 		return
@@ -48,10 +36,7 @@ func (s *Server) document(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) history(_ http.ResponseWriter, r *http.Request) (any, error) {
-	if secretive, ok := s.routes.(SecretiveRoutes); ok && callerOf(r).Role != RoleWrite {
-		return secretive.HistoryForReaders(), nil
-	}
-	return s.routes.History(), nil
+	return s.viewFor(r).History(), nil
 }
 
 // wantsJSON reports whether the client accepts JSON at least as much as YAML. JSON is the
@@ -71,7 +56,7 @@ func wantsJSON(accept string) bool {
 func (s *Server) validate(w http.ResponseWriter, r *http.Request) (any, error) {
 	doc, err := body(w, r)
 	if err == nil {
-		err = s.routes.Validate(doc)
+		err = s.viewFor(r).Validate(doc)
 	}
 	return struct {
 		Valid bool `json:"valid"`
@@ -220,7 +205,7 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 	if err != nil {
 		return api.ApplyOptions{}, api.NewProblem(http.StatusBadRequest, "read query: %v", err)
 	}
-	o := api.ApplyOptions{IfMatch: r.Header.Get("If-Match"), By: caller(r), Timeout: defaultWait}
+	o := api.ApplyOptions{IfMatch: r.Header.Get("If-Match"), By: caller(r), Restricted: isRestricted(r), Timeout: defaultWait}
 	for name, values := range query {
 		value := values[len(values)-1]
 		switch name {

@@ -51,6 +51,10 @@ type ApplyOptions struct {
 	// alone, unless they write them by name. Empty = the change is one of people.
 	Source string
 
+	// Restricted is set by the admin server if the caller does not have the role write. The caller then sees no
+	// values that may be secret, cannot use hidden values, and cannot write objects that affect the routes of others.
+	Restricted bool
+
 	Now bool // for Apply: all clients get the change at once, even if the table has trial
 
 	// Trial has a share of the clients try the change. It is for Apply only; nil = as the table says.

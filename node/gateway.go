@@ -294,7 +294,7 @@ func (g *gateway) createDataPlane() {
 		Secure: g.meshTLS.LinkClient,
 	}, g.log)
 	g.routes.Start(table.Hooks{
-		MissingFor: g.missingFor, UnknownListeners: g.unknownListeners, WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere, Lacks: g.lacks, LacksForListeners: g.lacksForListeners, Obstacle: g.obstacle, Try: g.tryFile,
+		MissingFor: g.missingFor, UnknownListeners: g.unknownListeners, NodeListeners: g.nodeListeners, WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere, Lacks: g.lacks, LacksForListeners: g.lacksForListeners, Obstacle: g.obstacle, Try: g.tryFile,
 		ExplainTrial: g.trials.Explain, IsSetAside: g.members.haveSetAside,
 		Edited: func() {
 			g.mesh.Push(routesState)

@@ -34,6 +34,16 @@ func (g *gateway) listenerNames() []string {
 	return names
 }
 
+// nodeListeners implements table.Hooks.NodeListeners.
+func (g *gateway) nodeListeners() (own, elsewhere []string) {
+	for _, report := range g.members.roster.Nodes() {
+		if report.ID != g.identity.ID {
+			elsewhere = append(elsewhere, strings.Split(report.Listeners, ",")...)
+		}
+	}
+	return g.cfg.Listen.Names(), elsewhere
+}
+
 // unknownListeners returns a warning for each listener that a route names and no node has.
 func (g *gateway) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
 	known, ok := g.members.knownListeners(g.identity.ID, g.listenerNames())

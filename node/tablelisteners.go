@@ -37,6 +37,10 @@ type tableListener struct {
 // listenerRetry is how often this node tries again to open what it could not.
 const listenerRetry = 5 * time.Second
 
+// errListenerOfSettings is why a node does not open the listener of a program. The routes that are meant for the listener
+// in the settings would be served at the program's port, too.
+var errListenerOfSettings = errors.New("a program has written this listener, but the settings of this node have a listener of the same name")
+
 // syncListeners opens and closes listeners so that they are those of the route table for this region. What
 // could not be opened is tried again with the next call.
 func (g *gateway) syncListeners() {
@@ -51,7 +55,11 @@ func (g *gateway) openAndClose() (changed bool) {
 	defer l.mu.Unlock()
 	wanted := map[string]*routetable.Listener{}
 	for _, spec := range g.routes.Table().Listeners() {
-		if spec.Region == "" || spec.Region == g.cfg.Node.Region {
+		switch {
+		case spec.Region != "" && spec.Region != g.cfg.Node.Region:
+		case slices.Contains(g.cfg.Listen.Names(), spec.Name) && g.routes.Store().ProgramOf(spec.ID()) != "":
+			l.log(g.log, spec.Name, errListenerOfSettings)
+		default:
 			wanted[spec.Name] = spec
 		}
 	}

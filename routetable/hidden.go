@@ -17,8 +17,12 @@ const hiddenPrefix, hiddenSuffix = "(hidden:", ")"
 // HasHidden reports whether a route file has hidden values.
 func HasHidden(doc []byte) bool { return bytes.Contains(doc, []byte(hiddenPrefix)) }
 
-// Hide replaces the values of o that may be secret: those of headers that endpoints get, those that
-// headers, queries and cookies of requests must have, and queries of URLs. name returns a short name of a value.
+// Hide replaces the values of o that may be secret:
+//   - the values of headers that endpoints get, and of response headers that are named like credentials;
+//   - the values that headers, queries, cookies and Envoy descriptors must have to match;
+//   - the queries of URLs that nodes request, and user:password@ in any URL.
+//
+// name returns a short name of a value.
 func Hide(o Object, name func(value string) string) {
 	eachSecret(o, func(_, value string) string {
 		if isPlaceholder(value) {
@@ -114,27 +118,12 @@ func isPlaceholder(value string) bool {
 // eachSecret calls replace with each value of o that may be secret, and the field that has it. The
 // result replaces the value. o may be nil.
 func eachSecret(o Object, replace func(field, value string) string) {
+	if o == nil {
+		return
+	}
 	switch o := o.(type) {
 	case *Route:
-		for i := range o.Match {
-			at := check.Element("match", i)
-			secretConditions(at+".headers", o.Match[i].Headers, replace)
-			secretConditions(at+".query", o.Match[i].Query, replace)
-			secretConditions(at+".cookies", o.Match[i].Cookies, replace)
-		}
-		secretOps("request_headers", o.RequestHeaders, replace)
-		for i := range o.Split {
-			secretOps(check.Element("split", i)+".request_headers", o.Split[i].RequestHeaders, replace)
-		}
-		for i := range o.Auth {
-			at := check.Element("auth", i)
-			if jwt := o.Auth[i].JWT; jwt != nil {
-				secretQuery(at+".jwt.jwks", &jwt.JWKS, replace)
-			}
-			if forward := o.Auth[i].Forward; forward != nil {
-				secretQuery(at+".forward.url", &forward.URL, replace)
-			}
-		}
+		routeSecrets(o, replace)
 	case *Upstream:
 		if d := o.OnDemand; d != nil {
 			secretQuery("on_demand.start", &d.Start, replace)
@@ -145,6 +134,66 @@ func eachSecret(o Object, replace func(field, value string) string) {
 			if h.Headers != nil {
 				secretHeaders("health_check.headers", *h.Headers, replace)
 			}
+		}
+	case *Tenant:
+		if id := o.Identify; id != nil && id.Value != "" {
+			id.Value = replace("identify.value", id.Value)
+		}
+	case *Limit:
+		if o.Descriptor != nil {
+			secretEntries(o.Descriptor.Entries, replace)
+		}
+	}
+	eachUserinfo(o, replace)
+}
+
+func routeSecrets(o *Route, replace func(field, value string) string) {
+	for i := range o.Match {
+		at := check.Element("match", i)
+		secretConditions(at+".headers", o.Match[i].Headers, replace)
+		secretConditions(at+".query", o.Match[i].Query, replace)
+		secretConditions(at+".cookies", o.Match[i].Cookies, replace)
+	}
+	secretOps("request_headers", o.RequestHeaders, replace)
+	for i := range o.Split {
+		at := check.Element("split", i) + "."
+		secretOps(at+"request_headers", o.Split[i].RequestHeaders, replace)
+		responseSecrets(at, o.Split[i].ResponseHeaders, o.Split[i].Respond, replace)
+	}
+	for i := range o.Auth {
+		at := check.Element("auth", i)
+		if jwt := o.Auth[i].JWT; jwt != nil {
+			secretQuery(at+".jwt.jwks", &jwt.JWKS, replace)
+		}
+		if forward := o.Auth[i].Forward; forward != nil {
+			secretQuery(at+".forward.url", &forward.URL, replace)
+		}
+	}
+	for i := range o.Gather {
+		secretQuery(check.Element("gather", i)+".path", &o.Gather[i].Path, replace)
+	}
+	responseSecrets("", o.ResponseHeaders, o.Respond, replace)
+}
+
+// responseSecrets treats only those response headers as secret that are named like credentials, such as Set-Cookie.
+func responseSecrets(at string, ops *HeaderOps, fixed *Respond, replace func(field, value string) string) {
+	credentials := func(field, value string) string {
+		if !isPasswordField(field) {
+			return value
+		}
+		return replace(field, value)
+	}
+	secretOps(at+"response_headers", ops, credentials)
+	if fixed != nil {
+		secretHeaders(at+"respond.headers", fixed.Headers, credentials)
+	}
+}
+
+// secretEntries treats the values in the entries of a descriptor as secret, except for client addresses.
+func secretEntries(entries []string, replace func(field, value string) string) {
+	for i, entry := range entries {
+		if key, value, _ := strings.Cut(entry, "="); value != "" && !strings.HasSuffix(key, "remote_address") {
+			entries[i] = key + "=" + replace(check.Element("descriptor.entries", i), value)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (r *Routes) Validate(doc []byte) error {
 // not read the environment of this process.
 func (r *Routes) Apply(_ context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	p, warnings, err := r.change(doc, o)
-	applied, err := r.apiApplied(p, o.DryRun, err)
+	applied, err := r.apiApplied(p, o, err)
 	applied.Warnings = append(applied.Warnings, apiMistakes(warnings[:min(len(warnings), maxDiffs)])...)
 	return applied, err
 }
@@ -179,7 +179,7 @@ func (r *Routes) Rollback(_ context.Context, version string, o api.ApplyOptions)
 		return api.Applied{}, err
 	}
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Rollback(stamp, edit) }, o.DryRun)
-	return r.apiApplied(p, o.DryRun, err)
+	return r.apiApplied(p, o, err)
 }
 
 // editOf converts the options of an apply. If-Match is a version or an ETag of the form
@@ -189,6 +189,9 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	if o.Source != "" {
 		e.Source = replica.SourceOfProgram(o.Source)
 		e.Author = e.Source
+	}
+	if o.Restricted {
+		e.Restricted = r.hooks.restriction()
 	}
 	if o.IfMatch == "" || o.IfMatch == "*" {
 		return e, nil
@@ -212,16 +215,20 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	return e, nil
 }
 
-func (r *Routes) apiApplied(p *replica.PreparedEdit, dryRun bool, err error) (api.Applied, error) {
+func (r *Routes) apiApplied(p *replica.PreparedEdit, o api.ApplyOptions, err error) (api.Applied, error) {
 	if err != nil {
 		return api.Applied{}, apiError(err)
 	}
 	newest, _ := r.store.Newest()
-	a := api.Applied{Version: newest.Version, Digest: p.Digest(), DryRun: dryRun, Warnings: r.fileWarnings(p)}
-	if dryRun {
-		a.Changes = apiChanges(p.Diff(), math.MaxInt, nil) // the purpose of a dry run
+	a := api.Applied{Version: newest.Version, Digest: p.Digest(), DryRun: o.DryRun, Warnings: r.fileWarnings(p)}
+	var hide func(routetable.Object)
+	if o.Restricted {
+		hide = r.hide
+	}
+	if o.DryRun {
+		a.Changes = apiChanges(p.Diff(), math.MaxInt, hide) // the purpose of a dry run
 	} else {
-		a.Changes = apiChanges(p.Diff(), maxDiffs, nil)
+		a.Changes = apiChanges(p.Diff(), maxDiffs, hide)
 		a.Version = p.Stamp().Version
 		if !p.NoChange() {
 			a.ID = p.Stamp().String()

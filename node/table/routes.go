@@ -66,6 +66,9 @@ type Hooks struct {
 	MissingFor func() func(*routetable.Rule) []string
 	// UnknownListeners warns about listeners that no node has.
 	UnknownListeners func([]routetable.Route) routetable.Problems
+	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
+	// that other nodes have open. If it is nil, there are none.
+	NodeListeners func() (own, elsewhere []string)
 	// WatchedFiles returns the route files that nodes watch, and the name of a node for each.
 	WatchedFiles func() map[string]string
 	// WatchedElsewhere reports whether another node watches a route file, or may do so.

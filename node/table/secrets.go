@@ -25,8 +25,12 @@ func (r *Routes) HistoryForReaders() []api.Changeset { return r.history(r.hide) 
 func (r *Routes) hide(o routetable.Object) { routetable.Hide(o, r.nameOf) }
 
 // reveal restores the hidden values of a route file from the current table. If there are any, it adds
-// the condition to the edit that this table is still the current one.
+// the condition to the edit that this table is still the current one. A restricted edit gets no values back:
+// its author could have them quoted in an error, or sent to an upstream of its own.
 func (r *Routes) reveal(file *routefile.File, e *replica.Edit) error {
+	if e.Restricted != nil {
+		return refuseHidden(file)
+	}
 	version, _ := r.store.Newest()
 	read := false
 	unknown := file.Spec.Reveal(func() *routetable.Spec { read = true; return r.store.Spec() }, r.nameOf)
@@ -39,8 +43,8 @@ func (r *Routes) reveal(file *routefile.File, e *replica.Edit) error {
 	return nil
 }
 
-// refuseHidden returns an error for each hidden value of a watched route file. Such a file is read again
-// and again, and the table may have other values by then.
+// refuseHidden returns an error for each hidden value of a route file. A watched file must have none: it is
+// read again and again, and the table may have other values by then.
 func refuseHidden(file *routefile.File) error {
 	if hidden := file.Spec.Reveal(func() *routetable.Spec { return new(routetable.Spec) }, nil); len(hidden) > 0 {
 		return file.Locate(hidden)

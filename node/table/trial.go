@@ -28,7 +28,7 @@ var (
 func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, api.Applied, error) {
 	o.DryRun = true
 	p, warnings, err := r.change(doc, o)
-	applied, err := r.apiApplied(p, true, err)
+	applied, err := r.apiApplied(p, o, err)
 	if err != nil {
 		return nil, applied, err
 	}
@@ -118,7 +118,7 @@ func (r *Routes) ApplyTrial(changes []trial.Change, author, message string) (api
 		edit.Source = path
 	}
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.prepareTrial(changes, edit) }, false)
-	return r.apiApplied(p, false, err)
+	return r.apiApplied(p, api.ApplyOptions{}, err)
 }
 
 // prepareTrial adds the changes of a trial to an edit and prepares it.

@@ -35,7 +35,7 @@ func (r *Routes) Undo(_ context.Context, version string, o api.ApplyOptions) (ap
 		}
 		return r.store.Prepare(edit)
 	}, o.DryRun)
-	return r.apiApplied(p, o.DryRun, err)
+	return r.apiApplied(p, o, err)
 }
 
 // takeBack has the edit restore what the objects of a version were before.

@@ -103,7 +103,8 @@ func evaluate[R any](hosts []string, m *Match[R], r *Request) *Evaluation[R] {
 		if v.IgnoreCase {
 			anyCase = " in any case"
 		}
-		check(true, "header %s: %s%s", v.Name, v.Value, anyCase)
+		sent, _ := r.Fields.Header(v.Name) // v.Value may differ in case
+		check(true, "header %s: %s%s", v.Name, sent, anyCase)
 	}
 	for i, v := range c.Query {
 		if !hasQuery(r.Fields, c.Query[i:i+1]) {

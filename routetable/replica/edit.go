@@ -23,6 +23,8 @@ type Edit struct {
 	// Part means that Spec and Delete have only the changes since the last edit from
 	// Source. Other objects stay, and objects in Delete may be missing.
 	Part bool
+	// Restricted is set if the author must not affect the routes of others. Source must then be a program.
+	Restricted *Restriction
 
 	Author  string    // the user or node that made the edit
 	Message string    // the reason, as free text

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,9 @@ func ProgramOf(source string) (name string, ok bool) { return strings.CutPrefix(
 
 func isProgram(source string) bool { return strings.HasPrefix(source, programPrefix) }
 
+// ProgramOf returns the name of the program that owns an object, or "" if no program does.
+func (s *Store) ProgramOf(id routetable.ID) string { return s.currentState().programOf(id) }
+
 // programOf returns the name of the program that owns an object, or "" if no program does.
 func (s *state) programOf(id routetable.ID) string {
 	if name, ok := ProgramOf(s.sourceOf(id)); ok {
@@ -32,9 +36,12 @@ func (s *state) programOf(id routetable.ID) string {
 // checkOwners returns an error if a program would write objects of others.
 func (s *state) checkOwners(e Edit) error {
 	if !isProgram(e.Source) {
+		if e.Restricted != nil {
+			return errors.New("a restricted edit must name its program")
+		}
 		return nil
 	}
-	var errs routetable.Problems
+	errs := s.checkRestriction(e)
 	all := e.Spec.Objects()
 	for o := range all.All {
 		id := o.ID()

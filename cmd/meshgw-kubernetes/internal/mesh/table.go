@@ -87,6 +87,7 @@ func leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool) {
 		return bad[o.ID().String()]
 	}
 	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool { return isBad(&l) })
+	spec.Limits = slices.DeleteFunc(slices.Clone(spec.Limits), func(l routetable.Limit) bool { return isBad(&l) })
 	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool { return isBad(&r) && reflect.DeepEqual(r, derive.Failing(&r)) })
 	for i := range spec.Routes {
 		if r := &spec.Routes[i]; isBad(r) {
