@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/roster"
 )
 
 // limitMesh implements limits.Mesh.
@@ -26,6 +27,7 @@ func limitMembers(members []memberInfo) []limits.Member {
 		}
 		m := limits.Member{Name: v.member.Name, Addr: v.member.Addr, Member: quota.Member{
 			ID: limits.NodeID(v.report.ID), Incarnation: v.report.Incarnation, RTT: v.member.RTT,
+			ServesCalls: v.report.LimitMessages >= roster.LimitCalls,
 		}}
 		switch v.member.Status {
 		case api.MemberAlive:

@@ -29,7 +29,7 @@ type selfReport struct {
 // state returns the report without addresses and routes.
 func (r *selfReport) state() roster.Node {
 	node := r.constant
-	node.Reports = roster.NewestReports
+	node.Reports, node.LimitMessages = roster.NewestReports, roster.LimitCalls
 	node.Weight, node.Phase, node.Load = int(r.weight.Load()), *r.phase.Load(), *r.load.Load()
 	return node
 }

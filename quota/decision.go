@@ -8,7 +8,7 @@ type Verdict uint8
 // The possible outcomes.
 const (
 	Allow Verdict = iota // the request is counted already
-	Deny                 // nothing was charged
+	Deny                 // nothing was charged, except with ChargeCall
 	Wait                 // Poll will return the outcome, by Decision.Until at the latest
 )
 
@@ -28,12 +28,12 @@ func (v Verdict) String() string {
 type Ask struct {
 	Limit  *Limit
 	Key    Key
-	Cost   int64 // tokens or slots; below 1 counts as 1
+	Cost   int64 // tokens or slots; below 1 counts as 1, except with ChargeCall
 	Charge Charge
 }
 
-// Charge says when the cost of an Ask is charged. All but ChargeIfLeft are for rate limits, and in a call of Take by
-// themselves.
+// Charge says when the cost of an Ask is charged. Modes other than ChargeIfLeft apply only to rate
+// limits, and must be the only Ask passed to Take.
 type Charge uint8
 
 // The ways to charge.
@@ -43,6 +43,11 @@ const (
 	ChargeAlways                // even if less is left, for work that has been done: later requests wait for the rest
 	ChargeBack                  // gives back what was charged too much
 	LookOnly                    // tells what is left, and is no request
+
+	// ChargeCall is for calls of Envoy's rate limit service. A call is allowed if its cost is left. A
+	// cost above 1 counts even if the call is denied, because it may be the charge for work that is
+	// done. A cost of 0 only asks whether the limit is exceeded, and a negative cost is a refund.
+	ChargeCall
 )
 
 func (a *Ask) cost() int64 { return max(1, a.Cost) }

@@ -25,6 +25,7 @@
 //	lease, report, demand          a key at a node that uses it: tokens, and what it reports
 //	homes, home, grant, audit      a key at its home: reports in, leases out
 //	slots, queue, spare            both sides of concurrency limits, and of those at which requests queue
+//	call, callhome, overdraft      calls of Envoy's rate limit service, which the home decides one by one
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
 //	outbox                         messages, and their order when traffic is limited
 //	waitqueue                      requests that wait for the home

@@ -28,7 +28,7 @@ type Engine struct {
 	waitMu    sync.Mutex // guards waitQueue; locked after all others
 	waitQueue waitQueue
 
-	loopMu          sync.Mutex // guards the fields below, which requests don't use
+	loopMu          sync.Mutex // guards the fields below, which of all requests only calls use
 	peers           map[NodeID]*peer
 	homes           homes
 	wheel           wheel.Wheel[*entry]
@@ -139,7 +139,10 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			p.failedAt = now
 		}
 		p.silent = p.silent && p.incarnation == m.Incarnation
-		p.incarnation = m.Incarnation
+		if p.incarnation != m.Incarnation {
+			p.recentCalls = nil
+		}
+		p.incarnation, p.servesCalls = m.Incarnation, m.ServesCalls
 		p.state, p.refused = m.State, m.Refused
 		p.hasFailed = m.State == Failed || p.hasFailed && m.State != Left
 	}

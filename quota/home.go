@@ -28,6 +28,7 @@ type keyPool struct {
 
 // recovery is state that a home needs only after the membership changed: when it has
 // just become the home of the key, or while nodes are silent, unreachable or returning.
+// It also has the overdraft of a key whose calls are rejected, which is as rare.
 type recovery struct {
 	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
 	silentRate     float64       // sum of rates of leases that expired without being released
@@ -38,6 +39,7 @@ type recovery struct {
 	needsRecords   bool          // a long quota whose records are not applied yet
 	handovers      []handoverID  // recently received,
 	handoversUntil time.Duration // and remembered until then
+	overdraft      overdraft
 }
 
 // startRecovery returns the recovery state for writing, and creates it if there is none.
@@ -195,7 +197,7 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 	pool.releaseSilent(now, mesh)
 	pool.holders = slices.DeleteFunc(pool.holders, func(holder leaseholder) bool { return !holder.leased && now > holder.reportedAt+forgetHolder })
 	pool.updateSums()
-	if rec := pool.recovery(); !rec.needsRecords && now >= rec.oldLeasesUntil && now >= rec.handoversUntil && pool.silentHolders == 0 && rec.adoptedRate == 0 && rec.healingRate == 0 && rec.reserved == 0 && rec.localShare == 1 {
+	if rec := pool.recovery(); !rec.needsRecords && now >= rec.oldLeasesUntil && now >= rec.handoversUntil && pool.silentHolders == 0 && rec.adoptedRate == 0 && rec.healingRate == 0 && rec.reserved == 0 && rec.localShare == 1 && !rec.overdraft.matters(now, pool.bucket.tokens) {
 		pool.recovering = nil
 	}
 }
@@ -291,6 +293,10 @@ func (pool *keyPool) applyReport(now time.Duration, from NodeID, incarnation uin
 		holder.leased, holder.demand, holder.rate, holder.tokens = false, 0, 0, 0
 		pool.updateSums()
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Released: true}, 0, true
+	}
+	if pool.isOverdrawn(now) {
+		deny := min(pool.recovering.overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
+		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Deny: deny}, 0, true
 	}
 	alloc := pool.allocationFor(now, holder, r, mesh, budget)
 	g = pool.grantLease(holder, r, &alloc, mesh.period, returned)

@@ -89,15 +89,10 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 		return wire.Grant{}, 0, false
 	}
 	mesh := hs.meshState(now, key)
-	pool := hs.byKey[key]
+	pool := hs.poolOf(now, key, l, r.Claim, &mesh)
 	if pool == nil {
-		if !hs.makeRoom(now) {
-			return wire.Grant{}, 0, false
-		}
-		pool = newKeyPool(now, l, r.Claim, &mesh)
-		hs.byKey[key] = pool
+		return wire.Grant{}, 0, false
 	}
-	hs.restorePool(now, key, pool, &mesh)
 	charged := pool.charged
 	g, recall, ok = pool.applyReport(now, from.id, incarnation, r, &mesh)
 	if pool.charged != charged && l.durable() {
@@ -107,6 +102,21 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 		ok = false // the home may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
+}
+
+// poolOf returns the pool of a key, and creates it if there is none. It returns nil if there is no
+// room. claim is the rate that a former home has leased to the node that asks.
+func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *keyPool {
+	pool := hs.byKey[key]
+	if pool == nil {
+		if !hs.makeRoom(now) {
+			return nil
+		}
+		pool = newKeyPool(now, l, claim, mesh)
+		hs.byKey[key] = pool
+	}
+	hs.restorePool(now, key, pool, mesh)
+	return pool
 }
 
 // evictIdle checks up to most keys and deletes those that have a full pool and no users: a new

@@ -13,6 +13,7 @@ type entry struct {
 	key   Key
 	limit *Limit
 	slots *slotLease // for concurrency limits, which use no tokens
+	calls *callState // nil until the key gets an ask with ChargeCall
 
 	evicted      bool  // removed from the table
 	reportQueued bool  // in the outbox
@@ -34,6 +35,7 @@ type tokenLease struct {
 	isLeased   bool
 	saturated  bool  // more reports would not help: see wire.Grant
 	perRequest bool  // the lease has single tokens and no rate
+	released   bool  // the lease was given back, and the home has not answered yet
 	credit     int32 // tokens that were charged and given back, such as for requests that another limit denied later; spent first
 
 	bucket         bucket        // tokens of the lease or, without a lease, what may be admitted before the home answers
@@ -204,7 +206,7 @@ func (e *entry) evictionCost(now time.Duration, members *membership) (float64, b
 		return 1 - e.bucket.tokens/e.limit.Burst, true
 	}
 	cost := float64(e.admitted - e.charged)
-	if e.isLeased || now < e.releaseUntil {
+	if e.isLeased || e.isReleasing(now) {
 		cost++
 	}
 	return cost, true

@@ -28,6 +28,7 @@ type Member struct {
 	State       MemberState
 	Refused     bool          // failed, and its address refuses connections: the process has ended
 	RTT         time.Duration // estimated round trip, 0 = unknown; replaced by measurements
+	ServesCalls bool          // it decides on calls as a home (see ChargeCall); nodes before version 0.4.0 do not
 }
 
 // peer is another node, or this one. Only roundTrip may be used without Engine.loopMu.
@@ -37,8 +38,10 @@ type peer struct {
 	state       MemberState
 	refused     bool // as in Member
 	failedAt    time.Duration
-	hasFailed   bool // it has failed, and not left since
-	silent      bool // it stopped to report or to answer, and nothing was heard of it since
+	hasFailed   bool         // it has failed, and not left since
+	silent      bool         // it stopped to report or to answer, and nothing was heard of it since
+	servesCalls bool         // as in Member
+	recentCalls *recentCalls // nil until it sends a call
 
 	unanswered      int           // reports sent since its last answer
 	unansweredSince time.Duration // when the first of them was sent

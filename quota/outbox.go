@@ -41,6 +41,8 @@ type outbox struct {
 	replies       [urgencies][]recipient
 	grants        map[recipient]wire.Grant // the newest answer for each; a RECALL has none
 	handovers     []pendingHandover
+	calls         []pendingCall
+	answers       []pendingAnswer
 	budget        bucket // bytes
 	rate          float64
 	flushedAt     time.Duration
@@ -52,6 +54,16 @@ type outbox struct {
 type recipient struct {
 	node NodeID
 	key  Key
+}
+
+type pendingCall struct {
+	to NodeID
+	wire.Call
+}
+
+type pendingAnswer struct {
+	to NodeID
+	wire.Answer
 }
 
 // maxReplies bounds each queue of replies. Nodes report again if an answer is dropped.
@@ -68,6 +80,39 @@ func (o *outbox) queueGrant(u urgency, a recipient, g wire.Grant) {
 		o.replies[u] = append(o.replies[u], a)
 		o.queued++
 	}
+}
+
+// hasRoomForCall reports whether a call can be sent without delay. Calls leave half of the byte budget
+// to reports and leases, which need far fewer messages for the same requests.
+func (o *outbox) hasRoomForCall(now time.Duration) bool {
+	o.budget.fill(now, o.rate, o.rate/4)
+	return o.budget.tokens >= o.rate/8 && len(o.calls) < maxWaiters
+}
+
+func (o *outbox) queueCall(to NodeID, c wire.Call) {
+	o.calls = append(o.calls, pendingCall{to, c})
+	o.queued++
+}
+
+func (o *outbox) queueAnswer(to NodeID, a wire.Answer) {
+	if len(o.answers) < maxReplies {
+		o.answers = append(o.answers, pendingAnswer{to, a})
+		o.queued++
+	}
+}
+
+// writeCalls writes the queued answers and calls, as far as the byte budget allows. They go only to
+// nodes that know these messages, so they may come first in a datagram.
+func (o *outbox) writeCalls(out *Output, h wire.Header) {
+	answers, calls := 0, 0
+	for ; answers < len(o.answers) && o.budget.tokens >= 0; answers++ {
+		o.write(out, h, o.answers[answers].to, o.answers[answers].Append)
+	}
+	for ; calls < len(o.calls) && o.budget.tokens >= 0; calls++ {
+		o.write(out, h, o.calls[calls].to, o.calls[calls].Append)
+	}
+	o.queued -= answers + calls
+	o.answers, o.calls = dropFirst(o.answers, answers), dropFirst(o.calls, calls)
 }
 
 func (o *outbox) queueRecall(a recipient) {

@@ -52,6 +52,10 @@ const (
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )
 
+// MaxCallRate is the largest rate, in tokens/s, at which the home decides on calls that cost 1. At
+// higher rates one token more or less matters little, and a message for each call would cost much.
+const MaxCallRate = 100.0
+
 // Config has the settings of an Engine. Only Self and Incarnation are required; zero
 // means the default for the others.
 type Config struct {

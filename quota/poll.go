@@ -112,6 +112,7 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 		return
 	}
 	h := wire.Header{Node: uint64(e.self.id), Incarnation: e.self.incarnation}
+	o.writeCalls(out, h)
 	left := reportsPerFlush
 	for u := range urgencies {
 		n := 0

@@ -57,6 +57,10 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 			e.applyRecall(now, Key(m.Key))
 		case wire.KindHandover:
 			e.homes.receiveHandover(now, from.id, &m.Handover)
+		case wire.KindCall:
+			e.receiveCall(now, from, &m.Call)
+		case wire.KindAnswer:
+			e.receiveAnswer(now, from, &m.Answer)
 		}
 	}
 	return nil

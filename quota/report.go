@@ -14,15 +14,14 @@ type reportState struct {
 	// created, as sequenceAt encodes it, and identifies the entry to the home.
 	ackSeq int64
 
-	admitted        int64         // tokens since the entry was created
-	charged         int64         // the part of admitted that a home has charged
-	reportedWaiting int32         // cost of waiting requests in the last report
-	answered        bool          // a home has answered a report
-	starving        bool          // requests were denied since the last report, or wait
-	reportDue       bool          // a report is to be sent now
-	releaseDue      bool          // the next report also gives the lease back
-	seq             int64         // of the latest report
-	releaseUntil    time.Duration // a release is repeated until it is answered, or until then
+	admitted        int64 // tokens since the entry was created
+	charged         int64 // the part of admitted that a home has charged
+	reportedWaiting int32 // cost of waiting requests in the last report
+	answered        bool  // a home has answered a report
+	starving        bool  // requests were denied since the last report, or wait
+	reportDue       bool  // a report is to be sent now
+	releaseDue      bool  // the next report also gives the lease back
+	seq             int64 // of the latest report
 }
 
 // reportedAt is when the last report was sent.
@@ -31,6 +30,9 @@ func (s *reportState) reportedAt() time.Duration { return sentAt(s.seq) }
 // leaseEnd is when the lease ends. It counts from sending the report that the lease
 // answered, so that it ends here before it ends at the home.
 func (s *reportState) leaseEnd() time.Duration { return sentAt(s.ackSeq) + leaseTTL }
+
+// isReleasing reports whether a release is repeated: until it is answered, for at most leaseTTL.
+func (e *entry) isReleasing(now time.Duration) bool { return e.released && now < e.leaseEnd() }
 
 func (s *reportState) neverReported() bool { return !s.answered && s.seq == s.ackSeq }
 
@@ -103,7 +105,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 	}
 	if e.releaseDue {
 		if e.isLeased {
-			e.releaseUntil = now + leaseTTL
+			e.released = true
 			e.ackSeq = e.seq - 1 // a late answer to an earlier report must not renew the lease
 			e.bucket = bucket{float64(e.fallbackTokens), now}
 		}
@@ -133,7 +135,7 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	if g.Seq == e.seq {
 		e.reportedWaiting = 0 // requests that still wait need another report
 	}
-	e.ackSeq, e.answered, e.releaseUntil = g.Seq, true, 0
+	e.ackSeq, e.answered, e.released = g.Seq, true, false
 	if g.Released || now > e.leaseEnd() {
 		return true
 	}
@@ -175,7 +177,7 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership) time.Duration {
 	noRequests := e.demand.arrived == 0
 	switch {
-	case noRequests && now < e.releaseUntil:
+	case noRequests && e.isReleasing(now):
 		e.reportDue, e.releaseDue = true, true
 	case e.rarelyUsed(now, members):
 		e.reportDue, e.releaseDue = true, true

@@ -13,15 +13,24 @@ type lockedAsk struct {
 
 // Take decides on one request that is subject to all limits of asks, at most MaxAsks. It
 // charges all of them if all allow the request, and none otherwise. It does not block,
-// and allocates only for Wait. asks is not kept. Slots must be given back with Release.
+// and allocates only for Wait and for a new key. asks is not kept. Slots must be given back with Release.
 func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 	if len(asks) == 0 {
 		return Decision{Verdict: Allow}
 	}
 	now -= e.epoch
-	if asks[0].Charge != ChargeIfLeft {
+	switch asks[0].Charge {
+	case ChargeIfLeft:
+		return e.take(now, asks)
+	case ChargeCall:
+		return e.call(now, asks[0])
+	default:
 		return e.account(now, asks)
 	}
+}
+
+// take is Take for ChargeIfLeft.
+func (e *Engine) take(now time.Duration, asks []Ask) Decision {
 	var room [MaxAsks]lockedAsk
 	members := e.membership.Load()
 	locked := e.table.lockEntries(now, asks[:min(len(asks), MaxAsks)], members, room[:0])

@@ -18,6 +18,9 @@ type waiter struct {
 	done     bool
 	timedOut bool // no home answered in time
 	answer   Decision
+
+	asked   *peer // the home that was sent a call; nil if the request waits for leases
+	askedAt time.Duration
 }
 
 // costAt is what the request costs at k.
@@ -167,7 +170,9 @@ func (e *Engine) collectResolved(now, next time.Duration, out *Output) time.Dura
 	e.waitQueue.resolved = nil
 	e.waitMu.Unlock()
 	for _, w := range settled {
-		if w.timedOut {
+		if w.asks[0].Charge == ChargeCall {
+			e.settleCall(now, w)
+		} else if w.timedOut {
 			e.decideLate(now, w)
 		}
 		if w.answer.Verdict == Deny {

@@ -18,7 +18,7 @@ func (n *Node) fields() protofields.Message {
 		18: &n.Routes.Version, 19: &n.Routes.Digest, 20: &n.Routes.AppliedAt,
 		21: &n.Routes.Held, 22: &n.Routes.HeldReason, 23: &n.Routes.Refused,
 		24: &n.Load.Descriptors, 25: &n.Listeners, 26: &n.Routes.Brings, 27: &n.Routes.File, 28: &n.Authority,
-		29: &n.Routes.SetAside, 30: &n.Reports,
+		29: &n.Routes.SetAside, 30: &n.Reports, 31: &n.LimitMessages,
 	}
 }
 

@@ -13,21 +13,22 @@ const (
 
 // Node is the report of one node about itself. Zero fields are not sent.
 type Node struct {
-	ID          string // random, kept in the data directory; identifies the node
-	Name        string // unique among live nodes
-	Incarnation uint32 // counts the starts of ID
-	Region      string
-	Zone        string
-	Weight      int // relative capacity, 1..65535
-	Build       string
-	StartedAt   int64 // ms since 1970 on the node's own clock; for display only
-	Phase       Phase
-	Listen      Listen
-	Listeners   string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
-	Authority   string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
-	Reports     int    // in which ways it can get reports of others: see HeartbeatDatagrams
-	Load        Load
-	Routes      Routes
+	ID            string // random, kept in the data directory; identifies the node
+	Name          string // unique among live nodes
+	Incarnation   uint32 // counts the starts of ID
+	Region        string
+	Zone          string
+	Weight        int // relative capacity, 1..65535
+	Build         string
+	StartedAt     int64 // ms since 1970 on the node's own clock; for display only
+	Phase         Phase
+	Listen        Listen
+	Listeners     string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
+	Authority     string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
+	Reports       int    // in which ways it can get reports of others: see HeartbeatDatagrams
+	LimitMessages int    // which messages about limits it knows: see LimitCalls
+	Load          Load
+	Routes        Routes
 }
 
 // Values of Node.Reports. A node also knows those below its own. While a living node knows fewer, all report in a way
@@ -39,6 +40,10 @@ const (
 	LoadSums           = 3 // in a large mesh, reporters of each region add up loads: see failover.LoadSum
 	NewestReports      = LoadSums
 )
+
+// LimitCalls is the value of Node.LimitMessages from which a node decides on single calls of Envoy's
+// rate limit service for other nodes. Nodes before version 0.4.0 report 0.
+const LimitCalls = 1
 
 // Listen is where a node can be reached, each as host:port.
 type Listen struct {

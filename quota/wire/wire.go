@@ -11,11 +11,14 @@
 //	RELEASED seq, count
 //	RECALL
 //	HANDOVER u64 limit, seq, missing
+//	CALL     u64 limit, id, cost
+//	ANSWER   id, remaining, retry after, next token
 //
 // u8 to u64 are little-endian, all others are uvarints. Tokens, rates and demands are in
 // thousandths (those of LEASE with zig-zag encoding), deny is in milliseconds, level in
 // 1/255. Leased tokens and rates are rounded down, deny is rounded up. Counters are
-// cumulative, so reports may arrive in any order and several times.
+// cumulative, so reports may arrive in any order and several times. The cost of a CALL is
+// in whole tokens with zig-zag encoding, and the times of an ANSWER are in milliseconds.
 package wire
 
 import (
@@ -72,6 +75,8 @@ const (
 	KindReleased
 	KindRecall
 	KindHandover
+	KindCall
+	KindAnswer
 
 	kindMask     = 0x0f
 	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated
@@ -217,6 +222,8 @@ type Message struct {
 	Grant    Grant    // LEASE, RELEASED
 	Key      uint64   // RECALL
 	Handover Handover // HANDOVER
+	Call     Call     // CALL
+	Answer   Answer   // ANSWER
 }
 
 // Decode reads a datagram into msgs. Messages with a value out of bounds are dropped and
@@ -255,7 +262,7 @@ type decoder struct {
 func (d *decoder) message() (m Message, known bool) {
 	k := d.byte()
 	m.Kind = Kind(k & kindMask)
-	if m.Kind < KindReport || m.Kind > KindHandover || k&flagUnknown != 0 {
+	if m.Kind < KindReport || m.Kind > KindAnswer || k&flagUnknown != 0 {
 		return m, false
 	}
 	key := d.u64()
@@ -266,6 +273,10 @@ func (d *decoder) message() (m Message, known bool) {
 		m.Grant = d.grant(k, key)
 	case KindHandover:
 		m.Handover = Handover{Key: key, Limit: d.u64(), Seq: d.uvarint(maxSeq), Missing: float64(d.uvarint(maxAmount)) / 1000}
+	case KindCall:
+		m.Call = d.call(key)
+	case KindAnswer:
+		m.Answer = d.answer(k, key)
 	default:
 		m.Key = key
 	}

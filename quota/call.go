@@ -1,0 +1,220 @@
+package quota
+
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// callState is what a node keeps for a key that gets calls: asks with ChargeCall.
+type callState struct {
+	overdraft   overdraft     // of calls that this node has decided without the home
+	rejectUntil time.Duration // until then, calls that cost 1 are rejected without asking the home
+	nextToken   time.Duration // when the home expects to have a token again
+	admitted    int64         // tokens that the home has admitted for this node
+	demand      demand        // of the calls that were sent to the home; only for KeyStatus
+}
+
+// call is Take for ChargeCall. The home of the key decides, so the answer is the same at every node.
+// Leases serve the calls that cost 1 at a large limit, and all calls while the home cannot be asked.
+func (e *Engine) call(now time.Duration, ask Ask) Decision {
+	members := e.membership.Load()
+	en, first := e.lockForCall(now, ask, members)
+	d, decided := en.decideCall(now, ask.Cost)
+	ask.Key = en.key // it is the shared key if the table is full
+	en.mu.Unlock()
+	if !decided && (ask.Cost != 1 || ask.Limit.Rate <= MaxCallRate) {
+		d, decided = e.askHome(now, ask)
+	}
+	if !decided {
+		d = e.callByLease(now, ask)
+	}
+	d.First = first
+	return d
+}
+
+// lockForCall returns the locked entry of ask. first reports whether this is its first call.
+func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (en *entry, first bool) {
+	var room [1]lockedAsk
+	en = e.table.lockEntries(now, []Ask{ask}, members, room[:0])[0].entry
+	if first = en.calls == nil; first {
+		en.calls = new(callState)
+	}
+	return en, first
+}
+
+// decideCall decides on the calls that need neither the home nor a lease.
+func (e *entry) decideCall(now time.Duration, cost int64) (d Decision, decided bool) {
+	switch l := e.limit; {
+	case l.Local:
+		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls.overdraft, cost)
+		e.admitted += int64(max(0, taken))
+		e.lastRequest = now
+		return decisionOf(l, &answer), true
+	case cost == 1 && now < e.calls.rejectUntil:
+		return decisionOf(l, &wire.Answer{RetryAfter: e.calls.nextToken - now}), true
+	}
+	return d, false
+}
+
+// answerCall decides on a call and charges b, which holds at most capacity tokens.
+func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *overdraft, cost int64) (a wire.Answer, taken float64) {
+	a.Allowed, taken = o.decide(now, l, b.tokens, cost)
+	b.tokens = min(b.tokens-taken, capacity)
+	if a.Allowed {
+		a.Remaining = int64(max(0, b.tokens-o.at(now)+epsilon))
+	} else {
+		a.RetryAfter, a.NextToken = o.timeUntil(now, l, b.tokens, cost), o.timeUntil(now, l, b.tokens, 1)
+	}
+	return a, taken
+}
+
+func decisionOf(l *Limit, a *wire.Answer) Decision {
+	d := Decision{Limit: l, Remaining: a.Remaining, Reset: fromSeconds(max(0, l.Burst-float64(a.Remaining)) / l.Rate)}
+	if !a.Allowed {
+		d.Verdict, d.RetryAfter = Deny, a.RetryAfter
+	}
+	return d
+}
+
+// askHome has the home of the key decide on a call. If the home is another node, the verdict is Wait.
+// ok is false if the home cannot be asked.
+func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	members := e.membership.Load()
+	home := members.homeOf(ask.Key)
+	call := wire.Call{Key: uint64(ask.Key), Limit: uint64(ask.Limit.id()), Cost: ask.Cost}
+	switch {
+	case e.leaving || ask.Limit.Open && members.fractionInForce(now) < 0.5:
+		return d, false
+	case home == e.self:
+		answer := e.serveCall(now, &call)
+		if answer.Declined {
+			return d, false
+		}
+		d = e.applyAnswer(now, ask, home, &answer)
+		d.Flush = e.outbox.queued > 0 && !e.pollsBy(now+coalesceFor)
+		return d, true
+	case !home.servesCalls || home.silent || ask.Limit.Hold == 0 || !e.outbox.hasRoomForCall(now):
+		return d, false
+	}
+	wait := maxWait
+	if ask.Limit.Hold > 0 {
+		wait = min(ask.Limit.Hold, maxWait)
+	}
+	e.waitMu.Lock()
+	defer e.waitMu.Unlock()
+	if e.waitQueue.isFull(false) {
+		return d, false
+	}
+	w := e.waitQueue.add(now+wait, 0, []Ask{ask})
+	w.asked, w.askedAt, call.ID = home, now, uint64(w.ticket)
+	e.outbox.queueCall(home.id, call)
+	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.until + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
+}
+
+// receiveAnswer resolves the call that an answer is for, unless the answer is late or repeated.
+func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answer) {
+	e.waitMu.Lock()
+	w := e.waitQueue.waiting[Ticket(answer.ID)]
+	e.waitMu.Unlock()
+	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
+		return
+	}
+	from.sample(now - w.askedAt)
+	e.roundTrips.sample(now - w.askedAt)
+	var d Decision
+	if answer.Declined {
+		d = e.callByEstimate(now, w.asks[0])
+	} else {
+		d = e.applyAnswer(now, w.asks[0], from, answer)
+	}
+	e.waitMu.Lock()
+	defer e.waitMu.Unlock()
+	e.waitQueue.resolve(w, d)
+}
+
+// applyAnswer notes what the answer of a home says about the pool, and returns the decision.
+func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wire.Answer) Decision {
+	members := e.membership.Load()
+	en, _ := e.lockForCall(now, ask, members)
+	defer en.mu.Unlock()
+	c := en.calls
+	en.lastRequest, en.poolLevel = now, float32(float64(answer.Remaining)/en.limit.Burst)
+	if !en.isLeased {
+		en.homeNode, en.rate = home, 0
+	}
+	c.demand.add(now, max(0, ask.Cost), members.period)
+	c.demand.estimate(now)
+	// A rejection is remembered only briefly, because a refund may arrive at another node.
+	c.nextToken, c.rejectUntil = now+answer.NextToken, now+min(answer.NextToken, members.period)
+	if answer.Allowed {
+		c.admitted += max(0, ask.Cost)
+	} else {
+		en.bucket.tokens = min(en.bucket.tokens, 0)
+	}
+	d := decisionOf(ask.Limit, answer)
+	d.Degraded = members.fractionInForce(now) < 1
+	return d
+}
+
+// callByLease decides on a call as on any other request, by the lease of this node.
+func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
+	en, _ := e.lockForCall(now, ask, e.membership.Load())
+	overdrawn := en.calls.overdraft.at(now)
+	isCovered := overdrawn == 0 || float64(en.remaining())-overdrawn >= float64(ask.Cost)
+	en.mu.Unlock()
+	if ask.Cost < 1 || !isCovered {
+		return e.callByEstimate(now, ask)
+	}
+	d := e.take(now, []Ask{ask})
+	if d.Verdict == Deny && ask.Cost > 1 {
+		return e.callByEstimate(now, ask)
+	}
+	return d
+}
+
+// callByEstimate decides on a call that neither the home nor a lease has covered. It goes by what
+// the pool last had. What it charges reaches the home with the next report.
+func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
+	members := e.membership.Load()
+	en, _ := e.lockForCall(now, ask, members)
+	defer en.mu.Unlock()
+	o, left := &en.calls.overdraft, float64(en.remaining())
+	// In a partition every side would go by the same estimate, so there only leases admit a cost.
+	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.fractionInForce(now) == 1)
+	allowed, taken := o.decide(now, en.limit, left, ask.Cost)
+	switch {
+	case taken > 0:
+		en.spend(int64(taken))
+	case taken < 0:
+		en.refund(int64(-taken))
+	}
+	if ask.Cost >= 0 && !en.failsOpen(now, members) && (!allowed || !isTrusted || left < 1) {
+		d.Verdict = Deny
+	}
+	en.lastRequest = now
+	en.demand.add(now, 1, members.period) // keeps the reports going, and with them the estimate
+	en.requestReport(now, members.period)
+	d.Flush = e.notify(en, now, members.period)
+	en.describe(&d, now, max(0, ask.Cost), members)
+	if d.Verdict == Deny {
+		d.RetryAfter = max(d.RetryAfter, o.timeUntil(now, en.limit, left-taken, ask.Cost))
+	}
+	return d
+}
+
+// settleCall completes the outcome of a call that has waited, for its home or for a lease.
+func (e *Engine) settleCall(now time.Duration, w *waiter) {
+	ask := w.asks[0]
+	if w.asked != nil && w.timedOut {
+		w.asked.silent = true // further calls use leases until the home is heard again
+	}
+	switch {
+	case w.timedOut && ask.Cost == 1:
+		e.decideLate(now, w)
+	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && ask.Cost > 1:
+		w.answer = e.callByEstimate(now, ask)
+	}
+}

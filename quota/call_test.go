@@ -1,0 +1,162 @@
+package quota_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+// call sends a call to a node, and returns the decision as soon as there is one.
+func (m *mesh) call(node int, a quota.Ask, cost int64) quota.Decision {
+	a.Charge, a.Cost = quota.ChargeCall, cost
+	d := m.take(node, a)
+	for ticket, decided := d.Ticket, d.Verdict != quota.Wait; !decided; d, decided = m.answer(node, ticket) {
+		m.step()
+	}
+	return d
+}
+
+type callStep struct {
+	cost      int64
+	want      quota.Verdict
+	remaining int64
+}
+
+func TestCallsGetTheSameAnswersAtEveryNode(t *testing.T) {
+	const allow, deny = quota.Allow, quota.Deny
+	for name, steps := range map[string][]callStep{
+		"most of the limit":     {{90, allow, 10}, {10, allow, 0}, {1, deny, 0}},
+		"all of the limit":      {{100, allow, 0}, {0, allow, 0}, {1, deny, 0}, {0, deny, 0}},
+		"asking changes none":   {{0, allow, 100}, {60, allow, 40}, {0, allow, 40}, {40, allow, 0}},
+		"a charge beyond it":    {{0, allow, 100}, {60, allow, 40}, {60, deny, 0}, {0, deny, 0}, {1, deny, 0}, {2, deny, 0}},
+		"a charge without ask":  {{5000, deny, 0}, {0, deny, 0}, {1, deny, 0}},
+		"a refund":              {{60, allow, 40}, {60, deny, 0}, {-50, allow, 30}, {30, allow, 0}},
+		"a refund beyond usage": {{10, allow, 90}, {-50, allow, 100}},
+	} {
+		for _, nodes := range []int{1, 3} {
+			for first := range nodes {
+				t.Run(fmt.Sprintf("%s, from node %d of %d", name, first, nodes), func(t *testing.T) {
+					l := rate("l", 100.0/3600, 100)
+					m := newMesh(t, nodes, l)
+					for i, step := range steps {
+						if d := m.call((first+i)%nodes, ask(l, "acme"), step.cost); d.Verdict != step.want || d.Remaining != step.remaining {
+							t.Errorf("step %d: %v with %d left, want %+v", i, d.Verdict, d.Remaining, step)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestAClientThatCallsTooFastStillGetsItsRate(t *testing.T) {
+	const seconds = 20
+	for _, cost := range []int64{1, 10} {
+		for _, local := range []bool{false, true} {
+			l := rate("l", 20, 20)
+			l.Local = local
+			m := newMesh(t, 3, l)
+			admitted := int64(0)
+			for end := m.now + seconds*time.Second; m.now < end; m.run(10 * ms) {
+				if m.call(1, ask(l, "acme"), cost).Verdict == quota.Allow {
+					admitted += cost
+				}
+			}
+			if admitted < 20*seconds*9/10 || admitted > 20*seconds+20 {
+				t.Errorf("cost %d, local %v: %d tokens in %d s at 20/s", cost, local, admitted, seconds)
+			}
+		}
+	}
+}
+
+func TestARejectedCallIsAllowedAfterRetryAfter(t *testing.T) {
+	for _, cost := range []int64{1, 3, 10} {
+		l := rate("l", 2, 10)
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		m.call(0, a, 10)
+		d := m.call(1, a, cost)
+		if d.Verdict != quota.Deny {
+			t.Fatalf("cost %d: %v from an empty bucket", cost, d.Verdict)
+		}
+		if m.run(d.RetryAfter + ms); m.call(2, a, cost).Verdict != quota.Allow {
+			t.Errorf("cost %d: still rejected after %v", cost, d.RetryAfter)
+		}
+	}
+}
+
+func TestAChargeBeyondALargeLimitEndsItsLeases(t *testing.T) {
+	l := rate("l", 1000, 60_000)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	for range 30 {
+		m.call(0, a, 1)
+		m.run(10 * ms)
+	}
+	m.call(1, a, 100_000)
+	m.run(200 * ms)
+	for i := range 90 {
+		if m.run(10 * ms); m.call(i%3, a, 1).Verdict != quota.Deny {
+			t.Fatalf("call %d is allowed", i)
+		}
+	}
+}
+
+func TestARepeatedCallIsChargedOnce(t *testing.T) {
+	l := rate("l", 100.0/3600, 100)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	node := m.notHome(a)
+	a.Charge, a.Cost = quota.ChargeCall, 30
+	if d := m.take(node, a); d.Verdict != quota.Wait {
+		t.Fatalf("%v without asking the home", d.Verdict)
+	}
+	for len(m.inFlight) == 0 {
+		m.step()
+	}
+	m.inFlight = append(m.inFlight, slices.Clone(m.inFlight)...)
+	if m.run(100 * ms); m.call(node, a, 0).Remaining != 70 {
+		t.Errorf("%d tokens are left, want 70", m.call(node, a, 0).Remaining)
+	}
+}
+
+func TestChargesCountWhenTheHomeCannotBeAsked(t *testing.T) {
+	for name, prepare := range map[string]func(m *mesh, home int) (undo func()){
+		"the home is of version 0.3.0": func(m *mesh, home int) func() {
+			for i, e := range m.engines {
+				e.SetMembers(m.now+m.offset[i], []quota.Member{{ID: 1, ServesCalls: home != 0}, {ID: 2, ServesCalls: home != 1}, {ID: 3, ServesCalls: home != 2}})
+			}
+			return func() {}
+		},
+		"datagrams are lost": func(m *mesh, _ int) func() {
+			m.loss = 1
+			return func() { m.loss = 0 }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := rate("l", 100.0/3600, 100)
+			m := newMesh(t, 3, l)
+			a := ask(l, "acme")
+			home := m.home(a)
+			node := (home + 1) % 3
+			undo := prepare(m, home)
+			if d := m.call(node, a, 60); d.Verdict != quota.Allow {
+				t.Errorf("60 of 100: %v", d.Verdict)
+			}
+			undo()
+			m.run(time.Second)
+			if d := m.call(node, a, 60); d.Verdict != quota.Deny {
+				t.Errorf("60 more: %v", d.Verdict)
+			}
+			m.run(time.Second)
+			for i := range 3 {
+				if d := m.call(i, a, 5); d.Verdict != quota.Deny {
+					t.Errorf("5 more at node %d: %v", i, d.Verdict)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,84 @@
+package quota
+
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// recentCalls has the IDs of a node's latest calls, so that a repeated datagram is charged once.
+type recentCalls [256]uint64
+
+// receiveCall answers the call of another node.
+func (e *Engine) receiveCall(now time.Duration, from *peer, call *wire.Call) {
+	if from.recentCalls == nil {
+		from.recentCalls = new(recentCalls)
+	}
+	seen := &from.recentCalls[call.ID%uint64(len(from.recentCalls))]
+	if *seen == call.ID {
+		return
+	}
+	*seen = call.ID
+	e.outbox.queueAnswer(from.id, e.serveCall(now, call))
+}
+
+// serveCall decides on a call as the home of its key. It declines the call if this node is not the
+// home, does not know the limit yet, or has no room for the key.
+func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
+	hs, key := &e.homes, Key(call.Key)
+	l, mesh := hs.limits[limitID(call.Limit)], hs.meshState(now, key)
+	var pool *keyPool
+	if l != nil && !l.Local && l.Slots == 0 && !mesh.standIn {
+		pool = hs.poolOf(now, key, l, 0, &mesh)
+	}
+	if pool == nil {
+		return wire.Answer{Key: call.Key, ID: call.ID, Declined: true}
+	}
+	charged, wasOverdrawn := pool.charged, pool.overdrawn(now) > 0
+	answer := pool.applyCall(now, call.Cost, &mesh)
+	if pool.charged != charged && l.durable() {
+		hs.unrecorded[key] = struct{}{}
+	}
+	if !wasOverdrawn && pool.overdrawn(now) > 0 {
+		for i := range pool.holders {
+			if pool.holders[i].leased {
+				e.recall(now, pool.holders[i].node, key) // the answer to its report ends its lease
+			}
+		}
+	}
+	answer.Key, answer.ID = call.Key, call.ID
+	return answer
+}
+
+// applyCall decides on a call and charges the pool.
+func (pool *keyPool) applyCall(now time.Duration, cost int64, mesh *meshState) wire.Answer {
+	if now/mesh.period != pool.lastReport/mesh.period {
+		pool.expireLeases(now, mesh)
+	}
+	pool.lastReport = now
+	pool.fillPool(now, pool.budget(mesh))
+	if pool.limit.durable() {
+		pool.reserveForOthers(mesh)
+	}
+	o := pool.recovery().overdraft
+	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, cost)
+	if pool.recovering != nil || o.matters(now, pool.bucket.tokens) {
+		pool.startRecovery().overdraft = o
+	}
+	pool.charged += int64(max(0, taken))
+	return answer
+}
+
+// overdrawn returns what rejected calls have cost beyond the tokens of the pool.
+func (pool *keyPool) overdrawn(now time.Duration) float64 {
+	if pool.recovering == nil {
+		return 0
+	}
+	return pool.recovering.overdraft.at(now)
+}
+
+// isOverdrawn reports whether rejected calls have used up the pool, so that nothing may be leased.
+func (pool *keyPool) isOverdrawn(now time.Duration) bool {
+	overdrawn := pool.overdrawn(now)
+	return overdrawn > 0 && pool.bucket.tokens-overdrawn < 1
+}

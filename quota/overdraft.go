@@ -1,0 +1,68 @@
+package quota
+
+import (
+	"math"
+	"time"
+)
+
+// overdraft is what rejected calls have cost beyond the tokens of a bucket.
+//
+// The cost of a rejected call has to count, because the call may be the charge for work that is
+// already done. If that cost were an ordinary debt, a client that keeps calling too fast would
+// never be admitted again. So an overdraft is forgiven once an empty bucket would have refilled,
+// much as a counter starts again in the next time window.
+type overdraft struct {
+	tokens   float64
+	until    time.Duration // when tokens is forgiven
+	rejected bool          // the latest call with a cost was rejected
+}
+
+// at returns how many tokens are overdrawn.
+func (o *overdraft) at(now time.Duration) float64 {
+	if now >= o.until {
+		return 0
+	}
+	return o.tokens
+}
+
+// matters reports whether o affects any decision, given the tokens in the bucket.
+func (o *overdraft) matters(now time.Duration, tokens float64) bool {
+	return o.at(now) > 0 || o.rejected && tokens < 1
+}
+
+// decide decides on a call, given the tokens in the bucket of l. It returns how many tokens the
+// caller must take out of the bucket. A negative cost is a refund, and then taken is negative too.
+func (o *overdraft) decide(now time.Duration, l *Limit, tokens float64, cost int64) (allowed bool, taken float64) {
+	o.tokens = o.at(now)
+	left, amount := tokens-o.tokens+epsilon, float64(cost)
+	if cost == 0 {
+		return left >= 1 || left >= 0 && !o.rejected, 0
+	}
+	o.rejected = cost > 0 && left < amount
+	switch {
+	case cost < 0:
+		repaid := min(-amount, o.tokens)
+		o.tokens -= repaid
+		return true, amount + repaid
+	case !o.rejected:
+		return true, amount
+	case cost == 1: // as in any token bucket, an ordinary request that is rejected is free
+		return false, 0
+	case o.tokens == 0: // only the first rejected call empties the bucket, so that it refills meanwhile
+		taken, o.until = math.Floor(max(0, left)), now+fromSeconds(l.Burst/l.Rate)
+	}
+	o.tokens += amount - taken
+	return false, taken
+}
+
+// timeUntil returns how long it takes until a call of this cost is allowed, given the tokens in the
+// bucket of l. For a cost above the burst, it returns the time until the bucket is full.
+func (o *overdraft) timeUntil(now time.Duration, l *Limit, tokens float64, cost int64) time.Duration {
+	need := min(float64(max(cost, 1)), l.Burst)
+	refill := func(to float64) time.Duration { return fromSeconds(max(0, to-tokens) / l.Rate) }
+	wait := max(refill(need), o.until-now)
+	if with := need + o.at(now); with <= l.Burst {
+		wait = min(wait, refill(with))
+	}
+	return wait
+}
