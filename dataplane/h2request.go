@@ -75,7 +75,7 @@ func (f *downstreamH2) checkAuthority() *problem.Error {
 	if len(authority) == 0 {
 		return problem.Invalid(400, "The request must have an authority.")
 	}
-	if !x.SetHost(authority) {
+	if !x.SetHost(authority) && !setHostOfEnvoyCluster(x, authority) {
 		return problem.Invalid(400, "The authority is malformed.")
 	}
 	if count > 1 || count == 1 && !exchange.SameAuthority(host, authority, string(f.stream.Head.Scheme)) {

@@ -341,10 +341,13 @@ type Limit struct {
 	Descriptor   *Descriptor `json:"descriptor,omitempty"`          // for requests of Envoys that ask a route with rate_limits, instead of key and of limits in routes
 }
 
-// Descriptor selects requests of Envoys by what these say of them.
+// Descriptor selects the descriptors in Envoy's rate limit calls that a limit applies to.
 type Descriptor struct {
-	Domain  string   `json:"domain"`  // as in Envoy's settings
-	Entries []string `json:"entries"` // KEY=VALUE, where * stands for any text, or KEY; values that are not given are counted separately
+	Domain   string   `json:"domain"`             // the domain of Envoy's rate limit filter
+	Entries  []string `json:"entries"`            // KEY=VALUE, where * matches any text, or KEY for any value; each value is counted separately
+	Shared   []string `json:"shared,omitempty"`   // elements of entries whose values are all counted together
+	Order    int      `json:"order,omitempty"`    // if a value matches several patterns, the lowest order wins; patterns without an order come last, the longest first
+	Replaces []string `json:"replaces,omitempty"` // names of limits that are skipped in a call to which this limit applies
 }
 
 // Tenant is a customer with limits of its own.

@@ -3,10 +3,17 @@ package routetable
 import (
 	"slices"
 	"strings"
+
+	"github.com/meshgw/meshgw/routetable/check"
 )
 
-// RateLimitMethod is the path of the only method of Envoy's rate limit service.
-const RateLimitMethod = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
+// The paths of the gRPC methods that a route with rate_limits answers.
+const (
+	// RateLimitMethod is the only method of Envoy's rate limit service.
+	RateLimitMethod = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
+	// HealthCheckMethod is the gRPC health check.
+	HealthCheckMethod = "/grpc.health.v1.Health/Check"
+)
 
 func (v *validator) rateLimits(r *Route) {
 	if !r.RateLimits {
@@ -35,6 +42,17 @@ func (v *validator) descriptor(l *Limit) {
 			v.errorf(field, "expected KEY or KEY=VALUE, got %q", entry)
 		}
 	}
+	for field, entry := range v.Each("descriptor.shared", d.Shared) {
+		if !slices.Contains(d.Entries, entry) {
+			v.errorf(field, "expected an element of entries, got %q", entry)
+		}
+	}
+	v.OptionalRange("descriptor.order", int64(d.Order), 1<<30)
+	for field, name := range v.Each("descriptor.replaces", d.Replaces) {
+		if name == l.Name {
+			v.errorf(field, "a limit cannot replace itself")
+		}
+	}
 	if l.Concurrency != 0 {
 		v.errorf("concurrency", "Envoys do not tell when a request ends: remove concurrency or descriptor")
 	}
@@ -43,7 +61,8 @@ func (v *validator) descriptor(l *Limit) {
 	}
 }
 
-// descriptors reports limits for the same descriptor, and returns the names of those that have one.
+// descriptors reports limits with the same descriptor, and replaced limits that do not exist. It
+// returns the names of the limits that have a descriptor.
 func (v *validator) descriptors(limits []*Limit) map[string]bool {
 	described, owner := map[string]bool{}, map[string]string{}
 	for i, l := range limits {
@@ -57,6 +76,17 @@ func (v *validator) descriptors(limits []*Limit) map[string]bool {
 			v.crossErrorf("descriptor", "limit %q is for the same descriptor", other)
 		}
 		owner[id] = l.Name
+	}
+	for i, l := range limits {
+		if l.Descriptor == nil {
+			continue
+		}
+		for j, name := range l.Descriptor.Replaces {
+			if !described[name] {
+				v.at("limits", i, l)
+				v.crossErrorf(check.Element("descriptor.replaces", j), "there is no limit %q with a descriptor", name)
+			}
+		}
 	}
 	return described
 }

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"errors"
 	"io"
 	"math/rand/v2"
 	"strconv"
@@ -13,152 +14,116 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// maxRateLimitCall is the most bytes that a call of the rate limit service may have.
-const maxRateLimitCall = 64 << 10
-
-// AnswerRateLimits answers a call of Envoy's rate limit service by the limits that have a descriptor. It returns the
-// message of the response, or false if it has rejected the call.
+// AnswerRateLimits answers a call of Envoy's rate limit service by the limits that have a descriptor,
+// or a health check of that service. It returns the message of the response, or false if it has
+// rejected the call.
 func (checker *Limits) AnswerRateLimits(x *exchange.Exchange) (response []byte, ok bool) {
-	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod {
-		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + "."})
+	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
+	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && !isHealthCheck {
+		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})
 	}
 	body := x.Buffered
 	if x.Body != nil {
-		body, _ = io.ReadAll(io.LimitReader(x.Body, maxRateLimitCall)) // Read fails if a part is missing
+		body, _ = io.ReadAll(io.LimitReader(x.Body, ratelimit.MaxSize+1)) // Read fails if a part is missing
+	}
+	if isHealthCheck {
+		return ratelimit.HealthResponse(true), true
 	}
 	request, err := ratelimit.Read(body)
 	if err != nil {
-		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The rate limit service cannot answer: " + err.Error() + "."})
+		code := problem.BadRequest
+		if errors.Is(err, ratelimit.ErrTooLarge) {
+			code = problem.TooLarge
+		}
+		return nil, x.Result.Reject(problem.Error{Code: code, Detail: "The rate limit service cannot answer: " + err.Error() + "."})
 	}
-	c := rateLimitCall{checker: checker, x: x, statuses: make([]ratelimit.Status, len(request.Descriptors))}
-	for i := range request.Descriptors {
-		c.add(request, i)
+	statuses, retryAfter := checker.decideCall(x, request)
+	return ratelimit.AppendResponse(nil, statuses, retryAfter), true
+}
+
+// descriptorLimit is the limit that applies to a descriptor of a call, and its decision.
+type descriptorLimit struct {
+	*live.Limit // nil if no limit applies
+	key         quota.Key
+	decision    quota.Decision
+}
+
+// decideCall returns the status of each descriptor, and the Retry-After header of a rejected call. As
+// in Envoy's own service, each descriptor is counted, whatever the decision on the others is.
+func (checker *Limits) decideCall(x *exchange.Exchange, request *ratelimit.Request) (statuses []ratelimit.Status, retryAfter string) {
+	limits := checker.findLimits(x, request)
+	for i := range limits { // before any wait, so that all home nodes are asked at the same time
+		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
+			ask := quota.Ask{Limit: l.Quotas[0], Key: l.key, Cost: request.Cost(&request.Descriptors[i]), Charge: quota.ChargeCall}
+			if l.decision = checker.Limiter.Take([]quota.Ask{ask}); l.decision.First {
+				checker.Limiter.Name(l.key, request.Descriptors[i].String())
+			}
+		}
 	}
-	c.takePending()
-	c.describeOthers()
-	return ratelimit.AppendResponse(nil, c.statuses, c.retryAfter), true
+	statuses = make([]ratelimit.Status, len(limits))
+	var longest quota.Decision // the rejection with the longest wait
+	for i := range limits {
+		l := &limits[i]
+		if l.decision.Verdict == quota.Wait {
+			// Envoy does not wait for the answer to a charge, so a call is never canceled.
+			l.decision = checker.Limiter.Wait(l.decision.Ticket, func() bool { return false })
+		}
+		statuses[i] = l.status()
+		if statuses[i].Over && !l.Blocked && l.decision.RetryAfter >= longest.RetryAfter {
+			longest = l.decision
+		}
+	}
+	if longest.Verdict == quota.Deny {
+		retryAfter = strconv.FormatInt(longest.RetryAfterSeconds(rand.Float64()), 10)
+	}
+	return statuses, retryAfter
 }
 
-// rateLimitCall is a call that is being decided.
-type rateLimitCall struct {
-	checker    *Limits
-	x          *exchange.Exchange
-	statuses   []ratelimit.Status // of the descriptors
-	refused    bool
-	retryAfter string // in seconds; empty = unknown
-	pending    []descriptorAsk
-	asks       []quota.Ask // of take; Exchange.LimitAsks has those of the route, which finish releases
+// findLimits returns the limit of each descriptor, without the limits that others in the call replace.
+func (checker *Limits) findLimits(x *exchange.Exchange, request *ratelimit.Request) []descriptorLimit {
+	limits, replaced := make([]descriptorLimit, len(request.Descriptors)), map[string]bool{}
+	subject := x.Scratch.LimitSubject // not stored back, because a value can have megabytes
+	for i := range limits {
+		l := &limits[i]
+		if l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0]); l.Limit == nil {
+			continue
+		}
+		if len(l.Quotas) > 0 {
+			l.key = checker.Limiter.Key(l.Quotas[0], subject)
+		}
+		for _, name := range l.Replaces {
+			replaced[name] = true
+		}
+	}
+	for i := range limits {
+		if l := &limits[i]; l.Limit != nil && replaced[l.Name] {
+			l.Limit = nil
+		}
+	}
+	return limits
 }
 
-// descriptorAsk is what a descriptor costs at its limit.
-type descriptorAsk struct {
-	quota.Ask
-	limit      *live.Limit
-	descriptor *ratelimit.Descriptor
-	status     *ratelimit.Status
-}
-
-// add decides on a descriptor, or leaves that to takePending.
-func (c *rateLimitCall) add(request *ratelimit.Request, i int) {
-	d, status := &request.Descriptors[i], &c.statuses[i]
-	l, subject := c.x.Rule.Table.Descriptors.Find(request.Domain, d.Entries, c.x.Scratch.LimitSubject[:0])
-	c.x.Scratch.LimitSubject = subject
+// status counts the decision in the limit's metrics, and returns it as Envoy gets it.
+func (l *descriptorLimit) status() ratelimit.Status {
+	if l.Limit == nil || !l.Blocked && len(l.Quotas) == 0 {
+		return ratelimit.Status{Unlimited: l.Limit != nil}
+	}
+	s := ratelimit.Status{Name: l.Name, Per: l.Per, Reset: l.Per}
+	if !l.Blocked {
+		s.Requests, _ = l.Quotas[0].Quota()
+		s.Remaining, s.Reset = l.decision.Remaining, l.decision.Reset
+	}
+	if l.decision.Verdict == quota.Deny {
+		s.Reset = l.decision.RetryAfter
+	}
 	switch {
-	case l == nil:
-	case l.Blocked:
-		l.Counts.Refused.Add(1)
-		status.Over, c.refused = true, true
+	case !l.Blocked && l.decision.Verdict == quota.Allow:
+		l.Counts.Allowed.Add(1)
 	case l.Shadow:
-		c.checker.countShadow(l, subject, d.String)
-	case len(l.Quotas) > 0: // else the limit says that there is none
-		q := l.Quotas[0]
-		a := descriptorAsk{quota.Ask{Limit: q, Key: c.checker.Limiter.Key(q, subject), Cost: request.Cost(d)}, l, d, status}
-		if a.Charge = chargeOf(l, d, a.Cost); a.Charge == quota.ChargeIfLeft {
-			c.pending = append(c.pending, a)
-		} else {
-			c.take([]descriptorAsk{a})
-		}
+		l.Counts.WouldRefuse.Add(1)
+	default:
+		l.Counts.Refused.Add(1)
+		s.Over = true
 	}
-}
-
-// chargeOf says how a descriptor is charged. Who asks with a cost of 0 first charges when the response has ended, even
-// if less is left by then.
-func chargeOf(l *live.Limit, d *ratelimit.Descriptor, cost int64) quota.Charge {
-	switch {
-	case d.Refund:
-		return quota.ChargeBack
-	case cost == 0:
-		l.Counts.ChargedLater.Store(true)
-		return quota.ChargeNothing
-	case l.Counts.ChargedLater.Load():
-		return quota.ChargeAlways
-	}
-	return quota.ChargeIfLeft
-}
-
-// takePending charges all pending descriptors or, if one limit is exceeded, none.
-func (c *rateLimitCall) takePending() {
-	for taken := 0; taken < len(c.pending) && !c.refused; {
-		next := c.pending[taken:min(taken+quota.MaxAsks, len(c.pending))]
-		if c.take(next); !c.refused {
-			taken += len(next)
-			continue
-		}
-		for _, a := range c.pending[:taken] {
-			a.Charge = quota.ChargeBack
-			c.checker.Limiter.Take([]quota.Ask{a.Ask})
-		}
-	}
-}
-
-// describeOthers sets the statuses of those descriptors that did not decide.
-func (c *rateLimitCall) describeOthers() {
-	for i := range c.pending {
-		a := &c.pending[i]
-		if a.status.Name != "" {
-			continue
-		}
-		a.Charge = quota.LookOnly
-		c.asks = append(c.asks[:0], a.Ask)
-		a.describe(c.checker.Limiter.Take(c.asks))
-	}
-}
-
-// describe tells what is left of the descriptor's limit.
-func (a *descriptorAsk) describe(d quota.Decision) {
-	a.status.Name, a.status.Remaining, a.status.Reset = a.limit.Name, d.Remaining, d.Reset
-	a.status.Requests, a.status.Per = d.Limit.Quota()
-}
-
-// take charges some descriptors, and sets the status of the one that is the closest to its limit.
-func (c *rateLimitCall) take(all []descriptorAsk) {
-	c.asks = c.asks[:0]
-	for i := range all {
-		c.asks = append(c.asks, all[i].Ask)
-	}
-	decision := c.checker.Limiter.Take(c.asks)
-	if decision.Verdict == quota.Wait {
-		decision = c.checker.Limiter.Wait(decision.Ticket, c.x.Downstream.Gone)
-	}
-	refused := decision.Verdict == quota.Deny
-	for i := range all {
-		a := &all[i]
-		if !refused {
-			a.limit.Counts.Allowed.Add(1)
-		}
-		if decision.First {
-			c.checker.Limiter.Name(a.Key, a.descriptor.String())
-		}
-		if a.Limit != decision.Limit || a.Charge == quota.ChargeBack {
-			continue
-		}
-		a.describe(decision)
-		if refused {
-			a.limit.Counts.Refused.Add(1)
-			a.status.Over, a.status.Reset = true, decision.RetryAfter
-		}
-	}
-	if refused {
-		c.refused, c.retryAfter = true, strconv.FormatInt(decision.RetryAfterSeconds(rand.Float64()), 10)
-	}
+	return s
 }

@@ -14,10 +14,12 @@ type Limit struct {
 	Name       string
 	Quotas     []*quota.Limit // one for the rate, one for the concurrency, or either
 	Key        []routetable.KeyPart
-	Policy     []byte // its part of RateLimit-Policy
-	XRateLimit bool   // also sent in X-RateLimit headers
-	Shadow     bool   // nothing is refused
-	Blocked    bool   // everything is
+	Policy     []byte        // its part of RateLimit-Policy
+	XRateLimit bool          // also sent in X-RateLimit headers
+	Shadow     bool          // nothing is refused
+	Blocked    bool          // everything is
+	Per        time.Duration // the unit of its rate
+	Replaces   []string      // limits that do not apply to a call of the rate limit service if this limit does
 	Counts     *limitCounts
 }
 
@@ -25,7 +27,6 @@ type Limit struct {
 type limitCounts struct {
 	Allowed, Refused atomic.Uint64
 	WouldRefuse      atomic.Uint64 // while it was a shadow
-	ChargedLater     atomic.Bool   // clients of the rate limit service first ask what is left, and charge after the response
 }
 
 // Tenant is a tenant with its limit.
@@ -55,7 +56,9 @@ func (p *Table) addLimits(old *Table, trial string) {
 			Name: r.Name, Hold: waitTime(r), Local: r.PerNode, Isolated: r.Isolated, Open: r.OpenAlone, Trial: trial,
 		}, r))
 		if d := r.Spec.Descriptor; d != nil {
-			p.Descriptors.Add(d.Domain, d.Entries, p.Limits[len(p.Limits)-1])
+			limit := p.Limits[len(p.Limits)-1]
+			limit.Replaces = d.Replaces
+			p.Descriptors.Add(d, limit)
 		}
 	}
 	for _, t := range p.Compiled.Tenants() {
@@ -102,7 +105,7 @@ func waitTime(r *routetable.LimitRule) time.Duration {
 // newLimit makes a limit with the amounts of r and the other settings of base. It keeps the
 // counters and the unchanged quotas of old, which may be nil.
 func newLimit(old *Limit, key []routetable.KeyPart, base quota.Limit, r *routetable.LimitRule) *Limit {
-	l := &Limit{Name: base.Name, Key: key, Counts: &limitCounts{}, XRateLimit: r.XHeaders, Shadow: r.Shadow, Blocked: r.Blocked}
+	l := &Limit{Name: base.Name, Key: key, Counts: &limitCounts{}, XRateLimit: r.XHeaders, Shadow: r.Shadow, Blocked: r.Blocked, Per: r.Per}
 	if old != nil {
 		l.Counts = old.Counts
 	}

@@ -31,7 +31,10 @@ func (m *Matcher) findOnce(x *exchange.Exchange, p *live.Table) (routetable.Hit,
 	if hit, ok := m.matchPreflight(x, p); ok {
 		return hit, true
 	}
-	return p.Compiled.Match(&x.Scratch.Match)
+	if hit, ok := p.Compiled.Match(&x.Scratch.Match); ok {
+		return hit, true
+	}
+	return findRateLimitService(x, p)
 }
 
 // leadsBack reports whether the rule redirects to the URL that the client has asked for, over HTTPS or

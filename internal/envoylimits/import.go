@@ -1,161 +1,229 @@
-// Package envoylimits converts the files of Envoy's own rate limit service to limits of a route file. What cannot be
-// kept is told in a note.
+// Package envoylimits converts the configuration of envoyproxy/ratelimit to the limits of a route
+// file. Each key of the source is either translated or reported in a note.
+//
+// read.go parses a file, import.go makes the limits, and patterns.go compares values with wildcards.
 package envoylimits
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v4"
-
 	"github.com/meshgw/meshgw/internal/objectname"
-	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/kong"
+	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-type document struct {
-	Domain      string
-	Descriptors []descriptor
-}
+const (
+	day       = 24 * time.Hour
+	unitNames = "second, minute, hour, day, week, month or year"
+)
 
-type descriptor struct {
-	Key            string
-	Value          string
-	RateLimit      *rateLimit `yaml:"rate_limit"`
-	Descriptors    []descriptor
-	ShadowMode     bool           `yaml:"shadow_mode"`
-	QuotaMode      bool           `yaml:"quota_mode"`
-	ShareThreshold bool           `yaml:"share_threshold"`
-	DetailedMetric bool           `yaml:"detailed_metric"`
-	ValueToMetric  bool           `yaml:"value_to_metric"`
-	Metadata       map[string]any // for Envoy's filters
-}
-
-type rateLimit struct {
-	Name            string
-	Unit            string
-	RequestsPerUnit uint32 `yaml:"requests_per_unit"`
-	Unlimited       bool
-	Replaces        []struct{ Name string }
+// units has the length of each unit, as the service counts it.
+var units = map[string]time.Duration{
+	"second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": day, "week": 7 * day, "month": 30 * day, "year": 365 * day,
 }
 
 // Importer collects the limits of several files. The zero value is ready to use.
-type Importer struct {
-	spec  routetable.Spec
-	notes []kong.Note
-	names objectname.Names
-}
+type Importer struct{ domains []*document }
 
-// Add converts a file. The error is of type routetable.Problems if it has a place.
+// Add reads a file. The error is of type routetable.Problems if it has a place.
 func (i *Importer) Add(file []byte) error {
-	var root yaml.Node
-	syntax, types := yaml.NewDecoder(bytes.NewReader(file)), yaml.NewDecoder(bytes.NewReader(file))
-	if err := syntax.Decode(&root); err != nil && !errors.Is(err, io.EOF) {
-		return syntaxProblem(file, err)
-	}
-	if err := syntax.Decode(&root); !errors.Is(err, io.EOF) {
-		return errors.New("expected one YAML document, got several: the rate limit service reads only the first")
-	}
-	types.KnownFields(true)
-	var d document
-	if err := types.Decode(&d); err != nil && !errors.Is(err, io.EOF) {
-		return typeProblems(err)
-	}
-	if d.Domain == "" {
-		return errors.New("no domain: expected a file of Envoy's rate limit service")
-	}
-	if i.names == nil {
-		i.names = objectname.Names{}
-	}
-	return i.addAll(d.Domain, nil, d.Descriptors)
-}
-
-func syntaxProblem(file []byte, err error) error {
-	if at := textfile.SyntaxError(file, err); at != nil {
-		return routetable.Problems{{Line: at.Line, Column: at.Column, Message: at.Cause}}
-	}
-	return err
-}
-
-func typeProblems(err error) error {
-	var problems routetable.Problems
-	for _, e := range textfile.TypeErrors(err) {
-		problems = append(problems, routetable.Problem{Line: e.Line, Column: e.Column, Message: e.Cause})
-	}
-	if problems == nil {
+	d, err := read(file)
+	if err != nil {
 		return err
 	}
-	return problems
-}
-
-// addAll converts the descriptors that follow some entries.
-func (i *Importer) addAll(domain string, before []string, all []descriptor) error {
-	for _, d := range all {
-		if d.Key == "" || strings.Contains(d.Key, "=") {
-			return fmt.Errorf("domain %s: expected a key without =, got %q", domain, d.Key)
-		}
-		entry := d.Key
-		if d.Value != "" {
-			entry += "=" + d.Value
-		}
-		entries := append(slices.Clip(before), entry)
-		if d.RateLimit != nil {
-			i.add(domain, entries, &d)
-		}
-		if err := i.addAll(domain, entries, d.Descriptors); err != nil {
-			return err
-		}
+	same := slices.IndexFunc(i.domains, func(other *document) bool { return other.domain == d.domain })
+	if same >= 0 {
+		before := i.domains[same]
+		d.descriptors = slices.Concat(before.descriptors, d.descriptors)
+		d.ignored = slices.Concat(before.ignored, d.ignored, []string{"several files have this domain, and are merged as with MERGE_DOMAIN_CONFIG"})
+	}
+	if problems := duplicates(d.descriptors); problems != nil {
+		return problems
+	}
+	if same >= 0 {
+		i.domains[same] = d
+	} else {
+		i.domains = append(i.domains, d)
 	}
 	return nil
 }
 
-func (i *Importer) add(domain string, entries []string, d *descriptor) {
-	r := d.RateLimit
-	l := routetable.Limit{
-		Name: i.names.Take(cmp.Or(r.Name, domain+"."+strings.Join(entries, "."))), Shadow: d.ShadowMode,
-		Descriptor: &routetable.Descriptor{Domain: domain, Entries: entries},
-	}
-	object := "limit/" + l.Name
-	note := func(format string, args ...any) {
-		i.notes = append(i.notes, kong.Note{Object: object, Text: fmt.Sprintf(format, args...)})
-	}
-	if !r.Unlimited {
-		unit, known := map[string]time.Duration{"second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": 24 * time.Hour}[strings.ToLower(r.Unit)]
-		if !known {
-			object = "domain " + domain + ", " + strings.Join(entries, ", ")
-			note("not imported: %d requests per %s. The longest unit is a day", r.RequestsPerUnit, r.Unit)
-			return
+// duplicates reports descriptors that are the same as an earlier sibling.
+func duplicates(siblings []*descriptor) (problems routetable.Problems) {
+	seen := map[string]bool{}
+	for _, d := range siblings {
+		if seen[d.entry()] {
+			problems = append(problems, problemAt(d.at, "duplicate descriptor %q", d.entry()))
 		}
-		l.Rate = &routetable.Rate{N: int64(r.RequestsPerUnit), Per: unit}
-		if unit == time.Minute && r.RequestsPerUnit > 1 {
-			l.Burst = new(int64(r.RequestsPerUnit))
-		}
+		seen[d.entry()] = true
+		problems = append(problems, duplicates(d.children)...)
 	}
-	for _, other := range r.Replaces {
-		note("replaces is not converted: where the limit %s applies, too, both hold", other.Name)
-	}
-	if d.QuotaMode {
-		note("quota_mode is not converted: a request over this limit is refused, also if it is within others")
-	}
-	if d.ShareThreshold {
-		note("share_threshold is not converted: each value is counted by itself")
-	}
-	i.spec.Limits = append(i.spec.Limits, l)
+	return problems
 }
 
-// Result returns a route file with all limits and a route that answers Envoys, and what differs.
+// Result returns a route file with all limits and a route that answers Envoy, and notes on what differs.
 func (i *Importer) Result() (*routetable.Spec, []kong.Note) {
-	spec := i.spec
-	spec.Routes = []routetable.Route{{
-		Name: "envoys", Match: []routetable.Match{{Path: routetable.RateLimitMethod}},
+	c := converter{names: objectname.Names{}}
+	for _, d := range i.domains {
+		c.addDomain(d)
+	}
+	c.spec.Routes = []routetable.Route{{
+		Name: "envoys", Match: []routetable.Match{{Path: routetable.RateLimitMethod}, {Path: routetable.HealthCheckMethod}},
 		Allow: &routetable.CIDRs{CIDRs: []string{"127.0.0.0/8"}}, RateLimits: true,
 	}}
-	return &spec, append(i.notes, kong.Note{Object: "route/envoys", Text: "allows only Envoys on this machine: add the addresses of the others"})
+	c.note("route/envoys", "allows only Envoys on this machine: add the addresses of the others")
+	c.note("route/envoys", "limits refill continuously instead of starting again with each second, minute, hour or day")
+	c.note("route/envoys", "a limit override that Envoy sends in a descriptor is ignored")
+	return &c.spec, c.notes
+}
+
+// converter makes the limits of all domains.
+type converter struct {
+	spec  routetable.Spec
+	notes []kong.Note
+	names objectname.Names
+
+	// Of the domain that is being converted:
+	domain  string
+	ordered bool                // limits with patterns get an order
+	order   int                 // of the latest such limit
+	named   map[string][]string // the names of the limits that have a name in the source
+}
+
+func (c *converter) note(object, format string, args ...any) {
+	c.notes = append(c.notes, kong.Note{Object: object, Text: fmt.Sprintf(format, args...)})
+}
+
+func (c *converter) addDomain(d *document) {
+	c.domain, c.ordered, c.order, c.named = d.domain, needsOrder(d.descriptors), 0, map[string][]string{}
+	for _, text := range d.ignored {
+		c.note(fmt.Sprintf("domain %q", d.domain), "%s", text)
+	}
+	first := len(c.spec.Limits)
+	c.addAll(nil, d.descriptors)
+	for _, l := range c.spec.Limits[first:] {
+		var replaces []string
+		for _, name := range l.Descriptor.Replaces {
+			if c.named[name] == nil {
+				c.note("limit/"+l.Name, "replaces is left out for %q, because no limit of the domain has that name", name)
+			}
+			replaces = append(replaces, c.named[name]...)
+		}
+		l.Descriptor.Replaces = replaces
+	}
+}
+
+// addAll converts the children of the last descriptor in parents.
+func (c *converter) addAll(parents, siblings []*descriptor) {
+	for _, d := range siblings {
+		path := append(slices.Clip(parents), d)
+		object := fmt.Sprintf("domain %q, descriptor %q", c.domain, entriesOf(path))
+		if d.limit != nil || len(d.children) == 0 { // a leaf without a limit exempts its value
+			object = c.addLimit(path)
+		}
+		c.noteUntranslated(object, d)
+		if key := capturedKey(d, siblings); key != "" {
+			c.note(object, "the pattern applies only to the key %q, while envoyproxy/ratelimit also applies it to the key %q", d.key, key)
+		}
+		c.addAll(path, d.children)
+	}
+}
+
+func entriesOf(path []*descriptor) (entries []string) {
+	for _, d := range path {
+		entries = append(entries, d.entry())
+	}
+	return entries
+}
+
+// addLimit converts the last descriptor of path. It returns the limit as the object of a note.
+func (c *converter) addLimit(path []*descriptor) (object string) {
+	d, selected := path[len(path)-1], &routetable.Descriptor{Domain: c.domain, Entries: entriesOf(path)}
+	source := cmp.Or(d.limit, &rateLimit{})
+	l := routetable.Limit{
+		Name:   c.names.Take(cmp.Or(source.name, c.domain+"."+strings.Join(selected.Entries, "."))),
+		Shadow: d.shadowMode && source.unit != "", Descriptor: selected,
+	}
+	object, selected.Replaces = "limit/"+l.Name, source.replaces // addDomain translates the names
+	if source.name != "" {
+		c.named[source.name] = append(c.named[source.name], l.Name)
+		if l.Name != source.name {
+			c.note(object, "renamed from %q, which is not valid or not unique here", source.name)
+		}
+	}
+	if c.ordered && slices.ContainsFunc(path, (*descriptor).isPattern) {
+		c.order++
+		selected.Order = c.order
+	}
+	if source.unit != "" {
+		c.setRate(&l, source)
+		c.setShared(&l, path)
+	}
+	c.spec.Limits = append(c.spec.Limits, l)
+	return object
+}
+
+// setRate gives l a bucket that holds the requests of one unit.
+func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
+	object, n, unit := "limit/"+l.Name, source.requests, units[source.unit]
+	l.Rate = &routetable.Rate{N: n, Per: min(unit, day)}
+	switch {
+	case !source.hasRequests:
+		c.note(object, "requests_per_unit is missing, which means 0: every call is over the limit")
+	case n == 0 && !l.Shadow:
+		c.note(object, "also rejects calls that cost 0")
+	case n == 0:
+	case unit > day:
+		days := int64(unit / day)
+		l.Rate.N, l.Burst = (n+days-1)/days, new(n)
+		c.note(object, "%d per %s became a burst of %d that refills at %s, because the longest unit is a day", n, source.unit, n, l.Rate)
+	case unit == time.Minute && n > 1:
+		l.Burst = new(n)
+	}
+	if float64(n)/unit.Seconds() > quota.MaxCallRate {
+		c.note(object, "above %v per second, calls that cost 1 are decided by each node from its share, so the count is approximate", quota.MaxCallRate)
+	}
+}
+
+// setShared translates share_threshold, which applies to all limits below its descriptor.
+func (c *converter) setShared(l *routetable.Limit, path []*descriptor) {
+	shared := &l.Descriptor.Shared
+	for _, d := range path {
+		if d.shareThreshold && d.isPattern() && !slices.Contains(*shared, d.entry()) {
+			*shared = append(*shared, d.entry())
+		}
+	}
+	for _, d := range path {
+		if !d.shareThreshold && slices.Contains(*shared, d.entry()) {
+			c.note("limit/"+l.Name, "share_threshold applies to each entry %q, although only one of them has it", d.entry())
+		}
+	}
+}
+
+// noteUntranslated reports the keys of d that have no equivalent.
+func (c *converter) noteUntranslated(object string, d *descriptor) {
+	hasRate := d.limit != nil && d.limit.unit != ""
+	for _, n := range []struct {
+		applies bool
+		text    string
+	}{
+		{d.shadowMode && !hasRate, "shadow_mode is ignored, as envoyproxy/ratelimit applies it only to a rate in the same descriptor"},
+		{d.quotaMode, "quota_mode is not converted: a call over this limit is rejected, even if it is within another quota"},
+		{d.detailedMetric, "detailed_metric is not converted: metrics are per limit, and `meshgw limits show` lists the busiest values"},
+		{d.valueToMetric, "value_to_metric is not converted: metrics are per limit, and `meshgw limits show` lists the busiest values"},
+		{d.metadata, "metadata is not converted: responses have no dynamic metadata"},
+		{strings.Contains(d.key, "*"), "* in a key is not a wildcard here: only values can be patterns"},
+	} {
+		if n.applies {
+			c.note(object, "%s", n.text)
+		}
+	}
+	for _, text := range d.ignored {
+		c.note(object, "%s", text)
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
@@ -31,12 +32,16 @@ limits:
   - {name: tokens, rate: 100/h, descriptor: {domain: apis, entries: [model]}}
   - {name: calls, concurrency: 4}
   - {name: later, rate: 1/h, shadow: true, descriptor: {domain: apis, entries: [tenant]}}
+  - {name: soon, rate: 0/s, shadow: true, descriptor: {domain: apis, entries: [tenant=old]}}
+  - {name: shared, rate: 2/h, descriptor: {domain: apis, entries: ["path=/shared/*"], shared: ["path=/shared/*"], order: 1}}
+  - {name: longer, rate: 0/h, descriptor: {domain: apis, entries: ["path=/shared/long/*"], order: 2}}
+  - {name: gold, rate: 9/h, descriptor: {domain: apis, entries: [plan=gold], replaces: [users]}}
 routes:
   - {name: envoys, match: [{path: /envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit}], allow: {cidrs: [127.0.0.1/32]}, limits: [calls], rate_limits: true}
 `
 
-// startNode starts a gateway with these routes, and returns a client for its rate limit service.
-func startNode(t *testing.T) service.RateLimitServiceClient {
+// startNode starts a gateway with these routes, and connects to it as an Envoy of Istio does.
+func startNode(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	dir := t.TempDir()
 	program, table := filepath.Join(dir, "meshgw"), filepath.Join(dir, "routes.yaml")
@@ -67,12 +72,13 @@ func startNode(t *testing.T) service.RateLimitServiceClient {
 		_ = json.Unmarshal(lines.Bytes(), &line)
 	}
 	go func() { _, _ = bufio.NewReader(log).WriteTo(os.Stderr) }()
-	conn, err := grpc.NewClient(line.HTTP, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(line.HTTP, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithAuthority("outbound|8081||ratelimit.default.svc.cluster.local"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return service.NewRateLimitServiceClient(conn)
+	return conn
 }
 
 // of returns the descriptor that text stands for, such as path=/login,remote_address=192.0.2.1.
@@ -98,7 +104,11 @@ func refund(n uint64, text string) *descriptor.RateLimitDescriptor {
 }
 
 func TestEnvoysGetTheLimitsOfTheMesh(t *testing.T) {
-	client := startNode(t)
+	conn := startNode(t)
+	if got, err := health.NewHealthClient(conn).Check(t.Context(), &health.HealthCheckRequest{Service: "ratelimit"}); got.GetStatus() != health.HealthCheckResponse_SERVING {
+		t.Errorf("health check: %v, %v", got, err)
+	}
+	client := service.NewRateLimitServiceClient(conn)
 	type descriptors = []*descriptor.RateLimitDescriptor
 	for i, step := range []struct {
 		ask  descriptors
@@ -114,20 +124,24 @@ func TestEnvoysGetTheLimitsOfTheMesh(t *testing.T) {
 		{descriptors{of("path=/files/b")}, "OK files 1/HOUR 0"},
 		{descriptors{of("path=/files/a")}, "OVER_LIMIT files 1/HOUR 0"},
 		{descriptors{of("user=friend")}, "OK"},
-		{descriptors{of("user=spammer")}, "OVER_LIMIT"},
-		{descriptors{of("user=a"), of("user=spammer")}, "OK users 1/HOUR 1, OVER_LIMIT"},
-		{descriptors{of("user=a"), of("unknown=1")}, "OK users 1/HOUR 0, OK"}, // the refused one took nothing
+		{descriptors{of("user=spammer")}, "OVER_LIMIT banned 0/MINUTE 0"},
+		{descriptors{of("user=a"), of("user=spammer")}, "OK users 1/HOUR 0, OVER_LIMIT banned 0/MINUTE 0"},
 		{descriptors{of("path=/login,remote_address=192.0.2.3"), costing(10, "model=z")}, "OK login 2/HOUR 1, OK tokens 100/HOUR 90"},
-		{descriptors{of("user=a"), of("path=/login,remote_address=192.0.2.3")}, "OVER_LIMIT users 1/HOUR 0, OK login 2/HOUR 1"},
-		{descriptors{of("tenant=a")}, "OK"},
-		{descriptors{of("tenant=a")}, "OK"},
+		{descriptors{of("user=a"), of("path=/login,remote_address=192.0.2.3")}, "OVER_LIMIT users 1/HOUR 0, OK login 2/HOUR 0"},
+		{descriptors{of("tenant=a")}, "OK later 1/HOUR 0"},
+		{descriptors{of("tenant=a")}, "OK later 1/HOUR 0"},
+		{descriptors{of("tenant=old")}, "OK soon 0/SECOND 0"},
 		{descriptors{costing(60, "model=x")}, "OK tokens 100/HOUR 40"},
 		{descriptors{costing(60, "model=x")}, "OVER_LIMIT tokens 100/HOUR 0"},
-		{descriptors{refund(20, "model=x")}, "OK"},
+		{descriptors{refund(80, "model=x")}, "OK tokens 100/HOUR 60"},
 		{descriptors{costing(60, "model=x")}, "OK tokens 100/HOUR 0"},
-		{descriptors{costing(0, "model=y")}, "OK tokens 100/HOUR 100"}, // from now on, costs follow responses
-		{descriptors{costing(500, "model=y")}, "OK tokens 100/HOUR 0"},
+		{descriptors{costing(0, "model=y")}, "OK tokens 100/HOUR 100"},
+		{descriptors{costing(500, "model=y")}, "OVER_LIMIT tokens 100/HOUR 0"},
 		{descriptors{costing(0, "model=y")}, "OVER_LIMIT tokens 100/HOUR 0"},
+		{descriptors{of("path=/shared/a")}, "OK shared 2/HOUR 1"},
+		{descriptors{of("path=/shared/long/b")}, "OK shared 2/HOUR 0"}, // its order beats the longer pattern
+		{descriptors{of("user=a"), of("plan=gold")}, "OK, OK gold 9/HOUR 8"},
+		{descriptors{of("user=" + strings.Repeat("long", 500_000))}, "OK users 1/HOUR 0"},
 	} {
 		response, err := client.ShouldRateLimit(t.Context(), &service.RateLimitRequest{Domain: "apis", Descriptors: step.ask})
 		if err != nil {
@@ -143,11 +157,15 @@ func TestEnvoysGetTheLimitsOfTheMesh(t *testing.T) {
 			got, refused = append(got, text), refused || s.GetCode() == service.RateLimitResponse_OVER_LIMIT
 		}
 		if strings.Join(got, ", ") != step.want || refused != (response.GetOverallCode() == service.RateLimitResponse_OVER_LIMIT) {
-			t.Errorf("step %d, %v: got %v, want %s", i, step.ask, response, step.want)
+			t.Errorf("step %d: got %v, want %s", i, response, step.want)
 		}
-		if told := len(response.GetResponseHeadersToAdd()) == 1; told != strings.Contains(step.want, "OVER_LIMIT ") {
+		if hasRetryAfter := len(response.GetResponseHeadersToAdd()) == 1; hasRetryAfter != (refused && !strings.Contains(step.want, "banned")) {
 			t.Errorf("step %d: headers %v", i, response.GetResponseHeadersToAdd())
 		}
+	}
+	huge := &service.RateLimitRequest{Domain: "apis", Descriptors: descriptors{of("user=" + strings.Repeat("a", 4<<20))}}
+	if _, err := client.ShouldRateLimit(t.Context(), huge); status.Code(err) != codes.ResourceExhausted {
+		t.Errorf("a call above 4 MiB: %v", err)
 	}
 	for _, wrong := range []*service.RateLimitRequest{{Domain: "apis"}, {Descriptors: descriptors{of("user=a")}}} {
 		if _, err := client.ShouldRateLimit(t.Context(), wrong); status.Code(err) != codes.Internal || !strings.Contains(err.Error(), "the request has no ") {

@@ -49,13 +49,32 @@ func (d *Descriptor) String() string {
 
 const unset = -1
 
-// Cost returns what the request costs at the limit of d. 0 only asks.
+// Cost returns what the request costs at the limit of d. Zero only asks, and a refund is negative.
 func (r *Request) Cost(d *Descriptor) int64 {
+	cost := r.cost
 	if d.cost != unset {
-		return d.cost
+		cost = d.cost
 	}
-	return r.cost
+	if d.Refund {
+		return -cost
+	}
+	return cost
 }
+
+// Bounds of a request.
+const (
+	// MaxSize is the size of the largest request with its prefix. It is the default of gRPC servers.
+	MaxSize = 4<<20 + prefixLength
+
+	// An entry can be two bytes long, but takes far more memory and time, so their number is bounded too.
+	maxDescriptors = 1024
+	maxEntries     = 256 // of one descriptor
+
+	maxCost = 1 << 40 // the largest burst
+)
+
+// ErrTooLarge is returned for a request that exceeds a bound.
+var ErrTooLarge = fmt.Errorf("the request has more than 4 MiB, %d descriptors, or %d entries in a descriptor", maxDescriptors, maxEntries)
 
 // prefixLength is the size of what gRPC puts before a message: a flag for compression, and the length.
 const prefixLength = 5
@@ -63,6 +82,8 @@ const prefixLength = 5
 // Read reads a request with gRPC's prefix.
 func Read(body []byte) (*Request, error) {
 	switch {
+	case len(body) > MaxSize:
+		return nil, ErrTooLarge
 	case len(body) < prefixLength || uint64(binary.BigEndian.Uint32(body[1:])) != uint64(len(body)-prefixLength):
 		return nil, errors.New("the call has no whole message")
 	case body[0] != 0:
@@ -81,7 +102,9 @@ func Read(body []byte) (*Request, error) {
 			if err != nil {
 				return nil, err
 			}
-			r.Descriptors = append(r.Descriptors, d)
+			if r.Descriptors = append(r.Descriptors, d); len(r.Descriptors) > maxDescriptors {
+				return nil, ErrTooLarge
+			}
 		case f.Num == 3 && f.Type == protowire.VarintType:
 			r.cost = max(1, costOf(f.Number)) // 0 stands for the default
 		}
@@ -107,7 +130,9 @@ func readDescriptor(b []byte) (Descriptor, error) {
 			if err := (protofields.Message{1: &e.Key, 2: &e.Value}).Read(f.Bytes, 0); err != nil {
 				return d, fmt.Errorf("an entry is %w", protofields.ErrMalformed)
 			}
-			d.Entries = append(d.Entries, e)
+			if d.Entries = append(d.Entries, e); len(d.Entries) > maxEntries {
+				return d, ErrTooLarge
+			}
 		case f.Num == 3 && f.Type == protowire.BytesType: // a message with the number, so that 0 can be told from none
 			var cost uint64
 			if err := (protofields.Message{1: &cost}).Read(f.Bytes, 0); err != nil {
@@ -121,13 +146,14 @@ func readDescriptor(b []byte) (Descriptor, error) {
 	return d, nil
 }
 
-func costOf(n uint64) int64 { return int64(min(n, math.MaxInt32)) } //nolint:gosec // it is bounded
+func costOf(n uint64) int64 { return int64(min(n, maxCost)) } //nolint:gosec // it is bounded
 
 // Status is the decision on a Descriptor.
 type Status struct {
-	Over bool
+	Over      bool
+	Unlimited bool // a limit without a rate applies
 
-	// The limit, and what is left of it. Name is empty if none applies, or if another one is closer to being used up.
+	// The limit, and what is left of it. Name is empty if no limit with a rate applies.
 	Name      string
 	Requests  int64
 	Per       time.Duration
@@ -178,6 +204,17 @@ func AppendResponse(b []byte, all []Status, retryAfter string) []byte {
 	return b
 }
 
+// HealthResponse returns the response to a gRPC health check, with gRPC's prefix.
+func HealthResponse(isServing bool) []byte {
+	const serving, notServing = 1, 2
+	status := uint64(notServing)
+	if isServing {
+		status = serving
+	}
+	message := appendNumber(nil, 1, status)
+	return append([]byte{0, 0, 0, 0, byte(len(message))}, message...) //nolint:gosec // it has two bytes
+}
+
 func (s *Status) append(b []byte) []byte {
 	if s.Over {
 		b = appendNumber(b, 1, codeOverLimit)
@@ -185,10 +222,10 @@ func (s *Status) append(b []byte) []byte {
 		b = appendNumber(b, 1, codeOK)
 	}
 	switch {
-	case s.Name == "" && s.Over:
-		return b
-	case s.Name == "":
+	case s.Unlimited:
 		return appendNumber(b, 3, math.MaxUint32)
+	case s.Name == "":
+		return b
 	}
 	b = appendMessage(b, 2, func(b []byte) []byte {
 		return appendText(appendNumber(appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32))), 2, unitOf(s.Per)), 3, s.Name) //nolint:gosec // not negative

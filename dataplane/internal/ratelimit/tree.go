@@ -3,8 +3,12 @@ package ratelimit
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
+	"sort"
 	"strings"
+
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // Tree finds the limit for a descriptor. The zero value is empty. L is the type of limits.
@@ -15,47 +19,58 @@ type Tree[L any] struct{ domains map[string]*level[L] }
 
 // level has what may follow in a descriptor.
 type level[L any] struct {
-	limit    *L                     // nil = none for a descriptor that ends here
+	limit    *L                     // for a descriptor that ends here; may be nil
+	counted  []int                  // positions of the entries whose values limit counts separately
 	values   map[keyValue]*level[L] // by key and value
-	patterns []pattern[L]           // the longest first
+	patterns []*pattern[L]          // in the order in which they are tried
 	keys     map[string]*level[L]   // by key alone
 }
 
 type keyValue struct{ key, value string }
 
 type pattern[L any] struct {
-	key   string
-	parts []string // what is between the asterisks
-	next  *level[L]
+	key, value string
+	parts      []string // what is between the asterisks
+	order      int      // the lowest order of the limits that have this pattern here
+	next       *level[L]
 }
 
-// Add adds the limit for descriptors of a domain. An entry is KEY=VALUE, where * stands for any text, or KEY.
-func (t *Tree[L]) Add(domain string, entries []string, limit *L) {
-	at := levelAt(&t.domains, domain)
-	for _, e := range entries {
-		at = at.add(e)
-	}
-	at.limit = limit
-}
-
-func (v *level[L]) add(entry string) *level[L] {
-	key, value, hasValue := strings.Cut(entry, "=")
-	switch {
-	case !hasValue:
-		return levelAt(&v.keys, key)
-	case !strings.Contains(value, "*"):
-		return levelAt(&v.values, keyValue{key, value})
-	}
-	parts := strings.Split(value, "*")
-	for i := range v.patterns {
-		if p := &v.patterns[i]; p.key == key && slices.Equal(p.parts, parts) {
-			return p.next
+// Add adds the limit for the descriptors that d selects.
+func (t *Tree[L]) Add(d *routetable.Descriptor, limit *L) {
+	at, order := levelAt(&t.domains, d.Domain), cmp.Or(d.Order, math.MaxInt)
+	var counted []int
+	for i, entry := range d.Entries {
+		key, value, hasValue := strings.Cut(entry, "=")
+		switch {
+		case !hasValue:
+			at = levelAt(&at.keys, key)
+		case strings.Contains(value, "*"):
+			at = at.addPattern(key, value, order)
+		default:
+			at = levelAt(&at.values, keyValue{key, value})
+			continue
+		}
+		if !slices.Contains(d.Shared, entry) {
+			counted = append(counted, i)
 		}
 	}
-	next := &level[L]{}
-	v.patterns = append(v.patterns, pattern[L]{key, parts, next})
-	slices.SortStableFunc(v.patterns, func(a, b pattern[L]) int { return cmp.Compare(b.length(), a.length()) })
-	return next
+	at.limit, at.counted = limit, counted
+}
+
+// addPattern returns the level that follows a pattern, and keeps the patterns sorted.
+func (v *level[L]) addPattern(key, value string, order int) *level[L] {
+	p := &pattern[L]{key: key, value: value, parts: strings.Split(value, "*"), order: order, next: &level[L]{}}
+	if i := slices.IndexFunc(v.patterns, func(o *pattern[L]) bool { return o.key == key && o.value == value }); i >= 0 {
+		if p = v.patterns[i]; p.order <= order {
+			return p.next
+		}
+		p.order, v.patterns = order, slices.Delete(v.patterns, i, i+1)
+	}
+	i := sort.Search(len(v.patterns), func(i int) bool {
+		return cmp.Or(cmp.Compare(p.order, v.patterns[i].order), cmp.Compare(v.patterns[i].length(), p.length())) < 0
+	})
+	v.patterns = slices.Insert(v.patterns, i, p)
+	return p.next
 }
 
 // levelAt returns the level for a key. It makes the level, and the map, if there is none yet.
@@ -69,8 +84,8 @@ func levelAt[K comparable, L any](levels *map[K]*level[L], key K) *level[L] {
 	return (*levels)[key]
 }
 
-// Find returns the limit for a descriptor, or nil. It appends to subject what the limit counts by: the values that are
-// not given by its descriptor.
+// Find returns the limit for a descriptor, or nil. It appends to subject what the limit counts by: the values
+// that it counts separately.
 func (t *Tree[L]) Find(domain []byte, entries []Entry, subject []byte) (*L, []byte) {
 	at := t.domains[string(domain)]
 	for i := range entries {
@@ -80,7 +95,6 @@ func (t *Tree[L]) Find(domain []byte, entries []Entry, subject []byte) (*L, []by
 		e := &entries[i]
 		next := at.values[keyValue{string(e.Key), string(e.Value)}]
 		if next == nil {
-			subject = append(binary.AppendUvarint(subject, uint64(len(e.Value))), e.Value...)
 			next = at.byPattern(e)
 		}
 		if next == nil {
@@ -91,24 +105,27 @@ func (t *Tree[L]) Find(domain []byte, entries []Entry, subject []byte) (*L, []by
 	if at == nil {
 		return nil, subject
 	}
+	for _, i := range at.counted {
+		subject = append(binary.AppendUvarint(subject, uint64(len(entries[i].Value))), entries[i].Value...)
+	}
 	return at.limit, subject
 }
 
 func (v *level[L]) byPattern(e *Entry) *level[L] {
-	for i := range v.patterns {
-		if p := &v.patterns[i]; p.key == string(e.Key) && p.fits(string(e.Value)) {
+	if len(v.patterns) == 0 {
+		return nil
+	}
+	value := string(e.Value)
+	for _, p := range v.patterns {
+		if p.key == string(e.Key) && p.fits(value) {
 			return p.next
 		}
 	}
 	return nil
 }
 
-func (p *pattern[L]) length() (n int) {
-	for _, part := range p.parts {
-		n += len(part)
-	}
-	return n
-}
+// length returns the length of the pattern without its asterisks.
+func (p *pattern[L]) length() int { return len(p.value) - (len(p.parts) - 1) }
 
 func (p *pattern[L]) fits(value string) bool {
 	first, last := p.parts[0], p.parts[len(p.parts)-1]

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane/internal/ratelimit"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 func TestTheLimitForADescriptorIsTheMostSpecific(t *testing.T) {
@@ -13,7 +14,7 @@ func TestTheLimitForADescriptorIsTheMostSpecific(t *testing.T) {
 		"user", "user=vip", "user=v*", "user=*p", "user=a*b*c",
 		"path=/login,remote_address", "path=/login,remote_address=192.0.2.1", "path,remote_address",
 	} {
-		tree.Add("apis", strings.Split(text, ","), &text)
+		tree.Add(&routetable.Descriptor{Domain: "apis", Entries: strings.Split(text, ",")}, &text)
 	}
 	for asked, want := range map[string]string{
 		"user=x": "user", "user=vip": "user=vip", "user=very": "user=v*", "user=up": "user=*p", "user=axbyc": "user=a*b*c", "user=ac": "user",
@@ -52,8 +53,8 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		for i := range r.Descriptors {
-			if r.Cost(&r.Descriptors[i]) < 0 {
-				t.Errorf("a negative cost in %x", body)
+			if d := &r.Descriptors[i]; r.Cost(d) < 0 && !d.Refund {
+				t.Errorf("a negative cost without a refund in %x", body)
 			}
 			_ = r.Descriptors[i].String()
 		}
