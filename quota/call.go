@@ -16,14 +16,15 @@ type callState struct {
 }
 
 // call is Take for ChargeCall. The home of the key decides, so the answer is the same at every node.
-// Leases serve the calls that cost 1 at a large limit, and all calls while the home cannot be asked.
+// Leases serve the calls that cost 1 at a large limit on several nodes, and all calls while the home
+// cannot be asked.
 func (e *Engine) call(now time.Duration, ask Ask) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
 	d, decided := en.decideCall(now, ask.Cost)
 	ask.Key = en.key // it is the shared key if the table is full
 	en.mu.Unlock()
-	if !decided && (ask.Cost != 1 || ask.Limit.Rate <= MaxCallRate) {
+	if !decided && (ask.Cost != 1 || ask.Limit.Rate <= MaxCallRate || members.known == 1) {
 		d, decided = e.askHome(now, ask)
 	}
 	if !decided {
@@ -151,8 +152,9 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wir
 	c.nextToken, c.rejectUntil = now+answer.NextToken, now+min(answer.NextToken, members.period)
 	if answer.Allowed {
 		c.admitted += max(0, ask.Cost)
-	} else {
-		en.bucket.tokens = min(en.bucket.tokens, 0)
+	}
+	if !answer.Allowed || !en.isLeased { // the initial tokens were a guess that the pool is full
+		en.bucket.tokens = min(en.bucket.tokens, float64(answer.Remaining)/float64(members.known))
 	}
 	d := decisionOf(ask.Limit, answer)
 	d.Degraded = members.fractionInForce(now) < 1

@@ -186,7 +186,7 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 		l.Burst = new(n)
 	}
 	if float64(n)/unit.Seconds() > quota.MaxCallRate {
-		c.note(object, "above %v per second, calls that cost 1 are decided by each node from its share, so the count is approximate", quota.MaxCallRate)
+		c.note(object, "above %v per second, several nodes count approximately: each decides on calls that cost 1 from its share", quota.MaxCallRate)
 	}
 }
 
