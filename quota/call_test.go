@@ -160,3 +160,16 @@ func TestChargesCountWhenTheHomeCannotBeAsked(t *testing.T) {
 		})
 	}
 }
+
+func TestAFloodOfCallsGetsTheRateOfTheLimit(t *testing.T) {
+	for _, loss := range []float64{0, 0.05} {
+		l := rate("l", 50, 50)
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		m.loss, a.Charge, a.Cost = loss, quota.ChargeCall, 1
+		const want = 50 + 10*50
+		if got := len(m.load(10*time.Second, each(1000), a)); got < want*8/10 || got > want*11/10 {
+			t.Errorf("with a loss of %v: %d calls are allowed, want about %d", loss, got, want)
+		}
+	}
+}
