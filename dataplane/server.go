@@ -180,7 +180,7 @@ func (s *Server) answerByNode(x *exchange.Exchange) {
 	answered := s.limits.Check(x)
 	switch {
 	case answered && x.Rule.RateLimits:
-		body, answered = s.limits.AnswerRateLimits(x)
+		body, answered = s.limits.AnswerRateLimits(x, s.draining.Load())
 	case answered:
 		fields, body, answered = s.gather(x)
 	}

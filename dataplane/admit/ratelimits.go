@@ -15,9 +15,9 @@ import (
 )
 
 // AnswerRateLimits answers a call of Envoy's rate limit service by the limits that have a descriptor,
-// or a health check of that service. It returns the message of the response, or false if it has
-// rejected the call.
-func (checker *Limits) AnswerRateLimits(x *exchange.Exchange) (response []byte, ok bool) {
+// or a health check of that service, which fails while the node is draining. It returns the message of
+// the response, or false if it has rejected the call.
+func (checker *Limits) AnswerRateLimits(x *exchange.Exchange, draining bool) (response []byte, ok bool) {
 	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
 	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && !isHealthCheck {
 		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})
@@ -27,7 +27,7 @@ func (checker *Limits) AnswerRateLimits(x *exchange.Exchange) (response []byte, 
 		body, _ = io.ReadAll(io.LimitReader(x.Body, ratelimit.MaxSize+1)) // Read fails if a part is missing
 	}
 	if isHealthCheck {
-		return ratelimit.HealthResponse(true), true
+		return ratelimit.HealthResponse(!draining), true
 	}
 	request, err := ratelimit.Read(body)
 	if err != nil {
