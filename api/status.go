@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 )
@@ -207,6 +208,16 @@ type Endpoint struct {
 	Inflight int       `json:"inflight"`         // requests from this node
 
 	Verdicts []Verdict `json:"verdicts,omitempty"` // reports of all live nodes that have one
+
+	// Addresses has the addresses of the URL's host name. It is empty if the URL has an IP address, or
+	// if the node has not resolved the name.
+	Addresses []EndpointAddress `json:"addresses,omitempty"`
+}
+
+// EndpointAddress is one address of an endpoint's host name.
+type EndpointAddress struct {
+	IP      netip.Addr `json:"ip"`
+	Healthy bool       `json:"healthy"`
 }
 
 // Verdict is the report of one node about an endpoint.

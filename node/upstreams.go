@@ -37,6 +37,11 @@ func (n *Node) upstreams() []api.Upstream {
 	for _, s := range n.plane.OnDemand() {
 		standby[s.Upstream] = s
 	}
+	addresses := map[[3]string][]api.EndpointAddress{}
+	for _, a := range n.plane.HostAddresses() {
+		of := [3]string{a.Upstream, a.Endpoint, a.Region}
+		addresses[of] = append(addresses[of], api.EndpointAddress{IP: a.IP, Healthy: a.Healthy})
+	}
 	for _, e := range n.plane.Upstreams() {
 		i, known := places[e.Upstream]
 		if !known {
@@ -48,7 +53,7 @@ func (n *Node) upstreams() []api.Upstream {
 		endpoint := api.Endpoint{
 			URL: e.Endpoint, Region: e.Region, Weight: e.Weight, Healthy: e.State == "closed",
 			State: e.State, Since: e.Since, Breaker: "closed", Reason: e.Reason, Inflight: e.Inflight,
-			Verdicts: verdicts[[2]string{e.Upstream, e.Endpoint}],
+			Verdicts: verdicts[[2]string{e.Upstream, e.Endpoint}], Addresses: addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 		}
 		if e.Unreached && endpoint.Healthy { // it gets requests, and none has worked yet
 			endpoint.Healthy, endpoint.State = false, "unhealthy"
