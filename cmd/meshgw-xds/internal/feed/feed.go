@@ -6,7 +6,11 @@ package feed
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"sync"
+	"time"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
@@ -25,7 +29,8 @@ type Feed struct {
 
 	mu      sync.Mutex // guards the rest, and what is in the regions
 	mesh    *translate.Mesh
-	regions map[string]*region // by name, those that clients are in
+	regions map[string]*region // by the name that clients give
+	created int                // regions so far; a region that is created again must not repeat versions
 }
 
 // New returns a feed for a mesh. prefix tells the versions of its resources from those of other copies of this program.
@@ -40,35 +45,44 @@ func (f *Feed) Set(m *translate.Mesh) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mesh = m
-	for _, r := range f.regions {
-		r.update(m)
+	f.forgetUnused()
+	for name, r := range f.regions {
+		r.update(m, f.home(name))
 	}
 }
 
-// known returns the regions that have resources of their own.
-func (f *Feed) known() map[string]bool {
-	all := map[string]bool{f.mesh.Region: true}
+func (f *Feed) forgetUnused() {
+	maps.DeleteFunc(f.regions, func(_ string, r *region) bool { return r.isUnused() })
+}
+
+// home returns the region whose endpoints are local for the clients that name a region. A region without
+// endpoints gets what the node's region gets.
+func (f *Feed) home(named string) string {
 	for _, u := range f.mesh.Upstreams {
-		for _, e := range u.Endpoints {
-			all[e.Region] = true
+		if named != "" && slices.ContainsFunc(u.Endpoints, func(e translate.Endpoint) bool { return e.Region == named }) {
+			return named
 		}
 	}
-	delete(all, "")
-	return all
+	return f.mesh.Region
 }
 
-// of returns the region of a client. One that names none, or one without endpoints, gets what the node's region gets.
+// of returns the resources for the region that a client names. A region has its own resources even while it has no
+// endpoints, so that its clients get the first endpoint that appears there.
 func (f *Feed) of(client *core.Node) *region {
 	name := client.GetLocality().GetRegion()
-	if f.regions[name] == nil && !f.known()[name] {
-		name = f.mesh.Region
+	if f.regions[name] == nil && (len(f.regions) >= maxRegions || len(name) > maxName) {
+		if f.forgetUnused(); len(f.regions) >= maxRegions || len(name) > maxName {
+			name = f.home(name)
+		}
 	}
 	r := f.regions[name]
 	if r == nil {
-		r = newRegion(name, f.prefix, f.log, f.metrics)
+		f.created++
+		r = newRegion(fmt.Sprintf("%s/%d/", f.prefix, f.created), f.log, f.metrics)
 		f.regions[name] = r
-		r.update(f.mesh)
+		r.update(f.mesh, f.home(name))
 	}
+	r.asked = time.Now()
 	return r
 }
 
@@ -77,10 +91,16 @@ func (f *Feed) of(client *core.Node) *region {
 func (f *Feed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cache.Response) (func(), error) {
 	f.mu.Lock() // until the watch is there: a listener that is missing in a response counts as removed
 	defer f.mu.Unlock()
-	if c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNames()); c != nil {
-		return c.CreateWatch(r, sub, to)
+	c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNames())
+	if c == nil {
+		return func() {}, nil
 	}
-	return func() {}, nil
+	if r.GetErrorDetail() != nil || len(sub.ReturnedResources()) > 0 {
+		// A client that has rejected a response still sends the version that it accepted before. If that version is
+		// empty or from another server, the cache would take the client for new, and send the same response again.
+		r.VersionInfo = f.of(r.GetNode()).prefix
+	}
+	return c.CreateWatch(r, sub, to)
 }
 
 // CreateDeltaWatch implements cache.Cache.

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	maxNames = 10_000 // that clients of a region may ask for at once; beyond it they wait until others have gone
-	maxName  = 300    // bytes; a host with a port has less
+	maxNames   = 10_000 // that clients of a region may ask for at once; beyond it they wait until others have gone
+	maxRegions = 256    // that clients may name; clients of further regions without endpoints share the resources of the node's region
+	maxName    = 300    // bytes; a host with a port has less
 
 	// keepName is how long a name stays when no client waits for news of it. None does between a response and its next request.
 	keepName = time.Minute
@@ -31,7 +32,8 @@ func served() []string {
 
 // region has what clients of one region are given. It is guarded by Feed.mu.
 type region struct {
-	name    string
+	prefix  string    // of its versions
+	asked   time.Time // when a client last sent a request
 	log     zerolog.Logger
 	metrics *metrics
 	caches  map[string]*cache.LinearCache // by type
@@ -46,17 +48,27 @@ type askedName struct {
 
 type resources = map[string]types.Resource
 
-func newRegion(name, prefix string, log zerolog.Logger, metrics *metrics) *region {
-	r := &region{name: name, log: log, metrics: metrics, caches: map[string]*cache.LinearCache{}, content: map[string]resources{}, names: map[string]*askedName{}}
+func newRegion(prefix string, log zerolog.Logger, metrics *metrics) *region {
+	r := &region{prefix: prefix, log: log, metrics: metrics, caches: map[string]*cache.LinearCache{}, content: map[string]resources{}, names: map[string]*askedName{}}
 	for _, typ := range served() {
-		r.caches[typ] = cache.NewLinearCache(typ, cache.WithVersionPrefix(prefix+"/"+name+"/"))
+		r.caches[typ] = cache.NewLinearCache(typ, cache.WithVersionPrefix(prefix))
 		r.content[typ] = resources{}
 	}
 	return r
 }
 
-// update makes the resources what m says. Those that are as they were are not sent again.
-func (r *region) update(m *translate.Mesh) {
+// isUnused reports whether no client of the region is connected any more.
+func (r *region) isUnused() bool {
+	for _, c := range r.caches {
+		if c.NumCacheWatches() > 0 {
+			r.asked = time.Now()
+		}
+	}
+	return time.Since(r.asked) >= keepName
+}
+
+// update makes the resources what m says for clients in home. Unchanged resources are not sent again.
+func (r *region) update(m *translate.Mesh, home string) {
 	r.forgetNames(keepName)
 	now := map[string]resources{resource.ClusterType: {}, resource.EndpointType: {}, resource.ListenerType: {}}
 	add := func(typ, name string, res types.Resource) { now[typ][name] = res }
@@ -65,7 +77,7 @@ func (r *region) update(m *translate.Mesh) {
 	add(resource.EndpointType, cluster.GetName(), none)
 	for name, u := range m.Upstreams {
 		add(resource.ClusterType, name, u.Cluster())
-		add(resource.EndpointType, name, u.Assignment(r.name))
+		add(resource.EndpointType, name, u.Assignment(home))
 	}
 	for name := range r.names {
 		add(resource.ListenerType, name, r.listener(m, name, ""))
@@ -139,7 +151,7 @@ func (r *region) forgetNames(unwanted time.Duration) {
 // listener returns what a name stands for, and logs what clients can't have, when that changes. client is who asks; empty = nobody now.
 func (r *region) listener(m *translate.Mesh, name, client string) types.Resource {
 	target := m.Target(name)
-	problems := target.Unknown + fmt.Sprint(target.Refusals)
+	problems := target.Unknown + fmt.Sprint(target.Refusals, target.Differences)
 	if problems == r.names[name].problems {
 		return target.Listener
 	}
@@ -150,6 +162,9 @@ func (r *region) listener(m *translate.Mesh, name, client string) types.Resource
 	}
 	for _, refusal := range target.Refusals {
 		r.log.Warn().Str("name", name).Str("route", refusal.Route).Stringer("grpc_status", refusal.Code).Str("reason", refusal.Reason).Msg("calls of a route are refused")
+	}
+	for _, d := range target.Differences {
+		r.log.Warn().Str("name", name).Str("object", d.Object).Str("setting", d.Setting).Str("effect", d.Effect).Msg(translate.DifferenceMessage)
 	}
 	return target.Listener
 }

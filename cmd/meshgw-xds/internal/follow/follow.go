@@ -37,6 +37,8 @@ type Follower struct {
 	digest string
 	last   *translate.Mesh
 	failed string // the last question, for this reason; empty = it did not
+
+	differences []translate.Difference // of table; they were logged
 }
 
 // News is what a node has answered.
@@ -102,6 +104,7 @@ func (f *Follower) ask(ctx context.Context) (News, error) {
 			return News{}, err
 		}
 		f.noteLeftOut(&status)
+		f.noteDifferences()
 	}
 	news := News{Draining: status.Node.State == api.StateDraining, Link: status.Listen.Mesh}
 	if next := f.mesh(&status); f.last == nil || !same(f.last, next) {

@@ -21,7 +21,7 @@ func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 	names := map[string]bool{}
 	for _, u := range served {
 		for _, e := range u.Endpoints {
-			if host := hostName(e.URL); host != "" {
+			if host := hostName(e.URL); host != "" && len(e.Addresses) == 0 {
 				names[host] = true
 			}
 		}
@@ -50,15 +50,18 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	if port == 0 {
 		port = map[string]int{"http": 80, "https": 443}[at.Scheme]
 	}
-	found := []netip.Addr{}
+	found := e.Addresses
 	if ip, err := netip.ParseAddr(at.Hostname()); err == nil {
-		found = append(found, ip)
-	} else {
-		found = f.hosts.Addresses(at.Hostname())
+		found = []api.EndpointAddress{{IP: ip, Healthy: true}}
+	} else if len(found) == 0 { // the node is of version 0.3.0, or does not resolve the name
+		for _, ip := range f.hosts.Addresses(at.Hostname()) {
+			found = append(found, api.EndpointAddress{IP: ip, Healthy: true})
+		}
 	}
-	for _, ip := range found {
+	for _, a := range found {
 		all = append(all, translate.Endpoint{
-			Address: netip.AddrPortFrom(ip.Unmap(), uint16(port)), Region: e.Region, Weight: float64(e.Weight) / float64(len(found)), Healthy: e.Healthy,
+			Address: netip.AddrPortFrom(a.IP.Unmap(), uint16(port)), Region: e.Region,
+			Weight: float64(e.Weight) / float64(len(found)), Healthy: e.Healthy && a.Healthy,
 		})
 	}
 	return all
@@ -77,6 +80,23 @@ func (f *Follower) noteLeftOut(status *api.Status) {
 			}
 		}
 	}
+}
+
+// noteDifferences logs the settings of upstreams that clients do not apply as nodes do. It logs each
+// setting once, and not again for every change of the table.
+func (f *Follower) noteDifferences() {
+	var all []translate.Difference
+	for _, name := range f.names {
+		if s := f.table.Service(name); s != nil {
+			all = append(all, translate.Differences(s)...)
+		}
+	}
+	for _, d := range all {
+		if !slices.Contains(f.differences, d) {
+			f.log.Warn().Str("object", d.Object).Str("setting", d.Setting).Str("effect", d.Effect).Msg(translate.DifferenceMessage)
+		}
+	}
+	f.differences = all
 }
 
 // hostName returns the host of a URL if it has to be looked up.

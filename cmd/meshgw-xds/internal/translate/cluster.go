@@ -1,7 +1,7 @@
 package translate
 
 import (
-	"time"
+	"math"
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -9,13 +9,15 @@ import (
 	robin "github.com/envoyproxy/go-control-plane/envoy/extensions/load_balancing_policies/round_robin/v3"
 	locality "github.com/envoyproxy/go-control-plane/envoy/extensions/load_balancing_policies/wrr_locality/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // Cluster returns how clients choose among the endpoints of u.
+//
+// It has no outlier detection. Clients count every status other than OK as a failure (gRFC A50), so they
+// would eject healthy servers that answer NOT_FOUND.
 func (u *Upstream) Cluster() *cluster.Cluster {
 	c := newCluster(u.Name)
 	switch u.Balance {
@@ -26,9 +28,8 @@ func (u *Upstream) Cluster() *cluster.Cluster {
 		c.LoadBalancingPolicy = leastRequest()
 	case routetable.RoundRobin, routetable.Random: // clients refuse random
 	}
-	if u.Breaker {
-		c.OutlierDetection = outlierDetection(u.Service)
-	}
+	// Without a threshold, clients fail every call beyond 1,024 concurrent calls (gRFC A32).
+	c.CircuitBreakers = &cluster.CircuitBreakers{Thresholds: []*cluster.CircuitBreakers_Thresholds{{MaxRequests: wrapperspb.UInt32(math.MaxInt32)}}}
 	return c
 }
 
@@ -58,20 +59,4 @@ func policy(name string, settings proto.Message) *cluster.LoadBalancingPolicy_Po
 	return &cluster.LoadBalancingPolicy_Policy{TypedExtensionConfig: &core.TypedExtensionConfig{
 		Name: "envoy.load_balancing_policies." + name, TypedConfig: pack(settings),
 	}}
-}
-
-// outlierDetection finds endpoints that hang or fail, which connections don't show. Clients don't count failures in a row, as a
-// breaker does, but their share: half of at least ten calls in 5 s.
-func outlierDetection(s *routetable.Service) *cluster.OutlierDetection {
-	const interval = 5 * time.Second
-	return &cluster.OutlierDetection{
-		Interval:                       durationpb.New(interval),
-		BaseEjectionTime:               durationpb.New(s.OpenFor),
-		MaxEjectionPercent:             wrapperspb.UInt32(uint32(s.MaxEjectedPercent)),
-		EnforcingSuccessRate:           wrapperspb.UInt32(0),
-		EnforcingFailurePercentage:     wrapperspb.UInt32(100),
-		FailurePercentageThreshold:     wrapperspb.UInt32(50),
-		FailurePercentageMinimumHosts:  wrapperspb.UInt32(2),
-		FailurePercentageRequestVolume: wrapperspb.UInt32(10),
-	}
 }

@@ -3,12 +3,15 @@ package translate
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/meshgw/meshgw/routetable"
 )
 
 const (
@@ -35,7 +38,7 @@ func (u *Upstream) Assignment(home string) *endpoint.ClusterLoadAssignment {
 	all := &endpoint.ClusterLoadAssignment{ClusterName: u.Name}
 	used := map[netip.AddrPort]bool{} // an address that is there twice has clients refuse everything
 	add := func(r region, priority int, share float64) (added bool) {
-		localities := r.localities(uint32(priority), share, used)
+		localities := r.localities(uint32(priority), share, used, u.Balance == routetable.ConsistentHash)
 		all.Endpoints = append(all.Endpoints, localities...)
 		return len(localities) > 0
 	}
@@ -110,31 +113,39 @@ func (u *Upstream) order(home string) []string {
 	return order
 }
 
-// localities returns the endpoints of r that are not used yet. Clients ignore weights of endpoints, but not of localities, so
-// endpoints of one weight are a locality.
-func (r *region) localities(priority uint32, share float64, used map[netip.AddrPort]bool) (all []*endpoint.LocalityLbEndpoints) {
-	sum, byWeight := 0.0, map[float64][]*endpoint.LbEndpoint{}
+// localities returns the endpoints of r that are not used yet. Clients ignore the weights of endpoints, but not those of
+// localities, so endpoints of equal weight form a locality.
+//
+// On a hash ring, each endpoint is a locality of its own. There every endpoint gets the whole weight of its locality
+// (gRFC A42), which would favor the localities with many endpoints.
+func (r *region) localities(priority uint32, share float64, used map[netip.AddrPort]bool, isRing bool) (all []*endpoint.LocalityLbEndpoints) {
+	sum, groups := 0.0, map[string][]Endpoint{}
 	for _, e := range r.healthy {
-		if !used[e.Address] {
-			used[e.Address] = true
-			sum += e.Weight
-			byWeight[e.Weight] = append(byWeight[e.Weight], lbEndpoint(e.Address))
+		if used[e.Address] {
+			continue
 		}
+		name := fmt.Sprintf("weight-%g", e.Weight)
+		if isRing {
+			name = e.Address.String()
+		}
+		used[e.Address], groups[name] = true, append(groups[name], e)
+		sum += e.Weight
 	}
-	for weight, endpoints := range byWeight {
-		locality := &core.Locality{Region: r.name}
-		if len(byWeight) > 1 {
-			locality.SubZone = fmt.Sprintf("weight-%g", weight)
-		}
-		part := share * weight * float64(len(endpoints)) / sum
-		all = append(all, &endpoint.LocalityLbEndpoints{
-			Locality: locality, Priority: priority, LbEndpoints: endpoints,
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		group := groups[name]
+		part := share * group[0].Weight * float64(len(group)) / sum
+		l := &endpoint.LocalityLbEndpoints{
+			Locality: &core.Locality{Region: r.name}, Priority: priority,
 			LoadBalancingWeight: wrapperspb.UInt32(max(1, uint32(part*wholeWeight))), // with 0 it is refused
-		})
+		}
+		if len(groups) > 1 {
+			l.Locality.SubZone = name
+		}
+		for _, e := range group {
+			l.LbEndpoints = append(l.LbEndpoints, lbEndpoint(e.Address))
+		}
+		all = append(all, l)
 	}
-	slices.SortFunc(all, func(a, b *endpoint.LocalityLbEndpoints) int {
-		return cmp.Compare(a.Locality.SubZone, b.Locality.SubZone)
-	})
 	return all
 }
 

@@ -1,6 +1,8 @@
 package translate
 
 import (
+	"slices"
+
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -31,13 +33,15 @@ type Target struct {
 	Listener *listener.Listener
 	Unknown  string    // why it stands for nothing; empty = it does
 	Refusals []Refusal // of its routes
+
+	Differences []Difference // of its routes
 }
 
 // Target returns what a name stands for: an upstream, or a host with its routes.
 func (m *Mesh) Target(name string) Target {
 	if u := m.Upstreams[name]; u != nil {
 		to := toCluster(name)
-		to.RetryPolicy, to.HashPolicy = retryPolicy(u.Service, nil), hashPolicy(u.Service)
+		to.RetryPolicy, to.HashPolicy = retryPolicy(clientAttempts(u.Service, nil)), hashPolicy(u.Service)
 		return Target{Listener: apiListener(name, "*", allCalls(to))}
 	}
 	var found []candidate
@@ -54,8 +58,16 @@ func (m *Mesh) Target(name string) Target {
 	for i := range found {
 		r, refusal := m.routeFor(&found[i])
 		routes = append(routes, r)
+		differences := matchDifferences(&found[i])
 		if refusal != nil {
 			t.Refusals = append(t.Refusals, *refusal)
+		} else {
+			differences = append(differences, routeDifferences(found[i].rule)...)
+		}
+		for _, d := range differences {
+			if !slices.Contains(t.Differences, d) { // a route may have several matches
+				t.Differences = append(t.Differences, d)
+			}
 		}
 	}
 	t.Listener = apiListener(name, "*", routes...)

@@ -1,7 +1,7 @@
 // Package translate makes xDS resources for gRPC clients from what a node knows of its mesh. It has no clock and does no I/O.
 //
 // mesh.go has what it is given, listener.go what a name stands for, order.go and route.go the routes of a host, cluster.go and
-// endpoints.go the upstreams.
+// endpoints.go the upstreams, and differences.go the settings that clients do not apply.
 //
 // gRPC libraries refuse a whole resource for one thing that they don't know, and differ in what they know. So resources have only
 // what all of them take.

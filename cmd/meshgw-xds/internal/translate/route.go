@@ -1,7 +1,9 @@
 package translate
 
 import (
+	"math"
 	"regexp"
+	"slices"
 	"strings"
 
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -74,19 +76,41 @@ func toTargets(r *routetable.Rule) *route.RouteAction {
 		}
 		action.ClusterSpecifier = &route.RouteAction_WeightedClusters{WeightedClusters: weighted}
 	}
-	action.RetryPolicy = retryPolicy(first.Upstream, r.Spec.Retries)
-	action.HashPolicy = hashPolicy(first.Upstream)
+	action.RetryPolicy, action.HashPolicy = retryPolicy(routeAttempts(r)), hashPolicy(firstHashed(r))
 	return action
 }
 
-// retryPolicy has calls tried again that an endpoint may have begun, so only where the table asks for it. Those that none has begun are
-// tried again in any case. ofRoute may be nil.
-func retryPolicy(s *routetable.Service, ofRoute *routetable.Retries) *route.RetryPolicy {
-	policy := s.RetryPolicy(ofRoute)
-	if s.Spec.Retries == nil && ofRoute == nil || policy.Attempts < 2 || !policy.On.Has(routetable.RetryReset) {
+// clientAttempts returns how often clients may attempt a call that ends with UNAVAILABLE. A server may have begun such
+// a call, so there are retries only if the table sets attempts or on. Clients always retry calls that were never sent.
+// ofRoute may be nil.
+func clientAttempts(s *routetable.Service, ofRoute *routetable.Retries) int {
+	asks := func(r *routetable.Retries) bool { return r != nil && (r.Attempts > 0 || r.On != nil) }
+	if policy := s.RetryPolicy(ofRoute); (asks(s.Spec.Retries) || asks(ofRoute)) && policy.On.Has(routetable.RetryReset) {
+		return policy.Attempts
+	}
+	return 1
+}
+
+// routeAttempts returns the attempts that all upstreams of a route allow. Clients have one policy for a route.
+func routeAttempts(r *routetable.Rule) int {
+	attempts := math.MaxInt
+	for _, t := range r.Targets {
+		attempts = min(attempts, clientAttempts(t.Upstream, r.Spec.Retries))
+	}
+	return attempts
+}
+
+func retryPolicy(attempts int) *route.RetryPolicy {
+	if attempts < 2 {
 		return nil
 	}
-	return &route.RetryPolicy{RetryOn: "unavailable", NumRetries: wrapperspb.UInt32(uint32(policy.Attempts - 1))}
+	return &route.RetryPolicy{RetryOn: "unavailable", NumRetries: wrapperspb.UInt32(uint32(attempts - 1))}
+}
+
+// firstHashed returns the first upstream of a route with consistent_hash, or else its first upstream.
+func firstHashed(r *routetable.Rule) *routetable.Service {
+	i := slices.IndexFunc(r.Targets, func(t routetable.Target) bool { return t.Upstream.Balance == routetable.ConsistentHash })
+	return r.Targets[max(i, 0)].Upstream
 }
 
 // hashPolicy says by what consistent_hash chooses an endpoint: a header, or else the client.
@@ -94,9 +118,9 @@ func hashPolicy(s *routetable.Service) []*route.RouteAction_HashPolicy {
 	switch {
 	case s.Balance != routetable.ConsistentHash:
 		return nil
-	case s.Hash.Header != "":
+	case s.Hash.Header != "" && !isInvisible(s.Hash.Header):
 		return []*route.RouteAction_HashPolicy{{PolicySpecifier: &route.RouteAction_HashPolicy_Header_{
-			Header: &route.RouteAction_HashPolicy_Header{HeaderName: s.Hash.Header},
+			Header: &route.RouteAction_HashPolicy_Header{HeaderName: strings.ToLower(s.Hash.Header)},
 		}}}
 	}
 	return []*route.RouteAction_HashPolicy{{PolicySpecifier: &route.RouteAction_HashPolicy_FilterState_{
