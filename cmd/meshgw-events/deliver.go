@@ -19,10 +19,13 @@ type targets []target
 
 type target struct{ topic, url string }
 
-// String implements flag.Value.
+// Type implements pflag.Value.
+func (t *targets) Type() string { return "TOPIC=URL" }
+
+// String implements pflag.Value.
 func (t *targets) String() string { return "" }
 
-// Set implements flag.Value.
+// Set implements pflag.Value.
 func (t *targets) Set(value string) error {
 	topic, to, ok := strings.Cut(value, "=")
 	if !ok {

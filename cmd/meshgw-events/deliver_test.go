@@ -104,7 +104,7 @@ func TestDeadLettersCanBeRetriedAndDropped(t *testing.T) {
 		command := func(args ...string) string {
 			t.Helper()
 			var out strings.Builder
-			if err := letters(t.Context(), append([]string{"--broker", b.url()}, args...), &out); err != nil {
+			if err := lettersAsTyped(t.Context(), append([]string{"--broker", b.url()}, args...), &out); err != nil {
 				return err.Error()
 			}
 			return out.String()
@@ -146,7 +146,7 @@ func TestTheLargestEventCanBecomeADeadLetter(t *testing.T) {
 	p.post("/publish/orders", "next", "Event-Key: ann").want(t, 202, "")
 	s.waitFor(1)
 	var out strings.Builder
-	if err := letters(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, &out); err != nil || !strings.Contains(out.String(), "the log") {
+	if err := lettersAsTyped(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, &out); err != nil || !strings.Contains(out.String(), "the log") {
 		t.Errorf("got %s, %v; want a letter whose reason is in the log", &out, err)
 	}
 }
@@ -155,7 +155,7 @@ func TestLettersSayThatTheBrokerIsAway(t *testing.T) {
 	t.Parallel()
 	nats := startNATS(t, server.Options{})
 	nats.stop()
-	err := letters(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, io.Discard)
+	err := lettersAsTyped(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, io.Discard)
 	if want := "the broker is away: no connection to " + nats.url(); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

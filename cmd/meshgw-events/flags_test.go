@@ -4,18 +4,22 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func TestMistakesInFlagsAreNamed(t *testing.T) {
 	for args, want := range map[string]string{
 		"--nonsense":                                        "nonsense",
-		"--broker nats://127.0.0.1 more":                    `unexpected argument "more"`,
+		"--broker nats://127.0.0.1 more":                    `unknown command "more"`,
 		"--deliver orders":                                  "TOPIC=URL",
 		"--deliver orders=shipping:8080":                    "http://HOST:PORT/PATH",
 		"--deliver a/b=http://127.0.0.1":                    "can't be a topic",
 		"--deliver orders-dead=http://127.0.0.1":            "dead letters",
 		"--deliver a=http://127.0.0.1 --deliver a=http://x": "comes twice",
 		"--attempts 0":                                      "--attempts",
+		"-attempts=0":                                       "--attempts: is less than 1",
+		"letters -all drop orders 7":                        "--all",
 		"--group a.b":                                       "--group",
 		"--broker amqp://127.0.0.1 --group mine":            "RabbitMQ has no groups",
 		"--listen 8090":                                     "is not HOST:PORT",
@@ -26,7 +30,7 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"letters drop orders 7 --all":                       "--all",
 	} {
 		err := run(t.Context(), strings.Fields(args))
-		if !errors.As(err, new(usageError)) || !strings.Contains(err.Error(), want) {
+		if !errors.Is(err, cli.ErrUsage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", args, err, want)
 		}
 	}
@@ -37,7 +41,7 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"kafka://127.0.0.1/path": "nothing after HOST:PORT",
 		"kafka://127.0.0.1:9o92": "is not HOST:PORT",
 	} {
-		if err := run(t.Context(), []string{"--broker", url}); !errors.As(err, new(usageError)) || !strings.Contains(err.Error(), want) {
+		if err := run(t.Context(), []string{"--broker", url}); !errors.Is(err, cli.ErrUsage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("--broker %q: got %v, want %s", url, err, want)
 		}
 	}

@@ -13,6 +13,9 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/printable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
@@ -20,34 +23,43 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
 )
 
-const lettersUsage = `usage: meshgw-events letters --broker URL show  TOPIC [ID]...
-       meshgw-events letters --broker URL retry TOPIC ID...|--all
-       meshgw-events letters --broker URL drop  TOPIC ID...|--all
-
-Shows the dead letters of a topic, publishes them to it again, or drops them.
-`
-
-// letters is the command for dead letters.
-func letters(ctx context.Context, args []string, out io.Writer) error {
+// lettersCommand returns the commands for dead letters.
+func lettersCommand() *cobra.Command {
 	var b brokerFlags
-	flags := newFlags(lettersUsage)
-	b.add(flags)
-	all := flags.Bool("all", false, "all letters of the topic")
-	words, err := parse(flags, args)
-	if err != nil {
-		return err
+	letters := &cobra.Command{
+		Use:     "letters",
+		Short:   "Show, retry or drop the dead letters of a topic",
+		Example: "  meshgw-events letters show orders --broker nats://127.0.0.1:4222",
 	}
-	if len(words) < 2 || !slices.Contains([]string{"show", "retry", "drop"}, words[0]) {
-		return usageError{errors.New("letters: say show, retry or drop, and a topic; --help has examples")}
+	b.add(letters.PersistentFlags())
+	all := letters.PersistentFlags().Bool("all", false, "select all dead letters of the topic")
+	action := func(use, short, example string) *cobra.Command {
+		return &cobra.Command{
+			Use:     use,
+			Short:   short,
+			Example: "  meshgw-events letters " + example + " --broker nats://127.0.0.1:4222",
+			Args: func(cmd *cobra.Command, args []string) error {
+				switch {
+				case len(args) == 0:
+					return errors.New("name a topic")
+				case cmd.Name() != "show" && (len(args) == 1) != *all:
+					return errors.New("name the IDs of dead letters, or use --all")
+				}
+				return publish.CheckTopic(args[0])
+			},
+			RunE: func(cmd *cobra.Command, args []string) error {
+				return runLetters(cmd.Context(), &b, cmd.Name(), args[0], args[1:], cmd.OutOrStdout())
+			},
+		}
 	}
-	action, topic, ids := words[0], words[1], words[2:]
-	if err := publish.CheckTopic(topic); err != nil {
-		return usageError{err}
-	}
+	return cli.Group(letters,
+		action("show TOPIC [ID]...", "List the dead letters of a topic, or print those with the given IDs", "show orders"),
+		action("retry TOPIC ID...|--all", "Publish dead letters to their topic again", "retry orders --all"),
+		action("drop TOPIC ID...|--all", "Delete dead letters", "drop orders --all"))
+}
+
+func runLetters(ctx context.Context, b *brokerFlags, action, topic string, ids []string, out io.Writer) error {
 	topic = strings.TrimSuffix(topic, broker.DeadSuffix) // as the broker's own tools show it
-	if action != "show" && (len(ids) == 0) != *all {
-		return usageError{fmt.Errorf("letters %s: name the IDs, or say --all", action)}
-	}
 	opened, err := b.open(largest, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	if err != nil {
 		return wrongFlag(err)

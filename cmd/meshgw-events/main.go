@@ -5,34 +5,32 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
+	"io"
+	"io/fs"
 	"log/slog"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
-// version is set by the linker.
-var version = "development"
-
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	err := run(ctx, os.Args[1:])
-	if err == nil || errors.Is(err, flag.ErrHelp) {
-		return
-	}
-	fmt.Fprintln(os.Stderr, "meshgw-events:", err)
-	if errors.As(err, new(usageError)) {
-		os.Exit(2) // it helps nobody to start it again
-	}
-	os.Exit(1)
+	cli.Main(func(ctx context.Context, args []string, _, stderr io.Writer) int {
+		return cli.Report(stderr, "meshgw-events", run(ctx, args))
+	})
+}
+
+// run runs the command in args until it ends or ctx ends.
+func run(ctx context.Context, args []string) error {
+	root := rootCommand()
+	return cli.Execute(ctx, root, cli.NormalizeDashes(root, args), os.Stdout, os.Stderr)
 }
 
 // settings are what the flags say.
@@ -49,12 +47,31 @@ type settings struct {
 	timeout  time.Duration
 }
 
-func run(ctx context.Context, args []string) error {
-	if len(args) > 0 && args[0] == "letters" {
-		return letters(ctx, args[1:], os.Stdout)
-	}
+func rootCommand() *cobra.Command {
 	var s settings
-	flags := newFlags("usage: meshgw-events --broker URL [--deliver TOPIC=URL]... [FLAG]...\n       meshgw-events letters --help\n")
+	root := &cobra.Command{
+		Use:   "meshgw-events",
+		Short: "Publish and deliver the events of a message broker over HTTP",
+		Long: `meshgw-events puts Kafka, RabbitMQ or NATS JetStream behind HTTP. Clients publish events
+with a POST request, and meshgw-events delivers the events of a topic to a URL. You can
+run any number of replicas.
+
+` + cli.ExitCodesHelp,
+		Example: `  meshgw-events --broker nats://127.0.0.1:4222
+  meshgw-events --broker kafka://127.0.0.1:9092 --deliver orders=http://127.0.0.1:8080/orders`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := s.check(); err != nil {
+				return cli.Usage(err)
+			}
+			return serve(cmd.Context(), &s, slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)))
+		},
+	}
+	s.addFlags(root.Flags())
+	root.AddCommand(lettersCommand())
+	return cli.Program(root)
+}
+
+func (s *settings) addFlags(flags *pflag.FlagSet) {
 	s.broker.add(flags)
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8090", "`ADDRESS` for HTTP")
 	flags.StringVar(&s.access.Tokens, "tokens", "", "`FILE` with the tokens that clients may send (Authorization: Bearer TOKEN), one per line")
@@ -68,22 +85,15 @@ func run(ctx context.Context, args []string) error {
 	flags.IntVar(&s.attempts, "attempts", 8, "`NUMBER` of times that an event is posted before it becomes a dead letter")
 	flags.IntVar(&s.atOnce, "at-once", 64, "`NUMBER` of events of a topic that are posted at once")
 	flags.DurationVar(&s.timeout, "timeout", 30*time.Second, "`TIME` for the response to an event")
-	show := flags.Bool("version", false, "print the version")
-	words, err := parse(flags, args)
-	if err != nil {
+}
+
+// wrongFlag marks an error about the value of a flag as wrong usage. A missing file is not
+// marked, because it may appear before the next start.
+func wrongFlag(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if *show {
-		fmt.Println(version)
-		return nil
-	}
-	if len(words) > 0 {
-		return usageError{fmt.Errorf("unexpected argument %q", words[0])}
-	}
-	if err := s.check(); err != nil {
-		return usageError{err}
-	}
-	return serve(ctx, &s, slog.New(slog.NewJSONHandler(os.Stderr, nil)))
+	return cli.Usage(err)
 }
 
 const defaultGroup = "meshgw-events"

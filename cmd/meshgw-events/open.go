@@ -3,7 +3,6 @@ package main
 import (
 	"crypto/tls"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"github.com/meshgw/meshgw/internal/pemfile"
 
@@ -30,7 +31,7 @@ type brokerFlags struct {
 	cert, key string
 }
 
-func (f *brokerFlags) add(flags *flag.FlagSet) {
+func (f *brokerFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.url, "broker", "", "`URL` of the broker: kafka://HOST:PORT, amqp://HOST:PORT/VHOST for RabbitMQ, or nats://HOST:PORT; several HOST:PORT are separated by commas")
 	flags.StringVar(&f.login, "broker-login", "", "`FILE` with USER:PASSWORD, or NATS credentials")
 	flags.StringVar(&f.sasl, "broker-sasl", "PLAIN", "how Kafka checks the login: `PLAIN|SCRAM-SHA-256|SCRAM-SHA-512`")

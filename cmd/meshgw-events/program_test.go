@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 // program is meshgw-events as a user starts it.
@@ -116,4 +118,9 @@ func eventually(tb testing.TB, what string, check func() error) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+}
+
+// lettersAsTyped runs "meshgw-events letters" with args, and writes its output to out.
+func lettersAsTyped(ctx context.Context, args []string, out io.Writer) error {
+	return cli.Execute(ctx, rootCommand(), append([]string{"letters"}, args...), out, io.Discard)
 }

@@ -20,6 +20,8 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/metrics"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
+	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/internal/version"
 )
 
 // serve runs until ctx ends. All that it has started has ended when it returns.
@@ -29,7 +31,7 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	}
 	topics, err := s.allowed()
 	if err != nil {
-		return usageError{err}
+		return cli.Usage(err)
 	}
 	guard, err := access.New(s.listen, s.access, log)
 	if err != nil {
@@ -77,7 +79,7 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 		defer cancel()
 		_ = server.ShutdownWithContext(end) // what still runs then gets no answer
 	})
-	log.Info("listening", "address", listener.Addr().String(), "version", version)
+	log.Info("listening", "address", listener.Addr().String(), "version", version.Number)
 	if guard.TLS != nil {
 		listener = tls.NewListener(listener, guard.TLS)
 	}

@@ -4,18 +4,17 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/internal/textfile"
@@ -28,25 +27,38 @@ import (
 // errClosed is returned if Ingresses have paths that would answer 503.
 var errClosed = errors.New("some paths would answer 503")
 
+func checkCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Show how Ingresses would be served differently than by ingress-nginx",
+		Long: `Show for each Ingress what would be different from ingress-nginx. The command reads the
+cluster, or the files that you name, and changes nothing. It exits with 1 if a path
+would answer 503.`,
+		Example: `  meshgw-kubernetes check --ingress-config ingress-nginx/ingress-nginx-controller
+  meshgw-kubernetes check -f ingresses.yaml`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("unexpected argument %q: name files with -f", args[0])
+			}
+			return nil
+		},
+	}
+	files := cmd.Flags().StringArrayP("file", "f", nil, "YAML or JSON `FILE` with Ingresses and the objects that they refer to, or - for standard input; may be repeated (default: the whole cluster)")
+	classes := cmd.Flags().String("ingress-class", "nginx", "`NAME,...` of the classes to check in a cluster")
+	configMap := cmd.Flags().String("ingress-config", "", "`NAMESPACE/NAME` of the ingress-nginx ConfigMap")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return runCheck(cmd.Context(), *files, split(*classes), *configMap, cmd.OutOrStdout())
+	}
+	return cmd
+}
+
 // runCheck prints by Ingress what will be different from ingress-nginx, for the objects of files or of a cluster.
-func runCheck(args []string, out io.Writer) error {
-	flags := flag.NewFlagSet("meshgw-kubernetes check", flag.ExitOnError)
-	var files fileList
-	flags.Var(&files, "f", "`FILE` with Ingresses, and what they refer to, in YAML or JSON; - = standard input; repeatable (default: the whole cluster)")
-	classes := flags.String("ingress-class", "nginx", "`NAME,...` of the classes to check in a cluster")
-	configMap := flags.String("ingress-config", "", "ConfigMap of ingress-nginx, as `NAMESPACE/NAME`")
-	config.RegisterFlags(flags)
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if flags.NArg() > 0 {
-		return fmt.Errorf("unexpected argument %s: files are given by -f", flags.Arg(0))
-	}
-	settings := ingress.Settings{Config: *configMap, Settings: derive.Settings{Region: "check"}}
+func runCheck(ctx context.Context, files, classes []string, configMap string, out io.Writer) error {
+	settings := ingress.Settings{Config: configMap, Settings: derive.Settings{Region: "check"}}
 	c := new(ingress.Cluster)
 	if len(files) == 0 {
-		settings.Classes = split(*classes)
-		if err := readCluster(c); err != nil {
+		settings.Classes = classes
+		if err := readCluster(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -95,15 +107,6 @@ func printCheck(out io.Writer, c *ingress.Cluster, settings ingress.Settings) er
 	if isClosed {
 		return errClosed
 	}
-	return nil
-}
-
-type fileList []string
-
-func (l *fileList) String() string { return strings.Join(*l, ",") }
-
-func (l *fileList) Set(name string) error {
-	*l = append(*l, name)
 	return nil
 }
 
@@ -182,8 +185,8 @@ func add[T any, O interface {
 }
 
 // readCluster reads what Ingresses and their annotations refer to.
-func readCluster(to *ingress.Cluster) error {
-	cluster, err := config.GetConfig()
+func readCluster(ctx context.Context, to *ingress.Cluster) error {
+	cluster, err := clusterConfig()
 	if err != nil {
 		return err
 	}
@@ -202,7 +205,7 @@ func readCluster(to *ingress.Cluster) error {
 		configMaps corev1.ConfigMapList
 	)
 	for _, list := range []client.ObjectList{&ingresses, &services, &secrets, &configMaps} {
-		if err := c.List(context.Background(), list); err != nil {
+		if err := c.List(ctx, list); err != nil {
 			return fmt.Errorf("list %T: %w", list, err)
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,9 +20,9 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var out bytes.Buffer
-	if err := runCheck([]string{"-f", file}, &out); !errors.Is(err, errClosed) {
-		t.Errorf("got error %v", err)
+	var out, errs bytes.Buffer
+	if code := run(t.Context(), []string{"check", "-f", file}, &out, &errs); code != 1 || !strings.Contains(errs.String(), errClosed.Error()) {
+		t.Errorf("got exit code %d and %s", code, &errs)
 	}
 	for _, want := range []string{"default/closed\n  auth-type: only basic is supported, so these paths answer 503\n", "default/other\n  proxy-cookie-path: ", "1 of 3 Ingresses"} {
 		if !strings.Contains(out.String(), want) {
@@ -38,13 +37,13 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 		t.Fatal(err)
 	}
 	var again bytes.Buffer
-	if err := runCheck([]string{"-f", file}, &again); again.String() != out.String() {
-		t.Errorf("in UTF-16: got %v and\n%s", err, again.String())
+	if run(t.Context(), []string{"-kubeconfig", "unused", "check", "--f", file}, &again, &errs); again.String() != out.String() {
+		t.Errorf("in UTF-16: got %s and\n%s", &errs, &again)
 	}
 	if err := os.WriteFile(file, []byte("a: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := runCheck([]string{"-f", file}, &out); err == nil || !strings.Contains(err.Error(), file+": document 1: ") {
-		t.Errorf("got error %v", err)
+	if code := run(t.Context(), []string{"check", "-f", file}, &out, &errs); code != 1 || !strings.Contains(errs.String(), file+": document 1: ") {
+		t.Errorf("got exit code %d and %s", code, &errs)
 	}
 }

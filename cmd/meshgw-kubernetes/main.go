@@ -7,23 +7,25 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/controller"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
@@ -33,40 +35,69 @@ import (
 // controllerName is what a GatewayClass of ours says.
 const controllerName = "meshgw.github.io/gateway"
 
-func main() {
-	run := run
-	if len(os.Args) > 1 && os.Args[1] == "check" {
-		run = func() error { return runCheck(os.Args[2:], os.Stdout) }
-	}
-	if err := run(); err != nil {
-		fmt.Fprintln(os.Stderr, "meshgw-kubernetes:", err)
-		os.Exit(1)
-	}
+func main() { cli.Main(run) }
+
+// run runs the command in args until it ends or ctx ends, and returns the exit code.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	root := rootCommand()
+	err := cli.Execute(ctx, root, cli.NormalizeDashes(root, args), stdout, stderr)
+	return cli.Report(stderr, root.Name(), err)
 }
 
-func run() error {
-	admin := flag.String("admin", "http://meshgw-gossip:9901", "admin `URL` of the nodes in this cluster; the variable MESHGW_TOKEN has the token, which needs the role source")
-	namespace := flag.String("namespace", "meshgw", "`NAMESPACE` of the nodes, where Gateways get their Services")
-	nodes := flag.String("nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the pods of the nodes, as NAME=VALUE,...")
-	domain := flag.String("local-services", "", "give each Gateway a Service in its own namespace, too, by which pods reach it: the `DOMAIN` of the cluster, such as cluster.local (default: none)")
-	classes := flag.String("ingress-class", "", "serve the Ingresses of these classes, as ingress-nginx does: `NAME,...`, such as nginx (default: none)")
-	ingressConfig := flag.String("ingress-config", "", "ConfigMap of ingress-nginx, as `NAMESPACE/NAME`, whose settings hold for these Ingresses")
-	publish := flag.Bool("publish-status", false, "write the address of the load balancer into the status of these Ingresses; ingress-nginx must have ended, or both overwrite each other")
-	scaler := flag.String("scaler", ":8090", "`ADDRESS` at which the mesh starts and stops Deployments on demand; empty = nowhere")
-	flag.Parse() // it has --kubeconfig, too, for use outside the cluster
-	selector, err := labels.ConvertSelectorToLabelsMap(*nodes)
-	if err != nil {
-		return fmt.Errorf("--nodes: %w", err)
+// settings are the flags of the controller.
+type settings struct {
+	admin, namespace, nodes string
+	localDomain             string
+	classes, ingressConfig  string
+	publishStatus           bool
+	scaler                  string
+}
+
+func rootCommand() *cobra.Command {
+	var s settings
+	root := &cobra.Command{
+		Use:   "meshgw-kubernetes",
+		Short: "Serve the Gateway API and the Ingresses of a Kubernetes cluster",
+		Long: `meshgw-kubernetes is the Kubernetes controller of meshgw. It translates the cluster's Gateway
+API objects and Ingresses into routes, and writes them to the admin API of the nodes.
+Requests do not pass through it. You can run any number of replicas.
+
+` + cli.ExitCodesHelp,
+		Example: `  meshgw-kubernetes --namespace meshgw --admin http://meshgw-gossip:9901
+  meshgw-kubernetes check --kubeconfig ~/.kube/config`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return s.runController(cmd.Context()) },
 	}
-	if *domain != "" && len(validation.IsDNS1123Subdomain(*domain)) > 0 {
-		return fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", *domain)
+	flags := root.Flags()
+	flags.StringVar(&s.admin, "admin", "http://meshgw-gossip:9901", "admin `URL` of the nodes in this cluster; set MESHGW_TOKEN to a token with the role source")
+	flags.StringVar(&s.namespace, "namespace", "meshgw", "`NAMESPACE` of the nodes, in which Gateways get their Services")
+	flags.StringVar(&s.nodes, "nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the nodes' pods, as NAME=VALUE,...")
+	flags.StringVar(&s.localDomain, "local-services", "", "`DOMAIN` of the cluster, such as cluster.local; if set, each Gateway also gets a Service in its own namespace, for pods to use")
+	flags.StringVar(&s.classes, "ingress-class", "", "serve the Ingresses of these classes as ingress-nginx does: `NAME,...`, such as nginx")
+	flags.StringVar(&s.ingressConfig, "ingress-config", "", "`NAMESPACE/NAME` of the ingress-nginx ConfigMap whose settings apply to these Ingresses")
+	flags.BoolVar(&s.publishStatus, "publish-status", false, "write the load balancer's address into the status of these Ingresses; stop ingress-nginx first, or the two overwrite each other")
+	flags.StringVar(&s.scaler, "scaler", ":8090", "`ADDRESS` at which the mesh starts and stops Deployments on demand; an empty value turns this off")
+
+	kubeconfig := flag.Lookup(config.KubeconfigFlagName) // controller-runtime registers and reads this flag
+	kubeconfig.Usage = "kubeconfig `FILE`, for use outside the cluster (default: KUBECONFIG, the pod's service account, or ~/.kube/config)"
+	root.PersistentFlags().AddGoFlag(kubeconfig)
+	root.AddCommand(checkCommand())
+	return cli.Program(root)
+}
+
+func (s *settings) runController(ctx context.Context) error {
+	selector, err := labels.ConvertSelectorToLabelsMap(s.nodes)
+	if err != nil {
+		return cli.Usage(fmt.Errorf("--nodes: %w", err))
+	}
+	if s.localDomain != "" && len(validation.IsDNS1123Subdomain(s.localDomain)) > 0 {
+		return cli.Usage(fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", s.localDomain))
 	}
 	connections := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute} // many sets are written at once
-	client, err := api.New(*admin, os.Getenv("MESHGW_TOKEN"), &http.Client{Transport: connections})
+	client, err := api.New(s.admin, os.Getenv("MESHGW_TOKEN"), &http.Client{Transport: connections})
 	if err != nil {
-		return fmt.Errorf("--admin: %w", err)
+		return cli.Usage(fmt.Errorf("--admin: %w", err))
 	}
-	cluster, err := config.GetConfig()
+	cluster, err := clusterConfig()
 	if err != nil {
 		return err
 	}
@@ -75,18 +106,25 @@ func run() error {
 	slog.SetDefault(slog.New(handler))
 	log.SetLogger(logr.FromSlogHandler(handler))
 	klog.SetSlogLogger(slog.Default())
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
 	c := &controller.Controller{
-		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: *namespace, Nodes: selector, LocalDomain: *domain},
-		Ingresses: controller.Ingresses{Classes: split(*classes), Config: *ingressConfig, PublishStatus: *publish},
+		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain},
+		Ingresses: controller.Ingresses{Classes: split(s.classes), Config: s.ingressConfig, PublishStatus: s.publishStatus},
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return controller.Lead(ctx, cluster, *namespace, c.Run) })
-	if *scaler != "" {
-		group.Go(func() error { return scale.Serve(ctx, cluster, *scaler) })
+	group.Go(func() error { return controller.Lead(ctx, cluster, s.namespace, c.Run) })
+	if s.scaler != "" {
+		group.Go(func() error { return scale.Serve(ctx, cluster, s.scaler) })
 	}
 	return group.Wait()
+}
+
+// clusterConfig returns the address and the credentials of the Kubernetes API server.
+func clusterConfig() (*rest.Config, error) {
+	cluster, err := config.GetConfig()
+	if err != nil {
+		return nil, cli.Usage(fmt.Errorf("find the cluster (use --kubeconfig or KUBECONFIG outside a pod): %w", err))
+	}
+	return cluster, nil
 }
 
 // split returns the names in a list with commas.

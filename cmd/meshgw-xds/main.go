@@ -1,46 +1,45 @@
-// Command meshgw-xds tells gRPC clients where the endpoints of a mesh are, by xDS. It runs beside a node and asks its admin API. No
-// call passes it.
+// Command meshgw-xds serves the endpoints of a mesh to proxyless gRPC clients by xDS. It runs
+// beside a node and reads that node's admin API. Calls do not pass through it.
 package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/rs/zerolog"
+	"github.com/spf13/cobra"
+
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
-// version is set when the program is linked.
-var version = "dev"
+func main() { cli.Main(run) }
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	code := run(ctx, os.Args[1:], os.Stderr)
-	stop()
-	os.Exit(code)
+// run runs the program until ctx ends, and returns the exit code.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	root := rootCommand()
+	err := cli.Execute(ctx, root, cli.NormalizeDashes(root, args), stdout, stderr)
+	return cli.Report(stderr, root.Name(), err)
 }
 
-// run runs the program until ctx ends, and returns the exit code: 2 if an option is wrong.
-func run(ctx context.Context, args []string, stderr io.Writer) int {
-	s, err := parse(args, os.Stdout)
-	switch {
-	case errors.Is(err, errHelp):
-		return 0
-	case err == nil:
-		zerolog.TimestampFieldName, zerolog.MessageFieldName = "time", "msg" // as in the log of nodes
-		err = s.run(ctx, zerolog.New(stderr).With().Timestamp().Logger())
+func rootCommand() *cobra.Command {
+	var s settings
+	root := &cobra.Command{
+		Use:   "meshgw-xds",
+		Short: "Serve the endpoints of a mesh to proxyless gRPC clients",
+		Long: `meshgw-xds serves the healthy endpoints of a meshgw mesh to gRPC clients by xDS. It runs
+beside a node and reads that node's admin API. Clients then connect to the endpoints
+directly, so the authentication and rate limits of routes do not apply to them.
+
+` + cli.ExitCodesHelp,
+		Example: "  meshgw-xds --upstreams orders,cart",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := s.complete(); err != nil {
+				return cli.Usage(err)
+			}
+			zerolog.TimestampFieldName, zerolog.MessageFieldName = "time", "msg" // as in the log of nodes
+			return s.run(cmd.Context(), zerolog.New(cmd.ErrOrStderr()).With().Timestamp().Logger())
+		},
 	}
-	if err == nil {
-		return 0
-	}
-	_, _ = fmt.Fprintln(stderr, "meshgw-xds:", err)
-	if errors.Is(err, errUsage) {
-		return 2
-	}
-	return 1
+	s.addFlags(root.Flags())
+	return cli.Program(root)
 }

@@ -19,7 +19,7 @@ var bin string
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
-		os.Exit(run(context.Background(), os.Args[1:], os.Stderr))
+		os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr))
 	}
 	if os.Getenv(asGrpcurl) != "" {
 		if err := listServices(os.Args[2]); err != nil {

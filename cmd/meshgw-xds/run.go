@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/url"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-xds/internal/feed"
@@ -28,7 +28,7 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	if s.cert != "" {
 		certificates, config, err := serve.LoadTLS(s.cert, s.key, s.clientCA)
 		if err != nil {
-			return fmt.Errorf("%w: %w", errUsage, err)
+			return cli.Usage(err)
 		}
 		server.TLS = config
 		all.Go(func() error {

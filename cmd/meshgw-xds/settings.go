@@ -2,9 +2,7 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -12,63 +10,50 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-var (
-	errUsage = errors.New("wrong option")
-	errHelp  = errors.New("help was printed")
-)
-
 // settings are the options of the program.
 type settings struct {
-	node                *api.Client
-	upstreams           []string
+	nodeURL             string
+	upstreamList        string
 	listen, metrics     string
 	cert, key, clientCA string // PEM files
+
+	// These fields are set by complete.
+	node      *api.Client
+	upstreams []string
 }
 
-func parse(args []string, out io.Writer) (*settings, error) {
-	var s settings
-	flags := flag.NewFlagSet("meshgw-xds", flag.ContinueOnError)
-	flags.SetOutput(io.Discard) // a mistake would be lost before the whole help
-	node := flags.String("node", api.DefaultURL, "admin `URL` of the node beside it; the variable MESHGW_TOKEN has the token, if the node wants one")
-	upstreams := flags.String("upstreams", "", "`NAMES` of the upstreams whose endpoints clients may have, as orders,cart: clients pass by the auth and limits of routes")
+func (s *settings) addFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&s.nodeURL, "node", api.DefaultURL, "admin `URL` of the node; set MESHGW_TOKEN if the node requires a token")
+	flags.StringVar(&s.upstreamList, "upstreams", "", "`NAMES` of the upstreams to serve to clients, separated by commas (required)")
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "`ADDRESS` for clients; other machines need certificates")
 	flags.StringVar(&s.cert, "cert", "", "PEM `FILE` with the certificate for the name that clients use")
 	flags.StringVar(&s.key, "key", "", "PEM `FILE` with the key of --cert")
 	flags.StringVar(&s.clientCA, "client-ca", "", "PEM `FILE` with the CA of client certificates, which must not be that of the mesh")
 	flags.StringVar(&s.metrics, "metrics", "127.0.0.1:18001", "`ADDRESS` for /metrics, /healthz and /readyz")
-	printVersion := flags.Bool("version", false, "print the version")
-	if err := flags.Parse(args); err != nil {
-		if errors.Is(err, flag.ErrHelp) {
-			flags.SetOutput(out)
-			flags.Usage()
-			return nil, errHelp
-		}
-		return nil, fmt.Errorf("%w: %w; --help lists them", errUsage, err)
-	}
-	if *printVersion {
-		_, _ = fmt.Fprintln(out, "meshgw-xds", version)
-		return nil, errHelp
-	}
+}
+
+// complete checks the flags and derives the other fields from them.
+func (s *settings) complete() error {
 	var err error
-	if s.node, err = api.New(*node, os.Getenv("MESHGW_TOKEN"), nil); err != nil {
-		return nil, fmt.Errorf("%w: --node: %w", errUsage, err)
+	if s.node, err = api.New(s.nodeURL, os.Getenv("MESHGW_TOKEN"), nil); err != nil {
+		return fmt.Errorf("--node: %w", err)
 	}
-	s.upstreams = strings.FieldsFunc(*upstreams, func(r rune) bool { return r == ',' || r == ' ' })
-	if why := s.mistake(flags.Args()); why != "" {
-		return nil, fmt.Errorf("%w: %s", errUsage, why)
+	s.upstreams = strings.FieldsFunc(s.upstreamList, func(r rune) bool { return r == ',' || r == ' ' })
+	if why := s.mistake(); why != "" {
+		return errors.New(why)
 	}
-	return &s, nil
+	return nil
 }
 
 // mistake returns what is wrong with the options together.
-func (s *settings) mistake(rest []string) string {
+func (s *settings) mistake() string {
 	switch bad := slices.IndexFunc(s.upstreams, func(name string) bool { return !routetable.IsName(name) }); {
-	case len(rest) > 0:
-		return fmt.Sprintf("%q is not one: names of upstreams are separated by commas, without spaces", rest[0])
 	case len(s.upstreams) == 0:
 		return "--upstreams is missing: name the upstreams whose endpoints clients may have, as in --upstreams orders,cart"
 	case bad >= 0:

@@ -8,17 +8,19 @@ import (
 func TestMistakesInOptionsAreNamedInOneLine(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                               "--upstreams is missing",
-		"--upstream orders":              "-upstream; --help",
-		"--upstreams orders cart":        "separated by commas",
+		"--upstream orders":              `did you mean "--upstreams"`,
+		"--upstreams orders cart":        `unknown command "cart"`,
 		"--upstreams a/b":                "no name of an upstream",
+		"-upstreams a -listen=18000":     `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --listen 18000":   `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --metrics host:x": `--metrics: "host:x" is not HOST:PORT`,
 		"--upstreams a --cert a.pem":     "belong together",
 		"--upstreams a --listen :18000":  "set --cert, --key and --client-ca",
 	} {
-		var out strings.Builder
-		if _, err := parse(strings.Fields(args), &out); err == nil || !strings.Contains(err.Error(), want) || out.Len() > 0 {
-			t.Errorf("%s: got %v and %q; want %s", args, err, &out, want)
+		var out, errs strings.Builder
+		code := run(t.Context(), strings.Fields(args), &out, &errs)
+		if first, _, _ := strings.Cut(errs.String(), "\n"); code != 2 || !strings.Contains(first, want) || out.Len() > 0 {
+			t.Errorf("%s: got exit code %d, %q and %q; want %s", args, code, &errs, &out, want)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/printable"
+	"github.com/meshgw/meshgw/internal/version"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node"
 	"github.com/meshgw/meshgw/node/config"
@@ -120,7 +121,7 @@ func runLogged(ctx context.Context, cfg config.Config, settings *config.Sources,
 	var running sync.WaitGroup
 	running.Go(func() { log.Run(logging) })
 	running.Go(func() { machine.ReleaseGarbage(logging) })
-	err := runNode(ctx, node.New(cfg, thisBuild().Version, log).WithEnvironment(node.Environment{Lines: lines, Settings: settings}), cfg.Warnings(), log)
+	err := runNode(ctx, node.New(cfg, version.Number, log).WithEnvironment(node.Environment{Lines: lines, Settings: settings}), cfg.Warnings(), log)
 	stop()
 	running.Wait()
 	return err

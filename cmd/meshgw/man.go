@@ -20,7 +20,7 @@ func manCommand() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			header := &doc.GenManHeader{Section: "1", Source: "meshgw " + thisBuild().Version, Manual: "meshgw"}
+			header := &doc.GenManHeader{Section: "1", Source: "meshgw " + cmd.Root().Version, Manual: "meshgw"}
 			cmd.Root().DisableAutoGenTag = true // which has the day
 			return doc.GenManTree(cmd.Root(), header, args[0])
 		},
