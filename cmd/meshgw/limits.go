@@ -28,7 +28,7 @@ To find the key of a value that you know, give the whole value as KEY.
 
 The home of a key is the node that counts its requests and gives leases to the other
 nodes. If the mode of a key is not normal, the next line gives the reason.`,
-		Example: "  meshgw limits show\n  meshgw limits show orders-per-tenant\n  meshgw limits show tenant=acme\n  meshgw limits show \"x-api-key=$KEY\"",
+		Example: "  meshgw limits show\n  meshgw limits show orders-per-tenant\n  meshgw limits show tenant=acme\n  meshgw limits show \"$API_KEY\"",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")

@@ -51,8 +51,10 @@ type policy struct {
 	fresh, sharedFresh int64 // remaining seconds in private and in shared caches; zero without a lifetime
 }
 
-// cacheableByDefault are the statuses that caches may store without an explicit lifetime (RFC 9110, section 15.1).
-var cacheableByDefault = []int{200, 203, 204, 206, 300, 301, 308, 404, 405, 410, 414, 501}
+// isCacheableByDefault reports whether caches may store a response without an explicit lifetime (RFC 9110, section 15.1).
+func isCacheableByDefault(status int) bool {
+	return slices.Contains([]int{200, 203, 204, 206, 300, 301, 308, 404, 405, 410, 414, 501}, status)
+}
 
 func policyOf(r *Response, authorized bool, now time.Time) policy {
 	d := directivesOf(r.Header, "Cache-Control")
@@ -72,7 +74,7 @@ func policyOf(r *Response, authorized bool, now time.Time) policy {
 	}
 	p.private = p.private || r.Header.Get("Set-Cookie") != "" // shared caches usually don't store such a response
 	// The status 200 of the gathered response must not make a failure cacheable.
-	p.noStore = p.noStore || !p.hasLifetime && !slices.Contains(cacheableByDefault, r.Status)
+	p.noStore = p.noStore || !p.hasLifetime && !isCacheableByDefault(r.Status)
 	return p
 }
 
