@@ -20,6 +20,8 @@ type NodeUse struct {
 	Known         bool   `json:"known"`    // the route table of the node has the endpoint
 	Weight        int    `json:"weight"`   // the highest weight in all upstreams
 	Inflight      int    `json:"inflight"` // open requests and tunnels from this node
+
+	KeepsSessions bool `json:"keeps_sessions,omitempty"` // sticky clients use the endpoint even if its weight is 0
 }
 
 // Blockers lists the nodes that use the endpoint or may do so, each with the reason. version
@@ -34,6 +36,8 @@ func (u EndpointUse) Blockers(version uint64) (all []string) {
 			all = append(all, n.Node+" no longer has this endpoint in its route table: its open requests are unknown")
 		case n.Weight > 0:
 			all = append(all, fmt.Sprintf("%s still sends requests: the endpoint has weight %d there", n.Node, n.Weight))
+		case n.KeepsSessions:
+			all = append(all, n.Node+" still sends the requests of sticky sessions")
 		case n.Inflight > 0:
 			all = append(all, fmt.Sprintf("%s has %d requests in flight", n.Node, n.Inflight))
 		}

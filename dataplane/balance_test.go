@@ -595,17 +595,16 @@ func TestWhereAllOfARegionIsSilentAnotherAnswers(t *testing.T) {
 			spec := toUpstream(one.addr, two.addr, startRecorder(t, okay).addr)
 			spec.Upstreams[0].Failover = &routetable.Failover{Via: "direct"}
 			spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(time.Minute)), Request: new(routetable.Duration(2 * time.Minute))}
+			spec.Upstreams[0].HealthCheck = quickCheck()
 			for i, region := range []string{"eu", "eu", "us"} {
 				spec.Upstreams[0].Endpoints[i].Region = region
 			}
 			g := startGateway(t, dataplane.Config{Region: "eu"}, spec)
+			g.awaitHealthy(t)
 			client := clientOf(t, protocol)
 			ask := func() int {
 				a, _ := client.ask(http.MethodGet, "http://"+g.addr+"/", nil)
 				return a.StatusCode
-			}
-			for begun := time.Now(); time.Since(begun) < 1500*time.Millisecond; { // steady traffic, which no single slow request would stop
-				ask()
 			}
 			frozen.Store(true)
 			if status := ask(); status != 200 {

@@ -106,9 +106,8 @@ func decided(t *testing.T, protocol string) []string {
 		}
 	}
 	for _, head := range up.seen() {
-		if line, _, _ := strings.Cut(head, "\r\n"); !strings.HasPrefix(line, "OPTIONS *") { // a probe
-			all = append(all, "upstream saw "+line)
-		}
+		line, _, _ := strings.Cut(head, "\r\n")
+		all = append(all, "upstream saw "+line)
 	}
 	return all
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/failover"
 )
 
 // Code is the reason for an error response of the gateway itself.
@@ -107,3 +108,18 @@ func (s *Server) Divisions() []RegionSplit { return s.RegionSplits() }
 //
 //go:fix inline
 func OffLimits(ip netip.Addr) bool { return IsForbiddenAddr(ip) }
+
+// EndpointsInDoubt returns nil.
+//
+// Deprecated: the gateway no longer guesses whether an endpoint is frozen.
+func (*Server) EndpointsInDoubt() []string { return nil }
+
+// Workloads returns nil.
+//
+// Deprecated: the gateway no longer guesses whether an endpoint is frozen.
+func (*Server) Workloads([]string) []failover.EndpointWorkload { return nil }
+
+// TellWorkloads does nothing.
+//
+// Deprecated: the gateway no longer guesses whether an endpoint is frozen.
+func (*Server) TellWorkloads(string, []failover.EndpointWorkload) {}

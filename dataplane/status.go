@@ -44,6 +44,8 @@ type UpstreamStatus struct {
 	Inflight  int
 	Pending   int // waiting requests of the whole upstream
 	Latency   time.Duration
+
+	KeepsSessions bool // sticky clients use the endpoint even if its weight is 0
 }
 
 // Upstreams returns the state of every endpoint in the route table. A host name with
@@ -75,7 +77,7 @@ func endpointStatuses(u *live.Upstream, now time.Time) []UpstreamStatus {
 			State: state.Status.String(), Since: state.Since, Reason: state.Reason,
 			Inflight: e.State.Inflight(), Pending: int(u.Shared.Pending.Load()), Latency: e.State.Latency(now),
 		}
-		status.Unreached = neverReached(u, e)
+		status.Unreached, status.KeepsSessions = neverReached(u, e), e.Address.KeepSessions && u.Sticky != nil
 		if e.Unusable != "" {
 			status.State, status.Reason = "unhealthy", e.Unusable
 		}
@@ -221,7 +223,7 @@ type UnansweredStatus struct {
 	Region   string
 	Clients  int // requests that were abandoned
 	Since    time.Time
-	InUse    bool // it still gets requests, because nothing else can serve them
+	InUse    bool // it still gets requests
 }
 
 // TenantLimit returns the name of a tenant's limit, as in LimitStatus and in responses.

@@ -53,38 +53,47 @@ func leaveAll(t *testing.T, g *gateway, path string) {
 	until(t, "all have left", func() bool { return g.Load().Inflight == 0 })
 }
 
-func TestAServiceThatHangsFailsOverAndReturns(t *testing.T) {
+func TestAServiceThatPassesItsCheckWhileClientsGiveUpIsOnlyReported(t *testing.T) {
 	t.Parallel()
 	eu, hangs := hangingUpstream(t)
-	us := startRecorder(t, nil)
-	g := startGateway(t, dataplane.Config{}, twoRegions(eu.addr, us.addr))
+	g := startGateway(t, dataplane.Config{}, twoRegions(eu.addr, startRecorder(t, nil).addr))
+	g.awaitHealthy(t)
 	c := g.dial(t)
 	for range 10 {
 		c.send(get).answer("GET")
 	}
-	if n := len(us.seen()); n > 3 { // its health checks
-		t.Fatalf("%d requests went to the other region while this one was well", n)
-	}
 	hangs.Store(true)
 	leaveAll(t, g, "/")
-	until(t, "the endpoint is out", func() bool { return g.Upstreams()[0].State == "open" })
-	if said := g.Upstreams()[0].Reason; !strings.Contains(said, "abandoned") {
-		t.Errorf("the reason is %q", said)
+	if state, said := g.Upstreams()[0].State, g.Unanswered(); state != "closed" || len(said) != 1 || said[0].Clients != 8 {
+		t.Errorf("the endpoint is %s, and reported as %+v", state, said)
 	}
-	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if resp, _, err := c.send(get).answer("GET"); err != nil || resp.StatusCode != 200 {
-			t.Fatalf("%v, status %d", err, resp.StatusCode)
-		}
+}
+
+func TestAServiceThatTimesOutFailsOverAndIsTestedByARequest(t *testing.T) {
+	t.Parallel()
+	eu, hangs := hangingUpstream(t)
+	spec := twoRegions(eu.addr, startRecorder(t, nil).addr)
+	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(300 * time.Millisecond))}
+	spec.Upstreams[0].Retries = &routetable.Retries{On: []string{"stalled"}}
+	g := startGateway(t, dataplane.Config{}, spec)
+	g.awaitHealthy(t)
+	c := g.dial(t)
+	askUntil := func(state string) {
+		until(t, "the endpoint is "+state, func() bool {
+			if resp, _, err := c.send(get).answer("GET"); err != nil || resp.StatusCode != 200 {
+				t.Fatalf("%v, status %d", err, resp.StatusCode)
+			}
+			return g.Upstreams()[0].State == state
+		})
 	}
+	hangs.Store(true)
+	askUntil("open")
 	hangs.Store(false)
-	until(t, "a request finds it well", func() bool {
-		resp, _, err := c.send(get).answer("GET")
-		if err != nil || resp.StatusCode != 200 {
-			t.Fatalf("%v, status %d", err, resp.StatusCode)
-		}
-		time.Sleep(20 * time.Millisecond)
-		return g.Upstreams()[0].State == "closed"
-	})
+	before := eu.count("GET / ")
+	askUntil("closed")
+	if eu.count("GET / ") == before {
+		t.Error("the breaker has closed without a request")
+	}
 }
 
 func TestImpatientClientsLeaveAGoodEndpointInUse(t *testing.T) {
@@ -92,6 +101,7 @@ func TestImpatientClientsLeaveAGoodEndpointInUse(t *testing.T) {
 	eu, _ := hangingUpstream(t)
 	us := startRecorder(t, nil)
 	g := startGateway(t, dataplane.Config{}, twoRegions(eu.addr, us.addr))
+	g.awaitHealthy(t)
 	c := g.dial(t)
 	for range 10 {
 		c.send(get).answer("GET")

@@ -74,47 +74,6 @@ func TestLastEndpointIsTriedInTheBackground(t *testing.T) {
 	}
 }
 
-func TestFrozenEndpointGetsNothingNew(t *testing.T) {
-	var frozen atomic.Bool
-	release := make(chan struct{})
-	ice := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
-		if frozen.Load() {
-			<-release
-			return false
-		}
-		return okay(head, c, r)
-	})
-	defer close(release)
-	g := startGateway(t, dataplane.Config{}, toUpstream(ice.addr, startRecorder(t, nil).addr))
-	stop := make(chan struct{})
-	defer close(stop)
-	for range 8 {
-		c := g.dial(t)
-		go func() {
-			for {
-				select {
-				case <-stop:
-					return
-				default:
-				}
-				if _, err := c.Write([]byte(get)); err != nil {
-					return
-				}
-				if _, err := readHead(c.r); err != nil {
-					return
-				}
-				c.r.Discard(2)
-			}
-		}()
-	}
-	time.Sleep(1500 * time.Millisecond) // steady traffic, which no single slow request would stop
-	frozen.Store(true)
-	waitFor(t, func() bool { return g.Upstreams()[0].State == "stalled" })
-	if resp, _, _ := g.dial(t).send(get).answer("GET"); resp.StatusCode != 200 {
-		t.Errorf("status %d", resp.StatusCode)
-	}
-}
-
 func TestALongPollIsNotRepeatedWhileOtherRequestsAreAnswered(t *testing.T) {
 	t.Parallel()
 	var polls atomic.Int32

@@ -711,6 +711,17 @@ func TestADeadUpstreamIsOneFinding(t *testing.T) {
 	}
 }
 
+func TestAHealthCheckIsSuggestedOnce(t *testing.T) {
+	r := well()
+	for i := range r.Answers {
+		r.Answers[i].Upstreams[0].Unchecked = true
+	}
+	d := doctor.Diagnose(r)
+	if notes := d.Checks[1].Notes; !d.OK || len(notes) != 1 || !strings.HasPrefix(notes[0].What, "orders has several endpoints and no health check") {
+		t.Errorf("%+v", d.Checks[1])
+	}
+}
+
 func TestNotesAreNoFindings(t *testing.T) {
 	r := well()
 	r.Answers[0].Upstreams[0].Alone, r.Answers[1].Build, r.Answers[2].OpenRPC = "it has one endpoint", "v2", true

@@ -61,6 +61,8 @@ type Upstream struct {
 	Bad     []api.Endpoint `json:"bad"`   // out of service
 	Refused float64        `json:"refused"`
 	Alone   string         `json:"alone,omitempty"` // reason why it cannot fail over
+
+	Unchecked bool `json:"unchecked,omitempty"` // it has several endpoints and no health check
 }
 
 // Member is another node, as the reporting node sees it.

@@ -55,7 +55,7 @@ type NoAnswer struct {
 	URL      string    `json:"url"`
 	Clients  int       `json:"clients"` // requests whose clients disconnected
 	Since    time.Time `json:"since"`
-	InUse    bool      `json:"in_use"` // it still gets requests, because there is no other endpoint
+	InUse    bool      `json:"in_use"` // it still gets requests
 }
 
 // ClosedRegion is another region with endpoints that cannot be reached.
@@ -286,7 +286,7 @@ func (r Survey) hangingEndpoints() []api.Finding {
 		what = fmt.Sprintf("%s%s: %s accepts requests, but does not respond: %s disconnected after waiting much longer than usual",
 			key.upstream, inRegion(key.region), key.url, plural(clients[key], "client"))
 		if key.inUse {
-			what += "; it still gets requests, because no other endpoint can serve them"
+			what += "; it still gets requests, because no health check or timeout has taken it out of service"
 		}
 		return what, showUpstream(key.upstream)
 	})

@@ -19,7 +19,8 @@ func (r Survey) upstreams() api.Check {
 	u := r.collectUpstreams()
 	return api.Check{
 		Name: api.CheckUpstreams, Summary: u.summary(),
-		Findings: slices.Concat(u.overloaded(), r.hangingEndpoints(), u.down(), u.outOfService(), r.closedRegions()), Notes: u.withoutFailover(),
+		Findings: slices.Concat(u.overloaded(), r.hangingEndpoints(), u.down(), u.outOfService(), r.closedRegions()),
+		Notes:    append(u.withoutFailover(), r.withoutChecks()...),
 	}
 }
 
@@ -187,6 +188,31 @@ func (all *upstreamReports) withoutFailover() []api.Finding {
 	return all.alone.findings(func(key [2]string, _ []string) (what, next string) {
 		return fmt.Sprintf("%s cannot fail over: %s", key[0], key[1]), showUpstream(key[0])
 	})
+}
+
+// withoutChecks suggests a health check for upstreams with several endpoints, in one note for all of them.
+func (r Survey) withoutChecks() []api.Finding {
+	names := map[string]bool{}
+	var nodes []string
+	for _, a := range r.Answers {
+		for _, u := range a.Upstreams {
+			if u.Unchecked {
+				names[u.Name], nodes = true, append(nodes, a.Node)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	sorted, verb := slices.Sorted(maps.Keys(names)), "has"
+	if len(sorted) > 1 {
+		verb = "have"
+	}
+	return []api.Finding{{
+		What: fmt.Sprintf("%s %s several endpoints and no health check, so requests wait at a hung endpoint until they time out: add health_check to the upstream",
+			joinSome(sorted), verb),
+		Nodes: slices.Compact(nodes), Next: showUpstream(sorted[0]),
+	}}
 }
 
 func byUpstream(a, b place) int {

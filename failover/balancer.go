@@ -18,11 +18,11 @@ type Policy uint8
 
 // The policies. All respect weights. All but ConsistentHash apply slow start.
 const (
-	LeastRequest   Policy = iota // of two random endpoints the one with fewer requests in flight per weight (power of two choices, Mitzenmacher 2001)
+	LeastRequest   Policy = iota // the endpoint with the fewest requests in flight per weight; beyond 16 endpoints, the better of two random ones (Mitzenmacher 2001)
 	RoundRobin                   // one after the other, interleaved by weight
 	Random                       // any
 	EWMA                         // of two random endpoints the one with the lower latency times requests in flight (Finagle's PeakEwma)
-	ConsistentHash               // the same endpoint for the same key, with bounded load (Mirrokni, Thorup, Zadimoghaddam 2016)
+	ConsistentHash               // the same endpoint for the same key; see also NewBoundedBalancer
 )
 
 // ParsePolicy returns the policy that a route file calls name. An empty name is
@@ -65,7 +65,8 @@ type Balancer struct {
 	_             [64]byte
 	scheduleIndex atomic.Uint64
 	_             [64]byte
-	ring          ring // for ConsistentHash
+	ring          ring    // for ConsistentHash
+	loadBound     float64 // see NewBoundedBalancer; zero means no bound
 	load          loadEstimate
 }
 
@@ -78,6 +79,10 @@ type candidate struct {
 
 // maxDraws is the number of random draws before all candidates are scanned.
 const maxDraws = 6
+
+// maxCompared is the largest number of candidates that LeastRequest compares completely. Among a few endpoints, a
+// comparison of two would too often choose an endpoint that hangs, only because the other one is briefly busy.
+const maxCompared = 16
 
 // NewBalancer returns a Balancer over candidates. Slow start is skipped if all of them
 // are new.
@@ -107,6 +112,17 @@ func NewBalancer(policy Policy, candidates []Candidate) *Balancer {
 	return b
 }
 
+// NewBoundedBalancer returns a Balancer with the policy ConsistentHash and bounded loads (Mirrokni, Thorup,
+// Zadimoghaddam 2016). A key moves on to the next endpoint while its own has bound times its fair share of the requests
+// in flight. bound is at least 1.
+func NewBoundedBalancer(candidates []Candidate, bound float64) *Balancer {
+	b := NewBalancer(ConsistentHash, candidates)
+	for level := b; level != nil; level = level.nextPriority {
+		level.loadBound = bound
+	}
+	return b
+}
+
 // byPriority splits off the candidates of the first priority level that has any weight.
 func byPriority(candidates []Candidate) (first, behind []Candidate) {
 	lowest := math.MaxInt
@@ -131,99 +147,180 @@ func byPriority(candidates []Candidate) (first, behind []Candidate) {
 // not allocate.
 //
 // An endpoint with a half-open breaker is picked for one request at a time, as a probe.
-// If no endpoint is usable, those that still serve requests are used all the same (Envoy's
-// panic mode): failed health checks and errors of single requests must not take the last way.
+// If no endpoint is usable, Pick continues with PickLastResort.
 func (b *Balancer) Pick(now time.Time, key uint64, tried []*Endpoint) (*Endpoint, error) {
-	if e := b.pickByPolicy(now, key, tried); e != nil {
+	if e := b.pick(&choice{now: now, key: key, tried: tried}); e != nil {
 		return e, nil
 	}
-	// Scan with other random numbers than before. If another request claims the same
-	// probe first, scan again.
-	for range 3 {
-		i := b.scan(now, ^key, tried)
-		if i < 0 {
-			break
-		}
-		if e := b.candidates[i].endpoint; e.claim(now) {
+	if b.AnyUsable(nil) { // it was tried already, which is no reason to use those that are out of service
+		return nil, ErrNoEndpoint
+	}
+	return b.PickLastResort(now, key, tried)
+}
+
+// PickLastResort applies the policy to endpoints that are out of service but accept connections (Envoy's panic mode).
+// Failed health checks and the errors of single requests must not take the whole upstream away. Endpoints that fail
+// their health check come last.
+func (b *Balancer) PickLastResort(now time.Time, key uint64, tried []*Endpoint) (*Endpoint, error) {
+	const mild = gateEjected | gateNew | gateSlow
+	for _, ignored := range [...]uint32{mild, mild | gateChecks} {
+		if e := b.pick(&choice{now: now, key: key, tried: tried, ignored: ignored}); e != nil {
 			return e, nil
 		}
-	}
-	if b.nextPriority != nil {
-		if e, err := b.nextPriority.Pick(now, key, tried); err == nil {
-			return e, nil
-		}
-	}
-	if e := b.pickInPanic(key, tried); e != nil {
-		return e, nil
 	}
 	return nil, ErrNoEndpoint
 }
 
+// choice is the state of one Pick.
+type choice struct {
+	now     time.Time
+	key     uint64
+	tried   []*Endpoint
+	ignored uint32 // gate bits that don't count in a last resort; zero in a normal pick
+}
+
+// random returns the next random number.
+func (ch *choice) random() uint64 {
+	ch.key = scramble(ch.key)
+	return ch.key
+}
+
+// share returns the part of its weight that e has in this choice, which is zero if e cannot take the request. probe
+// says that the request would be the probe of a half-open breaker, which has to be claimed.
+func (ch *choice) share(e *Endpoint) (share float64, probe bool) {
+	if slices.Contains(ch.tried, e) {
+		return 0, false
+	}
+	gate := e.gate.Load()
+	if ch.ignored != 0 {
+		if gate&gateReached != 0 {
+			gate &^= gateBreaker
+		}
+		if gate&^ch.ignored&gateUnusable != 0 {
+			return 0, false
+		}
+		return 1, false
+	}
+	switch ok, probe := e.ready(ch.now, gate); {
+	case !ok:
+		return 0, false
+	case probe:
+		return 1, true
+	}
+	return e.slowStartShare(ch.now, gate), false
+}
+
+// admits is like share, but decides by chance whether an endpoint in slow start takes part.
+func (ch *choice) admits(e *Endpoint) (ok, probe bool) {
+	share, probe := ch.share(e)
+	return share == 1 || share > 0 && fraction(ch.random()) < share, probe
+}
+
+// pick returns an endpoint of the first priority level that can take the request, or nil.
+func (b *Balancer) pick(ch *choice) *Endpoint {
+	if e := b.pickByPolicy(ch); e != nil {
+		return e
+	}
+	for range 3 { // if another request claims the same probe first, scan again
+		c, probe := b.scan(ch)
+		switch {
+		case c == nil:
+		case probe && !c.endpoint.claim(ch.now):
+			continue
+		case !probe && b.comparesAll():
+			return b.leastLoaded(ch, c).endpoint
+		default:
+			return c.endpoint
+		}
+		break
+	}
+	if b.nextPriority != nil {
+		return b.nextPriority.pick(ch)
+	}
+	return nil
+}
+
 // pickByPolicy returns nil if it finds no usable candidate within a few attempts.
-func (b *Balancer) pickByPolicy(now time.Time, key uint64, tried []*Endpoint) *Endpoint {
+func (b *Balancer) pickByPolicy(ch *choice) *Endpoint {
 	switch {
 	case len(b.candidates) == 0:
 		return nil
 	case len(b.candidates) == 1:
-		if only := b.candidates[0].endpoint; only.Usable() && !slices.Contains(tried, only) {
+		if only := b.candidates[0].endpoint; only.Usable() && !slices.Contains(ch.tried, only) {
 			return only
 		}
 		return nil
 	case b.policy == RoundRobin:
-		return b.pickRoundRobin(now, key, tried)
+		return b.pickRoundRobin(ch)
 	case b.policy == ConsistentHash:
-		return b.pickByHash(now, key, tried)
+		return b.pickByHash(ch)
 	default:
-		return b.pickRandom(now, key, tried)
+		return b.pickRandom(ch)
 	}
 }
 
-// pickRandom draws a usable candidate, or for policies that compare, two, and returns
-// the better one.
-func (b *Balancer) pickRandom(now time.Time, key uint64, tried []*Endpoint) *Endpoint {
+// pickRandom draws a usable candidate. Policies that compare then look for a better one.
+func (b *Balancer) pickRandom(ch *choice) *Endpoint {
 	var first *candidate
 	for range maxDraws {
-		key = scramble(key)
-		c := b.draw(key)
-		if c == first || slices.Contains(tried, c.endpoint) {
-			continue
-		}
-		gate := c.endpoint.gate.Load()
-		if ok, probe := c.endpoint.ready(now, gate); !ok || gate&gateSlow != 0 && fraction(scramble(key)) >= c.endpoint.slowStartShare(now, gate) {
-			continue
-		} else if probe {
-			if c.endpoint.claim(now) {
+		c := b.draw(ch.random())
+		switch ok, probe := ch.admits(c.endpoint); {
+		case !ok || c == first:
+		case probe:
+			if c.endpoint.claim(ch.now) {
 				return c.endpoint
 			}
-			continue
-		}
-		if b.policy == Random {
-			if !c.endpoint.isSilent(now) {
-				return c.endpoint
-			}
-			continue
-		}
-		if first == nil {
-			first = c
-			continue
-		}
-		if b.isBetter(now, c, first) {
+		case b.policy == Random:
 			return c.endpoint
+		case b.comparesAll():
+			return b.leastLoaded(ch, c).endpoint
+		case first == nil:
+			first = c
+		case mayReplace(c, first) && b.cost(ch.now, c) < b.cost(ch.now, first):
+			return c.endpoint
+		default:
+			return first.endpoint
 		}
-		return first.endpoint
 	}
-	if first == nil || first.endpoint.isSilent(now) {
+	if first == nil {
 		return nil
 	}
 	return first.endpoint
 }
 
-// isBetter reports whether c should be preferred to o: because only o is silent, or by its cost.
-func (b *Balancer) isBetter(now time.Time, c, o *candidate) bool {
-	if silent := c.endpoint.isSilent(now); silent != o.endpoint.isSilent(now) {
-		return !silent
+func (b *Balancer) comparesAll() bool {
+	return b.policy == LeastRequest && len(b.candidates) <= maxCompared
+}
+
+// leastLoaded returns the drawn candidate, unless others have a lower cost. It chooses by weight among the cheapest.
+func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
+	best, least, tied := drawn, b.cost(ch.now, drawn), 0.0
+	if least == 0 {
+		return drawn
 	}
-	return b.cost(now, c) < b.cost(now, o)
+	for i := range b.candidates {
+		c := &b.candidates[i]
+		cost := b.cost(ch.now, c)
+		if cost > least || cost == least && best == drawn || !mayReplace(c, drawn) {
+			continue
+		}
+		if ok, probe := ch.admits(c.endpoint); !ok || probe {
+			continue
+		}
+		if cost < least {
+			least, tied = cost, 0
+		}
+		if tied += c.weight; fraction(ch.random())*tied < c.weight {
+			best = c
+		}
+	}
+	return best
+}
+
+// mayReplace reports whether c may get a request for which another candidate was drawn. An endpoint that fails fast
+// always looks idle, so after a failure it gets no more than the share of its weight.
+func mayReplace(c, drawn *candidate) bool {
+	return !c.endpoint.failedLast.Load() || drawn.endpoint.failedLast.Load()
 }
 
 // cost is compared by LeastRequest and EWMA; lower is better. Requests that still wait
@@ -240,19 +337,16 @@ func (b *Balancer) cost(now time.Time, c *candidate) float64 {
 	return latency * (inflight + 1) / c.weight
 }
 
-// pickRoundRobin returns the next usable candidate of the schedule that is not silent.
-func (b *Balancer) pickRoundRobin(now time.Time, key uint64, tried []*Endpoint) *Endpoint {
+// pickRoundRobin returns the next usable candidate of the schedule.
+func (b *Balancer) pickRoundRobin(ch *choice) *Endpoint {
+	if !slices.ContainsFunc(b.candidates, func(c candidate) bool { share, _ := ch.share(c.endpoint); return share > 0 }) {
+		return nil // without using up turns, since a last resort may follow
+	}
 	for range 2 * maxDraws {
-		c := &b.candidates[b.schedule[b.scheduleIndex.Add(1)%uint64(len(b.schedule))]]
-		gate := c.endpoint.gate.Load()
-		ok, probe := c.endpoint.ready(now, gate)
-		if !ok || c.endpoint.isSilent(now) || slices.Contains(tried, c.endpoint) || probe && !c.endpoint.claim(now) {
-			continue
+		e := b.candidates[b.schedule[b.scheduleIndex.Add(1)%uint64(len(b.schedule))]].endpoint
+		if ok, probe := ch.admits(e); ok && (!probe || e.claim(ch.now)) {
+			return e
 		}
-		if key = scramble(key); gate&gateSlow != 0 && !probe && fraction(key) >= c.endpoint.slowStartShare(now, gate) {
-			continue
-		}
-		return c.endpoint
 	}
 	return nil
 }
@@ -266,51 +360,18 @@ func (b *Balancer) draw(word uint64) *candidate {
 	return c
 }
 
-// scan returns the index of a random usable candidate after looking at all of them, or
-// -1. Silent ones are left to the last.
-func (b *Balancer) scan(now time.Time, key uint64, tried []*Endpoint) int {
-	found, sum, silent := -1, 0.0, true
-	for i := range b.candidates {
-		c := &b.candidates[i]
-		gate := c.endpoint.gate.Load()
-		if ok, _ := c.endpoint.ready(now, gate); !ok || slices.Contains(tried, c.endpoint) {
-			continue
-		}
-		if isSilent := c.endpoint.isSilent(now); isSilent != silent {
-			if isSilent {
-				continue
-			}
-			sum, silent = 0, false
-		}
-		weight := c.weight * c.endpoint.slowStartShare(now, gate)
-		sum += weight
-		if key = scramble(key); fraction(key)*sum < weight {
-			found = i
-		}
-	}
-	return found
-}
-
-// pickInPanic returns an endpoint that serves requests, whatever its health checks say. It returns
-// nil if any endpoint is usable: that one was tried already, so there is no need to use
-// the others.
-func (b *Balancer) pickInPanic(key uint64, tried []*Endpoint) *Endpoint {
-	var found *Endpoint
+// scan looks at all candidates and returns a random one that can take the request, or nil.
+func (b *Balancer) scan(ch *choice) (found *candidate, isProbe bool) {
 	sum := 0.0
 	for i := range b.candidates {
 		c := &b.candidates[i]
-		switch gate := c.endpoint.gate.Load(); {
-		case gate&gateUnusable == 0:
-			return nil
-		case !serves(gate&^gateChecks) || slices.Contains(tried, c.endpoint):
-			continue
-		}
-		sum += c.weight
-		if key = scramble(key); fraction(key)*sum < c.weight {
-			found = c.endpoint
+		share, probe := ch.share(c.endpoint)
+		weight := c.weight * share
+		if sum += weight; fraction(ch.random())*sum < weight {
+			found, isProbe = c, probe
 		}
 	}
-	return found
+	return found, isProbe
 }
 
 // buildAliasTable prepares draw (Walker's alias method, built as in Vose 1991): each of

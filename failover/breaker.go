@@ -7,7 +7,7 @@ const (
 	defaultFailures = 5
 	defaultOpenFor  = 30 * time.Second
 	maxOpenFor      = 5 * time.Minute
-	probeTimeout    = 30 * time.Second // a probe without an outcome by then is taken for lost; the default timeout of an attempt is 15 s
+	probeTimeout    = 30 * time.Second // a probe without an outcome by then is taken for lost
 	breakerJitter   = 0.2              // ±10 % of the time that a breaker stays open, so that nodes do not probe at the same moment
 )
 
@@ -119,7 +119,7 @@ func (b Breaker) Report(now, began time.Time, kind Kind, c BreakerConfig, jitter
 func (b Breaker) reportClosed(now, began time.Time, kind Kind, c BreakerConfig, jitter float64) Breaker {
 	switch {
 	case kind == Canceled || kind == Abandoned || c.Off || began.Before(b.ClosedAt):
-		return b // abandoned requests are judged by OpenUnresponsive
+		return b
 	case !kind.Failed():
 		b.Failures = 0
 		return b

@@ -67,37 +67,17 @@ func (e *Endpoint) Heed(now time.Time, d Decision) { e.ApplyDecision(now, d) }
 //go:fix inline
 func (e *Endpoint) Forgo(now, picked time.Time) { e.CancelPick(now, picked) }
 
-// Stalled reports whether the endpoint is frozen, so that attempts that wait for a response should be given up.
+// Stalled reports whether a remote gateway does not answer probes.
 //
-// Deprecated: use Wait.IsStuck.
+// Deprecated: use HangsSince.
 func (e *Endpoint) Stalled(time.Time) bool { return e.gate.Load()&gateStalled != 0 }
 
-// Patience is the old name of StallTimeout.
+// Answers reports whether the endpoint is usable, or out of service only because of its error responses.
 //
-// Deprecated: use StallTimeout.
-//
-//go:fix inline
-func (e *Endpoint) Patience(now time.Time) time.Duration { return e.StallTimeout(now) }
-
-// DetectStalls is DetectFrozen without other regions.
-//
-// Deprecated: use DetectFrozen.
-//
-//go:fix inline
-func (b *Balancer) DetectStalls(now time.Time) []*Endpoint { return b.DetectFrozen(now, false) }
-
-// Suspect is the old name of DetectStalls.
-//
-// Deprecated: use DetectFrozen.
-//
-//go:fix inline
-func (b *Balancer) Suspect(now time.Time) []*Endpoint { return b.DetectFrozen(now, false) }
-
-// Silent reports whether requests wait at an endpoint that a probe should be sent to.
-//
-// Deprecated: ProbeDue tells for each endpoint.
-func (b *Balancer) Silent(now time.Time) bool {
-	return slices.ContainsFunc(b.candidates, func(c candidate) bool { return c.endpoint.isQuestionable(now) })
+// Deprecated: use AcceptsConnections and FailsChecks.
+func (e *Endpoint) Answers() bool {
+	gate := e.gate.Load()
+	return gate&gateUnusable == 0 || gate&(gateUnusable|gateAnswers) == gateBreaker|gateAnswers
 }
 
 // Exceeded reports whether a response is late for its route after waited: after twice the estimate.

@@ -14,7 +14,8 @@ import (
 type Settings struct {
 	Breaker   BreakerConfig
 	SlowStart time.Duration // time until a new or recovered endpoint gets its full share; default 30 s, negative = no slow start
-	Gateway   bool          // a gateway of another region: slow requests cannot use up its workers, and its 503 is its own
+	Gateway   bool          // it is a gateway of another region, which answers probes itself and whose 503 is its own
+	Checked   bool          // the upstream has a health check
 }
 
 // Endpoint is what balancing knows of one address of an upstream: its breaker, load and latency. The
@@ -42,10 +43,15 @@ type Endpoint struct {
 	breaker  Breaker
 	causes   [causes]cause
 	ejection ejection
+	pauses   pauses
+	recent   errorCounts // see errorOutliers
 
-	nextProbeAt       atomic.Int64 // next time that a request may be the probe, if gateBreaker is set
-	slowStartAt       atomic.Int64 // start of slow start, if gateSlow is set
-	backgroundProbeAt atomic.Int64 // next time that a background probe is due
+	nextProbeAt       atomic.Int64  // next time that a request may be the probe, if gateBreaker is set
+	slowStartAt       atomic.Int64  // start of slow start, if gateSlow is set
+	backgroundProbeAt atomic.Int64  // next time that a background probe is due
+	probeSentAt       atomic.Int64  // start of the latest background probe
+	probedAt          atomic.Int64  // when a background probe last succeeded
+	probeReason       atomic.Uint32 // ProbeReason of the latest background probe
 }
 
 // The bits of Endpoint.gate are the reasons to look closer before a request is sent.
@@ -55,15 +61,19 @@ const (
 	gatePeers                          // other nodes of the region report open breakers
 	gateChecks                         // health checks fail
 	gateEjected                        // ejected as an outlier
-	gateStalled                        // frozen: see DetectFrozen
+	gateStalled                        // a remote gateway does not answer probes
 	gateUnreachable                    // no connection can be opened
+	gateNew                            // it has not passed its first health check
 	gateSlow                           // in slow start: it gets a part of its share
 	gateFailing                        // the breaker has counted failures, but is closed
-	gateReached                        // the breaker opened although the endpoint takes requests
-	gateAnswers                        // and it did because of error responses, which may be those of a single page
+	gateReached                        // the breaker opened although the endpoint accepts connections
+	gateAnswers                        // the breaker opened because of error responses, which may be those of a single page
+	gateTimedOut                       // the breaker opened because of timeouts
+	gatePaused                         // the breaker opened only briefly, because the endpoint is busy
 
-	gateBlocked  = gatePeers | gateChecks | gateEjected | gateUnreachable
-	gateUnusable = gateBlocked | gateBreaker | gateStalled
+	gateBlocked        = gatePeers | gateChecks | gateEjected | gateUnreachable | gateNew
+	gateUnusable       = gateBlocked | gateBreaker | gateStalled
+	gateBreakerDetails = gateReached | gateAnswers | gateTimedOut | gatePaused
 )
 
 // load is what balancing policies compare.
@@ -72,8 +82,9 @@ type load struct {
 	inflight       atomic.Int64
 	waiting        atomic.Int64 // requests without a response header yet
 	lastResponseAt atomic.Int64 // when the endpoint last sent a response header; 0 = never
-	silence
-	peak peakEWMA
+	askedAt        atomic.Int64 // start of the first request since the last response
+	failedLast     atomic.Bool  // the latest attempt failed or got a server error
+	peak           peakEWMA
 }
 
 // NewEndpoint returns an endpoint that is new at now: beside older ones it begins with
@@ -103,7 +114,14 @@ func (e *Endpoint) Address() string { return e.address }
 func (e *Endpoint) Region() string { return e.region }
 
 // Configure replaces the settings and keeps all counters.
-func (e *Endpoint) Configure(s Settings) { e.settings.Store(&s) }
+func (e *Endpoint) Configure(s Settings) {
+	e.settings.Store(&s)
+	if !s.Checked && e.IsNew() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.clearCause(causeNew)
+	}
+}
 
 // Inflight returns the number of attempts that have begun and not ended.
 func (e *Endpoint) Inflight() int { return int(e.inflight.Load()) }
@@ -122,26 +140,24 @@ func (e *Endpoint) NeverAnswered() bool { return e.lastResponseAt.Load() == 0 }
 // without a Balancer, and costs one atomic load.
 func (e *Endpoint) Usable() bool { return e.gate.Load()&gateUnusable == 0 }
 
-// Answers reports whether the endpoint is usable, or out of use only for its error responses. Then it keeps the
-// clients that belong to it.
-func (e *Endpoint) Answers() bool {
+// AcceptsConnections reports whether connections to the endpoint can be opened, as far as this node knows.
+func (e *Endpoint) AcceptsConnections() bool {
 	gate := e.gate.Load()
-	return gate&gateUnusable == 0 || gate&(gateUnusable|gateAnswers) == gateBreaker|gateAnswers
+	return gate&gateUnreachable == 0 && gate&(gateBreaker|gateReached) != gateBreaker
 }
 
-// serves reports whether an endpoint with this gate takes requests at all. It then gets those that can go nowhere
-// else.
-func serves(gate uint32) bool {
-	if gate&gateReached != 0 {
-		gate &^= gateBreaker
-	}
-	return gate&(gateUnusable&^gateEjected) == 0
+// FailsChecks reports whether the endpoint is unhealthy by its health check.
+func (e *Endpoint) FailsChecks() bool { return e.gate.Load()&gateChecks != 0 }
+
+// AnsweredSince reports whether the endpoint has sent a response header since then.
+func (e *Endpoint) AnsweredSince(then time.Time) bool {
+	return !e.NeverAnswered() && e.lastResponseAt.Load() >= e.offset(then)
 }
 
 // Begin is called when an attempt is sent to the endpoint.
 func (e *Endpoint) Begin(now time.Time) {
 	e.inflight.Add(1)
-	if e.waiting.Load() == 0 || e.askedAt.Load() <= e.aliveAt() {
+	if e.waiting.Load() == 0 || e.askedAt.Load() <= e.lastResponseAt.Load() {
 		e.askedAt.Store(e.offset(now)) // before waiting is increased, so that no reader combines it with an old time
 	}
 	e.waiting.Add(1)
@@ -159,10 +175,6 @@ func (e *Endpoint) CancelPick(now, picked time.Time) {
 // OK or Unavailable.
 func (e *Endpoint) Answer(now time.Time, o Outcome) {
 	e.recordOutcome(now, o)
-	if o.Stream {
-		e.streams.Add(1)
-		e.keepsBusy(now)
-	}
 	e.waiting.Add(-1)
 }
 
@@ -170,8 +182,9 @@ func (e *Endpoint) Answer(now time.Time, o Outcome) {
 func (e *Endpoint) End(now time.Time, o Outcome) {
 	e.inflight.Add(-1)
 	if o.Answered {
-		if o.Stream {
-			e.streams.Add(-1)
+		if o.Later && o.ServerError {
+			e.errors.Add(1)
+			e.failedLast.Store(true)
 		}
 		if o.Kind.Failed() || o.Later {
 			e.reportToBreaker(now, o)
@@ -187,11 +200,14 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 	at := e.offset(now)
 	if o.Kind == OK || o.Kind == Unavailable {
 		e.lastResponseAt.Store(at)
-		if o.Latency < quick {
-			e.quickAt.Store(at - int64(o.Latency))
-		}
 	}
-	if o.Latency > 0 && (o.Kind == OK || o.Kind == TimedOut || o.Kind == Stalled) {
+	if o.Kind == Abandoned {
+		o.Kind = Canceled // the client's patience is no evidence against the endpoint
+	}
+	if failed := o.Kind.Failed() || o.ServerError; o.Kind != Canceled && failed != e.failedLast.Load() {
+		e.failedLast.Store(failed)
+	}
+	if o.Latency > 0 && (o.Kind == OK && !o.ServerError || o.Kind == TimedOut || o.Kind == Stalled) {
 		e.peak.observe(at, o.Latency) // not for error responses, which are often quick
 	}
 	e.countOutcome(o)
@@ -200,8 +216,8 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 	}
 }
 
-// reportToBreaker passes an outcome to the breaker, and a response ends a freeze. It
-// takes no lock for a success of a healthy endpoint, by far the most common case.
+// reportToBreaker passes an outcome to the breaker. It takes no lock for a success of a
+// healthy endpoint, by far the most common case.
 func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 	gate := e.gate.Load()
 	if !o.Kind.Failed() && gate&(gateBreaker|gateFailing|gateStalled) == 0 {
@@ -217,6 +233,9 @@ func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 		return
 	}
 	next := e.breaker.Report(now, now.Add(-o.Latency), o.Kind, e.settings.Load().Breaker, e.jitter(now))
+	if o.Busy && next.OpenedAt.After(e.breaker.OpenedAt) && e.pause(now) {
+		return
+	}
 	e.setBreaker(now, next, o.Kind)
 }
 
@@ -227,13 +246,19 @@ func (e *Endpoint) setBreaker(now time.Time, next Breaker, reason Kind) {
 	e.setGate(gateFailing, next.Failures > 0)
 	switch {
 	case opened:
-		refuses := reason == ConnectFailed || e.settings.Load().Gateway
-		e.setGate(gateReached, !refuses)
-		e.setGate(gateAnswers, !refuses && reason == Unavailable)
+		e.setGate(gateBreakerDetails, false)
+		if reason != ConnectFailed && !e.settings.Load().Gateway {
+			e.setGate(gateReached, true)
+			e.setGate(gateAnswers, reason == Unavailable)
+			e.setGate(gateTimedOut, reason == TimedOut)
+		}
 		e.setCause(causeBreaker, now, reason.String())
 	case closed:
+		if e.gate.Load()&gatePaused == 0 {
+			e.beginSlowStart(now)
+		}
 		e.clearCause(causeBreaker)
-		e.beginSlowStart(now)
+		e.setGate(gateBreakerDetails, false)
 	}
 	if !next.OpenedAt.IsZero() {
 		e.nextProbeAt.Store(e.offset(next.NextProbe()))

@@ -364,14 +364,14 @@ func TestAnEndpointThatAnswersServesWhereNoOtherCan(t *testing.T) {
 		try(start, all[0], failover.Unavailable, time.Millisecond)
 	}
 	status(t, all[0], start, failover.Open)
-	if got := picked(t, b, start, 100); got[all[0]] != 0 || !all[0].Answers() {
+	if got := picked(t, b, start, 100); got[all[0]] != 0 || !all[0].AcceptsConnections() {
 		t.Errorf("%d requests prefer it", got[all[0]])
 	}
 	if _, tell := all[0].Verdict("up", failover.Check{}); tell {
 		t.Error("others are told not to use it")
 	}
 	breakOpen(start, all[1])
-	if got := picked(t, b, start, 100); got[all[0]] != 100 || all[1].Answers() {
+	if got := picked(t, b, start, 100); got[all[0]] != 100 || all[1].AcceptsConnections() {
 		t.Errorf("%d of 100 requests reach it where there is no other", got[all[0]])
 	}
 }

@@ -78,6 +78,11 @@ func (h EndpointReports) Assigned() bool {
 	return self == 0 || self == 1 || self == 2 && ThirdNeeded(seen[0], seen[1])
 }
 
+// AnyCheck reports whether the health checks of any node have the given verdict.
+func (h EndpointReports) AnyCheck(verdict CheckVerdict) bool {
+	return slices.ContainsFunc(h.Witnesses, func(w NodeReport) bool { return w.Check == verdict })
+}
+
 // Decide combines the reports: see the function Decide.
 func (h EndpointReports) Decide(neverAnswered bool) Decision {
 	return Decide(h.Self, neverAnswered, h.Witnesses, h.Checkers)

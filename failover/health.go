@@ -1,24 +1,56 @@
 package failover
 
+import "slices"
+
 // Health returns the share of healthy candidates by weight, in [0,1], and the same with
-// failed health checks ignored. A candidate that must be probed first is not healthy.
+// health checks ignored. A candidate that must be probed first is not healthy, but one that
+// only pauses because it is busy is. Candidates that have not passed their first health check
+// are left out of health, so that adding endpoints sends no requests to other regions.
 // Of several priority levels, the healthiest counts.
 func (b *Balancer) Health() (health, unchecked float64) {
+	established := 0.0
 	for i := range b.candidates {
 		c := &b.candidates[i]
-		gate := c.endpoint.gate.Load() & gateUnusable
-		if gate == 0 {
-			health += c.weight / b.weights
+		gate := c.endpoint.gate.Load()
+		if gate&gatePaused != 0 {
+			gate &^= gateBreaker
 		}
-		if gate&^gateChecks == 0 {
-			unchecked += c.weight / b.weights
+		if gate&gateNew == 0 {
+			established += c.weight
+		}
+		if gate&gateUnusable == 0 {
+			health += c.weight
+		}
+		if gate&gateUnusable&^(gateChecks|gateNew) == 0 {
+			unchecked += c.weight
 		}
 	}
+	health, unchecked = health/max(1, established), unchecked/max(1, b.weights)
 	if b.nextPriority != nil {
 		h, u := b.nextPriority.Health()
 		health, unchecked = max(health, h), max(unchecked, u)
 	}
 	return min(1, health), min(1, unchecked)
+}
+
+// HasServed reports whether any candidate has ever answered a request or passed a health check.
+func (b *Balancer) HasServed() bool {
+	for i := range b.candidates {
+		if e := b.candidates[i].endpoint; !e.NeverAnswered() || e.settings.Load().Checked && !e.IsNew() {
+			return true
+		}
+	}
+	return b.nextPriority != nil && b.nextPriority.HasServed()
+}
+
+// AnyUsable reports whether a candidate that is not in tried may get requests.
+func (b *Balancer) AnyUsable(tried []*Endpoint) bool {
+	for i := range b.candidates {
+		if e := b.candidates[i].endpoint; e.Usable() && !slices.Contains(tried, e) {
+			return true
+		}
+	}
+	return b.nextPriority != nil && b.nextPriority.AnyUsable(tried)
 }
 
 // HealthOf is like Balancer.Health for endpoints of another region, given their weights

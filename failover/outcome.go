@@ -5,14 +5,14 @@ import "time"
 // Kind says how an attempt at an endpoint ended.
 type Kind uint8
 
-// All kinds except OK and Canceled are failures of the endpoint.
+// The kinds of outcomes.
 const (
 	OK            Kind = iota // a response, 4xx and 500 included: these are usually not the endpoint's fault
 	ConnectFailed             // no connection, so nothing was sent
 	Reset                     // the connection broke before the response was complete
 	TimedOut                  // no response within the timeout
 	Unavailable               // a response with status 502, 503 or 504
-	Stalled                   // given up because the endpoint is frozen
+	Stalled                   // given up because the endpoint became unhealthy meanwhile: see Endpoint.HangsSince
 	Canceled                  // given up for a reason that has nothing to do with the endpoint, such as a client that disconnected
 	Abandoned                 // the client disconnected after waiting much longer than usual: see Abandonments
 )
@@ -52,8 +52,13 @@ type Outcome struct {
 	// Answered is set if Answer was called for the attempt. End then counts only
 	// failures, such as an incomplete body.
 	Answered bool
-	// Stream is set if the response may go on for long after its header. Answer and End need to know.
+	// Stream is set if the response may go on for long after its header.
 	Stream bool
+	// ServerError is set if a response of kind OK has status 500, or a gRPC status with the same meaning. Such
+	// errors never open the circuit breaker, but outlier detection compares their rates.
+	ServerError bool
+	// Busy is set if a response of kind Unavailable is a 503 with Retry-After: see EndPause.
+	Busy bool
 	// Later is set if the response header does not tell success from failure, as in
 	// gRPC, where the status comes in the trailers. End then reports the outcome to the
 	// breaker, and Answer only does if any sign of life helps.

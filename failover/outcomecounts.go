@@ -5,8 +5,9 @@ import "sync/atomic"
 // outcomeCounts counts the outcomes of attempts since the last reset, for outlier
 // detection.
 type outcomeCounts struct {
-	answers  atomic.Uint64 // all outcomes except canceled and abandoned
+	answers  atomic.Uint64 // all outcomes except canceled, abandoned, stalled and busy
 	failures atomic.Uint64
+	errors   atomic.Uint64 // responses with Outcome.ServerError, which are not among the failures
 	measured atomic.Uint64 // successes with a known latency
 	latency  atomic.Int64  // their sum in ns
 	clients  atomic.Uint64 // clients that got a response, as a bit set: see clientBit
@@ -15,11 +16,11 @@ type outcomeCounts struct {
 	pastClients     atomic.Uint64 // clients from before clients was last cleared
 	activeIntervals int           // intervals with successes since then; only reset uses it
 
-	responsiveness
+	abandoned atomic.Pointer[Abandonments] // written with Endpoint.mu held
 }
 
 func (c *outcomeCounts) countOutcome(o Outcome) {
-	if o.Kind == Canceled || o.Kind == Abandoned {
+	if o.Kind == Canceled || o.Kind == Abandoned || o.Kind == Stalled || o.Busy {
 		return
 	}
 	c.answers.Add(1)
@@ -30,7 +31,9 @@ func (c *outcomeCounts) countOutcome(o Outcome) {
 	if bit := clientBit(o.Client); c.clients.Load()&bit == 0 {
 		c.clients.Or(bit)
 	}
-	if o.Latency > 0 {
+	if o.ServerError {
+		c.errors.Add(1)
+	} else if o.Latency > 0 {
 		c.measured.Add(1)
 		c.latency.Add(int64(o.Latency))
 	}

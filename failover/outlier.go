@@ -36,12 +36,13 @@ func (e ejection) duration() time.Duration {
 
 // EjectOutliers evaluates the responses since the last call. It ejects endpoints whose
 // success rate is more than 1.9 standard deviations below the mean, or whose latency is
-// as far above it, worst first, as long as at most maxPercent of the endpoints are
+// as far above it, and endpoints with far more server errors than their peers. It ejects
+// the worst first, as long as at most maxPercent of the endpoints are
 // unusable for any reason. It also ends ejections that have expired. It returns the
 // newly ejected endpoints.
 func (b *Balancer) EjectOutliers(now time.Time, maxPercent int) []*Endpoint {
 	samples := b.samples(now)
-	worst := append(failureOutliers(samples), latencyOutliers(samples)...)
+	worst := slices.Concat(failureOutliers(samples), latencyOutliers(samples), b.errorOutliers())
 	slices.SortStableFunc(worst, func(a, b outlier) int { return cmp.Compare(b.deviation, a.deviation) })
 	room := len(b.candidates)*maxPercent/100 - b.countUnusable()
 	var ejected []*Endpoint
@@ -83,14 +84,16 @@ type outlier struct {
 	reason    string
 }
 
-// samples reads and resets the counters. Endpoints that are ejected, or had too few
-// responses, are left out.
+// samples reads and resets the counters. Endpoints that are ejected or had too few
+// responses are left out, and so are those whose breaker has dealt with their failures.
 func (b *Balancer) samples(now time.Time) []sample {
 	var all []sample
 	for i := range b.candidates {
 		e := b.candidates[i].endpoint
 		answers, failures, measured, latency := e.reset()
-		if e.updateEjection(now) || answers < minOutlierResponses {
+		e.addRecent(answers-min(failures, answers), e.errors.Swap(0))
+		breaker := e.Breaker()
+		if e.updateEjection(now) || answers < minOutlierResponses || !breaker.OpenedAt.IsZero() || now.Sub(breaker.ClosedAt) < OutlierInterval {
 			continue
 		}
 		s := sample{endpoint: e, success: 1 - float64(min(failures, answers))/float64(answers)}
@@ -150,6 +153,7 @@ func (e *Endpoint) eject(now time.Time, reason string) {
 		e.ejection.count = 0
 	}
 	e.ejection.count++
+	e.recent = errorCounts{}
 	e.ejection.until = now.Add(e.ejection.duration())
 	e.setCause(causeEjected, now, reason)
 }

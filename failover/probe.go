@@ -2,55 +2,36 @@ package failover
 
 import "time"
 
-// ProbeReason says why an endpoint should be probed in the background: it gets too few
-// requests to judge it by them.
+// ProbeReason says why an endpoint should be probed in the background. A probe of an endpoint opens a connection and
+// sends no request. A probe of a remote gateway is a request that the gateway answers itself.
 type ProbeReason uint8
 
 // The reasons, by urgency.
 const (
-	ProbeRoutine    ProbeReason = iota // none in particular: only endpoints that are half-open or frozen are probed
-	ProbeSilent                        // others could serve the requests: endpoints that are silent are probed, too
-	ProbeRecovering                    // the region is recovering: its endpoints must prove that they work
-	ProbeUrgent                        // no region can serve the upstream: all its endpoints are probed, and often
+	ProbeRoutine    ProbeReason = iota // none in particular: only endpoints whose breaker is not closed are probed
+	ProbeSilent                        // a remote gateway is also probed while it leaves requests unanswered
+	ProbeRecovering                    // the region is recovering: its endpoints must prove that they accept connections
+	ProbeUrgent                        // no region can serve the upstream: endpoints with an open breaker are probed often
 )
 
 const (
 	probeInterval       = time.Second
 	urgentProbeInterval = 250 * time.Millisecond
-	probeTime           = time.Second
-	shortProbeTime      = 400 * time.Millisecond // so that a frozen endpoint is found within a second
+	gatewayProbeTimeout = time.Second
+
+	// requestProbeWait is how long a half-open breaker waits for a request as its probe. Then a connection has to do,
+	// since an open breaker at an idle node may keep the other nodes from using the endpoint.
+	requestProbeWait = 5 * time.Second
 )
 
-// ProbeTimeout returns how long the endpoint may take to answer the probe that is due, besides what the network
-// needs.
-func (e *Endpoint) ProbeTimeout() time.Duration {
-	if ProbeReason(e.probeReason.Load()) == ProbeSilent {
-		return shortProbeTime
-	}
-	return probeTime
-}
+// ProbeTimeout returns how long a remote gateway may take to answer a probe, besides what the network needs.
+func (e *Endpoint) ProbeTimeout() time.Duration { return gatewayProbeTimeout }
 
 // ProbeDue reports whether the endpoint should be probed in the background at now. If
 // so, the caller starts the probe and reports its outcome by ProbeDone.
 func (e *Endpoint) ProbeDue(now time.Time, need ProbeReason) bool {
-	gate := e.gate.Load()
-	interval := probeInterval
-	switch {
-	case need == ProbeUrgent && gate&gateAnswers == 0: // else it serves meanwhile
-		interval = urgentProbeInterval
-	case need == ProbeSilent && gate&gateStalled == 0 && e.isQuestionable(now):
-		interval = e.questionInterval()
-	case gate&(gateBreaker|gateReached) == gateBreaker && e.offset(now) < e.nextProbeAt.Load():
-		interval, need = max(interval, e.refusedProbeInterval()), ProbeRoutine // it may just restart
-	case gate&gateBreaker != 0:
-		if e.offset(now) < e.nextProbeAt.Load() || e.awaitsRequestProbe(now) {
-			return false // not yet, or only the outcome of a client's request can tell
-		}
-		need = ProbeRoutine
-	case gate&gateStalled != 0:
-		need = ProbeSilent
-	case need == ProbeRecovering:
-	default:
+	interval, reason := e.probeInterval(now, need)
+	if interval == 0 {
 		return false
 	}
 	due, at := e.backgroundProbeAt.Load(), e.offset(now)
@@ -59,64 +40,80 @@ func (e *Endpoint) ProbeDue(now time.Time, need ProbeReason) bool {
 	if isEarly || !e.backgroundProbeAt.CompareAndSwap(due, at+int64(spread)) {
 		return false
 	}
-	e.probeReason.Store(uint32(need))
-	e.probeSentAt.CompareAndSwap(0, at) // the last one may still be on its way: then this one is not sent
+	e.probeReason.Store(uint32(reason))
+	e.probeSentAt.Store(at)
 	return true
 }
 
-// refusedProbeInterval returns how often an endpoint is probed that takes no connections: 30 times while its breaker
-// stays open, which is longer each time.
-func (e *Endpoint) refusedProbeInterval() time.Duration { return e.Breaker().Rest / 30 }
-
-// BeginProbe notes that a probe is sent now to tell whether the endpoint is frozen, although none is due.
-func (e *Endpoint) BeginProbe(now time.Time) {
-	e.probeReason.Store(uint32(ProbeSilent))
-	e.probeSentAt.Store(e.offset(now))
+// probeInterval returns how often the endpoint has to be probed now, and why. Zero means that it needs no probes.
+func (e *Endpoint) probeInterval(now time.Time, need ProbeReason) (time.Duration, ProbeReason) {
+	gate, settings := e.gate.Load(), e.settings.Load()
+	switch {
+	case gate&gateBreaker == 0 && settings.Gateway && (gate&gateStalled != 0 || e.isSilent(now)):
+		return urgentProbeInterval, ProbeSilent
+	case gate&gateBreaker == 0 && need == ProbeRecovering:
+		return probeInterval, need
+	case gate&gateBreaker == 0:
+		return 0, need
+	case need == ProbeUrgent && gate&gateAnswers == 0: // with gateAnswers it serves as a last resort meanwhile
+		return urgentProbeInterval, need
+	case gate&gateReached == 0 && !settings.Checked:
+		// It may just be restarting. The interval grows with each opening, as Rest does.
+		return max(probeInterval, e.Breaker().Rest/30), ProbeRoutine
+	case e.offset(now) >= e.nextProbeAt.Load()+int64(requestProbeWait):
+		return probeInterval, ProbeRoutine
+	}
+	return 0, need
 }
 
-// ProbeDone reports the outcome of a background probe. A probe must be a whole
-// exchange, because a process that hangs still accepts connections.
-//
-// A success closes the breaker, with one exception: if the endpoint has served no
-// request since a probe last closed the breaker, it responds to probes only, and the
-// next probe has to be a client's request (see ClaimRequestProbe), as long as another
-// region serves the others. A failure opens the breaker, unless the probe was only to
-// tell whether the endpoint is frozen: see DetectFrozen.
+// isSilent reports whether requests wait at a remote gateway that has lately answered neither them nor a probe.
+func (e *Endpoint) isSilent(now time.Time) bool {
+	return e.silentFor(now) >= pileUpAfter && e.offset(now)-e.probedAt.Load() >= int64(probeInterval)
+}
+
+// ProbeDone reports the outcome of a background probe. A success closes the breaker, and a failure opens it. A silent
+// remote gateway is stalled from a probe that times out until it answers again.
 func (e *Endpoint) ProbeDone(now time.Time, kind Kind) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	reason, sentAt := ProbeReason(e.probeReason.Load()), e.probeSentAt.Swap(0)
-	switch {
+	config := e.settings.Load().Breaker
+	switch reason := ProbeReason(e.probeReason.Load()); {
 	case kind == Canceled:
-	case reason == ProbeSilent:
-		e.questionAnswered(now, sentAt, kind)
-	case !kind.Failed() && reason != ProbeUrgent && e.isProbeInconclusive(now):
 	case !kind.Failed():
-		e.questionAnswered(now, sentAt, kind)
-		e.closeAfterProbe(now)
-	case e.breaker.State(now) != BreakerOpen && !e.settings.Load().Breaker.Off:
-		e.setBreaker(now, e.breaker.Open(now, e.settings.Load().Breaker, e.jitter(now)), kind)
-		e.setGate(gateReached, kind != ConnectFailed && kind != TimedOut)
+		e.probedAt.Store(e.offset(now))
+		e.clearCause(causeStalled)
+		e.closeAfterProbe(now, reason)
+	case reason == ProbeSilent:
+		if kind == TimedOut && e.lastResponseAt.Load() < e.probeSentAt.Load() {
+			e.setCause(causeStalled, now, "no response to requests nor to a probe")
+		}
+	case e.breaker.State(now) != BreakerOpen && !config.Off:
+		e.setBreaker(now, e.breaker.Open(now, config, e.jitter(now)), kind)
 	}
 }
 
-// isProbeInconclusive reports whether the endpoint responds to probes but not to
-// requests, and remembers it. The caller holds e.mu.
-func (e *Endpoint) isProbeInconclusive(now time.Time) bool {
-	vouched := e.probeClosedAt.Load()
-	if e.breaker.OpenedAt.IsZero() || e.unresponsive.Load() || vouched == 0 || e.lastResponseAt.Load() > vouched {
-		return false
+// closeAfterProbe closes the breaker if it is open. A connection does not prove that the endpoint answers requests
+// again, so if that was the problem, the next failure opens the breaker at once. The caller holds e.mu.
+func (e *Endpoint) closeAfterProbe(now time.Time, reason ProbeReason) {
+	gate := e.gate.Load()
+	if gate&gateBreaker == 0 || gate&gateReached != 0 && reason == ProbeRecovering { // the breaker opened during the probe
+		return
 	}
-	e.unresponsive.Store(true)
-	return e.awaitsRequestProbe(now)
+	next := e.breaker.Close(now)
+	if gate&gateReached != 0 && reason != ProbeUrgent {
+		next.Failures = e.settings.Load().Breaker.withDefaults().Failures - 1
+	}
+	e.setBreaker(now, next, OK)
 }
 
-// closeAfterProbe closes the breaker after a successful probe. The caller holds e.mu.
-func (e *Endpoint) closeAfterProbe(now time.Time) {
-	if !e.breaker.OpenedAt.IsZero() {
-		e.probeClosedAt.Store(e.offset(now))
-	}
-	e.unresponsive.Store(false)
-	e.abandoned.Store(nil)
-	e.setBreaker(now, e.breaker.Close(now), OK)
+// NeedsRequestProbe reports whether the breaker is not closed although the endpoint accepts connections. Then a
+// client's request should test it: see ClaimRequestProbe.
+func (e *Endpoint) NeedsRequestProbe() bool {
+	return e.gate.Load()&(gateBreaker|gateReached|gateBlocked) == gateBreaker|gateReached
+}
+
+// ClaimRequestProbe makes a request the probe of a half-open breaker, if a probe is due. It is for endpoints whose
+// region gets no requests, so that no Balancer would pick them.
+func (e *Endpoint) ClaimRequestProbe(now time.Time) bool {
+	return e.NeedsRequestProbe() && e.claim(now)
 }

@@ -63,23 +63,6 @@ func TestOneSuccessInTheBackgroundCloses(t *testing.T) {
 	status(t, e, start, failover.Closed)
 }
 
-// A busy endpoint is probed less and less often. That must not delay the next question.
-func TestAnEndpointThatWasBusyForLongIsProbedSoonWhenItFallsSilentAgain(t *testing.T) {
-	e := old(1)[0]
-	now := drive(start, time.Second, e)
-	e.Begin(now)
-	if n := tries(now, 25*time.Second, e, failover.ProbeSilent, failover.TimedOut); n < 3 || n > 6 {
-		t.Errorf("%d probes in 25 s", n)
-	}
-	now = now.Add(25 * time.Second)
-	e.End(now, failover.Outcome{Latency: 25 * time.Second})
-	now = now.Add(10 * time.Millisecond)
-	e.Begin(now)
-	if tries(now, 400*time.Millisecond, e, failover.ProbeSilent, failover.TimedOut) == 0 {
-		t.Error("not probed")
-	}
-}
-
 // Servers that are restarted one after the other must not all be out of use at the end.
 func TestAnEndpointThatRestartsIsBackSoon(t *testing.T) {
 	e, now := old(1)[0], start
@@ -88,15 +71,15 @@ func TestAnEndpointThatRestartsIsBackSoon(t *testing.T) {
 			try(now, e, failover.ConnectFailed, time.Millisecond)
 		}
 		status(t, e, now, failover.Open)
-		if n := tries(now, 3*time.Second, e, failover.ProbeSilent, failover.ConnectFailed); n < 2 || n > 4 {
+		if n := tries(now, 3*time.Second, e, failover.ProbeRoutine, failover.ConnectFailed); n < 2 || n > 4 {
 			t.Errorf("%d probes in 3 s", n)
 		}
 		now = now.Add(3 * time.Second)
-		if tries(now, 1200*time.Millisecond, e, failover.ProbeSilent, failover.OK) == 0 {
+		if tries(now, 1200*time.Millisecond, e, failover.ProbeRoutine, failover.OK) == 0 {
 			t.Error("not probed")
 		}
 		now = now.Add(1200 * time.Millisecond)
 		status(t, e, now, failover.Closed)
-		now = drive(now, 5*time.Second, e)
+		now = now.Add(5 * time.Second)
 	}
 }

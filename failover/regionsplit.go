@@ -37,6 +37,9 @@ type Region struct {
 	// Wanted is the rate that nodes of third regions want to send away, in requests/s:
 	// the sum of Wanted of their Loads. These compete for the same capacity.
 	Wanted float64
+	// New is set while the upstream has no endpoint in the region that has ever served.
+	// When endpoints appear there, the region has no outage to recover from.
+	New bool
 }
 
 // Demand is the rate of client requests for an upstream in a node's region, in
@@ -53,6 +56,7 @@ type RegionRecovery struct {
 	Level float64   // the effective health used now, in [0,1]; lower than the measured one during a recovery
 	From  float64   // Level when the recovery began
 	Since time.Time // when the recovery began; zero if there is none
+	New   bool      // the region has not lost health since its service appeared, so it gets traffic without delay
 }
 
 // RegionSplit says how the requests for an upstream are split between regions.
@@ -79,14 +83,20 @@ type RegionSplit struct {
 //     rejected. This assumes that the region's other nodes decide alike.
 //   - Recovery: a region loses traffic immediately, but gets it back slowly: its share
 //     stays the same for 30 s, then grows for 30 s. This applies only while another
-//     region serves the requests; no request is rejected because of it.
+//     region serves the requests; no request is rejected because of it. A region whose
+//     service has just appeared gets its share at once.
 func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries map[string]RegionRecovery) (RegionSplit, map[string]RegionRecovery) {
 	effective := effectiveHealth(regions)
 	next := make(map[string]RegionRecovery, len(regions))
 	trusted := make([]float64, len(regions))
 	s := RegionSplit{Shares: make([]float64, len(regions)), Held: make([]bool, len(regions)), Dark: true}
 	for i, r := range regions {
-		h := recoveries[r.Name].next(now, effective[i], otherRegionServes(regions, effective, recoveries, i))
+		h := recoveries[r.Name]
+		if r.New || h.New && effective[i] >= h.Level {
+			h = RegionRecovery{Seen: true, Level: effective[i], New: true}
+		} else {
+			h = h.next(now, effective[i], otherRegionServes(regions, effective, recoveries, i))
+		}
 		next[r.Name], trusted[i] = h, h.Level
 		s.Held[i] = h.Level < effective[i]
 		s.Dark = s.Dark && effective[i] == 0

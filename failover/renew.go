@@ -10,7 +10,6 @@ func (e *Endpoint) Renew(now time.Time) {
 		e.clearCause(cause)
 	}
 	e.breaker = Breaker{ClosedAt: now} // failures from before don't count
-	e.setGate(gateFailing|gateReached|gateAnswers, false)
-	e.unresponsive.Store(false)
+	e.setGate(gateFailing|gateBreakerDetails, false)
 	e.abandoned.Store(nil)
 }

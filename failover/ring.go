@@ -11,7 +11,6 @@ import (
 const (
 	pointsPerEndpoint = 160 // for the URL with the most weight; the others get fewer in proportion. Loads then differ by about 8 %
 	maxPoints         = 1 << 16
-	loadBound         = 1.25 // an endpoint may have this many times its fair share in flight
 )
 
 // ring is a consistent-hash ring: sorted points, each belonging to a candidate. It
@@ -93,22 +92,24 @@ func (r *ring) firstPoint(key uint64) int {
 	return i
 }
 
-// pickByHash returns the first candidate from the key's position on that is usable and
-// below its load bound. It stops after 8 points per candidate, by when it has very
-// probably seen them all.
-func (b *Balancer) pickByHash(now time.Time, key uint64, tried []*Endpoint) *Endpoint {
-	i := b.ring.firstPoint(key)
+// pickByHash returns the first candidate from the key's position on that is usable and,
+// if the Balancer has a load bound, below it. It stops after 8 points per candidate, by
+// when it has very probably seen them all.
+func (b *Balancer) pickByHash(ch *choice) *Endpoint {
+	i, bounded := b.ring.firstPoint(ch.key), b.loadBound > 0 && ch.ignored == 0
 	for range min(len(b.ring.points), 8*len(b.candidates)) {
 		if i >= len(b.ring.points) {
 			i = 0
 		}
 		c := &b.candidates[uint32(b.ring.points[i])]
 		i++
-		ok, probe := c.endpoint.ready(now, c.endpoint.gate.Load())
-		if !ok || slices.Contains(tried, c.endpoint) || !b.belowLoadBound(now, c) || probe && !c.endpoint.claim(now) {
+		share, probe := ch.share(c.endpoint)
+		if share == 0 || bounded && !b.belowLoadBound(ch.now, c) || probe && !c.endpoint.claim(ch.now) {
 			continue
 		}
-		b.load.inflight.Add(1)
+		if bounded {
+			b.load.inflight.Add(1)
+		}
 		return c.endpoint
 	}
 	return nil
@@ -123,7 +124,7 @@ func (b *Balancer) belowLoadBound(now time.Time, c *candidate) bool {
 		return true
 	}
 	all, weights := b.load.at(b.candidates, b.candidates[0].endpoint.offset(now))
-	return float64(inflight) < math.Ceil(loadBound*c.weight/weights*float64(all+1))
+	return float64(inflight) < math.Ceil(b.loadBound*c.weight/weights*float64(all+1))
 }
 
 // loadEstimate is the number of requests in flight at the usable endpoints of a

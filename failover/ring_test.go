@@ -52,7 +52,7 @@ func TestOneEndpointMoreMovesItsPartOfTheKeys(t *testing.T) {
 
 func TestHashedLoadIsBounded(t *testing.T) {
 	all := old(5)
-	b := failover.NewBalancer(failover.ConsistentHash, candidates(all, 100, 100, 100, 100, 200))
+	b := failover.NewBoundedBalancer(candidates(all, 100, 100, 100, 100, 200), 1.25)
 	now := start
 	for n := range 1000 {
 		now = now.Add(100 * time.Microsecond)
@@ -73,7 +73,7 @@ func TestHashedLoadIsBounded(t *testing.T) {
 
 func TestHashedLoadIsBoundedAmongTheLiving(t *testing.T) {
 	all := old(10)
-	b := failover.NewBalancer(failover.ConsistentHash, candidates(all))
+	b := failover.NewBoundedBalancer(candidates(all), 1.25)
 	for _, e := range all[:6] {
 		breakOpen(start, e)
 	}

@@ -8,9 +8,9 @@ type Status uint8
 // The statuses, from healthy to worst.
 const (
 	Closed        Status = iota // in use
-	StalledStatus               // frozen: it responds neither to requests nor to probes, while others do
+	StalledStatus               // a remote gateway responds neither to requests nor to probes
 	Ejected                     // outlier: much worse than the other endpoints
-	Unhealthy                   // health checks fail, other nodes have open breakers, or no connection can be opened
+	Unhealthy                   // health checks fail or have not passed yet, other nodes have open breakers, or no connection can be opened
 	HalfOpen                    // this node's breaker lets one request at a time through, as a probe
 	Open                        // this node's breaker is open
 )
@@ -55,6 +55,7 @@ const (
 	causeEjected
 	causeStalled
 	causeUnreachable
+	causeNew
 	causes
 )
 
@@ -93,6 +94,8 @@ func (e *Endpoint) State(now time.Time) State {
 		return status(Unhealthy, causePeers)
 	case gate&gateUnreachable != 0:
 		return status(Unhealthy, causeUnreachable)
+	case gate&gateNew != 0:
+		return status(Unhealthy, causeNew)
 	case gate&gateBreaker != 0:
 		return status(HalfOpen, causeBreaker)
 	case gate&gateEjected != 0:

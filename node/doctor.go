@@ -89,7 +89,7 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 	f := doctor.Facts{
 		Node: n.cfg.Node.Name, Region: n.cfg.Node.Region, Build: n.build,
 		Routes: status.Routes, Drift: status.Drift,
-		Upstreams: unhealthyUpstreams(status.Upstreams, n.regionLinks.Closed()),
+		Upstreams: unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
 		Members:   n.memberFacts(reached), Isolated: status.Isolated,
 		Uses: n.resourceUsage(status.Upstreams), Shedding: *n.report.phase.Load() == roster.Shedding,
 		Errors:       recentFailures(n.requests, n.env.now()),
@@ -112,12 +112,15 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 }
 
 // unhealthyUpstreams returns all upstreams, but of their endpoints only the unhealthy ones.
-func unhealthyUpstreams(all []api.Upstream, closed []doctor.ClosedRegion) []doctor.Upstream {
+func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []doctor.ClosedRegion) []doctor.Upstream {
 	out := []doctor.Upstream{}
 	for _, u := range all {
 		sick := doctor.Upstream{Name: u.Name, Total: map[string]int{}, Refused: u.Refused, Alone: u.Alone}
 		if slices.ContainsFunc(closed, func(c doctor.ClosedRegion) bool { return c.Reason == u.Alone }) {
 			sick.Alone = "" // reported as a closed region
+		}
+		if service := table.Service(u.Name); service != nil {
+			sick.Unchecked = service.Check == nil && len(u.Endpoints) > 1
 		}
 		for _, e := range u.Endpoints {
 			sick.Total[e.Region]++

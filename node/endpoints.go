@@ -25,6 +25,7 @@ func (n *Node) serveEndpoint(url []byte) ([]byte, error) {
 		if strings.TrimRight(e.Endpoint, "/") == strings.TrimRight(string(url), "/") {
 			use.Known = true
 			use.Weight = max(use.Weight, e.Weight)
+			use.KeepsSessions = use.KeepsSessions || e.KeepsSessions
 			use.Inflight += e.Inflight
 		}
 	}

@@ -60,7 +60,7 @@ const (
 	endpointSetsState = "endpoint-sets"
 	secretsState      = "secrets"
 
-	workloadDatagrams = "workload" // no state
+	workloadDatagrams = "workload" // sent by nodes of version 0.3.0; they are discarded without counting as errors
 
 	certificatesState = "certificates"
 )
@@ -327,7 +327,7 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 		Bind: c.Bind, Advertise: c.Advertise, RPC: c.RPC, RPCAuth: string(c.RPCAuth),
 		Seeds: c.Join, Peers: savedPeers(g.dir), Profile: gossip.Profile(c.Profile), KeyringFile: c.KeyringFile, ReplaceFile: datadir.ReplaceAnywhere, Sealed: encrypted,
 		TLS: secure, Queries: queries, Services: services,
-		Datagrams: map[string]func([]byte){nodesState: g.tallies.receive, healthState: g.health.ReceiveHeartbeat, limitsState: g.limiter.Receive, trialsState: g.trials.Receive, workloadDatagrams: workloads{g}.receive},
+		Datagrams: map[string]func([]byte){nodesState: g.tallies.receive, healthState: g.health.ReceiveHeartbeat, limitsState: g.limiter.Receive, trialsState: g.trials.Receive, workloadDatagrams: func([]byte) {}},
 		OnChange:  g.memberChanged,
 		OnMove:    g.addressChanged,
 		Network:   g.env.Gossip,
@@ -492,7 +492,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 // loops returns the parts that need no special order at the end.
 func (g *gateway) loops() []func(context.Context) {
 	health := healthExchange{
-		health: g.health, mesh: g.mesh, plane: g.plane, members: g.members, self: g.report.state, trials: g.trials.Holders, askWorkloads: workloads{g}.ask,
+		health: g.health, mesh: g.mesh, plane: g.plane, members: g.members, self: g.report.state, trials: g.trials.Holders,
 	}
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.identity.ID, g.members, g.mesh) },

@@ -32,8 +32,6 @@ type healthExchange struct {
 	self    func() roster.Node       // report of this node
 	trials  func() map[string]string // see dataplane.Mesh
 
-	askWorkloads func(now time.Time) // see workloads
-
 	known      *dataplane.Mesh // the last snapshot
 	knownAt    time.Time
 	knownOf    [3]uint64 // revisions of what it was made of
@@ -76,7 +74,6 @@ func (x *healthExchange) run(ctx context.Context) {
 			}
 		}
 		x.sendHeartbeats(now)
-		x.askWorkloads(now)
 	})
 }
 

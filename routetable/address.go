@@ -23,7 +23,12 @@ type Address struct {
 	Region   string // empty = local in every region
 	Weight   int    // 0 = drained
 	Priority int    // endpoints with a higher number are used only if all with a lower one are unavailable
+
+	KeepSessions bool // sticky clients stay although Weight is 0
 }
+
+// IsDrained reports whether the endpoint gets no requests at all, not even those of sticky clients.
+func (a Address) IsDrained() bool { return a.Weight == 0 && !a.KeepSessions }
 
 // A prefix before the scheme says that the host is a name under which endpoints are found.
 const (

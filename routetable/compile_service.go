@@ -47,11 +47,12 @@ func compileUpstream(u *Upstream) *Service {
 			continue
 		}
 		a.Region, a.Weight = u.Endpoints[i].Region, valueOr(u.Endpoints[i].Weight, defaultWeight)
+		a.KeepSessions = u.Endpoints[i].KeepSessions
 		s.Endpoints = append(s.Endpoints, a)
 	}
 	if b := u.Balance; b != nil {
 		s.Balance, _ = balancePolicy(b.Policy)
-		s.Sticky = compileSticky(b.Sticky)
+		s.Sticky, s.HashBalanceFactor = compileSticky(b.Sticky), b.HashBalanceFactor
 		s.Hash.ClientIP = b.Hash == nil && s.Balance == ConsistentHash
 		if b.Hash != nil {
 			s.Hash = *b.Hash
@@ -80,6 +81,9 @@ func compileUpstream(u *Upstream) *Service {
 func compileSticky(s *Sticky) *Sticky {
 	if s == nil {
 		return nil
+	}
+	if s.Header != "" {
+		return &Sticky{Header: strings.ToLower(s.Header)}
 	}
 	return &Sticky{Cookie: cmp.Or(s.Cookie, "meshgw-sticky"), MaxAge: s.MaxAge, SameSite: cmp.Or(s.SameSite, "lax")}
 }

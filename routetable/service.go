@@ -17,7 +17,9 @@ type Service struct {
 
 	Balance BalancePolicy
 	Hash    Hash    // for ConsistentHash
-	Sticky  *Sticky // all fields but MaxAge are set; nil = no sticky sessions
+	Sticky  *Sticky // has either Header, in lower case, or Cookie and SameSite; nil = no sticky sessions
+
+	HashBalanceFactor int // load bound of ConsistentHash in percent; zero means no bound
 
 	Failover bool     // requests may go to other regions
 	Regions  []string // in order of preference; empty = the nearest by round-trip time

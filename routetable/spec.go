@@ -53,6 +53,8 @@ type Endpoint struct {
 	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME
 	Region string `json:"region,omitempty"` // empty = local in every region
 	Weight *int   `json:"weight,omitempty"` // default 100; 0 = drained
+
+	KeepSessions bool `json:"keep_sessions,omitempty"` // while the weight is 0, clients with a sticky session at the endpoint keep using it
 }
 
 // Balance is the load balancing policy of an upstream.
@@ -60,14 +62,17 @@ type Balance struct {
 	Policy string  `json:"policy,omitempty"` // least_request (default), round_robin, random, consistent_hash or ewma
 	Hash   *Hash   `json:"hash,omitempty"`   // for consistent_hash; default is the client's address
 	Sticky *Sticky `json:"sticky,omitempty"` // sticky sessions: a client stays with the endpoint that answered its first request
+
+	HashBalanceFactor int `json:"hash_balance_factor,omitempty"` // for consistent_hash: the most requests in progress that an endpoint takes, in percent of its fair share, such as 125. By default there is no bound, and a key stays on its endpoint
 }
 
-// Sticky configures sticky sessions by a cookie. Only the nodes of the mesh can read which
-// endpoint the cookie names.
+// Sticky configures sticky sessions, by a cookie or by the service's own session header. Only the
+// nodes of the mesh can read which endpoint a session belongs to.
 type Sticky struct {
 	Cookie   string   `json:"cookie,omitempty"`    // name of the cookie, default meshgw-sticky
 	MaxAge   Duration `json:"max_age,omitempty"`   // default: until the browser is closed
 	SameSite string   `json:"same_site,omitempty"` // lax (default), strict or none
+	Header   string   `json:"header,omitempty"`    // instead of a cookie: the header in which the service issues a session id and clients send it back, such as mcp-session-id
 }
 
 // Hash selects what consistent_hash hashes. Exactly one field is set.

@@ -65,6 +65,9 @@ func (v *validator) endpoints(u *Upstream) {
 		w := valueOr(e.Weight, defaultWeight)
 		v.Range(field("weight"), int64(w), 0, maxWeight)
 		weight += w
+		if e.KeepSessions && (u.Balance == nil || u.Balance.Sticky == nil) {
+			v.warnf(field("keep_sessions"), "has no effect, because the upstream has no balance.sticky")
+		}
 		p := place{strings.TrimRight(e.URL, "/"), e.Region}
 		if seen[p] {
 			v.errorf(field("url"), "duplicate endpoint %s in the same region", e.URL)
@@ -93,7 +96,13 @@ func (v *validator) balance(b *Balance) {
 		if b.Hash != nil {
 			v.errorf("balance.hash", "only the policy consistent_hash uses hash: set this policy, or remove hash")
 		}
+		if b.HashBalanceFactor != 0 {
+			v.errorf("balance.hash_balance_factor", "only the policy consistent_hash uses hash_balance_factor: set this policy, or remove the factor")
+		}
 		return
+	}
+	if b.HashBalanceFactor != 0 {
+		v.Range("balance.hash_balance_factor", int64(b.HashBalanceFactor), 100, 10_000)
 	}
 	if b.Hash == nil {
 		return // the default: the client's address
@@ -111,6 +120,10 @@ func (v *validator) sticky(s *Sticky) {
 	if s == nil {
 		return
 	}
+	if s.Header != "" {
+		v.sessionHeader(s)
+		return
+	}
 	if s.Cookie != "" && !check.IsToken(s.Cookie) {
 		v.errorf("balance.sticky.cookie", "expected the name of a cookie, got %q", s.Cookie)
 	}
@@ -118,6 +131,20 @@ func (v *validator) sticky(s *Sticky) {
 		v.errorf("balance.sticky.max_age", "expected at least 1s, got %s", s.MaxAge)
 	}
 	v.keyword("balance.sticky.same_site", s.SameSite, "lax", "strict", "none")
+}
+
+func (v *validator) sessionHeader(s *Sticky) {
+	const field = "balance.sticky.header"
+	switch name := strings.ToLower(s.Header); {
+	case s.Cookie != "" || s.MaxAge != 0 || s.SameSite != "":
+		v.errorf(field, "sessions by a header use no cookie: remove header, or remove cookie, max_age and same_site")
+	case name == "cookie" || name == "set-cookie":
+		v.errorf(field, "for sessions by a cookie, remove header: the gateway then sets a cookie of its own")
+	case name == "x-request-id" || strings.HasPrefix(name, "x-meshgw-"):
+		v.errorf(field, "%s cannot carry a session id: the gateway sets it itself", name)
+	default:
+		v.changeableHeader(field, s.Header)
+	}
 }
 
 func (v *validator) failover(f *Failover) {

@@ -64,7 +64,7 @@ async function setWeight(url, weight, message) {
   const upstreams = (table.upstreams ?? []).filter((u) => (u.endpoints ?? []).some((e) => same(e.url, url)));
   if (upstreams.length === 0) throw new Error(`no upstream has an endpoint ${url}`);
   for (const e of upstreams.flatMap((u) => u.endpoints)) {
-    if (same(e.url, url)) e.weight = weight;
+    if (same(e.url, url)) Object.assign(e, { weight, keep_sessions: undefined });
   }
   const applied = await post(`/v1/routes?message=${encodeURIComponent(message)}`, { upstreams }, { "If-Match": tag });
   return applied.version;
@@ -73,12 +73,13 @@ async function setWeight(url, weight, message) {
 // weightBefore returns the weight from the version before the last drain; undefined is the default.
 async function weightBefore(url) {
   const history = await get("/v1/routes/history");
-  const drained = history.findIndex((c) => c.message === `drain ${url}`);
-  const before = drained >= 0 ? history[drained + 1] : undefined;
-  if (!before) return undefined;
-  const table = await get(`/v1/routes?version=${encodeURIComponent(before.id)}`);
-  const weight = (table.upstreams ?? []).flatMap((u) => u.endpoints ?? []).find((e) => same(e.url, url))?.weight;
-  return weight === 0 ? undefined : weight;
+  for (const [i, change] of history.slice(0, -1).entries()) {
+    if (change.message !== `drain ${url}`) continue;
+    const table = await get(`/v1/routes?version=${encodeURIComponent(history[i + 1].id)}`);
+    const weight = (table.upstreams ?? []).flatMap((u) => u.endpoints ?? []).find((e) => same(e.url, url))?.weight;
+    if (weight !== 0) return weight; // else it was already drained, for example with --keep-sessions
+  }
+  return undefined;
 }
 
 // followDrain tells when no node uses the endpoint any more.
@@ -86,7 +87,7 @@ async function followDrain(url, version) {
   for (let tries = 0; tries < 600; tries++) {
     await pause(1000);
     const use = await get(`/v1/endpoints?url=${encodeURIComponent(url)}`);
-    const busy = use.nodes.filter((n) => n.routes_version < version || n.weight > 0 || n.inflight > 0);
+    const busy = use.nodes.filter((n) => n.routes_version < version || n.weight > 0 || n.keeps_sessions || n.inflight > 0);
     const open = use.nodes.reduce((sum, n) => sum + n.inflight, 0);
     if (busy.length + use.unanswered.length === 0) {
       notify(`${url} can be stopped: no node sends it requests`);

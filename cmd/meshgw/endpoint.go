@@ -32,13 +32,18 @@ func endpointDrainCommand() *cobra.Command {
 waits until all nodes have this change and no open requests or tunnels to the endpoint.
 It warns if an upstream has no other endpoint in service.
 
-Exit codes: 0 the endpoint can be stopped without losing a request; 1 this was not
-reached within --timeout, and the output names the nodes that still send requests, or
-may do so because they do not respond.`,
-		Example: "  meshgw endpoint drain http://10.0.1.10:8080 && ssh 10.0.1.10 systemctl restart orders\n  meshgw endpoint drain http://10.0.1.10:8080 --timeout 10m",
+With --keep-sessions, only new clients are kept away: clients with a sticky session stay
+with the endpoint. The command then waits only until all nodes have the change. Run drain
+again without the option before you stop the endpoint.
+
+Exit codes: 0 the endpoint can be stopped without losing a request or, with --keep-sessions,
+gets no new clients; 1 this was not reached within --timeout, and the output names the
+nodes that still send requests, or may do so because they do not respond.`,
+		Example: "  meshgw endpoint drain http://10.0.1.10:8080 && ssh 10.0.1.10 systemctl restart orders\n  meshgw endpoint drain http://10.0.1.10:8080 --timeout 10m\n  meshgw endpoint drain http://10.0.1.10:8080 --keep-sessions",
 		Args:    cobra.ExactArgs(1),
 	}
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait")
+	keepSessions := cmd.Flags().Bool("keep-sessions", false, "stop new clients only; clients with a sticky session stay")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		if all, err := client.Upstreams(cmd.Context()); err == nil {
 			for _, upstream := range servedOnlyBy(all, args[0]) {
@@ -46,11 +51,13 @@ may do so because they do not respond.`,
 					args[0], upstream, shellQuote(args[0]))
 			}
 		}
-		version, err := setWeight(cmd.Context(), client, args[0], func(string) *int { return new(int) }, "drain", cmd.ErrOrStderr())
+		version, err := setWeight(cmd.Context(), client, args[0], weightChange{
+			verb: "drain", weightIn: func(string) *int { return new(int) }, keepSessions: *keepSessions,
+		}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
-		return waitIdle(cmd.Context(), cmd.OutOrStdout(), client, args[0], version, *timeout)
+		return waitDrained(cmd.Context(), cmd.OutOrStdout(), client, args[0], version, *keepSessions, *timeout)
 	})
 }
 
@@ -73,7 +80,7 @@ func endpointUndrainCommand() *cobra.Command {
 		} else if *weight < 1 {
 			return fmt.Errorf("%w: --weight %d: must be at least 1", errUsage, *weight)
 		}
-		version, err := setWeight(cmd.Context(), client, args[0], weightIn, "undrain", cmd.ErrOrStderr())
+		version, err := setWeight(cmd.Context(), client, args[0], weightChange{verb: "undrain", weightIn: weightIn}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
@@ -115,21 +122,27 @@ func servedOnlyBy(all []api.Upstream, endpoint string) (names []string) {
 func isSameEndpoint(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
 
 // weightsBeforeDrain returns the weights that an endpoint had in each upstream before it was last
-// drained. Those that are missing or nil are the default.
+// drained. Those that are missing or nil are the default. It looks past drains of an endpoint that was
+// already drained, as after --keep-sessions.
 func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string) (map[string]*int, error) {
 	history, err := client.History(ctx)
 	if err != nil {
 		return nil, err
 	}
-	drained := slices.IndexFunc(history, func(c api.Changeset) bool {
-		url, ok := strings.CutPrefix(c.Message, "drain ")
-		return ok && isSameEndpoint(url, endpoint)
-	})
-	weights := map[string]*int{}
-	if drained < 0 || drained+1 == len(history) {
-		return weights, nil
+	for i := 1; i < len(history); i++ {
+		if url, ok := strings.CutPrefix(history[i-1].Message, "drain "); !ok || !isSameEndpoint(url, endpoint) {
+			continue
+		}
+		if weights, err := weightsIn(ctx, client, history[i].ID, endpoint); err != nil || len(weights) > 0 {
+			return weights, err
+		}
 	}
-	doc, _, err := client.Document(ctx, history[drained+1].ID, true)
+	return map[string]*int{}, nil
+}
+
+// weightsIn returns the weights of an endpoint in a version of the route table, for the upstreams in which it is not drained.
+func weightsIn(ctx context.Context, client *api.Client, version, endpoint string) (map[string]*int, error) {
+	doc, _, err := client.Document(ctx, version, true)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +150,7 @@ func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string
 	if err != nil {
 		return nil, fmt.Errorf("read the route table before the drain: %w", err)
 	}
+	weights := map[string]*int{}
 	for _, u := range file.Spec.Upstreams {
 		for _, e := range u.Endpoints {
 			if isSameEndpoint(e.URL, endpoint) && (e.Weight == nil || *e.Weight > 0) {
@@ -147,9 +161,16 @@ func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string
 	return weights, nil
 }
 
+// weightChange is what drain or undrain does to an endpoint.
+type weightChange struct {
+	verb         string // for the history
+	weightIn     func(upstream string) *int
+	keepSessions bool // applies to the upstreams that have sticky sessions
+}
+
 // setWeight changes the weight of an endpoint in all upstreams, and returns the new
 // version of the route table. Warnings of the node are printed to warn.
-func setWeight(ctx context.Context, client *api.Client, endpoint string, weightIn func(upstream string) *int, why string, warn io.Writer) (version uint64, err error) {
+func setWeight(ctx context.Context, client *api.Client, endpoint string, change weightChange, warn io.Writer) (version uint64, err error) {
 	doc, etag, err := client.Document(ctx, "", true)
 	if err != nil {
 		return 0, err
@@ -160,17 +181,18 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, weightI
 	}
 	var changed routetable.Spec
 	var others []string
+	anyKept := false
 	for _, u := range file.Spec.Upstreams {
-		found := false
+		found, keep := false, change.keepSessions && u.Balance != nil && u.Balance.Sticky != nil
 		for i := range u.Endpoints {
 			if e := &u.Endpoints[i]; isSameEndpoint(e.URL, endpoint) {
-				e.Weight, found = weightIn(u.Name), true
+				e.Weight, e.KeepSessions, found = change.weightIn(u.Name), keep, true
 			} else if !slices.Contains(others, e.URL) {
 				others = append(others, e.URL)
 			}
 		}
 		if found {
-			changed.Upstreams = append(changed.Upstreams, u)
+			changed.Upstreams, anyKept = append(changed.Upstreams, u), anyKept || keep
 		}
 	}
 	if len(changed.Upstreams) == 0 {
@@ -180,10 +202,13 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, weightI
 		}
 		return 0, fmt.Errorf("no upstream has an endpoint %s; there are: %s", endpoint, cmp.Or(strings.Join(others, ", "), "none"))
 	}
+	if change.keepSessions && !anyKept {
+		return 0, fmt.Errorf("%s has no sessions to keep, because none of its upstreams has balance.sticky: drain it without --keep-sessions", endpoint)
+	}
 	if doc, err = routefile.EncodeYAML(&changed); err != nil {
 		return 0, err
 	}
-	applied, err := client.Apply(ctx, doc, api.ApplyOptions{IfMatch: etag, Message: why + " " + endpoint})
+	applied, err := client.Apply(ctx, doc, api.ApplyOptions{IfMatch: etag, Message: change.verb + " " + endpoint})
 	for _, w := range applied.Warnings {
 		printf(warn, "warning: %s: %s\n", w.Object, w.Detail)
 	}
@@ -195,9 +220,9 @@ const (
 	idleSettled = time.Second // longer than the pause between two attempts of a request
 )
 
-// waitIdle waits until no node uses the endpoint, and prints those that still do. version
-// is the table that drains the endpoint.
-func waitIdle(ctx context.Context, w io.Writer, client *api.Client, endpoint string, version uint64, timeout time.Duration) error {
+// waitDrained waits until no node uses the endpoint, and prints the nodes that still do. version
+// is the table that drains the endpoint. With keepSessions, the requests of sticky clients don't count.
+func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint string, version uint64, keepSessions bool, timeout time.Duration) error {
 	printed, deadline := "", time.Now().Add(timeout)
 	var idleSince time.Time
 	for {
@@ -205,15 +230,26 @@ func waitIdle(ctx context.Context, w io.Writer, client *api.Client, endpoint str
 		if err != nil {
 			return err
 		}
+		failure := "cannot be stopped yet"
+		if keepSessions {
+			failure = "may still get new clients"
+			for i := range use.Nodes {
+				use.Nodes[i].KeepsSessions, use.Nodes[i].Inflight = false, 0
+			}
+		}
 		now, busy := time.Now(), use.Blockers(version)
 		switch text := strings.Join(busy, "\n  "); {
 		case text != "" && now.After(deadline):
-			return fmt.Errorf("%s cannot be stopped yet:\n  %s", endpoint, text)
+			return fmt.Errorf("%s %s:\n  %s", endpoint, failure, text)
 		case text != "":
 			if text != printed {
 				printf(w, "  %s\n", text)
 			}
 			printed, idleSince = text, time.Time{}
+		case keepSessions:
+			printf(w, "%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
+				endpoint, count(len(use.Nodes), "node"), shellQuote(endpoint))
+			return nil
 		case idleSince.IsZero():
 			idleSince = now
 		case now.Sub(idleSince) >= idleSettled:

@@ -171,7 +171,7 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 	e.Pool.Resize(e.Connections(service.MaxConnections))
 	e.Pool.AllowStreams(MaxStreams(service))
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
-	e.State.Configure(failover.Settings{Breaker: failover.BreakerConfig{
+	e.State.Configure(failover.Settings{Checked: service.Check != nil, Breaker: failover.BreakerConfig{
 		Off: !service.Breaker, Failures: service.ConsecutiveFailures, OpenFor: service.OpenFor,
 	}})
 }
@@ -208,6 +208,9 @@ func (e *Endpoint) Protocol() routetable.Protocol { return e.protocol }
 func (e *Endpoint) Fork() *Endpoint {
 	f, now := *e, time.Now()
 	f.Created, f.health, f.State = now, &health{}, e.newState(now, e.State.Region())
+	if e.State.IsNew() {
+		f.State.AwaitFirstCheck(now)
+	}
 	return &f
 }
 

@@ -23,14 +23,17 @@ import (
 type health struct {
 	mismatch     atomic.Pointer[upstream.ProtocolMismatch] // found last; nil if the protocol is right
 	connectivity connectivity
+	probing      atomic.Bool
 
 	mu         sync.Mutex // guards the rest
 	evaluation Evaluation
-	assigned   bool     // this node has to check the endpoint
+	assigned   bool     // this node has to check the endpoint for the mesh
+	unreported bool     // no node reports results of checks
 	partners   []string // the other nodes that do, or would if one of them fell silent
 	check      failover.Check
 	checking   bool
-	probe      chan struct{} // closed when the probe in progress is over; nil if there is none
+	earlyAt    time.Time // start of the latest check that ran early because requests piled up
+	ownCheckAt time.Time // start of the latest check that this node ran without being assigned
 	loggedLast failover.Status
 }
 
@@ -83,13 +86,47 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 			e.forgetFault(checked)
 		}
 		e.State.ApplyDecision(now, reports.Decide(e.State.NeverAnswered()))
+		if reports.AnyCheck(failover.CheckUp) {
+			e.State.PassFirstCheck(now)
+		}
+		h.unreported = !reports.AnyCheck(failover.CheckUp) && !reports.AnyCheck(failover.CheckDown)
 	}
-	due := h.assigned && spec != nil && !h.checking && h.check.Due(now)
+	due := spec != nil && !h.checking && e.claimCheck(now, spec)
 	h.checking = h.checking || due
 	h.mu.Unlock()
 	if due {
 		e.node.Spawn(func() { e.runCheck(spec) })
 	}
+}
+
+// claimCheck reports whether this node should start a health check now. health.mu is held.
+func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool {
+	h, interval := e.health, time.Duration(spec.Interval)
+	switch {
+	case !h.assigned:
+		if now.Sub(h.ownCheckAt) < interval || !e.needsOwnCheck(now, spec) {
+			return false
+		}
+		h.ownCheckAt = now
+		return true
+	case h.check.Due(now):
+		return true
+	case h.check.Verdict == failover.CheckDown:
+		return false
+	case h.check.Run < 0: // the last check has failed, and waiting requests depend on the verdict
+		return e.State.PilesUp(now)
+	case now.Sub(h.earlyAt) >= interval && e.State.PilesUp(now): // so a slow service gets at most twice as many checks
+		h.earlyAt = now
+		return true
+	}
+	return false
+}
+
+// needsOwnCheck reports whether this node has to check an endpoint although other nodes are assigned to it: to close its
+// own breaker, or because the others report nothing on a new endpoint. They may not know the same addresses.
+func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bool {
+	overdue := now.Sub(e.Created) > time.Duration(spec.Interval+spec.Timeout)
+	return e.State.CheckClosesBreaker() || e.State.IsNew() && e.health.unreported && overdue
 }
 
 // reports returns what the nodes of the region report on the endpoint. This node's own
@@ -126,7 +163,7 @@ func CheckInterval(service *routetable.Service) time.Duration {
 // runCheck does one health check and records the result.
 func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	failure, begun := "", time.Now()
-	status, err := e.probe(spec, time.Duration(spec.Timeout))
+	status, err := e.sendCheck(spec)
 	e.NoteError(err)
 	switch {
 	case err != nil:
@@ -147,9 +184,17 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	if dial.IsLocalFailure(err) || err != nil && e.node.Pauses.Since(begun) {
 		return // the fault is this node's; the next check will tell
 	}
-	h.check = h.check.Observe(time.Now(), failure, failover.CheckConfig{
-		Interval: time.Duration(spec.Interval), Rise: spec.HealthyAfter, Fall: spec.UnhealthyAfter,
-	}, rand.Float64())
+	config := failover.CheckConfig{Interval: time.Duration(spec.Interval), Rise: spec.HealthyAfter, Fall: spec.UnhealthyAfter}
+	if e.State.IsNew() {
+		config.Rise = 1
+	}
+	now := time.Now()
+	if h.assigned {
+		h.check = h.check.Observe(now, failure, config, rand.Float64())
+	}
+	if failure == "" {
+		e.State.CheckPassed(now, begun)
+	}
 }
 
 // failureOf says why a check failed. It leaves out the port of this node, which differs each time: else the mesh would
@@ -172,47 +217,11 @@ func (e *Endpoint) forgetFault(outdated bool) {
 	}
 }
 
-// Probe probes the endpoint in the background: by spec, its health check, or if that is
-// nil with "OPTIONS *" (RFC 9110, section 9.3.7), to which any response will do.
-func (e *Endpoint) Probe(spec *routetable.HealthCheck) { e.startProbe(spec, func() {}) }
-
-// startProbe is Probe. It returns what is closed when the probe is over. If there is one already it waits for that;
-// otherwise it calls begins.
-func (e *Endpoint) startProbe(spec *routetable.HealthCheck, begins func()) (over <-chan struct{}) {
-	h := e.health
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.probe != nil {
-		return h.probe
-	}
-	done := make(chan struct{})
-	h.probe = done
-	begins()
-	e.node.Spawn(func() {
-		defer close(done)
-		begun := time.Now()
-		status, err := e.probe(spec, e.State.ProbeTimeout()+h.connectivity.usualTime())
-		e.NoteError(err)
-		outcome := probeOutcome(status, err)
-		if err == nil && spec != nil && spec.IsGood(status) {
-			outcome = failover.OK
-		}
-		if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() {
-			outcome = failover.TimedOut // also while it connects: a busy server may have no room for connections
-		}
-		e.State.ProbeDone(time.Now(), e.node.AdjustForPause(outcome, begun))
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.probe = nil
-	})
-	return done
-}
-
 // LogState logs when the endpoint goes out of use and when it comes back. A half-open
-// breaker is neither.
+// breaker is neither, and nor is the wait for the first health check.
 func (e *Endpoint) LogState(now time.Time, upstream string) {
 	state := e.State.State(now)
-	if state.Status == failover.HalfOpen || e.State.OnlyUnreachable() { // LogConnectivity logs the latter
+	if state.Status == failover.HalfOpen || e.State.OnlyNew() || e.State.OnlyUnreachable() { // LogConnectivity logs the last case
 		return
 	}
 	h := e.health

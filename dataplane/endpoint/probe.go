@@ -1,113 +1,62 @@
 package endpoint
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"net/http"
-	"net/url"
+	"net"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/grpc"
-	"github.com/meshgw/meshgw/dataplane/upstream"
-	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/failover"
 )
 
-var errNoHTTP2 = errors.New("endpoint does not speak HTTP/2")
+// StartProbe finds out in the background whether the endpoint can be reached, unless a probe is already running.
+// A service gets no request: the probe only opens a connection.
+func (e *Endpoint) StartProbe() {
+	if !e.health.probing.CompareAndSwap(false, true) {
+		return
+	}
+	e.node.Spawn(func() {
+		defer e.health.probing.Store(false)
+		begun, probe := time.Now(), e.probeConnection
+		if e.Gateway != "" {
+			probe = e.probeGateway
+		}
+		outcome := probe()
+		e.State.ProbeDone(time.Now(), e.node.AdjustForPause(outcome, begun))
+	})
+}
 
-// probe does a health check by spec, or "OPTIONS *" if that is nil. It returns the status
-// of the response.
-func (e *Endpoint) probe(spec *routetable.HealthCheck, timeout time.Duration) (status int, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+// probeConnection opens a connection as a request would, including the handshakes of TLS and HTTP/2, and closes it.
+func (e *Endpoint) probeConnection() failover.Kind {
+	ctx, cancel := context.WithTimeout(context.Background(), defaultTimeout)
 	defer cancel()
-	switch {
-	case spec == nil:
-		return e.exchange(ctx, nil, "OPTIONS", "*")
-	case spec.GRPC == nil:
-		return e.exchange(ctx, spec, "GET", e.Address.BasePath+spec.Path)
-	case e.HTTP2 == nil:
-		return 0, errNoHTTP2
-	}
-	return e.checkGRPC(ctx, spec)
-}
-
-// exchange sends a request over a new connection; spec may be nil.
-func (e *Endpoint) exchange(ctx context.Context, spec *routetable.HealthCheck, method, target string) (status int, err error) {
+	var c interface{ Close() error }
+	var err error
 	if e.HTTP2 != nil {
-		return e.exchangeHTTP2(ctx, spec, method, target)
+		c, err = e.HTTP2.Dial(ctx)
+	} else {
+		c, err = e.Pool.Dial(ctx)
 	}
-	raw, err := e.Pool.Dial(ctx)
 	if err != nil {
-		return 0, err
+		e.NoteError(err)
+		return ConnectOutcome(err)
 	}
-	c, err := upstream.NewConn(raw, time.Time{}, e.node.Conns)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = c.Close() }()
-	c.Begin(e.node.Buffers)
-	defer c.End()
-	deadline, _ := ctx.Deadline()
-	r := upstream.NewResponse(c, 0, new(upstream.ResponseMemory))
-	err = r.RoundTrip(e.checkHead(spec, method, target), method == "HEAD", deadline)
-	return r.Status, err
+	_ = c.Close()
+	return failover.OK
 }
 
-// exchangeHTTP2 is exchange over HTTP/2.
-func (e *Endpoint) exchangeHTTP2(ctx context.Context, spec *routetable.HealthCheck, method, target string) (status int, err error) {
-	c, err := e.HTTP2.Dial(ctx)
-	if err != nil {
-		return 0, err
+// probeGateway sends "OPTIONS *" over the link to a gateway of another region. The gateway answers it itself, so any
+// response shows that its process runs.
+func (e *Endpoint) probeGateway() failover.Kind {
+	ctx, cancel := context.WithTimeout(context.Background(), e.State.ProbeTimeout()+e.health.connectivity.usualTime())
+	defer cancel()
+	_, err := e.exchange(ctx, nil, "OPTIONS", "*")
+	if err == nil {
+		return failover.OK
 	}
-	defer func() { _ = c.Close() }()
-	req := &http.Request{
-		Method: method, URL: &url.URL{Scheme: e.Scheme(), Host: e.Address.HostPort, Opaque: target},
-		Host: e.checkHost(spec), Header: checkFields(spec, http.Header{"User-Agent": {checkAgent}}),
+	e.NoteError(err)
+	if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() {
+		return failover.TimedOut
 	}
-	resp, err := c.RoundTrip(req.WithContext(ctx))
-	if err != nil {
-		return 0, err
-	}
-	return resp.StatusCode, resp.Body.Close()
-}
-
-// checkGRPC does a health check by gRPC's health protocol, for the service that spec names
-// or for the whole server. It returns HTTP status 200 or 503, with the same meaning.
-func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) (status int, err error) {
-	c, err := e.HTTP2.Dial(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = c.Close() }()
-	body := grpc.HealthRequest(spec.GRPC.Service)
-	req := &http.Request{
-		Method: http.MethodPost, URL: &url.URL{Scheme: e.Scheme(), Host: e.Address.HostPort, Path: e.Address.BasePath + grpc.HealthMethod},
-		Host:   e.checkHost(spec),
-		Header: checkFields(spec, http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {checkAgent}}),
-		Body:   io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body)),
-	}
-	resp, err := c.RoundTrip(req.WithContext(ctx))
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	const maxBody = 1 << 10
-	response, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
-	if err != nil {
-		return 0, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return resp.StatusCode, nil
-	}
-	code := cmp.Or(resp.Trailer.Get("Grpc-Status"), resp.Header.Get("Grpc-Status")) // a response without a body has it in the header
-	if code != "0" {
-		return 0, fmt.Errorf("health check returned grpc-status %q", code)
-	}
-	if grpc.IsServing(response) {
-		return http.StatusOK, nil
-	}
-	return http.StatusServiceUnavailable, nil
+	return ConnectOutcome(err)
 }

@@ -24,7 +24,7 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 
 func (e *Endpoint) isStarted(spec *routetable.HealthCheck) bool {
 	if spec != nil {
-		status, err := e.probe(spec, time.Duration(spec.Timeout))
+		status, err := e.sendCheck(spec)
 		return err == nil && spec.IsGood(status) && (spec.GRPC == nil || status == http.StatusOK)
 	}
 	return e.acceptsConn(time.Second)

@@ -14,6 +14,7 @@ import (
 // one.
 type Attempt struct {
 	Count        int           // attempts so far
+	Unsent       int           // attempts that reached no endpoint, which don't count against retries.attempts
 	Timeout      time.Duration // from Exchange.Start to the response head; 0 = none
 	Upload       *Upload
 	StartBy      time.Time     // until when the request waits for an upstream that is started on demand; zero = it has not had to
@@ -27,9 +28,16 @@ type Attempt struct {
 	HTTP2    HTTP2Exchange // used instead of Conn if the endpoint speaks HTTP/2; else nil
 	Response upstream.Response
 	Body     ResponseBody
-	Wait     failover.Wait // for the response head
-	Duration time.Duration // the same
+	Duration time.Duration // until the response head
 	Outcome  failover.Outcome
+
+	// Deprecated: Wait is no longer used.
+	Wait failover.Wait
+}
+
+// HasRetryLeft reports whether the route allows another attempt after the current one.
+func (x *Exchange) HasRetryLeft() bool {
+	return x.Attempt.Count-x.Attempt.Unsent < x.Target.Retries.Attempts
 }
 
 // HTTP2Exchange is an exchange with an endpoint over HTTP/2.

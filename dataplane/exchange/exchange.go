@@ -97,7 +97,8 @@ type Decision struct {
 	Preflight          bool // CORS preflight, which the gateway answers itself
 	Priority           failover.Priority
 	Tenant             *live.Tenant           // nil = unknown
-	StickyEndpoint     *endpoint.Endpoint     // from the client's cookie; nil = none
+	StickyEndpoint     *endpoint.Endpoint     // from the client's cookie or session id; nil = none
+	SessionHeader      string                 // the request header that has a wrapped session id, if any
 	ReplacedHeaders    live.GatewayHeaders    // gateway headers that the route's request_headers replace
 	ForwarderEdits     *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
 	AuthHeaders        []string               // names of the headers that Header reads from AuthUpstreamFields, and not from the client

@@ -39,13 +39,8 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	x.Attempt.Endpoint = e
 	e.State.Begin(begun)
 	answered := e.State.ResponseCount()
-	x.Attempt.Wait = e.State.Await(begun)
-	if !mayLook(x) {
-		x.Attempt.Wait.Look(begun, func() failover.Expectation { return expect(x) })
-	}
 	f, kind := fw.roundTrip(x, e, begun)
 	now := time.Now()
-	pageTime := x.Attempt.Wait.End(now)
 	x.Attempt.Duration = now.Sub(begun)
 	if f != nil && isAbandoned(x, f, begun) {
 		kind = failover.Abandoned
@@ -58,10 +53,10 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		return f
 	}
 	x.Target.Latency.Observe(x.Attempt.Duration)
-	fw.observePage(x, pageTime, now, answered)
 	stream := isStream(&x.Attempt.Response)
 	x.Attempt.Outcome = failover.Outcome{
 		Kind: kind, Latency: x.Attempt.Duration, Answered: true, Stream: stream, Later: x.IsStatusInTrailers(kind), Client: clientHash(x.Client),
+		ServerError: isServerError(x), Busy: kind == failover.Unavailable && isBusy(x),
 	}
 	e.State.Answer(now, x.Attempt.Outcome)
 	if stream {
@@ -74,7 +69,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 // the attempt began.
 func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.Kind, begun, now time.Time, answered uint64) {
 	fw.closeUpstream(x)
-	if kind = fw.Endpoints.AdjustForPause(kind, begun); x.HadShortGRPCDeadline(now) || kind == failover.TimedOut && x.Attempt.Wait.IsBehind() {
+	if kind = fw.Endpoints.AdjustForPause(kind, begun); x.HadShortGRPCDeadline(now) {
 		kind = failover.Canceled
 	}
 	e := x.Attempt.Endpoint.State
@@ -110,8 +105,13 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) *atte
 		by = time.Now().Add(grpcQueueTimeout)
 	}
 	var err error
-	if x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done); err == nil {
-		return nil
+	for {
+		if x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done); err == nil {
+			return nil
+		}
+		if !errors.Is(err, upstream.ErrDismissed) || e.State.FailsChecks() && hasAlternative(x) {
+			break
+		}
 	}
 	now := time.Now()
 	if !pickedAt.IsZero() {
@@ -121,6 +121,9 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) *atte
 	case errors.Is(err, upstream.ErrCanceled):
 		fw.recordAttempt(x, e, now, 0, failover.Canceled.String())
 		return &attemptError{Error: exchange.ClientClosed()}
+	case errors.Is(err, upstream.ErrDismissed):
+		fw.recordAttempt(x, e, now, 0, failover.Stalled.String())
+		return &attemptError{Error: noEndpoint(x.Target.Upstream), dismissed: true}
 	case errors.Is(err, upstream.ErrPendingFull):
 		fw.recordAttempt(x, e, now, 0, problem.PendingFull.String())
 		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), "pending_full").Inc()
@@ -185,6 +188,7 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 	if x.Result.GRPCStatus == grpc.Unavailable && x.Attempt.Outcome.Kind == failover.OK && x.Attempt.Endpoint.Gateway == "" { // in the trailers
 		outcome.Kind = failover.Unavailable
 	}
+	outcome.ServerError = outcome.Later && isServerError(x)
 	if cut, ok := exchange.IsIncomplete(err); ok {
 		outcome.Kind = cut
 	} else if err != nil {

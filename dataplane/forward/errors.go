@@ -24,6 +24,8 @@ type attemptError struct {
 	sent              bool               // the endpoint may have received part of the request
 	outcome           failover.Kind      // of the attempt, if sent is set
 	unprocessed       bool               // the endpoint has not begun to process the request
+	dismissed         bool               // the endpoint became unhealthy while the request waited for a slot
+	overloaded        bool               // a remote gateway had no capacity for the request
 	exhausted         string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
 	unreachableRegion string             // its remote gateway cannot reach the endpoints: try no other one there; empty = none
 	otherAddress      *endpoint.Endpoint // another address of the same name, which can be reached; nil = none
@@ -177,7 +179,7 @@ func responseError(x *exchange.Exchange) *attemptError {
 	case problem.ConnectFailure, problem.CircuitOpen, problem.NoHealthyUpstream:
 		return &attemptError{retryReason: routetable.RetryConnectFailure, unreachableRegion: x.Attempt.Endpoint.State.Region()}
 	}
-	return &attemptError{retryReason: routetable.RetryConnectFailure}
+	return &attemptError{retryReason: routetable.RetryConnectFailure, overloaded: true}
 }
 
 // statusError returns the error that a status stands for; nil if it is none.

@@ -3,7 +3,6 @@
 package forward
 
 import (
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,7 +90,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		}
 		now = time.Now()
 	}
-	for e, now = fw.pickAwake(x, e, now); ; now = time.Now() {
+	for ; ; now = time.Now() {
 		f := fw.attempt(x, e, now)
 		if f == nil {
 			next := fw.nextAttempt(x, responseError(x))
@@ -115,61 +114,6 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		}
 		e = next
 	}
-}
-
-// nextAttempt returns the endpoint for a retry after f, and waits for the backoff. It returns nil
-// if there must be no retry: attempts or retry budget are used up, the request must not be
-// repeated, its deadline is too close, or no other endpoint is available.
-func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
-	if f != nil && f.otherAddress != nil {
-		x.Attempt.Count--
-		return f.otherAddress
-	}
-	u, retries := x.Target.Upstream, &x.Target.Retries
-	switch {
-	case f != nil && f.unprocessed && x.Attempt.Count < retries.Attempts+maxUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
-		// Allowed even if the request is not idempotent, since nothing was processed.
-	case f == nil, f.retryReason == 0, x.Attempt.Count >= retries.Attempts, !retries.On.Has(f.retryReason),
-		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn), x.Attempt.Upload != nil:
-		return nil
-	}
-	pause := backoff(x.Attempt.Count)
-	exemptFromBudget := f.exhausted != "" || f.unreachableRegion != "" || f.unprocessed // the budget protects endpoints, and no endpoint did any work
-	if x.Attempt.Timeout > 0 && x.Attempt.Timeout-time.Since(x.Start) <= pause || !exemptFromBudget && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget) {
-		return nil
-	}
-	// This comes last, since it may use up the probe of an open breaker.
-	e, err := fw.pickForRetry(x, f)
-	switch {
-	case err != nil && (f.unprocessed || retries.SameEndpoint):
-		e = x.Attempt.Endpoint // it may accept the request a moment later
-	case err != nil:
-		return nil
-	}
-	time.Sleep(pause)
-	fw.Metrics.Retries.Inc()
-	return e
-}
-
-// repeatable says whether the endpoint may get the request twice.
-func repeatable(x *exchange.Exchange) failover.Repeatable {
-	switch string(x.Method) {
-	case "GET", "HEAD", "OPTIONS":
-		return failover.Safe
-	}
-	if x.IsIdempotent() {
-		return failover.Idempotent
-	}
-	return failover.Once
-}
-
-// maxUnprocessed is how many endpoints may refuse to process a request, besides its retries.
-const maxUnprocessed = 3
-
-// backoff returns how long to wait after attempt n: a random time up to 25 ms, doubled with each
-// attempt, up to 250 ms (full jitter).
-func backoff(n int) time.Duration {
-	return rand.N(min(25*time.Millisecond<<(n-1), 250*time.Millisecond))
 }
 
 // noEndpoint is the error if no endpoint can take a request.

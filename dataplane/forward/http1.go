@@ -8,7 +8,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/upstream"
-	"github.com/meshgw/meshgw/failover"
 )
 
 // http1Exchange is an exchange over HTTP/1.1. x.Attempt has its connection. It is a single pointer, so that it becomes an
@@ -111,6 +110,6 @@ func (c http1Exchange) checkConn() error {
 // mayResend implements upstreamExchange. There is no limit to times: each idle connection is used once.
 func (c http1Exchange) mayResend(err error, begun time.Time, _ int) bool {
 	conn := c.x.Attempt.Conn
-	wasLost := time.Since(begun) < failover.SlowAfter || errors.Is(err, errForgotten) // else the endpoint has worked on it
+	wasLost := time.Since(begun) < lateAfter || errors.Is(err, errForgotten) // else the endpoint has worked on it
 	return wasLost && conn.ClosedWhileIdle() && upstream.IsClosed(err) && (c.x.IsIdempotent() || !conn.Wrote()) && c.x.Attempt.Upload == nil
 }

@@ -54,7 +54,7 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 			return nil
 		}
 		now = time.Now()
-		x.Scratch.Tried, x.Attempt.Count = x.Scratch.Tried[:0], 0
+		x.Scratch.Tried, x.Attempt.Count, x.Attempt.Unsent = x.Scratch.Tried[:0], 0, 0
 		if e, err := fw.pick(x, now); err == nil {
 			if x.Attempt.Timeout > 0 {
 				x.Attempt.Timeout += now.Sub(began) // the timeouts are for running services

@@ -2,7 +2,6 @@ package forward
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -13,20 +12,6 @@ import (
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
-
-// chooseSticky finds the endpoint of the client's cookie, which also decides between the upstreams
-// of a split.
-func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
-	for _, t := range x.Rule.Targets {
-		if t.Upstream.Sticky == nil {
-			continue
-		}
-		if e := fw.Sticky.Cookies(t.Upstream).Endpoints[string(x.StickyCookie(t.Upstream.Sticky.Cookie))]; e != nil {
-			x.Target, x.StickyEndpoint = t, e
-			return
-		}
-	}
-}
 
 // pick chooses an endpoint that was not tried yet, or a remote gateway. A request that a
 // remote gateway has forwarded stays in this region.
@@ -58,65 +43,51 @@ func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoi
 	return e, nil
 }
 
-// pickSticky returns the endpoint of the client's cookie or private connection, or a gateway of its
-// region; nil if it cannot take the request.
-func pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
-	e := x.StickyEndpoint
-	if e == nil {
-		e = x.Private.EndpointOf(x.Target.Upstream)
+// pickForProbe returns an endpoint with a half-open breaker in a region that gets no requests, if this request should
+// be its probe. The result is nil for nearly all requests.
+func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
+	u := x.Target.Upstream
+	if !u.Shared.TrialWanted.Load() || x.Attempt.Count > 0 {
+		return nil
 	}
-	switch {
-	case e == nil, slices.Contains(x.Scratch.Tried, e.State), e.Address.Weight == 0:
-	case e.Local, x.Target.Upstream.Direct:
-		if e.Unusable == "" && e.State.Answers() {
+	plan := u.RegionPlan.Load()
+	for _, e := range u.Endpoints {
+		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && plan.IsPassedOver(e.State.Region()) && e.State.ClaimRequestProbe(now) {
 			return e
-		}
-	case x.Forwarded == nil:
-		d := x.Target.Upstream.RegionPlan.Load()
-		for i := range d.Regions {
-			if d.Regions[i].Available && d.Regions[i].Region == e.Address.Region {
-				return d.Regions[i].Pick(time.Now(), hashKey(x), x.Scratch.Tried)
-			}
 		}
 	}
 	return nil
 }
 
-// pickForProbe returns an endpoint that responds to health checks but did not to
-// requests, if this request should be the probe that finds out whether it does again. The request must be one
-// that is usually answered quickly, and can be retried in another region. The result is nil
-// for nearly all requests.
-func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
-	u := x.Target.Upstream
-	if !u.Shared.TrialWanted.Load() || x.Attempt.Count > 0 || x.Forwarded != nil ||
-		!mayRetryStall(x) || expect(x) == failover.MaybeSlow || !u.RegionPlan.Load().HasOtherRegion() {
-		return nil
-	}
-	for _, e := range u.Endpoints {
-		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && e.State.ClaimRequestProbe(now) {
+// pickForUnsent chooses the next endpoint for a request that has reached none. It returns nil if all were tried.
+func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+	u, now := x.Target.Upstream, time.Now()
+	if f.unreachableRegion != "" {
+		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, hashKey(x), x.Scratch.Tried); e != nil {
 			return e
 		}
 	}
-	return nil
+	if e, err := fw.pick(x, now); err == nil {
+		return e
+	}
+	picked, _ := u.LocalBalancer.PickLastResort(now, hashKey(x), x.Scratch.Tried) // nil after an error
+	return u.EndpointOf[picked]
 }
 
 // pickForRetry chooses an endpoint for a retry after f, in this order:
 //
-//  1. another region, if the previous remote gateway could not reach the endpoints of its region;
-//  2. what pick chooses, if it is not in this region;
+//  1. the endpoint of a sticky session, unless the session has to move;
+//  2. what pick chooses, if it is not in this region or the policy is consistent_hash;
 //  3. the first of up to four local endpoints that is worth a retry;
 //  4. another region, if this is the final attempt;
 //  5. the first local endpoint of step 3.
 func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpoint.Endpoint, error) {
-	u := x.Target.Upstream
-	if f.unreachableRegion != "" {
-		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, time.Now(), hashKey(x), x.Scratch.Tried); e != nil {
-			return e, nil
-		}
+	if staysInSession(x, f) {
+		return retryInSession(x, f)
 	}
-	now := time.Now()
+	u, now := x.Target.Upstream, time.Now()
 	first, err := fw.pick(x, now)
-	if err != nil || !first.Local {
+	if err != nil || !first.Local || u.Balance == routetable.ConsistentHash {
 		return first, err
 	}
 	tried := x.Scratch.Tried
@@ -133,7 +104,7 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 		}
 		e = u.EndpointOf[picked]
 	}
-	if x.Forwarded == nil && x.Attempt.Count+1 >= x.Target.Retries.Attempts {
+	if x.Forwarded == nil && x.Attempt.Count-x.Attempt.Unsent+1 >= x.Target.Retries.Attempts {
 		if other := u.RegionPlan.Load().PickOtherRegion(now, hashKey(x), x.Scratch.Tried); other != nil {
 			return other, nil
 		}

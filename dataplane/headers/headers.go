@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -174,7 +173,7 @@ func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.
 			}
 		}
 		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !live.IsEdited(x.Rule.RequestHeaders, f.Name) && !x.IsReplacedByAuth(f.Name) {
-			b = f.AppendTo(b)
+			b = appendClientField(b, x, e, f)
 		}
 	}
 	return b
@@ -335,29 +334,7 @@ func (h *Writer) appendDecisions(fields []message.Field, x *exchange.Exchange, o
 		fields = append(fields, x.AuthClientFields...)
 	}
 	if x.Result.Problem == nil && x.Attempt.Endpoint != nil {
-		fields = h.appendCookie(fields, x)
+		fields = h.markSession(fields, x)
 	}
 	return fields
-}
-
-// appendCookie appends the cookie for the endpoint that has responded, unless the client has it.
-func (h *Writer) appendCookie(fields []message.Field, x *exchange.Exchange) []message.Field {
-	sticky := x.Target.Upstream.Sticky
-	if sticky == nil || x.Attempt.Endpoint == x.StickyEndpoint && !x.Attempt.Endpoint.IP.IsValid() || x.Attempt.Endpoint.Gateway != "" {
-		return fields // the remote gateway has added it
-	}
-	name := h.sticky.Cookies(x.Target.Upstream).Values[x.Attempt.Endpoint]
-	if x.Attempt.Endpoint == x.StickyEndpoint && string(x.StickyCookie(sticky.Cookie)) == name {
-		return fields
-	}
-	value := append([]byte(sticky.Cookie), '=')
-	value = append(append(value, name...), "; Path=/; HttpOnly; SameSite="...)
-	value = append(value, sticky.SameSite...)
-	if x.HTTPS {
-		value = append(value, "; Secure"...)
-	}
-	if age := time.Duration(sticky.MaxAge); age > 0 {
-		value = strconv.AppendInt(append(value, "; Max-Age="...), int64(age/time.Second), 10)
-	}
-	return message.Append(fields, "set-cookie", value)
 }

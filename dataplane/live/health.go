@@ -43,7 +43,6 @@ func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
 		}
 	}
 	for u := range InSteps(due) {
-		t.shareWorkloads(now, u)
 		p.checkEndpoints(now, u, detectOutliers)
 	}
 	for _, a := range t.allAuthServices() {
@@ -79,6 +78,9 @@ func (u *Upstream) isOnlyElsewhere(plan *RegionPlan) bool {
 func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool) {
 	if detectOutliers {
 		u.LocalBalancer.EjectOutliers(now, u.MaxEjectedPercent)
+		for _, balancer := range u.remoteBalancers {
+			balancer.EjectOutliers(now, u.MaxEjectedPercent)
+		}
 	}
 	for _, all := range u.siblings {
 		if all.UpdateReachable(now) {
@@ -89,19 +91,15 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	if u.isAsleep(now) {
 		return
 	}
-	u.DetectFrozen(now, plan)
-	u.openUnresponsive(now, plan)
-	hasOthers := u.HasOthers(plan)
+	wantsRequest := false
 	for _, e := range u.Endpoints {
-		if e.Unusable != "" || e.Address.Weight == 0 {
+		if e.Unusable != "" || e.Address.IsDrained() {
 			continue
 		}
-		reason := plan.probeReason(e.State.Region())
-		if reason == failover.ProbeRoutine && hasOthers {
-			reason = failover.ProbeSilent
-		}
-		p.checkEndpoint(now, u, e, mesh, reason)
+		p.checkEndpoint(now, u, e, mesh, plan.probeReason(e.State.Region()))
+		wantsRequest = wantsRequest || e.State.NeedsRequestProbe() && plan.IsPassedOver(e.State.Region())
 	}
+	u.Shared.TrialWanted.Store(wantsRequest)
 	p.checkGateways(now, u, plan)
 }
 
@@ -122,8 +120,12 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 	} else {
 		e.UpdateHealth(now, u.Service, mesh.View, mesh.Words)
 	}
-	if e.State.Look(now); (e.Local || u.Direct) && e.State.ProbeDue(now, reason) {
-		e.Probe(u.Check)
+	e.State.EndPause(now)
+	if (e.Local || u.Direct) && e.State.ProbeDue(now, reason) {
+		e.StartProbe()
+	}
+	if e.State.Queued.Load() > 0 && e.State.FailsChecks() && u.HasUsable(nil, false) {
+		e.Pool.DismissWaiting()
 	}
 	if u.OnDemand == nil {
 		e.LogState(now, u.label())
@@ -132,17 +134,14 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 
 // checkGateways is checkEndpoints for the remote gateways.
 func (p *Planner) checkGateways(now time.Time, u *Upstream, plan *RegionPlan) {
-	gateways, balancers := u.allGateways()
-	for _, b := range balancers {
-		b.DetectFrozen(now, true) // at worst, this region serves the requests
-	}
 	reason := failover.ProbeSilent
 	if plan.Split.Dark {
 		reason = failover.ProbeUrgent
 	}
+	gateways, _ := u.allGateways()
 	for _, e := range gateways {
 		if e.State.ProbeDue(now, reason) {
-			e.Probe(u.Check)
+			e.StartProbe()
 		}
 		e.Reconnect(now)
 		e.LogConnectivity(now, u.label())
@@ -161,6 +160,12 @@ func (p *RegionPlan) probeReason(region string) failover.ProbeReason {
 		}
 	}
 	return failover.ProbeRoutine
+}
+
+// IsPassedOver reports whether the plan sends all requests to regions that come after the given one.
+func (p *RegionPlan) IsPassedOver(region string) bool {
+	i := slices.IndexFunc(p.Regions, func(r PlannedRegion) bool { return r.Region == region })
+	return i >= 0 && !p.Split.Dark && !slices.ContainsFunc(p.Split.Shares[:i+1], func(share float64) bool { return share > 0 })
 }
 
 // Verdicts returns what this node reports on the endpoints of u: results of health checks,
@@ -199,32 +204,4 @@ func (u *Upstream) AddCheckPartners(all map[string]time.Duration) {
 			}
 		}
 	}
-}
-
-// HasOthers reports whether requests for one endpoint of u could be served by another, or by another region.
-func (u *Upstream) HasOthers(plan *RegionPlan) bool {
-	return len(u.Endpoints) > 1 || plan.HasOtherRegion()
-}
-
-// DetectFrozen takes frozen endpoints out of use, if others or another region can serve the requests.
-func (u *Upstream) DetectFrozen(now time.Time, plan *RegionPlan) {
-	u.LocalBalancer.DetectFrozen(now, plan.HasOtherRegion())
-	for region, balancer := range u.remoteBalancers {
-		balancer.DetectFrozen(now, plan.hasAvailableOutside(region))
-	}
-}
-
-// openUnresponsive opens the breakers of endpoints whose clients give up without a
-// response, if another endpoint or region can serve them. It also notes whether one of the
-// endpoints waits for a probe.
-func (u *Upstream) openUnresponsive(now time.Time, plan *RegionPlan) {
-	u.LocalBalancer.OpenUnresponsive(now, plan.HasOtherRegion())
-	for region, balancer := range u.remoteBalancers {
-		balancer.OpenUnresponsive(now, plan.hasAvailableOutside(region))
-	}
-	waiting := false
-	for _, e := range u.Endpoints {
-		waiting = waiting || e.State.NeedsRequestProbe()
-	}
-	u.Shared.TrialWanted.Store(waiting)
 }

@@ -2,7 +2,6 @@ package live
 
 import (
 	"crypto/tls"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -136,10 +135,12 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 	case name == p.region:
 		planned.balancer = u.LocalBalancer
 		state.Health, state.Unchecked = planned.balancer.Health()
+		state.New = !planned.balancer.HasServed()
 	case u.Direct:
 		if planned.balancer = u.remoteBalancers[name]; planned.balancer != nil {
 			state.Health, state.Unchecked = planned.balancer.Health()
 		}
+		state.New = planned.balancer == nil || !planned.balancer.HasServed()
 	default:
 		g := u.Shared.gateways[name]
 		if g == nil {
@@ -149,6 +150,7 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 		g.update(now, u, mesh)
 		planned.balancer, planned.endpointOf, planned.FreeCapacity = g.balancer, g.endpointOf, g.freeCapacity
 		state.Access, state.Room, state.Health, state.Unchecked = g.access, g.freeCapacity, g.health, g.unchecked
+		state.New = !slices.Contains(u.otherRegions, name)
 	}
 	planned.Available = state.Access == failover.FullAccess && state.Health > 0 && state.Room > 0
 	return planned, state
@@ -193,7 +195,7 @@ func (p *RegionPlan) Share(i int) float64 {
 func (p *RegionPlan) Pick(now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
 	drawn := 0
 	if !p.steady {
-		drawn = p.Split.Choose(rand.Uint64())
+		drawn = p.Split.Choose(^key) // by the key, so that consistent_hash keeps it in one region
 	}
 	if drawn >= 0 {
 		if e := p.Regions[drawn].Pick(now, key, tried); e != nil {
@@ -250,6 +252,14 @@ func (p *RegionPlan) hasAvailableOutside(region string) bool {
 
 // HasOtherRegion reports whether a region other than this node's is available.
 func (p *RegionPlan) HasOtherRegion() bool { return p.hasAvailableOutside(p.Regions[0].Region) }
+
+// HasUsable reports whether an endpoint that is in service and not in tried could take a request. With localOnly,
+// other regions don't count.
+func (u *Upstream) HasUsable(tried []*failover.Endpoint, localOnly bool) bool {
+	return u.LocalBalancer.AnyUsable(tried) || !localOnly && slices.ContainsFunc(u.RegionPlan.Load().Regions, func(r PlannedRegion) bool {
+		return r.Available && r.balancer != nil && r.balancer.AnyUsable(tried)
+	})
+}
 
 // Rejects reports whether a request of priority p must be rejected. If all regions together
 // lack capacity, a share of the requests is rejected, lowest priorities first.

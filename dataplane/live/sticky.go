@@ -9,7 +9,8 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-// StickyCookies are the cookie values of an upstream with sticky sessions. A value is an HMAC of
+// StickyCookies are the values that name the endpoints of an upstream with sticky sessions, in a cookie
+// or in front of a session id. A value is an HMAC of
 // the endpoint's URL with the secret of the mesh; if the name has several addresses, the address is
 // included. So all nodes use the same values, and nobody else can forge one or read an address from
 // it.

@@ -119,11 +119,11 @@ func (u *Upstream) Load(rate, cpu float64) failover.Load {
 }
 
 // maxConcurrent returns how many concurrent requests the usable endpoints of this region
-// allow.
+// allow. Endpoints whose first health check is still to come count too.
 func (u *Upstream) maxConcurrent(now time.Time) int {
 	sum := 0
 	for _, e := range u.Endpoints {
-		if e.Local && e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.State.State(now).Status == failover.Closed {
+		if e.Local && e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && (e.State.State(now).Status == failover.Closed || e.State.OnlyNew()) {
 			sum += e.Connections(u.MaxConnections)
 		}
 	}

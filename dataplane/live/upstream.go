@@ -39,12 +39,14 @@ type UpstreamState struct {
 	rejectSamplers [failover.Priorities]failover.Sampler
 	Budget         *failover.RetryBudget
 	Traffic        Traffic
-	Pages          failover.Pages
 	latencies      routeLatencies
 	Gate           *Gate // where requests wait for the start; used if the upstream is started on demand
 
-	// TrialWanted is set while an endpoint waits for a request that is its probe. It has nothing to do with
-	// trials of route tables.
+	// Deprecated: Pages is no longer used.
+	Pages failover.Pages
+
+	// TrialWanted is set while an endpoint in a region without traffic waits for a request as its probe. It has
+	// nothing to do with trials of route tables.
 	TrialWanted atomic.Bool
 
 	regionMu sync.Mutex // guards the rest
@@ -95,8 +97,7 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 	for _, place := range u.places {
 		e := previous.endpointAt(place)
 		if e == nil || !e.Fits(u.Service) {
-			e = p.node.New(u.Service, place, u.Shared.Pending)
-			e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
+			e = p.newEndpoint(u, place, e)
 		}
 		if e = e.At(place); place.Gone {
 			e.Unusable = "no such name: " + place.Address.Host
@@ -113,11 +114,28 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 		}
 	}
 	u.siblings = endpoint.GroupSiblings(u.Endpoints)
-	u.LocalBalancer = failover.NewBalancer(policy(u.Balance), local)
+	u.LocalBalancer = u.newBalancer(local)
 	u.remoteBalancers = map[string]*failover.Balancer{}
 	for region, candidates := range remote {
-		u.remoteBalancers[region] = failover.NewBalancer(policy(u.Balance), candidates)
+		u.remoteBalancers[region] = u.newBalancer(candidates)
 	}
+}
+
+// newEndpoint returns the endpoint of u at a place. replaced is the endpoint that was there with other settings, or nil.
+func (p *Planner) newEndpoint(u *Upstream, place endpoint.Place, replaced *endpoint.Endpoint) *endpoint.Endpoint {
+	e := p.node.New(u.Service, place, u.Shared.Pending)
+	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
+	if u.Check != nil && (e.Local || u.Direct) && (replaced == nil || replaced.State.IsNew()) {
+		e.State.AwaitFirstCheck(e.Created)
+	}
+	return e
+}
+
+func (u *Upstream) newBalancer(candidates []failover.Candidate) *failover.Balancer {
+	if u.HashBalanceFactor > 0 {
+		return failover.NewBoundedBalancer(candidates, float64(u.HashBalanceFactor)/100)
+	}
+	return failover.NewBalancer(policy(u.Balance), candidates)
 }
 
 // endpointAt returns the endpoint at a place, or nil. u may be nil.

@@ -15,6 +15,7 @@ import (
 var (
 	ErrPendingFull  = errors.New("too many requests wait for a connection")
 	errQueueTimeout = errors.New("no connection became free in time")
+	ErrDismissed    = errors.New("the request should try another endpoint")
 	ErrCanceled     = errors.New("the request was canceled")
 )
 
@@ -77,6 +78,15 @@ func (p *Pool) displace(newcomer Rank) bool {
 	}
 	w.granted <- ErrPendingFull
 	return true
+}
+
+// DismissWaiting makes all requests that wait for a slot fail with ErrDismissed.
+func (p *Pool) DismissWaiting() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.waiters.length > 0 {
+		p.waiters.pop().granted <- ErrDismissed
+	}
 }
 
 func (p *Pool) wait(w *waiter, deadline time.Time, left <-chan struct{}) error {

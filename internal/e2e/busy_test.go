@@ -61,8 +61,8 @@ func (w *oneWorker) serve(c net.Conn) {
 	_, _ = io.WriteString(c, head)
 }
 
-// A server with one worker answers nobody while it works for one node, not even a probe. The other nodes must not take
-// it for frozen: its users would lose their sessions.
+// A server with one worker answers nobody while it works for one node. The other nodes must not take
+// it for hung: its users would lose their sessions.
 func TestAServerThatIsBusyForAnotherNodeKeepsItsUsers(t *testing.T) {
 	for _, long := range []string{"/report", "/stream"} {
 		t.Run(long[1:], func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestAServerThatIsBusyForAnotherNodeKeepsItsUsers(t *testing.T) {
 				}
 				click <- err
 			}()
-			select { // a frozen server is found within a second
+			select {
 			case err := <-click:
 				t.Errorf("answered while the server was busy: %v", err)
 				click <- err

@@ -51,3 +51,36 @@ routes: [{name: all, upstream: all}]
 		t.Errorf("of no upstream: exit %d, %s", exitCode(err), out)
 	}
 }
+
+func TestADrainCanKeepSessionsAndUndrainRestoresTheWeight(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	url, plain := upstream(t, "forum").URL, upstream(t, "plain").URL
+	a := w.start("a", "--routes", w.save("routes.yaml", fmt.Appendf(nil, `upstreams:
+  - {name: forum, balance: {sticky: {}}, endpoints: [{url: %q, weight: 7}]}
+  - {name: plain, endpoints: [%q]}
+routes: [{name: forum, upstream: forum}]
+`, url, plain)))
+	serve(t, a)
+	_, cookie, err := a.visit("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin := "--admin=http://"+a.listen.Admin
+	isServed := func(cookie string) bool {
+		who, _, err := a.visit(cookie)
+		return err == nil && who == "forum"
+	}
+	if out := w.run("meshgw", "endpoint", "drain", url, "--keep-sessions", admin); !strings.Contains(out, "gets no new clients") || !isServed(cookie) || isServed("") {
+		t.Errorf("want only the session to be served after: %s", out)
+	}
+	if out := w.run("meshgw", "endpoint", "drain", url, admin); !strings.Contains(out, "can be stopped") || isServed(cookie) {
+		t.Errorf("want no session to be served after: %s", out)
+	}
+	if out := w.run("meshgw", "endpoint", "undrain", url, admin); !strings.Contains(out, "has weight 7") {
+		t.Errorf("undrain: %s", out)
+	}
+	if out, err := w.try("meshgw", "endpoint", "drain", plain, "--keep-sessions", admin); exitCode(err) != 1 || !strings.Contains(out, "has no sessions to keep") {
+		t.Errorf("without sticky sessions: exit %d, %s", exitCode(err), out)
+	}
+}

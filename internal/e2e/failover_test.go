@@ -164,7 +164,8 @@ func TestAKilledAndAFrozenEndpointCostNoRequest(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	one, two, three := startEndpoint(t, 0), startEndpoint(t, 0), startEndpoint(t, 0)
-	a := w.start("a", "--region", "eu", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": {one, two, three}}, "retries: {budget_percent: 100}")) // see below
+	a := w.start("a", "--region", "eu", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": {one, two, three}},
+		"health_check: {path: /healthz, interval: 1s, timeout: 500ms}"))
 	serve(t, a)
 	l := startLoad(t, "GET", "/", 200, a)
 	time.Sleep(time.Second)
@@ -172,7 +173,7 @@ func TestAKilledAndAFrozenEndpointCostNoRequest(t *testing.T) {
 	time.Sleep(time.Second)
 	frozen := time.Now()
 	_ = two.Freeze()
-	eventually(t, 2*time.Second, "the frozen endpoint is out", func() error { return out(two, a) })
+	eventually(t, 3*time.Second, "the frozen endpoint is out", func() error { return out(two, a) })
 	time.Sleep(2 * time.Second)
 	results := l.stop()
 	_ = two.Thaw()
@@ -415,9 +416,7 @@ func TestAFrozenGatewayIsLeftSoon(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	us := []*endpoint{startEndpoint(t, 0), startEndpoint(t, 0)}
-	// By default a fifth of the requests of 10 s may be sent again: how many wait at the
-	// frozen one until it is found is a matter of CPU.
-	file := w.upstreamFile(map[string][]*endpoint{"us": us}, "retries: {budget_percent: 100}")
+	file := w.upstreamFile(map[string][]*endpoint{"us": us})
 	eu1 := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--routes", file)...)
 	us1 := w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu1.listen.Gossip)...)
 	us2 := w.start("us-2", append(w.secured("us-2"), "--region", "us", "--join", eu1.listen.Gossip)...)

@@ -115,12 +115,10 @@ func twoRegions(t *testing.T, more ...string) (eu, us []*endpoint, eu1, eu2 *pro
 	return eu, us, eu1, eu2
 }
 
-func TestARegionWhoseEndpointsAllFreezeIsLeftWithoutChecks(t *testing.T) {
+func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	t.Parallel()
-	// By default a fifth of the requests of 10 s may be sent again: 2 s of a load
-	// that has lasted that long.
-	eu, _, eu1, eu2 := twoRegions(t, "retries: {budget_percent: 100}")
-	l := startLoad(t, "GET", "/", 400, eu1, eu2) // steady at each endpoint, so that no slow request explains the silence
+	eu, _, eu1, eu2 := twoRegions(t, "health_check: {path: /healthz, interval: 1s, timeout: 500ms}")
+	l := startLoad(t, "GET", "/", 400, eu1, eu2)
 	time.Sleep(2 * time.Second)
 	frozen := time.Now()
 	for _, e := range eu {

@@ -182,6 +182,9 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 func (b *bench) openLoad(p *process, rate float64, length, warm time.Duration, act func() error) (found loaded, err error) {
 	load := p.plan("1k")
 	load.Rate, load.Conns, load.Length, load.Warm = rate, 64, length, warm
+	if p.setup != nil && p.setup.CheckedOften {
+		load.Patience = checkedPatience
+	}
 	err = b.client(b.part("open", load), &found, func() error {
 		if act == nil {
 			return nil
@@ -243,14 +246,14 @@ func names(peers []*peer) (all []string) {
 	return all
 }
 
-// failover kills, then freezes, one of three upstreams under load. All have their
-// default settings.
+// failover kills, then stops, one of three upstreams under load. nginx, HAProxy and meshgw
+// balance by least connections, and no peer has an HTTP health check.
 func (b *bench) failover() error {
 	for _, how := range []struct {
 		name string
 		does syscall.Signal
-	}{{"killed", syscall.SIGKILL}, {"frozen (accepts, never answers)", syscall.SIGSTOP}} {
-		table(fmt.Sprintf("one of three upstreams %s, %d requests/s, clients give up after 3 s, defaults", how.name, failoverRate),
+	}{{"killed", syscall.SIGKILL}, {"hung (accepts, never answers)", syscall.SIGSTOP}} {
+		table(fmt.Sprintf("one of three upstreams %s, %d requests/s, clients give up after 3 s, no HTTP health check", how.name, failoverRate),
 			"", "failed of 20,000", "slowest answer ms", "last failure, s after", "kinds")
 		for i, p := range b.peers {
 			found, err := b.loseUpstream(i, p, how.does)
@@ -264,6 +267,9 @@ func (b *bench) failover() error {
 }
 
 const failoverRate, failoverLength = 2000, 10 * time.Second
+
+// checkedPatience is how long clients wait if there are health checks. Three failed checks take more than 3 s.
+const checkedPatience = 10 * time.Second
 
 // loseUpstream loads p while a signal ends or stops one of three upstreams.
 func (b *bench) loseUpstream(i int, p *peer, signal syscall.Signal) (loaded, error) {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -42,13 +43,14 @@ type load struct {
 	found loaded
 }
 
-// patience is how long a client waits for an answer, from when its request was due.
-const patience = 3 * time.Second
+// defaultPatience is how long a client waits for an answer, from when its request was due.
+const defaultPatience = 3 * time.Second
 
 func open(p plan) error {
 	runtime.GOMAXPROCS(4)  // the clock's thread sleeps in the kernel, and must not keep the others waiting
 	debug.SetGCPercent(-1) // its own collections would be the slowest thousandth
 	debug.SetMemoryLimit(256 << 20)
+	p.Patience = cmp.Or(p.Patience, defaultPatience)
 	l := &load{plan: p, request: p.request(), found: loaded{Kinds: map[string]int{}, Worst: make([]float64, int(p.Length/(100*time.Millisecond))+1)}}
 	l.run()
 	slices.Sort(l.took)
@@ -84,7 +86,7 @@ func (l *load) run() {
 func (l *load) client(due <-chan time.Time) {
 	c, r := l.connect()
 	for at := range due {
-		if time.Since(at) > patience {
+		if time.Since(at) > l.Patience {
 			l.failed(at, "no connection free")
 			continue
 		}
@@ -101,7 +103,7 @@ func (l *load) client(due <-chan time.Time) {
 				continue
 			}
 		}
-		_ = c.SetDeadline(at.Add(patience))
+		_ = c.SetDeadline(at.Add(l.Patience))
 		if last := l.exchange(c, r, at); last {
 			_ = c.Close()
 			c = nil
@@ -110,7 +112,7 @@ func (l *load) client(due <-chan time.Time) {
 }
 
 func (l *load) connect() (net.Conn, *bufio.Reader) {
-	c, err := net.DialTimeout("tcp4", l.Addr, patience)
+	c, err := net.DialTimeout("tcp4", l.Addr, l.Patience)
 	if err != nil {
 		return nil, nil
 	}

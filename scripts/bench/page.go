@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -133,10 +134,17 @@ func (b *bench) memoryRows(pair string) error {
 }
 
 func (b *bench) failoverRow() error {
-	return b.peerRow("one of three endpoints frozen: failed of 20,000", func(i int, p *peer) (string, error) {
+	failed := func(i int, p *peer) (string, error) {
 		found, err := b.loseUpstream(i, p, syscall.SIGSTOP)
 		return thousands(float64(found.Failed)), err
-	})
+	}
+	unchecked := b.peerRow("one of three endpoints hung, no health check: failed of 20,000", failed)
+	return errors.Join(unchecked, b.peerRow("the same with a health check every second", func(i int, p *peer) (string, error) {
+		if p.name != "haproxy" && !strings.HasPrefix(p.name, "meshgw") { // nginx has no active health checks
+			return "", nil
+		}
+		return failed(i, p.variant(p.name, func(s *setup) { s.CheckedOften = true }))
+	}))
 }
 
 // instructionsRow counts what a request costs a program in instructions, by callgrind: the

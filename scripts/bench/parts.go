@@ -32,6 +32,7 @@ type plan struct {
 	Rate             float64
 	Length           time.Duration
 	Warm             time.Duration // at the start, in which latency is not measured
+	Patience         time.Duration // how long a client of an open load waits for a response; zero means defaultPatience
 	Attack           string        // the name of an attackCase
 
 	SecureAddr, Certificate string // of the gRPC server, for TLS

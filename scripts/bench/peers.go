@@ -32,6 +32,7 @@ type setup struct {
 	Keys          bool   // the limit is by the header x-key
 	Unlimited     bool   // there is none after all; meshgw only
 	Checked       bool   // the upstreams are checked every 5 s; meshgw only
+	CheckedOften  bool   // the upstreams get an HTTP check every second, with a timeout of 1 s; meshgw and HAProxy only
 	Cores         string // that it runs on; empty = proxyCore
 	GRPC          string // a gRPC server, for calls of grpcMethod; empty = none
 

@@ -431,6 +431,13 @@ spec:
                           path:
                             type: boolean
                         type: object
+                      hash_balance_factor:
+                        description: 'for consistent_hash: the most requests in progress
+                          that an endpoint takes, in percent of its fair share, such
+                          as 125. By default there is no bound, and a key stays on
+                          its endpoint'
+                        minimum: 1
+                        type: integer
                       policy:
                         description: least_request (default), round_robin, random,
                           consistent_hash or ewma
@@ -447,6 +454,11 @@ spec:
                         properties:
                           cookie:
                             description: name of the cookie, default meshgw-sticky
+                            type: string
+                          header:
+                            description: 'instead of a cookie: the header in which
+                              the service issues a session id and clients send it
+                              back, such as mcp-session-id'
                             type: string
                           max_age:
                             description: 'default: until the browser is closed'

@@ -1,0 +1,14 @@
+package exchange
+
+import (
+	"github.com/meshgw/meshgw/dataplane/internal/sessionid"
+	"github.com/meshgw/meshgw/dataplane/message"
+)
+
+// SessionEndpointName returns the signed name of the endpoint from the client's session header. It returns nil if that
+// header has no wrapped session id.
+func (x *Exchange) SessionEndpointName(header string) []byte {
+	value, _ := message.Named(x.Fields, header)
+	name, _ := sessionid.Unwrap(value)
+	return name
+}

@@ -1,0 +1,43 @@
+package forward
+
+import (
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/grpc"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// responseOutcome returns the outcome of a response for the endpoint. For a gateway
+// every response is a success, unless it found no usable endpoint itself.
+func (fw *Forwarder) responseOutcome(x *exchange.Exchange) failover.Kind {
+	if x.GRPC {
+		x.Result.GRPCStatus = exchange.GRPCStatusIn(x.Attempt.Response.Fields)
+	}
+	switch {
+	case x.Attempt.Endpoint.Gateway != "":
+	case x.Result.GRPCStatus == grpc.Unavailable:
+		return failover.Unavailable
+	default:
+		return endpoint.StatusOutcome(x.Attempt.Response.Status)
+	}
+	switch remoteGatewayError(x) {
+	case problem.NoHealthyUpstream, problem.CircuitOpen:
+		return failover.Unavailable
+	}
+	return failover.OK
+}
+
+// isServerError reports whether an endpoint has answered with status 500, or with a gRPC status of the same meaning.
+func isServerError(x *exchange.Exchange) bool {
+	status := x.Result.GRPCStatus
+	return x.Attempt.Endpoint.Gateway == "" &&
+		(x.Attempt.Response.Status == 500 || x.GRPC && (status == grpc.Internal || status == grpc.Unknown || status == grpc.DataLoss))
+}
+
+// isBusy reports whether an endpoint has answered with status 503 and Retry-After.
+func isBusy(x *exchange.Exchange) bool {
+	_, count := message.Named(x.Attempt.Response.Fields, "retry-after")
+	return x.Attempt.Endpoint.Gateway == "" && x.Attempt.Response.Status == 503 && count > 0
+}

@@ -1,0 +1,101 @@
+package forward
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// nextAttempt returns the endpoint for another attempt after f, or nil if there must be none.
+func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+	switch {
+	case f == nil:
+		return nil
+	case f.otherAddress != nil:
+		x.Attempt.Count--
+		return f.otherAddress
+	case isUnsent(x, f):
+		if e := fw.pickForUnsent(x, f); e != nil {
+			x.Attempt.Unsent++
+			fw.Metrics.Retries.Inc()
+			return e
+		}
+	}
+	return fw.retry(x, f)
+}
+
+// maxUnsent is how many endpoints a request may find unreachable. It bounds the work if thousands of them are down.
+const maxUnsent = 64
+
+// isUnsent reports whether the request has reached no endpoint in this attempt and may go on to the next one. That
+// uses up neither a retry nor the retry budget, because no endpoint has done any work.
+func isUnsent(x *exchange.Exchange, f *attemptError) bool {
+	unreached := f.retryReason == routetable.RetryConnectFailure && !f.overloaded && x.Target.Retries.On.Has(f.retryReason)
+	return (unreached || f.dismissed) && x.Attempt.Upload == nil && x.Attempt.Unsent < maxUnsent && hasTimeFor(x, 0)
+}
+
+// hasTimeFor reports whether the deadline of the request is more than d away.
+func hasTimeFor(x *exchange.Exchange, d time.Duration) bool {
+	return x.Attempt.Timeout <= 0 || x.Attempt.Timeout-time.Since(x.Start) > d
+}
+
+// retry returns the endpoint for a retry after f, and waits for the backoff. It returns nil
+// if there must be no retry: attempts or retry budget are used up, the request must not be
+// repeated, its deadline is too close, or no endpoint is available.
+func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+	u, retries, used := x.Target.Upstream, &x.Target.Retries, x.Attempt.Count-x.Attempt.Unsent
+	switch {
+	case f.unprocessed && used < retries.Attempts+maxUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
+		// Allowed even if the request is not idempotent, since nothing was processed.
+	case f.retryReason == 0, !x.HasRetryLeft(), !retries.On.Has(f.retryReason),
+		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn), x.Attempt.Upload != nil:
+		return nil
+	}
+	pause := backoff(used)
+	if !hasTimeFor(x, pause) || f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget) {
+		return nil
+	}
+	// This comes last, since it may use up the probe of an open breaker.
+	e, err := fw.pickForRetry(x, f)
+	switch {
+	case err != nil && (f.unprocessed || retries.SameEndpoint):
+		e = x.Attempt.Endpoint // it may accept the request a moment later
+	case err != nil:
+		return nil
+	}
+	time.Sleep(pause)
+	fw.Metrics.Retries.Inc()
+	return e
+}
+
+// usesBudget reports whether a retry after f counts against the retry budget, which protects endpoints from repeated
+// work. The requests that wait at an endpoint when it is found to hang are exempt: they all need a retry at the same
+// moment, and no further requests follow them.
+func (f *attemptError) usesBudget() bool {
+	return f.sent && f.outcome != failover.Stalled || f.overloaded
+}
+
+// repeatable says whether the endpoint may get the request twice.
+func repeatable(x *exchange.Exchange) failover.Repeatable {
+	switch string(x.Method) {
+	case "GET", "HEAD", "OPTIONS":
+		return failover.Safe
+	}
+	if x.IsIdempotent() {
+		return failover.Idempotent
+	}
+	return failover.Once
+}
+
+// maxUnprocessed is how many endpoints may refuse to process a request, besides its retries.
+const maxUnprocessed = 3
+
+// backoff returns how long to wait after attempt n: a random time up to 25 ms, doubled with each
+// attempt, up to 250 ms (full jitter).
+func backoff(n int) time.Duration {
+	return rand.N(min(25*time.Millisecond<<(n-1), 250*time.Millisecond))
+}

@@ -1,0 +1,101 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// A sticky client moves only when its endpoint is removed, can't be connected to, is unhealthy by its health check, or
+// is drained. Errors, timeouts and outlier detection keep new clients away, but end no session.
+
+// chooseSticky finds the endpoint of the client's session, which also decides between the upstreams of a split. For a
+// forwarded request, the other gateway has chosen the upstream.
+func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
+	if x.Forwarded != nil {
+		x.StickyEndpoint = fw.sessionEndpoint(x, x.Target.Upstream)
+		return
+	}
+	for _, t := range x.Rule.Targets {
+		if e := fw.sessionEndpoint(x, t.Upstream); e != nil {
+			x.Target, x.StickyEndpoint = t, e
+			return
+		}
+	}
+}
+
+// sessionEndpoint returns the endpoint of u that the request names, or nil.
+func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *endpoint.Endpoint {
+	if u.Sticky == nil {
+		return nil
+	}
+	var name []byte
+	if u.Sticky.Header == "" {
+		name = x.StickyCookie(u.Sticky.Cookie)
+	} else if name = x.SessionEndpointName(u.Sticky.Header); name != nil {
+		x.SessionHeader = u.Sticky.Header
+	}
+	return fw.Sticky.Cookies(u).Endpoints[string(name)]
+}
+
+// pickSticky returns the endpoint of the client's session or private connection, or a gateway of its
+// region. It returns nil if the client has no such endpoint, or has to move.
+func pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
+	u, e := x.Target.Upstream, x.StickyEndpoint
+	if e == nil {
+		e = x.Private.EndpointOf(u)
+	}
+	switch {
+	case e == nil, slices.Contains(x.Scratch.Tried, e.State), !keepsSessions(x, e):
+	case e.Local, u.Direct:
+		if e.Unusable == "" && e.State.AcceptsConnections() {
+			return e
+		}
+	case x.Forwarded == nil:
+		plan := u.RegionPlan.Load()
+		for i := range plan.Regions {
+			if plan.Regions[i].Region == e.Address.Region {
+				return plan.Regions[i].Pick(time.Now(), hashKey(x), x.Scratch.Tried)
+			}
+		}
+	}
+	return nil
+}
+
+// keepsSessions reports whether e is neither drained nor unhealthy. If no endpoint is healthy, moving would not help.
+func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
+	return !e.Address.IsDrained() && (!e.State.FailsChecks() || !x.Target.Upstream.HasUsable(nil, x.Forwarded != nil))
+}
+
+// staysInSession reports whether the attempt that failed with f was meant for the endpoint of the client's session, and
+// the failure is no reason to move the session.
+func staysInSession(x *exchange.Exchange, f *attemptError) bool {
+	e, at := x.StickyEndpoint, x.Attempt.Endpoint
+	if e == nil || !f.sent && !f.unprocessed && !f.overloaded || f.outcome == failover.Stalled {
+		return false
+	}
+	return (at == e || at.Gateway != "" && at.Address.Region == e.Address.Region) && keepsSessions(x, e)
+}
+
+// retryInSession returns the endpoint of the session for a retry, or another gateway that leads to it. If the endpoint
+// has died meanwhile, the retry finds that it can't connect and moves on. An error response is retried only if the
+// route file asks for that.
+func retryInSession(x *exchange.Exchange, f *attemptError) (*endpoint.Endpoint, error) {
+	at := x.Attempt.Endpoint
+	switch {
+	case at.Gateway != "":
+		if other := pickSticky(x); other != nil {
+			return other, nil
+		}
+		if f.overloaded {
+			return nil, failover.ErrNoEndpoint
+		}
+	case f.outcome == failover.Unavailable && !x.Target.Retries.NamesOn:
+		return nil, failover.ErrNoEndpoint
+	}
+	return at, nil
+}

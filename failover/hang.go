@@ -1,0 +1,33 @@
+package failover
+
+import "time"
+
+const (
+	pileUpRequests = 3                      // requests that must be waiting
+	pileUpAfter    = 250 * time.Millisecond // time without any response
+)
+
+// HangsSince reports whether a request that was sent at begun should stop waiting for its response: the endpoint
+// fails its health check, or timeouts have opened its breaker since then. A remote gateway also hangs when it does
+// not answer probes.
+func (e *Endpoint) HangsSince(begun time.Time) bool {
+	gate := e.gate.Load()
+	return gate&(gateChecks|gateStalled) != 0 || gate&gateTimedOut != 0 && e.Breaker().OpenedAt.After(begun)
+}
+
+// HasWaiting reports whether any request waits for a response header.
+func (e *Endpoint) HasWaiting() bool { return e.waiting.Load() > 0 }
+
+// PilesUp reports whether several requests wait and the endpoint has answered none lately. That is a reason to run
+// its health check early, but no evidence against it.
+func (e *Endpoint) PilesUp(now time.Time) bool {
+	return e.waiting.Load() >= pileUpRequests && e.silentFor(now) >= pileUpAfter
+}
+
+// silentFor returns how long requests have been waiting without a response to any of them.
+func (e *Endpoint) silentFor(now time.Time) time.Duration {
+	if !e.HasWaiting() {
+		return 0
+	}
+	return time.Duration(e.offset(now) - max(e.askedAt.Load(), e.lastResponseAt.Load()))
+}
