@@ -25,6 +25,9 @@ import (
 func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	server := serve.Server{Address: s.listen, State: new(serve.State), Log: log}
 	all, ctx := errgroup.WithContext(ctx)
+	if s.insecure && !isLoopback(s.listen) {
+		log.Warn().Msg("--insecure is set: anyone who can reach the port can read the endpoints and routes of the served upstreams")
+	}
 	if s.cert != "" {
 		certificates, config, err := serve.LoadTLS(s.cert, s.key, s.clientCA)
 		if err != nil {

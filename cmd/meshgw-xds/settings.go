@@ -22,6 +22,7 @@ type settings struct {
 	upstreamList        string
 	listen, metrics     string
 	cert, key, clientCA string // PEM files
+	insecure            bool
 
 	// These fields are set by complete.
 	node      *api.Client
@@ -31,10 +32,11 @@ type settings struct {
 func (s *settings) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.nodeURL, "node", api.DefaultURL, "admin `URL` of the node; set MESHGW_TOKEN if the node requires a token")
 	flags.StringVar(&s.upstreamList, "upstreams", "", "`NAMES` of the upstreams to serve to clients, separated by commas (required)")
-	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "`ADDRESS` for clients; other machines need certificates")
+	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "`ADDRESS` for clients; other machines need certificates, or --insecure")
 	flags.StringVar(&s.cert, "cert", "", "PEM `FILE` with the certificate for the name that clients use")
 	flags.StringVar(&s.key, "key", "", "PEM `FILE` with the key of --cert")
 	flags.StringVar(&s.clientCA, "client-ca", "", "PEM `FILE` with the CA of client certificates, which must not be that of the mesh")
+	flags.BoolVar(&s.insecure, "insecure", false, "serve clients on other machines in plaintext, without authentication")
 	flags.StringVar(&s.metrics, "metrics", "127.0.0.1:18001", "`ADDRESS` for /metrics, /healthz and /readyz")
 }
 
@@ -66,8 +68,10 @@ func (s *settings) mistake() string {
 		return "--cert and --key belong together"
 	case s.clientCA != "" && s.cert == "":
 		return "--client-ca needs --cert and --key"
-	case !isLoopback(s.listen) && s.clientCA == "":
-		return s.listen + " is reachable from other machines, whose clients would learn all addresses: set --cert, --key and --client-ca"
+	case s.insecure && s.cert != "":
+		return "--insecure serves plaintext, and cannot be combined with --cert"
+	case !isLoopback(s.listen) && s.clientCA == "" && !s.insecure:
+		return s.listen + " is reachable from other machines, whose clients would learn all addresses: set --cert, --key and --client-ca, or allow plaintext with --insecure"
 	}
 	return ""
 }
