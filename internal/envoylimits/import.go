@@ -22,9 +22,11 @@ const (
 	unitNames = "second, minute, hour, day, week, month or year"
 )
 
-// units has the length of each unit, as the service counts it.
-var units = map[string]time.Duration{
-	"second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": day, "week": 7 * day, "month": 30 * day, "year": 365 * day,
+// unitLength returns the length of a unit as the service counts it, or 0 for an unknown unit.
+func unitLength(unit string) time.Duration {
+	return map[string]time.Duration{
+		"second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": day, "week": 7 * day, "month": 30 * day, "year": 365 * day,
+	}[unit]
 }
 
 // Importer collects the limits of several files. The zero value is ready to use.
@@ -170,7 +172,7 @@ func (c *converter) addLimit(path []*descriptor) (object string) {
 
 // setRate gives l a bucket that holds the requests of one unit.
 func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
-	object, n, unit := "limit/"+l.Name, source.requests, units[source.unit]
+	object, n, unit := "limit/"+l.Name, source.requests, unitLength(source.unit)
 	l.Rate = &routetable.Rate{N: n, Per: min(unit, day)}
 	switch {
 	case !source.hasRequests:

@@ -25,10 +25,10 @@ const (
 
 // The keys that the service reads at each place. It accepts each of them at any other place too, and
 // ignores it there.
-var (
-	fileKeys       = []string{"domain", "descriptors"}
-	descriptorKeys = []string{"key", "value", "rate_limit", "descriptors", "shadow_mode", "quota_mode", "share_threshold", "detailed_metric", "value_to_metric", "metadata"}
-	limitKeys      = []string{"unit", "requests_per_unit", "unlimited", "name", "replaces"}
+const (
+	fileKeys       = "domain, descriptors"
+	descriptorKeys = "key, value, rate_limit, descriptors, shadow_mode, quota_mode, share_threshold, detailed_metric, value_to_metric, metadata"
+	limitKeys      = "unit, requests_per_unit, unlimited, name, replaces"
 )
 
 // document is one configuration file of the service.
@@ -120,10 +120,10 @@ type fields map[string]*yaml.Node
 
 // fields reads the mapping n, which is called what in messages. It adds a note to ignored for each
 // key that belongs to another place.
-func (r *reader) fields(n *yaml.Node, what string, known []string, ignored *[]string) fields {
+func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fields {
 	var all map[string]yaml.Node
 	if n = resolve(n); n.Kind != yaml.MappingNode {
-		r.errorf(n, "expected %s to be a mapping with the keys %s, got %s", what, strings.Join(known, ", "), describe(n))
+		r.errorf(n, "expected %s to be a mapping with the keys %s, got %s", what, keys, describe(n))
 		return nil
 	}
 	if err := n.Decode(&all); err != nil { // it resolves merge keys, and finds duplicate keys
@@ -140,7 +140,7 @@ func (r *reader) fields(n *yaml.Node, what string, known []string, ignored *[]st
 		r.errorf(n, "this is a Kubernetes object: import the files in the data of the ConfigMap instead")
 		return nil
 	}
-	found := fields{}
+	found, known, anywhere := fields{}, strings.Split(keys, ", "), strings.Split(fileKeys+", "+descriptorKeys+", "+limitKeys, ", ")
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		value := resolve(new(all[key]))
 		switch {
@@ -148,7 +148,7 @@ func (r *reader) fields(n *yaml.Node, what string, known []string, ignored *[]st
 			if !isAbsent(value) {
 				found[key] = value
 			}
-		case slices.Contains(slices.Concat(fileKeys, descriptorKeys, limitKeys), key):
+		case slices.Contains(anywhere, key):
 			*ignored = append(*ignored, fmt.Sprintf("%s is ignored, as envoyproxy/ratelimit ignores it in %s", key, what))
 		default:
 			r.errorf(keyNode(n, key), "unknown key %s%s", key, textfile.DidYouMean(key, setOf(known)))
@@ -202,7 +202,7 @@ func (r *reader) rateLimit(n *yaml.Node, ignored *[]string) *rateLimit {
 	}
 	l := &rateLimit{name: r.text(f, "name"), unit: strings.ToLower(r.text(f, "unit")), hasRequests: f["requests_per_unit"] != nil}
 	l.requests = r.number(f, "requests_per_unit")
-	_, isUnit := units[l.unit]
+	isUnit := unitLength(l.unit) > 0
 	switch unlimited := r.flag(f, "unlimited"); {
 	case unlimited && isUnit:
 		r.errorf(f["unit"], "unit cannot be combined with unlimited")
@@ -217,7 +217,7 @@ func (r *reader) rateLimit(n *yaml.Node, ignored *[]string) *rateLimit {
 		r.errorf(f["unit"], "unit: expected %s, got %s", unitNames, describe(f["unit"]))
 	}
 	for _, element := range r.list(f, "replaces") {
-		replaced := r.fields(element, "an element of replaces", []string{"name"}, ignored)
+		replaced := r.fields(element, "an element of replaces", "name", ignored)
 		switch name := r.text(replaced, "name"); {
 		case replaced == nil:
 		case name == "" || name == l.name:
