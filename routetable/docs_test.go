@@ -5,55 +5,11 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/routetable/routefile"
 )
-
-func TestTheExamplesOfTheDocsAreValid(t *testing.T) {
-	t.Parallel()
-	for _, doc := range []struct {
-		path     string
-		examples int
-		services []string // upstreams that the examples refer to but do not define
-	}{
-		{"../docs/getting-started.md", 1, nil},
-		{"../docs/routing.md", 5, nil},
-		{"../docs/services.md", 2, nil},
-		{"../docs/programs.md", 3, nil},
-		{"../docs/events.md", 1, nil},
-		{"../docs/failover.md", 1, nil},
-		{"../docs/functions.md", 1, nil},
-		{"../docs/limits.md", 1, []string{"orders"}},
-		{"../docs/authentication.md", 4, []string{"orders", "admin"}},
-	} {
-		page, err := os.ReadFile(doc.path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var examples []routefile.Source
-		for i, block := range regexp.MustCompile("(?ms)^```yaml\n(.*?)^```").FindAllSubmatch(page, -1) {
-			examples = append(examples, routefile.Source{Name: fmt.Sprintf("%s, example %d", doc.path, i+1), Data: block[1]})
-		}
-		if len(examples) < doc.examples {
-			t.Errorf("%s: found %d examples", doc.path, len(examples))
-		}
-		for _, name := range doc.services {
-			upstream := fmt.Sprintf("upstreams: [{name: %s, endpoints: [\"http://10.0.1.10:8080\"]}]\n", name)
-			examples = append(examples, routefile.Source{Name: name + ".yaml", Data: []byte(upstream)})
-		}
-		file, err := routefile.Decode(func(string) (string, bool) { return "", false }, examples...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if problems := file.Validate().Errors(); len(problems) > 0 {
-			t.Error(problems)
-		}
-	}
-}
 
 // keysBegin and keysEnd enclose the generated part of docs/reference.md.
 const (

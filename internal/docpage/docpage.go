@@ -1,4 +1,5 @@
-// Package docpage keeps the generated parts of the reference up to date. It is for tests.
+// Package docpage reads the Markdown pages of the docs and keeps their generated parts up to
+// date. It is for tests. Its own tests check every link and every route file of the docs.
 package docpage
 
 import (
