@@ -1,8 +1,6 @@
 package docpage_test
 
 import (
-	"fmt"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -37,12 +35,8 @@ func TestEveryRouteFileOfTheDocsIsValid(t *testing.T) {
 			}
 			examples++
 			// The blank lines make errors name the line of the page.
-			sources := []routefile.Source{{Name: page.Path, Data: []byte(strings.Repeat("\n", block.Line) + includeLine.ReplaceAllString(block.Text, ""))}}
-			if filepath.Base(page.Path) == "authentication.md" && !strings.Contains(block.Text, "upstreams:") {
-				const upstream = "{name: %s, endpoints: [\"http://10.0.1.10:8080\"]}"
-				sources = append(sources, routefile.Source{Name: "upstreams.yaml", Data: fmt.Appendf(nil, "upstreams: ["+upstream+", "+upstream+"]", "orders", "admin")})
-			}
-			file, err := routefile.Decode(exampleEnvironment, sources...)
+			source := routefile.Source{Name: page.Path, Data: []byte(strings.Repeat("\n", block.Line) + includeLine.ReplaceAllString(block.Text, ""))}
+			file, err := routefile.Decode(exampleEnvironment, source)
 			if err != nil {
 				t.Error(err)
 			} else if problems := file.Validate().Errors(); len(problems) > 0 {

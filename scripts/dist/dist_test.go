@@ -128,7 +128,7 @@ dpkg-query -W -f '${Status}\n' meshgw
 func TestTheFirstCommandsOfTheDocs(t *testing.T) {
 	t.Parallel()
 	var typed strings.Builder
-	for _, part := range []struct{ page, heading string }{{"README.md", "Install"}, {"docs/getting-started.md", "A second node"}} {
+	for _, part := range []struct{ page, heading string }{{"README.md", "Install"}, {"docs/tutorial-mesh.md", "Add two more nodes"}} {
 		page, err := os.ReadFile("../../" + part.page)
 		if err != nil {
 			t.Fatal(err)
@@ -139,6 +139,7 @@ func TestTheFirstCommandsOfTheDocs(t *testing.T) {
 		commands = strings.ReplaceAll(commands, "\\\n", "")
 		typed.WriteString(strings.ReplaceAll(commands, "\n", "\nsleep 2\n"))
 	}
+	typed.WriteString("curl -fs --retry 5 --retry-connrefused http://127.0.0.1:8081/\nmeshgw status\n")
 	out := inMachine(t, built(t, "meshgw_*_amd64.deb"), "dpkg -i /package\nmkdir /try && cd /try\n"+typed.String())
 	wantText(t, out, "Directory listing", "serving, region default")
 	if n := strings.Count(out, "<title>Directory listing"); n != 2 {
