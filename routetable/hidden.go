@@ -141,7 +141,8 @@ func eachSecret(o Object, replace func(field, value string) string) {
 		}
 	case *Limit:
 		if o.Descriptor != nil {
-			secretEntries(o.Descriptor.Entries, replace)
+			secretEntries("descriptor.entries", o.Descriptor.Entries, replace)
+			secretEntries("descriptor.shared", o.Descriptor.Shared, replace)
 		}
 	}
 	eachUserinfo(o, replace)
@@ -190,10 +191,10 @@ func responseSecrets(at string, ops *HeaderOps, fixed *Respond, replace func(fie
 }
 
 // secretEntries treats the values in the entries of a descriptor as secret, except for client addresses.
-func secretEntries(entries []string, replace func(field, value string) string) {
+func secretEntries(at string, entries []string, replace func(field, value string) string) {
 	for i, entry := range entries {
 		if key, value, _ := strings.Cut(entry, "="); value != "" && !strings.HasSuffix(key, "remote_address") {
-			entries[i] = key + "=" + replace(check.Element("descriptor.entries", i), value)
+			entries[i] = key + "=" + replace(check.Element(at, i), value)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (v *validator) descriptor(l *Limit) {
 	}
 	for field, entry := range v.Each("descriptor.shared", d.Shared) {
 		if !slices.Contains(d.Entries, entry) {
-			v.errorf(field, "expected an element of entries, got %q", entry)
+			v.errorf(field, "expected an element of entries, written exactly as it is there")
 		}
 	}
 	v.OptionalRange("descriptor.order", int64(d.Order), 1<<30)
