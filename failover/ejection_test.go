@@ -221,3 +221,26 @@ func TestARegionWhoseServiceAppearsGetsItsTrafficAtOnce(t *testing.T) {
 		t.Errorf("share %v right after an outage, want 0", got)
 	}
 }
+
+func TestAnEndpointThatDiedUnderLoadIsBackWhenItHasRestarted(t *testing.T) {
+	e, died := old(1)[0], start.Add(time.Minute)
+	respond(died, e, 5, failover.Outcome{Kind: failover.Reset})
+	if n := tries(died, time.Second, e, failover.ProbeRoutine, failover.OK); n != 1 {
+		t.Errorf("%d probes of an endpoint that resets requests but accepts connections, want 1", n)
+	}
+	status(t, e, died, failover.Open)
+
+	e = old(1)[0]
+	respond(died, e, 5, failover.Outcome{Kind: failover.Reset})
+	tries(died, 2*time.Second, e, failover.ProbeRoutine, failover.ConnectFailed)
+	tries(died.Add(2*time.Second), 2*time.Second, e, failover.ProbeRoutine, failover.OK)
+	status(t, e, died.Add(4*time.Second), failover.Closed)
+}
+
+func TestAnEndpointThatHungIsBackWhenItsCheckRecovers(t *testing.T) {
+	e := old(1)[0]
+	respond(start, e, 5, failover.Outcome{Kind: failover.TimedOut})
+	e.ApplyDecision(start, failover.Decision{Checks: true})
+	e.ApplyDecision(start.Add(5*time.Second), failover.Decision{})
+	status(t, e, start.Add(5*time.Second), failover.Closed)
+}

@@ -228,6 +228,9 @@ func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 	if o.Kind == OK || o.Kind == Unavailable {
 		e.clearCause(causeStalled)
 	}
+	if o.Kind == ConnectFailed {
+		e.noteRefusal()
+	}
 	answered := o.Kind == TimedOut && e.AnsweredSince(now.Add(-o.Latency))
 	if o.Kind.Failed() && gate&gateBreaker == 0 && !isFault(o.Kind, answered) {
 		return
@@ -237,6 +240,15 @@ func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 		return
 	}
 	e.setBreaker(now, next, o.Kind)
+}
+
+// noteRefusal records that the endpoint accepts no connections. If its breaker is open for another reason, such as the
+// resets of a dying process, it now closes as soon as the endpoint is back. The caller holds e.mu.
+func (e *Endpoint) noteRefusal() {
+	if e.gate.Load()&gateReached != 0 {
+		e.setGate(gateBreakerDetails, false)
+		e.causes[causeBreaker].reason = ConnectFailed.String()
+	}
 }
 
 // setBreaker stores the breaker's next state. reason is the outcome that led to it. The caller holds e.mu.

@@ -57,6 +57,8 @@ func (e *Endpoint) probeInterval(now time.Time, need ProbeReason) (time.Duration
 		return 0, need
 	case need == ProbeUrgent && gate&gateAnswers == 0: // with gateAnswers it serves as a last resort meanwhile
 		return urgentProbeInterval, need
+	case gate&gateBreakerDetails == gateReached && e.probeSentAt.Load() < e.offset(e.Breaker().OpenedAt):
+		return urgentProbeInterval, ProbeRecovering // after resets, one probe tells whether the process has ended
 	case gate&gateReached == 0 && !settings.Checked:
 		// It may just be restarting. The interval grows with each opening, as Rest does.
 		return max(probeInterval, e.Breaker().Rest/30), ProbeRoutine
@@ -89,6 +91,8 @@ func (e *Endpoint) ProbeDone(now time.Time, kind Kind) {
 		}
 	case e.breaker.State(now) != BreakerOpen && !config.Off:
 		e.setBreaker(now, e.breaker.Open(now, config, e.jitter(now)), kind)
+	case kind == ConnectFailed:
+		e.noteRefusal()
 	}
 }
 
@@ -96,7 +100,7 @@ func (e *Endpoint) ProbeDone(now time.Time, kind Kind) {
 // again, so if that was the problem, the next failure opens the breaker at once. The caller holds e.mu.
 func (e *Endpoint) closeAfterProbe(now time.Time, reason ProbeReason) {
 	gate := e.gate.Load()
-	if gate&gateBreaker == 0 || gate&gateReached != 0 && reason == ProbeRecovering { // the breaker opened during the probe
+	if gate&gateBreaker == 0 || gate&gateReached != 0 && reason == ProbeRecovering { // that probe only looks for refusals
 		return
 	}
 	next := e.breaker.Close(now)

@@ -126,6 +126,9 @@ func (e *Endpoint) ApplyDecision(now time.Time, d Decision) {
 	if before != 0 && !d.Peers && !d.Checks {
 		e.beginSlowStart(now)
 	}
+	if before&gateChecks != 0 && !d.Checks && e.gate.Load()&gateBreaker != 0 {
+		e.setBreaker(now, e.breaker.Close(now), OK) // the health check has seen both the fault and its end
+	}
 }
 
 func (e *Endpoint) applyCause(kind int, now time.Time, out bool, reason string) {
