@@ -140,7 +140,7 @@ func (c *Client) Validate(ctx context.Context, doc []byte) error {
 	return err
 }
 
-// Check asks all nodes whether they could serve the table after Apply. Nodes of older releases
+// Check asks all nodes whether they could serve the table after Apply. Nodes of version 0.1.0
 // return a *Problem with status 404.
 func (c *Client) Check(ctx context.Context, doc []byte, o ApplyOptions) (RoutesCheck, error) {
 	return decode[RoutesCheck](c.sendChange(ctx, "/v1/routes/check", doc, ApplyOptions{Prune: o.Prune, IfMatch: o.IfMatch, Source: o.Source}, nil))
@@ -245,7 +245,13 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		return response{}, c.unreachable(err)
 	}
 	if resp.StatusCode/100 != 2 {
-		return response{}, parseProblem(resp, got)
+		problem := parseProblem(resp, got)
+		if name := problem.unknownParameter(); isImplied(query, name) {
+			query.Del(name)
+			return c.do(ctx, method, path, query, body, header)
+		}
+		c.explainAge(problem, path)
+		return response{}, problem
 	}
 	return response{header: resp.Header, body: got}, nil
 }

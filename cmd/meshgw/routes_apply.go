@@ -38,7 +38,7 @@ reads several files as one, and replaces ${NAME} by the environment variable NAM
 this command. FILE may be - for standard input.
 
 It first asks all nodes whether they could serve the change, and prints their answers
-to standard error. If a node lacks a file, or its release does not know a setting,
+to standard error. If a node lacks a file, or its version does not know a setting,
 nothing is changed, unless --force is given. Names without an address, and listeners
 that no node has, are warnings, which only --strict refuses. A node that does not answer
 delays the change by 3 s at most.

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -62,10 +61,6 @@ const notValid = "the route file is not valid"
 // warnings, since the node does not know it.
 func (f *routeFiles) apply(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
 	applied, err := client.Apply(ctx, f.doc, o)
-	if p, ok := errors.AsType[*api.Problem](err); ok && o.Now && strings.HasPrefix(p.Detail, "?now=") {
-		o.Now = false // the node is of an older release, which has no other way
-		applied, err = client.Apply(ctx, f.doc, o)
-	}
 	if len(applied.Warnings) > 0 {
 		printf(warn, "%v\n", f.located(routetable.Warning, applied.Warnings))
 	}
@@ -78,7 +73,7 @@ func (f *routeFiles) ask(cmd *cobra.Command, client *api.Client, o api.ApplyOpti
 	answers := cmd.ErrOrStderr()
 	check, err := client.Check(cmd.Context(), f.doc, o)
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusNotFound {
-		err = fmt.Errorf("%s cannot ask the nodes whether they could serve this, because its release is older: name a newer node with --admin", client.Base())
+		err = fmt.Errorf("the node at %s can't check the change on the other nodes, because it is older than meshgw 0.2.0", client.Base())
 		if !strict {
 			printf(answers, "warning: %v\n", err)
 		}
