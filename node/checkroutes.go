@@ -75,7 +75,7 @@ func moreOf(n int) string {
 }
 
 // olderRelease is api.NodeCheck.Unanswered of a node that does not have checkService.
-const olderRelease = "cannot be asked: older release"
+const olderRelease = "cannot be asked: older than meshgw 0.2.0"
 
 // checkOf interprets the answer of one node to checkService.
 func checkOf(r calls.Result) api.NodeCheck {

@@ -74,7 +74,7 @@ func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (
 		}
 		if !loop.Pause(ctx, 20*time.Millisecond) {
 			return api.Node{}, api.NewProblem(http.StatusGatewayTimeout,
-				"%s did not do it within %v, and the request was withdrawn. If it runs an older release, use its own admin port", name, rotateTimeout)
+				"%s did not do it within %v, and the request was withdrawn. If it runs meshgw 0.1.0, use its own admin port", name, rotateTimeout)
 		}
 	}
 }

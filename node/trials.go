@@ -86,7 +86,7 @@ func (m trialRoutes) begin(ctx context.Context, doc []byte, o api.ApplyOptions, 
 	}
 	if older := olderNodes(check); len(older) > 0 && changesLimits(applied.Changes) {
 		return api.Applied{}, api.NewProblem(http.StatusConflict,
-			"nothing was changed: limits cannot be on trial while nodes are of an older release, which would count wrongly: %s. With --now all clients get the change at once", strings.Join(older, ", "))
+			"nothing was changed: limits cannot be on trial while nodes run meshgw 0.1.0, which would count wrongly: %s. With --now all clients get the change at once", strings.Join(older, ", "))
 	}
 	begun, err := m.trials.Begin(ctx, plan, changes, applied.Version, o.By, o.Message)
 	if err != nil {

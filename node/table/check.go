@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/version"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
@@ -22,6 +23,9 @@ const (
 	maxCheckProblems = 50       // of one node
 	maxCheckBytes    = 64 << 20 // of a question, uncompressed: three times the largest table
 )
+
+// thisVersion names this node's version in messages that operators read at other nodes.
+const thisVersion = "meshgw " + version.Number
 
 // CheckRequest returns the question to the nodes about the change that Apply would make. It is
 // nil if the change writes no object.
@@ -100,7 +104,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 			if kind == programKind {
 				continue
 			}
-			problems = append(problems, api.Mistake{Object: id, Detail: "this release does not know such objects"})
+			problems = append(problems, api.Mistake{Object: id, Detail: thisVersion + " does not know such objects"})
 			continue
 		}
 		err := objects.Decode(object)
@@ -108,7 +112,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 			return nil, nil, err
 		}
 		if err != nil {
-			problems = append(problems, api.Mistake{Object: id, Detail: "not supported by this release: " + err.Error()})
+			problems = append(problems, api.Mistake{Object: id, Detail: "not supported by " + thisVersion + ": " + err.Error()})
 			continue
 		}
 		spec.Add(object)
@@ -121,12 +125,12 @@ func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 	table, mistakes := routetable.Compile(spec)
 	for _, m := range mistakes.Errors() {
 		if !m.CrossObject() { // the other object may be in the table already
-			problems = append(problems, api.Mistake{Object: m.Object, Detail: "not supported by this release: " + m.Message})
+			problems = append(problems, api.Mistake{Object: m.Object, Detail: "not supported by " + thisVersion + ": " + m.Message})
 		}
 	}
 	for _, rule := range table.Rules() {
 		for _, missing := range r.cfg.Unsupported(rule) {
-			problems = append(problems, api.Mistake{Object: rule.Spec.ID().String(), Detail: "not supported by this release: " + missing})
+			problems = append(problems, api.Mistake{Object: rule.Spec.ID().String(), Detail: "not supported by " + thisVersion + ": " + missing})
 		}
 	}
 	problems = append(problems, r.hooks.Lacks(table.Rules(), table.Services())...)

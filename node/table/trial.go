@@ -134,12 +134,12 @@ func (r *Routes) prepareTrial(changes []trial.Change, e replica.Edit) (*replica.
 		}
 		object := routetable.NewObject(c.Kind)
 		if object == nil {
-			return nil, fmt.Errorf("%s is not supported by this release", id)
+			return nil, fmt.Errorf("%s is not supported by %s", id, thisVersion)
 		}
 		data := json.NewDecoder(bytes.NewReader(c.After))
 		data.DisallowUnknownFields()
 		if err := data.Decode(object); err != nil {
-			return nil, fmt.Errorf("%s is not supported by this release: %w", id, err)
+			return nil, fmt.Errorf("%s is not supported by %s: %w", id, thisVersion, err)
 		}
 		e.Spec.Add(object)
 	}
