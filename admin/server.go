@@ -236,6 +236,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	post("/v1/chaos/clock", withBody(s.clock))
 	post("/v1/nodes/{name}/drain", s.rotate(true))
 	post("/v1/nodes/{name}/undrain", s.rotate(false))
+	if node, ok := s.node.(MemberRemover); ok {
+		post("/v1/nodes/{name}/remove", removeMember(node))
+	}
 
 	get("/v1/keys", func(_ http.ResponseWriter, r *http.Request) (any, error) { return s.node.GossipKeys(r.Context()) })
 	post("/v1/keys/install", changeKey(s.node.InstallKey))

@@ -3,13 +3,10 @@ package doctor
 import (
 	"cmp"
 	"strings"
-
-	"github.com/meshgw/meshgw/api"
 )
 
 // Commands that findings suggest. Each can be run as printed, with programs that nodes
-// usually have: meshgw, iproute2 and curl. Only removeMember needs Serf RPC, which may need
-// a key.
+// usually have: meshgw, iproute2 and curl.
 const (
 	showStatus    = "meshgw status"
 	showDrift     = "meshgw status --drift"
@@ -40,19 +37,8 @@ func trace(requestID string) string   { return "meshgw trace " + shellQuote(requ
 func undrain(node string) string      { return "meshgw undrain " + shellQuote(node) }
 
 // removeMember is for machines that are gone for good, so its comment names the alternative.
-// It is typed where the doctor was asked, or at another node if that one has no Serf RPC.
-func (r Survey) removeMember(node string) string {
-	rpc, at := api.Listen{}, ""
-	for _, a := range r.Answers {
-		if a.RPC != "" && (a.Node == r.Node || rpc.RPC == "") {
-			rpc.RPC, at = a.RPC, a.Node
-		}
-	}
-	command := rpc.SerfCommand("force-leave") + " -prune " + shellQuote(node) + " # "
-	if at != "" && at != r.Node {
-		command += "on " + at + ", "
-	}
-	return command + "only if it will not come back, else start it again"
+func removeMember(node string) string {
+	return "meshgw remove " + shellQuote(node) + " # only if it will not come back, else start it again"
 }
 
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not

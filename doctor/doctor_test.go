@@ -217,18 +217,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			},
 			"members",
 			[]string{"us-1 has failed: start it again, or remove it if it will not come back"},
-			"us-1", "serf force-leave -prune us-1 # only if it will not come back",
-		},
-		"a dead node, found at one whose Serf RPC has its own address": {
-			func(r *doctor.Survey) {
-				r.Answers = r.Answers[:2]
-				r.Answers[0].RPC, r.Answers[1].RPC = "127.0.0.1:7374", "127.0.0.1:7373"
-				*member(*r, "eu-1", "us-1") = doctor.Member{Name: "us-1", Region: "us", Status: api.MemberFailed}
-				*member(*r, "eu-2", "us-1") = doctor.Member{Name: "us-1", Region: "us", Status: api.MemberFailed}
-			},
-			"members",
-			[]string{"us-1 has failed"},
-			"us-1", "serf force-leave -rpc-addr=127.0.0.1:7374 -prune us-1 # only if",
+			"us-1", "meshgw remove us-1 # only if it will not come back",
 		},
 		"a node that came back with another name": {
 			func(r *doctor.Survey) {
@@ -238,18 +227,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			},
 			"members",
 			[]string{"us-1 has failed, and us-9 runs at its address: remove us-1 if it was renamed or replaced"},
-			"us-1", "serf force-leave -prune us-1 # only if",
-		},
-		"a dead node, found at one without Serf RPC": {
-			func(r *doctor.Survey) {
-				r.Answers = r.Answers[:2]
-				r.Answers[1].RPC = "127.0.0.1:7373"
-				*member(*r, "eu-1", "us-1") = doctor.Member{Name: "us-1", Region: "us", Status: api.MemberFailed}
-				*member(*r, "eu-2", "us-1") = doctor.Member{Name: "us-1", Region: "us", Status: api.MemberFailed}
-			},
-			"members",
-			[]string{"us-1 has failed"},
-			"us-1", "serf force-leave -prune us-1 # on eu-2, only if",
+			"us-1", "meshgw remove us-1 # only if",
 		},
 		"a node whose clock is wrong by years": {
 			func(r *doctor.Survey) {

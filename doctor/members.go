@@ -38,7 +38,7 @@ func (r Survey) members() api.Check {
 		if explained[name] || otherKeys[name] {
 			continue
 		}
-		next := r.removeMember(name)
+		next := removeMember(name)
 		if len(partition) > 0 { // the node may be well
 			next = showStatus
 		}

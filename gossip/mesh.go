@@ -227,6 +227,16 @@ func (m *Mesh) MarkLeft(member string) error {
 	return s.serf().RemoveFailedNode(member)
 }
 
+// Forget makes all nodes remove a member that has failed or left from their member lists, as
+// serf force-leave -prune does. It waits a few seconds at most for the news to be sent.
+func (m *Mesh) Forget(member string) error {
+	s := m.members.serf.Load()
+	if s == nil {
+		return errors.New("gossip is not running")
+	}
+	return s.serf().RemoveFailedNodePrune(member)
+}
+
 // Run joins the mesh and stays in it until ctx ends, then leaves and returns nil. It
 // returns ErrLeft after `serf leave`, and ErrNameInUse or ErrIDInUse if another running
 // node has this node's name or id. When it returns, everything that it started has ended.

@@ -36,13 +36,17 @@ func (n *Node) Status() api.Status {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)
 	}
 	for _, v := range n.members.all() {
-		s.Members = append(s.Members, api.Member{
-			Name: v.member.Name, Address: v.member.Addr, Region: cmp.Or(v.report.Region, v.member.Region), Weight: v.report.Weight,
-			Status: v.member.Status, RTTMillis: millis(v.member.RTT),
-			RoutesVersion: v.report.Routes.Version, RoutesDigest: v.report.Routes.Digest, Load: apiLoad(v.report.Load), Plain: !v.member.Node,
-		})
+		s.Members = append(s.Members, apiMember(v))
 	}
 	return s
+}
+
+func apiMember(v memberInfo) api.Member {
+	return api.Member{
+		Name: v.member.Name, Address: v.member.Addr, Region: cmp.Or(v.report.Region, v.member.Region), Weight: v.report.Weight,
+		Status: v.member.Status, RTTMillis: millis(v.member.RTT),
+		RoutesVersion: v.report.Routes.Version, RoutesDigest: v.report.Routes.Digest, Load: apiLoad(v.report.Load), Plain: !v.member.Node,
+	}
 }
 
 // joinProblems returns why this node waits for the routes of the mesh or, if it has routes, which

@@ -73,7 +73,7 @@ keys. Each step waits until all nodes have done it, so no message is lost.
 
 If a node is unreachable, the old keys stay installed, and rotate exits with 1 after
 --timeout. Run it again when the node is back, or when you have removed it with
-'serf force-leave -prune NAME'.`,
+'meshgw remove NODE'.`,
 		Example: "  meshgw keys rotate\n  meshgw keys rotate --timeout 5m",
 		Args:    noArgs,
 	}

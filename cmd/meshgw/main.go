@@ -105,7 +105,7 @@ or the node could not be reached.`,
   meshgw agent --routes routes.yaml
   meshgw status --watch`,
 	}
-	group(root, agentCommand(), demoCommand(), statusCommand(), routesCommand(), importCommand(), limitsCommand(), banCommand(), drainCommand(), undrainCommand(), endpointCommand(), endpointSetCommand(), secretCommand(), reloadCommand(), weightCommand(), doctorCommand(), traceCommand(), topCommand(), keygenCommand(), keysCommand(), certCommand())
+	group(root, agentCommand(), demoCommand(), statusCommand(), membersCommand(), removeCommand(), routesCommand(), importCommand(), limitsCommand(), banCommand(), drainCommand(), undrainCommand(), endpointCommand(), endpointSetCommand(), secretCommand(), reloadCommand(), weightCommand(), doctorCommand(), traceCommand(), topCommand(), keygenCommand(), keysCommand(), certCommand())
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)
 	}

@@ -176,7 +176,7 @@ func lateError(w api.Wait, version uint64, s api.Status) error {
 		}
 	}
 	if gone != "" {
-		lines = append(lines, "if the node will not come back, remove it: "+s.Listen.SerfCommand("force-leave")+" -prune "+shellQuote(gone))
+		lines = append(lines, "if the node will not come back, remove it: meshgw remove "+shellQuote(gone))
 	}
 	return errors.New(strings.Join(lines, "\n"))
 }

@@ -32,11 +32,7 @@ func showMembers(ctx context.Context, w io.Writer, client *api.Client, text, for
 	if len(found) == 0 {
 		return fmt.Errorf("no member of %d has %q in its name, region, zone or address", len(mesh.Members), text)
 	}
-	return show(w, format, found, func(w io.Writer, found []api.MeshNode) error {
-		t := newTable(w)
-		printMembers(t, found)
-		return t.Flush()
-	})
+	return show(w, format, found, printMemberTable)
 }
 
 func printMembers(w io.Writer, members []api.MeshNode) {

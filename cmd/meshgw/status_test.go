@@ -302,13 +302,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 func TestAFailedWaitNamesTheCommandThatRemovesANode(t *testing.T) {
 	late := api.Wait{Late: []api.DriftNode{{Name: "us 1", Reason: "unreachable"}}}
 	members := []api.Member{{Name: "us 1", Status: api.MemberFailed}}
-	for rpc, want := range map[string]string{
-		"127.0.0.1:7373": "serf force-leave -prune 'us 1'",
-		"127.0.0.1:7374": "serf force-leave -rpc-addr=127.0.0.1:7374 -prune 'us 1'",
-	} {
-		err := lateError(late, 4, api.Status{Members: members, Listen: api.Listen{RPC: rpc}})
-		if !strings.HasSuffix(err.Error(), want) {
-			t.Errorf("with Serf RPC at %s: got %q, want %q", rpc, err, want)
-		}
+	if err := lateError(late, 4, api.Status{Members: members}); !strings.HasSuffix(err.Error(), "meshgw remove 'us 1'") {
+		t.Errorf("got %q", err)
 	}
 }

@@ -97,7 +97,7 @@ func (w *scenarioRun) runSuggestion(at *machine, finding, next string) error {
 		}
 	}
 	w.measured("%s", finding)
-	if strings.HasPrefix(next, "serf force-leave ") {
+	if strings.HasPrefix(next, "meshgw remove ") || strings.HasPrefix(next, "serf force-leave ") {
 		return nil // for machines that are gone for good, but the scenario starts this one again
 	}
 	out, err := w.typed(at, next)

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+func membersCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "members",
+		Short: "List the members of the mesh",
+		Long: `members lists every member that the node at --admin knows, including members that have
+failed or left. STATUS is the member's status in the gossip, and STATE says whether a live
+node is serving. ROUTES and DIGEST identify the route table that the node serves.`,
+		Example: "  meshgw members\n  meshgw members --status failed\n  meshgw members --region eu -o json",
+		Args:    noArgs,
+	}
+	output := addOutputFlag(cmd, "text", "json")
+	status := &enumFlag{options: []string{api.MemberAlive, api.MemberLeaving, api.MemberLeft, api.MemberFailed}}
+	cmd.Flags().Var(status, "status", "list only the members with this status")
+	region := cmd.Flags().String("region", "", "list only the members in the region `NAME`")
+	return withClient(cmd, func(client *api.Client, _ []string) error {
+		mesh, err := client.Mesh(cmd.Context())
+		if err != nil {
+			return err
+		}
+		members := slices.DeleteFunc(mesh.Members, func(m api.MeshNode) bool {
+			return status.value != "" && m.Status != status.value || *region != "" && m.Node.Region != *region
+		})
+		return show(cmd.OutOrStdout(), output.value, members, printMemberTable)
+	})
+}
+
+func printMemberTable(w io.Writer, members []api.MeshNode) error {
+	t := newTable(w)
+	printMembers(t, members)
+	return t.Flush()
+}
+
+func removeCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "remove NODE",
+		Short: "Remove a dead node from the mesh",
+		Long: `remove makes all nodes forget a member that has failed or left. The mesh then stops
+trying to reconnect to the member, and commands such as 'routes apply --wait all' and
+'keys rotate' no longer wait for it.
+
+A running node can't be removed: stop it first. remove does not revoke a node's keys, so
+a removed node joins again if it is started again.`,
+		Example: "  meshgw members --status failed\n  meshgw remove eu-2",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 || args[0] == "" {
+				return fmt.Errorf("%s takes the name of one node", cmd.CommandPath())
+			}
+			return nil
+		},
+	}
+	return withClient(cmd, func(client *api.Client, args []string) error {
+		member, err := client.RemoveNode(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		printf(cmd.OutOrStdout(), "%s was removed from the mesh\n", member.Name)
+		return nil
+	})
+}
