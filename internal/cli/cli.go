@@ -56,7 +56,6 @@ func Program(root *cobra.Command, protocols ...Protocol) *cobra.Command {
 	root.Args = noUnknownCommand
 	root.SetFlagErrorFunc(unknownFlag)
 	addVersion(root, protocols)
-	addCompletion(root)
 	addHelp(root)
 	return root
 }
@@ -68,6 +67,7 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	root.SetArgs(append([]string{}, args...)) // cobra would replace nil by os.Args
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	addCompletion(root) // only now, because cobra keeps the writer that is set at this moment
 	command, err := root.ExecuteContextC(ctx)
 	if err != nil && !parsed {
 		return &usageError{error: err, command: command}
