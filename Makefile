@@ -2,27 +2,36 @@ GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
 # Names the tests that failed at the end. Up to five of them run once more, by themselves: on a
 # busy machine a process may get no CPU for seconds. What passes only then is still listed.
 GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped --rerun-fails=1 --rerun-fails-max-failures 5 --rerun-fails-abort-on-data-race
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null)
+COMMIT := $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
 # The compiler optimises what users get by cmd/meshgw/default.pgo. Tests do without: to compile all
 # for it once more takes minutes.
 PGO := auto
 export GOFLAGS := $(GOFLAGS) -pgo=off
 # Development tools have a module of their own, which keeps their dependencies out of the programs.
 MODULES := scripts
+PROGRAMS := ./cmd/meshgw ./cmd/meshgw-events ./cmd/meshgw-kubernetes ./cmd/meshgw-xds
 # Without what only debuggers read, which is a quarter of the program.
-BUILD := CGO_ENABLED=0 go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/
+BUILD := CGO_ENABLED=0 go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
 
 .PHONY: help
 help: ## show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "%-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: ## bin/meshgw and bin/serf, the stock Serf CLI of the same version
+build: ## bin/: all four programs, and the stock serf command
+	$(BUILD) $(PROGRAMS) github.com/hashicorp/serf/cmd/serf
+
+.PHONY: build-gateway
+build-gateway: ## only bin/meshgw and bin/serf
 	$(BUILD) ./cmd/meshgw github.com/hashicorp/serf/cmd/serf
 
 .PHONY: build-events
-build-events: ## bin/meshgw-events, which puts Kafka, RabbitMQ or NATS behind HTTP
+build-events: ## only bin/meshgw-events
 	$(BUILD) ./cmd/meshgw-events
+
+.PHONY: tags
+tags: ## create the Git tags that are missing for the releases in scripts/release
+	scripts/tag-releases.sh
 
 .PHONY: dist
 dist: ## dist/: archives, packages, container image, Helm chart, bill of materials and checksums
@@ -88,9 +97,10 @@ test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Pro
 	go test -tags root -run Prometheus -v ./internal/e2e
 
 .PHONY: lint
-lint: ## golangci-lint, the import diagram among it; changes nothing
+lint: ## golangci-lint, with the import rules, and actionlint; changes nothing
 	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --build-tags kubernetes) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
 
 .PHONY: vuln
 vuln: ## known vulnerabilities in what is compiled in
@@ -136,13 +146,13 @@ sim: ## whole meshes in virtual time with faults, SEEDS of them (default 1000; m
 	MESHGW_SEEDS=$(SEEDS) go test -run 'Seeds$$$$' -timeout 60m ./internal/sim
 
 .PHONY: bench
-bench: build ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 10 minutes)
+bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 10 minutes)
 	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client nginx:nginx-light haproxy:haproxy valgrind:valgrind
 	go -C scripts build -o ../bin/bench ./bench
 	bin/bench $(BENCH)
 
 .PHONY: profile
-profile: build ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
+profile: build-gateway ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
 	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
 	go -C scripts build -o ../bin/bench ./bench
 	bin/bench -only meshgw -measure profile -seconds 40
@@ -156,7 +166,7 @@ bench-gossip: ## meshes of 10 to 200 nodes: join, spread of news, cost of an idl
 	go test -run '^$$' -bench Mesh -benchtime 1x -timeout 30m ./gossip
 
 .PHONY: scale
-scale: build ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
+scale: build-gateway ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
 	go -C scripts run ./crowd
 
 .PHONY: bench-limits

@@ -4,7 +4,7 @@
 # packages outside internal/, too, since their names would be promised.
 set -eu
 cd "$(dirname "$0")/.."
-release=$(cat scripts/release)
+release=$(awk '/^[0-9]/ { commit = $2 } END { print commit }' scripts/release)
 git cat-file -e "$release^{commit}" 2>/dev/null || {
 	echo "apidiff: commit $release is missing here: fetch the whole history (git fetch --unshallow)" >&2
 	exit 1

@@ -3,10 +3,10 @@
 # turns, and prints what benchstat makes of it. Information: nothing fails by it.
 set -eu
 cd "$(dirname "$0")/.."
-tag=$(git describe --tags --abbrev=0 2>/dev/null) || { echo "there is no release to compare with"; exit 0; }
+release=$(awk '/^[0-9]/ { commit = $2 } END { print commit }' scripts/release)
 work=$(mktemp -d)
 trap 'git worktree remove --force "$work/old"; rm -rf "$work"' EXIT
-git worktree add --quiet --detach "$work/old" "$tag"
+git worktree add --quiet --detach "$work/old" "$release"
 
 packages="crdt dataplane failover quota routetable routetable/replica telemetry"
 both=
@@ -23,4 +23,4 @@ for round in 1 2 3 4 5 6; do
 		done
 	done
 done
-go tool -modfile=tools.mod benchstat "$tag=$work/old.txt" "now=$work/new.txt"
+go tool -modfile=tools.mod benchstat "$release=$work/old.txt" "now=$work/new.txt"

@@ -2,16 +2,31 @@ name: release
 on:
   push:
     tags: ["v*"]
-permissions: {contents: write}
+permissions: {contents: write, packages: write}
 jobs:
   release:
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
+    runs-on: ubuntu-latest # has skopeo and helm
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # the version comes from the tags
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
+      - name: Check that the tag names the version of the source
+        run: grep -Fx "const Number = \"${GITHUB_REF_NAME#v}\"" internal/version/version.go
+      - name: Take the release notes from the changelog
+        run: |
+          awk -v heading="## [${GITHUB_REF_NAME#v}]" '/^## / { inside = index($0, heading) == 1; next } inside' CHANGELOG.md > "$RUNNER_TEMP/notes.md"
+          test -s "$RUNNER_TEMP/notes.md"
       - run: make dist
-      - run: gh release create "$GITHUB_REF_NAME" --generate-notes dist/*
+      - name: Publish the images and the chart
+        env: {TOKEN: "${{ github.token }}"}
+        run: |
+          echo "$TOKEN" | skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          echo "$TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          scripts/publish.sh "${GITHUB_REF_NAME#v}" "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+      - name: Create the GitHub release
         env: {GH_TOKEN: "${{ github.token }}"}
+        run: |
+          prerelease=false
+          case $GITHUB_REF_NAME in *-*) prerelease=true ;; esac
+          gh release create "$GITHUB_REF_NAME" --prerelease="$prerelease" --notes-file "$RUNNER_TEMP/notes.md" dist/*

@@ -51,7 +51,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: controller
-          image: meshgw-kubernetes:latest # yours
+          image: ghcr.io/meshgw/meshgw-kubernetes:latest # name a version in production
           args:
             - --admin=http://meshgw-gossip:9901
             - --namespace=meshgw

@@ -70,7 +70,7 @@ spec:
             - {name: data, mountPath: /data}
       containers:
         - name: meshgw
-          image: meshgw:latest # yours, made by `docker build`
+          image: ghcr.io/meshgw/meshgw:latest # name a version in production
           args: [agent]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

@@ -41,14 +41,16 @@ func (b *builds) binary(tag string) (string, error) {
 	return path, nil
 }
 
-// checkOut puts the source of the commit that file names into a folder of dir.
+// checkOut puts the source of the last release that file lists into a folder of dir.
 func checkOut(file, dir string) (source string, err error) {
-	commit, err := os.ReadFile(file)
+	list, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
 	}
+	words := strings.Fields(string(list))
+	commit := words[len(words)-1]
 	archive, source := filepath.Join(dir, "release.tar"), filepath.Join(dir, "release")
-	if err := rig.Run("", "git", "archive", "-o", archive, strings.TrimSpace(string(commit))); err != nil {
+	if err := rig.Run("", "git", "archive", "-o", archive, commit); err != nil {
 		return "", fmt.Errorf("%w (a shallow clone lacks it: git fetch --unshallow)", err)
 	}
 	if err := os.Mkdir(source, 0o755); err != nil {

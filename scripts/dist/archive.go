@@ -35,7 +35,7 @@ func (r *release) archiveFor(t target, p *program) error {
 			members = append(members, member{"systemd/" + name, "deploy/systemd/" + name})
 		}
 	}
-	name := p.name + "_" + r.version.number + "_" + t.String()
+	name := p.name + "_" + r.version + "_" + t.String()
 	for i := range members {
 		members[i].name = path.Join(name, members[i].name)
 	}

@@ -20,6 +20,10 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
+// registry is where the release workflow publishes the images. An image that is loaded from its
+// archive has the same name, so the chart finds it.
+const registry = "ghcr.io/meshgw"
+
 const imageUser = 65532 // by number, since the image has no list of users
 
 // images writes the container images.
@@ -53,14 +57,14 @@ func (r *release) image(p *program) error {
 		})
 	}
 	named := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index, Descriptor: v1.Descriptor{Annotations: map[string]string{
-		"io.containerd.image.name":          "docker.io/library/" + p.name + ":" + r.version.tag(),
-		"org.opencontainers.image.ref.name": r.version.tag(),
+		"io.containerd.image.name":          registry + "/" + p.name + ":" + r.version,
+		"org.opencontainers.image.ref.name": r.version,
 	}}})
 	directory := r.work("image", p.name)
 	if _, err := layout.Write(directory, named); err != nil {
 		return err
 	}
-	file, err := os.Create(filepath.Join(r.dir, p.name+"_"+r.version.number+"_image.tar"))
+	file, err := os.Create(filepath.Join(r.dir, p.name+"_"+r.version+"_image.tar"))
 	if err != nil {
 		return err
 	}
@@ -92,7 +96,8 @@ func (r *release) imageFor(t target, p *program) (v1.Image, error) {
 	config.Config.Entrypoint = []string{"/usr/local/bin/" + p.name}
 	config.Config.Labels = map[string]string{
 		"org.opencontainers.image.title":    p.name,
-		"org.opencontainers.image.version":  r.version.described,
+		"org.opencontainers.image.version":  r.version,
+		"org.opencontainers.image.revision": r.commit,
 		"org.opencontainers.image.licenses": "Apache-2.0",
 		"org.opencontainers.image.source":   "https://github.com/meshgw/meshgw",
 	}

@@ -36,7 +36,8 @@ func main() {
 type release struct {
 	dir       string
 	platforms []target
-	version   version
+	version   string // semantic version, as the programs print it
+	commit    string
 	time      time.Time // of the commit, which all files get
 }
 
@@ -79,13 +80,18 @@ func (r *release) build(ctx context.Context) error {
 	return os.RemoveAll(r.work())
 }
 
-// readCommit takes version and time from git.
+// readCommit takes the version from the source, and the commit and its time from Git.
 func (r *release) readCommit(ctx context.Context) error {
-	described, err := output(ctx, "git", "describe", "--tags", "--always", "--dirty", "--match", "v[0-9]*")
+	printed, err := output(ctx, "go", "run", "-tags", "man", "./cmd/meshgw", "--version")
 	if err != nil {
 		return err
 	}
-	r.version = parseVersion(described)
+	if _, err := fmt.Sscanf(printed, "meshgw %s", &r.version); err != nil {
+		return fmt.Errorf("read %q: %w", printed, err)
+	}
+	if r.commit, err = output(ctx, "git", "describe", "--always", "--dirty", "--abbrev=12", "--exclude", "*"); err != nil {
+		return err
+	}
 	seconds, err := output(ctx, "git", "log", "-1", "--format=%cI")
 	if err != nil {
 		return err
@@ -104,8 +110,8 @@ func (r *release) compileFor(ctx context.Context, t target, p *program) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-ldflags", "-s -w -X main.version=" + r.version.described, "-o", to + "/"}, p.packages...)...)
-	cmd.Dir, cmd.Env, cmd.Stderr = p.module, append(os.Environ(), "CGO_ENABLED=0", "GOOS="+t.system, "GOARCH="+t.arch), os.Stderr
+	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-ldflags", "-s -w -X github.com/meshgw/meshgw/internal/version.commit=" + r.commit, "-o", to + "/"}, p.packages...)...)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+t.system, "GOARCH="+t.arch), os.Stderr
 	return cmd.Run()
 }
 
@@ -137,7 +143,7 @@ func (r *release) listMaterials(ctx context.Context) error {
 		if p.archive == nil {
 			continue
 		}
-		file, err := filepath.Abs(filepath.Join(r.dir, p.name+"_"+r.version.number+"_sbom.cdx.json"))
+		file, err := filepath.Abs(filepath.Join(r.dir, p.name+"_"+r.version+"_sbom.cdx.json"))
 		if err != nil {
 			return err
 		}
@@ -145,7 +151,7 @@ func (r *release) listMaterials(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		cmd := exec.CommandContext(ctx, "go", "-C", "scripts/dist", "tool", "cyclonedx-gomod", "bin", "-json", "-licenses", "-version", r.version.described, "-output", file, binary)
+		cmd := exec.CommandContext(ctx, "go", "-C", "scripts/dist", "tool", "cyclonedx-gomod", "bin", "-json", "-licenses", "-version", "v"+r.version, "-output", file, binary)
 		if out, err := cmd.CombinedOutput(); err != nil { // else it warns of modules that name no license
 			return fmt.Errorf("%s: %w: %s", p.name, err, out)
 		}

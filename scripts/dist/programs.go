@@ -7,12 +7,11 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// A program is built from one module, and released in the forms that are set.
+// A program is released in the forms that are set.
 type program struct {
 	name     string   // of its command, and the beginning of all its files' names
 	about    string   // one line, for packages whose settings don't have it
-	module   string   // directory of the module
-	packages []string // of that module: the program, and what comes with it
+	packages []string // the program, and what comes with it
 
 	archive  []member   // besides the commands and units; nil = there is no archive, and it is built for Linux only
 	units    []string   // files in deploy/systemd
@@ -26,7 +25,7 @@ func (r *release) programs() []program {
 	documents := []member{{"LICENSE", "LICENSE"}, {"README.md", "README.md"}}
 	return []program{
 		{
-			name: "meshgw", module: ".", packages: []string{"./cmd/meshgw", "github.com/hashicorp/serf/cmd/serf"},
+			name: "meshgw", packages: []string{"./cmd/meshgw", "github.com/hashicorp/serf/cmd/serf"},
 			archive:  append(documents[:2:2], member{"completion", r.work("completion")}, member{"man", r.work("man")}),
 			units:    []string{"meshgw.service", "meshgw.yaml"},
 			settings: "deploy/packages/nfpm.yaml",
@@ -38,17 +37,17 @@ func (r *release) programs() []program {
 				ExposedPorts: map[string]struct{}{"8080/tcp": {}, "8443/tcp": {}, "7443/tcp": {}, "7946/tcp": {}, "7946/udp": {}, "9901/tcp": {}},
 			},
 		},
-		{name: "meshgw-kubernetes", module: "cmd/meshgw-kubernetes", packages: []string{"."}, image: new(v1.Config)},
+		{name: "meshgw-kubernetes", packages: []string{"./cmd/meshgw-kubernetes"}, image: new(v1.Config)},
 		{
 			name: "meshgw-xds", about: "Endpoints of a meshgw mesh for gRPC clients, by xDS.",
-			module: "cmd/meshgw-xds", packages: []string{"."},
-			archive: documents, units: []string{"meshgw-xds.service", "meshgw-xds.default"}, settings: "deploy/packages/service.yaml",
+			packages: []string{"./cmd/meshgw-xds"},
+			archive:  documents, units: []string{"meshgw-xds.service", "meshgw-xds.default"}, settings: "deploy/packages/service.yaml",
 			image: &v1.Config{ExposedPorts: map[string]struct{}{"18000/tcp": {}}},
 		},
 		{
 			name: "meshgw-events", about: "Kafka, RabbitMQ and NATS JetStream behind HTTP.",
-			module: "cmd/meshgw-events", packages: []string{"."},
-			archive: documents, units: []string{"meshgw-events.service", "meshgw-events.default"}, settings: "deploy/packages/service.yaml",
+			packages: []string{"./cmd/meshgw-events"},
+			archive:  documents, units: []string{"meshgw-events.service", "meshgw-events.default"}, settings: "deploy/packages/service.yaml",
 			image: &v1.Config{ExposedPorts: map[string]struct{}{"8090/tcp": {}}},
 		},
 	}
@@ -72,7 +71,7 @@ func (r *release) forPlatforms(wanted func(*program, target) bool, do func(targe
 // commands returns the names of the commands that p builds.
 func (p *program) commands() (names []string) {
 	for _, of := range p.packages {
-		names = append(names, path.Base(path.Join(p.module, of)))
+		names = append(names, path.Base(of))
 	}
 	return names
 }

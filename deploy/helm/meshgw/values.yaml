@@ -3,7 +3,7 @@ region: eu
 replicas: 2
 
 image:
-  repository: meshgw
+  repository: ghcr.io/meshgw/meshgw
   tag: "" # the chart's version of meshgw
   pullPolicy: IfNotPresent
 
