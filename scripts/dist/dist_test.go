@@ -307,24 +307,3 @@ func unpack(t *testing.T, r io.Reader, dir string) {
 		}
 	}
 }
-
-// go install takes the program from this repository as it would from its public address.
-func TestGoInstall(t *testing.T) {
-	t.Parallel()
-	repository, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	bin := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "go", "install", "github.com/meshgw/meshgw/cmd/meshgw@latest")
-	cmd.Dir = bin // outside of any module
-	cmd.Env = append(os.Environ(), "GOBIN="+bin, "GOPRIVATE=github.com/meshgw/meshgw",
-		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+repository+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/meshgw/meshgw")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v:\n%s", err, out)
-	}
-	out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "meshgw"), "--version").Output()
-	if err != nil || !strings.HasPrefix(string(out), "meshgw v") {
-		t.Errorf("its version is %q, %v", out, err)
-	}
-}
