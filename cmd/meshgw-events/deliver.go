@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/deliver"
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/metrics"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
 )
 
@@ -49,15 +50,20 @@ func (t *targets) Set(value string) error {
 	return nil
 }
 
-// subscribe delivers the events of all --deliver until ctx ends.
-func (s *settings) subscribe(ctx context.Context, b broker.Broker, running *sync.WaitGroup, log *slog.Logger) []*deliver.Deliverer {
-	var all []*deliver.Deliverer
+// subscribe delivers the events of all --deliver until ctx ends. It calls refuse if a subscription refuses to start.
+func (s *settings) subscribe(ctx context.Context, refuse func(error), b broker.Broker, running *sync.WaitGroup, log *slog.Logger) []metrics.Topic {
+	var all []metrics.Topic
 	for _, t := range s.deliver {
-		d := deliver.New(deliver.Settings{Topic: t.topic, URL: t.url, Attempts: s.attempts, Timeout: s.timeout, Broker: b, Log: log}, s.atOnce)
-		all = append(all, d)
+		d := deliver.New(deliver.Settings{
+			Topic: t.topic, URL: t.url, AtOnce: s.atOnce, Attempts: s.attempts, Timeout: s.timeout, PassHeaders: s.passHeaders, Broker: b, Log: log,
+		})
+		subscription := &broker.Subscription{Topic: t.topic, Group: s.group, Held: d.Held(), Deliver: d.Deliver, Wait: s.timeout}
+		all = append(all, metrics.Topic{Deliverer: d, Subscription: subscription})
 		running.Go(func() {
 			defer d.Close()
-			b.Subscribe(ctx, &broker.Subscription{Topic: t.topic, Group: s.group, AtOnce: s.atOnce, Deliver: d.Deliver, Wait: s.timeout})
+			if err := b.Subscribe(ctx, subscription); err != nil {
+				refuse(err)
+			}
 		})
 	}
 	return all

@@ -25,9 +25,17 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"--listen 8090":                                     "is not HOST:PORT",
 		"--topics a/b":                                      "--topics",
 		"--broker nats://127.0.0.1 --tls-key key.pem":       "go together",
-		"letters show":                                      "a topic",
-		"letters drop orders":                               "--all",
-		"letters drop orders 7 --all":                       "--all",
+		"--read-from orders":                                "TOPIC=NAME",
+		"--read-from orders=queue":                          "has no --deliver",
+		"--broker nats://127.0.0.1 --publish-to a=b --deliver a=http://x": "needs --read-from",
+		"--broker nats://127.0.0.1 --publish-to a=b.*":                    "without wildcards",
+		"--broker nats://127.0.0.1 --kafka-compression gzip":              "not Kafka",
+		"--broker kafka://127.0.0.1 --kafka-compression zip":              "is not none, gzip",
+		"--pass-header Nats-Rollup":                                       "a meaning to the broker",
+		"--pass-header Content-Length":                                    "a single HTTP request",
+		"letters show":                                                    "a topic",
+		"letters drop orders":                                             "--all",
+		"letters drop orders 7 --all":                                     "--all",
 	} {
 		err := run(t.Context(), strings.Fields(args))
 		if !errors.Is(err, cli.ErrUsage) || !strings.Contains(err.Error(), want) {

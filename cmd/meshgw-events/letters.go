@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -60,7 +61,7 @@ func lettersCommand() *cobra.Command {
 
 func runLetters(ctx context.Context, b *brokerFlags, action, topic string, ids []string, out io.Writer) error {
 	topic = strings.TrimSuffix(topic, broker.DeadSuffix) // as the broker's own tools show it
-	opened, err := b.open(largest, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
+	opened, err := b.open(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	if err != nil {
 		return wrongFlag(err)
 	}
@@ -70,8 +71,13 @@ func runLetters(ctx context.Context, b *brokerFlags, action, topic string, ids [
 	if err := opened.Ping(ping); err != nil {
 		return fmt.Errorf("%w: %w", broker.ErrAway, err)
 	}
-	box := &letterbox{broker: opened, topic: topic, ids: ids, out: out, found: map[string]bool{}}
-	return box.do(ctx, action)
+	// The output is written at the end. A pager or a closed pipe would otherwise interrupt the command while it has taken
+	// a letter from the broker.
+	var text bytes.Buffer
+	box := &letterbox{broker: opened, topic: topic, ids: ids, out: &text, found: map[string]bool{}}
+	err = box.do(ctx, action)
+	_, writeErr := text.WriteTo(out)
+	return cmp.Or(err, writeErr)
 }
 
 type letterbox struct {
@@ -91,6 +97,9 @@ func (l *letterbox) do(ctx context.Context, action string) error {
 	}[action]
 	err := l.broker.Letters(ctx, l.topic, func(e *event.Event) (bool, error) {
 		id := e.Attribute("id")
+		if slices.Contains(l.ids, shownID(e)) {
+			id = shownID(e)
+		}
 		if len(l.ids) > 0 && !slices.Contains(l.ids, id) {
 			return false, nil
 		}
@@ -128,6 +137,9 @@ func (l *letterbox) publish(ctx context.Context, letter *event.Event) error {
 
 func (l *letterbox) print(format string, values ...any) { _, _ = fmt.Fprintf(l.out, format, values...) }
 
+// shownID returns the id of a letter as one word of visible ASCII. The commands accept that form, too.
+func shownID(letter *event.Event) string { return event.Escape(letter.Attribute("id")) }
+
 func reason(letter *event.Event) string {
 	return cmp.Or(printable.Line(letter.Reason), "the log of meshgw-events has it")
 }
@@ -141,7 +153,7 @@ func (l *letterbox) show() func(*event.Event) (bool, error) {
 				l.print("key: %s\n", event.Escape(e.Key))
 			}
 			for _, a := range e.Attributes {
-				l.print("%s: %s\n", a.Name, event.Escape(a.Value))
+				l.print("%s: %s\n", a.Name, printable.Line(a.Value))
 			}
 			_, err := fmt.Fprintf(l.out, "\n%s\n", printable.Lines(string(e.Data)))
 			return false, err
@@ -152,7 +164,7 @@ func (l *letterbox) show() func(*event.Event) (bool, error) {
 		if l.count == 1 {
 			_, _ = fmt.Fprintln(w, "ID\tSINCE\tREASON")
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", event.Escape(e.Attribute("id")), e.Published.Format(time.RFC3339), reason(e))
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\n", shownID(e), e.Published.Format(time.RFC3339), reason(e))
 		return false, w.Flush()
 	}
 }

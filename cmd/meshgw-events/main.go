@@ -45,6 +45,8 @@ type settings struct {
 	attempts int
 	atOnce   int
 	timeout  time.Duration
+
+	passHeaders []string
 }
 
 func rootCommand() *cobra.Command {
@@ -81,9 +83,12 @@ func (s *settings) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.topics, "topics", "", "`LIST` of the topics that clients may publish to, separated by commas; default: any")
 	flags.IntVar(&s.maxSize, "max-size", 1<<20, "largest body in `BYTES`; the broker has a limit of its own")
 	flags.Var(&s.deliver, "deliver", "`TOPIC=URL`: post the events of a topic to a URL; may be repeated")
+	flags.Var(&s.broker.readFrom, "read-from", "`TOPIC=SOURCE`: deliver a topic's events from an existing Kafka topic, RabbitMQ QUEUE, or NATS STREAM[/FILTER]; may be repeated")
+	flags.Var(&s.broker.publishTo, "publish-to", "`TOPIC=TARGET`: publish a topic's events to an existing Kafka topic, RabbitMQ EXCHANGE[/ROUTING_KEY], or NATS subject; may be repeated")
+	flags.StringSliceVar(&s.passHeaders, "pass-header", nil, "`NAMES` of further headers to pass from clients to the broker and on to services, separated by commas; may be repeated")
 	flags.StringVar(&s.group, "group", defaultGroup, "`NAME`: copies with the same one share the events; with Kafka, each group gets all")
 	flags.IntVar(&s.attempts, "attempts", 8, "`NUMBER` of times that an event is posted before it becomes a dead letter")
-	flags.IntVar(&s.atOnce, "at-once", 64, "`NUMBER` of events of a topic that are posted at once")
+	flags.IntVar(&s.atOnce, "at-once", 64, "`NUMBER` of events of a topic that this replica posts at once")
 	flags.DurationVar(&s.timeout, "timeout", 30*time.Second, "`TIME` for the response to an event")
 }
 
@@ -120,7 +125,7 @@ func (s *settings) check() error {
 	if err := publish.CheckTopic(s.group); err != nil || strings.Contains(s.group, ".") {
 		return fmt.Errorf("--group: %q has other characters than letters, digits, underscores and hyphens", s.group)
 	}
-	return nil
+	return s.checkTopology()
 }
 
 // publishTimeout is how long a request waits for the broker's acknowledgement.

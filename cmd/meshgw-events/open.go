@@ -29,20 +29,29 @@ type brokerFlags struct {
 	tls       bool
 	ca        string
 	cert, key string
+
+	readFrom, publishTo existingNames
+	allowLoss           bool
+	compression         string
+	nats                jetstream.Options
 }
 
 func (f *brokerFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.url, "broker", "", "`URL` of the broker: kafka://HOST:PORT, amqp://HOST:PORT/VHOST for RabbitMQ, or nats://HOST:PORT; several HOST:PORT are separated by commas")
-	flags.StringVar(&f.login, "broker-login", "", "`FILE` with USER:PASSWORD, or NATS credentials")
+	flags.StringVar(&f.login, "broker-login", "", "`FILE` with USER:PASSWORD, or a token or credentials for NATS")
 	flags.StringVar(&f.sasl, "broker-sasl", "PLAIN", "how Kafka checks the login: `PLAIN|SCRAM-SHA-256|SCRAM-SHA-512`")
 	flags.BoolVar(&f.tls, "broker-tls", false, "connect to the broker by TLS")
 	flags.StringVar(&f.ca, "broker-ca", "", "`FILE` with the PEM certificates of the CAs that sign the broker's certificate; default: those of the system")
 	flags.StringVar(&f.cert, "broker-cert", "", "`FILE` with a PEM certificate to show to the broker")
 	flags.StringVar(&f.key, "broker-key", "", "`FILE` with the PEM key of --broker-cert")
+	flags.BoolVar(&f.allowLoss, "allow-loss", false, "work even if settings of the broker can delete events before they are delivered")
+	flags.StringVar(&f.compression, "kafka-compression", "none", "how Kafka records are compressed: `none|gzip|snappy|lz4|zstd`")
+	flags.StringVar(&f.nats.Domain, "nats-domain", "", "`NAME` of the JetStream domain to use, such as that of a leaf node's hub")
+	flags.Int64Var(&f.nats.MaxBytes, "nats-max-bytes", 0, "size limit in `BYTES` of new NATS streams; default: no limit, unless the account requires one")
 }
 
 // open returns the broker. That it is away is no error.
-func (f *brokerFlags) open(maxSize int, log *slog.Logger) (broker.Broker, error) {
+func (f *brokerFlags) open(log *slog.Logger) (broker.Broker, error) {
 	const form = "kafka://HOST:PORT, amqp://HOST:PORT/VHOST or nats://HOST:PORT"
 	if f.url == "" {
 		return nil, errors.New("--broker is missing: " + form)
@@ -52,7 +61,15 @@ func (f *brokerFlags) open(maxSize int, log *slog.Logger) (broker.Broker, error)
 	if port == "" {
 		return nil, errors.New("--broker: is not like " + form)
 	}
-	s := &broker.Settings{LoginFile: f.login, Mechanism: f.sasl, MaxSize: maxSize, Log: log}
+	switch {
+	case scheme != "kafka" && f.compression != "none":
+		return nil, errors.New("--kafka-compression: the broker is not Kafka")
+	case scheme != "nats" && f.nats != jetstream.Options{}:
+		return nil, errors.New("--nats-domain, --nats-max-bytes: the broker is not NATS")
+	case f.nats.MaxBytes < 0:
+		return nil, errors.New("--nats-max-bytes: is negative")
+	}
+	s := &broker.Settings{LoginFile: f.login, Mechanism: f.sasl, Log: log, ReadFrom: f.readFrom, PublishTo: f.publishTo, AllowLoss: f.allowLoss}
 	if i := strings.LastIndex(rest, "@"); i >= 0 {
 		login, err := url.Parse("login://" + rest[:i] + "@host")
 		if err != nil {
@@ -82,9 +99,9 @@ func (f *brokerFlags) open(maxSize int, log *slog.Logger) (broker.Broker, error)
 	}
 	switch scheme {
 	case "kafka":
-		return kafka.Open(s)
+		return kafka.Open(s, f.compression)
 	case "nats":
-		return jetstream.Open(s)
+		return jetstream.Open(s, f.nats)
 	}
 	vhost, err := url.PathUnescape(path)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -125,27 +126,27 @@ func again(tb testing.TB, role string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// startBroker returns a broker that can be killed, and its URL.
-func startBroker(tb testing.TB, kind string) (*process, string) {
+// startBroker returns a broker that can be killed, and its URL. config has further lines for rabbitmq.conf.
+func startBroker(tb testing.TB, kind string, config ...string) (*process, string) {
 	tb.Helper()
 	port, dir := freePort(tb), tb.TempDir()
 	if kind == "rabbit" {
 		mapper, nodes := freePort(tb), freePort(tb)
-		return startProcess(tb, port, func() *exec.Cmd { return rabbitCommand(tb, port, mapper, nodes, dir) }), "amqp://" + address(port)
+		return startProcess(tb, port, func() *exec.Cmd { return rabbitCommand(tb, port, mapper, nodes, dir, config) }), "amqp://" + address(port)
 	}
 	return startProcess(tb, port, func() *exec.Cmd { return again(tb, kind, strconv.Itoa(port), dir) }), kind + "://" + address(port)
 }
 
 // rabbitCommand starts RabbitMQ so that it stays on loopback and in its process group, its port mapper too. Port is
 // for clients, and nodes for other nodes.
-func rabbitCommand(tb testing.TB, port, mapper, nodes int, dir string) *exec.Cmd {
+func rabbitCommand(tb testing.TB, port, mapper, nodes int, dir string, config []string) *exec.Cmd {
 	tb.Helper()
 	found, err := filepath.Glob(*rabbitDir + "/lib/rabbitmq/lib/rabbitmq_server-*/sbin")
 	if err != nil || len(found) == 0 {
 		found = []string{*rabbitDir + "/lib/rabbitmq/sbin"}
 	}
 	for name, text := range map[string]string{
-		"rabbitmq.conf":   fmt.Sprintf("listeners.tcp.1 = 127.0.0.1:%d\nlog.console = false\nlog.file.level = error\n", port),
+		"rabbitmq.conf":   fmt.Sprintf("listeners.tcp.1 = 127.0.0.1:%d\nlog.console = false\nlog.file.level = error\n%s\n", port, strings.Join(config, "\n")),
 		"enabled_plugins": "[].",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -158,6 +159,6 @@ func rabbitCommand(tb testing.TB, port, mapper, nodes int, dir string) *exec.Cmd
 		fmt.Sprintf("RABBITMQ_NODENAME=test%d@localhost", port), fmt.Sprint("RABBITMQ_DIST_PORT=", nodes),
 		"RABBITMQ_BASE="+dir, "RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
 		"RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq", "RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/enabled_plugins", "RABBITMQ_CONF_ENV_FILE=/dev/null",
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}")
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}")
 	return cmd
 }

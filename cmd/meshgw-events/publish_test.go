@@ -114,7 +114,7 @@ func TestPublishRefuses(t *testing.T) {
 	p.post("/else", "").want(t, 404, "/publish/TOPIC")
 	p.do(http.MethodGet, "/publish/orders", nil).want(t, 405, "POST")
 	p.post("/publish/orders", "", "Ce-Id: 1").want(t, 400, "specversion is missing")
-	p.post("/publish/orders", "", "Content-Encoding: gzip").want(t, 415, "gzip")
+	p.post("/publish/orders", "", "Content-Type: application/cloudevents+json", "Content-Encoding: br").want(t, 415, "gzip")
 
 	// A client that dies leaves half an event.
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -37,7 +38,7 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	if err != nil {
 		return wrongFlag(err)
 	}
-	b, err := s.broker.open(s.maxSize, log)
+	b, err := s.broker.open(log)
 	if err != nil {
 		return wrongFlag(err)
 	}
@@ -46,19 +47,23 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+	if guard.TLS != nil {
+		listener = tls.NewListener(listener, guard.TLS)
+	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 
 	watch := &broker.Watch{Ping: b.Ping, Log: log}
 	watch.Check(ctx)
 	running.Go(func() { watch.Run(ctx) })
 
-	handler := &publish.Handler{Broker: b, Watch: watch, Timeout: publishTimeout, MaxSize: s.maxSize, MaxBytes: max(maxWaiting, int64(2*s.maxSize)), Topics: topics}
+	handler := &publish.Handler{Broker: b, Watch: watch, Timeout: publishTimeout, MaxSize: s.maxSize, MaxBytes: max(maxWaiting, int64(2*s.maxSize)), Topics: topics, PassHeaders: s.passHeaders}
+	delivered := s.subscribe(ctx, cancel, b, &running, log)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(&metrics.Collector{Broker: b, Watch: watch, Group: s.group, Publisher: handler, Deliverers: s.subscribe(ctx, b, &running, log)})
-	mux := &mux{guard: guard, watch: watch, publish: handler.Serve, metrics: fasthttpadaptor.NewFastHTTPHandler(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))}
+	registry.MustRegister(&metrics.Collector{Broker: b, Watch: watch, Group: s.group, Publisher: handler, Topics: delivered})
+	mux := &mux{guard: guard, watch: watch, topics: delivered, publish: handler.Serve, metrics: fasthttpadaptor.NewFastHTTPHandler(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))}
 
 	server := &fasthttp.Server{
 		Handler:                      mux.serve,
@@ -75,16 +80,17 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	}
 	running.Go(func() {
 		<-ctx.Done()
+		defer func() { _ = listener.Close() }() // in case Serve had not begun
 		end, cancel := context.WithTimeout(context.Background(), 2*publishTimeout)
 		defer cancel()
 		_ = server.ShutdownWithContext(end) // what still runs then gets no answer
 	})
 	log.Info("listening", "address", listener.Addr().String(), "version", version.Number)
-	if guard.TLS != nil {
-		listener = tls.NewListener(listener, guard.TLS)
-	}
 	if err := server.Serve(listener); err != nil {
 		return fmt.Errorf("serve HTTP: %w", err)
+	}
+	if err := context.Cause(ctx); errors.Is(err, broker.ErrUnsafe) {
+		return err
 	}
 	return nil
 }
@@ -96,17 +102,14 @@ const maxWaiting = 256 << 20
 type mux struct {
 	guard            *access.Guard
 	watch            *broker.Watch
+	topics           []metrics.Topic
 	publish, metrics fasthttp.RequestHandler
 }
 
 func (m *mux) serve(c *fasthttp.RequestCtx) {
 	path := c.Path()
 	if string(path) == "/readyz" { // it tells no secret
-		if !m.watch.Up() {
-			c.Error("the broker is away\n", fasthttp.StatusServiceUnavailable)
-			return
-		}
-		c.SetBodyString("ok\n")
+		m.ready(c)
 		return
 	}
 	if !m.guard.Allows(c.Request.Header.Peek("Authorization"), c.TLSConnectionState()) {
@@ -119,6 +122,21 @@ func (m *mux) serve(c *fasthttp.RequestCtx) {
 		return
 	}
 	m.publish(c)
+}
+
+// ready answers 200 if the broker answers and every subscription is running.
+func (m *mux) ready(c *fasthttp.RequestCtx) {
+	if !m.watch.Up() {
+		c.Error("the broker is away\n", fasthttp.StatusServiceUnavailable)
+		return
+	}
+	for _, t := range m.topics {
+		if !t.Subscription.Running() {
+			c.Error("the subscription to topic "+t.Topic+" is not running\n", fasthttp.StatusServiceUnavailable)
+			return
+		}
+	}
+	c.SetBodyString("ok\n")
 }
 
 // silent drops what fasthttp says about single connections, such as that a client has closed one.

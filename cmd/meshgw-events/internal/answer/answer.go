@@ -13,11 +13,12 @@ type Verdict int
 
 // The verdicts.
 const (
-	Taken   Verdict = iota // the service has it
-	Again                  // this attempt has failed
-	Away                   // the service may be away: an attempt only if it takes other events
-	Pause                  // no service has tried it, or one asks to wait: no attempt
-	Refused                // the service will never take it
+	Taken    Verdict = iota // the service has accepted the event
+	Failed                  // the service has failed to process the event; the attempt counts
+	Unclear                 // either the event or an outage is the cause; History decides
+	Unrouted                // like Unclear, but the gateway has rejected the request, and would do so again
+	Pause                   // the service is down or sheds load; the attempt never counts
+	Refused                 // the service will never accept the event
 )
 
 // Response is what is known of the response to a delivery.
@@ -30,27 +31,23 @@ type Response struct {
 
 // Judge returns what a response means, and how long its sender asks to wait at least.
 func Judge(r Response, now time.Time) (Verdict, time.Duration) {
-	if !r.Reached {
-		return Pause, 0
-	}
-	switch r.Gateway {
-	case "", "upstream_timeout", "upstream_reset": // a service may have had it
-	case "bad_request", "too_large":
-		return Refused, 0
-	default:
-		return Pause, wait(r.RetryAfter, now)
-	}
 	switch {
+	case !r.Reached, r.Gateway == "connect_failure":
+		return Pause, 0
 	case r.Status/100 == 2:
 		return Taken, 0
-	case r.Status == http.StatusTooManyRequests, r.Status == http.StatusServiceUnavailable && r.RetryAfter != "":
+	case r.Status == http.StatusTooManyRequests, r.Status == http.StatusServiceUnavailable:
 		return Pause, wait(r.RetryAfter, now)
-	case r.Status == http.StatusServiceUnavailable:
-		return Away, 0
+	case r.Gateway == "bad_request", r.Gateway == "too_large":
+		return Refused, 0
+	case r.Gateway != "" && r.Status/100 == 4: // no_route, denied or unauthenticated
+		return Unrouted, 0
+	case r.Gateway != "", r.Status == 0, r.Status > http.StatusInternalServerError:
+		return Unclear, 0
 	case r.Status/100 == 4 && r.Status != http.StatusRequestTimeout && r.Status != http.StatusTooEarly:
 		return Refused, 0
 	}
-	return Again, 0
+	return Failed, 0
 }
 
 // longestWait bounds what a service can ask for.

@@ -11,7 +11,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/files"
@@ -28,21 +28,13 @@ type Publisher interface {
 	Close()
 }
 
-// Subscription says which events to deliver.
-type Subscription struct {
-	Topic  string
-	Group  string // copies with the same one share the events
-	AtOnce int    // how many events are delivered at once
-	// Deliver is called for the events of a key in order. If it returns nil, the event is acknowledged, else it comes
-	// again, here or at another copy. It ends soon after its context does.
-	Deliver func(context.Context, *event.Event) error
-	Wait    time.Duration // what Deliver may take at most after its context has ended
-}
-
-// Subscriber hands out events.
-type Subscriber interface {
-	// Subscribe blocks until ctx has ended and all calls of Deliver with it. It outlives outages of the broker.
-	Subscribe(ctx context.Context, s *Subscription)
+// Retried returns the queue, subject or Kafka topic to which e returns if it is a retried dead letter that was read from
+// an existing one. For all other events it returns "".
+func Retried(topic string, e *event.Event) string {
+	if strings.HasSuffix(topic, DeadSuffix) {
+		return ""
+	}
+	return e.Origin
 }
 
 // DeadTopic returns the name of the topic for the dead letters of topic.
@@ -69,13 +61,26 @@ type Broker interface {
 	Letterbox
 }
 
-// Errors of Publish. Any other one is about this event alone.
+// Errors of Publish. After ErrAway and ErrFull it helps to publish the event again.
 var (
 	ErrAway     = errors.New("the broker is away")
 	ErrFull     = errors.New("too many events wait for the broker")
 	ErrTooLarge = errors.New("the event is larger than the broker takes")
 	ErrNoTopic  = errors.New("the broker has no such topic")
+	ErrRejected = errors.New("the broker rejects the event")
+	ErrDenied   = errors.New("the broker denies access to the topic")
+	ErrUnfit    = errors.New("the broker's configuration can't be used")
 )
+
+// Classify returns err if it is one of the errors of Publish, and otherwise wraps it in ErrAway.
+func Classify(err error) error {
+	for _, known := range [...]error{nil, ErrAway, ErrFull, ErrTooLarge, ErrNoTopic, ErrRejected, ErrDenied, ErrUnfit} {
+		if errors.Is(err, known) {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %w", ErrAway, err)
+}
 
 // Settings are what the connections to all brokers have in common.
 type Settings struct {
@@ -85,8 +90,13 @@ type Settings struct {
 	User      string      // for want of a LoginFile; "" for none
 	Password  string
 	Mechanism string // of SASL, for Kafka
-	MaxSize   int    // of the data of an event, in bytes
 	Log       *slog.Logger
+
+	// ReadFrom and PublishTo map topics to objects that exist in the broker. Each broker has its own syntax for them.
+	ReadFrom, PublishTo map[string]string
+	AllowLoss           bool // work under settings of the broker that can delete undelivered events
+
+	warned sync.Map // the warnings that WarnOnce has logged
 }
 
 // Login returns user and password: those in the file, which is one line of USER:PASSWORD, if there is one.

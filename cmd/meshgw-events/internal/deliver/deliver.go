@@ -23,32 +23,46 @@ import (
 
 // Settings say what to deliver where.
 type Settings struct {
-	Topic    string
-	URL      string
-	Attempts int              // after which an event is put aside
-	Timeout  time.Duration    // for a response
-	Broker   broker.Publisher // for dead letters
-	Log      *slog.Logger
+	Topic       string
+	URL         string
+	AtOnce      int              // the number of concurrent requests
+	Attempts    int              // after which an event is put aside
+	Timeout     time.Duration    // for a response
+	PassHeaders []string         // further headers of a message that the service gets
+	Broker      broker.Publisher // for dead letters
+	Log         *slog.Logger
 }
+
+// Held returns how many events a subscription should hand to the Deliverer at a time. It is more than AtOnce, so that
+// events that wait for a retry don't hold up the others.
+func (s *Settings) Held() int { return max(4*s.AtOnce, 256) }
 
 // Deliverer is safe for concurrent use.
 type Deliverer struct {
 	Settings
-	Stats  Stats
-	client *http.Client
-	door   *door
-	taken  atomic.Uint64
+	Stats   Stats
+	client  *http.Client
+	slots   chan struct{} // has an element for each request under way
+	breaker *breaker
+	retries *retries
+	warned  atomic.Bool // the log says that the service takes no events
 }
 
-// New returns a deliverer for up to atOnce events at a time.
-func New(s Settings, atOnce int) *Deliverer {
+// New returns a deliverer.
+func New(s Settings) *Deliverer {
 	shown, _ := url.Parse(s.URL)         // the flag has checked it
 	shown.User, shown.RawQuery = nil, "" // either may be secret
 	s.Log = s.Log.With("url", shown.String())
-	return &Deliverer{Settings: s, door: newDoor(), client: &http.Client{
-		Transport:     &http.Transport{MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would become a GET
-	}}
+	return &Deliverer{
+		Settings: s,
+		slots:    make(chan struct{}, s.AtOnce),
+		breaker:  newBreaker(),
+		retries:  &retries{limit: s.Attempts, crowd: s.Held() / 2},
+		client: &http.Client{
+			Transport:     &http.Transport{MaxIdleConnsPerHost: s.AtOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would become a GET
+		},
+	}
 }
 
 // Close ends the connections.
@@ -58,55 +72,77 @@ func (d *Deliverer) Close() { d.client.CloseIdleConnections() }
 // during a request: the service may have taken the event, and would get it again.
 func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 	defer d.Stats.hold(e)()
-	failures := 0
+	attempts := &answer.Attempts{Type: e.Attribute("type")}
+	defer d.retries.release(attempts)
 	for {
-		if err := d.door.pass(ctx); err != nil {
+		probe, err := d.acquire(ctx, attempts)
+		if err != nil {
 			return err
 		}
-		taken := d.taken.Load()
-		response, reason := d.post(context.WithoutCancel(ctx), e, failures+1)
+		d.retries.start(attempts)
+		response, reason := d.post(context.WithoutCancel(ctx), e, attempts.Counted+1)
 		verdict, wait := answer.Judge(response, time.Now())
-		if verdict == answer.Taken {
-			d.taken.Add(1)
-			d.Stats.Delivered.Add(1)
-			d.open()
+		dead := d.retries.end(attempts, verdict)
+		if verdict == answer.Pause {
+			d.breaker.trip(probe, wait, time.Now())
+		} else if probe {
+			d.breaker.reset()
+		}
+		<-d.slots
+		d.record(verdict, attempts, reason)
+		switch {
+		case verdict == answer.Taken:
 			return nil
-		}
-		if verdict == answer.Pause || verdict == answer.Away {
-			d.pause(wait, reason)
-			if verdict == answer.Pause || d.taken.Load() == taken {
-				continue
-			}
-		} else {
-			d.open()
-		}
-		d.Stats.Failures.Add(1)
-		if failures++; verdict == answer.Refused || failures >= d.Attempts {
+		case dead:
 			return d.bury(ctx, e, reason)
 		}
-		if !loop.Pause(ctx, answer.Backoff(failures)) {
-			return ctx.Err()
+		if err := d.retries.backoff(ctx, attempts); err != nil {
+			return err
 		}
 	}
 }
 
-// Paused returns 1 while the service is away or has asked for a pause, else 0.
-func (d *Deliverer) Paused() float64 {
-	if d.door.shut() {
-		return 1
+// acquire waits until an event may be posted, and takes a slot for it.
+func (d *Deliverer) acquire(ctx context.Context, attempts *answer.Attempts) (probe bool, err error) {
+	admitted := attempts.Failures > 0
+	for {
+		select {
+		case d.slots <- struct{}{}:
+		case <-ctx.Done():
+			return false, ctx.Err()
+		}
+		// Both checks come after the wait for a slot, during which other events may have failed.
+		if admitted || !d.retries.crowded() {
+			if probe, err = d.breaker.pass(ctx); err != nil {
+				<-d.slots
+			}
+			return probe, err
+		}
+		<-d.slots // the failing events need it
+		if err := d.retries.admit(ctx); err != nil {
+			return false, err
+		}
+		admitted = true
 	}
-	return 0
 }
 
-func (d *Deliverer) open() {
-	if d.door.shut() {
-		d.door.open()
-		d.Log.Info("the service takes events again", "topic", d.Topic)
-	}
-}
+// Paused reports whether the service is down or has asked for a pause.
+func (d *Deliverer) Paused() bool { return d.breaker.isOpen() || d.retries.stalled() }
 
-func (d *Deliverer) pause(wait time.Duration, reason string) {
-	if d.door.close(wait, time.Now()) {
+// record counts an attempt, and logs when the service stops or resumes taking events.
+func (d *Deliverer) record(verdict answer.Verdict, attempts *answer.Attempts, reason string) {
+	if verdict == answer.Taken {
+		d.Stats.Delivered.Add(1)
+		if d.warned.Load() && !d.Paused() && d.warned.Swap(false) {
+			d.Log.Info("the service takes events again", "topic", d.Topic)
+		}
+		return
+	}
+	if verdict != answer.Pause {
+		d.Stats.Failures.Add(1)
+	}
+	const many = 3 // failures of a single event that could not be blamed on it
+	if (d.Paused() || attempts.Failures-attempts.Counted >= many) && !d.warned.Swap(true) {
 		d.Log.Warn("the service takes no events now", "topic", d.Topic, "reason", reason)
 	}
 }
@@ -120,7 +156,7 @@ func (d *Deliverer) post(ctx context.Context, e *event.Event, attempt int) (r an
 	if err != nil {
 		return r, err.Error()
 	}
-	e.WriteTo(req.Header)
+	e.WriteTo(req.Header, d.PassHeaders)
 	if attempt > 1 {
 		req.Header.Set("event-attempt", strconv.Itoa(attempt))
 	}
@@ -160,6 +196,10 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 		}
 		if errors.Is(err, broker.ErrTooLarge) && letter.Reason != "" {
 			letter.Reason, failures = "", 0 // without it, the letter is no larger than the event; the log has it
+			continue
+		}
+		if errors.Is(err, broker.ErrTooLarge) && letter.Plain {
+			letter.Attributes, letter.Plain, failures = nil, false, 0 // the original message did not have them either
 			continue
 		}
 		if failures == 1 {

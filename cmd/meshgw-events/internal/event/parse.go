@@ -2,13 +2,15 @@ package event
 
 import (
 	"bytes"
+	"cmp"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // MaxBatch is how many events one request may bring.
@@ -20,10 +22,20 @@ const KeyHeader = "event-key"
 // ErrType is the error for bodies that can't be taken because of their type or encoding.
 var ErrType = errors.New("unsupported")
 
+// ErrTooLarge is the error for a compressed body that expands beyond Parser.MaxSize.
+var ErrTooLarge = errors.New("the uncompressed body is too large")
+
+// Parser reads requests to publish.
+type Parser struct {
+	NewID       func() string // makes the id of an event whose request has no attributes
+	PassHeaders []string      // further headers that are stored with an event
+	MaxSize     int           // of a structured event or batch once it is uncompressed, in bytes
+}
+
 // Parse returns the events of a request to publish to topic, in any mode of the HTTP binding. A body without any mark of
-// a CloudEvent becomes the data of a new one, whose id newID makes. Either all events are valid, or there is an error that
-// says which one is not.
-func Parse(header iter.Seq2[[]byte, []byte], body []byte, topic string, newID func() string) ([]*Event, error) {
+// a CloudEvent becomes the data of a new event. Either all events are valid, or there is an error that says which one is
+// not.
+func (p Parser) Parse(header iter.Seq2[[]byte, []byte], body []byte, topic string) ([]*Event, error) {
 	one := new(struct { // most requests bring one event with few attributes: a single allocation
 		event      Event
 		attributes [6]Attribute
@@ -31,43 +43,41 @@ func Parse(header iter.Seq2[[]byte, []byte], body []byte, topic string, newID fu
 	})
 	e := &one.event
 	e.Data, e.Attributes = body, one.attributes[:0]
+	dataType := ""
 	for name, value := range header {
-		if err := e.readField(name, value); err != nil {
+		if bytes.EqualFold(name, []byte("ce-datacontenttype")) { // the binding forbids it, but some SDKs send it
+			dataType = string(value)
+		} else if err := e.readField(name, value, p.PassHeaders); err != nil {
 			return nil, err
 		}
 	}
-	media, _, _ := strings.Cut(e.ContentType, ";")
-	switch media = strings.ToLower(strings.TrimSpace(media)); {
-	case media == batchType:
-		return e.parseBatch()
-	case media == structuredType:
-		s, err := fromJSON(body)
-		if err != nil {
-			return nil, err
-		}
-		s.inherit(e)
-		return []*Event{s}, nil
-	case strings.HasPrefix(media, "application/cloudevents"):
-		return nil, fmt.Errorf("%w: %s; CloudEvents are taken as JSON", ErrType, media)
+	e.ContentType = cmp.Or(e.ContentType, dataType)
+	switch {
+	case len(e.ContentType) > 255 || len(e.Encoding) > 255: // RabbitMQ has no room for more
+		return nil, errors.New("Content-Type or Content-Encoding is longer than 255 bytes")
+	case e.Structured():
+		return e.parseStructured(p.MaxSize)
+	case dataType != "" && mediaType(dataType) != mediaType(e.ContentType):
+		return nil, errors.New("ce-datacontenttype contradicts Content-Type")
+	case len(e.Attributes) == 0:
+		e.Attributes = newAttributes(topic, p.NewID())
 	}
-	if len(e.Attributes) == 0 {
-		e.Attributes = newAttributes(topic, newID())
-	} else if err := e.check(); err != nil {
+	if err := e.check(); err != nil {
 		return nil, err
 	}
 	if e.Key == "" {
-		e.Key = e.Attribute("partitionkey")
+		e.Key = Unescape(e.Attribute("partitionkey"))
 	}
 	one.list[0] = e
 	return one.list[:], nil
 }
 
 // readField takes what a header field says about the event.
-func (e *Event) readField(name, value []byte) error {
+func (e *Event) readField(name, value []byte, pass []string) error {
 	if len(name) > 3 && name[0]|0x20 == 'c' && name[1]|0x20 == 'e' && name[2] == '-' {
-		a := Attribute{attributeName(name[3:]), Unescape(string(value))}
-		if err := a.check(); err != nil {
-			return err
+		a := Attribute{attributeName(name[3:]), string(value)}
+		if len(a.Name) > 100 || strings.ContainsFunc(a.Name, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }) {
+			return fmt.Errorf("ce-%s: names of attributes have only letters and digits, at most 100", a.Name)
 		}
 		if e.Attribute(a.Name) != "" {
 			return fmt.Errorf("ce-%s comes twice", a.Name)
@@ -77,20 +87,71 @@ func (e *Event) readField(name, value []byte) error {
 	}
 	switch {
 	case bytes.EqualFold(name, []byte("content-type")):
-		if len(value) > 255 { // RabbitMQ has no room for more
-			return errors.New("Content-Type is longer than 255 bytes")
-		}
 		e.ContentType = string(value)
-	case bytes.EqualFold(name, []byte("content-encoding")):
-		if !bytes.EqualFold(value, []byte("identity")) {
-			return fmt.Errorf("%w: Content-Encoding %q; send the body uncompressed", ErrType, value)
+	case bytes.EqualFold(name, []byte(EncodingHeader)):
+		if e.Encoding != "" {
+			e.Encoding += ", "
 		}
+		e.Encoding += string(value)
 	case bytes.EqualFold(name, []byte(KeyHeader)):
 		e.Key = Unescape(string(value))
-	case bytes.EqualFold(name, []byte("traceparent")):
+	case bytes.EqualFold(name, []byte(TraceHeader)):
 		e.Trace = string(value)
+	case len(pass) > 0 && listed(pass, string(name)):
+		e.Headers = append(e.Headers, Attribute{strings.ToLower(string(name)), string(value)})
 	}
 	return nil
+}
+
+// mediaType returns a content type in lower case and without its parameters.
+func mediaType(contentType string) string {
+	media, _, _ := strings.Cut(contentType, ";")
+	return strings.ToLower(strings.TrimSpace(media))
+}
+
+// parseStructured returns the events in e.Data. A single event is stored as it came, compressed or not.
+func (e *Event) parseStructured(maxSize int) ([]*Event, error) {
+	media := mediaType(e.ContentType)
+	if media != structuredType && media != batchType {
+		return nil, fmt.Errorf("%w: %s; CloudEvents are taken as JSON", ErrType, media)
+	}
+	raw, err := e.decode(maxSize)
+	if err != nil {
+		return nil, err
+	}
+	if media == batchType {
+		return e.parseBatch(raw)
+	}
+	s, err := fromJSON(raw)
+	if err != nil {
+		return nil, err
+	}
+	s.inherit(e)
+	s.ContentType, s.Encoding, s.Data = e.ContentType, e.Encoding, e.Data
+	return []*Event{s}, nil
+}
+
+// decode returns e.Data without its content coding.
+func (e *Event) decode(maxSize int) ([]byte, error) {
+	switch strings.ToLower(e.Encoding) {
+	case "", "identity":
+		return e.Data, nil
+	case "gzip", "x-gzip":
+	default:
+		return nil, fmt.Errorf("%w: Content-Encoding %q; a structured event or batch can only be compressed with gzip", ErrType, e.Encoding)
+	}
+	r, err := gzip.NewReader(bytes.NewReader(e.Data))
+	if err != nil {
+		return nil, fmt.Errorf("uncompress the body: %w", err)
+	}
+	raw, err := io.ReadAll(io.LimitReader(r, int64(maxSize)+1))
+	if err != nil {
+		return nil, fmt.Errorf("uncompress the body: %w", err)
+	}
+	if len(raw) > maxSize {
+		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, maxSize)
+	}
+	return raw, nil
 }
 
 // attributeName returns name in lower case. It allocates only for names that are not in the standard.
@@ -105,15 +166,15 @@ func attributeName(name []byte) string {
 
 // inherit takes what the request says for all events in it.
 func (e *Event) inherit(request *Event) {
-	e.Trace = request.Trace
+	e.Trace, e.Headers = request.Trace, request.Headers
 	if request.Key != "" {
 		e.Key = request.Key
 	}
 }
 
-func (e *Event) parseBatch() ([]*Event, error) {
+func (e *Event) parseBatch(body []byte) ([]*Event, error) {
 	var all []json.RawMessage
-	if err := json.Unmarshal(e.Data, &all); err != nil {
+	if err := json.Unmarshal(body, &all); err != nil {
 		return nil, fmt.Errorf("a batch is a JSON array of events: %w", err)
 	}
 	if len(all) > MaxBatch {
@@ -163,22 +224,9 @@ func (e *Event) check() error {
 		return fmt.Errorf("specversion is %q, not 1.0", v)
 	}
 	if t := e.Attribute("time"); t != "" {
-		if _, err := time.Parse(time.RFC3339, t); err != nil {
+		if _, err := time.Parse(time.RFC3339, Unescape(t)); err != nil {
 			return fmt.Errorf("time %q is not like 2006-01-02T15:04:05Z", t)
 		}
-	}
-	return nil
-}
-
-func (a Attribute) check() error {
-	if len(a.Name) > 100 || strings.ContainsFunc(a.Name, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }) {
-		return fmt.Errorf("ce-%s: names of attributes have only letters and digits, at most 100", a.Name)
-	}
-	if a.Name == "datacontenttype" {
-		return errors.New("ce-datacontenttype: Content-Type says it")
-	}
-	if !utf8.ValidString(a.Value) {
-		return fmt.Errorf("ce-%s is not UTF-8", a.Name)
 	}
 	return nil
 }

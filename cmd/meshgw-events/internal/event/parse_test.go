@@ -1,9 +1,11 @@
 package event_test
 
 import (
+	"compress/gzip"
 	"errors"
 	"iter"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -21,7 +23,7 @@ func header(fields ...string) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-func newID() string { return "new" }
+var parser = event.Parser{NewID: func() string { return "new" }, MaxSize: 1000}
 
 const (
 	specversion = "Ce-Specversion: 1.0"
@@ -34,17 +36,19 @@ func TestParse(t *testing.T) {
 		header     []string
 		want       string // id, source, type, key, content type of each event
 	}{
-		{"binary", "x", []string{specversion, "Ce-Id: 1", "ce-source: /a%20b", "CE-TYPE: t", "Content-Type: text/plain", "Event-Key: ann"}, "1|/a b|t|ann|text/plain"},
+		{"binary", "x", []string{specversion, "Ce-Id: 1", "ce-source: /a%20b", "CE-TYPE: t", "Content-Type: text/plain", "Event-Key: ann"}, "1|/a%20b|t|ann|text/plain"},
 		{"binary with a key of its own", "", []string{specversion, "Ce-Id: 1", "Ce-Source: s", "Ce-Type: t", "Ce-Partitionkey: bob"}, "1|s|t|bob|"},
-		{"structured", structured, []string{"Content-Type: application/cloudevents+json; charset=utf-8"}, "7|/shop|order|ann|application/cloudevents+json"},
+		{"structured", structured, []string{"Content-Type: application/cloudevents+json; charset=utf-8"}, "7|/shop|order|ann|application/cloudevents+json; charset=utf-8"},
 		{"the header's key comes first", structured, []string{"Content-Type: application/cloudevents+json", "event-key: %C3%A9"}, "7|/shop|order|é|application/cloudevents+json"},
 		{"batch", "[" + structured + "," + structured + "]", []string{"Content-Type: application/cloudevents-batch+json"}, "7|/shop|order|ann|application/cloudevents+json 7|/shop|order|ann|application/cloudevents+json"},
+		{"compressed and structured", gzipped(structured), []string{"Content-Type: application/cloudevents+json", "Content-Encoding: gzip"}, "7|/shop|order|ann|application/cloudevents+json"},
+		{"compressed batch", gzipped("[" + structured + "]"), []string{"Content-Type: application/cloudevents-batch+json", "Content-Encoding: gzip"}, "7|/shop|order|ann|application/cloudevents+json"},
 		{"empty batch", "[]", []string{"Content-Type: application/cloudevents-batch+json"}, ""},
 		{"any body", "\x00\xff", []string{"Content-Type: image/png"}, "new|/orders|message||image/png"},
 		{"nothing at all", "", nil, "new|/orders|message||"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			events, err := event.Parse(header(test.header...), []byte(test.body), "orders", newID)
+			events, err := parser.Parse(header(test.header...), []byte(test.body), "orders")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -70,9 +74,10 @@ func TestParseRefuses(t *testing.T) {
 		{"another version", "", []string{"Ce-Specversion: 0.3", "Ce-Id: 1", "Ce-Source: s", "Ce-Type: t"}, `specversion is "0.3"`},
 		{"a field twice", "", []string{"Ce-Id: 1", "Ce-Id: 2"}, "ce-id comes twice"},
 		{"an odd name", "", []string{"Ce-My-Id: 1"}, "ce-my-id: names"},
-		{"two types", "", []string{"Ce-Datacontenttype: a/b"}, "Content-Type says it"},
+		{"two types", "", []string{"Ce-Datacontenttype: a/b", "Content-Type: c/d"}, "contradicts Content-Type"},
 		{"a bad time", "", []string{specversion, "Ce-Id: 1", "Ce-Source: s", "Ce-Type: t", "Ce-Time: noon"}, `time "noon"`},
-		{"not UTF-8", "", []string{"Ce-Id: %FF"}, "ce-id is not UTF-8"},
+		{"not gzip", structured, []string{cloud, "Content-Encoding: gzip"}, "uncompress the body"},
+		{"too large once uncompressed", gzipped(strings.Repeat(" ", 1000) + structured), []string{cloud, "Content-Encoding: gzip"}, "the limit is 1000 bytes"},
 		{"no JSON", "{", []string{cloud}, "JSON object"},
 		{"an id that is a number", `{"specversion":"1.0","id":7}`, []string{cloud}, "id is not a string"},
 		{"names in capitals", `{"specversion":"1.0","ID":"7","source":"s","type":"t"}`, []string{cloud}, "id is missing"},
@@ -80,14 +85,14 @@ func TestParseRefuses(t *testing.T) {
 		{"too many", "[" + strings.Repeat("{},", 100) + "{}]", []string{"Content-Type: application/cloudevents-batch+json"}, "101 events, at most 100"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			events, err := event.Parse(header(test.header...), []byte(test.body), "orders", newID)
+			events, err := parser.Parse(header(test.header...), []byte(test.body), "orders")
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v and error %v, want %q", events, err, test.want)
 			}
 		})
 	}
-	for _, field := range []string{"Content-Encoding: gzip", "Content-Type: application/cloudevents+avro"} {
-		if _, err := event.Parse(header(field), nil, "orders", newID); !errors.Is(err, event.ErrType) {
+	for _, field := range [][]string{{cloud, "Content-Encoding: br"}, {"Content-Type: application/cloudevents+avro"}} {
+		if _, err := parser.Parse(header(field...), nil, "orders"); !errors.Is(err, event.ErrType) {
 			t.Errorf("%s: got %v", field, err)
 		}
 	}
@@ -108,12 +113,45 @@ func TestEscapeKeepsEveryText(t *testing.T) {
 	}
 }
 
-func TestWhatOthersPublishCanBeDelivered(t *testing.T) {
-	e := &event.Event{ContentType: "text/plain\r\nx: y", Trace: "\n", Attributes: []event.Attribute{{Name: "id", Value: "1"}, {Name: "a b", Value: "c"}}}
-	h := http.Header{}
-	e.Received("orders", "0-42").WriteTo(h)
-	if len(h) != 4 || h.Get("ce-id") != "0-42" || h.Get("ce-source") != "/orders" {
-		t.Errorf("got %v", h)
+func gzipped(text string) string {
+	var b strings.Builder
+	w := gzip.NewWriter(&b)
+	w.Write([]byte(text))
+	w.Close()
+	return b.String()
+}
+
+func TestMessagesOfOtherProducersKeepTheirAttributes(t *testing.T) {
+	for _, test := range []struct {
+		name, data    string
+		message, want []string // names and values
+	}{
+		{"no attributes", "", nil, []string{"ce-specversion", "1.0", "ce-id", "0-42", "ce-source", "/orders", "ce-type", "message", "ce-subject", "shop.in"}},
+		{
+			"any prefix, and an old version", "",
+			[]string{"ce_specversion", "0.3", "CE-ID", "a%2Fb 100%", "cloudEvents:source", "é", "cloudEvents_type", "t", "ce_time", "noon", "ce_datacontenttype", "a/b"},
+			[]string{"ce-specversion", "0.3", "ce-id", "a%2Fb 100%", "ce-source", "é", "ce-type", "t", "ce-time", "noon", "content-type", "a/b"},
+		},
+		{
+			"what no header can carry", "",
+			[]string{"Content-Type", "a/b\r\nx: y", "ce_id", " 1\n", "ce_a b", "c"},
+			[]string{"content-type", "a/b%0D%0Ax: y", "ce-specversion", "1.0", "ce-id", "%201%0A", "ce-source", "/orders", "ce-type", "message"},
+		},
+		{"structured", structured, []string{"content-type", "Application/CloudEvents+JSON; charset=UTF-8"}, []string{"content-type", "Application/CloudEvents+JSON; charset=UTF-8"}},
+		{"another format", "\x00", []string{"content-type", "application/cloudevents+avro"}, []string{"content-type", "application/cloudevents+avro"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			e, got, want := &event.Event{Data: []byte(test.data)}, http.Header{}, http.Header{}
+			for i := 0; i < len(test.message); i += 2 {
+				e.ReadHeader(test.message[i], test.message[i+1])
+			}
+			for i := 0; i < len(test.want); i += 2 {
+				want.Set(test.want[i], test.want[i+1])
+			}
+			if e.Received("orders", "0-42", "shop.in").WriteTo(got, nil); !reflect.DeepEqual(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
 	}
 }
 
@@ -121,7 +159,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("application/cloudevents+json", structured)
 	f.Add("application/cloudevents-batch+json", "["+structured+"]")
 	f.Fuzz(func(t *testing.T, media, body string) {
-		events, err := event.Parse(header("Content-Type: "+media), []byte(body), "orders", newID)
+		events, err := parser.Parse(header("Content-Type: "+media), []byte(body), "orders")
 		for _, e := range events {
 			if err == nil && (e.Attribute("id") == "" || e.Attribute("source") == "") {
 				t.Errorf("%q has no id or source", body)

@@ -5,22 +5,19 @@ import "sync"
 
 // Queue holds jobs. Whoever adds them bounds how many there are.
 type Queue struct {
-	running chan struct{} // one for each job that runs
 	workers sync.WaitGroup
 
 	mu   sync.Mutex
 	keys map[string][]func() // those that have a worker, with the jobs that wait for it
 }
 
-// New returns a queue that runs up to limit jobs at once.
-func New(limit int) *Queue {
-	return &Queue{running: make(chan struct{}, limit), keys: map[string][]func(){}}
-}
+// New returns an empty queue.
+func New() *Queue { return &Queue{keys: map[string][]func(){}} }
 
 // Add runs job after all that were added with the same key. Jobs without a key wait for no other.
 func (q *Queue) Add(key string, job func()) {
 	if key == "" {
-		q.workers.Go(func() { q.run(job) })
+		q.workers.Go(job)
 		return
 	}
 	q.mu.Lock()
@@ -32,15 +29,9 @@ func (q *Queue) Add(key string, job func()) {
 	q.keys[key] = nil
 	q.workers.Go(func() {
 		for next := job; next != nil; next = q.next(key) {
-			q.run(next)
+			next()
 		}
 	})
-}
-
-func (q *Queue) run(job func()) {
-	q.running <- struct{}{}
-	defer func() { <-q.running }()
-	job()
 }
 
 // next returns nil if no job waits: then the key has no worker any more.

@@ -2,14 +2,13 @@ package inorder_test
 
 import (
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/inorder"
 )
 
 func TestKeysWaitOnlyForThemselves(t *testing.T) {
-	q := inorder.New(4)
+	q := inorder.New()
 	release := make(chan struct{})
 	var mu sync.Mutex
 	var got []int
@@ -33,22 +32,5 @@ func TestKeysWaitOnlyForThemselves(t *testing.T) {
 		if len(got) != 10 || got[i] != i {
 			t.Fatalf("got %v", got)
 		}
-	}
-}
-
-func TestNoMoreThanTheLimitRun(t *testing.T) {
-	q := inorder.New(3)
-	var running, most atomic.Int32
-	for range 100 {
-		q.Add("", func() {
-			if n := running.Add(1); n > most.Load() {
-				most.Store(n)
-			}
-			running.Add(-1)
-		})
-	}
-	q.Wait()
-	if most.Load() > 3 {
-		t.Errorf("%d ran at once", most.Load())
 	}
 }

@@ -14,11 +14,17 @@ import (
 
 // Collector reads everything when it is asked.
 type Collector struct {
-	Broker     broker.Letterbox
-	Watch      *broker.Watch
-	Group      string
-	Publisher  *publish.Handler
-	Deliverers []*deliver.Deliverer
+	Broker    broker.Letterbox
+	Watch     *broker.Watch
+	Group     string
+	Publisher *publish.Handler
+	Topics    []Topic
+}
+
+// Topic is a topic whose events are delivered.
+type Topic struct {
+	*deliver.Deliverer
+	Subscription *broker.Subscription
 }
 
 // askWait bounds how long the broker may keep Prometheus waiting.
@@ -34,20 +40,17 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("meshgw_events_"+name, help, names, nil), kind, value, labels...)
 	}
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
-	up := 0.0
-	if c.Watch.Up() {
-		up = 1
-	}
-	send(gauge, "broker_up", "1 if the broker answers", up)
+	send(gauge, "broker_up", "1 if the broker answers", oneIf(c.Watch.Up()))
 	send(counter, "published_total", "events that the broker has acknowledged", float64(c.Publisher.Published.Load()))
 	send(counter, "unpublished_total", "events that clients have to send again, because the broker was away or had too much to do", float64(c.Publisher.Unpublished.Load()))
 	ctx, cancel := context.WithTimeout(context.Background(), askWait)
 	defer cancel()
-	for _, d := range c.Deliverers {
+	for _, d := range c.Topics {
+		send(gauge, "subscription_up", "1 while this replica receives the events of the topic from the broker", oneIf(d.Subscription.Running()), d.Topic)
 		send(counter, "delivered_total", "events that the service has taken", float64(d.Stats.Delivered.Load()), d.Topic)
 		send(counter, "failed_attempts_total", "deliveries that were tried again or became dead letters", float64(d.Stats.Failures.Load()), d.Topic)
 		send(counter, "dead_letters_total", "events that became dead letters", float64(d.Stats.Dead.Load()), d.Topic)
-		send(gauge, "paused", "1 while the service is away or has asked for a pause", d.Paused(), d.Topic)
+		send(gauge, "paused", "1 while the service is away or has asked for a pause", oneIf(d.Paused()), d.Topic)
 		age := 0.0
 		if oldest := d.Stats.Oldest(); !oldest.IsZero() {
 			age = max(0, time.Since(oldest).Seconds())
@@ -63,4 +66,11 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 			send(gauge, "dead_letters", "dead letters that nobody has retried or dropped, the same at all copies", float64(n), d.Topic)
 		}
 	}
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }

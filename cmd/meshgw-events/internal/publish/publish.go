@@ -27,6 +27,8 @@ type Handler struct {
 	MaxSize  int             // of a body, in bytes
 	MaxBytes int64           // of all bodies that wait for the broker
 	Topics   map[string]bool // that clients may use; empty for any
+	// PassHeaders are further request headers that are stored with an event.
+	PassHeaders []string
 
 	// How many events the broker has taken, and how many it couldn't.
 	Published, Unpublished atomic.Uint64
@@ -75,14 +77,25 @@ func (h *Handler) Serve(c *fasthttp.RequestCtx) {
 		refuse(c, fasthttp.StatusRequestEntityTooLarge, fmt.Errorf("the body is larger than %d bytes", h.MaxSize))
 		return
 	}
-	events, err := event.Parse(c.Request.Header.All(), body, topic, rand.Text)
+	events, err := event.Parser{NewID: rand.Text, PassHeaders: h.PassHeaders, MaxSize: h.MaxSize}.Parse(c.Request.Header.All(), body, topic)
 	switch {
+	case errors.Is(err, event.ErrTooLarge):
+		refuse(c, fasthttp.StatusRequestEntityTooLarge, err)
+		return
 	case errors.Is(err, event.ErrType):
 		refuse(c, fasthttp.StatusUnsupportedMediaType, err)
 		return
 	case err != nil:
 		refuse(c, fasthttp.StatusBadRequest, err)
 		return
+	}
+	if len(events) > 0 && len(c.Request.Header.ContentEncoding()) > 0 && events[0].Encoding == "" { // a batch that was uncompressed
+		defer h.waiting.Add(-int64(h.MaxSize))
+		if h.waiting.Add(int64(h.MaxSize)) > h.MaxBytes {
+			h.Unpublished.Add(1)
+			refuse(c, fasthttp.StatusServiceUnavailable, broker.ErrFull)
+			return
+		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), h.Timeout)
 	defer cancel()
@@ -106,7 +119,7 @@ func (h *Handler) publish(ctx context.Context, topic string, e *event.Event) err
 	if err == nil {
 		h.Watch.Heard()
 		h.Published.Add(1)
-	} else {
+	} else if status(err) == fasthttp.StatusServiceUnavailable {
 		h.Unpublished.Add(1)
 	}
 	return err

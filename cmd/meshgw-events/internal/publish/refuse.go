@@ -34,6 +34,12 @@ func status(err error) int {
 		return fasthttp.StatusRequestEntityTooLarge
 	case errors.Is(err, broker.ErrNoTopic):
 		return fasthttp.StatusNotFound
+	case errors.Is(err, broker.ErrRejected):
+		return fasthttp.StatusUnprocessableEntity
+	case errors.Is(err, broker.ErrDenied):
+		return fasthttp.StatusForbidden
+	case errors.Is(err, broker.ErrUnfit):
+		return fasthttp.StatusConflict
 	}
 	return fasthttp.StatusServiceUnavailable
 }

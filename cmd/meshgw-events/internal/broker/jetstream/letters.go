@@ -3,7 +3,8 @@ package jetstream
 import (
 	"context"
 	"errors"
-	"strings"
+	"slices"
+	"strconv"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -30,7 +31,7 @@ func (j *JetStream) Letters(ctx context.Context, topic string, see func(*event.E
 		if err != nil {
 			return err
 		}
-		remove, err := see(read(topic, msg.Header, msg.Data, msg.Sequence, msg.Time))
+		remove, err := see(read(msg.Header, msg.Data, msg.Time).Received(topic, strconv.FormatUint(msg.Sequence, 10), ""))
 		if err != nil {
 			return err
 		}
@@ -46,7 +47,8 @@ func (j *JetStream) Letters(ctx context.Context, topic string, see func(*event.E
 
 // Backlog adds up what the consumers of the group have to do. Without any, all that the stream has waits.
 func (j *JetStream) Backlog(ctx context.Context, topic, group string) (int64, error) {
-	stream, err := j.js.Stream(ctx, streamName(topic))
+	name, parts := j.parts(topic, group)
+	stream, err := j.js.Stream(ctx, name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return 0, nil
 	}
@@ -57,7 +59,7 @@ func (j *JetStream) Backlog(ctx context.Context, topic, group string) (int64, er
 	found := false
 	consumers := stream.ListConsumers(ctx)
 	for c := range consumers.Info() {
-		if strings.HasPrefix(c.Name, group+"-") {
+		if slices.ContainsFunc(parts, func(p part) bool { return p.consumer == c.Name }) {
 			found = true
 			waiting += c.NumPending + uint64(c.NumAckPending)
 		}

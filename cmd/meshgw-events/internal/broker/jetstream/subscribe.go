@@ -4,87 +4,233 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/meshgw/meshgw/internal/loop"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/inorder"
 )
 
 const (
-	// ackWait is how long the events of a dead copy wait for another one: 30 s by default.
+	// ackWait is how long the events of a dead replica wait for another replica: 30 s by default.
 	ackWait = 5 * time.Second
 	// progressEvery keeps an event that takes longer.
 	progressEvery = ackWait / 4
-	// notUnique is the server's code for a second consumer of the same events of a work queue.
-	notUnique = 10100
+	// watchEvery is how often the connection is checked.
+	watchEvery = 200 * time.Millisecond
+	// surveyEvery is how often the stream is searched for messages that no consumer reads.
+	surveyEvery = 5 * time.Second
+	// mostPulled is how many messages a replica asks for at a time. It is small so that the replicas share the work.
+	mostPulled = 64
 )
 
-// Subscribe reads each part of the topic by a consumer that all copies of the group share.
-func (j *JetStream) Subscribe(ctx context.Context, s *broker.Subscription) {
-	var parts sync.WaitGroup
-	defer parts.Wait()
-	read := func(part string, atOnce int) {
-		parts.Go(func() {
-			broker.Keep(ctx, j.log, s.Topic, func(ctx context.Context) error { return j.read(ctx, s, part, atOnce) })
-		})
+// part is a set of subjects that one durable consumer reads. All replicas of the group share that consumer.
+type part struct {
+	consumer string
+	filter   string // "" for the whole stream
+	// serial means that only one event is under way. Otherwise the events of a dead replica would come after later ones.
+	serial bool
+}
+
+// parts returns the stream from which topic is read, and its parts.
+func (j *JetStream) parts(topic, group string) (stream string, parts []part) {
+	if from, ok := j.settings.ReadFrom[topic]; ok {
+		stream, filter, _ := strings.Cut(from, "/")
+		return stream, []part{{consumer: group + "-topic-" + streamName(topic), filter: filter}}
 	}
-	read(broker.Unkeyed, s.AtOnce)
+	parts = []part{{consumer: group + "-" + broker.Unkeyed, filter: topic + "." + broker.Unkeyed}}
 	for n := range broker.Partitions {
-		// With more than one event under way, what a dead copy had comes after what follows it.
-		read(broker.PartName(n), 1)
+		name := broker.PartName(n)
+		parts = append(parts, part{consumer: group + "-" + name, filter: topic + "." + name, serial: true})
+	}
+	return streamName(topic), parts
+}
+
+// Subscribe reads each part of the topic. After any error it sets up the stream and all consumers again, because the
+// server may have lost them.
+func (j *JetStream) Subscribe(ctx context.Context, s *broker.Subscription) error {
+	return s.Keep(ctx, j.settings.Log, func(ctx context.Context) error {
+		r := &reader{JetStream: j, subscription: s, jobs: inorder.New(), reconnects: j.conn.Stats().Reconnects}
+		_, r.existing = j.settings.ReadFrom[s.Topic]
+		return r.run(ctx)
+	})
+}
+
+// reader reads a topic for as long as one connection lasts.
+type reader struct {
+	*JetStream
+	subscription *broker.Subscription
+	existing     bool // the stream was named with --read-from
+	jobs         *inorder.Queue
+	reconnects   uint64 // of the connection when the reader began
+}
+
+func (r *reader) run(ctx context.Context) error {
+	s := r.subscription
+	name, parts := r.parts(s.Topic, s.Group)
+	stream, err := r.open(ctx, name, parts[0].filter)
+	if err != nil {
+		return err
+	}
+	consumers := make([]jetstream.Consumer, len(parts))
+	for i, p := range parts {
+		if consumers[i], err = r.consumer(ctx, stream, p); err != nil {
+			return fmt.Errorf("consumer %s of stream %s: %w", p.consumer, name, err)
+		}
+	}
+	if _, err := stream.Info(ctx); err != nil { // it has consumers now
+		return err
+	}
+	_ = r.weigh(stream) // it logs the risks; reading the stream adds nothing to them
+	r.prepareLetters(ctx)
+
+	defer r.jobs.Wait()
+	defer s.SetRunning(false)
+	running, ctx := errgroup.WithContext(ctx)
+	for i, p := range parts {
+		running.Go(func() error { return r.read(ctx, consumers[i], p) })
+	}
+	running.Go(func() error {
+		for loop.Pause(ctx, watchEvery) {
+			if r.interrupted() {
+				return errors.New("the connection was lost")
+			}
+		}
+		return nil
+	})
+	running.Go(func() error {
+		for ok := !r.existing; ok; ok = loop.Pause(ctx, surveyEvery) {
+			r.survey(ctx, stream, parts)
+		}
+		return nil
+	})
+	s.SetRunning(true)
+	return running.Wait()
+}
+
+// open returns the stream to read.
+func (r *reader) open(ctx context.Context, name, filter string) (jetstream.Stream, error) {
+	if !r.existing {
+		return r.declare(ctx, r.subscription.Topic)
+	}
+	stream, err := r.js.Stream(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", name, err)
+	}
+	c := stream.CachedInfo().Config
+	copies := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil // then it can store any subject
+	if filter != "" && !copies && !slices.ContainsFunc(c.Subjects, func(s string) bool { return overlap(s, filter) }) {
+		return nil, fmt.Errorf("the filter %s matches none of the subjects of stream %s: %s", filter, name, strings.Join(c.Subjects, ", "))
+	}
+	return stream, nil
+}
+
+// prepareLetters creates the stream for dead letters, so that a problem with it shows before the first event fails.
+func (r *reader) prepareLetters(ctx context.Context) {
+	dead := broker.DeadTopic(r.subscription.Topic)
+	stream, err := r.declare(ctx, dead)
+	if err == nil {
+		err = r.weigh(stream)
+	}
+	if err != nil && ctx.Err() == nil {
+		r.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up others", "stream "+streamName(dead), err.Error())
 	}
 }
 
-// read delivers the events of a part, atOnce at a time over all copies.
-func (j *JetStream) read(ctx context.Context, s *broker.Subscription, part string, atOnce int) error {
-	if err := j.declare(ctx, s.Topic); err != nil {
-		return err
-	}
-	consumer, err := j.js.CreateOrUpdateConsumer(ctx, streamName(s.Topic), jetstream.ConsumerConfig{
-		Durable:       s.Group + "-" + part,
-		FilterSubject: s.Topic + "." + part,
+func (r *reader) consumer(ctx context.Context, stream jetstream.Stream, p part) (jetstream.Consumer, error) {
+	config := jetstream.ConsumerConfig{
+		Durable:       p.consumer,
+		FilterSubject: p.filter,
 		AckPolicy:     jetstream.AckExplicitPolicy,
 		AckWait:       ackWait,
-		MaxAckPending: atOnce,
+		MaxAckPending: r.subscription.Held,
 		MaxDeliver:    -1,
-	})
-	if refused, ok := errors.AsType[*jetstream.APIError](err); ok && refused.ErrorCode == notUnique {
-		return fmt.Errorf("a --group other than %s has read stream %s, which gives its events to one only: %w", s.Group, streamName(s.Topic), err)
 	}
-	if err != nil {
-		return err
+	if p.serial {
+		config.MaxAckPending = 1
 	}
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(atOnce), jetstream.PullExpiry(10*time.Second), jetstream.PullHeartbeat(2*time.Second))
-	if err != nil {
-		return err
-	}
-	defer context.AfterFunc(ctx, messages.Drain)() // what has come already is given back below
-	defer messages.Stop()
-	var deliveries sync.WaitGroup
-	defer deliveries.Wait()
 	for {
-		msg, err := messages.Next()
+		consumer, err := stream.CreateOrUpdateConsumer(ctx, config)
 		switch {
-		case errors.Is(err, jetstream.ErrNoHeartbeat): // it asks again by itself
-			continue
-		case err != nil:
-			return err
-		case atOnce == 1:
-			deliver(ctx, s, msg)
+		case hasCode(err, tooManyPending) && config.MaxAckPending > 1: // the account or the stream has a limit
+			config.MaxAckPending /= 2
+		case hasCode(err, notUnique):
+			return nil, fmt.Errorf("the stream is a work queue, and a consumer outside --group %s already reads these messages: %w", r.subscription.Group, err)
 		default:
-			deliveries.Go(func() { deliver(ctx, s, msg) })
+			return consumer, err
 		}
 	}
 }
 
-// deliver hands over a message, and keeps it while that takes.
-func deliver(ctx context.Context, s *broker.Subscription, msg jetstream.Msg) {
+// survey warns of messages in the topic's own stream whose subjects belong to no part.
+func (r *reader) survey(ctx context.Context, stream jetstream.Stream, parts []part) {
+	info, err := stream.Info(ctx)
+	if err != nil {
+		return
+	}
+	unread := info.State.NumSubjects > uint64(len(parts)) // then listing the subjects could be expensive
+	if !unread && info.State.NumSubjects > 0 {
+		if info, err = stream.Info(ctx, jetstream.WithSubjectFilter(">")); err != nil {
+			return
+		}
+		for subject := range info.State.Subjects {
+			unread = unread || !slices.ContainsFunc(parts, func(p part) bool { return p.filter == subject })
+		}
+	}
+	if name := info.Config.Name; unread {
+		r.settings.WarnOnce("the stream has messages with other subjects, which are not delivered", "stream "+name,
+			fmt.Sprintf("to deliver all its messages, add --read-from %s=%s", r.subscription.Topic, name))
+	}
+}
+
+// interrupted reports whether the connection was lost since the reader began.
+func (r *reader) interrupted() bool {
+	return !r.conn.IsConnected() || r.conn.Stats().Reconnects != r.reconnects
+}
+
+// read hands out the messages of a part. The consumer's MaxAckPending bounds how many are held.
+func (r *reader) read(ctx context.Context, consumer jetstream.Consumer, p part) error {
+	pulled := mostPulled
+	if p.serial {
+		pulled = 1
+	}
+	messages, err := consumer.Messages(jetstream.PullMaxMessages(pulled), jetstream.PullExpiry(10*time.Second), jetstream.PullHeartbeat(2*time.Second))
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, messages.Stop)()
+	defer messages.Stop()
+	for {
+		msg, err := messages.Next()
+		if err != nil { // a missing heartbeat is the only sign that the server has lost the consumer
+			return fmt.Errorf("consumer %s: %w", p.consumer, err)
+		}
+		e, release := r.received(msg), keep(msg)
+		r.jobs.Add(e.Key, func() {
+			err := r.subscription.Deliver(ctx, e)
+			release()
+			switch {
+			case r.interrupted(): // if the server has lost its data, the sequence number now belongs to another event
+			case err == nil:
+				_ = msg.Ack() // if it is lost, the event comes again
+			default:
+				_ = msg.Nak() // another replica needn't wait
+			}
+		})
+	}
+}
+
+// keep stops the server from redelivering a message until release is called.
+func keep(msg jetstream.Msg) (release func()) {
 	var keeping sync.WaitGroup
 	done := make(chan struct{})
 	keeping.Go(func() {
@@ -99,48 +245,20 @@ func deliver(ctx context.Context, s *broker.Subscription, msg jetstream.Msg) {
 			}
 		}
 	})
-	err := ctx.Err()
-	if err == nil {
-		err = s.Deliver(ctx, received(s.Topic, msg))
-	}
-	close(done)
-	keeping.Wait()
-	if err == nil {
-		_ = msg.Ack() // if it is lost, the event comes again
-	} else {
-		_ = msg.Nak() // another copy needn't wait
+	return func() {
+		close(done)
+		keeping.Wait()
 	}
 }
 
-func received(topic string, msg jetstream.Msg) *event.Event {
+func (r *reader) received(msg jetstream.Msg) *event.Event {
 	about, err := msg.Metadata()
 	if err != nil { // no message of a stream is without
 		about = &jetstream.MsgMetadata{}
 	}
-	return read(topic, msg.Headers(), msg.Data(), about.Sequence.Stream, about.Timestamp)
-}
-
-// read reads what message has written.
-func read(topic string, header nats.Header, data []byte, sequence uint64, published time.Time) *event.Event {
-	e := &event.Event{Data: data, Published: published}
-	for name, values := range header {
-		value := values[0]
-		switch name = strings.ToLower(name); name { // others write them as they like
-		case "content-type":
-			e.ContentType = value
-		case "ce-datacontenttype":
-			e.ContentType = event.Unescape(value)
-		case event.KeyHeader:
-			e.Key = event.Unescape(value)
-		case event.TraceHeader:
-			e.Trace = value
-		case event.ReasonHeader:
-			e.Reason = event.Unescape(value)
-		default:
-			if name, ok := strings.CutPrefix(name, "ce-"); ok {
-				e.Attributes = append(e.Attributes, event.Attribute{Name: name, Value: event.Unescape(value)})
-			}
-		}
+	e := read(msg.Headers(), msg.Data(), about.Timestamp)
+	if e.Origin = ""; r.existing {
+		e.Origin = msg.Subject()
 	}
-	return e.Received(topic, strconv.FormatUint(sequence, 10))
+	return e.Received(r.subscription.Topic, strconv.FormatUint(about.Sequence.Stream, 10), e.Origin)
 }

@@ -2,33 +2,47 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 )
 
 // Kafka is a broker.
 type Kafka struct {
 	settings *broker.Settings
 	client   *kgo.Client // for publishing
+	checks   broker.Checks
+
+	// Kafka rejects whole batches. The events of a rejected batch are sent again one by one, with a client of their own,
+	// so that only the event that caused the rejection fails.
+	single     *kgo.Client
+	singleBusy chan struct{}
 }
 
-// deliveryTimeout is how long the client tries to write an event.
-const deliveryTimeout = 5 * time.Second
+const (
+	// deliveryTimeout is how long the client tries to write an event.
+	deliveryTimeout = 5 * time.Second
+	// largestRecord is less than the 100 MiB at which brokers close the connection, and more than --max-size allows.
+	largestRecord = 96 << 20
+)
 
-// Open connects when the first event comes.
-func Open(s *broker.Settings) (*Kafka, error) {
+// Open connects when the first event comes. compression is none, gzip, snappy, lz4 or zstd.
+func Open(s *broker.Settings, compression string) (*Kafka, error) {
+	codec, ok := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}[compression]
+	if !ok {
+		return nil, fmt.Errorf("--kafka-compression: %q is not none, gzip, snappy, lz4 or zstd", compression)
+	}
 	options, err := connection(s)
 	if err != nil {
 		return nil, err
@@ -37,17 +51,19 @@ func Open(s *broker.Settings) (*Kafka, error) {
 	options = append(options,
 		kgo.ProducerLinger(0),                      // a request waits for it: 10 ms by default
 		kgo.RecordDeliveryTimeout(deliveryTimeout), // by default the client never gives up
+		kgo.ProducerBatchCompression(codec),        // the default is Snappy, which KafkaJS can't read
 		kgo.MaxBufferedRecords(8192),
 		kgo.UnknownTopicRetries(1),
 	)
-	if s.MaxSize > 1<<20 { // else the client's default, which brokers take
-		options = append(options, kgo.ProducerBatchMaxBytes(int32(s.MaxSize+64<<10)))
-	}
-	client, err := kgo.NewClient(options...)
-	if err != nil {
+	k := &Kafka{settings: s, singleBusy: make(chan struct{}, 1)}
+	if k.client, err = kgo.NewClient(options...); err != nil {
 		return nil, err
 	}
-	return &Kafka{settings: s, client: client}, nil
+	if k.single, err = kgo.NewClient(append(options, kgo.ProducerBatchMaxBytes(largestRecord))...); err != nil {
+		k.client.Close()
+		return nil, err
+	}
+	return k, nil
 }
 
 // connection returns what all clients have in common.
@@ -96,63 +112,20 @@ func mechanism(s *broker.Settings) (sasl.Mechanism, error) {
 }
 
 // Close ends the connections.
-func (k *Kafka) Close() { k.client.Close() }
+func (k *Kafka) Close() {
+	k.client.Close()
+	k.single.Close()
+}
 
 // Ping returns nil if any broker answers.
 func (k *Kafka) Ping(ctx context.Context) error { return k.client.Ping(ctx) }
 
-// Publish returns when all in-sync replicas have the event.
-func (k *Kafka) Publish(ctx context.Context, topic string, e *event.Event) error {
-	done := make(chan error, 1)
-	// Not with ctx: what is under way can't be taken back, and to cancel one event fails the others that are buffered for
-	// its partition.
-	k.client.TryProduce(context.Background(), record(topic, e), func(_ *kgo.Record, err error) { done <- err })
-	select {
-	case err := <-done:
-		return explain(err)
-	case <-ctx.Done():
-		return fmt.Errorf("%w: no acknowledgement in time", broker.ErrAway)
-	}
+// source returns the Kafka topic from which the events of topic are read.
+func (k *Kafka) source(topic string) string {
+	return cmp.Or(k.settings.ReadFrom[topic], k.settings.PublishTo[topic], topic)
 }
 
-func explain(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, kgo.ErrMaxBuffered):
-		return broker.ErrFull
-	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
-		return broker.ErrTooLarge
-	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException):
-		return broker.ErrNoTopic
-	}
-	return fmt.Errorf("%w: %w", broker.ErrAway, err)
+// destination returns the Kafka topic to which the events of topic are published.
+func (k *Kafka) destination(topic string) string {
+	return cmp.Or(k.settings.PublishTo[topic], k.source(topic))
 }
-
-// record writes an event as the CloudEvents binding for Kafka wants it.
-func record(topic string, e *event.Event) *kgo.Record {
-	r := &kgo.Record{Topic: topic, Value: e.Data, Headers: make([]kgo.RecordHeader, 0, len(e.Attributes)+2)}
-	if e.Key != "" {
-		r.Key = []byte(e.Key)
-	}
-	if e.ContentType != "" {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: typeHeader, Value: []byte(e.ContentType)})
-	}
-	if !e.Structured() {
-		for _, a := range e.Attributes {
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: prefix + a.Name, Value: []byte(a.Value)})
-		}
-	}
-	if e.Trace != "" {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: event.TraceHeader, Value: []byte(e.Trace)})
-	}
-	if e.Reason != "" {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: event.ReasonHeader, Value: []byte(e.Reason)})
-	}
-	return r
-}
-
-const (
-	typeHeader = "content-type"
-	prefix     = "ce_"
-)

@@ -24,7 +24,7 @@ func (k *Kafka) Letters(ctx context.Context, topic string, see func(*event.Event
 	var kept []*event.Event
 	removed := 0
 	err = k.read(ctx, topic, waiting, func(r *kgo.Record) error {
-		e := received(r)
+		e := received(topic, r)
 		remove, err := see(e)
 		if remove {
 			removed++
@@ -58,7 +58,7 @@ func (k *Kafka) unread(ctx context.Context, topic, group string) (map[int32]span
 	if err != nil {
 		return nil, err
 	}
-	ends, err := admin.ListEndOffsets(ctx, topic)
+	ends, err := admin.ListCommittedOffsets(ctx, topic) // open transactions can't be read yet
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (k *Kafka) read(ctx context.Context, topic string, spans map[int32]span, se
 	for n, s := range spans {
 		from[n] = kgo.NewOffset().At(s.begin)
 	}
-	client, err := kgo.NewClient(append(options, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}))...)
+	client, err := kgo.NewClient(append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}))...)
 	if err != nil {
 		return err
 	}
@@ -110,8 +110,10 @@ func (k *Kafka) read(ctx context.Context, topic string, spans map[int32]span, se
 			if r.Offset >= end {
 				continue // published since
 			}
-			if err := see(r); err != nil {
-				return err
+			if !r.Attrs.IsControl() {
+				if err := see(r); err != nil {
+					return err
+				}
 			}
 			if r.Offset == end-1 {
 				left--
@@ -123,7 +125,7 @@ func (k *Kafka) read(ctx context.Context, topic string, spans map[int32]span, se
 
 // Backlog returns how far the group is behind.
 func (k *Kafka) Backlog(ctx context.Context, topic, group string) (int64, error) {
-	waiting, err := k.unread(ctx, topic, group)
+	waiting, err := k.unread(ctx, k.source(topic), group)
 	var all int64
 	for _, s := range waiting {
 		all += s.end - s.begin

@@ -2,117 +2,167 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/meshgw/meshgw/internal/loop"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/inorder"
 )
 
 const (
-	// sessionTimeout is how long the partitions of a dead copy wait for another one: 45 s by default.
+	// sessionTimeout is how long the partitions of a dead replica wait for another replica: 45 s by default.
 	sessionTimeout = 6 * time.Second
-	// commitEvery bounds what comes again when a copy dies.
+	// commitEvery bounds what comes again when a replica dies.
 	commitEvery = 200 * time.Millisecond
-	// held is how many events are kept for each that is delivered, so that those of a key that waits hold up no others.
-	held = 4
+	// tickEvery is how often the topic and the progress of its partitions are checked.
+	tickEvery = time.Second
 )
 
 // Subscribe joins the group as a member of its own.
-func (k *Kafka) Subscribe(ctx context.Context, s *broker.Subscription) {
-	broker.Keep(ctx, k.settings.Log, s.Topic, func(ctx context.Context) error { return k.subscribe(ctx, s) })
+func (k *Kafka) Subscribe(ctx context.Context, s *broker.Subscription) error {
+	return s.Keep(ctx, k.settings.Log, func(ctx context.Context) error { return k.subscribe(ctx, s) })
+}
+
+// member is one membership in a consumer group.
+type member struct {
+	kafka        *Kafka
+	subscription *broker.Subscription
+	topic        string // in Kafka
+	client       *kgo.Client
+	window       *window
+	jobs         *inorder.Queue
+	joined       atomic.Bool
 }
 
 func (k *Kafka) subscribe(ctx context.Context, s *broker.Subscription) error {
-	options, err := connection(k.settings)
+	topic := k.source(s.Topic)
+	id, err := k.topicID(ctx, topic)
 	if err != nil {
 		return err
 	}
-	parts := &partitions{all: map[int32]*partition{}}
-	client, err := kgo.NewClient(append(options,
-		kgo.ConsumeTopics(s.Topic),
-		kgo.ConsumerGroup(s.Group),
+	_ = k.check(ctx, topic) // it logs the risks; reading the topic adds nothing to them
+	dead := broker.DeadTopic(s.Topic)
+	if err := k.check(ctx, dead); err != nil {
+		k.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up its partition", "topic "+dead, err.Error())
+	}
+	m := &member{kafka: k, subscription: s, topic: topic, window: newWindow(topic, s.Held), jobs: inorder.New()}
+	if err := m.join(); err != nil {
+		return err
+	}
+	defer m.leave()
+	running, ctx := errgroup.WithContext(ctx)
+	running.Go(func() error { return m.read(ctx) })
+	running.Go(func() error { return m.watch(ctx, id) })
+	return running.Wait()
+}
+
+func (m *member) join() error {
+	options, err := connection(m.kafka.settings)
+	if err != nil {
+		return err
+	}
+	m.client, err = kgo.NewClient(append(options,
+		kgo.ConsumeTopics(m.topic),
+		kgo.ConsumerGroup(m.subscription.Group),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // a new group gets what is there
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),      // by default, records of aborted transactions are read
+		kgo.KeepControlRecords(),                          // else the end of a transaction would count as backlog
 		kgo.SessionTimeout(sessionTimeout),
 		kgo.HeartbeatInterval(sessionTimeout/6),
-		kgo.RebalanceTimeout(s.Wait+30*time.Second),
+		kgo.RebalanceTimeout(m.subscription.Wait+30*time.Second),
 		kgo.FetchMaxWait(500*time.Millisecond),
 		kgo.BlockRebalanceOnPoll(), // else events of a lost partition could be taken for those of a new one
 		// By default what was handed out is committed, not what was delivered.
 		kgo.AutoCommitMarks(),
 		kgo.AutoCommitInterval(commitEvery),
-		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, lost map[string][]int32) {
-			parts.drop(lost[s.Topic])
-			if err := client.CommitMarkedOffsets(ctx); err != nil { // with a function of one's own nobody else does it
-				k.settings.Log.Warn("events may come again", "topic", s.Topic, "error", err)
-			}
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) {
+			m.joined.Store(true)
+			m.subscription.SetRunning(true)
 		}),
-		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) { parts.drop(lost[s.Topic]) }),
+		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, lost map[string][]int32) {
+			m.window.drop(lost[m.topic])
+			m.commit(ctx, client) // with a function of one's own nobody else does it
+		}),
+		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
+			m.joined.Store(false)
+			m.window.drop(lost[m.topic])
+		}),
 	)...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	jobs := inorder.New(s.AtOnce)
-	defer jobs.Wait()
-	space := newRoom(held * s.AtOnce)
-	why := ""
+	m.window.client = m.client
+	return err
+}
+
+// read hands out records until ctx ends or the broker reports an error.
+func (m *member) read(ctx context.Context) error {
 	for {
-		free := space.wait(ctx)
-		if ctx.Err() != nil {
-			return k.leave(client, s.Topic, jobs)
+		free := m.window.room(ctx)
+		if free == 0 {
+			return nil
 		}
-		fetches := client.PollRecords(ctx, free)
-		space.take(fetches.NumRecords())
-		fetches.EachRecord(func(r *kgo.Record) {
-			part := parts.get(ctx, r.Partition)
-			e := part.add(r)
-			jobs.Add(string(r.Key), func() {
-				defer space.give()
-				part.deliver(e, func(ctx context.Context) error { return s.Deliver(ctx, received(r)) }, client.MarkCommitRecords)
-			})
-		})
-		client.AllowRebalance()
-		fetches.EachError(func(_ string, _ int32, err error) {
-			if ctx.Err() == nil && err.Error() != why {
-				why = err.Error()
-				k.settings.Log.Warn("events don't come; tried again until they do", "topic", s.Topic, "error", err)
+		fetches := m.client.PollRecords(ctx, free)
+		fetches.EachRecord(func(r *kgo.Record) { m.deliver(ctx, r) })
+		m.client.AllowRebalance()
+		for _, failed := range fetches.Errors() {
+			if _, lost := errors.AsType[*kgo.ErrDataLoss](failed.Err); !lost {
+				return failed.Err
 			}
-		})
+			m.kafka.settings.Log.Error("the broker has lost events", "topic", m.topic, "error", failed.Err) // the client goes on
+		}
 	}
 }
 
-// leave gives the partitions back in good order, so that others needn't wait for the session to end.
-func (k *Kafka) leave(client *kgo.Client, topic string, jobs *inorder.Queue) error {
-	jobs.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	if err := client.CommitMarkedOffsets(ctx); err != nil {
-		k.settings.Log.Warn("events may come again", "topic", topic, "error", err)
+func (m *member) deliver(ctx context.Context, r *kgo.Record) {
+	position := m.window.add(ctx, r)
+	if r.Attrs.IsControl() {
+		m.window.deliver(position, func(context.Context) error { return nil })
+		return
+	}
+	e := received(m.subscription.Topic, r)
+	if e.Origin = ""; m.topic != m.subscription.Topic {
+		e.Origin = m.topic
+	}
+	m.jobs.Add(e.Key, func() {
+		m.window.deliver(position, func(ctx context.Context) error { return m.subscription.Deliver(ctx, e) })
+	})
+}
+
+// watch returns an error when the topic with the given ID is gone. The client would keep waiting for that topic.
+func (m *member) watch(ctx context.Context, id kadm.TopicID) error {
+	for loop.Pause(ctx, tickEvery) {
+		m.window.tick()
+		now, err := m.kafka.topicID(ctx, m.topic)
+		switch {
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			return err
+		case err == nil && now != id:
+			return fmt.Errorf("topic %s was deleted and created again", m.topic)
+		}
+		m.subscription.SetRunning(err == nil && m.joined.Load())
 	}
 	return nil
 }
 
-// received reads what record has written.
-func received(r *kgo.Record) *event.Event {
-	e := &event.Event{Key: string(r.Key), Data: r.Value, Published: r.Timestamp}
-	for _, h := range r.Headers {
-		switch h.Key {
-		case typeHeader:
-			e.ContentType = string(h.Value)
-		case event.TraceHeader:
-			e.Trace = string(h.Value)
-		case event.ReasonHeader:
-			e.Reason = string(h.Value)
-		default:
-			if name, ok := strings.CutPrefix(h.Key, prefix); ok {
-				e.Attributes = append(e.Attributes, event.Attribute{Name: strings.ToLower(name), Value: string(h.Value)})
-			}
-		}
+// leave gives the partitions back in good order, so that other replicas needn't wait for the session to end.
+func (m *member) leave() {
+	m.subscription.SetRunning(false)
+	m.jobs.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	m.commit(ctx, m.client)
+	m.client.Close()
+}
+
+func (m *member) commit(ctx context.Context, client *kgo.Client) {
+	if err := client.CommitMarkedOffsets(ctx); err != nil {
+		m.kafka.settings.Log.Warn("events may come again", "topic", m.topic, "error", err)
 	}
-	return e.Received(r.Topic, fmt.Sprintf("%d-%d", r.Partition, r.Offset))
 }

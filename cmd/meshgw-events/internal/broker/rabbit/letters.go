@@ -1,84 +1,85 @@
 package rabbit
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 )
 
-// Letters takes all letters without acknowledging them. Those that stay go back to the queue with the connection.
+// Letters takes each letter from the head of the queue, and appends a copy of each letter that stays. AMQP can't look at
+// a message without taking it, and giving it back would count towards the delivery limit of a policy.
 func (r *Rabbit) Letters(ctx context.Context, topic string, see func(*event.Event) (bool, error)) error {
 	conn, err := r.dialer.dial()
 	if err != nil {
 		return err
 	}
 	defer hangUp(conn)
-	q := queue{broker.DeadTopic(topic), broker.Unkeyed}
-	count, ch, err := length(conn, q)
-	if err != nil || ch == nil {
+	q := deadQueue(topic)
+	count, _, err := length(conn, q.String())
+	if err != nil {
 		return err
 	}
-	for range count {
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	var failed error // after an error of see, the remaining letters are still moved, which keeps their order
+	for ; count > 0 && ctx.Err() == nil; count-- {
 		d, ok, err := ch.Get(q.String(), false)
-		if err != nil || !ok {
-			return err
-		}
-		remove, err := see(received(q, &d))
 		if err != nil {
 			return err
 		}
-		if remove {
-			if err := d.Ack(false); err != nil {
-				return err
-			}
+		if !ok {
+			break
 		}
-		if ctx.Err() != nil {
-			return ctx.Err()
+		remove := false
+		if failed == nil {
+			remove, failed = see(received(q.topic, "", &d))
+		}
+		if remove && failed == nil {
+			err = d.Ack(false)
+		} else {
+			err = r.renew(ctx, q.String(), &d)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return nil
+	return cmp.Or(failed, ctx.Err(), ch.Close())
 }
 
-// length returns how many events wait in a queue, and a channel to go on with; nil if there is no such queue.
-func length(conn *amqp.Connection, q queue) (int, *amqp.Channel, error) {
-	ch, err := conn.Channel()
-	if err != nil {
-		return 0, nil, err
+// renewWait bounds the wait for the broker to confirm the copy of a message.
+const renewWait = 10 * time.Second
+
+// renew replaces a message by a copy at the end of its queue, which resets its delivery count. It finishes even if ctx
+// ends meanwhile, because the queue would otherwise have both.
+func (r *Rabbit) renew(ctx context.Context, queue string, d *amqp.Delivery) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewWait)
+	defer cancel()
+	if err := r.publisher.publish(ctx, destination{key: queue}, duplicate(d)); err != nil {
+		return fmt.Errorf("put a message back into queue %s: %w", queue, err)
 	}
-	state, err := ch.QueueDeclarePassive(q.String(), true, false, false, false, nil)
-	var refused *amqp.Error
-	if errors.As(err, &refused) && refused.Code == amqp.NotFound {
-		return 0, nil, nil // which has closed the channel
-	}
-	return state.Messages, ch, err
+	return d.Ack(false)
 }
 
-// Backlog adds up the queues of topic. What copies have already, but not delivered, is not among it.
+// Backlog adds up the queues of topic. What replicas have already, but not delivered, is not among it.
 func (r *Rabbit) Backlog(_ context.Context, topic, _ string) (int64, error) {
 	conn, err := r.publisher.connection()
 	if err != nil {
 		return 0, err
 	}
 	waiting := 0
-	for n := -1; n < broker.Partitions; n++ {
-		q := queue{topic, broker.Unkeyed}
-		if n >= 0 {
-			q.part = broker.PartName(n)
-		}
-		count, ch, err := length(conn, q)
+	for _, name := range r.sources(topic) {
+		count, _, err := length(conn, name)
 		if err != nil {
 			return 0, err
 		}
 		waiting += count
-		if ch != nil {
-			if err := ch.Close(); err != nil {
-				return 0, err
-			}
-		}
 	}
 	return int64(waiting), nil
 }

@@ -4,23 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 )
 
 // channels is how many events are under way at once. Others wait.
 const channels = 256
 
+// redeclareAfter is how long a deleted queue stays deleted. If it is back before RabbitMQ has cancelled its consumers,
+// RabbitMQ 3.10 keeps those consumers, and assigns messages to them that never arrive.
+const redeclareAfter = time.Second
+
 // publisher sends events over a connection that others look after.
 type publisher struct {
 	slots chan struct{} // one for each event under way
 	idle  chan *channel
-	known sync.Map // queues that exist
+	known sync.Map // for each queue that was declared, the time at which it was found deleted, or the zero time
 
 	closing sync.WaitGroup // channels; it ends with the connection at the latest
 
@@ -33,6 +37,13 @@ type publisher struct {
 type channel struct {
 	*amqp.Channel
 	returns <-chan amqp.Return
+	closed  <-chan *amqp.Error
+}
+
+// destination is where a message is published.
+type destination struct {
+	exchange, key string
+	own           queue // the queue to declare first; zero if the destination belongs to others
 }
 
 func newPublisher() *publisher {
@@ -67,39 +78,62 @@ func (p *publisher) connection() (*amqp.Connection, error) {
 	return p.conn, p.why
 }
 
-func (p *publisher) publish(ctx context.Context, q queue, m amqp.Publishing) error {
+func (p *publisher) publish(ctx context.Context, to destination, m amqp.Publishing) error {
 	select {
 	case p.slots <- struct{}{}:
 	case <-ctx.Done():
 		return broker.ErrFull
 	}
 	defer func() { <-p.slots }()
-	ch, err := p.take(q)
-	if err != nil {
-		return fmt.Errorf("%w: %w", broker.ErrAway, err)
-	}
-	if err := ch.send(ctx, q.String(), m); err != nil {
-		if errors.Is(err, errNoQueue) {
-			p.known.Delete(q) // the next event declares it again
-		}
-		p.closing.Go(func() { _ = ch.Close() }) // a late confirmation would be taken for the next event's
-		return fmt.Errorf("%w: %w", broker.ErrAway, err)
-	}
-	p.idle <- ch // there is room for all
-	return nil
-}
-
-// take returns a channel for an event to q, and declares q if need be.
-func (p *publisher) take(q queue) (*channel, error) {
 	conn, err := p.connection()
 	if err != nil {
-		return nil, err
+		return broker.Classify(err)
 	}
-	if _, ok := p.known.Load(q); !ok {
+	if !fitsFrame(&m, conn.Config.FrameSize) { // the broker would close the connection, which all clients share
+		return fmt.Errorf("%w: its key and attributes exceed the frame_max of %d bytes", broker.ErrTooLarge, conn.Config.FrameSize)
+	}
+	ch, err := p.take(conn, to.own)
+	if err != nil {
+		return explain(err)
+	}
+	if err = ch.send(ctx, to, m); err == nil {
+		p.idle <- ch // there is room for all
+		return nil
+	}
+	p.closing.Go(func() { _ = ch.Close() }) // a late confirmation would be taken for the next event's
+	switch {
+	case !errors.Is(err, errNoQueue):
+		return explain(err)
+	case to.own == queue{}:
+		return fmt.Errorf("%w: exchange %q routes the key %q to no queue", broker.ErrNoTopic, to.exchange, to.key)
+	}
+	p.known.CompareAndSwap(to.own, time.Time{}, time.Now())
+	return broker.Classify(err)
+}
+
+// explain tells the errors that will happen again from those of an outage.
+func explain(err error) error {
+	refused, ok := errors.AsType[*amqp.Error](err)
+	switch {
+	case !ok:
+	case refused.Code == amqp.PreconditionFailed && strings.Contains(refused.Reason, "message size"):
+		return broker.ErrTooLarge
+	case refused.Code == amqp.NotFound && strings.Contains(refused.Reason, "no exchange"):
+		return fmt.Errorf("%w: %s", broker.ErrNoTopic, refused.Reason)
+	case refused.Code == amqp.AccessRefused:
+		return fmt.Errorf("%w: %s", broker.ErrDenied, refused.Reason)
+	}
+	return broker.Classify(err)
+}
+
+// take returns a channel for an event. It declares q if need be, unless q is zero.
+func (p *publisher) take(conn *amqp.Connection, q queue) (*channel, error) {
+	value, known := p.known.Load(q)
+	if deleted, _ := value.(time.Time); q != (queue{}) && (!known || !deleted.IsZero() && time.Since(deleted) > redeclareAfter) {
 		if err := declare(conn, q); err != nil {
 			return nil, fmt.Errorf("declare queue %s: %w", q, err)
 		}
-		p.known.Store(q, true)
+		p.known.Store(q, time.Time{})
 	}
 	for {
 		select {
@@ -118,15 +152,15 @@ func open(conn *amqp.Connection) (*channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &channel{ch, ch.NotifyReturn(make(chan amqp.Return, 1))}, ch.Confirm(false)
+	return &channel{ch, ch.NotifyReturn(make(chan amqp.Return, 1)), ch.NotifyClose(make(chan *amqp.Error, 1))}, ch.Confirm(false)
 }
 
 var errNoQueue = errors.New("the queue is gone")
 
 // send returns when the broker has confirmed m.
-func (c *channel) send(ctx context.Context, queue string, m amqp.Publishing) error {
+func (c *channel) send(ctx context.Context, to destination, m amqp.Publishing) error {
 	// mandatory: an event without a queue would be dropped, and confirmed.
-	confirmation, err := c.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, m)
+	confirmation, err := c.PublishWithDeferredConfirmWithContext(ctx, to.exchange, to.key, true, false, m)
 	if err != nil {
 		return err
 	}
@@ -134,35 +168,24 @@ func (c *channel) send(ctx context.Context, queue string, m amqp.Publishing) err
 	case err != nil:
 		return err
 	case !ok:
-		return errors.New("RabbitMQ has refused it")
+		return c.refusal()
 	}
 	select {
-	case <-c.returns:
-		return errNoQueue
+	case _, returned := <-c.returns:
+		if returned {
+			return errNoQueue
+		}
 	default:
-		return nil
 	}
+	return nil
 }
 
-// message writes an event as the CloudEvents binding for AMQP wants it.
-func message(e *event.Event) amqp.Publishing {
-	headers := make(amqp.Table, len(e.Attributes)+2)
-	if !e.Structured() {
-		for _, a := range e.Attributes {
-			headers[prefix+a.Name] = a.Value
+// refusal returns why a message was not confirmed.
+func (c *channel) refusal() error {
+	if c.IsClosed() {
+		if err := <-c.closed; err != nil { // the library sends the reason or closes c.closed
+			return err
 		}
 	}
-	if e.Key != "" {
-		headers[event.KeyHeader] = e.Key
-	}
-	if e.Trace != "" {
-		headers[event.TraceHeader] = e.Trace
-	}
-	if e.Reason != "" {
-		headers[event.ReasonHeader] = e.Reason
-	}
-	// Transient is the default, and confirmed all the same.
-	return amqp.Publishing{DeliveryMode: amqp.Persistent, Timestamp: time.Now(), ContentType: e.ContentType, Headers: headers, Body: e.Data}
+	return errors.New("RabbitMQ has refused the event; its queue may be full")
 }
-
-const prefix = "cloudEvents:"

@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,9 +20,11 @@ import (
 
 // Rabbit is a broker.
 type Rabbit struct {
-	id        string // tells copies apart
+	id        string // tells replicas apart
+	settings  *broker.Settings
 	dialer    *dialer
 	publisher *publisher
+	unsafe    sync.Map // for each topic whose events a policy would delete, the error that says so
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 }
@@ -30,8 +34,11 @@ func Open(s *broker.Settings, vhost string) (*Rabbit, error) {
 	if _, _, err := s.Login(); err != nil {
 		return nil, err
 	}
+	if err := checkNames(s); err != nil {
+		return nil, err
+	}
 	ctx, stop := context.WithCancel(context.Background())
-	r := &Rabbit{id: rand.Text(), dialer: &dialer{settings: s, vhost: vhost}, stop: stop}
+	r := &Rabbit{id: rand.Text(), settings: s, dialer: &dialer{settings: s, vhost: vhost}, stop: stop}
 	r.publisher = newPublisher()
 	tried := make(chan struct{})
 	r.running.Go(func() { r.connect(ctx, sync.OnceFunc(func() { close(tried) })) })
@@ -117,5 +124,42 @@ func (r *Rabbit) Ping(ctx context.Context) error {
 
 // Publish returns when a quorum of the queue's replicas has stored the event.
 func (r *Rabbit) Publish(ctx context.Context, topic string, e *event.Event) error {
-	return r.publisher.publish(ctx, queue{topic, broker.Part(topic, e)}, message(e))
+	if why, ok := r.unsafe.Load(topic); ok {
+		return why.(error)
+	}
+	return r.publisher.publish(ctx, r.destination(topic, e), message(e))
+}
+
+// destination returns where an event of topic is published.
+func (r *Rabbit) destination(topic string, e *event.Event) destination {
+	if name := broker.Retried(topic, e); name != "" { // not to the exchange, whose other queues have had the event
+		return destination{key: name}
+	}
+	if to, ok := r.settings.PublishTo[topic]; ok {
+		exchange, key, keyed := strings.Cut(to, "/")
+		if !keyed {
+			key = topic
+		}
+		return destination{exchange: exchange, key: key}
+	}
+	if name, ok := r.settings.ReadFrom[topic]; ok {
+		return destination{key: name}
+	}
+	return queue{topic, broker.Part(topic, e)}.destination()
+}
+
+// checkNames validates the values of --read-from and --publish-to.
+func checkNames(s *broker.Settings) error {
+	const longest = 255 // of a name in AMQP
+	for topic, name := range s.ReadFrom {
+		if len(name) > longest {
+			return fmt.Errorf("--read-from %s: the name of a queue has at most %d bytes", topic, longest)
+		}
+	}
+	for topic, to := range s.PublishTo {
+		if exchange, key, _ := strings.Cut(to, "/"); len(exchange) > longest || len(key) > longest {
+			return fmt.Errorf("--publish-to %s: an exchange and a routing key have at most %d bytes each", topic, longest)
+		}
+	}
+	return nil
 }

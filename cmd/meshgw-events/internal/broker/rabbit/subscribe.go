@@ -2,147 +2,205 @@ package rabbit
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"strings"
 	"sync"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/meshgw/meshgw/internal/loop"
+
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/inorder"
 )
 
-// Subscribe reads all queues of the topic over a connection of its own: a broker that is short of memory stops reading
-// from those that publish, acknowledgements included.
-func (r *Rabbit) Subscribe(ctx context.Context, s *broker.Subscription) {
-	broker.Keep(ctx, r.dialer.settings.Log, s.Topic, func(ctx context.Context) error { return r.subscribe(ctx, s) })
+const (
+	// surveyEvery is how often a queue with the topic's name is looked for. The broker logs each look that finds none.
+	surveyEvery = 5 * time.Minute
+	// checkWait bounds the check of the policies.
+	checkWait = 15 * time.Second
+)
+
+// sources returns the names of the queues from which topic is read.
+func (r *Rabbit) sources(topic string) []string {
+	if name, ok := r.settings.ReadFrom[topic]; ok {
+		return []string{name}
+	}
+	if strings.HasSuffix(topic, broker.DeadSuffix) {
+		return []string{queue{topic, broker.Unkeyed}.String()}
+	}
+	var names []string
+	for _, q := range queues(topic) {
+		names = append(names, q.String())
+	}
+	return names
 }
 
-func (r *Rabbit) subscribe(ctx context.Context, s *broker.Subscription) error {
-	conn, err := r.dialer.dial()
-	if err != nil {
-		return err
-	}
-	defer hangUp(conn)
-	closed := conn.NotifyClose(make(chan *amqp.Error, 1))
-	c := &consumer{conn: conn, copy: r.id, subscription: s, jobs: inorder.New(s.AtOnce), ended: make(chan struct{}, broker.Partitions+1)}
-	defer c.jobs.Wait() // before the connection goes, which their acknowledgements need
-	defer c.queues.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // once the connection has gone, the broker gives its events to others
-	if err := c.read(ctx, broker.Unkeyed, s.AtOnce); err != nil {
-		return err
-	}
-	for n := range broker.Partitions {
-		if err := c.read(ctx, broker.PartName(n), max(1, s.AtOnce/4)); err != nil {
-			return err
-		}
-	}
-	select {
-	case <-ctx.Done():
-		return nil
-	case err := <-closed:
+// Subscribe reads all queues of the topic over a connection of its own: a broker that is short of memory stops reading
+// from those that publish, acknowledgements included.
+func (r *Rabbit) Subscribe(ctx context.Context, s *broker.Subscription) error {
+	return s.Keep(ctx, r.settings.Log, func(ctx context.Context) error {
+		conn, err := r.dialer.dial()
 		if err != nil {
 			return err
 		}
-	case <-c.ended:
-	}
-	return errors.New("the connection or a queue has gone")
+		c := &consumer{Rabbit: r, conn: conn, subscription: s, origin: r.settings.ReadFrom[s.Topic], jobs: inorder.New()}
+		defer c.watching.Wait() // it may wait for an answer until the connection ends
+		defer hangUp(conn)
+		if err := c.prepare(ctx); err != nil {
+			return err
+		}
+		return c.run(ctx)
+	})
 }
 
 // consumer reads the queues of a topic over one connection.
 type consumer struct {
+	*Rabbit
 	conn         *amqp.Connection
-	copy         string
 	subscription *broker.Subscription
+	origin       string // the queue that --read-from names, if any
 	jobs         *inorder.Queue
-	queues       sync.WaitGroup
-	ended        chan struct{}
+	reading      sync.WaitGroup
+	watching     sync.WaitGroup
 }
 
-// read begins to deliver the events of a queue until ctx ends. Up to held of them are not acknowledged yet.
-func (c *consumer) read(ctx context.Context, part string, held int) error {
-	q := queue{c.subscription.Topic, part}
-	if err := declare(c.conn, q); err != nil {
-		return fmt.Errorf("declare queue %s: %w", q, err)
+// prepare declares the queues and checks the policies that apply to them.
+func (c *consumer) prepare(ctx context.Context) error {
+	topic := c.subscription.Topic
+	dead := deadQueue(topic)
+	if err := declare(c.conn, dead); hasCode(err, amqp.AccessRefused) || hasCode(err, amqp.PreconditionFailed) {
+		c.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up others", "queue "+dead.String(), err.Error())
+	} else if err != nil {
+		return fmt.Errorf("declare queue %s: %w", dead, err)
 	}
+	if c.origin != "" {
+		return nil
+	}
+	for _, q := range queues(topic) {
+		if err := declare(c.conn, q); err != nil {
+			return fmt.Errorf("declare queue %s: %w", q, err)
+		}
+	}
+	// The check publishes, so it needs another connection than the one for acknowledgements. That connection is blocked
+	// while the broker is short of memory, which is when delivery matters most.
+	conn, err := c.dialer.dial()
+	if err != nil {
+		return err
+	}
+	defer hangUp(conn)
+	check, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	defer context.AfterFunc(check, func() { hangUp(conn) })()
+	err = c.checkDeliveryLimit(check, conn, topic)
+	if err != nil && check.Err() != nil && ctx.Err() == nil {
+		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
+		return nil
+	}
+	return err
+}
+
+// run delivers events until ctx ends, or the connection or a queue has gone.
+func (c *consumer) run(ctx context.Context) error {
+	s := c.subscription
+	closed := c.conn.NotifyClose(make(chan *amqp.Error, 1))
+	defer c.jobs.Wait() // before the connection goes, which their acknowledgements need
+	defer c.reading.Wait()
+	defer s.SetRunning(false)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil) // once the connection has gone, the broker gives its events to others
+	for i, name := range c.sources(s.Topic) {
+		messages, err := c.consume(name, i > 0)
+		if err != nil {
+			return fmt.Errorf("queue %s: %w", name, err)
+		}
+		c.reading.Go(func() { cancel(c.read(ctx, name, messages)) })
+	}
+	c.watching.Go(func() { c.watchExpiry(ctx, c.conn, s.Topic) })
+	c.watching.Go(func() { c.survey(ctx) })
+	s.SetRunning(true)
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case err := <-closed:
+		if err != nil {
+			return err
+		}
+		return errors.New("the connection has gone")
+	}
+}
+
+// consume begins to receive the messages of a queue. keyed says that it is one of the partitions for events with a key.
+func (c *consumer) consume(name string, keyed bool) (<-chan amqp.Delivery, error) {
 	ch, err := c.conn.Channel()
 	if err != nil {
-		return err
+		return nil, err
+	}
+	held, arguments := c.subscription.Held, amqp.Table(nil)
+	if keyed {
+		held, arguments = held/broker.Partitions, amqp.Table{"x-priority": c.priority(name)}
 	}
 	if err := ch.Qos(held, 0, false); err != nil {
-		return err
+		return nil, err
 	}
-	var arguments amqp.Table
-	if part != broker.Unkeyed {
-		arguments = amqp.Table{"x-priority": c.priority(q)}
-	}
-	events, err := ch.ConsumeWithContext(context.Background(), q.String(), "", false, false, false, false, arguments)
-	if err != nil {
-		return err
-	}
-	c.queues.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case d, ok := <-events:
-				if !ok {
-					c.ended <- struct{}{}
-					return
-				}
-				key, _ := d.Headers[event.KeyHeader].(string)
-				c.jobs.Add(key, func() {
-					if ctx.Err() == nil && c.subscription.Deliver(ctx, received(q, &d)) == nil {
-						_ = d.Ack(false) // if it is lost, the event comes again
-					}
-				})
+	return ch.Consume(name, "", false, false, false, false, arguments)
+}
+
+// read hands out the messages of a queue until ctx ends or the broker cancels the consumer.
+func (c *consumer) read(ctx context.Context, name string, messages <-chan amqp.Delivery) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case d, ok := <-messages:
+			if !ok {
+				return fmt.Errorf("the broker has stopped sending the messages of queue %s", name)
 			}
+			c.deliver(ctx, name, &d)
+		}
+	}
+}
+
+func (c *consumer) deliver(ctx context.Context, name string, d *amqp.Delivery) {
+	e := received(c.subscription.Topic, c.origin, d)
+	e.Origin = c.origin
+	count, counted := d.Headers[countHeader]
+	returned := counted && text(count) != "0"
+	if returned && e.Key != "" && c.origin != "" {
+		c.settings.WarnOnce("an event with a key was returned to a quorum queue", "queue "+name,
+			"if the queue has a delivery limit and no dead-letter exchange, such events are lost after too many restarts")
+	}
+	c.jobs.Add(e.Key, func() {
+		// A returned message is nearer to the queue's delivery limit. Without a key it has no place in the order to keep, so
+		// a copy can replace it. The copy is delivered when it arrives.
+		if returned && e.Key == "" && ctx.Err() == nil && c.renew(ctx, name, d) == nil {
+			return
+		}
+		if c.subscription.Deliver(ctx, e) == nil {
+			_ = d.Ack(false) // if it is lost, the event comes again
 		}
 	})
-	return nil
 }
 
-// priority decides which copy gets a queue that only one may read. It differs from queue to queue, so that copies share
-// the work. RabbitMQ before 4.0 gives a queue to the first that asks.
-func (c *consumer) priority(q queue) int32 {
+// survey warns of a queue that has the topic's name, because its owner probably expects it to be read.
+func (c *consumer) survey(ctx context.Context) {
+	topic := c.subscription.Topic
+	for ok := c.origin == ""; ok; ok = loop.Pause(ctx, surveyEvery) {
+		if _, exists, _ := length(c.conn, topic); exists {
+			c.settings.WarnOnce("a queue has the name of the topic, but its messages are not delivered", "queue "+topic,
+				fmt.Sprintf("to deliver them, add --read-from %s=%s", topic, topic))
+			return
+		}
+	}
+}
+
+// priority decides which replica gets a queue that only one may read. It differs from queue to queue, so that replicas
+// share the work. RabbitMQ before 4.0 gives a queue to the first that asks.
+func (c *consumer) priority(name string) int32 {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(c.copy + q.String()))
+	_, _ = h.Write([]byte(c.id + name))
 	return int32(h.Sum32() % 1000)
-}
-
-// received reads what message has written.
-func received(q queue, d *amqp.Delivery) *event.Event {
-	e := &event.Event{ContentType: d.ContentType, Data: d.Body, Published: d.Timestamp}
-	for name, value := range d.Headers {
-		text, ok := value.(string)
-		if !ok {
-			text = fmt.Sprint(value) // others may write numbers
-		}
-		switch name {
-		case event.KeyHeader:
-			e.Key = text
-		case event.TraceHeader:
-			e.Trace = text
-		case event.ReasonHeader:
-			e.Reason = text
-		default:
-			name, ok := strings.CutPrefix(name, prefix)
-			if !ok {
-				name, ok = strings.CutPrefix(name, "cloudEvents_") // what JMS can write
-			}
-			if ok {
-				e.Attributes = append(e.Attributes, event.Attribute{Name: strings.ToLower(name), Value: text})
-			}
-		}
-	}
-	id := d.MessageId
-	if id == "" {
-		id = rand.Text()
-	}
-	return e.Received(q.topic, id)
 }

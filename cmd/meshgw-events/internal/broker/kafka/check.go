@@ -1,0 +1,80 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
+)
+
+// askWait bounds a question about a topic.
+const askWait = 2 * time.Second
+
+// check returns ErrNoTopic if a Kafka topic is missing, and an ErrUnsafe if its settings delete undelivered events. If
+// the settings can't be read, it logs that and returns nil: many users may write to a topic, but not describe it.
+func (k *Kafka) check(ctx context.Context, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	all, err := kadm.NewClient(k.client).DescribeTopicConfigs(ctx, topic)
+	var config kadm.ResourceConfig
+	if err == nil {
+		config, err = all.On(topic, func(c *kadm.ResourceConfig) error { return c.Err })
+	}
+	switch {
+	case err == nil:
+		return k.settings.Weigh("topic "+topic, risks(config.Configs))
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return broker.ErrNoTopic
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		// Kafka gives this answer for any name, so ask whether the topic exists before its name is remembered.
+		if _, err := k.topicID(ctx, topic); err != nil {
+			return explain(err)
+		}
+		k.settings.WarnOnce("the settings of a topic are not checked", "topic "+topic, "the login lacks the DescribeConfigs permission")
+	}
+	return nil
+}
+
+// usualRetention is Kafka's default. Every topic has some retention, so only a shorter one is worth a warning.
+const usualRetention = 7 * 24 * time.Hour
+
+func risks(configs []kadm.Config) []broker.Risk {
+	var found []broker.Risk
+	for _, c := range configs {
+		value := c.MaybeValue()
+		n, _ := strconv.ParseInt(value, 10, 64)
+		setting := c.Key + "=" + value
+		switch {
+		case c.Key == "cleanup.policy" && strings.Contains(value, "compact"):
+			found = append(found, broker.Risk{Setting: setting + " deletes an event when a later event has the same key", Severe: true})
+		case c.Key == "retention.bytes" && n > 0:
+			found = append(found, broker.Risk{Setting: setting + " deletes the oldest events of a large backlog", Severe: true})
+		case c.Key == "retention.ms" && n > 0 && n < usualRetention.Milliseconds():
+			found = append(found, broker.AgeRisk(c.Key, time.Duration(n)*time.Millisecond))
+		case c.Key == "unclean.leader.election.enable" && value == "true":
+			found = append(found, broker.Risk{Setting: setting + " lets a replica that lacks events become the leader"})
+		}
+	}
+	return found
+}
+
+// topicID returns the ID of a Kafka topic, which changes when the topic is created again.
+func (k *Kafka) topicID(ctx context.Context, topic string) (kadm.TopicID, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	all, err := kadm.NewClient(k.client).ListTopics(ctx, topic)
+	if err == nil {
+		err = all[topic].Err
+	}
+	if err != nil {
+		return kadm.TopicID{}, fmt.Errorf("topic %s: %w", topic, err)
+	}
+	return all[topic].ID, nil
+}

@@ -1,0 +1,171 @@
+package rabbit
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/meshgw/meshgw/internal/loop"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
+)
+
+// Policies override the arguments of a queue, and AMQP has no way to read them. This file finds them by their effect on a
+// test message in a temporary queue. That queue's name begins like the name of a real queue, so that the same policies
+// match it.
+
+const (
+	// mostReturns is the highest delivery limit that is detected.
+	mostReturns = 100
+	// probeWait is how long a returned message may take to come back before the queue is asked whether it is gone.
+	probeWait = 500 * time.Millisecond
+	// expiryEvery is how often the test message for a message TTL is looked for.
+	expiryEvery = time.Second
+)
+
+func probeName(topic string) string { return topic + ".probe-" + rand.Text()[:8] }
+
+// checkDeliveryLimit returns an ErrUnsafe if a policy would delete the events of topic that are returned too often. Each
+// restart of a replica returns the events that it holds.
+func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) error {
+	object := "the queues " + topic + ".*"
+	limit, err := r.deliveryLimit(ctx, conn, topic)
+	switch {
+	case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // permissions, or a limit on queues
+		r.settings.WarnOnce("policies are not checked", object, err.Error())
+		return nil
+	case err != nil:
+		return fmt.Errorf("check the policies of %s: %w", object, err)
+	case limit < 0:
+		return nil
+	}
+	for _, q := range queues(topic) {
+		err := create(conn, q.String(), q.arguments(conn, true))
+		if hasCode(err, amqp.PreconditionFailed) || hasCode(err, amqp.AccessRefused) {
+			setting := fmt.Sprintf("a policy with delivery-limit=%d deletes events that were held during more restarts than that", limit)
+			return r.settings.Weigh("queue "+q.String(), []broker.Risk{{Setting: setting, Severe: true}})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	r.settings.WarnOnce("a policy sets a delivery limit", object,
+		fmt.Sprintf("with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that", limit))
+	return nil
+}
+
+// deliveryLimit returns how often a message may be returned to a queue of topic, or -1 if it finds no limit.
+func (r *Rabbit) deliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) (int, error) {
+	name, arguments := probeName(topic), quorum(conn)
+	arguments["x-expires"] = time.Minute.Milliseconds() // in case this process dies
+	// A policy's dead-letter exchange must not get the test message. No queue has this name.
+	arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"] = "", name+"-none"
+	arguments["x-dead-letter-strategy"] = "at-most-once"
+	if err := create(conn, name, arguments); err != nil {
+		return 0, err
+	}
+	ch, err := open(conn)
+	if err != nil {
+		return 0, err
+	}
+	defer func() {
+		_, _ = ch.QueueDelete(name, false, false, false) // otherwise it expires
+		_ = ch.Close()
+	}()
+	messages, err := ch.Consume(name, "", false, false, false, false, nil)
+	if err != nil {
+		return 0, err
+	}
+	if err := ch.send(ctx, destination{key: name}, amqp.Publishing{}); err != nil {
+		return 0, err
+	}
+	for returns := 0; returns <= mostReturns; returns++ {
+		d, gone, err := next(ctx, ch, name, messages)
+		if err != nil || gone {
+			return max(returns-1, 0), err
+		}
+		if err := d.Reject(true); err != nil {
+			return 0, err
+		}
+	}
+	return -1, nil
+}
+
+// next waits for the test message to be delivered, or to be gone. A slow broker is not mistaken for a deleted message,
+// because a marker that is published later and arrives first proves the deletion.
+func next(ctx context.Context, ch *channel, name string, messages <-chan amqp.Delivery) (d amqp.Delivery, gone bool, err error) {
+	const marker = "marker"
+	for marked := false; ; {
+		select {
+		case <-ctx.Done():
+			return d, false, ctx.Err()
+		case <-time.After(probeWait):
+			if marked {
+				continue
+			}
+			if err := ch.send(ctx, destination{key: name}, amqp.Publishing{Type: marker}); err != nil {
+				return d, false, err
+			}
+			marked = true
+		case d, ok := <-messages:
+			switch {
+			case !ok:
+				return d, false, errors.New("the test queue has gone")
+			case d.Type != marker:
+				if marked { // it was only late; the marker follows
+					if m, ok := <-messages; ok {
+						_ = m.Ack(false)
+					}
+				}
+				return d, false, nil
+			}
+			return d, true, nil
+		}
+	}
+}
+
+// watchExpiry looks for a policy that expires the dead letters of topic, and with them the events that have expired in
+// the topic's other queues. While it finds a short time to live, events for the topic are refused. A time to live shows
+// only once it has passed, so a test message stays in a queue that ends with the connection.
+func (r *Rabbit) watchExpiry(ctx context.Context, conn *amqp.Connection, topic string) {
+	defer r.unsafe.Delete(topic)
+	ch, err := conn.Channel()
+	if err != nil {
+		return // the subscription notices that the connection has gone
+	}
+	name := probeName(broker.DeadTopic(topic))
+	arguments := amqp.Table{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": name + "-none"}
+	if _, err := ch.QueueDeclare(name, false, false, true, false, arguments); err != nil {
+		r.settings.WarnOnce("policies are not checked", "queue "+deadQueue(topic).String(), "a test queue can't be declared")
+		return
+	}
+	var sent time.Time    // of the test message; zero if there is none
+	var ttl time.Duration // zero until a test message has expired
+	for ok := true; ok; ok = loop.Pause(ctx, expiryEvery) {
+		state, err := ch.QueueDeclarePassive(name, false, false, true, false, nil)
+		if err != nil {
+			return
+		}
+		if state.Messages > 0 {
+			if ttl > 0 && time.Since(sent) > 2*ttl { // the policy was changed
+				ttl = 0
+				r.unsafe.Delete(topic)
+			}
+			continue
+		}
+		if !sent.IsZero() && ttl == 0 {
+			ttl = time.Since(sent).Round(time.Second)
+			risk := broker.AgeRisk("the message-ttl limit of a policy", ttl)
+			if err := r.settings.Weigh("queue "+deadQueue(topic).String(), []broker.Risk{risk}); err != nil {
+				r.unsafe.Store(topic, err)
+			}
+		}
+		if sent = time.Now(); r.publisher.publish(ctx, destination{key: name}, amqp.Publishing{}) != nil {
+			sent = time.Time{}
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/loop"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
+)
+
+// Subscriber hands out events.
+type Subscriber interface {
+	// Subscribe blocks until ctx has ended and all calls of Deliver with it. It outlives outages of the broker. It returns
+	// an error, which is an ErrUnsafe, only if it refuses to start.
+	Subscribe(ctx context.Context, s *Subscription) error
+}
+
+// Subscription says which events to deliver.
+type Subscription struct {
+	Topic string
+	Group string // replicas in the same group share the events
+	Held  int    // about how many events are taken from the broker before the first is acknowledged
+	// Deliver is called for the events of a key in order. If it returns nil, the event is acknowledged, else it comes
+	// again, here or at another replica. It ends soon after its context does.
+	Deliver func(context.Context, *event.Event) error
+	Wait    time.Duration // what Deliver may take at most after its context has ended
+
+	running, started atomic.Bool
+}
+
+// Running reports whether the subscription is receiving the topic's events from the broker.
+func (s *Subscription) Running() bool { return s.running.Load() }
+
+// SetRunning is called by a Subscriber when the subscription starts or stops receiving events.
+func (s *Subscription) SetRunning(running bool) {
+	s.running.Store(running)
+	if running {
+		s.started.Store(true)
+	}
+}
+
+// Keep calls run again and again until ctx ends: each time it returns, something has broken. Keep gives up only on an
+// ErrUnsafe before the subscription has ever run.
+func (s *Subscription) Keep(ctx context.Context, log *slog.Logger, run func(context.Context) error) error {
+	const again = 500 * time.Millisecond
+	why := ""
+	for {
+		began := time.Now()
+		err := run(ctx)
+		s.SetRunning(false)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if errors.Is(err, ErrUnsafe) && !s.started.Load() {
+			return err
+		}
+		if err != nil && (err.Error() != why || time.Since(began) > time.Minute) {
+			why = err.Error()
+			log.Warn("the subscription is not running; retrying", "topic", s.Topic, "error", err)
+		}
+		if !loop.Pause(ctx, again) {
+			return nil
+		}
+	}
+}

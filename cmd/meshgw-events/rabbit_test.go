@@ -1,0 +1,183 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// rabbitDefinitions has a policy for each topic of TestRabbitMQ.
+const rabbitDefinitions = `{
+	"vhosts": [{"name": "/"}],
+	"users": [{"name": "guest", "password": "guest", "tags": []}],
+	"permissions": [{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}],
+	"policies": [
+		{"vhost": "/", "name": "limit", "pattern": "^limited", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 2}},
+		{"vhost": "/", "name": "length", "pattern": "^short", "apply-to": "queues", "priority": 0, "definition": {"max-length": 3}},
+		{"vhost": "/", "name": "ttl", "pattern": "^expiring", "apply-to": "queues", "priority": 0, "definition": {"message-ttl": 500}}
+	]
+}`
+
+// TestRabbitMQ has subtests that share a broker, because it takes long to start one.
+func TestRabbitMQ(t *testing.T) {
+	t.Parallel()
+	if *rabbitDir == "" {
+		t.Skip("needs RabbitMQ: run scripts/test-events")
+	}
+	_, url := startBroker(t, "rabbit", "max_message_size = 500000", "load_definitions = "+writeFile(t, rabbitDefinitions))
+	for name, test := range map[string]func(*testing.T, string, *amqp.Channel){
+		"DeliveryLimit":          testDeliveryLimit,
+		"UnprotectedQueue":       testUnprotectedQueue,
+		"MaxLength":              testMaxLength,
+		"MessageTTL":             testMessageTTL,
+		"ExistingQueue":          testExistingQueue,
+		"UnreadQueue":            testUnreadQueue,
+		"DeletedQueue":           testDeletedQueue,
+		"UnacceptableEventAlone": testUnacceptableEventAlone,
+	} {
+		t.Run(name, func(t *testing.T) {
+			conn := must(amqp.Dial(url))
+			defer conn.Close()
+			test(t, url, must(conn.Channel()))
+		})
+	}
+}
+
+func testDeliveryLimit(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	var tries atomic.Int32
+	s := startService(t, func(w http.ResponseWriter, body string) {
+		if body == "bad" {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		tries.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	p := startLogged(t, "--broker", url, "--deliver", "limited=http://"+s.address)
+	p.waitForLog("WARN", "delivery-limit=2")
+	p.publish("limited", "bad")
+	eventually(t, "there is a dead letter", p.metric(`meshgw_events_dead_letters{topic="limited"} 1`))
+	for range 5 {
+		if out := lettersOutput(t, url, "show", "limited"); strings.Count(out, "400 Bad Request") != 1 {
+			t.Fatalf("got %s", out)
+		}
+	}
+	p.publish("limited", "without a key")
+	p.publish("limited", "with a key", "Event-Key: ann")
+	for range 4 {
+		p.waitForReadyz(200)
+		eventually(t, "the events are held", atLeast(int(tries.Load())+2, func() int { return int(tries.Load()) }))
+		p.restart()
+	}
+	s.answers(nil)
+	if got := s.waitFor(1); got[0].body != "without a key" {
+		t.Errorf("got %+v", got)
+	}
+	eventually(t, "the event with a key is a dead letter", p.metric(`meshgw_events_dead_letters{topic="limited"} 2`))
+	if out := lettersOutput(t, url, "show", "limited"); !strings.Contains(out, "delivery_limit") {
+		t.Errorf("got %s", out)
+	}
+	lettersOutput(t, url, "retry", "limited", "--all")
+	s.waitFor(3)
+}
+
+func testUnprotectedQueue(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	must(ch.QueueDeclare("limited-old.any", true, false, false, false, amqp.Table{"x-queue-type": "quorum"}))
+	args := []string{"--broker", url, "--deliver", "limited-old=http://" + startService(t, nil).address}
+	out, err := again(t, "copy", append(args, "--listen", address(freePort(t)))...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "--allow-loss") {
+		t.Errorf("got %v\n%s", err, out)
+	}
+	start(t, append(args, "--allow-loss")...).waitForReadyz(200)
+}
+
+func testMaxLength(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	p, taken := start(t, "--broker", url), 0
+	for n := range 10 {
+		if p.post("/publish/short", fmt.Sprint(n)).status == http.StatusAccepted {
+			taken++
+		}
+	}
+	if taken < 3 || taken == 10 {
+		t.Fatalf("%d events were taken", taken)
+	}
+	s := startService(t, nil)
+	start(t, "--broker", url, "--deliver", "short=http://"+s.address)
+	s.waitFor(taken)
+}
+
+func testMessageTTL(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	p := startLogged(t, "--broker", url, "--deliver", "expiring=http://"+startService(t, nil).address)
+	p.waitForLog("WARN", "message-ttl")
+	eventually(t, "publishing is refused", func() error {
+		if r := p.post("/publish/expiring", ""); r.status != http.StatusConflict {
+			return fmt.Errorf("%d %s", r.status, r.body)
+		}
+		return nil
+	})
+}
+
+func testExistingQueue(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	s := startService(t, func(w http.ResponseWriter, _ string) { w.WriteHeader(http.StatusBadRequest) })
+	p := start(t, "--broker", url, "--deliver", "shipping=http://"+s.address, "--read-from", "shipping=ship",
+		"--publish-to", "paid=shop/orders.paid", "--publish-to", "unbound=shop")
+	p.post("/publish/paid", "").want(t, 404, "no exchange")
+	p.do(http.MethodGet, "/readyz", nil).want(t, 503, "shipping")
+	must(0, ch.ExchangeDeclare("shop", "topic", true, false, false, false, nil))
+	for _, queue := range []string{"ship", "audit"} {
+		must(ch.QueueDeclare(queue, true, false, false, false, nil))
+		must(0, ch.QueueBind(queue, "orders.*", "shop", false, nil))
+	}
+	must(0, ch.Publish("shop", "orders.created", false, false, amqp.Publishing{ContentEncoding: "UTF-8", Body: []byte("order")}))
+	eventually(t, "the order is a dead letter", p.metric(`meshgw_events_dead_letters{topic="shipping"} 1`))
+	s.answers(nil)
+	lettersOutput(t, url, "retry", "shipping", "--all")
+	if got := s.waitFor(1)[0]; got.header.Get("ce-subject") != "orders.created" || got.header.Get("Content-Encoding") != "" {
+		t.Errorf("got %+v", got)
+	}
+	if n := must(ch.QueueDeclarePassive("audit", true, false, false, false, nil)).Messages; n != 1 {
+		t.Errorf("the other queue of the exchange has %d messages", n)
+	}
+	p.post("/publish/paid", "payment").want(t, 202, "")
+	p.post("/publish/shipping", "straight to the queue").want(t, 202, "")
+	s.waitFor(3)
+	p.post("/publish/unbound", "").want(t, 404, "to no queue")
+}
+
+func testUnreadQueue(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	must(ch.QueueDeclare("unread", true, false, false, false, nil))
+	startLogged(t, "--broker", url, "--deliver", "unread=http://"+startService(t, nil).address).waitForLog("WARN", "--read-from unread=unread")
+}
+
+func testDeletedQueue(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	s := startService(t, nil)
+	p := start(t, "--broker", url, "--deliver", "deleted=http://"+s.address)
+	p.publish("deleted", "before")
+	s.waitFor(1)
+	must(ch.QueueDelete("deleted.any", false, false, false))
+	p.publish("deleted", "after")
+	s.waitFor(2)
+}
+
+func testUnacceptableEventAlone(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	p := start(t, "--broker", url)
+	whileOthersPublish(p, "large", func() {
+		for range 3 {
+			p.post("/publish/large", structuredWithKey(200_000), "Content-Type: application/cloudevents+json").want(t, 413, "frame_max")
+			p.post("/publish/large", strings.Repeat("x", 600_000)).want(t, 413, "")
+			p.post("/publish/amq.reserved", "").want(t, 403, "")
+		}
+	})
+}
