@@ -32,6 +32,21 @@ tests:
 
   - interval: 15s
     input_series:
+      - {series: 'meshgw_events_broker_up{instance="a"}', values: '1x20 0x10'}
+      - {series: 'meshgw_events_subscription_up{instance="a", topic="orders"}', values: '1x4 0x26'}
+    alert_rule_test:
+      - {eval_time: 1m45s, alertname: MeshgwEventsSubscriptionDown}
+      - eval_time: 3m
+        alertname: MeshgwEventsSubscriptionDown
+        exp_alerts:
+          - exp_labels: {severity: critical, topic: orders}
+            exp_annotations:
+              summary: "No replica receives the events of topic orders, although the broker answers."
+              next: "the log of meshgw-events has the reason"
+      - {eval_time: 7m, alertname: MeshgwEventsSubscriptionDown} # MeshgwEventsBrokerAway takes over
+
+  - interval: 15s
+    input_series:
       - {series: 'meshgw_events_published_total{instance="a"}', values: '0+90x60'}
       - {series: 'meshgw_events_unpublished_total{instance="a"}', values: '0x20 0+30x40'}
     alert_rule_test:

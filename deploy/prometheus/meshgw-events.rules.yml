@@ -19,6 +19,14 @@ groups:
           summary: "No copy of meshgw-events reaches the broker: clients get 503, and nothing is delivered."
           next: "the log of meshgw-events has the reason"
 
+      - alert: MeshgwEventsSubscriptionDown
+        expr: max by (topic) (meshgw_events_subscription_up) == 0 and on () max(meshgw_events_broker_up) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No replica receives the events of topic {{ $labels.topic }}, although the broker answers."
+          next: "the log of meshgw-events has the reason"
+
       - alert: MeshgwEventsUnpublished
         expr: |
           sum(rate(meshgw_events_unpublished_total[5m]))
