@@ -1,4 +1,4 @@
-# The nodes of one region, in the namespace of kubectl's choice; docs/deploy.md has the steps. For another region change
+# The nodes of one region, in the namespace of kubectl's choice; docs/helm.md has the steps. For another region change
 # `region` and `join` in the ConfigMap. It needs Kubernetes 1.30, and passes the Pod Security Standard `restricted`.
 apiVersion: v1
 kind: ConfigMap
