@@ -1,7 +1,9 @@
 package dataplane_test
 
 import (
+	"bufio"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -295,4 +297,35 @@ func TestAFailedCheckMovesAStickyClient(t *testing.T) {
 	if who, _, set := g.visit(t, cookie); who == home || set == "" {
 		t.Errorf("the client of %s got a response from %s with the cookie %q", home, who, set)
 	}
+}
+
+func TestACanceledRequestCountsAsLoadUntilTheEndpointReacts(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	thaw := sync.OnceFunc(func() { close(release) })
+	defer thaw()
+	hung := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
+		<-release
+		return okay(head, c, r)
+	})
+	g := startGateway(t, dataplane.Config{}, toUpstream(hung.addr, startRecorder(t, nil).addr))
+	until(t, "a client gives up at the hung endpoint", func() bool {
+		received := g.Load().Requests
+		c := g.dial(t).send(get)
+		waitFor(t, func() bool { return len(hung.seen()) > 0 || g.Load().Requests > received && g.Load().Inflight == 0 })
+		_ = c.Conn.(*net.TCPConn).SetLinger(0)
+		_ = c.Close()
+		return len(hung.seen()) > 0
+	})
+	until(t, "the client has left", func() bool { return g.Load().Inflight == 0 })
+	before := len(hung.seen())
+	for range 20 { // a request to the hung endpoint would get no response
+		g.dial(t).send(get).answer("GET")
+		waitFor(t, func() bool { return g.Load().Inflight == 0 })
+	}
+	thaw()
+	until(t, "the endpoint gets requests again", func() bool {
+		g.dial(t).send(get).answer("GET")
+		return len(hung.seen()) > before
+	})
 }

@@ -78,7 +78,7 @@ const (
 
 // load is what balancing policies compare.
 type load struct {
-	Queued         atomic.Int64 // requests that wait for a connection; counted by the caller
+	Queued         atomic.Int64 // requests that wait for a connection, or were canceled and may still keep it busy; counted by the caller
 	inflight       atomic.Int64
 	waiting        atomic.Int64 // requests without a response header yet
 	lastResponseAt atomic.Int64 // when the endpoint last sent a response header; 0 = never

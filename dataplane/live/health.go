@@ -124,8 +124,11 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 	if (e.Local || u.Direct) && e.State.ProbeDue(now, reason) {
 		e.StartProbe()
 	}
-	if e.State.Queued.Load() > 0 && e.State.FailsChecks() && u.HasUsable(nil, false) {
-		e.Pool.DismissWaiting()
+	if e.Pool.Queued.Load() > 0 {
+		e.Pool.SweepAbandoned(now)
+		if e.State.FailsChecks() && u.HasUsable(nil, false) {
+			e.Pool.DismissWaiting()
+		}
 	}
 	if u.OnDemand == nil {
 		e.LogState(now, u.label())

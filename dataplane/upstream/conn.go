@@ -38,6 +38,7 @@ type Conn struct {
 
 	reading, writing deadline
 	noted            notedTimeout
+	request          pendingRequest // see Canceler
 
 	buffers  *sync.Pool // of *[]byte with BufferSize bytes
 	buf      *[]byte    // nil if nothing is buffered

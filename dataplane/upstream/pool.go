@@ -27,7 +27,7 @@ type Dialer func(ctx context.Context) (net.Conn, error)
 type Pool struct {
 	Dial    Dialer
 	Pending *atomic.Int64 // waiting requests of the whole upstream
-	Queued  *atomic.Int64 // waiting requests of this endpoint
+	Queued  *atomic.Int64 // requests that wait for this endpoint, and canceled ones that it may still work on
 
 	mu           sync.Mutex // guards the rest
 	idle         []*Conn
@@ -39,6 +39,7 @@ type Pool struct {
 	dialing      int // dials in progress
 	dialLimit    dialLimit
 	waitingDials []chan dialGrant // requests that wait for AcquireDial, oldest first
+	abandoned    []abandonedSocket
 	retired      bool             // the endpoint is no longer in the route table
 	allowed      []netip.AddrPort // addresses that connections may go to; empty = any
 }
@@ -207,6 +208,7 @@ func (p *Pool) putIdle(c *Conn, now time.Time) bool {
 
 // Sweep closes connections that have been idle too long.
 func (p *Pool) Sweep(now time.Time) {
+	p.SweepAbandoned(now)
 	p.mu.Lock()
 	n := 0
 	for n < len(p.idle) && now.Sub(p.idle[n].idleSince) > MaxIdle {
@@ -256,6 +258,7 @@ func (p *Pool) Retire() {
 	p.idle = nil
 	p.mu.Unlock()
 	closeAll(old)
+	p.SweepAbandoned(time.Now())
 }
 
 func closeAll(conns []*Conn) {
