@@ -14,7 +14,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/meshgw/meshgw/internal/redact"
 	"github.com/meshgw/meshgw/internal/textfile"
 )
 
@@ -123,7 +122,7 @@ func Message(format string, args ...any) string {
 		}
 		if text, ok := args[next].(string); ok && format[i] == 'q' {
 			hidden = cmp.Or(hidden, textfile.Invisible(text))
-			args[next] = Short(redact.Userinfo(text))
+			args[next] = Short(HideUserinfo(text))
 		}
 		next++
 	}

@@ -5,12 +5,12 @@ package redact
 import (
 	"regexp"
 	"strings"
+
+	"github.com/meshgw/meshgw/internal/printable"
 )
 
 var (
-	// userinfo also matches a password with characters that are not allowed in a URL, such as a slash.
-	userinfo = regexp.MustCompile(`//(?:[^/\s"@]*:[^"\n]*|[^/\s"]+)@`)
-	query    = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
+	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 
 	sourceLine  = regexp.MustCompile(`\n *\d* \|.*`)
 	secretField = regexp.MustCompile(`^[^"]*(headers|query|cookies|identify|descriptor\.entries|on_demand\.st|jwks|url|health_check\.path|gather\[\d+\]\.path)`)
@@ -20,16 +20,10 @@ var (
 	gluedValue = regexp.MustCompile(`(headers[\w.-]*):[^ ].*?: `)
 )
 
-// Userinfo hides user:password@ in the URLs of a text.
-func Userinfo(text string) string {
-	if !strings.Contains(text, "@") {
-		return text
-	}
-	return userinfo.ReplaceAllString(text, "//(hidden)@")
-}
-
 // URLs hides user:password@ and the query in the URLs of a text.
-func URLs(text string) string { return query.ReplaceAllString(Userinfo(text), "${1}(hidden)") }
+func URLs(text string) string {
+	return query.ReplaceAllString(printable.HideUserinfo(text), "${1}(hidden)")
+}
 
 // Problems removes what may be secret from the text of routetable.Problems: the lines that it quotes from
 // the file, the values of fields that can hold secrets, and the credentials in URLs. The position of each

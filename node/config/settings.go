@@ -347,6 +347,9 @@ func checkEmail(value string) error {
 func (d *draft) upstreamURLs(values []string) error {
 	for _, value := range values {
 		if u, err := url.Parse(value); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+			if strings.Contains(value, "@") { // don't quote a password
+				return errors.New("must be a URL like http://127.0.0.1:3000, without user:password@")
+			}
 			return fmt.Errorf("%q: must be a URL like http://127.0.0.1:3000", value)
 		}
 	}
