@@ -19,7 +19,7 @@ const (
 // h2Config returns the settings for the connection, if it speaks HTTP/2.
 func (c *clientConn) h2Config() *http2.Config {
 	return &http2.Config{
-		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.server.clients.pacer.Wait,
+		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.server.clients.pacer.Wait, ReadsWhole: isRateLimitCall,
 		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout, Progress: h2WriteTimeout,
 	}
 }

@@ -29,6 +29,11 @@ type Config struct {
 	// Pace returns when so many new requests of a client may be served. Nothing is read meanwhile. nil = at once.
 	Pace func(requests int)
 
+	// ReadsWhole reports whether the handler reads the whole body of requests for a path before it
+	// does anything else. Their windows grow as the body arrives, which saves the client round trips.
+	// It may be nil.
+	ReadsWhole func(path []byte) bool
+
 	Streams int // that a client may open concurrently; 0 for connections to endpoints
 }
 

@@ -44,6 +44,9 @@ func (c *Conn) handleData(f frame, p []byte) error {
 	if f.has(flagEndStream) {
 		return s.peerEnds()
 	}
+	if s.readWhole && s.windowLeft < s.windowSize/2 {
+		s.grantWindow(s.doubleWindow())
+	}
 	if len(p) > 0 {
 		wake(&s.reader)
 	}

@@ -47,6 +47,7 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 		c.handler.Full()
 	}
 	s.peerDone = f.has(flagEndStream)
+	s.readWhole = !s.peerDone && c.cfg.ReadsWhole != nil && c.cfg.ReadsWhole(h.Path)
 	c.starting = append(c.starting, s)
 	return nil
 }

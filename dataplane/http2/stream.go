@@ -71,6 +71,7 @@ type Stream struct {
 	watching bool // onReset was not called
 
 	readingStopped bool   // StopReading was called
+	readWhole      bool   // see Config.ReadsWhole
 	body           pieces // received, not read yet
 	windowSize     int    // receive window
 	windowLeft     int    // of the receive window, as the peer knows it
@@ -213,14 +214,32 @@ func (s *Stream) returnWindow(n int) {
 		return
 	}
 	more := s.windowOwed
-	if s.body.size == 0 && 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow+s.windowSize <= maxExtraWindow {
-		more += s.windowSize
-		s.conn.extraWindow += s.windowSize
-		s.windowSize *= 2
+	if s.body.size == 0 {
+		more += s.doubleWindow()
 	}
-	s.windowOwed, s.windowLeft = 0, s.windowLeft+more
-	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) //nolint:gosec // at most maxStream
+	s.windowOwed = 0
+	s.grantWindow(more)
 	s.conn.out.flush()
+}
+
+// doubleWindow doubles the size of the receive window if the bounds allow it, and returns the
+// increase. conn.mu is held.
+func (s *Stream) doubleWindow() (more int) {
+	if 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow+s.windowSize <= maxExtraWindow {
+		more = s.windowSize
+		s.conn.extraWindow += more
+		s.windowSize += more
+	}
+	return more
+}
+
+// grantWindow queues the frame that allows the peer to send more bytes. conn.mu is held.
+func (s *Stream) grantWindow(more int) {
+	if more == 0 {
+		return
+	}
+	s.windowLeft += more
+	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) //nolint:gosec // at most maxStream
 }
 
 // AwaitReset waits until the stream has ended early, up to the given time.

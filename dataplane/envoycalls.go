@@ -18,3 +18,6 @@ func setHostOfEnvoyCluster(x *exchange.Exchange, cluster []byte) bool {
 	}
 	return x.SetHost(cluster[bytes.LastIndexByte(cluster, '|')+1:]) || x.SetHost([]byte("envoy.invalid"))
 }
+
+// isRateLimitCall reports whether a request path is that of the rate limit service.
+func isRateLimitCall(path []byte) bool { return string(path) == routetable.RateLimitMethod }
