@@ -250,7 +250,9 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 			query.Del(name)
 			return c.do(ctx, method, path, query, body, header)
 		}
-		c.explainAge(problem, path)
+		if resp.Request.URL.Path == req.URL.Path { // after a redirect, the problem is about another path
+			c.explainAge(problem, path)
+		}
 		return response{}, problem
 	}
 	return response{header: resp.Header, body: got}, nil

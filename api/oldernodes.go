@@ -10,6 +10,13 @@ import (
 // Nodes before 0.4.0 report a commit instead of a version number, so the client can't ask a
 // node how old it is. It recognizes an older node by the requests that the node does not know.
 
+// typeTooOld is the Type that the client gives a Problem if the node is too old for the request.
+const typeTooOld = "urn:meshgw:problem:node-too-old"
+
+// IsTooOld reports whether a request failed because only later versions of meshgw support it.
+// It is false if p is nil.
+func (p *Problem) IsTooOld() bool { return p != nil && p.Type == typeTooOld }
+
 // versionOfPath returns the version that added an API path. It is empty for the paths of 0.1.0.
 func versionOfPath(path string) string {
 	under := func(prefixes ...string) bool {
@@ -70,6 +77,7 @@ func (c *Client) explainAge(p *Problem, path string) {
 		version = versionOfParameter(p.unknownParameter())
 	}
 	if version != "" {
+		p.Type = typeTooOld
 		p.Detail = fmt.Sprintf("this needs meshgw %s or later, but the node at %s runs an older version: upgrade the node, or use a newer node with --admin", version, c.base)
 	}
 }

@@ -65,7 +65,7 @@ func TestWhatAnOlderNodeCannotDoNamesTheVersionThatCan(t *testing.T) {
 	client, applied := olderNode(t, "unknown")
 	check := func(version string, status int, err error) {
 		t.Helper()
-		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status != status || !strings.Contains(p.Detail, "needs meshgw "+version+" or later") {
+		if p, ok := errors.AsType[*api.Problem](err); !ok || !p.IsTooOld() || p.Status != status || !strings.Contains(p.Detail, "needs meshgw "+version+" or later") {
 			t.Errorf("got %v, want status %d and version %s", err, status, version)
 		}
 	}

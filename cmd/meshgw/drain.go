@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -30,18 +31,35 @@ NODE is the name of any node of the mesh; the default is the node at --admin.`,
 		Args:    cobra.MaximumNArgs(1),
 	}
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		node, err := api.Node{}, error(nil)
+		ctx := cmd.Context()
 		if len(args) > 0 {
-			node, err = any(client, cmd.Context(), args[0])
-		} else if err = itself(client, cmd.Context()); err == nil {
-			var status api.Status
-			status, err = client.Status(cmd.Context())
-			node = status.Node
+			node, err := any(client, ctx, args[0])
+			if err == nil {
+				return printState(cmd.OutOrStdout(), node)
+			}
+			// A node of 0.1.0 can't forward the request, but it can still drain itself.
+			if !isTooOld(err) || !hasName(ctx, client, args[0]) {
+				return err
+			}
 		}
+		if err := itself(client, ctx); err != nil {
+			return err
+		}
+		status, err := client.Status(ctx)
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is %s\n", node.Name, stateText(node.State))
-		return err
+		return printState(cmd.OutOrStdout(), status.Node)
 	})
+}
+
+// hasName reports whether the client's own node is known to have the name.
+func hasName(ctx context.Context, client *api.Client, name string) bool {
+	status, err := client.Status(ctx)
+	return err == nil && status.Node.Name == name
+}
+
+func printState(w io.Writer, node api.Node) error {
+	_, err := fmt.Fprintf(w, "%s is %s\n", node.Name, stateText(node.State))
+	return err
 }

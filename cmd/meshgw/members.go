@@ -62,6 +62,11 @@ a removed node joins again if it is started again.`,
 	}
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		member, err := client.RemoveNode(cmd.Context(), args[0])
+		if isTooOld(err) {
+			if status, statusErr := client.Status(cmd.Context()); statusErr == nil {
+				return fmt.Errorf("%w\nOr run this on the machine of %s: %s -prune %s", err, status.Node.Name, status.Listen.SerfCommand("force-leave"), shellQuote(args[0]))
+			}
+		}
 		if err != nil {
 			return err
 		}

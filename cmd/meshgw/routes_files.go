@@ -103,7 +103,7 @@ func (f *routeFiles) locatedError(err error) error {
 	if !ok || len(p.Errors) == 0 {
 		return err
 	}
-	return fmt.Errorf("%s:\n%w", p.Detail, f.located(routetable.Error, p.Errors))
+	return fmt.Errorf("%s:\n%w", explainUnknownKeys(p), f.located(routetable.Error, p.Errors))
 }
 
 // located adds the place in the files to errors of the node.

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+// isTooOld reports whether a request failed because the node runs too old a version.
+func isTooOld(err error) bool {
+	p, _ := errors.AsType[*api.Problem](err)
+	return p.IsTooOld()
+}
+
+// explainUnknownKeys returns the reason for which a node rejected a route file. This program has
+// already read the file, so a key that the node does not know is newer than the node.
+func explainUnknownKeys(p *api.Problem) string {
+	if slices.ContainsFunc(p.Errors, func(m api.Mistake) bool { return strings.HasPrefix(m.Detail, "unknown key ") }) {
+		return "the route file has keys that the node's version does not support; upgrade the node, or remove these keys"
+	}
+	return p.Detail
+}
