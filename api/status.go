@@ -26,6 +26,7 @@ const (
 // Status is the state of a node: GET /v1/status.
 type Status struct {
 	Node      Node         `json:"node"`
+	Commit    string       `json:"commit,omitempty"` // that the node was built from; nodes before 0.4.0 don't send it
 	Listen    Listen       `json:"listen"`
 	Members   []Member     `json:"members"`  // including the node itself, ordered by name
 	Isolated  bool         `json:"isolated"` // the node reaches less than half of the mesh

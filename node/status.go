@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/version"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -15,6 +16,7 @@ func (n *Node) Status() api.Status {
 	table := n.routes.Table()
 	s := api.Status{
 		Node:     apiNode(n.report.state()),
+		Commit:   version.Commit(),
 		Listen:   n.listenAddrs(),
 		Members:  []api.Member{},
 		Isolated: n.mesh.Isolated(),

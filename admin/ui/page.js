@@ -28,7 +28,7 @@ const topics = {
     put(byID("self-name"), name);
     const { word, level } = member.stateOf(s.node.state);
     put(byID("self-state"), word, `pill ${level}`);
-    put(byID("self-more"), `region ${s.node.region}${s.node.zone ? `, zone ${s.node.zone}` : ""} · meshgw ${s.node.version}`);
+    put(byID("self-more"), `region ${s.node.region}${s.node.zone ? `, zone ${s.node.zone}` : ""} · meshgw ${s.node.version}${s.commit ? ` (commit ${s.commit})` : ""}`);
     byID("isolated").hidden = !s.isolated;
     figures.showStatus(s);
     nodes.showStatus(s);

@@ -104,7 +104,11 @@ func redraw(ctx context.Context, w io.Writer, every time.Duration, show func(io.
 
 func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	t := newTable(w)
-	printf(t, "%s\t%s, region %s, weight %d, meshgw %s, up since %s\n", s.Node.Name, stateText(s.Node.State), s.Node.Region, s.Node.Weight, s.Node.Version, s.Node.StartedAt.Local().Format(time.DateTime))
+	build := s.Node.Version
+	if s.Commit != "" {
+		build += " (commit " + s.Commit + ")"
+	}
+	printf(t, "%s\t%s, region %s, weight %d, meshgw %s, up since %s\n", s.Node.Name, stateText(s.Node.State), s.Node.Region, s.Node.Weight, build, s.Node.StartedAt.Local().Format(time.DateTime))
 	printf(t, "listen\t%s\n", listenersText(s.Listen))
 	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest), count(s.Routes.Conflicts, "edit"), count(len(s.Routes.Pending), "object"))
 	printf(t, "load\tCPU %.0f %%, %d requests in flight, %.0f requests/s\n", 100*s.Load.CPU, s.Load.Inflight, s.Load.RPS)

@@ -44,3 +44,15 @@ func TestADeadNodeIsRemovedWithoutTheSerfCommand(t *testing.T) {
 		})
 	}
 }
+
+func TestStatusShowsTheVersionAndCommitThatTheProgramPrints(t *testing.T) {
+	t.Parallel()
+	a := newWorld(t).start("a")
+	version, err := a.typed("meshgw --version")
+	if err != nil || !strings.Contains(version, " (commit ") {
+		t.Fatalf("got %q, %v", version, err)
+	}
+	if out, err := a.typed("meshgw status"); err != nil || !strings.Contains(out, strings.TrimSpace(version)) {
+		t.Errorf("got %q, %v, want the text %q", out, err, version)
+	}
+}
