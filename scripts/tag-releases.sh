@@ -1,6 +1,7 @@
 #!/bin/sh
 # Creates a Git tag for each release in scripts/release that has none. It changes nothing if a
 # commit is missing or an existing tag points to another commit. It does not push.
+# The tags are lightweight, so that every clone creates the same tags and can still fetch them.
 set -eu
 cd "$(dirname "$0")/.."
 releases=$(awk '/^[0-9]/ { print "v" $1, $2 }' scripts/release)
@@ -18,7 +19,7 @@ done
 
 echo "$releases" | while read -r tag commit; do
 	if ! git rev-parse --quiet --verify "refs/tags/$tag" >/dev/null; then
-		git tag --annotate --message "meshgw ${tag#v}" "$tag" "$commit"
+		git tag --no-sign "$tag" "$commit"
 		echo "created $tag; publish it with: git push origin $tag"
 	fi
 done
