@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/routetable"
 
@@ -63,7 +64,11 @@ func runCheck(ctx context.Context, files, classes []string, configMap string, ou
 		}
 	}
 	for _, name := range files {
-		if err := readFile(c, name); err != nil {
+		text, err := readInput(name)
+		if err != nil {
+			return cli.Usage(err)
+		}
+		if err := addObjects(c, text); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -110,16 +115,18 @@ func printCheck(out io.Writer, c *ingress.Cluster, settings ingress.Settings) er
 	return nil
 }
 
-// readFile adds the objects of a file. Kinds that no Ingress refers to are left out.
-func readFile(c *ingress.Cluster, name string) error {
-	text, err := os.ReadFile(name)
+// readInput reads a file, or standard input if the name is "-".
+func readInput(name string) ([]byte, error) {
 	if name == "-" {
-		text, err = io.ReadAll(os.Stdin)
+		return io.ReadAll(os.Stdin)
 	}
+	return os.ReadFile(name)
+}
+
+// addObjects adds the objects in the text of a file. Kinds that no Ingress refers to are left out.
+func addObjects(c *ingress.Cluster, text []byte) error {
+	text, err := textfile.DecodeUTF8(text) // PowerShell saves what kubectl prints in UTF-16
 	if err != nil {
-		return err
-	}
-	if text, err = textfile.DecodeUTF8(text); err != nil { // PowerShell saves what kubectl prints in UTF-16
 		return err
 	}
 	for i, document := range bytes.Split(append([]byte("\n"), text...), []byte("\n---")) {

@@ -46,4 +46,7 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 	if code := run(t.Context(), []string{"check", "-f", file}, &out, &errs); code != 1 || !strings.Contains(errs.String(), file+": document 1: ") {
 		t.Errorf("got exit code %d and %s", code, &errs)
 	}
+	if code := run(t.Context(), []string{"check", "-f", file + ".missing"}, &out, &errs); code != 2 || !strings.Contains(errs.String(), file+".missing") {
+		t.Errorf("with a missing file: got exit code %d and %s", code, &errs)
+	}
 }
