@@ -1,10 +1,11 @@
 #!/bin/sh
-# Fails where exported Go names of the last release (scripts/release) are gone or
+# Fails where exported Go names of the newest version in scripts/release are gone or
 # changed: programs that import these packages must go on building. It fails for new
 # packages outside internal/, too, since their names would be promised.
 set -eu
 cd "$(dirname "$0")/.."
 release=$(awk '/^[0-9]/ { commit = $2 } END { print commit }' scripts/release)
+version=$(awk '/^[0-9]/ { version = $1 } END { print version }' scripts/release)
 git cat-file -e "$release^{commit}" 2>/dev/null || {
 	echo "apidiff: commit $release is missing here: fetch the whole history (git fetch --unshallow)" >&2
 	exit 1
@@ -33,7 +34,7 @@ apidiff -w "$work/new.export" github.com/meshgw/meshgw
 (cd "$work/old" && go list -f '{{if eq .Name "main"}}- package {{.ImportPath}}: removed{{end}}' ./...) >"$work/moved"
 apidiff -incompatible "$work/old.export" "$work/new.export" | grep -vxFf "$work/moved" >"$work/breaks" || true
 if [ -s "$work/breaks" ]; then
-	echo "apidiff: this breaks what release $release exports:" >&2
+	echo "apidiff: this breaks what version $version ($release) exports:" >&2
 	cat "$work/breaks" >&2
 	exit 1
 fi

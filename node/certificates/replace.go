@@ -57,7 +57,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	scopes := a.store.Scopes()
 	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
-			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would go on with the old account, because its release is older. Upgrade it first", node)
+			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would go on with the old account, because it is older than meshgw 0.3.0. Upgrade it first", node)
 		}
 	}
 	key, err := newAccountKey()

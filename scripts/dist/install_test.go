@@ -68,8 +68,12 @@ func TestEachImageHasTheVersionThatItsProgramPrints(t *testing.T) {
 		if got := mustRun(t, root, nil, path, "--version"); got != want || labels["org.opencontainers.image.version"] != version {
 			t.Errorf("got %q and the labels %v, want %q", got, labels, want)
 		}
-		if info, err := os.Stat(path); program == "meshgw" && (err != nil || info.Size() >= 30_000_000) {
-			t.Errorf("meshgw must stay under 30 MB: %v, %v", info.Size(), err)
+		info, err := os.Stat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if program == "meshgw" && info.Size() >= 30_000_000 {
+			t.Errorf("meshgw has %d bytes, but must stay under 30 MB", info.Size())
 		}
 	}
 }
