@@ -107,7 +107,7 @@ vuln: ## known vulnerabilities in what is compiled in
 	for m in . $(MODULES); do go -C $$m run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./... || exit; done
 
 .PHONY: apidiff
-apidiff: ## no exported Go name of the last release is gone or changed
+apidiff: ## no exported Go name of the newest version in scripts/release is gone or changed
 	scripts/apidiff.sh
 
 .PHONY: fmt
@@ -178,7 +178,7 @@ bench-routes: ## match, compile, read and merge, up to 10,000 routes
 	go test -run '^$$' -bench 'Match|Compile|Merge|Decode|Pull' -benchmem ./routetable ./routetable/replica
 
 .PHONY: benchstat
-benchstat: ## those benchmarks against the last release
+benchstat: ## those benchmarks against the newest version in scripts/release
 	scripts/benchstat.sh
 
 .PHONY: quota-sim
