@@ -32,7 +32,7 @@ type Attempt struct {
 	Outcome  failover.Outcome
 
 	// Deprecated: Wait is no longer used.
-	Wait failover.Wait
+	Wait failover.Wait //nolint:staticcheck // a released name
 }
 
 // HasRetryLeft reports whether the route allows another attempt after the current one.

@@ -152,24 +152,20 @@ func (p *Planner) newGateway(u *Upstream, name, hostPort, region string) *endpoi
 	})
 }
 
-// allGateways returns the known remote gateways to u, of all regions, and their balancers.
-func (u *Upstream) allGateways() (endpoints []*endpoint.Endpoint, balancers []*failover.Balancer) {
+// allGateways returns the known remote gateways to u, of all regions.
+func (u *Upstream) allGateways() (endpoints []*endpoint.Endpoint) {
 	u.Shared.regionMu.Lock()
 	defer u.Shared.regionMu.Unlock()
 	for _, g := range u.Shared.gateways {
-		if len(g.endpointOf) > 0 {
-			balancers = append(balancers, g.balancer)
-			endpoints = slices.AppendSeq(slices.Grow(endpoints, len(g.endpointOf)), maps.Values(g.endpointOf))
-		}
+		endpoints = slices.AppendSeq(slices.Grow(endpoints, len(g.endpointOf)), maps.Values(g.endpointOf))
 	}
-	return endpoints, balancers
+	return endpoints
 }
 
 // RetireGateways closes idle connections to remote gateways, and the others as soon as they
 // are idle.
 func (u *Upstream) RetireGateways() {
-	gateways, _ := u.allGateways()
-	for _, e := range gateways {
+	for _, e := range u.allGateways() {
 		e.Retire()
 	}
 }

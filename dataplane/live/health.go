@@ -71,8 +71,7 @@ func (u *Upstream) isOnlyElsewhere(plan *RegionPlan) bool {
 	if u.Direct || slices.Contains(plan.Split.Held, true) || slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.Local }) {
 		return false
 	}
-	gateways, _ := u.allGateways()
-	return !plan.Split.Dark || len(gateways) == 0
+	return !plan.Split.Dark || len(u.allGateways()) == 0
 }
 
 func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool) {
@@ -141,8 +140,7 @@ func (p *Planner) checkGateways(now time.Time, u *Upstream, plan *RegionPlan) {
 	if plan.Split.Dark {
 		reason = failover.ProbeUrgent
 	}
-	gateways, _ := u.allGateways()
-	for _, e := range gateways {
+	for _, e := range u.allGateways() {
 		if e.State.ProbeDue(now, reason) {
 			e.StartProbe()
 		}

@@ -237,8 +237,7 @@ func (p *Table) Sweep(now time.Time) {
 		for _, e := range u.Endpoints {
 			e.Sweep(now)
 		}
-		gateways, _ := u.allGateways()
-		for _, e := range gateways {
+		for _, e := range u.allGateways() {
 			e.Sweep(now)
 		}
 	}

@@ -43,7 +43,7 @@ type UpstreamState struct {
 	Gate           *Gate // where requests wait for the start; used if the upstream is started on demand
 
 	// Deprecated: Pages is no longer used.
-	Pages failover.Pages
+	Pages failover.Pages //nolint:staticcheck // a released name
 
 	// TrialWanted is set while an endpoint in a region without traffic waits for a request as its probe. It has
 	// nothing to do with trials of route tables.
