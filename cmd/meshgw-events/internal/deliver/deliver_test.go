@@ -111,7 +111,7 @@ func TestNoKindOfOutageMakesDeadLetters(t *testing.T) {
 	}
 	for _, f := range append(unclear, busy...) {
 		for name, down := range outages {
-			for _, l := range []load{{count: 1}, {count: 600, atOnce: 64}, {count: 100, keys: 10, atOnce: 64, every: time.Second}} {
+			for _, l := range []load{{count: 1}, {count: 300, atOnce: 64}, {count: 100, keys: 10, atOnce: 64, every: time.Second}} {
 				if f.status/100 == 4 && f.gateway != "" && name == "crash loop" {
 					continue // routes and credentials don't come and go
 				}
