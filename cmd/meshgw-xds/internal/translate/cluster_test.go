@@ -50,6 +50,8 @@ func TestSettingsThatClientsDoNotApplyAreReported(t *testing.T) {
 		"balance: {policy: consistent_hash, hash: {path: true}}":             "balance.hash",
 		"balance: {policy: ewma, sticky: {}}":                                "balance.sticky balance.policy",
 		"circuit_breaker: {open_for: 1s}, timeouts: {request: 1s}":           "circuit_breaker timeouts",
+		"balance: {sticky: {header: mcp-session-id}}":                        "balance.sticky",
+		"balance: {policy: consistent_hash, hash_balance_factor: 125}":       "balance.hash_balance_factor",
 		"retries: {attempts: 1}":                                             "",
 		"retries: {attempts: 6}":                                             "retries.attempts retries",
 		"retries: {budget_percent: 5}":                                       "retries.budget_percent",
@@ -79,5 +81,13 @@ routes: [{name: r, hosts: [api.example.com], split: [{upstream: a, weight: 1}, {
 	}
 	if d := target.Differences; len(d) != 2 || d[0].Setting != "mirror" || d[1].Setting != "split" {
 		t.Errorf("got the differences %v", d)
+	}
+}
+
+func TestADrainThatKeepsSessionsIsReported(t *testing.T) {
+	t.Parallel()
+	table := compile(t, `upstreams: [{name: a, balance: {sticky: {}}, endpoints: ["http://10.0.0.1", {url: "http://10.0.0.2", weight: 0, keep_sessions: true}]}]`)
+	if d := translate.Differences(table.Service("a")); len(d) == 0 || d[0].Setting != "endpoints.keep_sessions" {
+		t.Errorf("got %v", d)
 	}
 }
