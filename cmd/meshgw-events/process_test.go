@@ -154,6 +154,7 @@ func rabbitCommand(tb testing.TB, port, mapper, nodes int, dir string, config []
 		}
 	}
 	cmd := exec.Command("sh", "-c", `epmd & exec "$0/rabbitmq-server" >"$HOME/out" 2>&1`, found[0])
+	cmd.Dir = dir // Erlang writes crash dumps into its working directory
 	cmd.Env = append(os.Environ(), "PATH="+*rabbitDir+"/bin:"+os.Getenv("PATH"), "HOME="+dir,
 		fmt.Sprint("ERL_EPMD_PORT=", mapper), "ERL_EPMD_ADDRESS=127.0.0.1",
 		fmt.Sprintf("RABBITMQ_NODENAME=test%d@localhost", port), fmt.Sprint("RABBITMQ_DIST_PORT=", nodes),
