@@ -22,6 +22,7 @@ const maxTypes = 1000
 // Attempts is the history of one event.
 type Attempts struct {
 	Type     string // the event's type attribute
+	Keyed    bool   // later events with its key wait for it
 	Failures int    // all failed attempts
 	Counted  int    // the failed attempts that are blamed on the event
 
@@ -29,7 +30,11 @@ type Attempts struct {
 	overtaken              bool   // another event was accepted between the last failure and the current attempt
 	streak                 int    // how many failed attempts in a row were overtaken
 	bad                    bool   // the event has kept failing while the service kept accepting other events
+	unclear                bool   // the last attempt has failed, either because of the event or because of an outage
 }
+
+// Suspect reports whether the event holds up its key, and only further events can show whether it is bad.
+func (a *Attempts) Suspect() bool { return a.Keyed && a.unclear && !a.bad }
 
 // Start records that an attempt begins.
 func (h *History) Start(a *Attempts) {
@@ -49,6 +54,7 @@ func (h *History) Outage() bool { return h.severalFailed }
 // End records the verdict on the current attempt. It reports whether the event is now a dead letter, which it is at the
 // latest when limit attempts were counted.
 func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
+	a.unclear = v == Unclear || v == Unrouted
 	if v == Taken {
 		h.accept(a)
 		return false
@@ -68,7 +74,7 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 		return false
 	case v == Unrouted && (a.overtaken || h.newType(a)):
 		return true
-	case a.overtaken || h.failsAlone(a):
+	case a.overtaken, h.failsAlone(a), a.bad && a.Keyed: // if all keys are held up, no event is left to overtake it
 		a.Counted = max(a.Counted+1, 2) // the first failure could not be judged when it happened
 	}
 	return a.Counted >= limit

@@ -72,7 +72,8 @@ func (d *Deliverer) Close() { d.client.CloseIdleConnections() }
 // during a request: the service may have taken the event, and would get it again.
 func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 	defer d.Stats.hold(e)()
-	attempts := &answer.Attempts{Type: e.Attribute("type")}
+	attempts := &answer.Attempts{Type: e.Attribute("type"), Keyed: e.Key != ""}
+	d.retries.hold()
 	defer d.retries.release(attempts)
 	for {
 		probe, err := d.acquire(ctx, attempts)

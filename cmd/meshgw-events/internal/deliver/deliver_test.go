@@ -111,7 +111,7 @@ func TestNoKindOfOutageMakesDeadLetters(t *testing.T) {
 	}
 	for _, f := range append(unclear, busy...) {
 		for name, down := range outages {
-			for _, l := range []load{{count: 1}, {count: 300, atOnce: 64}, {count: 100, keys: 10, atOnce: 64, every: time.Second}} {
+			for _, l := range []load{{count: 1}, {count: 300, atOnce: 64}, {count: 300, keys: 16, atOnce: 64}, {count: 100, keys: 10, atOnce: 64, every: time.Second}} {
 				if f.status/100 == 4 && f.gateway != "" && name == "crash loop" {
 					continue // routes and credentials don't come and go
 				}
@@ -199,6 +199,30 @@ func TestErrorsOfTheServiceMakeDeadLettersInAQuietTopic(t *testing.T) {
 	for status, want := range map[int]int{400: 1, 404: 1, 500: 8} {
 		if _, dead, posts := run(t, load{count: 1}, func(int, time.Duration) failure { return failure{status: status} }); dead != 1 || posts != want {
 			t.Errorf("%d: %d dead after %d attempts, want 1 after %d", status, dead, posts, want)
+		}
+	}
+}
+
+// In a backlog, every key soon waits behind a bad event. The events that could show that the service works must not all
+// be used up by then.
+func TestBadEventsInABacklogDoNotBlockEveryKey(t *testing.T) {
+	for _, f := range []failure{{502, ""}, {404, "no_route"}} {
+		for _, test := range []struct{ keys, oneIn int }{{16, 4}, {16, 30}, {4, 30}} {
+			const count = 600
+			random, bad := rand.New(rand.NewPCG(1, 2)), map[int]bool{}
+			for range count / test.oneIn {
+				bad[random.IntN(count)] = true
+			}
+			delivered, dead, _ := run(t, load{count: count, keys: test.keys, atOnce: 64}, func(n int, _ time.Duration) failure {
+				if bad[n] {
+					return f
+				}
+				return accepted
+			})
+			// A bad event at the very end has no later event to be compared with, so it waits, and so does its key.
+			if delivered+dead < count-count/10 || dead > len(bad) {
+				t.Errorf("%v, %+v: %d delivered and %d dead, of %d with %d bad", f, test, delivered, dead, count, len(bad))
+			}
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 // trickleEvery is the interval between first attempts while many events are failing.
 const trickleEvery = 500 * time.Millisecond
 
+// crowdShare means that new events are tried slowly once a quarter of the keys are held up.
+const crowdShare = 4
+
 // retries decides when the events of a topic are posted, and when they are given up. It is safe for concurrent use.
 type retries struct {
 	limit int // of counted attempts
@@ -22,7 +25,9 @@ type retries struct {
 
 	mu       sync.Mutex
 	history  answer.History
-	failing  int           // events that have failed and are still being delivered
+	active   int           // events that are being delivered: those without a key, and the first of each key
+	failing  int           // active events that have failed
+	suspects int           // failing events for which Attempts.Suspect is true
 	tried    time.Time     // when the last new event was let in among a crowd
 	progress chan struct{} // closed when an event is accepted or given up; nil if no event waits for that
 }
@@ -31,14 +36,20 @@ type retries struct {
 func (r *retries) crowded() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.failing >= r.crowd
+	return r.isCrowded()
+}
+
+// isCrowded requires r.mu. Events with a key can use up the new events much sooner than the read-ahead is full: there may
+// be few keys, and NATS hands out only one event of each partition.
+func (r *retries) isCrowded() bool {
+	return r.failing >= r.crowd || r.suspects > 0 && r.failing*crowdShare >= r.active
 }
 
 // admit waits until a new event may have its first attempt.
 func (r *retries) admit(ctx context.Context) error {
 	for {
 		r.mu.Lock()
-		if r.failing < r.crowd {
+		if !r.isCrowded() {
 			r.mu.Unlock()
 			return nil
 		}
@@ -59,6 +70,13 @@ func (r *retries) admit(ctx context.Context) error {
 	}
 }
 
+// hold must be called when the delivery of an event begins.
+func (r *retries) hold() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.active++
+}
+
 func (r *retries) start(a *answer.Attempts) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,18 +92,28 @@ func (r *retries) end(a *answer.Attempts, v answer.Verdict) (dead bool) {
 	} else if a.Failures == 0 {
 		r.failing++
 	}
-	return r.history.End(a, v, r.limit)
+	if a.Suspect() {
+		r.suspects--
+	}
+	dead = r.history.End(a, v, r.limit)
+	if a.Suspect() {
+		r.suspects++
+	}
+	return dead
 }
 
 // release must be called when the delivery of an event has ended, for whatever reason.
 func (r *retries) release(a *answer.Attempts) {
-	if a.Failures == 0 {
-		return
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.failing--
-	r.wake()
+	r.active--
+	if a.Suspect() {
+		r.suspects--
+	}
+	if a.Failures > 0 {
+		r.failing--
+		r.wake()
+	}
 }
 
 // backoff waits until a failed event may be posted again. The wait grows with each failure. The part of it that is due
