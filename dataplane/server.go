@@ -180,7 +180,7 @@ func (s *Server) answerByNode(x *exchange.Exchange) {
 	answered := s.limits.Check(x)
 	switch {
 	case answered && x.Rule.RateLimits:
-		body, answered = s.limits.AnswerRateLimits(x, s.draining.Load())
+		body, answered = s.limits.AnswerServiceCall(x, s.draining.Load())
 	case answered:
 		fields, body, answered = s.gather(x)
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// AnswerRateLimits answers a call of Envoy's rate limit service by the limits that have a descriptor,
+// AnswerServiceCall answers a call of Envoy's rate limit service by the limits that have a descriptor,
 // or a health check of that service, which fails while the node is draining. It returns the message of
 // the response, or false if it has rejected the call.
-func (checker *Limits) AnswerRateLimits(x *exchange.Exchange, draining bool) (response []byte, ok bool) {
+func (checker *Limits) AnswerServiceCall(x *exchange.Exchange, draining bool) (response []byte, ok bool) {
 	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
 	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && !isHealthCheck {
 		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})

@@ -27,6 +27,9 @@ type Limit struct {
 type limitCounts struct {
 	Allowed, Refused atomic.Uint64
 	WouldRefuse      atomic.Uint64 // while it was a shadow
+
+	// Deprecated: ChargedLater is never set, because a limit no longer remembers how it is charged.
+	ChargedLater atomic.Bool
 }
 
 // Tenant is a tenant with its limit.
