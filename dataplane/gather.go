@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/internal/gather"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/match"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/failover"
@@ -116,10 +119,11 @@ func (p *part) prepare(s *Server, from *exchange.Exchange, of *routetable.Gather
 func (p *part) appendFields(fields []message.Field, from *exchange.Exchange) []message.Field {
 	isTraced := p.server.cfg.Traced != nil
 	hopByHop := message.ConnectionOptions(nil, from.Fields)
+	identity := &p.server.settings.Load().identity
+	isReplaced := func(f *message.Field) bool { return from.IsReplacedByAuth(f.Name) && !describesClient(identity, f) }
 	for _, f := range from.Fields {
 		switch {
-		case f.ID == message.RequestID, f.ID == message.Connection, isTraced && f.ID == message.Traceparent, isOfBody(&f):
-		case f.ID != message.XForwardedFor && from.IsReplacedByAuth(f.Name): // a part has the same client address
+		case f.ID == message.RequestID, f.ID == message.Connection, isTraced && f.ID == message.Traceparent, isOfBody(&f), isReplaced(&f):
 		case f.ID == message.Other && message.ContainsToken(hopByHop, f.Name):
 			f.ID = message.HopByHop // without Connection, which could also name the headers of the auth service
 			fields = append(fields, f)
@@ -128,7 +132,8 @@ func (p *part) appendFields(fields []message.Field, from *exchange.Exchange) []m
 		}
 	}
 	for _, f := range from.AuthUpstreamFields {
-		if (f.ID == message.Other || f.ID == message.XForwardedOther) && !isOfBody(&f) {
+		if isReplaced(&f) && !isOfBody(&f) {
+			f.ID = message.Other // unlike a client, the auth service may set headers such as X-Forwarded-User
 			fields = append(fields, f)
 		}
 	}
@@ -139,6 +144,13 @@ func (p *part) appendFields(fields []message.Field, from *exchange.Exchange) []m
 		p.span = trace.Span
 	}
 	return fields
+}
+
+// describesClient reports whether the gateway writes f itself, or reads from f what a trusted proxy says about the client.
+// A part has the same client as the gathered request, so an auth service does not replace such a field.
+func describesClient(id *match.Identifier, f *message.Field) bool {
+	name := strings.ToLower(string(f.Name))
+	return live.GatewayHeader(name) != 0 || name == id.ForwardedHost || name == id.ForwardedPrefix || name == id.ForwardedCert
 }
 
 // isOfBody reports whether a field is about the body of the client's request, or asks for a certain form of the response.

@@ -145,6 +145,63 @@ routes:
 	}
 }
 
+func TestThePartsOfAGatheredResponseGetEveryKindOfHeaderFromTheAuthService(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	service := startRecorder(t, always("HTTP/1.1 200 OK\r\nX-Forwarded-User: ann\r\nRemote_User: ann\r\nX-SSL-Client-DN: ann\r\nX-Forwarded-Proto: https\r\nContent-Length: 0\r\n\r\n"))
+	g := startGateway(t, dataplane.Config{}, specOfText(t, `
+upstreams: [{name: up, endpoints: ["http://%s"]}]
+routes:
+  - {name: up, upstream: up}
+  - name: gather
+    match: [{path: /gather}]
+    gather: [{name: part, path: /part}]
+    auth: [{forward: {url: "http://%s", copy_headers: [x-forwarded-user, remote_user, x-ssl-client-dn, x-forwarded-proto]}}]
+`, up.addr, service.addr))
+	g.getWith(t, "/gather", "X-Forwarded-User: eve", "Remote_User: eve", "X-SSL-Client-DN: eve")
+	head := strings.Join(up.seen(), "")
+	for text, want := range map[string]int{"x-forwarded-user: ann": 1, "remote_user: ann": 1, "x-ssl-client-dn: ann": 1, "x-forwarded-proto:": 1, ": eve": 0} {
+		if got := strings.Count(head, text); got != want {
+			t.Errorf("%q occurs %d times, want %d:\n%s", text, got, want, head)
+		}
+	}
+}
+
+func TestAStickySessionFollowsTheHeaderOfTheAuthService(t *testing.T) {
+	t.Parallel()
+	issues := always("HTTP/1.1 200 OK\r\nX-Session: s1\r\nContent-Length: 0\r\n\r\n")
+	ups := []*recorder{startRecorder(t, issues), startRecorder(t, issues)}
+	service := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
+		_, session, _ := strings.Cut(head, "session=")
+		session, _, _ = strings.Cut(session, "\r\n")
+		return always("HTTP/1.1 200 OK\r\nX-Session: "+session+"\r\nContent-Length: 0\r\n\r\n")(head, c, r)
+	})
+	g := startGateway(t, dataplane.Config{}, specOfText(t, `
+upstreams: [{name: up, endpoints: ["http://%s", "http://%s"], balance: {policy: round_robin, sticky: {header: x-session}}}]
+routes:
+  - {name: start, match: [{path: /start}], upstream: up}
+  - {name: up, upstream: up, auth: [{forward: {url: "http://%s", copy_headers: [x-session]}}]}
+`, ups[0].addr, ups[1].addr, service.addr))
+	started, _ := g.getWith(t, "/start")
+	for range 3 {
+		g.getWith(t, "/", "Cookie: session="+started.Header.Get("X-Session"))
+	}
+	all := append(ups[0].seen(), ups[1].seen()...)
+	if len(ups[0].seen())*len(ups[1].seen()) != 0 || strings.Count(strings.Join(all, ""), "x-session: s1\r\n") != 3 {
+		t.Errorf("want one endpoint to get its own session id three times, got %q and %q", ups[0].seen(), ups[1].seen())
+	}
+}
+
+func TestALoginPageOnAnotherHostGetsTheHostOfTheRequest(t *testing.T) {
+	t.Parallel()
+	service := startRecorder(t, always("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"))
+	g := startGateway(t, dataplane.Config{}, specOfText(t,
+		`routes: [{name: all, respond: {status: 200}, auth: [{forward: {url: "http://%s", login_url: //login.test/start}}]}]`, service.addr))
+	if a, _ := g.getWith(t, "/x"); a.Header.Get("Location") != "//login.test/start?rd=http%3A%2F%2Fa.test%2Fx" {
+		t.Errorf("got %d to %q", a.StatusCode, a.Header.Get("Location"))
+	}
+}
+
 func TestTheReturnAddressOfALoginStaysOnTheHost(t *testing.T) {
 	t.Parallel()
 	service := startRecorder(t, always("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n"))

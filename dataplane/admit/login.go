@@ -14,7 +14,8 @@ import (
 // that it has asked for. loginURL ends where that URL belongs. It returns nil for the login page itself: the
 // redirects would never end.
 func loginRedirect(x *exchange.Exchange, loginURL string, said *problem.AuthResponse) *authError {
-	asked := askedURL(x, !strings.HasPrefix(loginURL, "/"))
+	isPath := strings.HasPrefix(loginURL, "/") && !strings.HasPrefix(loginURL, "//")
+	asked := askedURL(x, !isPath)
 	if page, _, _ := strings.Cut(loginURL, "?"); string(asked) == page {
 		return nil
 	}

@@ -5,10 +5,10 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
-// SessionEndpointName returns the signed name of the endpoint from the client's session header. It returns nil if that
-// header has no wrapped session id.
+// SessionEndpointName returns the signed name of the endpoint from the session header, which an auth service may have
+// replaced. It returns nil if that header has no wrapped session id.
 func (x *Exchange) SessionEndpointName(header string) []byte {
-	value, _ := message.Named(x.Fields, header)
+	value, _ := message.Named(x.FieldsFor(header), header)
 	name, _ := sessionid.Unwrap(value)
 	return name
 }

@@ -3,6 +3,7 @@ package headers
 import (
 	"strings"
 
+	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -75,10 +76,10 @@ func (h *Writer) sentToAuthService(f *message.Field) bool {
 }
 
 // appendAuthFields appends the headers for the upstream from auth services.
-func appendAuthFields(x *exchange.Exchange, b []byte) []byte {
+func appendAuthFields(b []byte, x *exchange.Exchange, e *endpoint.Endpoint) []byte {
 	for i := range x.AuthUpstreamFields {
 		if f := &x.AuthUpstreamFields[i]; !live.IsEdited(x.Rule.RequestHeaders, f.Name) {
-			b = f.AppendTo(b)
+			b = appendClientField(b, x, e, f)
 		}
 	}
 	return b

@@ -80,7 +80,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	b = appendHost(b, x, e)
 	b = append(b, "\r\n"...)
 	b = h.appendClientFields(b, x, e)
-	b = appendAuthFields(x, b)
+	b = appendAuthFields(b, x, e)
 	b = h.appendHops(b, x, x.ReplacedHeaders)
 	if n := x.AttemptNumber(); n > 1 && x.ReplacedHeaders&live.HeaderAttempt == 0 {
 		b = append(strconv.AppendInt(append(b, "x-meshgw-attempt: "...), int64(n), 10), "\r\n"...)
