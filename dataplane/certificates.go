@@ -3,6 +3,9 @@ package dataplane
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/meshgw/meshgw/auth"
 )
@@ -13,6 +16,62 @@ func clientCertificate(state tls.ConnectionState) *auth.Certificate {
 		return nil
 	}
 	return auth.NewCertificate(state.VerifiedChains[0][0]).ShownTo(state.ServerName)
+}
+
+// RecheckClientCertificates closes the connections whose client certificate the listener would no longer accept. Call it
+// after the client CAs of a listener may have changed. All other connections stay open.
+func (s *Server) RecheckClientCertificates() {
+	s.clients.caChanges.Add(1)
+	s.clients.mu.Lock()
+	certified := slices.Collect(maps.Keys(s.clients.certified))
+	s.clients.mu.Unlock()
+	now, closed := s.cfg.Now(), 0
+	for _, conn := range certified {
+		if !conn.hasTrustedCA(now) {
+			conn.abort()
+			closed++
+		}
+	}
+	if closed > 0 {
+		s.log.Info().Int("connections", closed).Msg("closed the connections of clients whose CA is no longer trusted")
+	}
+}
+
+// addCertified records that the handshake of conn has verified a client certificate.
+func (c *clientConns) addCertified(conn *clientConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.certified[conn] = struct{}{}
+}
+
+// hasTrustedCA reports whether the CAs that the listener has now for the connection's server name verify the client certificate.
+func (c *clientConn) hasTrustedCA(now time.Time) bool {
+	state := c.Conn.(*tls.Conn).ConnectionState() //nolint:forcetypeassert // the connection has a certificate
+	roots := clientCAsOf(c.listener.TLS, state.ServerName)
+	if roots == nil {
+		return false
+	}
+	options := x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	chain := state.VerifiedChains[0]
+	if _, err := chain[len(chain)-1].Verify(options); err == nil { // checks no signature if the CA is still in the pool
+		return true
+	}
+	options.Intermediates = x509.NewCertPool()
+	for _, cert := range state.PeerCertificates[1:] {
+		options.Intermediates.AddCert(cert)
+	}
+	_, err := chain[0].Verify(options)
+	return err == nil
+}
+
+// clientCAsOf returns the CAs that a new connection to serverName would get, or nil if there are none.
+func clientCAsOf(config *tls.Config, serverName string) *x509.CertPool {
+	if config.GetConfigForClient != nil {
+		if own, err := config.GetConfigForClient(&tls.ClientHelloInfo{ServerName: serverName}); err == nil && own != nil {
+			return own.ClientCAs
+		}
+	}
+	return config.ClientCAs
 }
 
 // linkCertificate returns the verified certificate of the other end of a link; nil if there is no

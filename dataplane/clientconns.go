@@ -42,6 +42,7 @@ type clientConns struct {
 	mu            sync.Mutex // guards the rest
 	open          map[*clientConn]struct{}
 	served        map[*servedConn]struct{} // those that are not parked
+	certified     map[*clientConn]struct{} // those with a verified client certificate
 	perIP         map[netip.Addr]int       // by exchange.ClientNetwork; empty without maxPerIP
 	max, maxPerIP int
 	draining      bool
@@ -52,11 +53,13 @@ type clientConns struct {
 	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
 
 	cooldown      cooldown     // for clients that abused HTTP/2
+	caChanges     atomic.Int64 // calls of Server.RecheckClientCertificates
 	proxyWarnedAt atomic.Int64 // when a missing PROXY header was last logged, as a moment
 }
 
 func (c *clientConns) init() {
 	c.open, c.served, c.perIP = map[*clientConn]struct{}{}, map[*servedConn]struct{}{}, map[netip.Addr]int{}
+	c.certified = map[*clientConn]struct{}{}
 	c.drainStarted, c.drained = make(chan struct{}), make(chan struct{})
 }
 
@@ -133,6 +136,7 @@ func (c *clientConns) remove(conn *clientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, conn)
+	delete(c.certified, conn)
 	if conn.countedPerIP {
 		from := exchange.ClientNetwork(conn.peer)
 		if c.perIP[from]--; c.perIP[from] == 0 {

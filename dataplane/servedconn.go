@@ -114,7 +114,7 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	below := conn.NetConn().(*tlsSocket) //nolint:forcetypeassert // the same
 	below.retryRead = c.retryAfterPause  // crypto/tls would give up after the first error
 	defer func() { below.retryRead = nil }()
-	now := time.Now()
+	now, caChanges := time.Now(), c.server.clients.caChanges.Load()
 	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(writeTimeout))) != nil {
 		return "", false
 	}
@@ -126,6 +126,12 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 		c.linkCert = linkCertificate(conn)
 	} else {
 		c.clientCert, c.serverName = clientCertificate(state), state.ServerName
+	}
+	if c.clientCert != nil {
+		c.server.clients.addCertified(c.clientConn)
+		if c.server.clients.caChanges.Load() != caChanges && !c.hasTrustedCA(c.server.cfg.Now()) { // changed during the handshake
+			return "", false
+		}
 	}
 	return state.NegotiatedProtocol, true
 }

@@ -250,6 +250,7 @@ func (g *gateway) secretsChanged() {
 	if err := g.tableListeners.reload(); err != nil {
 		g.log.Error().Err(err).Msg("certificates of listeners not reloaded; the old ones stay in use")
 	}
+	g.plane.RecheckClientCertificates()
 }
 
 // isAlone reports whether this node knows no other, from its settings or an earlier run.

@@ -166,6 +166,7 @@ func (n *Node) Reload() error {
 		check(certificates.Reload(), "certificates not reloaded; the old ones stay in use")
 	}
 	check(n.tableListeners.reload(), "certificates of listeners not reloaded; the old ones stay in use")
+	n.plane.RecheckClientCertificates()
 	check(n.reloadAdminTokens(), "admin tokens not reloaded; the old ones stay valid")
 	check(n.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	check(n.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")

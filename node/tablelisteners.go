@@ -63,6 +63,7 @@ func (g *gateway) openAndClose() (changed bool) {
 			wanted[spec.Name] = spec
 		}
 	}
+	hasNewTLS := false
 	for name, open := range l.open {
 		if spec := wanted[name]; spec == nil || !samePort(spec, open.spec) {
 			g.plane.RemoveListener(open.served)
@@ -70,8 +71,13 @@ func (g *gateway) openAndClose() (changed bool) {
 			g.log.Info().Str("listener", name).Str("address", open.spec.Address).Msg("listener closed")
 			changed = true
 		} else if !reflect.DeepEqual(spec.TLS, open.spec.TLS) {
-			l.log(g.log, name, open.setTLS(g, spec))
+			err := open.setTLS(g, spec)
+			l.log(g.log, name, err)
+			hasNewTLS = hasNewTLS || err == nil
 		}
+	}
+	if hasNewTLS {
+		g.plane.RecheckClientCertificates()
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if l.open[name] != nil {
