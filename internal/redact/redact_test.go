@@ -29,6 +29,12 @@ func TestTheProblemsOfARouteFileKeepTheirPlaceButNoSecret(t *testing.T) {
 		`routes: [{name: r, respond: {status: 200}, auth: [{forward: {url: "auth/?key=s3cret"}}]}]`:               "auth[0].forward.url",
 		`routes: [{name: r, respond: {status: 200}, request_headers: {authorization:s3cret}}]`:                    "request_headers",
 		`upstreams: [{name: u, endpoints: ["http://ann:s3cret@a"], health_check: {path: "health?token=s3cret"}}]`: "health_check.path",
+
+		`routes: [{name: r, respond: {status: 200}, request_headers: {set: {x-key: a,s3cret}}}]`:             "request_headers.set.(hidden): expected text",
+		`routes: [{name: r, respond: {status: 200}, request_headers: {add: {authorization Bearer s3cret}}}]`: "request_headers.add.(hidden): expected text",
+		`routes: [{name: r, respond: {status: 200}, match: [{query: [{name: key, value: a,s3cret}]}]}]`:      "query[0].(hidden): unknown key",
+		`tenants: [{name: t, identify: {header: x-key, value: a,s3cret}}]`:                                   "identify.(hidden): unknown key",
+		`limits: [{name: l, rate: 1/s, descriptor: {domain: d, entries: [key], shared: [key=s3cret]}}]`:      "descriptor.shared[0]",
 	} {
 		file, err := routefile.Decode(nil, routefile.Source{Name: "routes.yaml", Data: []byte(text)})
 		if err == nil {
