@@ -32,6 +32,9 @@ var (
 	neverMarker = regexp.MustCompile(`(?i)NEVER_[a-z0-9]+`)
 )
 
+// forSources matches the paths at which the role source may make changes.
+var forSources = regexp.MustCompile(`^/v1/(routes(/check|/validate)?|(secrets|endpoint-sets)(/remove)?)$`)
+
 // markedRoutes takes the address of a service that fails, so that errors are reported too.
 const markedRoutes = `
 upstreams:
@@ -48,6 +51,7 @@ limits:
   - {name: shadow, rate: 1/h, key: ["header:cookie"], shadow: true}
   - {name: envoy, rate: 100/h, descriptor: {domain: d, entries: [user]}}
   - {name: envoy-vip, rate: 100/h, descriptor: {domain: d, entries: [user=CONFIG_descriptor]}}
+  - {name: envoy-team, rate: 100/h, descriptor: {domain: d, entries: ["team=CONFIG_team*"], shared: ["team=CONFIG_team*"]}}
 tenants: [{name: acme, identify: {header: x-tenant-key, value: CONFIG_tenant}}]
 routes:
   - name: api
@@ -314,7 +318,10 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 				if !strings.HasPrefix(call.target, "/") {
 					call.target = path + call.target
 				}
-				_, text := a.callAs(role, strings.Replace(method, "/", "GET", 1), call.target, call.body)
+				status, text := a.callAs(role, strings.Replace(method, "/", "GET", 1), call.target, call.body)
+				if method == http.MethodPost && (role == "read" || role == "source" && !forSources.MatchString(path)) && status != http.StatusForbidden {
+					t.Errorf("POST %s as %s: got %d, want 403", call.target, role, status)
+				}
 				forbidden := anyMarker
 				if role == "write" && strings.HasPrefix(path, "/v1/routes") {
 					forbidden = neverMarker

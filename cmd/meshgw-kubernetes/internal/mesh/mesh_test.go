@@ -169,3 +169,24 @@ func TestWhatIsRefusedIsTriedOnceMore(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusedLimitClosesOnlyItsRoutes(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	refused, err := open(t, n).Write(t.Context(), time.Now(), &derive.Plan{Table: &routetable.Spec{
+		Limits: []routetable.Limit{{Name: "bad", Concurrency: 1, Scope: "planet"}, {Name: "good", Concurrency: 1}},
+		Routes: []routetable.Route{
+			{Name: "closed", Match: []routetable.Match{{Path: "/a"}}, Limits: []string{"bad"}, Respond: &routetable.Respond{Status: 204}},
+			{Name: "served", Limits: []string{"good"}, Respond: &routetable.Respond{Status: 204}},
+		},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(refused) != 2 || refused["limit/bad"] == "" || refused["route/closed"] == "" {
+		t.Errorf("refused: %v", refused)
+	}
+	if routes := n.spec.Routes; len(n.spec.Limits) != 1 || len(routes) != 2 || routes[0].Respond.Status != 500 || routes[1].Respond.Status != 204 {
+		t.Errorf("the node has %+v", n.spec)
+	}
+}
