@@ -9,22 +9,38 @@ import (
 // callState is what a node keeps for a key that gets calls: asks with ChargeCall.
 type callState struct {
 	overdraft   overdraft     // of calls that this node has decided without the home
-	rejectUntil time.Duration // until then, calls that cost 1 are rejected without asking the home
+	rejectUntil time.Duration // until then, plain calls are rejected without asking the home
 	nextToken   time.Duration // when the home expects to have a token again
 	admitted    int64         // tokens that the home has admitted for this node
 	demand      demand        // of the calls that were sent to the home; only for KeyStatus
+
+	plainCalls   int // in the second that ends at countedUntil
+	countedUntil time.Duration
+	hotUntil     time.Duration // see countPlainCall
 }
 
-// call is Take for ChargeCall. The home of the key decides, so the answer is the same at every node.
-// Leases serve the calls that cost 1 at a large limit on several nodes, and all calls while the home
-// cannot be asked.
+// countPlainCall counts a plain call. It reports whether there were more than MaxCallRate of them in
+// this second or in the previous second.
+func (c *callState) countPlainCall(now time.Duration) (isHot bool) {
+	if now >= c.countedUntil {
+		c.plainCalls, c.countedUntil = 0, now+time.Second
+	}
+	if c.plainCalls++; c.plainCalls > MaxCallRate {
+		c.hotUntil = c.countedUntil + time.Second
+	}
+	return now < c.hotUntil
+}
+
+// call is Take for calls. The home of the key decides, so the answer is the same at every node. Leases
+// serve the plain calls of a hot key at a large limit, and all calls while the home cannot be asked.
 func (e *Engine) call(now time.Duration, ask Ask) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
-	d, decided := en.decideCall(now, ask.Cost)
+	d, decided := en.decideCall(now, &ask)
+	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.known > 1 && en.calls.countPlainCall(now)
 	ask.Key = en.key // it is the shared key if the table is full
 	en.mu.Unlock()
-	if !decided && (ask.Cost != 1 || ask.Limit.Rate <= MaxCallRate || members.known == 1) {
+	if !decided && !isHot {
 		d, decided = e.askHome(now, ask)
 	}
 	if !decided {
@@ -45,22 +61,22 @@ func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (e
 }
 
 // decideCall decides on the calls that need neither the home nor a lease.
-func (e *entry) decideCall(now time.Duration, cost int64) (d Decision, decided bool) {
+func (e *entry) decideCall(now time.Duration, ask *Ask) (d Decision, decided bool) {
 	switch l := e.limit; {
 	case l.Local:
-		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls.overdraft, cost)
+		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls.overdraft, ask.Cost, ask.isPlainCall())
 		e.admitted += int64(max(0, taken))
 		e.lastRequest = now
 		return decisionOf(l, &answer), true
-	case cost == 1 && now < e.calls.rejectUntil:
+	case ask.isPlainCall() && now < e.calls.rejectUntil:
 		return decisionOf(l, &wire.Answer{RetryAfter: e.calls.nextToken - now}), true
 	}
 	return d, false
 }
 
 // answerCall decides on a call and charges b, which holds at most capacity tokens.
-func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *overdraft, cost int64) (a wire.Answer, taken float64) {
-	a.Allowed, taken = o.decide(now, l, b.tokens, cost)
+func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *overdraft, cost int64, isPlain bool) (a wire.Answer, taken float64) {
+	a.Allowed, taken = o.decide(now, l, b.tokens, cost, isPlain)
 	b.tokens = min(b.tokens-taken, capacity)
 	if a.Allowed {
 		a.Remaining = int64(max(0, b.tokens-o.at(now)+epsilon))
@@ -85,7 +101,11 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	defer e.loopMu.Unlock()
 	members := e.membership.Load()
 	home := members.homeOf(ask.Key)
-	call := wire.Call{Key: uint64(ask.Key), Limit: uint64(ask.Limit.id()), Cost: ask.Cost}
+	call := wire.Call{Key: uint64(ask.Key), Limit: uint64(ask.Limit.id()), Cost: ask.Cost, Plain: ask.isPlainCall()}
+	wait := maxWait
+	if ask.Limit.Hold >= 0 {
+		wait = min(ask.Limit.Hold, maxWait)
+	}
 	switch {
 	case e.leaving || ask.Limit.Open && members.fractionInForce(now) < 0.5:
 		return d, false
@@ -97,12 +117,8 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 		d = e.applyAnswer(now, ask, home, &answer)
 		d.Flush = e.outbox.queued > 0 && !e.pollsBy(now+coalesceFor)
 		return d, true
-	case !home.servesCalls || home.silent || ask.Limit.Hold == 0 || !e.outbox.hasRoomForCall(now):
+	case !home.answersCalls(now, wait) || !e.outbox.hasRoomForCall(now):
 		return d, false
-	}
-	wait := maxWait
-	if ask.Limit.Hold > 0 {
-		wait = min(ask.Limit.Hold, maxWait)
 	}
 	e.waitMu.Lock()
 	defer e.waitMu.Unlock()
@@ -117,6 +133,9 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 
 // receiveAnswer resolves the call that an answer is for, unless the answer is late or repeated.
 func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answer) {
+	if answer.Busy {
+		from.busyUntil = now + busyPause
+	}
 	e.waitMu.Lock()
 	w := e.waitQueue.waiting[Ticket(answer.ID)]
 	e.waitMu.Unlock()
@@ -171,7 +190,7 @@ func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
 		return e.callByEstimate(now, ask)
 	}
 	d := e.take(now, []Ask{ask})
-	if d.Verdict == Deny && ask.Cost > 1 {
+	if d.Verdict == Deny && !ask.isPlainCall() {
 		return e.callByEstimate(now, ask)
 	}
 	return d
@@ -186,7 +205,7 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 	o, left := &en.calls.overdraft, float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
 	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.fractionInForce(now) == 1)
-	allowed, taken := o.decide(now, en.limit, left, ask.Cost)
+	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isPlainCall())
 	switch {
 	case taken > 0:
 		en.spend(int64(taken))
@@ -214,9 +233,9 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 		w.asked.silent = true // further calls use leases until the home is heard again
 	}
 	switch {
-	case w.timedOut && ask.Cost == 1:
+	case w.timedOut && ask.isPlainCall():
 		e.decideLate(now, w)
-	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && ask.Cost > 1:
+	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && !ask.isPlainCall():
 		w.answer = e.callByEstimate(now, ask)
 	}
 }

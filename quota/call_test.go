@@ -2,6 +2,7 @@ package quota_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -92,10 +93,9 @@ func TestAChargeBeyondALargeLimitEndsItsLeases(t *testing.T) {
 	l := rate("l", 1000, 60_000)
 	m := newMesh(t, 3, l)
 	a := ask(l, "acme")
-	for range 30 {
-		m.call(0, a, 1)
-		m.run(10 * ms)
-	}
+	plain := a
+	plain.Charge, plain.Cost = quota.ChargeCall, 1
+	m.load(time.Second, each(500), plain) // enough calls for leases
 	m.call(1, a, 100_000)
 	m.run(200 * ms)
 	for i := range 90 {
@@ -171,5 +171,112 @@ func TestAFloodOfCallsGetsTheRateOfTheLimit(t *testing.T) {
 		if got := len(m.load(10*time.Second, each(1000), a)); got < want*8/10 || got > want*11/10 {
 			t.Errorf("with a loss of %v: %d calls are allowed, want about %d", loss, got, want)
 		}
+	}
+}
+
+func TestALargeLimitIsExactWhileItGetsFewCalls(t *testing.T) {
+	l := rate("l", 500, 500)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	m.call(0, a, 5000)
+	for node := range 3 {
+		if d := m.call(node, a, 1); d.Verdict != quota.Deny {
+			t.Errorf("node %d: %v with %d left, after a charge beyond the limit", node, d.Verdict, d.Remaining)
+		}
+	}
+}
+
+func TestALargeLimitWithManyCallsIsDecidedByLeases(t *testing.T) {
+	l := rate("l", 1000, 1000)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	a.Charge, a.Cost = quota.ChargeCall, 1
+	const want = 1000 + 5*1000
+	if got := len(m.load(5*time.Second, each(1000), a)); got < want*9/10 || got > want*11/10 {
+		t.Errorf("%d calls are allowed, want about %d", got, want)
+	}
+	m.load(2*time.Second, each(200), a)
+	if d := m.take(m.notHome(a), a); d.Verdict != quota.Allow {
+		t.Errorf("%v, want a decision without the home", d.Verdict)
+	}
+}
+
+func TestCallsCountOnceIfTheHomeIsFurtherThanTheyMayWait(t *testing.T) {
+	l := rate("l", 100.0/3600, 100)
+	l.Hold = 10 * ms
+	m := newMesh(t, 3, l)
+	m.delay = func(*rand.Rand) time.Duration { return 20 * ms }
+	a := ask(l, "acme")
+	for range 10 {
+		m.call(m.notHome(a), a, 4)
+		m.run(300 * ms)
+	}
+	m.run(5 * time.Second) // until unused leases are back
+	// The first call may count twice, because the round trip has not been measured yet.
+	if left := m.call(m.home(a), a, 0).Remaining; left < 56 || left > 60 {
+		t.Errorf("%d tokens are left, want 60", left)
+	}
+}
+
+func TestAFloodOfCallsLeavesAHomeRoomForOtherLimits(t *testing.T) {
+	flooded, other := rate("flooded", 1e6, 1e6), rate("other", 1, 10)
+	m := newMesh(t, 8, flooded, other)
+	call := ask(flooded, "acme")
+	home := m.home(call)
+	var requests []quota.Ask // the first request of a key of such a small limit needs its home
+	for i := 0; len(requests) < 5; i++ {
+		if a := ask(other, fmt.Sprint(i)); m.home(a) == home {
+			a.Cost = 5
+			requests = append(requests, a)
+		}
+	}
+	call.Charge, call.Cost = quota.ChargeCall, 2
+	m.load(time.Second, each(4000), call)
+	for _, a := range requests {
+		node := (home + 1) % len(m.engines)
+		d := m.take(node, a)
+		if d.Verdict != quota.Wait {
+			t.Fatalf("%v without asking the home", d.Verdict)
+		}
+		m.load(100*ms, each(4000), call)
+		if _, ok := m.answer(node, d.Ticket); !ok {
+			t.Error("the home has not answered after 100 ms")
+		}
+	}
+}
+
+func TestAskingFirstAndChargingLaterGetsTheRateOfTheLimit(t *testing.T) {
+	for name, test := range map[string]struct {
+		before, after int64 // the costs of the calls before the request and after the response
+		charge        quota.Charge
+		concurrent    int
+	}{
+		"a cost of 1":            {0, 1, quota.ChargeCall, 1},
+		"concurrent requests":    {0, 1, quota.ChargeCallAlways, 4},
+		"a larger cost":          {0, 4, quota.ChargeCallAlways, 1},
+		"both calls have a cost": {1, 4, quota.ChargeCallAlways, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := rate("l", 2, 20)
+			m := newMesh(t, 3, l)
+			a, used := ask(l, "acme"), int64(0)
+			charge := a
+			charge.Charge, charge.Cost = test.charge, test.after
+			for end := m.now + 30*time.Second; m.now < end; m.run(50 * ms) {
+				admitted := 0
+				for range test.concurrent {
+					if m.call(0, a, test.before).Verdict == quota.Allow {
+						admitted++
+					}
+				}
+				for range admitted {
+					m.take(1, charge)
+				}
+				used += int64(admitted) * (test.before + test.after)
+			}
+			if want := int64(20 + 2*30); used < want*9/10 || used > want*11/10 {
+				t.Errorf("%d tokens are used, want about %d", used, want)
+			}
+		})
 	}
 }

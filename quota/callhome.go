@@ -19,6 +19,10 @@ func (e *Engine) receiveCall(now time.Duration, from *peer, call *wire.Call) {
 		return
 	}
 	*seen = call.ID
+	if !e.outbox.hasRoomForCall(now) { // many nodes together can send more calls than one node can answer
+		e.outbox.queueAnswer(from.id, wire.Answer{Key: call.Key, ID: call.ID, Declined: true, Busy: true})
+		return
+	}
 	e.outbox.queueAnswer(from.id, e.serveCall(now, call))
 }
 
@@ -35,7 +39,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 		return wire.Answer{Key: call.Key, ID: call.ID, Declined: true}
 	}
 	charged, wasOverdrawn := pool.charged, pool.overdrawn(now) > 0
-	answer := pool.applyCall(now, call.Cost, &mesh)
+	answer := pool.applyCall(now, call, &mesh)
 	if pool.charged != charged && l.durable() {
 		hs.unrecorded[key] = struct{}{}
 	}
@@ -51,7 +55,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 }
 
 // applyCall decides on a call and charges the pool.
-func (pool *keyPool) applyCall(now time.Duration, cost int64, mesh *meshState) wire.Answer {
+func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshState) wire.Answer {
 	if now/mesh.period != pool.lastReport/mesh.period {
 		pool.expireLeases(now, mesh)
 	}
@@ -61,8 +65,8 @@ func (pool *keyPool) applyCall(now time.Duration, cost int64, mesh *meshState) w
 		pool.reserveForOthers(mesh)
 	}
 	o := pool.recovery().overdraft
-	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, cost)
-	if pool.recovering != nil || o.matters(now, pool.bucket.tokens) {
+	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, call.Cost, call.Plain)
+	if pool.recovering != nil || o.matters(now) {
 		pool.startRecovery().overdraft = o
 	}
 	pool.charged += int64(max(0, taken))
@@ -81,4 +85,13 @@ func (pool *keyPool) overdrawn(now time.Duration) float64 {
 func (pool *keyPool) isOverdrawn(now time.Duration) bool {
 	overdrawn := pool.overdrawn(now)
 	return overdrawn > 0 && pool.bucket.tokens-overdrawn < 1
+}
+
+// payOverdraft takes the overdraft out of a pool that has refilled enough to cover it.
+func (pool *keyPool) payOverdraft(now time.Duration) {
+	if pool.overdrawn(now) > 0 {
+		paid := pool.recovering.overdraft.pay(now)
+		pool.bucket.tokens -= paid
+		pool.charged += int64(paid)
+	}
 }

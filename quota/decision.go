@@ -8,7 +8,7 @@ type Verdict uint8
 // The possible outcomes.
 const (
 	Allow Verdict = iota // the request is counted already
-	Deny                 // nothing was charged, except with ChargeCall
+	Deny                 // nothing was charged, except for a call (see ChargeCall)
 	Wait                 // Poll will return the outcome, by Decision.Until at the latest
 )
 
@@ -28,7 +28,7 @@ func (v Verdict) String() string {
 type Ask struct {
 	Limit  *Limit
 	Key    Key
-	Cost   int64 // tokens or slots; below 1 counts as 1, except with ChargeCall
+	Cost   int64 // tokens or slots; below 1 counts as 1, except for a call
 	Charge Charge
 }
 
@@ -48,7 +48,15 @@ const (
 	// cost above 1 counts even if the call is denied, because it may be the charge for work that is
 	// done. A cost of 0 only asks whether the limit is exceeded, and a negative cost is a refund.
 	ChargeCall
+	// ChargeCallAlways is like ChargeCall, but a cost of 1 also counts if the call is denied.
+	ChargeCallAlways
 )
+
+func (a *Ask) isCall() bool { return a.Charge == ChargeCall || a.Charge == ChargeCallAlways }
+
+// isPlainCall reports whether a is a call that behaves like an ordinary request: it costs 1, and is
+// free if it is denied.
+func (a *Ask) isPlainCall() bool { return a.Charge == ChargeCall && a.Cost == 1 }
 
 func (a *Ask) cost() int64 { return max(1, a.Cost) }
 

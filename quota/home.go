@@ -197,7 +197,7 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 	pool.releaseSilent(now, mesh)
 	pool.holders = slices.DeleteFunc(pool.holders, func(holder leaseholder) bool { return !holder.leased && now > holder.reportedAt+forgetHolder })
 	pool.updateSums()
-	if rec := pool.recovery(); !rec.needsRecords && now >= rec.oldLeasesUntil && now >= rec.handoversUntil && pool.silentHolders == 0 && rec.adoptedRate == 0 && rec.healingRate == 0 && rec.reserved == 0 && rec.localShare == 1 && !rec.overdraft.matters(now, pool.bucket.tokens) {
+	if rec := pool.recovery(); !rec.needsRecords && now >= rec.oldLeasesUntil && now >= rec.handoversUntil && pool.silentHolders == 0 && rec.adoptedRate == 0 && rec.healingRate == 0 && rec.reserved == 0 && rec.localShare == 1 && !rec.overdraft.matters(now) {
 		pool.recovering = nil
 	}
 }
@@ -298,6 +298,7 @@ func (pool *keyPool) applyReport(now time.Duration, from NodeID, incarnation uin
 		deny := min(pool.recovering.overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Deny: deny}, 0, true
 	}
+	pool.payOverdraft(now)
 	alloc := pool.allocationFor(now, holder, r, mesh, budget)
 	g = pool.grantLease(holder, r, &alloc, mesh.period, returned)
 	if alloc.underserved {

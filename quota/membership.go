@@ -38,10 +38,11 @@ type peer struct {
 	state       MemberState
 	refused     bool // as in Member
 	failedAt    time.Duration
-	hasFailed   bool         // it has failed, and not left since
-	silent      bool         // it stopped to report or to answer, and nothing was heard of it since
-	servesCalls bool         // as in Member
-	recentCalls *recentCalls // nil until it sends a call
+	hasFailed   bool          // it has failed, and not left since
+	silent      bool          // it stopped to report or to answer, and nothing was heard of it since
+	servesCalls bool          // as in Member
+	recentCalls *recentCalls  // nil until it sends a call
+	busyUntil   time.Duration // it gets too many calls, and is sent none until then
 
 	unanswered      int           // reports sent since its last answer
 	unansweredSince time.Duration // when the first of them was sent
@@ -52,6 +53,12 @@ type peer struct {
 
 // live reports whether the peer is alive, as far as the membership knows.
 func (p *peer) live() bool { return p.state == Alive || p.state == Suspect }
+
+// answersCalls reports whether the peer can be expected to answer a call within wait. A call whose
+// answer comes too late is charged twice: at the home, and by the node's next report.
+func (p *peer) answersCalls(now, wait time.Duration) bool {
+	return p.servesCalls && !p.silent && now >= p.busyUntil && wait > time.Duration(p.mean.Load())*3/2
+}
 
 // failedWithin reports whether the peer has failed, and not longer than d ago.
 func (p *peer) failedWithin(now, d time.Duration) bool {

@@ -82,8 +82,8 @@ func (o *outbox) queueGrant(u urgency, a recipient, g wire.Grant) {
 	}
 }
 
-// hasRoomForCall reports whether a call can be sent without delay. Calls leave half of the byte budget
-// to reports and leases, which need far fewer messages for the same requests.
+// hasRoomForCall reports whether a call or its answer can be sent without delay. Calls leave half of the
+// byte budget to reports and leases, which need far fewer messages for the same requests.
 func (o *outbox) hasRoomForCall(now time.Duration) bool {
 	o.budget.fill(now, o.rate, o.rate/4)
 	return o.budget.tokens >= o.rate/8 && len(o.calls) < maxWaiters

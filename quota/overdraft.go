@@ -11,10 +11,16 @@ import (
 // already done. If that cost were an ordinary debt, a client that keeps calling too fast would
 // never be admitted again. So an overdraft is forgiven once an empty bucket would have refilled,
 // much as a counter starts again in the next time window.
+//
+// As soon as a call is allowed again, the overdraft is paid from the bucket instead. Otherwise the
+// refill would be used twice: once to cover the overdraft, and again after the overdraft is forgiven.
 type overdraft struct {
-	tokens   float64
-	until    time.Duration // when tokens is forgiven
-	rejected bool          // the latest call with a cost was rejected
+	tokens float64
+	until  time.Duration // when tokens is forgiven
+
+	// A call that costs 0 is allowed at an empty bucket, because the limit is not exceeded yet. After a
+	// rejection it needs a whole token until this time. Otherwise each token would admit two requests.
+	exceededUntil time.Duration
 }
 
 // at returns how many tokens are overdrawn.
@@ -25,31 +31,38 @@ func (o *overdraft) at(now time.Duration) float64 {
 	return o.tokens
 }
 
-// matters reports whether o affects any decision, given the tokens in the bucket.
-func (o *overdraft) matters(now time.Duration, tokens float64) bool {
-	return o.at(now) > 0 || o.rejected && tokens < 1
+// pay ends the overdraft, and returns the tokens that the caller must take out of the bucket for it.
+func (o *overdraft) pay(now time.Duration) (tokens float64) {
+	tokens, o.tokens = o.at(now), 0
+	return tokens
 }
+
+// matters reports whether o can affect any decision.
+func (o *overdraft) matters(now time.Duration) bool { return o.at(now) > 0 || now < o.exceededUntil }
 
 // decide decides on a call, given the tokens in the bucket of l. It returns how many tokens the
 // caller must take out of the bucket. A negative cost is a refund, and then taken is negative too.
-func (o *overdraft) decide(now time.Duration, l *Limit, tokens float64, cost int64) (allowed bool, taken float64) {
+// isPlain is as Ask.isPlainCall reports it.
+func (o *overdraft) decide(now time.Duration, l *Limit, tokens float64, cost int64, isPlain bool) (allowed bool, taken float64) {
 	o.tokens = o.at(now)
 	left, amount := tokens-o.tokens+epsilon, float64(cost)
-	if cost == 0 {
-		return left >= 1 || left >= 0 && !o.rejected, 0
-	}
-	o.rejected = cost > 0 && left < amount
 	switch {
+	case cost == 0 && left < 1:
+		return left >= 0 && now >= o.exceededUntil, 0
 	case cost < 0:
 		repaid := min(-amount, o.tokens)
-		o.tokens -= repaid
+		o.tokens, o.exceededUntil = o.tokens-repaid, 0
 		return true, amount + repaid
-	case !o.rejected:
-		return true, amount
-	case cost == 1: // as in any token bucket, an ordinary request that is rejected is free
+	case left >= amount:
+		return true, amount + o.pay(now)
+	}
+	refilled := now + fromSeconds(l.Burst/l.Rate)
+	o.exceededUntil = refilled
+	switch {
+	case isPlain: // as in any token bucket, an ordinary request that is rejected is free
 		return false, 0
 	case o.tokens == 0: // only the first rejected call empties the bucket, so that it refills meanwhile
-		taken, o.until = math.Floor(max(0, left)), now+fromSeconds(l.Burst/l.Rate)
+		taken, o.until = math.Floor(max(0, left)), refilled
 	}
 	o.tokens += amount - taken
 	return false, taken

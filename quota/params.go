@@ -52,9 +52,13 @@ const (
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )
 
-// MaxCallRate is the largest rate, in tokens/s, at which the home decides on calls that cost 1. At
-// higher rates one token more or less matters little, and a message for each call would cost much.
+// MaxCallRate is how many calls a second a node sends to the home for one key, if the calls cost 1 and
+// the limit allows more than that. Leases serve a busier key, because one token more or less then
+// matters little, and a message for each call would cost much.
 const MaxCallRate = 100.0
+
+// busyPause is how long a node sends no calls to a home that has answered that it is busy.
+const busyPause = time.Second
 
 // Config has the settings of an Engine. Only Self and Incarnation are required; zero
 // means the default for the others.

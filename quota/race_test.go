@@ -2,6 +2,7 @@ package quota_test
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -78,5 +79,54 @@ func TestEvictionDoesNotDeadlock(t *testing.T) {
 	case <-done:
 	case <-time.After(20 * time.Second):
 		t.Fatal("they wait for each other")
+	}
+}
+
+// Calls arrive at two nodes at once, while each node polls and receives. Every call gets an outcome.
+func TestConcurrentCalls(t *testing.T) {
+	l := rate("l", 1000, 100)
+	var engines [2]*quota.Engine
+	for i := range engines {
+		engines[i] = quota.New(0, quota.Config{Self: quota.NodeID(i + 1), MaxKeys: 32, Shards: 2})
+		engines[i].Configure(0, []*quota.Limit{l})
+		engines[i].SetMembers(0, []quota.Member{{ID: 1, ServesCalls: true}, {ID: 2, ServesCalls: true}})
+	}
+	var (
+		began            = time.Now()
+		takers, loops    sync.WaitGroup
+		waiting, running atomic.Int64
+	)
+	running.Store(4)
+	for i, e := range engines {
+		loops.Go(func() {
+			var out quota.Output
+			for (running.Load() > 0 || waiting.Load() > 0) && time.Since(began) < time.Minute {
+				e.Poll(time.Since(began), &out)
+				waiting.Add(-int64(len(out.Resolved)))
+				for _, d := range out.Datagrams {
+					if err := engines[1-i].Receive(time.Since(began), d.Data); err != nil {
+						t.Error(err)
+					}
+				}
+				time.Sleep(100 * time.Microsecond)
+			}
+		})
+	}
+	for g := range 4 {
+		takers.Go(func() {
+			defer running.Add(-1)
+			for i := range 2000 {
+				a := ask(l, string(rune('a'+(i*7+g)%40)))
+				a.Charge, a.Cost = quota.ChargeCall, int64(i%5-1)
+				if engines[g%2].Take(time.Since(began), []quota.Ask{a}).Verdict == quota.Wait {
+					waiting.Add(1)
+				}
+			}
+		})
+	}
+	takers.Wait()
+	loops.Wait()
+	if n := waiting.Load(); n != 0 {
+		t.Errorf("%d calls have no outcome", n)
 	}
 }

@@ -170,7 +170,7 @@ func (e *Engine) collectResolved(now, next time.Duration, out *Output) time.Dura
 	e.waitQueue.resolved = nil
 	e.waitMu.Unlock()
 	for _, w := range settled {
-		if w.asks[0].Charge == ChargeCall {
+		if w.asks[0].isCall() {
 			e.settleCall(now, w)
 		} else if w.timedOut {
 			e.decideLate(now, w)

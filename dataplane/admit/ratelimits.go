@@ -55,6 +55,9 @@ func (checker *Limits) decideCall(x *exchange.Exchange, request *ratelimit.Reque
 	for i := range limits { // before any wait, so that all home nodes are asked at the same time
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
 			ask := quota.Ask{Limit: l.Quotas[0], Key: l.key, Cost: request.Cost(&request.Descriptors[i]), Charge: quota.ChargeCall}
+			if request.Descriptors[i].HasOwnCost() {
+				ask.Charge = quota.ChargeCallAlways
+			}
 			if l.decision = checker.Limiter.Take([]quota.Ask{ask}); l.decision.First {
 				checker.Limiter.Name(l.key, request.Descriptors[i].String())
 			}

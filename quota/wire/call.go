@@ -5,10 +5,12 @@ import (
 	"time"
 )
 
-// Flags of ANSWER.
+// Flags of CALL and ANSWER.
 const (
+	flagPlain    = flagStarving
 	flagAllowed  = flagStarving
 	flagDeclined = flagClaim
+	flagBusy     = flagEntryID
 )
 
 // maxRetry bounds the times in an ANSWER, in milliseconds. It is about 35 years.
@@ -21,6 +23,7 @@ type Call struct {
 	Limit uint64
 	ID    uint64 // positive, and unique for an incarnation of the sender
 	Cost  int64  // zero only asks, and a negative cost is a refund
+	Plain bool   // the call is free if it is rejected
 }
 
 // An Answer is the message ANSWER, a home's decision on a Call.
@@ -29,6 +32,7 @@ type Answer struct {
 	ID         uint64 // of the call
 	Allowed    bool
 	Declined   bool          // the node cannot decide, and has charged nothing
+	Busy       bool          // it has declined because it gets too many calls
 	Remaining  int64         // tokens that are left after the call
 	RetryAfter time.Duration // if rejected: until the same call would be allowed
 	NextToken  time.Duration // if rejected: until a call that costs 1 would be allowed
@@ -36,7 +40,11 @@ type Answer struct {
 
 // Append appends the encoding of c.
 func (c *Call) Append(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint64(append(b, byte(KindCall)), c.Key)
+	k := byte(KindCall)
+	if c.Plain {
+		k |= flagPlain
+	}
+	b = binary.LittleEndian.AppendUint64(append(b, k), c.Key)
 	b = binary.LittleEndian.AppendUint64(b, c.Limit)
 	b = binary.AppendUvarint(b, min(c.ID, maxSeq))
 	return binary.AppendVarint(b, min(max(c.Cost, -maxAmount), maxAmount))
@@ -51,6 +59,9 @@ func (a *Answer) Append(b []byte) []byte {
 	if a.Declined {
 		k |= flagDeclined
 	}
+	if a.Busy {
+		k |= flagBusy
+	}
 	b = binary.LittleEndian.AppendUint64(append(b, k), a.Key)
 	b = binary.AppendUvarint(b, min(a.ID, maxSeq))
 	b = appendCount(b, a.Remaining, maxAmount)
@@ -58,13 +69,13 @@ func (a *Answer) Append(b []byte) []byte {
 	return appendCount(b, (a.NextToken + time.Millisecond - 1).Milliseconds(), maxRetry)
 }
 
-func (d *decoder) call(key uint64) Call {
-	return Call{Key: key, Limit: d.u64(), ID: uint64(d.uvarint(maxSeq)), Cost: d.varint(maxAmount)}
+func (d *decoder) call(k byte, key uint64) Call {
+	return Call{Key: key, Limit: d.u64(), ID: uint64(d.uvarint(maxSeq)), Cost: d.varint(maxAmount), Plain: k&flagPlain != 0}
 }
 
 func (d *decoder) answer(k byte, key uint64) Answer {
 	return Answer{
-		Key: key, Allowed: k&flagAllowed != 0, Declined: k&flagDeclined != 0,
+		Key: key, Allowed: k&flagAllowed != 0, Declined: k&flagDeclined != 0, Busy: k&flagBusy != 0,
 		ID: uint64(d.uvarint(maxSeq)), Remaining: d.uvarint(maxAmount),
 		RetryAfter: time.Duration(d.uvarint(maxRetry)) * time.Millisecond,
 		NextToken:  time.Duration(d.uvarint(maxRetry)) * time.Millisecond,

@@ -8,12 +8,12 @@ import (
 
 // Nodes of other releases read and write these bytes.
 func TestCallsAndAnswersKeepTheirEncoding(t *testing.T) {
-	call := Call{Key: 1, Limit: 2, ID: 3, Cost: -4}
-	answer := Answer{Key: 1, ID: 3, Allowed: true, Declined: true, Remaining: 5, RetryAfter: 6 * time.Millisecond, NextToken: 7 * time.Millisecond}
+	call := Call{Key: 1, Limit: 2, ID: 3, Cost: -4, Plain: true}
+	answer := Answer{Key: 1, ID: 3, Allowed: true, Declined: true, Busy: true, Remaining: 5, RetryAfter: 6 * time.Millisecond, NextToken: 7 * time.Millisecond}
 	data := answer.Append(call.Append(Header{1, 1}.Append(nil)))
 	want := []byte{
-		0x07, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 7,
-		0x38, 1, 0, 0, 0, 0, 0, 0, 0, 3, 5, 6, 7,
+		0x17, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 7,
+		0x78, 1, 0, 0, 0, 0, 0, 0, 0, 3, 5, 6, 7,
 	}
 	if !bytes.Equal(data[HeaderSize:], want) {
 		t.Errorf("%#v\nwant %#v", data[HeaderSize:], want)

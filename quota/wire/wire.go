@@ -274,7 +274,7 @@ func (d *decoder) message() (m Message, known bool) {
 	case KindHandover:
 		m.Handover = Handover{Key: key, Limit: d.u64(), Seq: d.uvarint(maxSeq), Missing: float64(d.uvarint(maxAmount)) / 1000}
 	case KindCall:
-		m.Call = d.call(key)
+		m.Call = d.call(k, key)
 	case KindAnswer:
 		m.Answer = d.answer(k, key)
 	default:

@@ -138,6 +138,7 @@ func TestEnvoysGetTheLimitsOfTheMesh(t *testing.T) {
 		{descriptors{costing(0, "model=y")}, "OK tokens 100/HOUR 100"},
 		{descriptors{costing(500, "model=y")}, "OVER_LIMIT tokens 100/HOUR 0"},
 		{descriptors{costing(0, "model=y")}, "OVER_LIMIT tokens 100/HOUR 0"},
+		{descriptors{costing(100, "model=w"), costing(1, "model=w"), refund(3, "model=w")}, "OK tokens 100/HOUR 0, OVER_LIMIT tokens 100/HOUR 0, OK tokens 100/HOUR 2"},
 		{descriptors{of("path=/shared/a")}, "OK shared 2/HOUR 1"},
 		{descriptors{of("path=/shared/long/b")}, "OK shared 2/HOUR 0"}, // its order beats the longer pattern
 		{descriptors{of("user=a"), of("plan=gold")}, "OK, OK gold 9/HOUR 8"},

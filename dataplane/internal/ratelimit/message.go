@@ -49,6 +49,10 @@ func (d *Descriptor) String() string {
 
 const unset = -1
 
+// HasOwnCost reports whether d has a cost of its own. Such a descriptor may be the charge for a
+// response that has already been sent.
+func (d *Descriptor) HasOwnCost() bool { return d.cost != unset }
+
 // Cost returns what the request costs at the limit of d. Zero only asks, and a refund is negative.
 func (r *Request) Cost(d *Descriptor) int64 {
 	cost := r.cost
