@@ -20,6 +20,10 @@ import (
 const (
 	day       = 24 * time.Hour
 	unitNames = "second, minute, hour, day, week, month or year"
+
+	// fastRefill is the rate, in tokens/s, above which a limit gets its own note about refilling. Such
+	// a limit refills noticeably even during a short burst of calls.
+	fastRefill = 10
 )
 
 // unitLength returns the length of a unit as the service counts it, or 0 for an unknown unit.
@@ -187,8 +191,13 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 	case unit == time.Minute && n > 1:
 		l.Burst = new(n)
 	}
-	if float64(n)/unit.Seconds() > quota.MaxCallRate {
-		c.note(object, "above %v per second, several nodes count approximately: each decides on calls that cost 1 from its share", quota.MaxCallRate)
+	perSecond := float64(n) / unit.Seconds()
+	if perSecond > fastRefill {
+		interval := max(unit/time.Duration(n), time.Microsecond).Round(time.Microsecond)
+		c.note(object, "refills by one token every %v, while envoyproxy/ratelimit resets its counter each %s", interval, source.unit)
+	}
+	if perSecond > quota.MaxCallRate {
+		c.note(object, "several nodes count approximately while a node gets more than %v calls a second for one counter", quota.MaxCallRate)
 	}
 }
 
