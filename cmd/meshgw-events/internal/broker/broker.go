@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -108,9 +109,13 @@ func (s *Settings) Login() (user, password string, err error) {
 	if err != nil {
 		return "", "", fmt.Errorf("--broker-login: %w", err)
 	}
-	user, password, ok := strings.Cut(strings.TrimRight(data, "\n"), ":")
-	if !ok || user == "" || strings.Contains(password, "\n") {
+	lines := slices.DeleteFunc(strings.Split(data, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+	user, password, ok := strings.Cut(strings.Join(lines, "\n"), ":")
+	if !ok || user == "" || len(lines) > 1 {
 		return "", "", fmt.Errorf("%s: is not one line of USER:PASSWORD", s.LoginFile)
+	}
+	if strings.TrimSpace(user) != user || strings.TrimSpace(password) != password {
+		s.WarnOnce("the user or the password begins or ends with a space", "file "+s.LoginFile, "the space is sent to the broker as part of the login")
 	}
 	return user, password, nil
 }

@@ -89,7 +89,7 @@ func login(s *broker.Settings) ([]nats.Option, error) {
 		})}, nil
 	}
 	if _, _, err := s.Login(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; NATS also takes a file with a token or with credentials", err)
 	}
 	return []nats.Option{nats.UserInfoHandler(func() (string, string) {
 		user, password, err := s.Login()
