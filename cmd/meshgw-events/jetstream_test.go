@@ -94,6 +94,17 @@ func TestNATSStreamsThatDropEventsAreRefused(t *testing.T) {
 	p.post("/publish/orders", structuredWithKey(100_000), "Content-Type: application/cloudevents+json").want(t, 413, "")
 }
 
+func TestNATSStreamsWithOrdinaryLimitsOnlyCauseAWarning(t *testing.T) {
+	t.Parallel()
+	n := startNATS(t, server.Options{})
+	must(n.client().CreateStream(t.Context(), jetstream.StreamConfig{
+		Name: "orders", Subjects: []string{"orders.*"}, MaxBytes: 100 << 20, MaxMsgs: 1_000_000, MaxAge: 24 * time.Hour,
+	}))
+	p := startLogged(t, "--broker", n.url())
+	p.publish("orders", "")
+	p.waitForLog("WARN", "max_bytes")
+}
+
 func structuredWithKey(size int) string {
 	return fmt.Sprintf(`{"specversion":"1.0","id":"1","source":"s","type":"t","partitionkey":%q}`, strings.Repeat("k", size))
 }
@@ -172,7 +183,8 @@ func TestNATSAccountWithLimits(t *testing.T) {
 		jetstream {max_file: 64MB, max_bytes_required: true, max_ack_pending: 100}
 	} }`)))
 	n := startNATS(t, *options)
-	login := writeFile(t, "shop:secret")
+	login := writeFile(t, "\nshop:secret\r\n  \r\n")
+	startLogged(t, "--broker", n.url(), "--broker-login", writeFile(t, "shop:secret \n")).waitForLog("WARN", "ends with a space")
 	roundTrip(t, "--broker", n.url(), "--broker-login", login)
 	start(t, "--broker", n.url(), "--broker-login", login, "--nats-max-bytes", "1000000").publish("sized", "")
 	if got := must(n.client(nats.UserInfo("shop", "secret")).Stream(t.Context(), "sized")).CachedInfo().Config.MaxBytes; got != 1000000 {

@@ -150,11 +150,23 @@ func TestKafkaTopicsThatDropEventsAreRefused(t *testing.T) {
 	t.Parallel()
 	k := startKafka(t)
 	p, allowing := start(t, "--broker", k.url()), start(t, "--broker", k.url(), "--allow-loss")
-	for _, setting := range []string{"cleanup.policy=compact", "retention.bytes=100000", "retention.ms=60000"} {
+	for _, setting := range []string{"retention.bytes=100000", "retention.ms=60000"} {
 		topic, _, _ := strings.Cut(setting, "=")
 		k.create(t, topic, setting)
 		p.post("/publish/"+topic, "", "Event-Key: ann").want(t, 409, "--allow-loss")
 		allowing.post("/publish/"+topic, "", "Event-Key: ann").want(t, 202, "")
+	}
+}
+
+func TestKafkaTopicsWithOrdinaryRetentionOnlyCauseAWarning(t *testing.T) {
+	t.Parallel()
+	k := startKafka(t)
+	p := startLogged(t, "--broker", k.url())
+	for _, setting := range []string{"cleanup.policy=compact", "retention.bytes=1073741824", "retention.ms=86400000"} {
+		topic, _, _ := strings.Cut(setting, "=")
+		k.create(t, topic, setting)
+		p.post("/publish/"+topic, "", "Event-Key: ann").want(t, 202, "")
+		p.waitForLog("WARN", "topic "+topic)
 	}
 }
 

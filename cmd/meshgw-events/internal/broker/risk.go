@@ -16,9 +16,16 @@ type Risk struct {
 	Severe  bool   // an ordinary backlog is enough; otherwise it takes a long outage, or a failure of the broker
 }
 
+// Every broker bounds its storage somehow. A limit is a severe risk only if it is below these values.
+const (
+	EnoughBytes  = 64 << 20
+	EnoughEvents = 100_000
+	enoughTime   = time.Hour
+)
+
 // AgeRisk is the risk of a setting that deletes events at the given age.
 func AgeRisk(setting string, age time.Duration) Risk {
-	return Risk{Setting: fmt.Sprintf("%s deletes events after %v", setting, age), Severe: age < time.Hour}
+	return Risk{Setting: fmt.Sprintf("%s deletes events after %v", setting, age), Severe: age < enoughTime}
 }
 
 // Weigh logs each risk of an object once. It returns an ErrUnsafe for a severe risk, unless the user has accepted that.

@@ -140,14 +140,14 @@ func (j *JetStream) weigh(stream jetstream.Stream) error {
 		return fmt.Errorf("%w: stream %s is sealed or has no_ack, so it acknowledges no event", broker.ErrUnfit, c.Name)
 	}
 	var risks []broker.Risk
-	limit := func(setting string, value int64, rejectsNew bool) {
+	limit := func(setting string, value, enough int64, rejectsNew bool) {
 		if value > 0 && !rejectsNew {
-			risks = append(risks, broker.Risk{Setting: fmt.Sprintf("the limit %s=%d discards the oldest events", setting, value), Severe: true})
+			risks = append(risks, broker.Risk{Setting: fmt.Sprintf("the limit %s=%d discards the oldest events", setting, value), Severe: value < enough})
 		}
 	}
-	limit("max_msgs", c.MaxMsgs, c.Discard == jetstream.DiscardNew)
-	limit("max_bytes", c.MaxBytes, c.Discard == jetstream.DiscardNew)
-	limit("max_msgs_per_subject", c.MaxMsgsPerSubject, c.DiscardNewPerSubject)
+	limit("max_msgs", c.MaxMsgs, broker.EnoughEvents, c.Discard == jetstream.DiscardNew)
+	limit("max_bytes", c.MaxBytes, broker.EnoughBytes, c.Discard == jetstream.DiscardNew)
+	limit("max_msgs_per_subject", c.MaxMsgsPerSubject, broker.EnoughEvents, c.DiscardNewPerSubject)
 	if c.MaxAge > 0 {
 		risks = append(risks, broker.AgeRisk("the limit max_age", c.MaxAge))
 	}
