@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -190,4 +191,17 @@ func TestNATSAccountWithLimits(t *testing.T) {
 	if got := must(n.client(nats.UserInfo("shop", "secret")).Stream(t.Context(), "sized")).CachedInfo().Config.MaxBytes; got != 1000000 {
 		t.Errorf("max_bytes is %d", got)
 	}
+}
+
+func TestNATSDeniedSubjectIsNotTakenForAnOutage(t *testing.T) {
+	t.Parallel()
+	denied := &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"secret.*", "$JS.API.STREAM.*.hidden"}}}
+	n := startNATS(t, server.Options{Users: []*server.User{{Username: "shop", Password: "secret", Permissions: denied}}})
+	p := start(t, "--broker", n.url(), "--broker-login", writeFile(t, "shop:secret"))
+	p.publish("orders", "")
+	var clients sync.WaitGroup // each request waits for its timeout
+	for _, topic := range []string{"secret", "hidden"} {
+		clients.Go(func() { p.post("/publish/"+topic, "").want(t, 403, topic) })
+	}
+	clients.Wait()
 }

@@ -23,6 +23,7 @@ type JetStream struct {
 	conn     *nats.Conn
 	js       jetstream.JetStream
 	checks   broker.Checks // of the subjects that events are published to
+	denials  *denials
 }
 
 // Options are the settings that only NATS has.
@@ -36,6 +37,7 @@ func Open(s *broker.Settings, o Options) (*JetStream, error) {
 	if err := checkNames(s); err != nil {
 		return nil, err
 	}
+	denials := &denials{at: map[string]time.Time{}}
 	options := []nats.Option{
 		nats.Name("meshgw-events"),
 		nats.RetryOnFailedConnect(true),
@@ -44,7 +46,10 @@ func Open(s *broker.Settings, o Options) (*JetStream, error) {
 		nats.IgnoreAuthErrorAbort(),        // it would give up after two, though the file with the login may change
 		nats.ReconnectBufSize(-1),          // it would keep events while it is disconnected, and send them after their clients got an error
 		nats.PingInterval(2 * time.Second), // a server that vanishes would be noticed after minutes
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.Log.Error("nats", "error", err) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			denials.note(err)
+			s.Log.Error("nats", "error", err)
+		}),
 	}
 	if s.TLS != nil {
 		options = append(options, nats.Secure(s.TLS))
@@ -68,7 +73,7 @@ func Open(s *broker.Settings, o Options) (*JetStream, error) {
 		conn.Close()
 		return nil, err
 	}
-	return &JetStream{settings: s, options: o, conn: conn, js: js}, nil
+	return &JetStream{settings: s, options: o, conn: conn, js: js, denials: denials}, nil
 }
 
 // login knows three kinds of files: the credentials that nsc writes, a token, and USER:PASSWORD.

@@ -23,6 +23,7 @@ func (j *JetStream) Publish(ctx context.Context, topic string, e *event.Event) e
 	if err != nil {
 		return err
 	}
+	began := time.Now()
 	checked, find := "subject "+subject, func() (jetstream.Stream, error) { return j.streamOf(ctx, subject) }
 	if subject == "" {
 		subject = topic + "." + broker.Part(topic, e)
@@ -36,7 +37,7 @@ func (j *JetStream) Publish(ctx context.Context, topic string, e *event.Event) e
 		return j.weigh(stream)
 	})
 	if err != nil {
-		return broker.Classify(err)
+		return cmp.Or(j.denials.since(began, subject, streamName(topic)), broker.Classify(err))
 	}
 	msg := message(subject, e)
 	if !e.Again {
@@ -48,6 +49,8 @@ func (j *JetStream) Publish(ctx context.Context, topic string, e *event.Event) e
 		j.checks.Forget(checked) // the stream was deleted, or it has no leader now
 	case errors.Is(err, nats.ErrMaxPayload), hasCode(err, messageTooLarge, headerTooLarge):
 		return broker.ErrTooLarge
+	case errors.Is(err, context.DeadlineExceeded):
+		return cmp.Or(j.denials.since(began, subject, streamName(topic)), broker.Classify(err))
 	case errors.Is(err, nats.ErrBadHeaderMsg):
 		return fmt.Errorf("%w: %w", broker.ErrRejected, err)
 	case hasCode(err, storeFailed): // the stream is full, or smaller than this event
