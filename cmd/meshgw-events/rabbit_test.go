@@ -32,7 +32,10 @@ func TestRabbitMQ(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, string, *amqp.Channel){
 		"DeliveryLimit":          testDeliveryLimit,
 		"UnprotectedQueue":       testUnprotectedQueue,
+		"QueueOfVersion030":      testQueueOfVersion030,
+		"Stream":                 testStream,
 		"MaxLength":              testMaxLength,
+		"FullLetterQueue":        testFullLetterQueue,
 		"MessageTTL":             testMessageTTL,
 		"ExistingQueue":          testExistingQueue,
 		"UnreadQueue":            testUnreadQueue,
@@ -97,6 +100,25 @@ func testUnprotectedQueue(t *testing.T, url string, ch *amqp.Channel) {
 	start(t, append(args, "--allow-loss")...).waitForReadyz(200)
 }
 
+func testQueueOfVersion030(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	must(ch.QueueDeclare("old.any", true, false, false, false, amqp.Table{"x-queue-type": "quorum"}))
+	s := startService(t, nil)
+	p := startLogged(t, "--broker", url, "--deliver", "old=http://"+s.address)
+	p.waitForLog("WARN", "old.any", "max-length")
+	p.publish("old", "event")
+	s.waitFor(1)
+}
+
+func testStream(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	must(ch.QueueDeclare("log", true, false, false, false, amqp.Table{"x-queue-type": "stream"}))
+	p := startLogged(t, "--broker", url, "--deliver", "log=http://"+startService(t, nil).address, "--read-from", "log=log")
+	p.waitForReadyz(200)
+	p.publish("log", "event")
+	p.waitForLog("WARN", "the queue is a stream")
+}
+
 func testMaxLength(t *testing.T, url string, _ *amqp.Channel) {
 	t.Helper()
 	p, taken := start(t, "--broker", url), 0
@@ -111,6 +133,21 @@ func testMaxLength(t *testing.T, url string, _ *amqp.Channel) {
 	s := startService(t, nil)
 	start(t, "--broker", url, "--deliver", "short=http://"+s.address)
 	s.waitFor(taken)
+}
+
+func testFullLetterQueue(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	s := startService(t, func(w http.ResponseWriter, _ string) { w.WriteHeader(http.StatusBadRequest) })
+	p := start(t, "--broker", url, "--deliver", "short-letters=http://"+s.address)
+	for n := 1; n <= 4; n++ { // the broker rejects messages once the queue has more than max-length
+		p.publish("short-letters", "bad")
+		eventually(t, "it is a dead letter", p.metric(fmt.Sprint(`meshgw_events_dead_letters_total{topic="short-letters"} `, n)))
+	}
+	for range 3 {
+		if out := lettersOutput(t, url, "show", "short-letters"); strings.Count(out, "400 Bad Request") != 4 {
+			t.Fatalf("got %s", out)
+		}
+	}
 }
 
 func testMessageTTL(t *testing.T, url string, _ *amqp.Channel) {

@@ -3,6 +3,7 @@ package rabbit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -61,7 +62,13 @@ const renewWait = 10 * time.Second
 func (r *Rabbit) renew(ctx context.Context, queue string, d *amqp.Delivery) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewWait)
 	defer cancel()
-	if err := r.publisher.publish(ctx, destination{key: queue}, duplicate(d)); err != nil {
+	err := r.publisher.publish(ctx, destination{key: queue}, duplicate(d))
+	if errors.Is(err, errRefused) {
+		// Once a channel has filled a quorum queue, its messages are refused until the queue is much shorter. The publisher
+		// has closed that channel, and a new channel gets the room that d has left.
+		err = r.publisher.publish(ctx, destination{key: queue}, duplicate(d))
+	}
+	if err != nil {
 		return fmt.Errorf("put a message back into queue %s: %w", queue, err)
 	}
 	return d.Ack(false)

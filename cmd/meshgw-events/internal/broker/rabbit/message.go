@@ -16,6 +16,8 @@ import (
 const (
 	// countHeader is where a quorum queue says how often a message was returned to it.
 	countHeader = "x-delivery-count"
+	// offsetHeader is set on the messages of a stream, which keeps no position for its consumers.
+	offsetHeader = "x-stream-offset"
 	// routingKeyHeader keeps the original routing key in the copy of a message.
 	routingKeyHeader = "x-original-routing-key"
 )

@@ -29,9 +29,9 @@ const (
 
 func probeName(topic string) string { return topic + ".probe-" + rand.Text()[:8] }
 
-// checkDeliveryLimit returns an ErrUnsafe if a policy would delete the events of topic that are returned too often. Each
-// restart of a replica returns the events that it holds.
-func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) error {
+// checkPolicies returns an ErrUnsafe if a policy would delete the events of topic that are returned too often. Each
+// restart of a replica returns the events that it holds. It also warns of queues that other policies could harm.
+func (r *Rabbit) checkPolicies(ctx context.Context, conn *amqp.Connection, topic string) error {
 	object := "the queues " + topic + ".*"
 	limit, err := r.deliveryLimit(ctx, conn, topic)
 	switch {
@@ -40,22 +40,36 @@ func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, 
 		return nil
 	case err != nil:
 		return fmt.Errorf("check the policies of %s: %w", object, err)
-	case limit < 0:
-		return nil
 	}
+	name, err := unprotected(conn, topic)
+	switch {
+	case err != nil:
+		return err
+	case name != "" && limit >= 0:
+		setting := fmt.Sprintf("a policy with delivery-limit=%d deletes events that were held during more restarts than that", limit)
+		return r.settings.Weigh("queue "+name, []broker.Risk{{Setting: setting, Severe: true}})
+	case name != "": // other policies can't be detected
+		r.settings.WarnOnce("a queue is not protected against policies", "queue "+name,
+			"a max-length or message-ttl policy would delete its events; to avoid that, delete "+object+" while they are empty, and they are created again")
+	case limit >= 0:
+		r.settings.WarnOnce("a policy sets a delivery limit", object,
+			fmt.Sprintf("with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that", limit))
+	}
+	return nil
+}
+
+// unprotected returns the first queue of topic that lacks the arguments with which this version creates it, or "".
+func unprotected(conn *amqp.Connection, topic string) (string, error) {
 	for _, q := range queues(topic) {
 		err := create(conn, q.String(), q.arguments(conn, true))
 		if hasCode(err, amqp.PreconditionFailed) || hasCode(err, amqp.AccessRefused) {
-			setting := fmt.Sprintf("a policy with delivery-limit=%d deletes events that were held during more restarts than that", limit)
-			return r.settings.Weigh("queue "+q.String(), []broker.Risk{{Setting: setting, Severe: true}})
+			return q.String(), nil
 		}
 		if err != nil {
-			return err
+			return "", err
 		}
 	}
-	r.settings.WarnOnce("a policy sets a delivery limit", object,
-		fmt.Sprintf("with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that", limit))
-	return nil
+	return "", nil
 }
 
 // deliveryLimit returns how often a message may be returned to a queue of topic, or -1 if it finds no limit.

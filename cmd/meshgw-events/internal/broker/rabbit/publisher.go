@@ -155,7 +155,10 @@ func open(conn *amqp.Connection) (*channel, error) {
 	return &channel{ch, ch.NotifyReturn(make(chan amqp.Return, 1)), ch.NotifyClose(make(chan *amqp.Error, 1))}, ch.Confirm(false)
 }
 
-var errNoQueue = errors.New("the queue is gone")
+var (
+	errNoQueue = errors.New("the queue is gone")
+	errRefused = errors.New("RabbitMQ has refused the event; its queue may be full")
+)
 
 // send returns when the broker has confirmed m.
 func (c *channel) send(ctx context.Context, to destination, m amqp.Publishing) error {
@@ -187,5 +190,5 @@ func (c *channel) refusal() error {
 			return err
 		}
 	}
-	return errors.New("RabbitMQ has refused the event; its queue may be full")
+	return errRefused
 }

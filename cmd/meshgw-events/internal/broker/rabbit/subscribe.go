@@ -95,7 +95,7 @@ func (c *consumer) prepare(ctx context.Context) error {
 	check, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
 	defer context.AfterFunc(check, func() { hangUp(conn) })()
-	err = c.checkDeliveryLimit(check, conn, topic)
+	err = c.checkPolicies(check, conn, topic)
 	if err != nil && check.Err() != nil && ctx.Err() == nil {
 		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
 		return nil
@@ -172,6 +172,10 @@ func (c *consumer) deliver(ctx context.Context, name string, d *amqp.Delivery) {
 	if returned && e.Key != "" && c.origin != "" {
 		c.settings.WarnOnce("an event with a key was returned to a quorum queue", "queue "+name,
 			"if the queue has a delivery limit and no dead-letter exchange, such events are lost after too many restarts")
+	}
+	if _, stream := d.Headers[offsetHeader]; stream {
+		c.settings.WarnOnce("the queue is a stream, whose earlier messages are not delivered", "queue "+name,
+			"every replica gets each message, but only while it runs; bind a quorum queue to the exchange and read that queue instead")
 	}
 	c.jobs.Add(e.Key, func() {
 		// A returned message is nearer to the queue's delivery limit. Without a key it has no place in the order to keep, so
