@@ -33,8 +33,8 @@ type Attempts struct {
 	unclear                bool   // the last attempt has failed, either because of the event or because of an outage
 }
 
-// Suspect reports whether the event holds up its key, and only further events can show whether it is bad.
-func (a *Attempts) Suspect() bool { return a.Keyed && a.unclear && !a.bad }
+// Suspect reports whether the event has failed, and only further events can show whether it is bad.
+func (a *Attempts) Suspect() bool { return a.unclear && !a.bad }
 
 // Start records that an attempt begins.
 func (h *History) Start(a *Attempts) {
@@ -74,7 +74,8 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 		return false
 	case v == Unrouted && (a.overtaken || h.newType(a)):
 		return true
-	case a.overtaken, h.failsAlone(a), a.bad && a.Keyed: // if all keys are held up, no event is left to overtake it
+	// A bad event with a key can't wait for an outage to end: all keys may be held up, which looks the same.
+	case a.overtaken, h.failsAlone(a), a.bad && (a.Keyed || !h.Outage()):
 		a.Counted = max(a.Counted+1, 2) // the first failure could not be judged when it happened
 	}
 	return a.Counted >= limit

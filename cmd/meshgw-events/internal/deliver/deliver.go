@@ -40,12 +40,13 @@ func (s *Settings) Held() int { return max(4*s.AtOnce, 256) }
 // Deliverer is safe for concurrent use.
 type Deliverer struct {
 	Settings
-	Stats   Stats
-	client  *http.Client
-	slots   chan struct{} // has an element for each request under way
-	breaker *breaker
-	retries *retries
-	warned  atomic.Bool // the log says that the service takes no events
+	Stats      Stats
+	client     *http.Client
+	slots      chan struct{} // has an element for each request under way
+	nextInLine chan struct{} // has an element while a new event asks for a slot
+	breaker    *breaker
+	retries    *retries
+	warned     atomic.Bool // the log says that the service takes no events
 }
 
 // New returns a deliverer.
@@ -54,10 +55,11 @@ func New(s Settings) *Deliverer {
 	shown.User, shown.RawQuery = nil, "" // either may be secret
 	s.Log = s.Log.With("url", shown.String())
 	return &Deliverer{
-		Settings: s,
-		slots:    make(chan struct{}, s.AtOnce),
-		breaker:  newBreaker(),
-		retries:  &retries{limit: s.Attempts, crowd: s.Held() / 2},
+		Settings:   s,
+		slots:      make(chan struct{}, s.AtOnce),
+		nextInLine: make(chan struct{}, 1),
+		breaker:    newBreaker(),
+		retries:    &retries{limit: s.Attempts, crowd: s.Held() / 2, recheck: make(chan struct{}, 1)},
 		client: &http.Client{
 			Transport:     &http.Transport{MaxIdleConnsPerHost: s.AtOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would become a GET
@@ -73,7 +75,6 @@ func (d *Deliverer) Close() { d.client.CloseIdleConnections() }
 func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 	defer d.Stats.hold(e)()
 	attempts := &answer.Attempts{Type: e.Attribute("type"), Keyed: e.Key != ""}
-	d.retries.hold()
 	defer d.retries.release(attempts)
 	for {
 		probe, err := d.acquire(ctx, attempts)
@@ -105,26 +106,51 @@ func (d *Deliverer) Deliver(ctx context.Context, e *event.Event) error {
 
 // acquire waits until an event may be posted, and takes a slot for it.
 func (d *Deliverer) acquire(ctx context.Context, attempts *answer.Attempts) (probe bool, err error) {
-	admitted := attempts.Failures > 0
-	for {
-		select {
-		case d.slots <- struct{}{}:
-		case <-ctx.Done():
-			return false, ctx.Err()
-		}
-		// Both checks come after the wait for a slot, during which other events may have failed.
-		if admitted || !d.retries.crowded() {
-			if probe, err = d.breaker.pass(ctx); err != nil {
-				<-d.slots
-			}
-			return probe, err
-		}
-		<-d.slots // the failing events need it
-		if err := d.retries.admit(ctx); err != nil {
-			return false, err
-		}
-		admitted = true
+	if attempts.Failures == 0 {
+		err = d.takeFirstSlot(ctx)
+	} else {
+		err = take(ctx, d.slots)
 	}
+	if err != nil {
+		return false, err
+	}
+	if probe, err = d.breaker.pass(ctx); err != nil {
+		<-d.slots
+	}
+	return probe, err
+}
+
+// take waits for room in a semaphore.
+func take(ctx context.Context, semaphore chan<- struct{}) error {
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// takeFirstSlot takes a slot for an event's first attempt. Events wait in line, so only the newest are held back.
+func (d *Deliverer) takeFirstSlot(ctx context.Context) error {
+	d.retries.queue(1)
+	if take(ctx, d.nextInLine) == nil {
+		defer func() { <-d.nextInLine }()
+		for ctx.Err() == nil && take(ctx, d.slots) == nil {
+			// The check comes after the wait for a slot, during which other events may have failed.
+			wait := d.retries.admit()
+			if wait == 0 {
+				return nil
+			}
+			<-d.slots // the failing events need it
+			select {
+			case <-ctx.Done():
+			case <-d.retries.recheck:
+			case <-time.After(wait):
+			}
+		}
+	}
+	d.retries.queue(-1)
+	return ctx.Err()
 }
 
 // Paused reports whether the service is down or has asked for a pause.

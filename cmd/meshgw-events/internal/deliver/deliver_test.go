@@ -158,6 +158,7 @@ func TestEventsThatFailWhileOthersSucceedBecomeDeadLetters(t *testing.T) {
 			{"one, with one request at a time", load{count: 20, atOnce: 1}, func(n int) bool { return n == 0 }},
 			{"one that blocks its key", load{count: 20, keys: 2, atOnce: 64}, func(n int) bool { return n == 0 }},
 			{"several, then silence", load{count: 50, atOnce: 64, every: 20 * time.Millisecond}, func(n int) bool { return n < 3 }},
+			{"several in a short burst", load{count: 50, atOnce: 64, every: 2 * time.Millisecond}, func(n int) bool { return n%10 == 3 }},
 			{"several in a slow topic", load{count: 20, atOnce: 64, every: time.Minute}, func(n int) bool { return n < 3 }},
 			{"more than are held", load{count: 2000, atOnce: 64, every: time.Millisecond}, func(n int) bool { return n%3 == 0 && n < 1200 }},
 		} {

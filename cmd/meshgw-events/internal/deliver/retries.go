@@ -10,71 +10,51 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/answer"
 )
 
-// trickleEvery is the interval between first attempts while many events are failing.
+// trickleEvery is the interval between first attempts while failing events need them for comparison.
 const trickleEvery = 500 * time.Millisecond
 
-// crowdShare means that new events are tried slowly once a quarter of the keys are held up.
-const crowdShare = 4
+// reservePerSuspect is how many new events are tried only slowly for each event that may be bad. New events can run out
+// long before the read-ahead is full: a burst ends, there are few keys, or NATS hands out one event of each partition.
+const reservePerSuspect = 3
 
 // retries decides when the events of a topic are posted, and when they are given up. It is safe for concurrent use.
 type retries struct {
 	limit int // of counted attempts
 	// crowd is the number of failing events from which new events are tried only slowly. New events are the only way to
 	// learn that the service works, so they must not all be used up before the failing events have had their attempts.
-	crowd int
+	crowd   int
+	recheck chan struct{} // tells the event that is next in line to call admit again
 
 	mu       sync.Mutex
 	history  answer.History
-	active   int           // events that are being delivered: those without a key, and the first of each key
-	failing  int           // active events that have failed
+	untried  int           // events that wait for their first attempt
+	failing  int           // events that have failed and are still being delivered
 	suspects int           // failing events for which Attempts.Suspect is true
-	tried    time.Time     // when the last new event was let in among a crowd
+	tried    time.Time     // when the last new event was let in slowly
 	progress chan struct{} // closed when an event is accepted or given up; nil if no event waits for that
 }
 
-// crowded reports whether a new event has to wait for admit.
-func (r *retries) crowded() bool {
+// queue adds n to the number of events that wait for admit.
+func (r *retries) queue(n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.isCrowded()
+	r.untried += n
+	loop.Wake(r.recheck)
 }
 
-// isCrowded requires r.mu. Events with a key can use up the new events much sooner than the read-ahead is full: there may
-// be few keys, and NATS hands out only one event of each partition.
-func (r *retries) isCrowded() bool {
-	return r.failing >= r.crowd || r.suspects > 0 && r.failing*crowdShare >= r.active
-}
-
-// admit waits until a new event may have its first attempt.
-func (r *retries) admit(ctx context.Context) error {
-	for {
-		r.mu.Lock()
-		if !r.isCrowded() {
-			r.mu.Unlock()
-			return nil
+// admit returns 0, and takes the event off the queue, if a new event may have its first attempt. Otherwise it returns
+// how long to wait at most.
+func (r *retries) admit() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failing >= r.crowd || r.untried <= r.suspects*reservePerSuspect {
+		if wait := trickleEvery - time.Since(r.tried); wait > 0 {
+			return wait
 		}
-		wait := trickleEvery - time.Since(r.tried)
-		if wait <= 0 {
-			r.tried = time.Now()
-			r.mu.Unlock()
-			return nil
-		}
-		progress := r.nextProgress()
-		r.mu.Unlock()
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-progress:
-		case <-time.After(wait):
-		}
+		r.tried = time.Now()
 	}
-}
-
-// hold must be called when the delivery of an event begins.
-func (r *retries) hold() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.active++
+	r.untried--
+	return 0
 }
 
 func (r *retries) start(a *answer.Attempts) {
@@ -104,16 +84,16 @@ func (r *retries) end(a *answer.Attempts, v answer.Verdict) (dead bool) {
 
 // release must be called when the delivery of an event has ended, for whatever reason.
 func (r *retries) release(a *answer.Attempts) {
+	if a.Failures == 0 {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.active--
 	if a.Suspect() {
 		r.suspects--
 	}
-	if a.Failures > 0 {
-		r.failing--
-		r.wake()
-	}
+	r.failing--
+	r.wake()
 }
 
 // backoff waits until a failed event may be posted again. The wait grows with each failure. The part of it that is due
@@ -158,6 +138,7 @@ func (r *retries) nextProgress() <-chan struct{} {
 }
 
 func (r *retries) wake() {
+	loop.Wake(r.recheck)
 	if r.progress != nil {
 		close(r.progress)
 		r.progress = nil
