@@ -213,6 +213,10 @@ type Endpoint struct {
 	// Addresses has the addresses of the URL's host name. It is empty if the URL has an IP address, or
 	// if the node has not resolved the name.
 	Addresses []EndpointAddress `json:"addresses,omitempty"`
+
+	// FailingAddresses is set only if Addresses is empty, as for an endpoint of another region. It has the
+	// addresses of the host name that fail their health check at most of the nodes that check them.
+	FailingAddresses []netip.Addr `json:"failing_addresses,omitempty"`
 }
 
 // EndpointAddress is one address of an endpoint's host name.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"cmp"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -21,7 +23,8 @@ func (n *Node) upstreams() []api.Upstream {
 			routed[target.Upstream] = true
 		}
 	}
-	verdicts, closed, all := n.verdicts(), n.regionLinks.Closed(), []api.Upstream{}
+	verdicts, checks := n.verdicts()
+	closed, all := n.regionLinks.Closed(), []api.Upstream{}
 	for _, d := range n.plane.RegionSplits() {
 		u := api.Upstream{Name: d.Upstream, Refused: d.Refused, Regions: []api.RegionShare{}, Endpoints: []api.Endpoint{}}
 		for _, r := range d.Regions {
@@ -55,6 +58,9 @@ func (n *Node) upstreams() []api.Upstream {
 			State: e.State, Since: e.Since, Breaker: "closed", Reason: e.Reason, Inflight: e.Inflight,
 			Verdicts: verdicts[[2]string{e.Upstream, e.Endpoint}], Addresses: addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 		}
+		if len(endpoint.Addresses) == 0 {
+			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)
+		}
 		if e.Unreached && endpoint.Healthy { // it gets requests, and none has worked yet
 			endpoint.Healthy, endpoint.State = false, "unhealthy"
 		}
@@ -77,9 +83,9 @@ func otherRegions(d dataplane.RegionSplit) (regions []string) {
 
 // verdicts returns what the live nodes report about endpoints, by upstream and URL, sorted by
 // node. If a URL has several addresses, only the verdict for all of them is kept, which comes
-// last.
-func (n *Node) verdicts() map[[2]string][]api.Verdict {
-	all := map[[2]string][]api.Verdict{}
+// last. The health checks of the single addresses are returned separately.
+func (n *Node) verdicts() (map[[2]string][]api.Verdict, addressChecks) {
+	all, checks := map[[2]string][]api.Verdict{}, addressChecks{}
 	for _, v := range n.members.all() {
 		health := n.health.Of(v.report.ID).Verdicts
 		if !v.alive() || v.report.ID == "" || health.Incarnation != v.report.Incarnation {
@@ -91,9 +97,44 @@ func (n *Node) verdicts() map[[2]string][]api.Verdict {
 				all[of] = all[of][:n-1]
 			}
 			all[of] = append(all[of], apiVerdict(v.report.Name, verdict))
+			checks.add(verdict)
 		}
 	}
-	return all
+	return all, checks
+}
+
+// addressChecks counts the health checks of the addresses of host names, by upstream and URL. Each
+// count is the number of nodes whose check fails, less the number of nodes whose check passes.
+type addressChecks map[[2]string]map[netip.Addr]int
+
+func (c addressChecks) add(v failover.Verdict) {
+	if v.Address == "" || v.Check == failover.CheckUnknown {
+		return
+	}
+	ip, err := netip.ParseAddr(v.Address)
+	if err != nil { // failover.AllAddresses
+		return
+	}
+	of := [2]string{v.Upstream, v.URL}
+	if c[of] == nil {
+		c[of] = map[netip.Addr]int{}
+	}
+	if v.Check == failover.CheckDown {
+		c[of][ip]++
+	} else {
+		c[of][ip]--
+	}
+}
+
+// failing returns the sorted addresses of an endpoint that fail most of their checks.
+func (c addressChecks) failing(upstream, url string) (addresses []netip.Addr) {
+	for ip, count := range c[[2]string{upstream, url}] {
+		if count > 0 {
+			addresses = append(addresses, ip)
+		}
+	}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	return addresses
 }
 
 func apiVerdict(node string, v failover.Verdict) api.Verdict {
