@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -173,5 +174,29 @@ func TestGRPCGoesThroughTheMeshLink(t *testing.T) {
 				t.Errorf("us-1 was not reached over the link in HTTP/2: %s", log)
 			}
 		})
+	}
+}
+
+func TestCallsThatPassTheirDeadlineAreOnlyReported(t *testing.T) {
+	t.Parallel()
+	s := startService(t, "a")
+	g := startGateway(t, dataplane.Config{}, inTurn("h2c", s.addr))
+	g.dial(t).send(get).answer("GET")
+	s.hangs.Store(true)
+	client := overHTTP2(t)
+	var calls sync.WaitGroup
+	for range 8 {
+		calls.Go(func() {
+			req, _ := http.NewRequest(http.MethodPost, "http://"+g.addr+"/a/b", strings.NewReader("\x00\x00\x00\x00\x00"))
+			req.Header.Set("Content-Type", "application/grpc")
+			req.Header.Set("Grpc-Timeout", "4S")
+			if a, _ := client.do(req); a.Header.Get("Grpc-Status") != "4" {
+				t.Errorf("got %v, want DEADLINE_EXCEEDED", a.Header)
+			}
+		})
+	}
+	calls.Wait()
+	if status, said := g.Upstreams()[0], g.Unanswered(); status.State != "closed" || len(said) != 1 {
+		t.Errorf("the endpoint is %s (%s), and reported as %+v", status.State, status.Reason, said)
 	}
 }

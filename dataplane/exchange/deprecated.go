@@ -1,9 +1,18 @@
 package exchange
 
+import "time"
+
 // HasUnreadBody reports whether the client may still send data that nobody will read: the rest of a
 // body, or what follows a malformed request.
 //
 // Deprecated: whatever the client still sends is read before its connection is closed.
 func (x *Exchange) HasUnreadBody(closeAfter bool) bool {
 	return x.Body != nil && (x.Attempt.Upload == nil || x.Attempt.IsUploading()) || x.Result.Problem != nil && closeAfter
+}
+
+// HadShortGRPCDeadline reports whether the deadline of the call passed within a second of the attempt's start.
+//
+// Deprecated: no deadline of a client counts against an endpoint any more. Use IsPastGRPCDeadline.
+func (x *Exchange) HadShortGRPCDeadline(now time.Time) bool {
+	return x.IsPastGRPCDeadline(now) && x.Attempt.Duration < time.Second
 }

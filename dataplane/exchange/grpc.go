@@ -47,15 +47,6 @@ func (c *GRPCCall) IsPastGRPCDeadline(now time.Time) bool {
 	return !c.GRPCDeadline.IsZero() && !now.Before(c.GRPCDeadline)
 }
 
-// minGRPCTimeout is the shortest deadline of a call that counts as a timeout of the endpoint.
-const minGRPCTimeout = time.Second
-
-// HadShortGRPCDeadline reports whether the deadline of the call passed before the endpoint could be
-// called slow: clients may set it as short as they like.
-func (x *Exchange) HadShortGRPCDeadline(now time.Time) bool {
-	return x.IsPastGRPCDeadline(now) && x.Attempt.Duration < minGRPCTimeout
-}
-
 // AppendGRPCTimeout appends grpc-timeout with the remaining time of the call.
 func (c *GRPCCall) AppendGRPCTimeout(b []byte) []byte {
 	b = grpc.AppendTimeout(append(b, "grpc-timeout: "...), time.Until(c.GRPCDeadline))

@@ -8,17 +8,20 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 )
 
-// isAbandoned reports whether the client has disconnected after it had waited for an
-// endpoint, since begun, much longer than responses of the route usually take. Three kinds
-// of requests do not count: those with a streamed body, which may have been slow itself;
-// gRPC calls, which may be silent for long and have their own deadlines; and those sent to
-// a gateway, which watches its own endpoints.
+// isAbandoned reports whether the client has given up after it had waited for an endpoint, since begun, much longer
+// than responses of the route usually take. A gRPC call is also given up when its deadline passes.
+//
+// Three kinds of requests do not count: those with a streamed body, which may have been slow itself; gRPC calls
+// without a deadline, which may be silent for long; and those sent to a gateway, which watches its own endpoints.
 func isAbandoned(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
-	if !f.sent || x.Attempt.Endpoint.Gateway != "" || x.Body != nil || x.GRPC {
+	if !f.sent || x.Attempt.Endpoint.Gateway != "" || x.GRPCDeadline.IsZero() && (x.Body != nil || x.GRPC) {
 		return false
 	}
-	closed, at := x.Disconnect.CloseTime()
-	return closed && x.Target.Latency.FarExceeded(at.Sub(begun))
+	gaveUp, at := x.Disconnect.CloseTime()
+	if x.IsPastGRPCDeadline(time.Now()) {
+		gaveUp, at = true, x.GRPCDeadline
+	}
+	return gaveUp && x.Target.Latency.FarExceeded(at.Sub(begun))
 }
 
 // clientHash identifies the client by its address, or with IPv6 by its /64 network.

@@ -69,8 +69,8 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 // the attempt began.
 func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.Kind, begun, now time.Time, answered uint64) {
 	fw.closeUpstream(x)
-	if kind = fw.Endpoints.AdjustForPause(kind, begun); x.HadShortGRPCDeadline(now) {
-		kind = failover.Canceled
+	if kind = fw.Endpoints.AdjustForPause(kind, begun); kind != failover.Abandoned && x.IsPastGRPCDeadline(now) {
+		kind = failover.Canceled // the client chooses the deadline, so it is no evidence against the endpoint
 	}
 	e := x.Attempt.Endpoint.State
 	e.End(now, failover.Outcome{Kind: kind, Latency: x.Attempt.Duration})
@@ -189,7 +189,7 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 		outcome.Kind = failover.Unavailable
 	}
 	outcome.ServerError = outcome.Later && isServerError(x)
-	if cut, ok := exchange.IsIncomplete(err); ok {
+	if cut, ok := exchange.IsIncomplete(err); ok && !x.IsPastGRPCDeadline(now) {
 		outcome.Kind = cut
 	} else if err != nil {
 		outcome.Kind = failover.Canceled
