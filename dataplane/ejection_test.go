@@ -329,3 +329,102 @@ func TestACanceledRequestCountsAsLoadUntilTheEndpointReacts(t *testing.T) {
 		return len(hung.seen()) > before
 	})
 }
+
+func TestADrainedEndpointIsNotWaitingForItsFirstCheck(t *testing.T) {
+	t.Parallel()
+	loading := startService(t, "loading")
+	loading.checkStatus.Store(503)
+	with := func(weight int) *routetable.Spec {
+		spec := toUpstream(loading.addr)
+		spec.Upstreams[0].HealthCheck, spec.Upstreams[0].Endpoints[0].Weight = quickCheck(), &weight
+		return spec
+	}
+	g := startGateway(t, dataplane.Config{}, with(0))
+	if got := g.Upstreams()[0]; got.State != "closed" {
+		t.Errorf("the drained endpoint is %s: %s", got.State, got.Reason)
+	}
+	g.publish(t, with(100))
+	if got := g.Upstreams()[0].State; got != "unhealthy" {
+		t.Errorf("the undrained endpoint is %s before it has passed a check", got)
+	}
+}
+
+func TestAnUnhealthyEndpointStaysOutWhenItsProtocolChanges(t *testing.T) {
+	t.Parallel()
+	sick := startService(t, "sick")
+	with := func(protocol string) *routetable.Spec {
+		spec := inTurn(protocol, sick.addr)
+		spec.Upstreams[0].HealthCheck = quickCheck()
+		return spec
+	}
+	g := startGateway(t, dataplane.Config{}, with("http1"))
+	g.awaitHealthy(t)
+	sick.checkStatus.Store(503)
+	until(t, "its check fails", func() bool { return g.Upstreams()[0].State == "unhealthy" })
+	g.publish(t, with("h2c"))
+	if got := g.Upstreams()[0].State; got != "unhealthy" {
+		t.Errorf("it is %s", got)
+	}
+}
+
+func TestAnEndpointOfAnotherRegionIsALastResort(t *testing.T) {
+	t.Parallel()
+	far := startService(t, "maintenance")
+	far.status.Store(503)
+	spec := inUS(far.addr)
+	spec.Upstreams[0].Failover = &routetable.Failover{Via: "direct"}
+	g := startGateway(t, dataplane.Config{Region: "eu"}, spec)
+	c := g.dial(t)
+	ask := func() {
+		if _, body, _ := c.send(postHi).answer("POST"); body != "maintenance" {
+			t.Fatalf("got %s", body)
+		}
+	}
+	until(t, "no region has a share", func() bool {
+		ask()
+		return !slices.ContainsFunc(g.RegionSplits()[0].Regions, func(r dataplane.RegionShare) bool { return r.Share > 0 })
+	})
+	ask()
+}
+
+func TestAnEndpointThatStartsLateIsNoOutageOfItsRegion(t *testing.T) {
+	t.Parallel()
+	with := func(addrs ...string) *routetable.Spec {
+		spec := inTurn("http1", addrs...)
+		spec.Upstreams[0].Failover = &routetable.Failover{Via: "direct"}
+		spec.Upstreams[0].Endpoints[0].Region = "us"
+		return spec
+	}
+	far, near := startService(t, "far"), startService(t, "near")
+	g := startGateway(t, dataplane.Config{Region: "eu"}, with(far.addr, near.addr, nobodyListens))
+	c, atHome := g.dial(t), func() float64 { return g.RegionSplits()[0].Regions[0].Share }
+	waitFor(t, func() bool {
+		c.send(get).answer("GET")
+		return atHome() < 1
+	})
+	g.publish(t, with(far.addr, near.addr, startService(t, "late").addr))
+	until(t, "the region serves all its requests", func() bool { return atHome() == 1 })
+}
+
+// A new connection shows whether the endpoint still runs, which the silent one does not.
+func TestAConnectionIsNotReusedAfterAClientGaveUpInSilence(t *testing.T) {
+	t.Parallel()
+	arrived := make(chan string, 1)
+	g := startGateway(t, dataplane.Config{}, startHTTP2Upstream(t, func(_ http.ResponseWriter, r *http.Request) {
+		if arrived <- r.RemoteAddr; r.URL.Path == "/hang" {
+			<-r.Context().Done()
+		}
+	}))
+	g.dial(t).send(get).answer("GET")
+	<-arrived
+	c := g.dial(t).send("GET /hang HTTP/1.1\r\nHost: a\r\n\r\n")
+	silent := <-arrived
+	time.Sleep(600 * time.Millisecond) // a shorter wait means nothing
+	_ = c.Conn.(*net.TCPConn).SetLinger(0)
+	_ = c.Close()
+	until(t, "the client has left", func() bool { return g.Load().Inflight == 0 })
+	g.dial(t).send(get).answer("GET")
+	if <-arrived == silent {
+		t.Error("the next request used the silent connection")
+	}
+}

@@ -196,6 +196,9 @@ func (ch *choice) share(e *Endpoint) (share float64, probe bool) {
 		if gate&gateReached != 0 {
 			gate &^= gateBreaker
 		}
+		if gate&gatePeersReached != 0 {
+			gate &^= gatePeers
+		}
 		if gate&^ch.ignored&gateUnusable != 0 {
 			return 0, false
 		}

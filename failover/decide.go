@@ -1,6 +1,9 @@
 package failover
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // NodeReport is what one live node of a region reports on an endpoint.
 type NodeReport struct {
@@ -11,11 +14,21 @@ type NodeReport struct {
 	Reason string // why its breaker opened, or else why its checks fail
 }
 
+// cannotConnect reports whether the node's breaker is open for failed connections. The reason of a breaker begins with
+// the Kind that opened it.
+func (r NodeReport) cannotConnect() bool {
+	return r.Open && strings.HasPrefix(r.Reason, ConnectFailed.String())
+}
+
 // Decision is the joint verdict of a region's nodes on an endpoint.
 type Decision struct {
 	Peers  bool   // unusable, because breakers of several nodes are open
 	Checks bool   // unusable, because health checks fail
 	Reason string // for people; empty if the endpoint is usable
+
+	// Reached is set with Peers if timeouts or resets have opened all those breakers. The endpoint accepts
+	// connections, so it remains a last resort.
+	Reached bool
 }
 
 // Out reports whether the endpoint gets no requests.
@@ -36,7 +49,7 @@ func (d Decision) Out() bool { return d.Peers || d.Checks }
 func Decide(self string, neverAnswered bool, reports []NodeReport, checkers []string) Decision {
 	var d Decision
 	if reason, out := breakersOpen(self, neverAnswered, reports); out {
-		d.Peers, d.Reason = true, reason
+		d.Peers, d.Reason, d.Reached = true, reason, !slices.ContainsFunc(reports, NodeReport.cannotConnect)
 	}
 	if reason, out := checksFailed(reports, checkers); out {
 		d.Checks, d.Reason = true, reason

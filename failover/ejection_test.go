@@ -244,3 +244,16 @@ func TestAnEndpointThatHungIsBackWhenItsCheckRecovers(t *testing.T) {
 	e.ApplyDecision(start.Add(5*time.Second), failover.Decision{})
 	status(t, e, start.Add(5*time.Second), failover.Closed)
 }
+
+func TestAnEndpointThatOtherNodesCanConnectToIsALastResort(t *testing.T) {
+	for kind, want := range map[failover.Kind]bool{failover.TimedOut: true, failover.Reset: true, failover.ConnectFailed: false} {
+		there, here := old(1)[0], old(1)
+		respond(start, there, 5, failover.Outcome{Kind: kind})
+		verdict, _ := there.Verdict("up", failover.Check{})
+		here[0].ApplyDecision(start, failover.Decide("here", true, []failover.NodeReport{{ID: "there", Open: verdict.Open, Reason: verdict.Reason}}, nil))
+		_, err := failover.NewBalancer(failover.RoundRobin, candidates(here)).Pick(start, 0, nil)
+		if here[0].Usable() || (err == nil) != want {
+			t.Errorf("after %s at another node, the endpoint is %v and Pick returns %v", kind, here[0].State(start), err)
+		}
+	}
+}

@@ -57,19 +57,20 @@ type Endpoint struct {
 // The bits of Endpoint.gate are the reasons to look closer before a request is sent.
 // For a healthy endpoint none is set, and the check is a single atomic load.
 const (
-	gateBreaker     uint32 = 1 << iota // this node's breaker is not closed
-	gatePeers                          // other nodes of the region report open breakers
-	gateChecks                         // health checks fail
-	gateEjected                        // ejected as an outlier
-	gateStalled                        // a remote gateway does not answer probes
-	gateUnreachable                    // no connection can be opened
-	gateNew                            // it has not passed its first health check
-	gateSlow                           // in slow start: it gets a part of its share
-	gateFailing                        // the breaker has counted failures, but is closed
-	gateReached                        // the breaker opened although the endpoint accepts connections
-	gateAnswers                        // the breaker opened because of error responses, which may be those of a single page
-	gateTimedOut                       // the breaker opened because of timeouts
-	gatePaused                         // the breaker opened only briefly, because the endpoint is busy
+	gateBreaker      uint32 = 1 << iota // this node's breaker is not closed
+	gatePeers                           // other nodes of the region report open breakers
+	gateChecks                          // health checks fail
+	gateEjected                         // ejected as an outlier
+	gateStalled                         // a remote gateway does not answer probes
+	gateUnreachable                     // no connection can be opened
+	gateNew                             // it has not passed its first health check
+	gateSlow                            // in slow start: it gets a part of its share
+	gateFailing                         // the breaker has counted failures, but is closed
+	gateReached                         // the breaker opened although the endpoint accepts connections
+	gateAnswers                         // the breaker opened because of error responses, which may be those of a single page
+	gateTimedOut                        // the breaker opened because of timeouts
+	gatePaused                          // the breaker opened only briefly, because the endpoint is busy
+	gatePeersReached                    // the breakers of gatePeers opened although the endpoint accepts connections
 
 	gateBlocked        = gatePeers | gateChecks | gateEjected | gateUnreachable | gateNew
 	gateUnusable       = gateBlocked | gateBreaker | gateStalled

@@ -31,3 +31,10 @@ func (e *Endpoint) silentFor(now time.Time) time.Duration {
 	}
 	return time.Duration(e.offset(now) - max(e.askedAt.Load(), e.lastResponseAt.Load()))
 }
+
+// OnlyTimedOut reports whether a breaker that timeouts have opened is the only reason why the endpoint gets no requests.
+func (e *Endpoint) OnlyTimedOut() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gate.Load()&gateUnusable == gateBreaker && e.causes[causeBreaker].reason == TimedOut.String()
+}

@@ -36,11 +36,25 @@ func (b *Balancer) Health() (health, unchecked float64) {
 // HasServed reports whether any candidate has ever answered a request or passed a health check.
 func (b *Balancer) HasServed() bool {
 	for i := range b.candidates {
-		if e := b.candidates[i].endpoint; !e.NeverAnswered() || e.settings.Load().Checked && !e.IsNew() {
+		if b.candidates[i].endpoint.hasServed() {
 			return true
 		}
 	}
 	return b.nextPriority != nil && b.nextPriority.HasServed()
+}
+
+// HasLostEndpoint reports whether a candidate that has served is out of service.
+func (b *Balancer) HasLostEndpoint() bool {
+	for i := range b.candidates {
+		if e := b.candidates[i].endpoint; !e.Usable() && e.hasServed() {
+			return true
+		}
+	}
+	return b.nextPriority != nil && b.nextPriority.HasLostEndpoint()
+}
+
+func (e *Endpoint) hasServed() bool {
+	return !e.NeverAnswered() || e.settings.Load().Checked && !e.IsNew()
 }
 
 // AnyUsable reports whether a candidate that is not in tried may get requests.

@@ -40,6 +40,9 @@ type Region struct {
 	// New is set while the upstream has no endpoint in the region that has ever served.
 	// When endpoints appear there, the region has no outage to recover from.
 	New bool
+	// Intact is set if every endpoint that has ever served is in service. A lower Health then
+	// means that endpoints are still starting, which is no outage.
+	Intact bool
 }
 
 // Demand is the rate of client requests for an upstream in a node's region, in
@@ -56,7 +59,7 @@ type RegionRecovery struct {
 	Level float64   // the effective health used now, in [0,1]; lower than the measured one during a recovery
 	From  float64   // Level when the recovery began
 	Since time.Time // when the recovery began; zero if there is none
-	New   bool      // the region has not lost health since its service appeared, so it gets traffic without delay
+	New   bool      // the region has had no outage since its service appeared, so it gets traffic without delay
 }
 
 // RegionSplit says how the requests for an upstream are split between regions.
@@ -92,7 +95,7 @@ func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries ma
 	s := RegionSplit{Shares: make([]float64, len(regions)), Held: make([]bool, len(regions)), Dark: true}
 	for i, r := range regions {
 		h := recoveries[r.Name]
-		if r.New || h.New && effective[i] >= h.Level {
+		if r.New || h.New && (r.Intact || effective[i] >= h.Level) {
 			h = RegionRecovery{Seen: true, Level: effective[i], New: true}
 		} else {
 			h = h.next(now, effective[i], otherRegionServes(regions, effective, recoveries, i))

@@ -121,6 +121,7 @@ func (e *Endpoint) ApplyDecision(now time.Time, d Decision) {
 	if before == 0 && !d.Peers && !d.Checks {
 		return
 	}
+	e.setGate(gatePeersReached, d.Reached)
 	e.applyCause(causePeers, now, d.Peers, d.Reason)
 	e.applyCause(causeChecks, now, d.Checks, d.Reason)
 	if before != 0 && !d.Peers && !d.Checks {

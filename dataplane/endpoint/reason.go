@@ -29,6 +29,9 @@ func (e *Endpoint) NoteError(err error) string {
 
 // Status returns the state of the endpoint, with a reason for people.
 func (e *Endpoint) Status(now time.Time) failover.State {
+	if e.Address.IsDrained() && e.State.OnlyNew() {
+		return failover.State{} // its checks begin when it is undrained
+	}
 	state := e.State.State(now)
 	state.Reason = e.reason(state)
 	return state

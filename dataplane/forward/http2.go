@@ -279,9 +279,20 @@ func (c *http2Exchange) Release() {
 	if c.stream != nil {
 		c.stream.Close(http2.Cancel)
 	}
-	if c.conn != nil {
-		c.conn.Release()
+	if c.conn == nil {
+		return
 	}
+	if c.wasCanceledInSilence() {
+		c.conn.StopReuse()
+	}
+	c.conn.Release()
+}
+
+// wasCanceledInSilence reports whether the client gave up after a wait in which nothing arrived over the connection.
+// As after a timeout, later requests then open a new connection, whose handshake fails if the endpoint hangs.
+func (c *http2Exchange) wasCanceledInSilence() bool {
+	return c.stream != nil && c.conn.Reads() == c.readsBefore && c.x.Attempt.Duration >= lateAfter &&
+		errors.Is(c.cause(nil), exchange.ErrClientClosed)
 }
 
 // isUnprocessed reports whether err means that the endpoint has not begun to process the request.

@@ -47,6 +47,7 @@ func (p *Planner) MarkOutdated() { p.addresses.markOutdated() }
 type RegionPlan struct {
 	MadeAt        time.Time
 	revision      uint64          // Mesh.Words when it was made
+	direct        bool            // other regions are reached without their gateways
 	steady        bool            // this region is healthy and serves everything
 	Regions       []PlannedRegion // in failover order, this node's region first
 	Split         failover.RegionSplit
@@ -96,7 +97,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 		return plan // made by another goroutine meanwhile
 	}
 	mesh, rates := p.Mesh.Load(), u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
-	plan := &RegionPlan{MadeAt: now, revision: mesh.Words, MaxConcurrent: u.maxConcurrent(now)}
+	plan := &RegionPlan{MadeAt: now, revision: mesh.Words, direct: u.Direct, MaxConcurrent: u.maxConcurrent(now)}
 	order := u.failoverOrder(p.region, mesh)
 	regions := make([]failover.Region, 0, len(order))
 	plan.Regions = make([]PlannedRegion, 0, len(order))
@@ -135,10 +136,11 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 	case name == p.region:
 		planned.balancer = u.LocalBalancer
 		state.Health, state.Unchecked = planned.balancer.Health()
-		state.New = !planned.balancer.HasServed()
+		state.New, state.Intact = !planned.balancer.HasServed(), !planned.balancer.HasLostEndpoint()
 	case u.Direct:
 		if planned.balancer = u.remoteBalancers[name]; planned.balancer != nil {
 			state.Health, state.Unchecked = planned.balancer.Health()
+			state.Intact = !planned.balancer.HasLostEndpoint()
 		}
 		state.New = planned.balancer == nil || !planned.balancer.HasServed()
 	default:
@@ -190,8 +192,8 @@ func (p *RegionPlan) Share(i int) float64 {
 }
 
 // Pick draws a region by the shares and chooses an endpoint there. If it has none left,
-// the other regions with a share follow. If no region is usable, it chooses in this node's
-// own, where the request may test whether an endpoint has recovered.
+// the other regions with a share follow. If no region is usable, it chooses a last resort among
+// the endpoints that this node connects to itself.
 func (p *RegionPlan) Pick(now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
 	drawn := 0
 	if !p.steady {
@@ -203,7 +205,8 @@ func (p *RegionPlan) Pick(now time.Time, key uint64, tried []*failover.Endpoint)
 		}
 	}
 	for i := range p.Regions {
-		if i == drawn || p.Share(i) == 0 && (i > 0 || !p.Split.Dark) {
+		isLastResort := p.Split.Dark && (i == 0 || p.direct)
+		if i == drawn || p.Share(i) == 0 && !isLastResort {
 			continue
 		}
 		if e := p.Regions[i].Pick(now, key, tried); e != nil {
@@ -223,6 +226,20 @@ func (r *PlannedRegion) Pick(now time.Time, key uint64, tried []*failover.Endpoi
 		return nil
 	}
 	return r.endpointOf[picked]
+}
+
+// PickForSession chooses a gateway of the region for a request whose session is there. Timeouts move no session,
+// so a gateway will do even if they have opened its breaker.
+func (r *PlannedRegion) PickForSession(now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
+	if e := r.Pick(now, key, tried); e != nil {
+		return e
+	}
+	for state, e := range r.endpointOf {
+		if state.OnlyTimedOut() && !slices.Contains(tried, state) {
+			return e
+		}
+	}
+	return nil
 }
 
 // PickOtherRegion chooses in another region that is available, even if it has no share. It

@@ -125,7 +125,7 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 func (p *Planner) newEndpoint(u *Upstream, place endpoint.Place, replaced *endpoint.Endpoint) *endpoint.Endpoint {
 	e := p.node.New(u.Service, place, u.Shared.Pending)
 	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
-	if u.Check != nil && (e.Local || u.Direct) && (replaced == nil || replaced.State.IsNew()) {
+	if u.Check != nil && (e.Local || u.Direct) && (replaced == nil || replaced.State.IsNew() || replaced.State.FailsChecks()) {
 		e.State.AwaitFirstCheck(e.Created)
 	}
 	return e
