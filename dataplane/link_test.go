@@ -36,8 +36,14 @@ type linked struct {
 // links; nil for plain ones.
 func startLinked(t *testing.T, node, region string, spec *routetable.Spec, trust *authority) *linked {
 	t.Helper()
-	g := &linked{gateway: &gateway{log: &safeBuffer{}, reg: prometheus.NewRegistry()}, tb: t}
-	cfg := dataplane.Config{Node: node, Region: region, Secret: oneSecret, Link: func(string) *tls.Config { return nil }}
+	return startLinkedWith(t, dataplane.Config{Node: node, Region: region}, spec, trust)
+}
+
+// startLinkedWith is startLinked with further settings.
+func startLinkedWith(t *testing.T, cfg dataplane.Config, spec *routetable.Spec, trust *authority) *linked {
+	t.Helper()
+	g, node := &linked{gateway: &gateway{log: &safeBuffer{}, reg: prometheus.NewRegistry()}, tb: t}, cfg.Node
+	cfg.Secret, cfg.Link = oneSecret, func(string) *tls.Config { return nil }
 	var secure *tls.Config
 	if trust != nil {
 		secure = trust.server(t, node)

@@ -3,32 +3,41 @@ package dataplane_test
 import (
 	"cmp"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// sessionServers starts servers that issue the session id "id.NAME" and echo it later. They answer with their name and
-// the id that they received. It returns a spec with sticky sessions by that header.
+// serveSessions runs a server that issues the session id "id.NAME" and echoes it later. It answers with its name and
+// the id that it received.
+func serveSessions(t *testing.T, name string, ln net.Listener) {
+	t.Helper()
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Protocols: new(http.Protocols), ReadHeaderTimeout: patience}}
+	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id := r.Header.Get("Mcp-Session-Id")
+		w.Header().Set("Mcp-Session-Id", cmp.Or(id, "id."+name))
+		_, _ = io.WriteString(w, name+" got "+id)
+	})
+	server.Config.Protocols.SetHTTP1(true)
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	t.Cleanup(server.Close)
+}
+
+// sessionServers starts a server with sessions for each name. It returns a spec with sticky sessions by their header.
 func sessionServers(t *testing.T, protocol string, names ...string) *routetable.Spec {
 	t.Helper()
 	var addrs []string
 	for _, name := range names {
-		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			id := r.Header.Get("Mcp-Session-Id")
-			w.Header().Set("Mcp-Session-Id", cmp.Or(id, "id."+name))
-			_, _ = io.WriteString(w, name+" got "+id)
-		}))
-		server.Config.Protocols = new(http.Protocols)
-		server.Config.Protocols.SetHTTP1(true)
-		server.Config.Protocols.SetUnencryptedHTTP2(true)
-		server.Start()
-		t.Cleanup(server.Close)
-		addrs = append(addrs, addressOf(server.URL))
+		listeners, _ := listenAt(t, []string{"127.0.0.1"})
+		serveSessions(t, name, listeners[0])
+		addrs = append(addrs, listeners[0].Addr().String())
 	}
 	spec := inTurn(protocol, addrs...)
 	spec.Upstreams[0].Balance.Sticky = &routetable.Sticky{Header: "MCP-Session-ID"}
@@ -128,6 +137,59 @@ func TestADrainedEndpointCanKeepItsSessions(t *testing.T) {
 			session, _ := g.call(t, ids["a"])
 			if fresh, _ := g.call(t, ""); session != tt.want || fresh != "b got " {
 				t.Errorf("keep_sessions %v: %q for the session and %q for a new client", tt.keep, session, fresh)
+			}
+		}
+	}
+}
+
+func TestTimeoutsInAnotherRegionMoveNoSession(t *testing.T) {
+	t.Parallel()
+	far := startService(t, "far")
+	spec := stickyTo(far.addr, startService(t, "near").addr)
+	spec.Upstreams[0].Endpoints[0].Region, spec.Upstreams[0].Endpoints[1].Region = "us", "eu"
+	us := startLinked(t, "us-1", "us", spec, nil)
+	_, cookie, _ := us.visit(t, "")
+	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(50 * time.Millisecond))}
+	eu := startLinked(t, "eu-1", "eu", spec, nil)
+	eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
+	far.hangs.Store(true)
+	for range 20 { // enough to open the breaker of the link several times
+		resp, body, _ := eu.dial(t).send("GET / HTTP/1.1\r\nHost: a\r\nCookie: " + cookie + "\r\n\r\n").answer("GET")
+		if body == "near" {
+			t.Fatalf("the session has moved, with the cookie %s", resp.Header.Get("Set-Cookie"))
+		}
+	}
+}
+
+func TestASessionIDLeadsToAnAddressOfAHostNameInAnotherRegion(t *testing.T) {
+	t.Parallel()
+	addresses, names := []string{"127.0.0.2", "127.0.0.3"}, &hosts{}
+	names.set("pool.test", addresses...)
+	listeners, port := listenAt(t, addresses)
+	for _, ln := range listeners {
+		host, _, _ := net.SplitHostPort(ln.Addr().String())
+		serveSessions(t, host, ln)
+	}
+	spec := sessionServers(t, "http1", "near")
+	u := &spec.Upstreams[0]
+	u.Endpoints = []routetable.Endpoint{{URL: u.Endpoints[0].URL, Region: "eu"}, {URL: "http://pool.test:" + port, Region: "us"}}
+	us := startLinkedWith(t, dataplane.Config{Node: "us-1", Region: "us", Resolve: names.lookup}, spec, nil)
+	eu := startLinked(t, "eu-1", "eu", spec, nil)
+	eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
+	ids := map[string]string{}
+	until(t, "both addresses have issued an id", func() bool {
+		body, id := us.call(t, "")
+		ids[body[:len("127.0.0.2")]] = id
+		return len(ids) == 2
+	})
+	for range 2 { // the first id may be from before the name was resolved
+		body, id := us.call(t, "")
+		ids[body[:len("127.0.0.2")]] = id
+	}
+	for home, id := range ids {
+		for range 4 {
+			if body, again := eu.call(t, id); body != home+" got id."+home || again != id {
+				t.Errorf("session %s: %q with the id %s", id, body, again)
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *en
 	} else if name = x.SessionEndpointName(u.Sticky.Header); name != nil {
 		x.SessionHeader = u.Sticky.Header
 	}
-	return fw.Sticky.Cookies(u).Endpoints[string(name)]
+	return fw.Sticky.Cookies(u).Find(name)
 }
 
 // pickSticky returns the endpoint of the client's session or private connection, or a gateway of its
@@ -59,7 +59,7 @@ func pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 		plan := u.RegionPlan.Load()
 		for i := range plan.Regions {
 			if plan.Regions[i].Region == e.Address.Region {
-				return plan.Regions[i].Pick(time.Now(), hashKey(x), x.Scratch.Tried)
+				return plan.Regions[i].PickForSession(time.Now(), hashKey(x), x.Scratch.Tried)
 			}
 		}
 	}

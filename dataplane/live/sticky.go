@@ -18,9 +18,24 @@ type StickyCookies struct {
 	secret    *quota.Secret
 	Endpoints map[string]*endpoint.Endpoint
 	Values    map[*endpoint.Endpoint]string
+	remote    map[string]*endpoint.Endpoint // endpoints of other regions, by the first urlPart characters of their value
 }
 
-const stickyBytes = 16 // of the HMAC; the secret has as many
+const (
+	stickyBytes = 16 // of the HMAC; the secret has as many
+
+	// urlPart is how many characters all addresses of a host name share in a session id. Nodes of other regions don't
+	// know the addresses, and find the region by this part. Cookies keep the values that version 0.3.0 understands.
+	urlPart = 11
+)
+
+// Find returns the endpoint that a value names, or nil.
+func (t *StickyCookies) Find(value []byte) *endpoint.Endpoint {
+	if e := t.Endpoints[string(value)]; e != nil || len(value) < urlPart {
+		return e
+	}
+	return t.remote[string(value[:urlPart])]
+}
 
 // StickySessions makes and reads the cookies of sticky sessions.
 type StickySessions struct{ Secret func() *quota.Secret }
@@ -32,14 +47,22 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 		return t
 	}
 	t := &StickyCookies{secret: secret, Endpoints: map[string]*endpoint.Endpoint{}, Values: map[*endpoint.Endpoint]string{}}
+	t.remote = map[string]*endpoint.Endpoint{}
+	byHeader := u.Sticky != nil && u.Sticky.Header != ""
 	for _, e := range u.Endpoints {
 		name := stickyValue(secret, u.Name, e.Address.URL)
 		t.Endpoints[name], t.Values[e] = e, name
+		if byHeader && !e.Local && !u.Direct {
+			t.remote[name[:urlPart]] = e
+		}
 	}
 	for _, all := range u.siblings {
 		oldest := all[0]
 		for _, e := range all {
 			name := stickyValue(secret, u.Name, e.Address.URL+"\x00"+e.IP.String())
+			if byHeader {
+				name = t.Values[e][:urlPart] + name[urlPart:]
+			}
 			t.Endpoints[name], t.Values[e] = e, name
 			if e.Created.Before(oldest.Created) {
 				oldest = e
