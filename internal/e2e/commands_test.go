@@ -40,6 +40,9 @@ func commandsOfTheDoctor(t *testing.T, arguments map[string]string) (all []strin
 	}
 	for _, m := range regexp.MustCompile(`"((?:meshgw|ip|ss|date) [^"]*)"`).FindAllStringSubmatch(string(source), -1) {
 		line := m[1]
+		if line == "meshgw remove " {
+			continue // it needs a failed node, which the tests of members have
+		}
 		if strings.HasSuffix(line, " ") {
 			if arguments[line] == "" {
 				t.Errorf("%q is new: give it an argument here", line)
