@@ -208,6 +208,8 @@ type Endpoint struct {
 	Reason   string    `json:"reason,omitempty"` // reason of the state
 	Inflight int       `json:"inflight"`         // requests from this node
 
+	KeepsSessions bool `json:"keeps_sessions,omitempty"` // sticky clients use the endpoint even if its weight is 0
+
 	Verdicts []Verdict `json:"verdicts,omitempty"` // reports of all live nodes that have one
 
 	// Addresses has the addresses of the URL's host name. It is empty if the URL has an IP address, or

@@ -55,7 +55,7 @@ func (n *Node) upstreams() []api.Upstream {
 		}
 		endpoint := api.Endpoint{
 			URL: e.Endpoint, Region: e.Region, Weight: e.Weight, Healthy: e.State == "closed",
-			State: e.State, Since: e.Since, Breaker: "closed", Reason: e.Reason, Inflight: e.Inflight,
+			State: e.State, Since: e.Since, Breaker: "closed", Reason: e.Reason, Inflight: e.Inflight, KeepsSessions: e.KeepsSessions,
 			Verdicts: verdicts[[2]string{e.Upstream, e.Endpoint}], Addresses: addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 		}
 		if len(endpoint.Addresses) == 0 {

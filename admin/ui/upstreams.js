@@ -72,7 +72,8 @@ function changeEndpoint(cells, e) {
   fill(cells[6], e.weight === 0, () => [e.weight === 0 ? actionButton("Undrain", () => undrainEndpoint(e.url), e.url) : actionButton("Drain", () => drainEndpoint(e.url), e.url)]);
 }
 
-const wordOf = (e) => (e.weight === 0 ? "drained" : isResting(e) ? e.state : e.healthy ? "in service" : "out of service");
+const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
+const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) ? e.state : e.healthy ? "in service" : "out of service");
 
 // causeOf says why an endpoint is out of service, as the doctor does: without the node that has
 // found it, since all are listed.

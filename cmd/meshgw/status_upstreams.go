@@ -70,6 +70,8 @@ func failover(u api.Upstream) string {
 // reason, too, if its last connection failed or one of its addresses is out of use.
 func state(e api.Endpoint, now time.Time) string {
 	switch {
+	case e.Weight == 0 && e.KeepsSessions:
+		return "sessions only"
 	case e.Weight == 0:
 		return "drained"
 	case e.Healthy:

@@ -66,13 +66,16 @@ routes: [{name: forum, upstream: forum}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	admin := "--admin=http://"+a.listen.Admin
+	admin := "--admin=http://" + a.listen.Admin
 	isServed := func(cookie string) bool {
 		who, _, err := a.visit(cookie)
 		return err == nil && who == "forum"
 	}
 	if out := w.run("meshgw", "endpoint", "drain", url, "--keep-sessions", admin); !strings.Contains(out, "gets no new clients") || !isServed(cookie) || isServed("") {
 		t.Errorf("want only the session to be served after: %s", out)
+	}
+	if out := w.run("meshgw", "status", admin); !strings.Contains(out, "sessions only") {
+		t.Errorf("the status does not say that sessions go on: %s", out)
 	}
 	if out := w.run("meshgw", "endpoint", "drain", url, admin); !strings.Contains(out, "can be stopped") || isServed(cookie) {
 		t.Errorf("want no session to be served after: %s", out)
