@@ -55,7 +55,7 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 # compute, so more run at once than there are processors.
 AT_ONCE := -parallel 4
 .PHONY: test
-test: ## every test that needs nothing but Go, real processes included
+test: ## every test that needs neither root nor a service, real processes included
 	$(GO_TEST) --packages './internal/e2e ./...' -- -shuffle=on $(AT_ONCE) -timeout 30m
 	for m in $(MODULES); do (cd $$m && $(GO_TEST) --packages ./... -- -shuffle=on) || exit; done
 
