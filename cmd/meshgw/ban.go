@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func banCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "ban", Short: "Ban clients for a time, on all nodes",
 		Example: "  meshgw ban add 192.0.2.7 --for 10m -m scraping\n  meshgw ban list\n  meshgw ban remove 192.0.2.7",
 	}, banAddCommand(), banListCommand(), banRemoveCommand())
@@ -41,7 +42,7 @@ permanently, use access.deny in the route file.`,
 }
 
 func banListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the bans with their remaining time and reason", Example: "  meshgw ban list\n  meshgw ban list -o json", Args: noArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the bans with their remaining time and reason", Example: "  meshgw ban list\n  meshgw ban list -o json", Args: cli.NoArgs}
 	return withResult(cmd, (*api.Client).Bans, printBans)
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/node/config"
 )
@@ -28,7 +29,7 @@ const (
 )
 
 func certCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use:   "cert",
 		Short: "Create certificates for the mesh link, and replace stolen ones of ACME",
 		Long: `cert creates a private CA for a mesh, and a certificate for each node, which is valid
@@ -47,7 +48,7 @@ func certCACommand() *cobra.Command {
 		Use:     "ca",
 		Short:   "Create the CA of a mesh",
 		Example: `  meshgw cert ca`,
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	out := cmd.Flags().String("out", "mesh-ca.pem", "`FILE` for the certificate of the CA, which every node needs")
 	outKey := cmd.Flags().String("out-key", "mesh-ca-key.pem", "`FILE` for the key of the CA; keep it secret")

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 )
 
@@ -29,7 +30,7 @@ gets the new certificates, too.
 It prints what happened for each name, and exits with 1 if something is left to do after
 --timeout. The mesh goes on by itself; run it again to see how far it is.`,
 		Example: "  meshgw cert replace",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	timeout := cmd.Flags().Duration("timeout", 10*time.Minute, "how long to wait for all certificates")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/demo"
 )
 
@@ -25,7 +26,7 @@ The mesh runs until --for ends or you press Ctrl-C. Then everything is stopped a
 deleted. All ports are free ones of 127.0.0.1. demo exits with 1 if the mesh does not
 form or a request fails, except for those under way at the node that is killed.`,
 		Example: "  meshgw demo\n  meshgw demo --for 30s --rate 500",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	c := demo.Config{Command: os.Args[0]}
 	cmd.Flags().DurationVar(&c.For, "for", 0, "stop after `D`; 0 = run until Ctrl-C")

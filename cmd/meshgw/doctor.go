@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func doctorCommand() *cobra.Command {
@@ -22,7 +23,7 @@ traffic.
 Exit codes: 0 no problem found; 1 problems found; 2 the node could not be reached or
 rejected the request.`,
 		Example: "  meshgw doctor\n  meshgw doctor -o json --admin http://127.0.0.1:9902",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, _ []string) error {

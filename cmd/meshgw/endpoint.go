@@ -12,13 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
 func endpointCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "endpoint", Short: "Drain an endpoint on all nodes, for example to restart it",
 		Example: "  meshgw endpoint drain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080",
 	}, endpointDrainCommand(), endpointUndrainCommand())

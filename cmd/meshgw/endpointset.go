@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func endpointSetCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "endpoint-set", Short: "Tell the mesh where the endpoints of a service are",
 		Long: `An upstream with the endpoint set+http://NAME sends its requests to the addresses that
 the set NAME has at the moment. A change of a set is no change of the route table.
@@ -39,7 +40,7 @@ no new ones; requests in progress go on. Without addresses the service has no en
 }
 
 func endpointSetListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List all sets", Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json", Args: noArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List all sets", Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json", Args: cli.NoArgs}
 	return withResult(cmd, (*api.Client).EndpointSets, printEndpointSets)
 }
 

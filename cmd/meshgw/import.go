@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/envoylimits"
 	"github.com/meshgw/meshgw/internal/printable"
 	"github.com/meshgw/meshgw/internal/textfile"
@@ -16,7 +17,7 @@ import (
 )
 
 func importCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use:     "import",
 		Short:   "Convert the configuration of another gateway",
 		Example: "  meshgw import kong kong.yaml > routes.yaml",

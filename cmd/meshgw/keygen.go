@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/kubesecret"
 )
 
@@ -20,7 +21,7 @@ func keygenCommand() *cobra.Command {
 file exists, and leaves a Kubernetes secret that exists as it is.`,
 		Example: `  meshgw keygen
   meshgw keygen --keyring keyring.json && meshgw agent --keyring keyring.json`,
-		Args: noArgs,
+		Args: cli.NoArgs,
 	}
 	keyring := cmd.Flags().String("keyring", "", "write the key to a new keyring `FILE` instead of printing it")
 	secret := cmd.Flags().String("kubernetes-secret", "", "in a pod: make the secret `NAME` with keyring.json and an admin token, as the Helm chart needs it")

@@ -13,11 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 )
 
 func keysCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "keys", Short: "List and rotate the gossip keys of the mesh",
 		Long: `Keys are identified by their fingerprints; the keys themselves are never shown. Each
 change updates the keyring file of every node. 'serf keys' can change single keys, too.`,
@@ -29,7 +30,7 @@ change updates the keyring file of every node. 'serf keys' can change single key
 }
 
 func keysListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the keys, and how many nodes have them and encrypt with them", Example: "  meshgw keys list\n  meshgw keys list -o json", Args: noArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the keys, and how many nodes have them and encrypt with them", Example: "  meshgw keys list\n  meshgw keys list -o json", Args: cli.NoArgs}
 	return withResult(cmd, (*api.Client).GossipKeys, printKeys)
 }
 
@@ -75,7 +76,7 @@ If a node is unreachable, the old keys stay installed, and rotate exits with 1 a
 --timeout. Run it again when the node is back, or when you have removed it with
 'meshgw remove NODE'.`,
 		Example: "  meshgw keys rotate\n  meshgw keys rotate --timeout 5m",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	timeout := cmd.Flags().Duration("timeout", 2*time.Minute, "how long to wait for all steps together")
 	return withClient(cmd, func(client *api.Client, _ []string) error {

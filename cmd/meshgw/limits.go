@@ -9,10 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func limitsCommand() *cobra.Command {
-	return group(&cobra.Command{Use: "limits", Short: "Show rate and concurrency limits and their use", Example: "  meshgw limits show"}, limitsShowCommand())
+	return cli.Group(&cobra.Command{Use: "limits", Short: "Show rate and concurrency limits and their use", Example: "  meshgw limits show"}, limitsShowCommand())
 }
 
 func limitsShowCommand() *cobra.Command {

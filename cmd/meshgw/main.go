@@ -105,7 +105,7 @@ or the node could not be reached.`,
   meshgw agent --routes routes.yaml
   meshgw status --watch`,
 	}
-	group(root, agentCommand(), demoCommand(), statusCommand(), membersCommand(), removeCommand(), routesCommand(), importCommand(), limitsCommand(), banCommand(), drainCommand(), undrainCommand(), endpointCommand(), endpointSetCommand(), secretCommand(), reloadCommand(), weightCommand(), doctorCommand(), traceCommand(), topCommand(), keygenCommand(), keysCommand(), certCommand())
+	cli.Group(root, agentCommand(), demoCommand(), statusCommand(), membersCommand(), removeCommand(), routesCommand(), importCommand(), limitsCommand(), banCommand(), drainCommand(), undrainCommand(), endpointCommand(), endpointSetCommand(), secretCommand(), reloadCommand(), weightCommand(), doctorCommand(), traceCommand(), topCommand(), keygenCommand(), keysCommand(), certCommand())
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)
 	}
@@ -114,9 +114,3 @@ or the node could not be reached.`,
 		cli.Protocol{Name: "memberlist", Version: int(memberlist.ProtocolVersionMax)},
 		cli.Protocol{Name: "admin", Prefix: "v", Version: 1})
 }
-
-func group(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
-	return cli.Group(cmd, subcommands...)
-}
-
-func noArgs(cmd *cobra.Command, args []string) error { return cli.NoArgs(cmd, args) }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func membersCommand() *cobra.Command {
@@ -18,7 +19,7 @@ func membersCommand() *cobra.Command {
 failed or left. STATUS is the member's status in the gossip, and STATE says whether a live
 node is serving. ROUTES and DIGEST identify the route table that the node serves.`,
 		Example: "  meshgw members\n  meshgw members --status failed\n  meshgw members --region eu -o json",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	status := &enumFlag{options: []string{api.MemberAlive, api.MemberLeaving, api.MemberLeft, api.MemberFailed}}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/node/config"
 )
 
@@ -24,7 +25,7 @@ func reloadCommand() *cobra.Command {
 be read, the node keeps using the old content, and reload prints the error and exits with 1. It
 lists changed settings that wait for a restart. Open connections are not closed.`,
 		Example: "  meshgw reload\n  kubectl exec meshgw-0 -- meshgw reload",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	t := addClientFlags(cmd)
 	settings := cmd.Flags().String("config", "", "settings `FILE` of a node on this machine, to find its admin address")

@@ -12,13 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/printable"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 func routesCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use:   "routes",
 		Short: "Check, change and show the route table",
 		Example: `  meshgw routes validate routes.yaml
@@ -28,7 +29,7 @@ func routesCommand() *cobra.Command {
 }
 
 func getCommand() *cobra.Command {
-	cmd := documentCommand("get", "Print the current route table as a route file", "  meshgw routes get > routes.yaml\n  meshgw routes export -o json", noArgs)
+	cmd := documentCommand("get", "Print the current route table as a route file", "  meshgw routes get > routes.yaml\n  meshgw routes export -o json", cli.NoArgs)
 	cmd.Aliases = []string{"export"}
 	return cmd
 }
@@ -59,7 +60,7 @@ func historyCommand() *cobra.Command {
 		Use:     "history",
 		Short:   "List the last changes of the route table, newest first",
 		Example: "  meshgw routes history",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, _ []string) error {

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func retryCommand() *cobra.Command {
@@ -15,7 +16,7 @@ before, and sets the change aside. So do nodes that get the change later. meshgw
 the reason. retry makes a node serve the newest table. If it crashes, it sets the change aside
 again.`,
 		Example: "  meshgw routes retry\n  meshgw routes retry --admin http://10.0.0.2:9901",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	return withClient(cmd, func(client *api.Client, _ []string) error {
 		if err := client.RetryRoutes(cmd.Context()); err != nil {

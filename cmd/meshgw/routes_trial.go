@@ -13,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 func trialCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use:   "trial",
 		Short: "Show, grow, apply or stop a trial of new routes (canary)",
 		Long: `A trial is a canary release: a share of the clients gets a new route table, all others keep
@@ -37,7 +38,7 @@ func trialShowCommand() *cobra.Command {
 		Use:     "show",
 		Short:   "Show the running trial, and those that ended in the last hour",
 		Example: "  meshgw routes trial show",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	return withResult(cmd, (*api.Client).Trials, func(w io.Writer, all api.Trials) error {
 		if all.Running == nil {
@@ -75,7 +76,7 @@ func trialStopCommand() *cobra.Command {
 		Use:     "stop",
 		Short:   "End the trial: all clients get the old route table again",
 		Example: "  meshgw routes trial stop",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}, (*api.Client).StopTrial, printChangedTrial)
 }
 
@@ -89,7 +90,7 @@ func trialPromoteCommand() *cobra.Command {
 		Use:     "promote",
 		Short:   "End the trial: all clients get the new route table",
 		Example: "  meshgw routes trial promote",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}, (*api.Client).PromoteTrial, printApplied)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
@@ -56,7 +57,7 @@ YAML language server, start the route file with the line
 
   # yaml-language-server: $schema=./meshgw.schema.json`,
 		Example: "  meshgw routes schema > meshgw.schema.json",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := cmd.OutOrStdout().Write(routetable.Schema())
 			return err

@@ -7,11 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/files"
 )
 
 func secretCommand() *cobra.Command {
-	return group(&cobra.Command{
+	return cli.Group(&cobra.Command{
 		Use: "secret", Short: "Give all nodes a certificate, key or password file",
 		Long: `A route file can name a secret wherever it names a file: ca: secret:NAME. All nodes have
 it, encrypted between them and on their disks. Nobody can read it back.`,
@@ -48,7 +49,7 @@ func secretPutCommand() *cobra.Command {
 }
 
 func secretListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the names of all secrets", Example: "  meshgw secret list\n  meshgw secret list -o json", Args: noArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the names of all secrets", Example: "  meshgw secret list\n  meshgw secret list -o json", Args: cli.NoArgs}
 	return withResult(cmd, (*api.Client).Secrets, printSecrets)
 }
 

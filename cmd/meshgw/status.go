@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func statusCommand() *cobra.Command {
@@ -24,7 +25,7 @@ the newest routes, with the reason, and exits with 1 if there are any. With --up
 it shows only the endpoints of one upstream, with the report of each node. Of a mesh with more
 than 64 members it shows the regions, and the members that do not serve; --find lists any.`,
 		Example: "  meshgw status\n  meshgw status --watch\n  meshgw status --drift\n  meshgw status --upstream orders\n  meshgw status --find eu-1\n  meshgw status -o json --admin http://127.0.0.1:9902",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	watch := cmd.Flags().Bool("watch", false, "refresh every --interval until interrupted")

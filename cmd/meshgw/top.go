@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func topCommand() *cobra.Command {
@@ -23,7 +24,7 @@ from all requests together, not averaged over nodes.
 On a terminal it refreshes until you press Ctrl-C. Otherwise, or with --once, it prints
 once.`,
 		Example: "  meshgw top\n  meshgw top --sort p99 --rows 40\n  meshgw top --once -o json",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	once := cmd.Flags().Bool("once", false, "print once and exit")
