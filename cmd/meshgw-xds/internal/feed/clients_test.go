@@ -78,3 +78,37 @@ func TestARejectedResponseIsSentAgainOnlyWhenItChanges(t *testing.T) {
 		}
 	}
 }
+
+// After a reconnect, older versions of grpc-go send a request without names for a type that they no longer use.
+func TestAClientGetsAListenerAfterARequestWithoutNames(t *testing.T) {
+	t.Parallel()
+	f := feed.New("a", meshIn("eu"), zerolog.Nop(), prometheus.NewRegistry())
+	other := start(t, f)
+	other.ask(&discovery.DiscoveryRequest{ResourceNames: []string{"orders"}})
+	version := other.answer().GetVersionInfo()
+
+	c := start(t, f)
+	c.ask(&discovery.DiscoveryRequest{VersionInfo: version})
+	c.askFrom(resource.ClusterType, new(discovery.DiscoveryRequest)) // its response shows that the server has read the request before
+	if r := c.answer(); r.GetTypeUrl() != resource.ClusterType {
+		t.Fatalf("got listeners that the client would discard: %v", r)
+	}
+	c.ask(&discovery.DiscoveryRequest{VersionInfo: version, ResourceNames: []string{"orders"}})
+	if r := c.answer(); r.GetTypeUrl() != resource.ListenerType || len(r.GetResources()) != 1 {
+		t.Errorf("got %v, want the listener", r)
+	}
+}
+
+// A channel drops its subscriptions when it becomes idle, and subscribes again at its next call.
+func TestAClientGetsAListenerAgainAfterItHasUnsubscribed(t *testing.T) {
+	t.Parallel()
+	c := start(t, feed.New("a", meshIn("eu"), zerolog.Nop(), prometheus.NewRegistry()))
+	c.ask(&discovery.DiscoveryRequest{ResourceNames: []string{"orders"}})
+	first := c.answer()
+	for _, names := range [][]string{{"orders"}, nil, {"orders"}} {
+		c.ask(&discovery.DiscoveryRequest{ResourceNames: names, VersionInfo: first.GetVersionInfo(), ResponseNonce: first.GetNonce()})
+	}
+	if r := c.answer(); len(r.GetResources()) != 1 {
+		t.Errorf("got %v, want the listener", r)
+	}
+}

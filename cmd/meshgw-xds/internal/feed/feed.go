@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -92,7 +93,7 @@ func (f *Feed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cac
 	f.mu.Lock() // until the watch is there: a listener that is missing in a response counts as removed
 	defer f.mu.Unlock()
 	c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNames())
-	if c == nil {
+	if c == nil || wantsNothing(r) {
 		return func() {}, nil
 	}
 	if r.GetErrorDetail() != nil || len(sub.ReturnedResources()) > 0 {
@@ -101,6 +102,13 @@ func (f *Feed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cac
 		r.VersionInfo = f.of(r.GetNode()).prefix
 	}
 	return c.CreateWatch(r, sub, to)
+}
+
+// wantsNothing reports whether r is a request without names from a gRPC library. At the start of a stream, such a
+// request means all resources, but gRPC libraries never use wildcards. The library would discard the response, and the
+// cache would not send those resources again when the library asks for them by name.
+func wantsNothing(r *cache.Request) bool {
+	return len(r.GetResourceNames()) == 0 && strings.HasPrefix(r.GetNode().GetUserAgentName(), "gRPC")
 }
 
 // CreateDeltaWatch implements cache.Cache.
