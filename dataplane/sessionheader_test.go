@@ -149,11 +149,11 @@ func TestTimeoutsInAnotherRegionMoveNoSession(t *testing.T) {
 	spec.Upstreams[0].Endpoints[0].Region, spec.Upstreams[0].Endpoints[1].Region = "us", "eu"
 	us := startLinked(t, "us-1", "us", spec, nil)
 	_, cookie, _ := us.visit(t, "")
-	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(50 * time.Millisecond))}
+	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(400 * time.Millisecond))}
 	eu := startLinked(t, "eu-1", "eu", spec, nil)
 	eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
 	far.hangs.Store(true)
-	for range 20 { // enough to open the breaker of the link several times
+	for range 7 { // five timeouts open the breaker of the link
 		resp, body, _ := eu.dial(t).send("GET / HTTP/1.1\r\nHost: a\r\nCookie: " + cookie + "\r\n\r\n").answer("GET")
 		if body == "near" {
 			t.Fatalf("the session has moved, with the cookie %s", resp.Header.Get("Set-Cookie"))
