@@ -12,8 +12,10 @@ type History struct {
 	firstFailed   *Attempts
 	severalFailed bool
 
-	types           map[string]bool // of accepted events
-	knownTypeFailed bool            // an event of such a type has failed since the service last accepted an event
+	// routed is true for the types of accepted events. It is false for a type that was never accepted, once an event of
+	// that type has become a dead letter because the gateway rejected it.
+	routed           map[string]bool
+	routedTypeFailed bool // an event of an accepted type has failed since the service last accepted an event
 }
 
 // maxTypes bounds the memory for event types.
@@ -23,6 +25,7 @@ const maxTypes = 1000
 type Attempts struct {
 	Type     string // the event's type attribute
 	Keyed    bool   // later events with its key wait for it
+	Prompt   bool   // its first attempt began right after the service accepted another event
 	Failures int    // all failed attempts
 	Counted  int    // the failed attempts that are blamed on the event
 
@@ -30,6 +33,7 @@ type Attempts struct {
 	overtaken              bool   // another event was accepted between the last failure and the current attempt
 	streak                 int    // how many failed attempts in a row were overtaken
 	bad                    bool   // the event has kept failing while the service kept accepting other events
+	excused                bool   // an attempt has failed for another reason than a rejection by the gateway
 	unclear                bool   // the last attempt has failed, either because of the event or because of an outage
 }
 
@@ -72,7 +76,8 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 	switch {
 	case v == Pause, a.Failures == 1:
 		return false
-	case v == Unrouted && (a.overtaken || h.newType(a)):
+	case v == Unrouted && (a.overtaken || h.lacksRoute(a)):
+		h.learn(a.Type, h.routed[a.Type])
 		return true
 	// A bad event with a key can't wait for an outage to end: all keys may be held up, which looks the same.
 	case a.overtaken, h.failsAlone(a), a.bad && (a.Keyed || !h.Outage()):
@@ -83,12 +88,17 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 
 func (h *History) accept(a *Attempts) {
 	h.accepted = max(h.accepted, a.started)
-	h.firstFailed, h.severalFailed, h.knownTypeFailed = nil, false, false
-	if h.types == nil {
-		h.types = map[string]bool{}
+	h.firstFailed, h.severalFailed, h.routedTypeFailed = nil, false, false
+	h.learn(a.Type, true)
+}
+
+// learn records whether the events of a type have a route.
+func (h *History) learn(eventType string, routed bool) {
+	if h.routed == nil {
+		h.routed = map[string]bool{}
 	}
-	if len(h.types) < maxTypes {
-		h.types[a.Type] = true
+	if _, known := h.routed[eventType]; known || len(h.routed) < maxTypes {
+		h.routed[eventType] = routed
 	}
 }
 
@@ -97,7 +107,8 @@ func (h *History) fail(a *Attempts, v Verdict) {
 		a.streak = 0
 	}
 	a.bad = a.bad || a.streak >= 2
-	h.knownTypeFailed = h.knownTypeFailed || h.types[a.Type]
+	a.excused = a.excused || v != Unrouted
+	h.routedTypeFailed = h.routedTypeFailed || h.routed[a.Type]
 	switch {
 	case a.bad:
 	case h.firstFailed == nil:
@@ -113,8 +124,15 @@ func (h *History) failsAlone(a *Attempts) bool {
 	return h.accepted > a.first && !h.severalFailed && (h.firstFailed == nil || h.firstFailed == a)
 }
 
-// newType reports whether only events of other types have had a route, and still have. Without this rule, an event
-// without a route would wait forever if all later events have its key, because no event could overtake it.
-func (h *History) newType(a *Attempts) bool {
-	return len(h.types) > 0 && len(h.types) < maxTypes && !h.types[a.Type] && !h.knownTypeFailed
+// lacksRoute reports whether the type of a has no route while other types have one. Without this rule, events of that type
+// would soon hold up every key, and no event could overtake them. That a type is new proves nothing, because its first
+// event may arrive during an outage. The gateway must have rejected it right after it passed on another event.
+func (h *History) lacksRoute(a *Attempts) bool {
+	if h.routedTypeFailed {
+		return false
+	}
+	if routed, known := h.routed[a.Type]; known {
+		return !routed
+	}
+	return a.Keyed && a.Prompt && !a.excused && len(h.routed) < maxTypes
 }

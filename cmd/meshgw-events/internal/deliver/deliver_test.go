@@ -183,16 +183,48 @@ func TestEventsThatFailWhileOthersSucceedBecomeDeadLetters(t *testing.T) {
 	}
 }
 
-func TestANewTypeWithoutARouteDoesNotBlockItsKey(t *testing.T) {
-	typeOf := func(n int) string { return []string{"paid", "viewed"}[n%2] }
-	delivered, dead, _ := run(t, load{count: 20, keys: 1, typeOf: typeOf}, func(n int, _ time.Duration) failure {
-		if typeOf(n) == "viewed" {
-			return failure{404, "no_route"}
+func TestANewTypeWaitsWhileNoEventHasARoute(t *testing.T) {
+	typeOf := func(n int) string { return []string{"paid", "viewed", "sent"}[n%3] }
+	for _, f := range []failure{{404, "no_route"}, {401, "unauthenticated"}} {
+		for _, keys := range []int{0, 1, 2} {
+			l := load{count: 6, keys: keys, atOnce: 64, every: 10 * time.Second, typeOf: typeOf}
+			delivered, dead, _ := run(t, l, func(_ int, since time.Duration) failure {
+				if since > time.Second && since < 5*time.Minute {
+					return f
+				}
+				return accepted
+			})
+			if delivered != l.count {
+				t.Errorf("%v, %d keys: %d delivered and %d dead", f, keys, delivered, dead)
+			}
 		}
-		return accepted
-	})
-	if delivered != 10 || dead != 10 {
-		t.Errorf("%d delivered and %d dead, want 10 of each", delivered, dead)
+	}
+}
+
+func TestANewTypeWithoutARouteDoesNotBlockItsKey(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		load   load
+		viewed func(n int) bool
+		want   int
+	}{
+		{"every second event of one key", load{count: 20, keys: 1}, func(n int) bool { return n%2 == 1 }, 10},
+		{"many events in a row", load{count: 20, keys: 1}, func(n int) bool { return n > 0 && n < 19 }, 18},
+		{"all keys at once", load{count: 48, keys: 16, atOnce: 64}, func(n int) bool { return n/16 == 1 }, 16},
+		{"a slow topic", load{count: 20, keys: 2, every: time.Minute}, func(n int) bool { return n%2 == 0 }, 10},
+		{"every third event of few keys", load{count: 300, keys: 2, atOnce: 64}, func(n int) bool { return n%3 == 2 }, 100},
+		{"every third event of many keys", load{count: 300, keys: 16, atOnce: 64}, func(n int) bool { return n%3 == 2 }, 100},
+	} {
+		test.load.typeOf = func(n int) string { return map[bool]string{true: "viewed", false: "paid"}[test.viewed(n)] }
+		delivered, dead, _ := run(t, test.load, func(n int, _ time.Duration) failure {
+			if test.viewed(n) {
+				return failure{404, "no_route"}
+			}
+			return accepted
+		})
+		if delivered != test.load.count-test.want || dead != test.want {
+			t.Errorf("%s: %d delivered and %d dead, want %d dead", test.name, delivered, dead, test.want)
+		}
 	}
 }
 

@@ -17,6 +17,10 @@ const trickleEvery = 500 * time.Millisecond
 // long before the read-ahead is full: a burst ends, there are few keys, or NATS hands out one event of each partition.
 const reservePerSuspect = 3
 
+// promptWithin is how long an accepted event counts as a sign that the gateway still has its routes. It only has to cover
+// the time in which a broker hands out the next event of a backlog.
+const promptWithin = 250 * time.Millisecond
+
 // retries decides when the events of a topic are posted, and when they are given up. It is safe for concurrent use.
 type retries struct {
 	limit int // of counted attempts
@@ -31,6 +35,7 @@ type retries struct {
 	failing  int           // events that have failed and are still being delivered
 	suspects int           // failing events for which Attempts.Suspect is true
 	tried    time.Time     // when the last new event was let in slowly
+	accepted time.Time     // when the service last accepted an event
 	progress chan struct{} // closed when an event is accepted or given up; nil if no event waits for that
 }
 
@@ -60,6 +65,9 @@ func (r *retries) admit() time.Duration {
 func (r *retries) start(a *answer.Attempts) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if a.Failures == 0 {
+		a.Prompt = time.Since(r.accepted) < promptWithin
+	}
 	r.history.Start(a)
 }
 
@@ -68,6 +76,7 @@ func (r *retries) end(a *answer.Attempts, v answer.Verdict) (dead bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if v == answer.Taken {
+		r.accepted = time.Now()
 		r.wake()
 	} else if a.Failures == 0 {
 		r.failing++
