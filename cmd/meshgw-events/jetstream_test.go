@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -48,6 +49,29 @@ func TestNATSExistingStreamAndSubject(t *testing.T) {
 	p.post("/publish/orders", "").want(t, 404, "--publish-to")
 	p.post("/publish/shop", "").want(t, 409, "another stream")
 	eventually(t, "nothing waits", p.metric(`meshgw_events_waiting{topic="orders"} 0`))
+}
+
+func TestNATSExistingStreamKeepsTheOrderOfAKeyAfterARestart(t *testing.T) {
+	t.Parallel()
+	n, s := startNATS(t, server.Options{}), startService(t, nil)
+	js := n.client()
+	stream := must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "SHOP", Subjects: []string{"shop"}}))
+	const held, all = 3, 6
+	for i := 1; i <= all; i++ {
+		must(js.PublishMsg(t.Context(), &nats.Msg{Subject: "shop", Header: nats.Header{"event-key": {"ann"}}, Data: fmt.Append(nil, "ann-", i)}))
+	}
+	// This client stands for the previous process, which has ended while it held the first events.
+	consumer := must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "shipping-topic-orders", AckPolicy: jetstream.AckExplicitPolicy}))
+	var unacknowledged []jetstream.Msg
+	for range held {
+		unacknowledged = append(unacknowledged, must(consumer.Next()))
+	}
+	start(t, "--broker", n.url(), "--group", "shipping", "--deliver", "orders=http://"+s.address, "--read-from", "orders=SHOP")
+	eventually(t, "the later events are handed out", atLeast(all, func() int { return int(must(consumer.Info(t.Context())).Delivered.Stream) }))
+	for _, msg := range slices.Backward(unacknowledged) {
+		must(0, msg.Nak())
+	}
+	checkOrder(t, s.waitFor(all))
 }
 
 func TestNATSEventsOfVersion030ArriveAsBefore(t *testing.T) {

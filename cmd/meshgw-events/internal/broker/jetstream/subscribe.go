@@ -209,23 +209,42 @@ func (r *reader) read(ctx context.Context, consumer jetstream.Consumer, p part) 
 	}
 	defer context.AfterFunc(ctx, messages.Stop)()
 	defer messages.Stop()
+	if r.existing {
+		if err := r.resume(ctx, messages, consumer.CachedInfo()); err != nil {
+			return fmt.Errorf("consumer %s: %w", p.consumer, err)
+		}
+	}
 	for {
 		msg, err := messages.Next()
 		if err != nil { // a missing heartbeat is the only sign that the server has lost the consumer
 			return fmt.Errorf("consumer %s: %w", p.consumer, err)
 		}
-		e, release := r.received(msg), keep(msg)
-		r.jobs.Add(e.Key, func() {
-			err := r.subscription.Deliver(ctx, e)
-			release()
-			switch {
-			case r.interrupted(): // if the server has lost its data, the sequence number now belongs to another event
-			case err == nil:
-				_ = msg.Ack() // if it is lost, the event comes again
-			default:
-				_ = msg.Nak() // another replica needn't wait
-			}
-		})
+		r.deliver(ctx, r.hold(msg))
+	}
+}
+
+// heldMessage is a message that the server does not redeliver until release is called.
+type heldMessage struct {
+	msg      jetstream.Msg
+	event    *event.Event
+	sequence uint64 // in the stream
+	release  func()
+}
+
+// deliver hands out a message after the earlier messages with its key.
+func (r *reader) deliver(ctx context.Context, m heldMessage) {
+	r.jobs.Add(m.event.Key, func() { r.settle(m, r.subscription.Deliver(ctx, m.event)) })
+}
+
+// settle acknowledges a message if err is nil, and gives it back otherwise.
+func (r *reader) settle(m heldMessage, err error) {
+	m.release()
+	switch {
+	case r.interrupted(): // if the server has lost its data, the sequence number now belongs to another event
+	case err == nil:
+		_ = m.msg.Ack() // if it is lost, the event comes again
+	default:
+		_ = m.msg.Nak() // another replica needn't wait
 	}
 }
 
@@ -251,7 +270,7 @@ func keep(msg jetstream.Msg) (release func()) {
 	}
 }
 
-func (r *reader) received(msg jetstream.Msg) *event.Event {
+func (r *reader) hold(msg jetstream.Msg) heldMessage {
 	about, err := msg.Metadata()
 	if err != nil { // no message of a stream is without
 		about = &jetstream.MsgMetadata{}
@@ -260,5 +279,6 @@ func (r *reader) received(msg jetstream.Msg) *event.Event {
 	if e.Origin = ""; r.existing {
 		e.Origin = msg.Subject()
 	}
-	return e.Received(r.subscription.Topic, strconv.FormatUint(about.Sequence.Stream, 10), e.Origin)
+	e = e.Received(r.subscription.Topic, strconv.FormatUint(about.Sequence.Stream, 10), e.Origin)
+	return heldMessage{msg: msg, event: e, sequence: about.Sequence.Stream, release: keep(msg)}
 }
