@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,6 +20,8 @@ const rabbitDefinitions = `{
 	"policies": [
 		{"vhost": "/", "name": "limit", "pattern": "^limited", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 2}},
 		{"vhost": "/", "name": "length", "pattern": "^short", "apply-to": "queues", "priority": 0, "definition": {"max-length": 3}},
+		{"vhost": "/", "name": "drop", "pattern": "^dropping", "apply-to": "queues", "priority": 0, "definition": {"max-length": 1000, "overflow": "drop-head"}},
+		{"vhost": "/", "name": "high", "pattern": "^patient", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 120}},
 		{"vhost": "/", "name": "ttl", "pattern": "^expiring", "apply-to": "queues", "priority": 0, "definition": {"message-ttl": 500}}
 	]
 }`
@@ -35,6 +39,8 @@ func TestRabbitMQ(t *testing.T) {
 		"QueueOfVersion030":      testQueueOfVersion030,
 		"Stream":                 testStream,
 		"MaxLength":              testMaxLength,
+		"DropHead":               testDropHead,
+		"HighDeliveryLimit":      testHighDeliveryLimit,
 		"FullLetterQueue":        testFullLetterQueue,
 		"MessageTTL":             testMessageTTL,
 		"ExistingQueue":          testExistingQueue,
@@ -133,6 +139,38 @@ func testMaxLength(t *testing.T, url string, _ *amqp.Channel) {
 	s := startService(t, nil)
 	start(t, "--broker", url, "--deliver", "short=http://"+s.address)
 	s.waitFor(taken)
+}
+
+func testDropHead(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	to := "=http://" + startService(t, nil).address
+	p := startLogged(t, "--broker", url, "--deliver", "dropping"+to, "--deliver", "short-rejecting"+to)
+	p.waitForLog("WARN", "the queues dropping.*", "drop-head")
+	p.waitForLog("WARN", "the queues dropping-dead.*", "drop-head")
+	p.waitForReadyz(200)
+	if log := string(must(os.ReadFile(p.log))); strings.Contains(log, "the queues short-rejecting") {
+		t.Errorf("a policy without overflow causes a warning:\n%s", log)
+	}
+}
+
+func testHighDeliveryLimit(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	p := start(t, "--broker", url, "--deliver", "patient=http://"+startService(t, nil).address)
+	eventually(t, "the queues exist", p.metric(`meshgw_events_subscription_up{topic="patient"} 1`))
+	p.stop()
+	start(t, "--broker", url).post("/publish/patient", "event").want(t, 202, "")
+	messages := must(ch.Consume("patient.any", "", false, false, false, false, nil))
+	eventually(t, "the event is a dead letter", func() error {
+		select {
+		case d := <-messages:
+			return errors.Join(errors.New("it is still delivered"), d.Reject(true))
+		default:
+		}
+		if must(ch.QueueDeclarePassive("patient-dead.any", true, false, false, false, nil)).Messages != 1 {
+			return errors.New("there is no dead letter")
+		}
+		return nil
+	})
 }
 
 func testFullLetterQueue(t *testing.T, url string, _ *amqp.Channel) {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -34,6 +35,9 @@ func probeName(topic string) string { return topic + ".probe-" + rand.Text()[:8]
 func (r *Rabbit) checkPolicies(ctx context.Context, conn *amqp.Connection, topic string) error {
 	object := "the queues " + topic + ".*"
 	limit, err := r.deliveryLimit(ctx, conn, topic)
+	if err == nil {
+		err = r.checkOverflow(ctx, conn, topic)
+	}
 	switch {
 	case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // permissions, or a limit on queues
 		r.settings.WarnOnce("policies are not checked", object, err.Error())
@@ -72,24 +76,71 @@ func unprotected(conn *amqp.Connection, topic string) (string, error) {
 	return "", nil
 }
 
-// deliveryLimit returns how often a message may be returned to a queue of topic, or -1 if it finds no limit.
-func (r *Rabbit) deliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) (int, error) {
-	name, arguments := probeName(topic), quorum(conn)
+// openProbe creates a temporary quorum queue with further arguments, and opens a channel. remove ends both.
+func openProbe(conn *amqp.Connection, name string, further amqp.Table) (ch *channel, remove func(), err error) {
+	arguments := quorum(conn)
+	maps.Copy(arguments, further)
 	arguments["x-expires"] = time.Minute.Milliseconds() // in case this process dies
 	// A policy's dead-letter exchange must not get the test message. No queue has this name.
 	arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"] = "", name+"-none"
 	arguments["x-dead-letter-strategy"] = "at-most-once"
 	if err := create(conn, name, arguments); err != nil {
-		return 0, err
+		return nil, nil, err
 	}
-	ch, err := open(conn)
+	if ch, err = open(conn); err != nil {
+		return nil, nil, err
+	}
+	return ch, func() {
+		_, _ = ch.QueueDelete(name, false, false, false) // otherwise it expires
+		_ = ch.Close()
+	}, nil
+}
+
+// checkOverflow warns if a policy makes the full queues of topic, or its queue for dead letters, drop their oldest
+// messages. It does not refuse them, because the length limit is unknown, and may be high or absent.
+func (r *Rabbit) checkOverflow(ctx context.Context, conn *amqp.Connection, topic string) error {
+	for _, prefix := range []string{topic, broker.DeadTopic(topic)} {
+		drops, err := dropsHead(ctx, conn, probeName(prefix))
+		switch object := "the queues " + prefix + ".*"; {
+		case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // the other checks may still work
+			r.settings.WarnOnce("policies are not checked", object, err.Error())
+		case err != nil:
+			return err
+		case drops:
+			r.settings.WarnOnce("a policy makes full queues drop their oldest events", object,
+				"with overflow=drop-head, events beyond max-length or max-length-bytes are lost; set overflow=reject-publish in the policy")
+		}
+	}
+	return nil
+}
+
+// dropsHead reports whether a second message displaces the first from a queue that has room for one message.
+func dropsHead(ctx context.Context, conn *amqp.Connection, name string) (bool, error) {
+	ch, remove, err := openProbe(conn, name, amqp.Table{"x-max-length": int64(1)})
+	if err != nil {
+		return false, err
+	}
+	defer remove()
+	const first, second = "first", "second"
+	for _, kind := range []string{first, second} {
+		if err := ch.send(ctx, destination{key: name}, amqp.Publishing{Type: kind}); errors.Is(err, errRefused) {
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+	}
+	head, _, err := ch.Get(name, true)
+	return head.Type == second, err
+}
+
+// deliveryLimit returns how often a message may be returned to a queue of topic, or -1 if it finds no limit.
+func (r *Rabbit) deliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) (int, error) {
+	name := probeName(topic)
+	ch, remove, err := openProbe(conn, name, nil)
 	if err != nil {
 		return 0, err
 	}
-	defer func() {
-		_, _ = ch.QueueDelete(name, false, false, false) // otherwise it expires
-		_ = ch.Close()
-	}()
+	defer remove()
 	messages, err := ch.Consume(name, "", false, false, false, false, nil)
 	if err != nil {
 		return 0, err
