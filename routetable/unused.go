@@ -13,6 +13,7 @@ import (
 
 // Unused warns of the routes of part that can never respond, because other routes of the table get all their
 // requests or their upstreams have no endpoints, and of those that get all requests of another route.
+// It also warns of the upstreams of part whose sticky cookie has no effect, because another upstream overwrites it.
 func (t *Table) Unused(part *Spec) (warnings Problems) {
 	written := map[*Rule]int{} // index in part
 	for i := range part.Routes {
@@ -55,7 +56,7 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 			}
 		}
 	}
-	return warnings
+	return append(warnings, t.sharedCookies(part)...)
 }
 
 // coveredText says that a match of r gets no requests, from some or all hosts; "" if it gets some from each.

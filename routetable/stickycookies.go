@@ -1,0 +1,71 @@
+package routetable
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/internal/printable"
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+// sharedCookies warns of the upstreams of part whose sticky cookie is overwritten by another upstream of the same host.
+func (t *Table) sharedCookies(part *Spec) (warnings Problems) {
+	rivals := t.cookieRivals()
+	for i := range part.Upstreams {
+		u := &part.Upstreams[i]
+		if rival, found := rivals[u.Name]; found {
+			warnings = append(warnings, Problem{
+				Severity: Warning, Path: check.Element("upstreams", i) + ".balance.sticky", Object: u.ID().String(),
+				Message: printable.Message("upstream %q sets the same cookie for the same host, so a client that uses both upstreams loses its sessions: "+
+					"give each upstream its own balance.sticky.cookie", rival),
+			})
+		}
+	}
+	return warnings
+}
+
+// cookieRivals maps the name of an upstream to another upstream that overwrites its sticky cookie. The upstreams of a
+// split can share a cookie, because the cookie also decides between them.
+func (t *Table) cookieRivals() map[string]string {
+	type scope struct{ host, cookie string }
+	first, rivals := map[scope][]string{}, map[string]string{}
+	for _, r := range t.rules {
+		for cookie, names := range r.upstreamsByCookie() {
+			for _, host := range r.conditions.Hosts {
+				others, found := first[scope{host, cookie}]
+				if !found {
+					first[scope{host, cookie}] = names
+				} else if !slices.Equal(names, others) {
+					noteRivals(rivals, names, others)
+					noteRivals(rivals, others, names)
+				}
+			}
+		}
+	}
+	return rivals
+}
+
+// noteRivals records a rival from others for each of names.
+func noteRivals(rivals map[string]string, names, others []string) {
+	for _, name := range names {
+		if i := slices.IndexFunc(others, func(other string) bool { return other != name }); i >= 0 {
+			rivals[name] = others[i]
+		}
+	}
+}
+
+// upstreamsByCookie returns the sorted names of the upstreams of r that set each sticky cookie.
+func (r *Rule) upstreamsByCookie() map[string][]string {
+	var names map[string][]string
+	for _, target := range r.Targets {
+		sticky := target.Upstream.Sticky
+		if sticky == nil || sticky.Cookie == "" {
+			continue
+		}
+		if names == nil {
+			names = map[string][]string{}
+		}
+		names[sticky.Cookie] = append(names[sticky.Cookie], target.Upstream.Name)
+		slices.Sort(names[sticky.Cookie])
+	}
+	return names
+}
