@@ -21,6 +21,8 @@ const rabbitDefinitions = `{
 		{"vhost": "/", "name": "limit", "pattern": "^limited", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 2}},
 		{"vhost": "/", "name": "length", "pattern": "^short", "apply-to": "queues", "priority": 0, "definition": {"max-length": 3}},
 		{"vhost": "/", "name": "drop", "pattern": "^dropping", "apply-to": "queues", "priority": 0, "definition": {"max-length": 1000, "overflow": "drop-head"}},
+		{"vhost": "/", "name": "drop-letters", "pattern": "^forgetful-dead", "apply-to": "queues", "priority": 0, "definition": {"max-length": 1000, "overflow": "drop-head"}},
+		{"vhost": "/", "name": "lease", "pattern": "^leased", "apply-to": "queues", "priority": 0, "definition": {"expires": 10000}},
 		{"vhost": "/", "name": "high", "pattern": "^patient", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 120}},
 		{"vhost": "/", "name": "ttl", "pattern": "^expiring", "apply-to": "queues", "priority": 0, "definition": {"message-ttl": 500}}
 	]
@@ -43,6 +45,7 @@ func TestRabbitMQ(t *testing.T) {
 		"HighDeliveryLimit":      testHighDeliveryLimit,
 		"FullLetterQueue":        testFullLetterQueue,
 		"MessageTTL":             testMessageTTL,
+		"Expires":                testExpires,
 		"ExistingQueue":          testExistingQueue,
 		"UnreadQueue":            testUnreadQueue,
 		"DeletedQueue":           testDeletedQueue,
@@ -144,7 +147,15 @@ func testMaxLength(t *testing.T, url string, _ *amqp.Channel) {
 func testDropHead(t *testing.T, url string, _ *amqp.Channel) {
 	t.Helper()
 	to := "=http://" + startService(t, nil).address
-	p := startLogged(t, "--broker", url, "--deliver", "dropping"+to, "--deliver", "short-rejecting"+to)
+	for topic, queues := range map[string]string{"dropping": "dropping.*", "forgetful": "forgetful-dead.*"} {
+		out, err := again(t, "copy", "--broker", url, "--deliver", topic+to, "--listen", address(freePort(t))).CombinedOutput()
+		for _, word := range []string{queues, "overflow=drop-head", "overflow=reject-publish", "--allow-loss"} {
+			if err == nil || !strings.Contains(string(out), word) {
+				t.Errorf("want a refusal with %q, got %v\n%s", word, err, out)
+			}
+		}
+	}
+	p := startLogged(t, "--broker", url, "--deliver", "dropping"+to, "--deliver", "short-rejecting"+to, "--allow-loss")
 	p.waitForLog("WARN", "the queues dropping.*", "drop-head")
 	p.waitForLog("WARN", "the queues dropping-dead.*", "drop-head")
 	p.waitForReadyz(200)
@@ -198,6 +209,37 @@ func testMessageTTL(t *testing.T, url string, _ *amqp.Channel) {
 		}
 		return nil
 	})
+}
+
+func testExpires(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	p := startLogged(t, "--broker", url, "--deliver", "leased=http://"+startService(t, nil).address)
+	p.waitForLog("WARN", "leased-dead.any", "the expires limit")
+	eventually(t, "publishing is refused", func() error {
+		if r := p.post("/publish/leased", ""); r.status != http.StatusConflict {
+			return fmt.Errorf("%d %s", r.status, r.body)
+		}
+		return nil
+	})
+	for range 2 {
+		must(0, ch.Publish("", "leased-dead.any", false, false, amqp.Publishing{Body: []byte("letter")}))
+	}
+	conn := must(amqp.Dial(url))
+	defer conn.Close()
+	for range 2 { // the broker looks for expired queues only every few seconds, so one period would prove nothing
+		control := must(conn.Channel())
+		must(control.QueueDeclare("leased-control", true, false, false, false, amqp.Table{"x-queue-type": "quorum"}))
+		eventually(t, "an unused queue has expired", func() error {
+			if _, err := control.QueueDeclarePassive("leased-control", true, false, false, false, nil); err == nil {
+				return errors.New("it still exists")
+			}
+			return nil
+		})
+	}
+	if _, err := ch.QueueDeclarePassive("leased-dead.any", true, false, false, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the letters are still there", p.metric(`meshgw_events_dead_letters{topic="leased"} 2`))
 }
 
 func testExistingQueue(t *testing.T, url string, ch *amqp.Channel) {

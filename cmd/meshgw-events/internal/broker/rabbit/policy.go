@@ -10,8 +10,6 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/meshgw/meshgw/internal/loop"
-
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 )
 
@@ -24,14 +22,13 @@ const (
 	mostReturns = 100
 	// probeWait is how long a returned message may take to come back before the queue is asked whether it is gone.
 	probeWait = 500 * time.Millisecond
-	// expiryEvery is how often the test message for a message TTL is looked for.
-	expiryEvery = time.Second
 )
 
 func probeName(topic string) string { return topic + ".probe-" + rand.Text()[:8] }
 
-// checkPolicies returns an ErrUnsafe if a policy would delete the events of topic that are returned too often. Each
-// restart of a replica returns the events that it holds. It also warns of queues that other policies could harm.
+// checkPolicies returns an ErrUnsafe if a policy would delete the events of topic when a queue is full, or when they
+// are returned too often. Each restart of a replica returns the events that it holds. It also warns of queues that other
+// policies could harm.
 func (r *Rabbit) checkPolicies(ctx context.Context, conn *amqp.Connection, topic string) error {
 	object := "the queues " + topic + ".*"
 	limit, err := r.deliveryLimit(ctx, conn, topic)
@@ -39,6 +36,8 @@ func (r *Rabbit) checkPolicies(ctx context.Context, conn *amqp.Connection, topic
 		err = r.checkOverflow(ctx, conn, topic)
 	}
 	switch {
+	case errors.Is(err, broker.ErrUnsafe):
+		return err
 	case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // permissions, or a limit on queues
 		r.settings.WarnOnce("policies are not checked", object, err.Error())
 		return nil
@@ -96,8 +95,8 @@ func openProbe(conn *amqp.Connection, name string, further amqp.Table) (ch *chan
 	}, nil
 }
 
-// checkOverflow warns if a policy makes the full queues of topic, or its queue for dead letters, drop their oldest
-// messages. It does not refuse them, because the length limit is unknown, and may be high or absent.
+// checkOverflow returns an ErrUnsafe if a policy makes the full queues of topic, or its queue for dead letters, drop their
+// oldest messages. The length limit can't be read, so the risk always counts as severe.
 func (r *Rabbit) checkOverflow(ctx context.Context, conn *amqp.Connection, topic string) error {
 	for _, prefix := range []string{topic, broker.DeadTopic(topic)} {
 		drops, err := dropsHead(ctx, conn, probeName(prefix))
@@ -107,8 +106,10 @@ func (r *Rabbit) checkOverflow(ctx context.Context, conn *amqp.Connection, topic
 		case err != nil:
 			return err
 		case drops:
-			r.settings.WarnOnce("a policy makes full queues drop their oldest events", object,
-				"with overflow=drop-head, events beyond max-length or max-length-bytes are lost; set overflow=reject-publish in the policy")
+			const setting = "a policy with overflow=drop-head deletes the oldest events of a full queue (overflow=reject-publish is safe)"
+			if err := r.settings.Weigh(object, []broker.Risk{{Setting: setting, Severe: true}}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -189,48 +190,6 @@ func next(ctx context.Context, ch *channel, name string, messages <-chan amqp.De
 				return d, false, nil
 			}
 			return d, true, nil
-		}
-	}
-}
-
-// watchExpiry looks for a policy that expires the dead letters of topic, and with them the events that have expired in
-// the topic's other queues. While it finds a short time to live, events for the topic are refused. A time to live shows
-// only once it has passed, so a test message stays in a queue that ends with the connection.
-func (r *Rabbit) watchExpiry(ctx context.Context, conn *amqp.Connection, topic string) {
-	defer r.unsafe.Delete(topic)
-	ch, err := conn.Channel()
-	if err != nil {
-		return // the subscription notices that the connection has gone
-	}
-	name := probeName(broker.DeadTopic(topic))
-	arguments := amqp.Table{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": name + "-none"}
-	if _, err := ch.QueueDeclare(name, false, false, true, false, arguments); err != nil {
-		r.settings.WarnOnce("policies are not checked", "queue "+deadQueue(topic).String(), "a test queue can't be declared")
-		return
-	}
-	var sent time.Time    // of the test message; zero if there is none
-	var ttl time.Duration // zero until a test message has expired
-	for ok := true; ok; ok = loop.Pause(ctx, expiryEvery) {
-		state, err := ch.QueueDeclarePassive(name, false, false, true, false, nil)
-		if err != nil {
-			return
-		}
-		if state.Messages > 0 {
-			if ttl > 0 && time.Since(sent) > 2*ttl { // the policy was changed
-				ttl = 0
-				r.unsafe.Delete(topic)
-			}
-			continue
-		}
-		if !sent.IsZero() && ttl == 0 {
-			ttl = time.Since(sent).Round(time.Second)
-			risk := broker.AgeRisk("the message-ttl limit of a policy", ttl)
-			if err := r.settings.Weigh("queue "+deadQueue(topic).String(), []broker.Risk{risk}); err != nil {
-				r.unsafe.Store(topic, err)
-			}
-		}
-		if sent = time.Now(); r.publisher.publish(ctx, destination{key: name}, amqp.Publishing{}) != nil {
-			sent = time.Time{}
 		}
 	}
 }
