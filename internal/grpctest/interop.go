@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/interop"
 	testgrpc "google.golang.org/grpc/interop/grpc_testing"
+	"google.golang.org/grpc/status"
 )
 
 // panics makes the interop suite, which ends the process where a case fails, end
@@ -84,7 +86,7 @@ func cases(cc *grpc.ClientConn) map[string]func(ctx context.Context) {
 		"ping_pong":                   call(interop.DoPingPong),
 		"empty_stream":                call(interop.DoEmptyStream),
 		"timeout_on_sleeping_server":  call(interop.DoTimeoutOnSleepingServer),
-		"cancel_after_begin":          call(interop.DoCancelAfterBegin),
+		"cancel_after_begin":          call(cancelAfterBegin),
 		"cancel_after_first_response": call(interop.DoCancelAfterFirstResponse),
 		"status_code_and_message":     call(interop.DoStatusCodeAndMessage),
 		"special_status_message":      call(interop.DoSpecialStatusMessage),
@@ -117,5 +119,20 @@ func Run(t *testing.T, cc *grpc.ClientConn) {
 			defer cancel()
 			test(ctx)
 		})
+	}
+}
+
+// cancelAfterBegin is interop.DoCancelAfterBegin without closing the request stream. The original
+// closes the stream after it cancels the call. On a busy machine the close can overtake the
+// cancellation, and the server then rightly answers OK.
+func cancelAfterBegin(ctx context.Context, client testgrpc.TestServiceClient, options ...grpc.CallOption) {
+	ctx, cancel := context.WithCancel(ctx)
+	stream, err := client.StreamingInputCall(ctx, options...)
+	cancel()
+	if err != nil {
+		panic(fmt.Sprintf("begin the call: %v", err))
+	}
+	if err := stream.RecvMsg(new(testgrpc.StreamingInputCallResponse)); status.Code(err) != codes.Canceled {
+		panic(fmt.Sprintf("got %v, want the code Canceled", err))
 	}
 }
