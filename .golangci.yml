@@ -111,13 +111,9 @@ linters:
             - {pkg: github.com/valyala/fasthttp, desc: only package node sees all layers}
         # Test support stays out of the programs.
         product:
-          files: ["!$test", "!**/internal/meshtest/*.go", "!**/internal/collector/*.go", "!**/internal/grpctest/*.go", "!**/internal/tabletest/*.go"]
+          files: ["!$test", "!**/internal/testing/**.go", "!**/scripts/**.go"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/internal/fixedseed, desc: for tests only}
-            - {pkg: github.com/meshgw/meshgw/internal/meshtest, desc: for tests only}
-            - {pkg: github.com/meshgw/meshgw/internal/collector, desc: for tests only}
-            - {pkg: github.com/meshgw/meshgw/internal/grpctest, desc: for tests only}
-            - {pkg: github.com/meshgw/meshgw/internal/tabletest, desc: for tests only}
+            - {pkg: github.com/meshgw/meshgw/internal/testing, desc: for tests only}
             - {pkg: testing, desc: for tests only}
     forbidigo:
       analyze-types: true

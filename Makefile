@@ -56,32 +56,32 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 AT_ONCE := -parallel 4
 .PHONY: test
 test: ## every test that needs neither root nor a service, real processes included
-	$(GO_TEST) --packages './internal/e2e ./...' -- -shuffle=on $(AT_ONCE) -timeout 30m
+	$(GO_TEST) --packages './internal/testing/e2e ./...' -- -shuffle=on $(AT_ONCE) -timeout 30m
 	for m in $(MODULES); do (cd $$m && $(GO_TEST) --packages ./... -- -shuffle=on) || exit; done
 
 # Not raced: packages that start no goroutine, even in their tests; the commands, which are clients. Of quota, failover and
 # the simulated meshes only what runs at once. See race-e2e for processes.
-UNRACED := /(cmd|internal/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
+UNRACED := /(cmd|internal/testing/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 .PHONY: race
 race: ## most of it again under the race detector (needs a C compiler)
 	$(GO_TEST) --packages "$$(go list ./... | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)' | xargs)" -- -race -shuffle=on -short $(AT_ONCE) -timeout 30m
 	go test -race -run 'Concurrent|Goroutines|Contention|WhileItChanges|Deadlock' ./quota ./failover
-	go test -race -short -run 'TestSeeds$$' ./internal/sim
+	go test -race -short -run 'TestSeeds$$' ./internal/testing/sim
 	cd scripts && go test -race -short ./bench ./chaosrunner
 
 .PHONY: race-e2e
 race-e2e: ## real processes under the race detector (minutes; not in check)
-	go test -race -short -parallel 1 -timeout 30m ./internal/e2e
+	go test -race -short -parallel 1 -timeout 30m ./internal/testing/e2e
 
 HTTP2_TESTS := Killed|Frozen|Freeze|Posts|Rolling|SlowUpstream|LargeBodies|Region|ClosedPort|Limit|Quota|AtOnce|Stopped|SIGTERM|Applies|Request|Top|Traces|Ban|Proxies|DeadUpstream|DeadEndpoint|EverythingDown
 .PHONY: test-http2
 test-http2: ## what processes are asked by clients, again over HTTP/2 (minutes; not in check)
-	MESHGW_HTTP2=1 go test -run '$(HTTP2_TESTS)' ./internal/e2e
+	MESHGW_HTTP2=1 go test -run '$(HTTP2_TESTS)' ./internal/testing/e2e
 
 .PHONY: test-root
 test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
 	scripts/install-tools.sh
-	$(GO_TEST) --format testname --packages ./internal/e2e -- -tags root -timeout 20m $(AT_ONCE) -run "Namespace|SlowHTTPTest|StatusPage|Prometheus|Downloads"
+	$(GO_TEST) --format testname --packages ./internal/testing/e2e -- -tags root -timeout 20m $(AT_ONCE) -run "Namespace|SlowHTTPTest|StatusPage|Prometheus|Downloads"
 
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
@@ -94,7 +94,7 @@ test-events: ## meshgw-events with RabbitMQ, too, as root (minutes; micromamba);
 .PHONY: test-alerts
 test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Prometheus and a real mesh
 	scripts/install-tools.sh promtool:prometheus
-	go test -tags root -run Prometheus -v ./internal/e2e
+	go test -tags root -run Prometheus -v ./internal/testing/e2e
 
 .PHONY: lint
 lint: ## golangci-lint, with the import rules, and actionlint; changes nothing
@@ -118,7 +118,7 @@ fmt: ## rewrite into house style
 .PHONY: fuzz
 fuzz: ## every fuzz target, FUZZTIME each (default 30s), and property tests with values drawn anew
 	scripts/fuzz.sh
-	go test -timeout 30m $$(grep -rl internal/fixedseed --include='*_test.go' . | xargs -n 1 dirname | sort -u) -rapid.seed=0 -rapid.checks=2000
+	go test -timeout 30m $$(grep -rl internal/testing/fixedseed --include='*_test.go' . | xargs -n 1 dirname | sort -u) -rapid.seed=0 -rapid.checks=2000
 
 .PHONY: chaos
 chaos: ## every scenario that breaks a mesh of real processes, as root (minutes; see scripts/chaos --list)
@@ -143,7 +143,7 @@ soak: ## random faults under load for MINUTES (default 10), as root
 SEEDS ?= 1000
 .PHONY: sim
 sim: ## whole meshes in virtual time with faults, SEEDS of them (default 1000; minutes)
-	MESHGW_SEEDS=$(SEEDS) go test -run 'Seeds$$$$' -timeout 60m ./internal/sim
+	MESHGW_SEEDS=$(SEEDS) go test -run 'Seeds$$$$' -timeout 60m ./internal/testing/sim
 
 .PHONY: bench
 bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 10 minutes)

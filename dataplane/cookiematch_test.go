@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/tabletest"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/grpctest"
+	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/grpctest"
+	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/docpage"
+	"github.com/meshgw/meshgw/internal/testing/docpage"
 )
 
 // Types of log fields, as the reference names them.

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/dataplane"
-	_ "github.com/meshgw/meshgw/internal/fixedseed"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 	"github.com/meshgw/meshgw/routetable"
 )
 

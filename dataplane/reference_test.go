@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/docpage"
+	"github.com/meshgw/meshgw/internal/testing/docpage"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")

@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/doctor"
 )
 
-// The commands of commands.go are typed at a real mesh by a test of internal/e2e: this
+// The commands of commands.go are typed at a real mesh by a test of internal/testing/e2e: this
 // one sees to it that findings have no others.
 func TestFindingsHaveOnlyCommandsThatAreTried(t *testing.T) {
 	files, err := filepath.Glob("*.go")

@@ -17,7 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/meshtest"
+	"github.com/meshgw/meshgw/internal/testing/meshtest"
 )
 
 // textState is a State of plain values, whatever they mean.

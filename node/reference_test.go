@@ -13,7 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/docpage"
+	"github.com/meshgw/meshgw/internal/testing/docpage"
 	"github.com/meshgw/meshgw/node/drift"
 )
 

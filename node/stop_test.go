@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/meshtest"
+	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/table"
 )

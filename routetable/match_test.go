@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/tabletest"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/meshgw/meshgw/internal/collector"
+	"github.com/meshgw/meshgw/internal/testing/collector"
 	"github.com/meshgw/meshgw/tracing"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/collector"
+	"github.com/meshgw/meshgw/internal/testing/collector"
 	"github.com/meshgw/meshgw/tracing"
 )
 

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/meshgw/meshgw/internal/collector"
+	"github.com/meshgw/meshgw/internal/testing/collector"
 	"github.com/meshgw/meshgw/telemetry"
 	"github.com/meshgw/meshgw/tracing"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/collector"
+	"github.com/meshgw/meshgw/internal/testing/collector"
 	"github.com/meshgw/meshgw/tracing"
 )
 

@@ -32,11 +32,11 @@ jobs:
       - run: make build # with the profile, as for a release
       - run: make fuzz
       - run: make test-http2
-      - run: MESHGW_FULL=1 go test -timeout 20m -run 'OthersOrderInPlaceOfAKilledNode|EveryNameKeepsACertificate|ChangedSetHolds|EndpointsOfASet|ListenersComeAndGo' ./internal/e2e # take minutes
-      - run: MESHGW_FULL=1 go test -timeout 3h ./internal/yearsim # a year of 100,000 users a day
-      - run: MESHGW_FULL=1 go test -timeout 2h -run SecondDay ./internal/sim # whole nodes for two days
+      - run: MESHGW_FULL=1 go test -timeout 20m -run 'OthersOrderInPlaceOfAKilledNode|EveryNameKeepsACertificate|ChangedSetHolds|EndpointsOfASet|ListenersComeAndGo' ./internal/testing/e2e # take minutes
+      - run: MESHGW_FULL=1 go test -timeout 3h ./internal/testing/yearsim # a year of 100,000 users a day
+      - run: MESHGW_FULL=1 go test -timeout 2h -run SecondDay ./internal/testing/sim # whole nodes for two days
       - run: MESHGW_FULL=1 go test -timeout 20m -run TenThousand ./gossip ./roster
-      - run: MESHGW_FULL=1 go test -timeout 20m -run FunctionsAreInTime ./internal/e2e # 66 nodes
+      - run: MESHGW_FULL=1 go test -timeout 20m -run FunctionsAreInTime ./internal/testing/e2e # 66 nodes
       - run: cd cmd/meshgw-xds && MESHGW_FULL=1 go test -timeout 10m -parallel 1 . # 50 clients
       - run: make vuln
   kubernetes:

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/xds"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/grpctest"
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/grpctest"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // patience is how long a busy machine may take for what takes milliseconds.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/cmd/meshgw/internal/envoylimits"
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/envoylimits"
 	"github.com/meshgw/meshgw/internal/printable"
 	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/kong"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/meshgw/meshgw/internal/docpage"
+	"github.com/meshgw/meshgw/internal/testing/docpage"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/dataplane/grpc"
-	_ "github.com/meshgw/meshgw/internal/fixedseed"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 )
 
 // However a body is cut into pieces, all of it passes, and what has passed ends between two

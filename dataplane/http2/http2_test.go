@@ -18,7 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/dataplane/http2"
-	_ "github.com/meshgw/meshgw/internal/fixedseed"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 )
 
 // Whatever fields there are, a decoder of HPACK gets them back, in lower case.

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/meshgw/meshgw/internal/fixedseed"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 )
 
 func TestMessagesDecodeAsEncoded(t *testing.T) {

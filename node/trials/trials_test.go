@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/meshgw/meshgw/api"
-	_ "github.com/meshgw/meshgw/internal/fixedseed"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/node/trials"
 	"github.com/meshgw/meshgw/routetable"

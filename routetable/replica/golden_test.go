@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/tabletest"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 

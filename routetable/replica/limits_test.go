@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/tabletest"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/meshgw/meshgw/internal/tabletest"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // lastRelease, in place of a build tag, is the program of the last release.

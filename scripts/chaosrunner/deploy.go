@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // What a node is deployed by: the pages and the files that its operator reads and copies.

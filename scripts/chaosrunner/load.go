@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // load is clients that send requests to nodes through a load balancer.

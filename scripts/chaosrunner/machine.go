@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 const (

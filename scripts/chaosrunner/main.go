@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 func main() {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // scenarioRun is one scenario under way. It has many methods: one for each step that scenarios take.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/internal/rig"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // arrival is between two of them: a thousand at once are a burst of thousands of

@@ -45,7 +45,7 @@ func startNode(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	dir := t.TempDir()
 	program, table := filepath.Join(dir, "meshgw"), filepath.Join(dir, "routes.yaml")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/meshgw") // as internal/e2e does, so it is compiled once
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/meshgw") // as internal/testing/e2e does, so it is compiled once
 	build.Dir, build.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -1,0 +1,35 @@
+// Package docpage reads the Markdown pages of the docs and keeps their generated parts up to
+// date. It is for tests. Its own tests check every link and every route file of the docs.
+package docpage
+
+import (
+	"fmt"
+	"os"
+	"strings"
+)
+
+//go:generate go test -p 1 ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage" -update
+
+// Check returns an error if the named part of the page at path differs from content. If
+// update is set, it writes content there instead. The part lies between two HTML comments
+// with its name.
+func Check(path, part, content string, update bool) error {
+	begin, end := "<!-- "+part+": written by go generate ./... -->\n", "<!-- end of "+part+" -->"
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	before, rest, begins := strings.Cut(string(page), begin)
+	old, after, ends := strings.Cut(rest, end)
+	if !begins || !ends {
+		return fmt.Errorf("%s has no part %q", path, part)
+	}
+	content = "\n" + strings.Trim(content, "\n") + "\n\n"
+	switch {
+	case old == content:
+		return nil
+	case !update:
+		return fmt.Errorf("%s: the part %q is outdated: 'go generate ./...' writes it", path, part)
+	}
+	return os.WriteFile(path, []byte(before+begin+content+end+after), 0o644)
+}

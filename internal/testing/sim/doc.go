@@ -1,0 +1,27 @@
+// Package sim tests whole meshes of real nodes in virtual time, over a simulated network
+// and disks that fail. It has tests only.
+//
+// A seed determines one scenario: the number of nodes, and a list of steps, each with its
+// own random generator: edits, deletions, rollbacks, packet loss, delays, partitions, slow
+// hosts, crashes, damaged disks, restarts, wrong clocks. After the steps all faults end,
+// and the mesh has to recover.
+//
+// At every moment each node must keep these promises: the version of its table never
+// decreases; the table consists of whole changesets; each edit that the node acknowledged
+// is in it or was overwritten by a newer one. At the end all nodes see each other; all
+// tables and snapshots on disk are equal byte by byte; the history has every acknowledged
+// edit and no rejected one; each object has the value of its newest write. An acknowledged
+// edit may be missing only if all its copies on disk were destroyed. And all nodes
+// together admit as many requests as a limit allows.
+//
+// A seed does not determine the order in which goroutines run, so a failure may need
+// several runs to appear again.
+//
+//	go test ./internal/testing/sim                                      some seeds
+//	MESHGW_SEEDS=1000 go test -run Seeds -timeout 30m ./internal/testing/sim
+//	MESHGW_FULL=1 go test -run SecondDay -timeout 2h ./internal/testing/sim   two days, hour by hour
+//	MESHGW_NODES=100 go test -run News -v ./internal/testing/sim   how long news takes in a mesh of that size
+//	MESHGW_FROM=17 MESHGW_SEEDS=1 go test -run 'Seeds$' -count 20 ./internal/testing/sim
+//
+// Disks are directories below TMPDIR; a TMPDIR in memory makes the tests faster.
+package sim
