@@ -37,7 +37,6 @@ linters:
             - {pkg: github.com/meshgw/meshgw/node, desc: the cores are the lowest layer}
             - {pkg: os, desc: the cores do no I/O}
             - {pkg: net/http, desc: the cores do no I/O}
-            - {pkg: github.com/meshgw/meshgw/internal/disk, desc: the cores do no I/O}
             - {pkg: github.com/meshgw/meshgw/internal/files, desc: the cores do no I/O}
             - {pkg: github.com/valyala/fasthttp, desc: the cores do no I/O}
             - {pkg: github.com/hashicorp, desc: the cores do no I/O}
@@ -60,7 +59,7 @@ linters:
             - {pkg: github.com/meshgw/meshgw, desc: api depends on no other package of the project}
         # Libraries can be used by any layer.
         libraries:
-          files: ["**/{logs,tracing}/*.go", "**/internal/{background,cli,disk,files,keyring,loop,netpoll,version}/*.go", "!$test"]
+          files: ["**/{logs,tracing}/*.go", "**/internal/{background,cli,files,keyring,loop,netpoll,version}/*.go", "!$test"]
           deny:
             - {pkg: github.com/meshgw/meshgw/admin, desc: a library does not know its users}
             - {pkg: github.com/meshgw/meshgw/dataplane, desc: a library does not know its users}

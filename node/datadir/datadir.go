@@ -17,7 +17,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/background"
-	"github.com/meshgw/meshgw/internal/disk"
 )
 
 const lockFile = "lock"
@@ -137,7 +136,7 @@ func (d *Dir) write(name string, data []byte) error {
 		return err
 	}
 	defer func() { _ = dir.Close() }()
-	return disk.Sync(dir)
+	return dir.Sync()
 }
 
 // WriteJSON writes v as JSON.
@@ -159,7 +158,7 @@ func (d *Dir) WriteKeeping(name string, data []byte) error {
 	path := filepath.Join(d.path, name)
 	_ = os.Remove(path + Previous + ".new") // left by a crash
 	if os.Link(path, path+Previous+".new") == nil {
-		_ = disk.Rename(path+Previous+".new", path+Previous)
+		_ = os.Rename(path+Previous+".new", path+Previous)
 	}
 	return d.Write(name, data)
 }
@@ -189,7 +188,7 @@ func Replace(path string, data []byte) error {
 	if err := writeSynced(path+".new", data); err != nil {
 		return err
 	}
-	return disk.Rename(path+".new", path)
+	return os.Rename(path+".new", path)
 }
 
 // ReplaceAnywhere is Replace for a file that may be writable without its folder, as one that is mounted
@@ -222,7 +221,7 @@ func writeSynced(path string, data []byte) error {
 	}
 	_, err = f.Write(data)
 	if err == nil {
-		err = disk.Sync(f)
+		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
 }

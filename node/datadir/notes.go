@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/disk"
 )
 
 // noteWait is how long Note waits for the disk.
@@ -74,5 +72,5 @@ func writeNote(path string, data []byte) error {
 	if err := os.WriteFile(path+".new", data, 0o600); err != nil {
 		return err
 	}
-	return disk.Rename(path+".new", path)
+	return os.Rename(path+".new", path)
 }
