@@ -8,13 +8,7 @@ import (
 	"github.com/meshgw/meshgw/internal/protofields"
 )
 
-// Verdicts and Loads are sent as protobuf messages:
-//
-//	1 incarnation varint, 2 region string, 3 repeated message
-//	Verdict: 1 upstream, 2 url, 3 check, 4 open, 5 since, 6 reason, 7 address
-//	Load:    1 upstream, 2 headroom, 3 foreign, 4 demand, 5 wanted (fixed32 floats)
-//
-// Missing fields are zero. Unknown fields, from newer nodes, are skipped.
+// Verdicts and Loads are sent as protobuf messages, which internal/formats/states.proto describes.
 
 // ErrMalformed is returned for a message of another node that cannot be decoded. No
 // part of it is used.

@@ -1,7 +1,6 @@
 // Package wire has what nodes send each other, in its encoding: packets (Message), the
 // comparison of replicas (Sync) and who a node is (IdentityRequest, IdentityAnswer). All are
-// protobuf messages without a schema file. A field's number is never used for anything else,
-// and unknown fields are skipped, so that neighbouring releases understand each other.
+// protobuf messages, which internal/formats/gossip.proto describes.
 package wire
 
 import (

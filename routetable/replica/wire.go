@@ -13,19 +13,7 @@ import (
 	"github.com/meshgw/meshgw/internal/protofields"
 )
 
-// The wire format: protobuf messages without a schema file, to which a newer version can
-// add fields. The numbers below must never change. * marks repeated fields.
-//
-//	message   1 format  2 changeset*  3 state  4 set aside (the newest changeset, if its table has ended a process)
-//	state     1 entry*  2 seen*  3 floor  4 changeset*  5 base*  6 whole  7 current*
-//	entry     1 kind  2 name  3 stamp  4 replaced  5 source  6 data (absent = deleted)
-//	stamp     1 version  2 node
-//	seen, base, after: a version vector, one stamp per node
-//	changeset 1 stamp  2 after*  3 author  4 message  5 at (ns since 1970)  6 rollback  7 write*
-//	          8 floor  9 next floor  10 since (ns since 1970)
-//	write     1 entry  2 before
-//	current   indexes of the writes of the preceding changeset that are entries of the state
-//	digest    1 format  2 seen*  3 sum  4 floor
+// wireFormat is the version of the protobuf messages that internal/formats/routes.proto describes.
 const wireFormat = 1
 
 // Limits for data from other nodes.
