@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/observe"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -84,6 +85,10 @@ type Config struct {
 	// Credentials provides keys and users. If it is nil, routes with authentication reject every
 	// request.
 	Credentials Credentials
+
+	// Features are the features of the node, in the order in which they run. If it is nil, the Server
+	// has the route actions gather and rate_limits.
+	Features []filter.Feature
 
 	// Now is the clock for the expiry of tokens and certificates; nil = time.Now.
 	Now func() time.Time

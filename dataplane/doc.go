@@ -8,7 +8,8 @@
 //
 // Server.handle runs the steps of a request, which are packages: match, admit, forward, respond and
 // observe. They work on an exchange.Exchange, which is the same for both versions of HTTP, and by the
-// table of package live. ARCHITECTURE.md has the steps in a table.
+// table of package live. ARCHITECTURE.md has the steps in a table. Features join a request
+// through the contract in internal/filter, which filters.go and subrequest.go implement.
 //
 // Requests and responses that two parsers could read differently are rejected, to prevent request
 // smuggling: clients get 400, 501 or 505, and a response from an endpoint becomes 502. The

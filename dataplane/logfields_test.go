@@ -53,7 +53,7 @@ func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 	fields := logFields{"time": {timeField: ""}, "level": {textField: ""}, "msg": {textField: ""}, "error": {textField: ""}}
 	fields.addRequestLine(t)
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
-		if d != nil && d.IsDir() && slices.Contains([]string{"../internal", "../scripts"}, filepath.ToSlash(path)) {
+		if d != nil && d.IsDir() && slices.Contains([]string{"../internal/testing", "../scripts"}, filepath.ToSlash(path)) {
 			return fs.SkipDir // tools and tests
 		}
 		if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {

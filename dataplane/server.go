@@ -18,13 +18,13 @@ import (
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/match"
-	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/respond"
 	"github.com/meshgw/meshgw/dataplane/tunnel"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -50,6 +50,7 @@ type Server struct {
 	headers   *headers.Writer
 	forwarder forward.Forwarder
 	responder respond.Responder
+	features  features
 
 	responseBuffers sync.Pool // *[]byte of BufferSize
 	responsePool    sync.Pool // *ResponseScratch
@@ -110,6 +111,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 		addresses.CancelServiceLookups()
 	}
 	s.regions = live.NewPlanner(cfg.Node, s.endpoints, addresses, cfg.Link, log)
+	s.initFeatures()
 	s.initSteps()
 	empty, _ := routetable.Compile(&routetable.Spec{}) // an empty table is valid
 	s.Publish(empty)
@@ -136,8 +138,8 @@ func (s *Server) initSteps() {
 	}
 	s.tables = live.Builder{
 		Region: s.cfg.Region, Metrics: s.requestMetrics, Regions: s.regions, Traffic: s.cfg.Traffic, UnroutedTraffic: s.unroutedTraffic,
-		HasLimiter: s.cfg.Limiter != nil,
-		Auth:       live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table},
+		HasLimiter: s.cfg.Limiter != nil, Filters: s.features.build,
+		Auth: live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table, Feature: s.features.buildAuth},
 	}
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys, s.tables.Auth.Users = c.Keys, c.Users
@@ -150,64 +152,55 @@ func (s *Server) initSteps() {
 // ends.
 func (s *Server) SetDraining(on bool) { s.draining.Store(on) }
 
-// handle runs the steps of a request. A step that returns false has set x.Result.Problem. The response
-// goes through Downstream.Send, which calls finish at the end.
+// handle runs the steps of a request. A step that returns false has set x.Result.Problem, or returns the
+// response of a feature. The response goes through Downstream.Send, which calls finish at the end.
 func (s *Server) handle(x *exchange.Exchange) {
 	s.load.Inflight.Add(1) // until finish
 	if s.answerChallenge(x) {
 		return
 	}
-	entered := s.matchAndAdmit(x)
+	ok, own := s.matchAndAdmit(x)
 	s.load.Received[x.Priority].Add(1)
-	if entered && x.Rule.IsByNode && !x.Preflight {
-		s.answerByNode(x)
-		return
+	if ok = ok && s.limits.Check(x); ok {
+		if x.Rule.Filters == nil || x.Preflight {
+			ok = s.forwarder.Forward(x)
+		} else {
+			ok, own = s.filterAndForward(x)
+		}
 	}
-	answered := entered && s.limits.Check(x) && s.forwarder.Forward(x)
 	x.BeginResponse(&s.responsePool)
-	if answered {
+	switch {
+	case ok:
 		s.responder.Send(x)
-		return
-	}
-	s.sendError(x)
-}
-
-// answerByNode answers a request of which the route needs no upstream: a call of Envoy's rate limit service, or one
-// for a gathered response.
-func (s *Server) answerByNode(x *exchange.Exchange) {
-	var fields []message.Field
-	var body []byte
-	answered := s.limits.Check(x)
-	switch {
-	case answered && x.Rule.RateLimits:
-		body, answered = s.limits.AnswerServiceCall(x, s.draining.Load())
-	case answered:
-		fields, body, answered = s.gather(x)
-	}
-	x.BeginResponse(&s.responsePool)
-	switch {
-	case !answered:
-		s.sendError(x)
-	case x.Rule.RateLimits:
-		s.responder.SendGRPC(x, body)
+	case own != nil && x.Result.Problem == nil:
+		s.responder.SendFromFeature(x, own)
 	default:
-		s.responder.SendGathered(x, fields, body)
+		s.sendError(x)
 	}
 }
 
 // matchAndAdmit identifies the client, matches the route and checks whether the request is allowed.
-// For a request that another gateway has forwarded, that gateway has done so.
-func (s *Server) matchAndAdmit(x *exchange.Exchange) bool {
+// For a request that another gateway has forwarded, that gateway has done so. intercepted is the
+// response of a feature that has answered before a route was matched.
+func (s *Server) matchAndAdmit(x *exchange.Exchange) (entered bool, intercepted *filter.Response) {
 	identity := &s.settings.Load().identity
 	if x.Link {
-		return identity.IdentifyLinked(x) && s.matcher.MatchLinked(x) && s.load.HasCapacity(x)
+		return identity.IdentifyLinked(x) && s.matcher.MatchLinked(x) && s.load.HasCapacity(x), nil
 	}
 	x.ConnCert = x.ClientCert // Identify may replace ClientCert with the certificate that a trusted proxy reports
 	if !identity.Identify(x) || !s.matcher.CheckCertificate(x) {
-		return false
+		return false, nil
 	}
 	s.matcher.ChooseTable(x)
-	return s.access.CheckAddress(x) && s.matcher.Match(x) && s.access.Admit(x)
+	if !s.access.CheckAddress(x) {
+		return false, nil
+	}
+	for _, intercept := range s.features.interceptors {
+		if own := intercept(x); own != nil || x.Result.Problem != nil {
+			return false, own
+		}
+	}
+	return s.matcher.Match(x) && s.access.Admit(x), nil
 }
 
 // spawn runs f in a goroutine that Serve waits for.
@@ -233,6 +226,9 @@ func (s *Server) finish(x *exchange.Exchange, err error) {
 		x.Attempt.StopUpload(x.Downstream)
 	}
 	s.limits.Release(x)
+	if x.Hooks != nil {
+		finishHooks(x, err)
+	}
 	if x.Result.Compressor != nil {
 		x.Result.Compressor.Release()
 	}

@@ -3,6 +3,7 @@ package admit
 import (
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/internal/filter"
 )
 
 // Authentication checks the credentials of requests.
@@ -66,6 +68,8 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, load *Load) bool {
 // check returns nil if a method accepts the credentials, and sets the tenant of the request.
 func (an *Authentication) check(x *exchange.Exchange, m *live.AuthMethod, load *Load) *authError {
 	switch {
+	case m.Feature != nil:
+		return checkWithFeature(x, m.Feature.(filter.AuthMethod))
 	case m.JWT != nil:
 		return an.checkToken(x, m, load)
 	case m.APIKey != nil:
@@ -74,40 +78,43 @@ func (an *Authentication) check(x *exchange.Exchange, m *live.AuthMethod, load *
 		return an.checkPassword(x, m.Users)
 	case m.MTLS != nil:
 		return an.checkCertificate(x)
+	case m.Forward != nil:
+		return an.checkWithService(x, m)
 	}
-	return an.checkWithService(x, m)
+	return authUnavailable("This gateway does not have the route's method of authentication.")
+}
+
+// checkWithFeature asks a method that is a feature. The methods after it read the headers that it has set.
+func checkWithFeature(x *exchange.Exchange, m filter.AuthMethod) *authError {
+	if e := m.Authenticate(x); e != nil {
+		return &authError{e.Error, e.Rank}
+	}
+	x.AuthHeaders = slices.Concat(x.AuthHeaders, m.Headers())
+	for i := range x.AuthUpstreamFields {
+		x.ReplacedHeaders |= live.GatewayHeader(string(x.AuthUpstreamFields[i].Name))
+	}
+	return nil
 }
 
 // authError is the error response to a request that a method rejects.
 type authError struct {
 	problem.Error
-	rank authErrorRank
+	rank filter.AuthRank
 }
-
-// authErrorRank orders authentication errors by how specific they are. If all methods of a rule
-// reject a request, the client gets the first error of the highest rank.
-type authErrorRank uint8
-
-const (
-	rankNoCredentials authErrorRank = iota
-	rankBadCredentials
-	rankNotAllowed
-	rankUndecided // the credentials cannot be checked now
-)
 
 // missingCredentials is the error for a request without credentials.
 func missingCredentials(x *exchange.Exchange) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: "The route requires credentials.", Fields: x.Rule.Auth.MissingChallenge}, rankNoCredentials}
+	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: "The route requires credentials.", Fields: x.Rule.Auth.MissingChallenge}, filter.NoCredentials}
 }
 
 // invalidCredentials is the error for a request with wrong credentials.
 func invalidCredentials(x *exchange.Exchange, detail string) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge}, rankBadCredentials}
+	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge}, filter.BadCredentials}
 }
 
 // authUnavailable is the error for a request whose credentials cannot be checked now.
 func authUnavailable(detail string) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Status: 503, Detail: detail, Fields: message.Append(nil, "retry-after", []byte("1"))}, rankUndecided}
+	return &authError{problem.Error{Code: problem.Unauthenticated, Status: 503, Detail: detail, Fields: message.Append(nil, "retry-after", []byte("1"))}, filter.Undecided}
 }
 
 // checkAPIKey accepts the API keys of tenants.
@@ -189,7 +196,7 @@ func (an *Authentication) checkPassword(x *exchange.Exchange, users *auth.Users)
 	verdict := users.Cached(login)
 	if verdict == auth.NotCached {
 		if !an.acquirePasswordCheck() {
-			return &authError{problem.Error{Code: problem.Overloaded, Detail: "Too many password checks are waiting. Try again in a few seconds."}, rankUndecided}
+			return &authError{problem.Error{Code: problem.Overloaded, Detail: "Too many password checks are waiting. Try again in a few seconds."}, filter.Undecided}
 		}
 		defer func() { <-an.PasswordChecks }()
 		if verdict = users.Cached(login); verdict == auth.NotCached && users.Check(login) { // another request may have checked it meanwhile
@@ -223,7 +230,7 @@ func (an *Authentication) checkCertificate(x *exchange.Exchange) *authError {
 	case x.ForeignCert, x.SNI != "" && x.SNI != string(x.Host):
 		// HTTP/2 clients may reuse a connection for other hosts. The certificate was presented for
 		// the first host only, whose CAs may be others.
-		return &authError{exchange.Misdirected(), rankNotAllowed}
+		return &authError{exchange.Misdirected(), filter.NotAllowed}
 	case x.ClientCert == nil:
 		return missingCredentials(x)
 	case !x.ClientCert.Valid(an.Now()):

@@ -14,6 +14,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -46,9 +47,9 @@ func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMet
 		r.AuthResponse = said
 		return r
 	case said.Status/100 == 3:
-		return &authError{problem.Error{Code: problem.Unauthenticated, Status: said.Status, Detail: "Login required: see the Location header.", AuthResponse: said}, rankBadCredentials}
+		return &authError{problem.Error{Code: problem.Unauthenticated, Status: said.Status, Detail: "Login required: see the Location header.", AuthResponse: said}, filter.BadCredentials}
 	case said.Status/100 == 4:
-		return &authError{problem.Error{Code: problem.Denied, Status: said.Status, Detail: "The auth service rejected the request.", AuthResponse: said}, rankNotAllowed}
+		return &authError{problem.Error{Code: problem.Denied, Status: said.Status, Detail: "The auth service rejected the request.", AuthResponse: said}, filter.NotAllowed}
 	}
 	return authUnavailable("The auth service failed to decide about the request.")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/filter"
 )
 
 // loginRedirect is the response by which a client without login gets to the login page, and from there to the URL
@@ -28,7 +29,7 @@ func loginRedirect(x *exchange.Exchange, loginURL string, said *problem.AuthResp
 			r.Fields = append(r.Fields, f)
 		}
 	}
-	return &authError{problem.Error{Code: problem.Unauthenticated, Status: r.Status, Detail: "Login required: see the Location header.", AuthResponse: r}, rankBadCredentials}
+	return &authError{problem.Error{Code: problem.Unauthenticated, Status: r.Status, Detail: "Login required: see the Location header.", AuthResponse: r}, filter.BadCredentials}
 }
 
 // askedURL returns the URL that the client has asked for, without its query: the whole, or the path alone. Login

@@ -15,12 +15,6 @@ func (x *Exchange) ResponseTimeout() time.Duration {
 	return x.Target.Timeouts.Request
 }
 
-// MayHaveWaited reports whether more than microseconds may have passed since Start: for a body, which over HTTP/2
-// may be empty, for credentials or for a limit.
-func (x *Exchange) MayHaveWaited() bool {
-	return x.Length != 0 || x.Private == nil || x.Rule.Auth != nil || x.WaitedForLimit
-}
-
 // MayStaySilent reports whether the request is a gRPC call, of which the response may begin long after it was made.
 func (c *GRPCCall) MayStaySilent() bool { return c.GRPC || c.GrpcWeb != grpc.NotWeb }
 

@@ -16,3 +16,8 @@ func (x *Exchange) HasUnreadBody(closeAfter bool) bool {
 func (x *Exchange) HadShortGRPCDeadline(now time.Time) bool {
 	return x.IsPastGRPCDeadline(now) && x.Attempt.Duration < time.Second
 }
+
+// MayHaveWaited reports whether more than microseconds may have passed since Start.
+//
+// Deprecated: It is always true, because a client can send any part of a request slowly.
+func (x *Exchange) MayHaveWaited() bool { return true }

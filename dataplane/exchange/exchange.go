@@ -84,6 +84,7 @@ type Exchange struct {
 	Attempt Attempt
 	Result  Result
 	Scratch *Scratch
+	Hooks   any // a []filter.Hook, or nil; that package imports this one
 }
 
 // Decision is the route of the request, and what its settings and the limits have decided.

@@ -79,10 +79,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		x.Rule = own
 		x.ReplacedHeaders |= own.ReplacedHeaders
 	}
-	now := x.Start // to read the clock takes a hundredth of a request
-	if x.MayHaveWaited() {
-		now = time.Now()
-	}
+	now := time.Now() // not x.Start: the wait for the client, for credentials or for a filter is not the endpoint's latency
 	e, err := fw.pick(x, now)
 	if err != nil {
 		if e = fw.awaitFirst(x); e == nil {

@@ -27,6 +27,7 @@ type AuthMethod struct {
 	Policy           auth.Policy  // for JWT
 	Users            *auth.Users  // for Basic
 	Service          *AuthService // for Forward
+	Feature          any          // a filter.AuthMethod if the method is a feature; that package imports this one
 }
 
 // AuthBuilder makes the authentication of rules.
@@ -38,13 +39,24 @@ type AuthBuilder struct {
 	Dialer  *dial.Dialer // to auth services
 	Spawn   func(func())
 	Table   *atomic.Pointer[Table]
+
+	// Feature returns AuthMethod.Feature for a method, and the headers that the feature sets. If it is
+	// nil, no method is a feature.
+	Feature func(*routetable.Rule, *routetable.Auth) (method any, headers []string, err error)
 }
 
-// build makes the authentication of a rule of p.
-func (b *AuthBuilder) build(r *routetable.Rule, p *Table) *Auth {
+// build makes the authentication of a rule of p. The result is not nil, even with an error.
+func (b *AuthBuilder) build(r *routetable.Rule, p *Table) (*Auth, error) {
 	a := &Auth{NeedsAll: r.Spec != nil && r.Spec.Satisfy == "all"}
 	for i := range r.Auth {
 		m := b.method(&r.Auth[i], p)
+		if b.Feature != nil {
+			feature, headers, err := b.Feature(r, m.Auth)
+			if err != nil {
+				return a, err
+			}
+			m.Feature, a.CopiedHeaders = feature, append(a.CopiedHeaders, headers...)
+		}
 		a.Methods = append(a.Methods, m)
 		a.MissingChallenge = appendChallenge(a.MissingChallenge, m.challenge(false))
 		a.InvalidChallenge = appendChallenge(a.InvalidChallenge, m.challenge(true))
@@ -52,7 +64,7 @@ func (b *AuthBuilder) build(r *routetable.Rule, p *Table) *Auth {
 			a.CopiedHeaders = append(a.CopiedHeaders, m.Forward.CopyHeaders...)
 		}
 	}
-	return a
+	return a, nil
 }
 
 func appendChallenge(fields []message.Field, challenge string) []message.Field {

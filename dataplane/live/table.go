@@ -48,6 +48,7 @@ type Rule struct {
 	Mirror           *Mirror         // nil if there is none
 	NoUpstreamSeries *metrics.Series // metrics of responses without an upstream
 	Traffic          *telemetry.Series
+	Filters          any // a []filter.Filter, or nil; that package imports this one
 }
 
 // Target is one of the upstreams between which a rule splits its requests.
@@ -96,6 +97,9 @@ type Builder struct {
 	Traffic         *telemetry.Traffic
 	UnroutedTraffic *telemetry.Series
 	HasLimiter      bool // limits can be enforced
+
+	// Filters returns Rule.Filters for a rule. If it is nil, rules have no filters.
+	Filters func(*routetable.Rule) (any, error)
 }
 
 // WatchNames has the service names of endpoints looked up, in DNS, of a table and the one on trial
@@ -179,10 +183,16 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 			live.Limits = append(live.Limits, p.Limits[l.Index])
 		}
 	}
-	live.Auth, live.ReplacedHeaders = b.Auth.build(r, p), replacedGatewayHeaders(r.RequestHeaders)
+	live.ReplacedHeaders = replacedGatewayHeaders(r.RequestHeaders)
+	var err error
+	if live.Auth, err = b.Auth.build(r, p); err == nil && b.Filters != nil {
+		live.Filters, err = b.Filters(r)
+	}
 	switch missing := Unsupported(r); {
 	case r.Broken != "":
 		live.Unservable = "The route cannot be served: " + r.Broken + "."
+	case err != nil:
+		live.Unservable = "The route cannot be served: " + err.Error() + "."
 	case !b.HasLimiter && len(p.Limits) > 0:
 		live.Unservable = "The route table has limits, but this node has no rate limiter."
 	case len(missing) > 0:

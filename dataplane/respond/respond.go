@@ -154,7 +154,7 @@ func (rs *Responder) writeLocal(x *exchange.Exchange, fields []message.Field, bo
 	}
 	x.Result.Response = exchange.Response{
 		Status: x.Result.Status, Fields: fields, Length: int64(len(body)), Body: body,
-		Close: closeAfter || rs.Draining.Load() || x.Length != 0 && x.Body != nil,
+		Close: closeAfter || rs.mustClose(x),
 	}
 	if x.Result.Problem == nil {
 		rs.compress(x, &x.Result.Response)

@@ -1,5 +1,3 @@
-// Package ratelimit has what a node must know of Envoy's rate limit service, version 3: its messages (message.go), and
-// how a limit is found for a descriptor (tree.go). It neither sends nor receives.
-//
-// See envoyproxy.io/docs/envoy/latest/api-v3/service/ratelimit/v3/rls.proto.
+// Package ratelimit finds the limit for a descriptor of Envoy's rate limit service. The service itself is
+// in internal/features/ratelimits.
 package ratelimit

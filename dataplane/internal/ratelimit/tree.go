@@ -17,6 +17,9 @@ import (
 // way back: a descriptor that goes on after the last level, or ends before it, has no limit. So does Envoy's own service.
 type Tree[L any] struct{ domains map[string]*level[L] }
 
+// Entry is one key of a descriptor with its value.
+type Entry = struct{ Key, Value []byte }
+
 // level has what may follow in a descriptor.
 type level[L any] struct {
 	limit    *L                     // for a descriptor that ends here; may be nil

@@ -1,4 +1,8 @@
-package admit
+// Package ratelimits is the route action rate_limits: it answers version 3 of Envoy's rate limit service
+// by the limits that have a descriptor.
+//
+// See envoyproxy.io/docs/envoy/latest/api-v3/service/ratelimit/v3/rls.proto.
+package ratelimits
 
 import (
 	"errors"
@@ -7,38 +11,55 @@ import (
 	"strconv"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/ratelimit"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// AnswerServiceCall answers a call of Envoy's rate limit service by the limits that have a descriptor,
+// New returns the feature.
+func New(host *filter.Host) filter.Feature {
+	service := filter.Func(func(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+		body, ok := Answer(x, host.Proxy.Limiter(), host.Proxy.Draining())
+		if !ok {
+			return nil, nil
+		}
+		return filter.GRPCResponse(x, body), nil
+	})
+	return filter.Feature{Name: "rate_limits", Build: func(rule *routetable.Rule) (filter.Filter, error) {
+		if !rule.RateLimits {
+			return nil, nil
+		}
+		return service, nil
+	}}
+}
+
+// Answer answers a call of Envoy's rate limit service by the limits that have a descriptor,
 // or a health check of that service, which fails while the node is draining. It returns the message of
 // the response, or false if it has rejected the call.
-func (checker *Limits) AnswerServiceCall(x *exchange.Exchange, draining bool) (response []byte, ok bool) {
+func Answer(x *exchange.Exchange, limiter filter.Limiter, draining bool) (response []byte, ok bool) {
 	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
 	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && !isHealthCheck {
 		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})
 	}
 	body := x.Buffered
 	if x.Body != nil {
-		body, _ = io.ReadAll(io.LimitReader(x.Body, ratelimit.MaxSize+1)) // Read fails if a part is missing
+		body, _ = io.ReadAll(io.LimitReader(x.Body, MaxSize+1)) // Read fails if a part is missing
 	}
 	if isHealthCheck {
-		return ratelimit.HealthResponse(!draining), true
+		return HealthResponse(!draining), true
 	}
-	request, err := ratelimit.Read(body)
+	request, err := Read(body)
 	if err != nil {
 		code := problem.BadRequest
-		if errors.Is(err, ratelimit.ErrTooLarge) {
+		if errors.Is(err, ErrTooLarge) {
 			code = problem.TooLarge
 		}
 		return nil, x.Result.Reject(problem.Error{Code: code, Detail: "The rate limit service cannot answer: " + err.Error() + "."})
 	}
-	statuses, retryAfter := checker.decideCall(x, request)
-	return ratelimit.AppendResponse(nil, statuses, retryAfter), true
+	statuses, retryAfter := decideCall(x, limiter, request)
+	return AppendResponse(nil, statuses, retryAfter), true
 }
 
 // descriptorLimit is the limit that applies to a descriptor of a call, and its decision.
@@ -50,26 +71,26 @@ type descriptorLimit struct {
 
 // decideCall returns the status of each descriptor, and the Retry-After header of a rejected call. As
 // in Envoy's own service, each descriptor is counted, whatever the decision on the others is.
-func (checker *Limits) decideCall(x *exchange.Exchange, request *ratelimit.Request) (statuses []ratelimit.Status, retryAfter string) {
-	limits := checker.findLimits(x, request)
+func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) (statuses []Status, retryAfter string) {
+	limits := findLimits(x, limiter, request)
 	for i := range limits { // before any wait, so that all home nodes are asked at the same time
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
 			ask := quota.Ask{Limit: l.Quotas[0], Key: l.key, Cost: request.Cost(&request.Descriptors[i]), Charge: quota.ChargeCall}
 			if request.Descriptors[i].HasOwnCost() {
 				ask.Charge = quota.ChargeCallAlways
 			}
-			if l.decision = checker.Limiter.Take([]quota.Ask{ask}); l.decision.First {
-				checker.Limiter.Name(l.key, request.Descriptors[i].String())
+			if l.decision = limiter.Take([]quota.Ask{ask}); l.decision.First {
+				limiter.Name(l.key, request.Descriptors[i].String())
 			}
 		}
 	}
-	statuses = make([]ratelimit.Status, len(limits))
+	statuses = make([]Status, len(limits))
 	var longest quota.Decision // the rejection with the longest wait
 	for i := range limits {
 		l := &limits[i]
 		if l.decision.Verdict == quota.Wait {
 			// Envoy does not wait for the answer to a charge, so a call is never canceled.
-			l.decision = checker.Limiter.Wait(l.decision.Ticket, func() bool { return false })
+			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false })
 		}
 		statuses[i] = l.status()
 		if statuses[i].Over && !l.Blocked && l.decision.RetryAfter >= longest.RetryAfter {
@@ -83,7 +104,7 @@ func (checker *Limits) decideCall(x *exchange.Exchange, request *ratelimit.Reque
 }
 
 // findLimits returns the limit of each descriptor, without the limits that others in the call replace.
-func (checker *Limits) findLimits(x *exchange.Exchange, request *ratelimit.Request) []descriptorLimit {
+func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) []descriptorLimit {
 	limits, replaced := make([]descriptorLimit, len(request.Descriptors)), map[string]bool{}
 	subject := x.Scratch.LimitSubject // not stored back, because a value can have megabytes
 	for i := range limits {
@@ -92,7 +113,7 @@ func (checker *Limits) findLimits(x *exchange.Exchange, request *ratelimit.Reque
 			continue
 		}
 		if len(l.Quotas) > 0 {
-			l.key = checker.Limiter.Key(l.Quotas[0], subject)
+			l.key = limiter.Key(l.Quotas[0], subject)
 		}
 		for _, name := range l.Replaces {
 			replaced[name] = true
@@ -107,11 +128,11 @@ func (checker *Limits) findLimits(x *exchange.Exchange, request *ratelimit.Reque
 }
 
 // status counts the decision in the limit's metrics, and returns it as Envoy gets it.
-func (l *descriptorLimit) status() ratelimit.Status {
+func (l *descriptorLimit) status() Status {
 	if l.Limit == nil || !l.Blocked && len(l.Quotas) == 0 {
-		return ratelimit.Status{Unlimited: l.Limit != nil}
+		return Status{Unlimited: l.Limit != nil}
 	}
-	s := ratelimit.Status{Name: l.Name, Per: l.Per, Reset: l.Per}
+	s := Status{Name: l.Name, Per: l.Per, Reset: l.Per}
 	if !l.Blocked {
 		s.Requests, _ = l.Quotas[0].Quota()
 		s.Remaining, s.Reset = l.decision.Remaining, l.decision.Reset

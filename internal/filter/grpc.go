@@ -1,4 +1,4 @@
-package respond
+package filter
 
 import (
 	"io"
@@ -8,14 +8,13 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
-// SendGRPC responds to a gRPC call with one message, which has its prefix.
-func (rs *Responder) SendGRPC(x *exchange.Exchange, body []byte) {
-	x.Result.Status, x.Result.GRPCStatus, x.Result.BytesOut = 200, grpc.OK, int64(len(body))
-	x.Result.Response = exchange.Response{
-		Status: 200, Fields: rs.Headers.ResponseFields(x, message.Append(nil, "content-type", []byte("application/grpc")), nil),
-		Length: message.Chunked, Stream: &grpcMessage{body}, Close: rs.Draining.Load(),
+// GRPCResponse returns the successful response to the gRPC call x. body is one message with its prefix.
+func GRPCResponse(x *exchange.Exchange, body []byte) *Response {
+	x.Result.GRPCStatus = grpc.OK
+	return &Response{
+		Status: 200, Fields: message.Append(nil, "content-type", []byte("application/grpc")),
+		Stream: &grpcMessage{body}, Length: message.Chunked,
 	}
-	x.Downstream.Send(x, &x.Result.Response)
 }
 
 // grpcMessage is a body that is followed by the status OK.

@@ -1,4 +1,4 @@
-package ratelimit
+package ratelimits
 
 import (
 	"encoding/binary"
@@ -27,8 +27,8 @@ type Descriptor struct {
 	cost    int64
 }
 
-// Entry is a part of a Descriptor.
-type Entry struct{ Key, Value []byte }
+// Entry is a part of a Descriptor. As an alias, it is the type that live.Table.Descriptors looks up.
+type Entry = struct{ Key, Value []byte }
 
 // maxShownKey is how many bytes of a key String includes.
 const maxShownKey = 64

@@ -1,4 +1,3 @@
-// Package gather makes one JSON object of the responses to several requests.
 package gather
 
 import (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/gather"
+	"github.com/meshgw/meshgw/internal/features/gather"
 )
 
 // partWith returns a response with the given header lines.

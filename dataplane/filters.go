@@ -1,0 +1,121 @@
+package dataplane
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/features/gather"
+	"github.com/meshgw/meshgw/internal/features/ratelimits"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// features are the features of a Server, in the order in which they run.
+type features struct {
+	all          []filter.Feature
+	interceptors []func(*exchange.Exchange) *filter.Response
+}
+
+// initFeatures takes the features from the configuration.
+func (s *Server) initFeatures() {
+	if s.features.all = s.cfg.Features; s.features.all == nil {
+		host := &filter.Host{Proxy: s.Proxy()}
+		s.features.all = []filter.Feature{ratelimits.New(host), gather.New(host)}
+	}
+	for _, f := range s.features.all {
+		if f.Intercept != nil {
+			s.features.interceptors = append(s.features.interceptors, f.Intercept)
+		}
+	}
+}
+
+// build returns the value of live.Rule.Filters for a rule.
+func (fs *features) build(r *routetable.Rule) (any, error) {
+	var chain []filter.Filter
+	for i := range fs.all {
+		if fs.all[i].Build == nil {
+			continue
+		}
+		f, err := fs.all[i].Build(r)
+		if err != nil {
+			return nil, err
+		}
+		if f != nil {
+			chain = append(chain, f)
+		}
+	}
+	if len(r.Targets)+len(r.Answers) == 0 && r.Respond == nil && r.Redirect == nil {
+		chain = append(chain, filter.Func(rejectUnanswered))
+	}
+	if chain == nil {
+		return nil, nil
+	}
+	return chain, nil
+}
+
+// rejectUnanswered is the last filter of a route whose action is a feature. Such a route has no upstream
+// to which a request could pass.
+func rejectUnanswered(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+	x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "No feature of this gateway answers the route."})
+	return nil, nil
+}
+
+// buildAuth returns the value of live.AuthMethod.Feature for a method, and the headers that it sets.
+func (fs *features) buildAuth(r *routetable.Rule, a *routetable.Auth) (method any, headers []string, err error) {
+	for i := range fs.all {
+		if fs.all[i].BuildAuth == nil {
+			continue
+		}
+		m, err := fs.all[i].BuildAuth(r, a)
+		if err != nil {
+			return nil, nil, err
+		}
+		if m != nil {
+			return m, m.Headers(), nil
+		}
+	}
+	return nil, nil, nil
+}
+
+// filterAndForward is Forwarder.Forward for a rule with filters. It returns false if the request is
+// rejected, or if a feature has made the response own.
+func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *filter.Response) {
+	var hooks []filter.Hook
+	for _, f := range x.Rule.Filters.([]filter.Filter) {
+		own, hook := f.Request(x)
+		if hook != nil {
+			hooks = append(hooks, hook)
+			x.Hooks = hooks
+		}
+		if own != nil || x.Result.Problem != nil {
+			return false, own
+		}
+	}
+	if ok = s.forwarder.Forward(x); ok && x.Attempt.Body == nil {
+		return true, nil // the route has a response of its own
+	}
+	for _, h := range slices.Backward(hooks) {
+		if own := h.Response(x); own != nil {
+			x.Result.Problem = nil
+			return false, own
+		}
+	}
+	return ok && x.Result.Problem == nil, nil
+}
+
+func finishHooks(x *exchange.Exchange, err error) {
+	for _, h := range slices.Backward(x.Hooks.([]filter.Hook)) {
+		h.Finish(x, err)
+	}
+}
+
+// Proxy returns what the features of a node can ask of the Server.
+func (s *Server) Proxy() filter.Proxy { return proxy{s} }
+
+// proxy implements filter.Proxy.
+type proxy struct{ server *Server }
+
+func (p proxy) Draining() bool { return p.server.draining.Load() }
+
+func (p proxy) Limiter() filter.Limiter { return p.server.cfg.Limiter }

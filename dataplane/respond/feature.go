@@ -1,0 +1,31 @@
+package respond
+
+import (
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/internal/filter"
+)
+
+// SendFromFeature sends the response of a feature. Its headers are treated like the headers of an
+// upstream: the gateway adds to them, as with Vary for CORS.
+func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response) {
+	x.Result.Status = from.Status
+	fields := rs.Headers.ResponseFields(x, nil, from.Fields)
+	if from.Stream == nil || !message.HasBody(from.Status) {
+		rs.writeLocal(x, fields, from.Body, false)
+		return
+	}
+	r := &x.Result.Response
+	*r = exchange.Response{Status: from.Status, Fields: fields, Length: from.Length, Close: rs.mustClose(x)}
+	if !x.IsHead() {
+		r.Stream = from.Stream
+	}
+	rs.compress(x, r)
+	x.Downstream.Send(x, r)
+}
+
+// mustClose reports whether the connection ends after a response of the gateway itself: because the node
+// is draining, or because the request's body may not have been read.
+func (rs *Responder) mustClose(x *exchange.Exchange) bool {
+	return rs.Draining.Load() || x.Length != 0 && x.Body != nil
+}

@@ -1,0 +1,162 @@
+package dataplane
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/match"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/telemetry"
+)
+
+// Subrequests implements filter.Proxy.
+func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) bool {
+	subs := make([]subrequest, len(requests))
+	done := make(chan struct{})
+	var all sync.WaitGroup
+	for i := range subs {
+		sub := &subs[i]
+		sub.prepare(p.server, x, requests[i])
+		all.Go(func() { p.server.handle(&sub.x) })
+	}
+	go func() {
+		defer close(done)
+		all.Wait()
+	}()
+	x.Disconnect.Start(p.server.pauses.Now())
+	select {
+	case <-done:
+	case <-x.Disconnect.Done:
+		for i := range subs {
+			subs[i].disconnect.SetClosed()
+		}
+		<-done
+		return x.Result.Reject(exchange.ClientClosed())
+	}
+	x.Disconnect.Stop()
+	x.Scratch.Request = x.Scratch.Request[:0] // of an earlier request
+	for i := range subs {
+		x.Scratch.Attempts = append(x.Scratch.Attempts, subs[i].attempt(x))
+	}
+	return true
+}
+
+// IsSubrequest implements filter.Proxy.
+func (proxy) IsSubrequest(x *exchange.Exchange) bool {
+	_, is := x.Downstream.(*subrequest)
+	return is
+}
+
+// subrequest is the Downstream of a request that the node sends to itself.
+type subrequest struct {
+	server     *Server
+	x          exchange.Exchange
+	disconnect exchange.DisconnectWatcher
+	span       uint64
+	receive    func(*exchange.Exchange, *exchange.Response) error
+}
+
+// prepare makes the request: what the client has sent, for another path and without what is about a body.
+func (p *subrequest) prepare(s *Server, from *exchange.Exchange, of filter.Subrequest) {
+	p.server, p.receive = s, of.Receive
+	p.disconnect.Reset()
+	x := &p.x
+	x.Reset()
+	x.Downstream, x.Start, x.Disconnect, x.Priority = p, time.Now(), &p.disconnect, failover.Normal
+	x.Listener, x.Peer, x.PeerHeaders, x.Secure, x.ClientCert, x.SNI = from.Listener, from.Peer, from.PeerHeaders, from.Secure, from.ConnCert, from.SNI
+	x.Protocol, x.Method = from.Protocol, []byte("GET")
+	x.Fields = p.appendFields(nil, from)
+	x.FieldIDs = message.IDsOf(x.Fields)
+	if len(from.Authority) > 0 {
+		x.SetHost(from.Authority)
+	}
+	_, _, _ = x.SetTarget([]byte(of.Target)) // the feature has checked it
+	if !x.HasQuery {
+		x.Query, x.HasQuery = from.Query, from.HasQuery
+	}
+}
+
+// appendFields appends the fields of the request: those of the client, as the auth service of the route has changed them,
+// with the same request id and, if this node takes part in traces, with a span of its own.
+func (p *subrequest) appendFields(fields []message.Field, from *exchange.Exchange) []message.Field {
+	isTraced := p.server.cfg.Traced != nil
+	hopByHop := message.ConnectionOptions(nil, from.Fields)
+	identity := &p.server.settings.Load().identity
+	isReplaced := func(f *message.Field) bool { return from.IsReplacedByAuth(f.Name) && !describesClient(identity, f) }
+	for _, f := range from.Fields {
+		switch {
+		case f.ID == message.RequestID, f.ID == message.Connection, isTraced && f.ID == message.Traceparent, isOfBody(&f), isReplaced(&f):
+		case f.ID == message.Other && message.ContainsToken(hopByHop, f.Name):
+			f.ID = message.HopByHop // without Connection, which could also name the headers of the auth service
+			fields = append(fields, f)
+		default:
+			fields = append(fields, f)
+		}
+	}
+	for _, f := range from.AuthUpstreamFields {
+		if isReplaced(&f) && !isOfBody(&f) {
+			f.ID = message.Other // unlike a client, the auth service may set headers such as X-Forwarded-User
+			fields = append(fields, f)
+		}
+	}
+	fields = append(fields, message.Field{Name: []byte("x-request-id"), Value: from.RequestID, ID: message.RequestID})
+	if isTraced {
+		trace := from.Trace
+		fields = append(fields, message.Field{Name: []byte("traceparent"), Value: trace.AppendTraceparent(nil), ID: message.Traceparent})
+		p.span = trace.Span
+	}
+	return fields
+}
+
+// describesClient reports whether the gateway writes f itself, or reads from f what a trusted proxy says about the client.
+// A subrequest has the same client as its parent, so an auth service does not replace such a field.
+func describesClient(id *match.Identifier, f *message.Field) bool {
+	name := strings.ToLower(string(f.Name))
+	return live.GatewayHeader(name) != 0 || name == id.ForwardedHost || name == id.ForwardedPrefix || name == id.ForwardedCert
+}
+
+// isOfBody reports whether a field is about the body of the client's request, or asks for a certain form of the response.
+func isOfBody(f *message.Field) bool {
+	switch f.ID {
+	case message.ContentLength, message.ContentType, message.TransferEncoding, message.Trailer, message.TE, message.Expect, message.Upgrade:
+		return true
+	}
+	for _, name := range [...]string{"accept-encoding", "content-encoding", "range", "if-range", "if-match", "if-none-match", "if-modified-since", "if-unmodified-since"} {
+		if message.EqualFold(f.Name, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// attempt returns what the record of the client's request says about the subrequest.
+func (p *subrequest) attempt(x *exchange.Exchange) telemetry.Attempt {
+	return telemetry.Attempt{
+		Endpoint: headers.SchemeOf(x.HTTPS) + "://" + string(x.Authority) + string(p.x.Path), Region: p.server.cfg.Region, Outcome: failover.OK.String(), Status: p.x.Result.Status,
+		After: p.x.Start.Sub(x.Start), Took: time.Since(p.x.Start), SpanID: p.span,
+	}
+}
+
+// Inform implements exchange.Downstream.
+func (p *subrequest) Inform(int, []message.Field) {}
+
+// Trailers implements exchange.Downstream.
+func (p *subrequest) Trailers(dst []message.Field) ([]message.Field, error) { return dst, nil }
+
+// Gone implements exchange.Downstream.
+func (p *subrequest) Gone() bool { return p.disconnect.HasClosed() }
+
+// StopBody implements exchange.Downstream.
+func (p *subrequest) StopBody() {}
+
+// Send implements exchange.Downstream.
+func (p *subrequest) Send(x *exchange.Exchange, r *exchange.Response) {
+	p.server.finish(x, p.receive(x, r))
+	x.EndResponse(&p.server.responsePool)
+}

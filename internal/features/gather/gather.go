@@ -1,0 +1,79 @@
+// Package gather is the route action gather: it responds with one JSON object that holds the responses
+// to several paths of the same host. The parts are subrequests, so the routes of these paths decide
+// everything else.
+package gather
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// New returns the feature.
+func New(host *filter.Host) filter.Feature {
+	return filter.Feature{Name: "gather", Build: func(rule *routetable.Rule) (filter.Filter, error) {
+		if rule.Gather == nil {
+			return nil, nil
+		}
+		return &gatherer{proxy: host.Proxy, parts: rule.Gather}, nil
+	}}
+}
+
+// gatherer is the filter of one route.
+type gatherer struct {
+	proxy filter.Proxy
+	parts []routetable.GatheredPart
+}
+
+// Request implements filter.Filter.
+func (g *gatherer) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+	responses, ok := g.fetch(x)
+	if !ok {
+		return nil, nil
+	}
+	return &filter.Response{Status: 200, Fields: fieldsOf(x, responses), Body: AppendObject(nil, responses)}, nil
+}
+
+// fetch returns the responses of all parts. It returns false if it has rejected the request, as when a
+// required part has failed.
+func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
+	if g.proxy.IsSubrequest(x) {
+		return nil, x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
+	}
+	if string(x.Method) != "GET" && !x.IsHead() {
+		allowed := message.Append(nil, "allow", []byte("GET, HEAD"))
+		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
+	}
+	responses, requests := make([]Response, len(g.parts)), make([]filter.Subrequest, len(g.parts))
+	for i, part := range g.parts {
+		responses[i].Name = part.Name
+		requests[i] = filter.Subrequest{Target: part.Path, Receive: responses[i].receive}
+	}
+	if !g.proxy.Subrequests(x, requests) {
+		return nil, false
+	}
+	for i := range responses {
+		if r := &responses[i]; g.parts[i].Required && !r.IsSuccess() {
+			return nil, x.Result.Reject(problem.Error{Code: problem.UpstreamReset, Detail: fmt.Sprintf("The required part %s of the response failed with status %d.", r.Name, r.Status)})
+		}
+	}
+	return responses, true
+}
+
+// fieldsOf returns the headers of a gathered response.
+func fieldsOf(x *exchange.Exchange, responses []Response) []message.Field {
+	fields := message.Append(nil, "content-type", []byte("application/json"))
+	_, authorizations := message.Named(x.Fields, "authorization")
+	if value := CacheControl(responses, authorizations > 0, time.Now()); value != "" {
+		fields = message.Append(fields, "cache-control", []byte(value))
+	}
+	if value := Vary(responses); value != "" {
+		fields = message.Append(fields, "vary", []byte(value))
+	}
+	return fields
+}

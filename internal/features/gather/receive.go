@@ -1,0 +1,61 @@
+package gather
+
+import (
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/problem"
+)
+
+// maxPart is the largest body of a part in bytes. All parts are held in memory.
+const maxPart = 1 << 20
+
+// receive keeps the response to the subrequest x, or an error in its place.
+func (r *Response) receive(x *exchange.Exchange, from *exchange.Response) error {
+	r.Status, r.Header = from.Status, make(http.Header, len(from.Fields))
+	for i := range from.Fields {
+		r.Header.Add(string(from.Fields[i].Name), string(from.Fields[i].Value))
+	}
+	r.ContentType = []byte(r.Header.Get("Content-Type"))
+	err := r.read(x, from)
+	switch {
+	case x.Downstream.Gone():
+		err = exchange.ErrClientClosed
+	case err != nil:
+		_ = r.fail(x, "The response is incomplete.")
+	case len(r.Body) > maxPart:
+		err = r.fail(x, "The response has more than 1 MiB.")
+	case !r.IsText():
+		_ = r.fail(x, "The response is no text in UTF-8.")
+	}
+	return err
+}
+
+// read keeps the body, up to a little more than maxPart.
+func (r *Response) read(x *exchange.Exchange, from *exchange.Response) error {
+	body := append([]byte(nil), from.Body...)
+	for from.Stream != nil && len(body) <= maxPart {
+		piece, err := from.Stream.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
+		}
+		body = append(body, piece...)
+	}
+	r.Body, x.Result.BytesOut = body, int64(len(body))
+	return nil
+}
+
+// fail replaces the response by an error, which it returns.
+func (r *Response) fail(x *exchange.Exchange, detail string) error {
+	e := problem.Error{Code: problem.UpstreamReset, Detail: detail}
+	x.Result.Problem, x.Result.Status = &e, e.StatusCode()
+	r.Status, r.ContentType = e.StatusCode(), []byte("application/problem+json")
+	r.Header.Set("Cache-Control", "no-store")
+	r.Body = e.AppendBody(nil, x.RequestID)
+	return errors.New(detail)
+}
