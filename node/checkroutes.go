@@ -5,15 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane/discovery"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/abilities"
 	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/routetable"
 )
 
 // checkService is called by other nodes: see table.Routes.ServeCheck.
@@ -60,8 +56,8 @@ func (m meshRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (
 }
 
 // obstacle returns why a node could not serve a change of a route file that this node watches.
-func (g *gateway) obstacle(question []byte) error {
-	if p := askNodes(context.Background(), g.callAll, question).Obstacle(); p != nil { // calls have a timeout
+func obstacle(callAll calls.Caller, question []byte) error {
+	if p := askNodes(context.Background(), callAll, question).Obstacle(); p != nil { // calls have a timeout
 		return errors.New(p.Errors[0].Detail + moreOf(len(p.Errors)-1))
 	}
 	return nil
@@ -98,11 +94,4 @@ func checkOf(r calls.Result) api.NodeCheck {
 	}
 	c.Problems = []api.Mistake{}
 	return c
-}
-
-// lacks returns what this node lacks for rules and upstreams that it does not serve yet.
-func (g *gateway) lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
-	return abilities.Node{
-		Region: g.cfg.Node.Region, Missing: g.settingsMissingFor(), InUse: g.routes.Table(), Secrets: g.secrets.Find, Lookup: discovery.SystemLookup, LookupSRV: net.DefaultResolver.LookupSRV,
-	}.Lacks(rules, upstreams)
 }

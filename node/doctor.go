@@ -301,10 +301,10 @@ func (n *Node) certificateFacts() []doctor.Certificate {
 
 // automaticCertificates returns the certificates by ACME that have to be replaced first.
 func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
-	if n.certificates == nil {
+	if n.automatic.certificates == nil {
 		return nil
 	}
-	for name, c := range n.certificates.Lives() {
+	for name, c := range n.automatic.certificates.Lives() {
 		all = append(all, doctor.Certificate{Use: doctor.ByACME, Names: name, From: c.From, Until: c.Until, Renew: c.Renew})
 	}
 	slices.SortFunc(all, func(a, b doctor.Certificate) int {

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
+	"github.com/rs/zerolog"
 )
 
 // drainForStop takes the node out of rotation, so that the mesh and load balancers stop sending
@@ -47,11 +49,11 @@ func (a *availability) Undrain() {
 
 // markStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
 // they would count as failed for days. One node does it for all.
-func (g *gateway) markStopped(time.Time) {
-	for _, info := range g.members.all() {
-		if m := &info.member; m.Node && m.Status == api.MemberFailed && info.report.Phase == roster.Draining && g.members.hasLowestName() {
-			if err := g.mesh.MarkLeft(m.Name); err != nil {
-				g.log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
+func markStopped(mesh *gossip.Mesh, members *members, log zerolog.Logger) {
+	for _, info := range members.all() {
+		if m := &info.member; m.Node && m.Status == api.MemberFailed && info.report.Phase == roster.Draining && members.hasLowestName() {
+			if err := mesh.MarkLeft(m.Name); err != nil {
+				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
 			}
 		}
 	}

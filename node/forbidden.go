@@ -8,15 +8,15 @@ import (
 )
 
 // isForbiddenAddr reports whether neither a route nor a key set may use an address.
-func (g *gateway) isForbiddenAddr(to netip.AddrPort) bool {
-	return dataplane.IsForbiddenAddr(to.Addr()) || g.isManagementAddr(to)
+func (a *addresses) isForbiddenAddr(to netip.AddrPort) bool {
+	return dataplane.IsForbiddenAddr(to.Addr()) || a.isManagementAddr(to)
 }
 
 // isManagementAddr reports whether an address belongs to the admin API, Serf RPC, gossip or
 // the mesh link of this node. No route may forward requests there.
-func (g *gateway) isManagementAddr(to netip.AddrPort) bool {
-	listening := g.listenAddrs()
-	for _, listen := range []string{listening.Admin, listening.RPC, listening.Gossip, g.cfg.Gossip.Bind, listening.Mesh} {
+func (a *addresses) isManagementAddr(to netip.AddrPort) bool {
+	listening := a.listenAddrs()
+	for _, listen := range []string{listening.Admin, listening.RPC, listening.Gossip, a.node.cfg.Gossip.Bind, listening.Mesh} {
 		own, err := netip.ParseAddrPort(listen)
 		if err != nil || own.Port() != to.Port() {
 			continue

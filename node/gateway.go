@@ -3,9 +3,7 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,26 +16,23 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/background"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/credentials"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
-	"github.com/meshgw/meshgw/node/internal/saved"
 	"github.com/meshgw/meshgw/node/internal/secrets"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
-	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/node/trials"
@@ -47,33 +42,19 @@ import (
 	"github.com/meshgw/meshgw/tracing"
 )
 
-// Names of the replicated states. Other nodes know them, so they cannot change.
-const (
-	nodesState    = "nodes" // also for datagrams
-	routesState   = "routes"
-	healthState   = "health" // also for datagrams
-	limitsState   = "limits" // also for datagrams
-	bansState     = "bans"
-	rotationState = "asks"
-	trialsState   = "trials" // also for datagrams
-
-	endpointSetsState = "endpoint-sets"
-	secretsState      = "secrets"
-
-	workloadDatagrams = "workload" // sent by nodes of version 0.3.0; they are discarded without counting as errors
-
-	certificatesState = "certificates"
-)
-
-// gateway is a running node: it owns all parts, starts and stops them, and exchanges reports
-// with the mesh.
+// gateway is a running node. It creates the parts, connects them with each other, and starts and stops them.
+// The work itself belongs in the parts.
 type gateway struct {
 	availability
 	observability
+	meshCalls
+	addresses
 	ports listeners
 
 	mesh        *gossip.Mesh
 	members     members
+	states      *states.Table
+	limitState  *limits.State
 	limiter     *limits.Limiter
 	bans        *bans.Bans
 	sets        *endpointsets.Sets
@@ -81,8 +62,8 @@ type gateway struct {
 	trials      *trials.Trials
 	credentials *credentials.Store
 	meshTLS     *credentials.MeshTLS
-
-	certificates *certificates.Automatic // nil = no name gets one by ACME
+	automatic   *automaticTLS
+	needs       requirements
 
 	health      *health.State
 	tallies     *tallies
@@ -94,8 +75,6 @@ type gateway struct {
 	peers          peerSaver
 
 	publishMu sync.Mutex // held from reading the tables until the data plane serves them
-
-	announced atomic.Bool // the ready file is written, or about to be
 }
 
 // base is what all parts of a node use.
@@ -138,7 +117,8 @@ func (g *gateway) init(cfg config.Config, build string, log *logs.Log) {
 	g.opened, g.peers.changed, g.peers.gone = make(chan struct{}), make(chan struct{}, 1), goneMembers{}
 	g.tallies = newTallies()
 	g.log = namedLog(log.Events, cfg.Node)
-	g.tableListeners.open, g.tableListeners.failed = map[string]*tableListener{}, map[string]string{}
+	g.tableListeners = tableListeners{node: &g.base, changed: g.report.publish, open: map[string]*tableListener{}, failed: map[string]string{}}
+	g.addresses.node, g.addresses.ports, g.addresses.added = &g.base, &g.ports, &g.tableListeners
 	g.report.phase.Store(new(roster.Starting))
 	g.report.load.Store(&roster.Load{})
 	g.report.weight.Store(int64(cfg.Node.Weight))
@@ -154,39 +134,34 @@ func namedLog(log zerolog.Logger, node config.Identity) zerolog.Logger {
 func (g *gateway) open(queries map[string]func([]byte) []byte, services map[string]gossip.Service) error {
 	g.env = g.env.withSkew(&g.skew)
 	g.started = g.env.now()
-	limitState, err := g.openDataDir()
+	err := g.openDataDir()
 	if err != nil {
 		return err
 	}
 	if g.spans, err = newExporter(&g.cfg, g.build, g.log); err != nil {
 		return err
 	}
-	g.limiter = limits.New(g.identity, limitMesh{g}, limitState, g.log)
+	g.limiter = limits.New(g.identity, limitMesh{g}, g.limitState, g.log)
 	g.members.roster.Arrived = g.limiter.MembersChanged
 	if g.meshTLS, err = credentials.LoadMeshTLS(g.cfg.Node.Name, g.cfg.MeshTLS, g.env.now); err != nil {
 		return err
 	}
-	if err := g.createCertificates(); err != nil {
+	if g.automatic, err = newAutomaticTLS(&g.base, &g.members, g.ports.filesForClients); err != nil {
 		return err
 	}
 	g.rotation.requests = newRotationRequests()
 	g.trials = trials.New(trials.Config{
 		Node: g.cfg.Node.Name, ID: g.identity.ID, Incarnation: g.identity.Incarnation, Routes: g.routes, Mesh: trialMesh{g}, Now: g.env.now, Log: g.log,
 	})
-	states := map[string]gossip.State{
-		nodesState: g.members.roster, routesState: g.routes.Store(), healthState: g.health,
-		limitsState: limitState, bansState: g.bans, endpointSetsState: g.sets, rotationState: g.rotation.requests, trialsState: g.trials,
-	}
-	if g.sharesCertificates() {
-		states[certificatesState] = g.certificates.Store()
-	}
-	if g.encryptsGossip() {
-		states[secretsState] = g.secrets
-	}
-	if g.mesh, err = gossip.New(g.gossipConfig(queries, services), states, g.log); err != nil {
+	g.states = states.NewTable(g.encryptsGossip())
+	if err := g.states.Add(g.stateRows()...); err != nil {
 		return err
 	}
-	g.members.mesh = g.mesh
+	if g.mesh, err = gossip.New(g.gossipConfig(queries, services), gossipStates(g.states), g.log); err != nil {
+		return err
+	}
+	g.members.mesh, g.addresses.mesh = g.mesh, g.mesh
+	g.meshCalls = meshCalls{self: g.cfg.Node.Name, now: g.env.now, mesh: g.mesh, members: &g.members}
 	g.peers.mesh, g.peers.dir, g.peers.log = g.mesh, g.dir, g.log
 	g.prepareReport()
 	if g.ports.adminTokens, err = readAdminTokens(&g.cfg); err != nil {
@@ -195,48 +170,46 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if err := g.openListeners(); err != nil {
 		return err
 	}
-	g.ports.adminLocal = g.newLocalAccess()
+	g.ports.adminLocal = g.ports.newLocalAccess(&g.base)
 	if err := g.routes.ApplyFile(); err != nil {
 		return err
 	}
-	g.discovery = g.newTableDiscovery()
+	g.discovery = g.newTableDiscovery(g.states, g.mesh, &g.members)
 	g.createDataPlane()
-	g.openAndClose()
+	g.tableListeners.routes, g.tableListeners.plane, g.tableListeners.secrets = g.routes, g.plane, g.secrets.Find
+	g.tableListeners.openAndClose()
 	return nil
 }
 
 // openDataDir opens the data directory and loads the state of earlier runs.
-func (g *gateway) openDataDir() (limitState *limits.State, err error) {
+func (g *gateway) openDataDir() (err error) {
 	if g.dir, err = datadir.Open(g.cfg.DataDir, g.log); err != nil {
-		return nil, err
+		return err
 	}
 	if g.identity, err = g.dir.BeginAs(g.cfg.Node.Name); err != nil {
-		return nil, err
+		return err
 	}
 	g.members.roster, g.members.last = roster.New(g.identity.ID, g.identity.Incarnation), new(atomic.Pointer[membersAt])
 	g.health = health.New(g.identity.ID, g.identity.Incarnation, g.cfg.Node.Region)
 	g.credentials = credentials.New(g.dir, g.isForbiddenAddr, g.log)
 	g.routes, err = table.Open(table.Config{
-		Node: g.cfg.Node.Name, File: g.cfg.RoutesFile, Upstream: g.cfg.Upstream, Alone: g.isAlone(), Now: g.env.now, Unsupported: dataplane.Unsupported, Lacks: g.lacks,
+		Node: g.cfg.Node.Name, File: g.cfg.RoutesFile, Upstream: g.cfg.Upstream, Alone: g.isAlone(), Now: g.env.now, Unsupported: dataplane.Unsupported, Lacks: g.needs.lacks,
 		Secret: func() *quota.Secret { return g.limiter.Secret() },
 	}, g.dir, g.log)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if limitState, err = limits.OpenState(g.dir, g.env.now, g.log); err != nil {
-		return nil, err
+	if g.limitState, err = limits.OpenState(g.dir, g.env.now, g.log); err != nil {
+		return err
 	}
 	if g.bans, err = bans.Open(bans.Config{Node: g.cfg.Node.Name, Now: g.env.now, Push: func() { g.mesh.Push(bansState) }}, g.dir, g.log); err != nil {
-		return nil, err
+		return err
 	}
-	g.sets, err = endpointsets.Open(g.cfg.Node.Region, g.env.now, saved.Config{
-		Dir: g.dir, Push: func() { g.mesh.Push(endpointSetsState) }, Changed: func() { g.plane.RefreshEndpoints() }, Log: g.log,
-	})
-	g.secrets = secrets.New(g.encryptsGossip, g.env.now, saved.Config{
-		Dir: g.dir, Push: func() { g.mesh.Push(secretsState) }, Changed: g.secretsChanged, Log: g.log,
-	})
+	g.sets = endpointsets.New(g.cfg.Node.Region, g.env.now, func() { g.plane.RefreshEndpoints() })
+	g.secrets = secrets.New(g.encryptsGossip, g.env.now, g.secretsChanged)
 	g.credentials.UseSecrets(g.secrets.Find)
-	return limitState, err
+	g.needs = requirements{base: &g.base, routes: g.routes, members: &g.members, credentials: g.credentials, secrets: g.secrets.Find}
+	return nil
 }
 
 // encryptsGossip reports whether this node has a gossip key. Without one, secrets must not leave the
@@ -263,7 +236,7 @@ func (g *gateway) prepareReport() {
 		ID: g.identity.ID, Incarnation: g.identity.Incarnation,
 		Name: g.cfg.Node.Name, Region: g.cfg.Node.Region, Zone: g.cfg.Node.Zone, Build: g.build, StartedAt: g.started.UnixMilli(),
 	}
-	if g.sharesCertificates() {
+	if g.automatic.isShared() {
 		r.constant.Authority = g.cfg.ACME.Directory
 	}
 	r.roster, r.routes, r.push = g.members.roster, g.routes.Report, func() { g.mesh.Push(nodesState) }
@@ -289,13 +262,17 @@ func (g *gateway) createDataPlane() {
 	g.plane = dataplane.New(g.planeConfig(), g.log, g.registry)
 	g.plane.Publish(g.routes.Table())
 	g.credentials.Retain(g.routes.Table())
-	g.updateCertificateNames()
+	g.automatic.setRoutes(g.routes.Table())
 	g.regionLinks = links.New(links.Config{
 		Region: g.cfg.Node.Region, Enabled: g.cfg.Listen.Mesh != "", Nodes: g.members.linkedNodes, Table: g.routes.Table, SetRegions: g.sets.Regions,
 		Secure: g.meshTLS.LinkClient,
 	}, g.log)
 	g.routes.Start(table.Hooks{
-		MissingFor: g.missingFor, UnknownListeners: g.unknownListeners, NodeListeners: g.nodeListeners, WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere, Lacks: g.lacks, LacksForListeners: g.lacksForListeners, Obstacle: g.obstacle, Try: g.tryFile,
+		MissingFor: g.needs.missingFor, UnknownListeners: g.needs.unknownListeners, NodeListeners: g.needs.nodeListeners,
+		Lacks: g.needs.lacks, LacksForListeners: g.tableListeners.lacksForListeners,
+		WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere,
+		Obstacle:     func(question []byte) error { return obstacle(g.callAll, question) },
+		Try:          trialRoutes{meshRoutes{g.routes, g.callAll}, g.trials}.tryFile,
 		ExplainTrial: g.trials.Explain, IsSetAside: g.members.haveSetAside,
 		Edited: func() {
 			g.mesh.Push(routesState)
@@ -309,10 +286,40 @@ func (g *gateway) createDataPlane() {
 // tableServed passes a new table to the data plane and reports its version.
 func (g *gateway) tableServed() {
 	g.publishTables()
-	g.syncListeners()
-	g.updateCertificateNames()
+	g.tableListeners.sync()
+	g.automatic.setRoutes(g.routes.Table())
 	g.report.publish()
 	loop.Wake(g.tallies.moved)
+}
+
+// publishTables has the data plane serve the current table, and that of the running trial to its
+// share of the clients.
+func (g *gateway) publishTables() {
+	g.publishMu.Lock()
+	defer g.publishMu.Unlock()
+	table := g.routes.Table()
+	s := g.trials.Serving(table)
+	if s == nil {
+		g.plane.Publish(table)
+		g.credentials.Retain(table)
+		return
+	}
+	g.plane.PublishWithTrial(table, &dataplane.Trial{
+		Ref: s.Ref, Table: s.Table, All: s.All, Split: s.Split, Key: s.Key, Preview: s.Preview, Counter: s.Counter,
+	})
+	g.credentials.RetainAll(table, s.Table)
+}
+
+// memberChanged saves the peers at once, because a node without seeds could not rejoin after a
+// crash. It also deletes the reports of a member that Serf has removed.
+func (g *gateway) memberChanged(m gossip.Member, change gossip.Change) {
+	loop.Wake(g.peers.changed)
+	g.limiter.MembersChanged()
+	g.automatic.membersChanged()
+	for _, id := range g.peers.gone.update(m.Name, change, g.members.roster.Nodes()) {
+		g.members.roster.Delete(id)
+		g.health.DeleteNode(id)
+	}
 }
 
 func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services map[string]gossip.Service) gossip.Config {
@@ -328,9 +335,9 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 		Bind: c.Bind, Advertise: c.Advertise, RPC: c.RPC, RPCAuth: string(c.RPCAuth),
 		Seeds: c.Join, Peers: savedPeers(g.dir), Profile: gossip.Profile(c.Profile), KeyringFile: c.KeyringFile, ReplaceFile: datadir.ReplaceAnywhere, Sealed: encrypted,
 		TLS: secure, Queries: queries, Services: services,
-		Datagrams: map[string]func([]byte){nodesState: g.tallies.receive, healthState: g.health.ReceiveHeartbeat, limitsState: g.limiter.Receive, trialsState: g.trials.Receive, workloadDatagrams: func([]byte) {}},
+		Datagrams: g.states.Datagrams(),
 		OnChange:  g.memberChanged,
-		OnMove:    g.addressChanged,
+		OnMove:    func() { g.report.publish(); g.addresses.moved() },
 		Network:   g.env.Gossip,
 	}
 }
@@ -345,8 +352,8 @@ func (g *gateway) planeConfig() dataplane.Config {
 		traced = g.spans.Add
 	}
 	var challenge func(host, token string) string
-	if g.certificates != nil {
-		challenge = g.certificates.HTTPChallenge
+	if c := g.automatic.certificates; c != nil {
+		challenge = c.HTTPChallenge
 	}
 	live, lines := g.live.Load(), namedLog(g.logs.Requests, g.cfg.Node)
 	access := live.Log.Access
@@ -383,10 +390,13 @@ func (g *gateway) openListeners() error {
 	if err := g.mesh.Listen(); err != nil {
 		return err
 	}
-	if err := g.secrets.Load(g.mesh); err != nil {
+	g.automatic.open(g.mesh, g.announced.Load)
+	if c := g.automatic.certificates; c != nil {
+		g.ports.automatic = c
+	}
+	if err := g.states.Open(g.dir, g.mesh, g.log); err != nil {
 		return err
 	}
-	g.openCertificates()
 	g.ports.listen, g.ports.now = g.env.listen, g.env.now
 	if err := g.ports.openAdmin(g.cfg.Listen.Admin, g.cfg.AdminTLS); err != nil {
 		return err
@@ -402,18 +412,6 @@ func (g *gateway) openListeners() error {
 		g.ports.store(g.log)
 	}
 	return err
-}
-
-// listenAddrs returns the addresses that this node listens on. The gossip address may change
-// while the node runs.
-func (g *gateway) listenAddrs() api.Listen {
-	l := g.ports.bound
-	l.Gossip, l.RPC = g.mesh.Addr(), g.mesh.RPCAddr()
-	if added := g.tableListeners.addresses(); len(added) > 0 {
-		maps.Copy(added, l.More)
-		l.More = added
-	}
-	return l
 }
 
 // close releases what open acquired, unless serve has closed it.
@@ -481,7 +479,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 		} else {
 			group.Go(func() error { g.becomeReady(rest); return nil }) // inner lasts until it returns
 		}
-		g.announce()
+		g.announce(g.routes.Table().Version())
 	}
 	err := group.Wait()
 	if errors.Is(err, gossip.ErrLeft) {
@@ -497,43 +495,20 @@ func (g *gateway) loops() []func(context.Context) {
 	}
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.identity.ID, g.members, g.mesh) },
-		g.routes.Run, g.discovery.run, g.reportLoad, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.sets.Run, g.secrets.Run, g.reports.Run, g.trials.Run, g.warnIsolated,
+		g.routes.Run, g.states.Run, g.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.reports.Run, g.trials.Run,
+		func(ctx context.Context) { g.reportLoad(ctx, &g.members, &g.drift) },
+		func(ctx context.Context) { warnIsolated(ctx, g.mesh, g.log) },
 		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },
-		func(ctx context.Context) { loop.Every(ctx, time.Second, g.markStopped) },
-		func(ctx context.Context) { loop.Every(ctx, listenerRetry, func(time.Time) { g.syncListeners() }) },
+		func(ctx context.Context) {
+			loop.Every(ctx, time.Second, func(time.Time) { markStopped(g.mesh, &g.members, g.log) })
+		},
+		func(ctx context.Context) { loop.Every(ctx, listenerRetry, func(time.Time) { g.tableListeners.sync() }) },
 	}
-	if g.certificates != nil {
-		all = append(all, g.certificates.Run)
+	if c := g.automatic.certificates; c != nil {
+		all = append(all, c.Run)
 	}
 	if g.env.Listen == nil { // there is a real network to test
 		all = append(all, g.regionLinks.Run)
 	}
 	return all
-}
-
-// announce reports that this node serves: in the log, in the ready file and to systemd. It goes on
-// serving if they can't be told.
-func (g *gateway) announce() {
-	l := g.listenAddrs()
-	g.log.Info().Str("version", g.build).Str("id", g.identity.ID).Str("http", l.HTTP).Str("https", l.HTTPS).Str("mesh", l.Mesh).
-		Str("admin", l.Admin).Str("gossip", l.Gossip).Str("rpc", l.RPC).
-		Uint64("routes_version", g.routes.Table().Version()).Dur("after_ms", g.env.now().Sub(g.started)).Msg("serving")
-	g.announced.Store(true)
-	if err := errors.Join(machine.NotifySystemd("READY=1"), g.writeReady()); err != nil {
-		g.log.Error().Err(err).Msg("serving, but could not report it")
-	}
-}
-
-func (g *gateway) writeReady() error {
-	if g.cfg.ReadyFile == "" {
-		return nil
-	}
-	data, err := json.Marshal(g.listenAddrs())
-	if err == nil {
-		err = datadir.Replace(g.cfg.ReadyFile, data)
-	}
-	if err != nil {
-		return fmt.Errorf("write ready file: %w", err)
-	}
-	return nil
 }

@@ -224,3 +224,22 @@ func (g *gossipKeys) saveKeyUsage(ctx context.Context, now func() time.Time) {
 		}
 	}
 }
+
+// serveKeys returns the gossip keys of this node. The caller may delete the old ones next, unless
+// the certificates on disk are still encrypted with one of them.
+func (n *Node) serveKeys([]byte) ([]byte, error) {
+	if err := n.mesh.SaveKeys(); err != nil {
+		return nil, fmt.Errorf("its keyring file cannot be written: %w", err)
+	}
+	keys := n.mesh.Keys()
+	if len(keys) > 0 {
+		if err := n.states.Reseal(); err != nil {
+			for i := range keys {
+				if !keys[i].Primary {
+					keys[i].Needed = "certificates and secrets on its disk cannot be encrypted with the new one: " + err.Error()
+				}
+			}
+		}
+	}
+	return json.Marshal(keys)
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -50,24 +51,24 @@ func (m *meter) measure(now time.Time, cpu time.Duration, requests uint64, infli
 
 // reportLoad measures the load and reports changes with the periodic gossip rounds. The
 // larger the mesh, the less often.
-func (g *gateway) reportLoad(ctx context.Context) {
+func (a *availability) reportLoad(ctx context.Context, mesh *members, differences *drift.Watch) {
 	var m meter
 	var o overload
 	var pace reportPace
 	var compared *membersAt
 	loop.Every(ctx, 200*time.Millisecond, func(now time.Time) {
-		l := g.plane.Load()
+		l := a.plane.Load()
 		load := m.measure(now, machine.CPUTime(), l.Requests, l.Inflight)
-		g.report.load.Store(&load)
-		g.shed(&o, o.observe(now, m.used, g.live.Load().ShedCPU, l.Arrived))
-		if members := g.members.now(); members != compared {
-			g.drift.Update(now, members.served)
+		a.report.load.Store(&load)
+		a.shed(&o, o.observe(now, m.used, a.live.Load().ShedCPU, l.Arrived))
+		if members := mesh.now(); members != compared {
+			differences.Update(now, members.served)
 			compared = members
 		}
-		g.applyRotationRequests()
-		nodes := len(g.members.roster.Nodes())
-		if pace.isDue(now, g.report.isOutdated(), nodes, g.members.isLarge(nodes) && g.report.differsLittle()) {
-			g.report.update()
+		a.applyRotationRequests()
+		nodes := len(mesh.roster.Nodes())
+		if pace.isDue(now, a.report.isOutdated(), nodes, mesh.isLarge(nodes) && a.report.differsLittle()) {
+			a.report.update()
 		}
 	})
 }

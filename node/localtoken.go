@@ -14,19 +14,19 @@ const localTokenFile = "admin.token"
 
 // newLocalAccess returns how programs on this machine authenticate at the admin API. If there are tokens,
 // it makes a new one for them. If that cannot be written, they need one of the operator's.
-func (g *gateway) newLocalAccess() admin.Local {
-	g.dir.Remove(localTokenFile) // left by a crash
-	local := admin.Local{Trusted: g.cfg.AdminTrustLocal}
-	if len(g.ports.adminTokens) == 0 {
+func (l *listeners) newLocalAccess(node *base) admin.Local {
+	node.dir.Remove(localTokenFile) // left by a crash
+	local := admin.Local{Trusted: node.cfg.AdminTrustLocal}
+	if len(l.adminTokens) == 0 {
 		return local
 	}
 	token := rand.Text()
-	path, err := filepath.Abs(filepath.Join(g.cfg.DataDir, localTokenFile))
+	path, err := filepath.Abs(filepath.Join(node.cfg.DataDir, localTokenFile))
 	if err == nil {
-		err = g.dir.Write(localTokenFile, fmt.Appendf(nil, "%s %s\n", g.ports.bound.Admin, token))
+		err = node.dir.Write(localTokenFile, fmt.Appendf(nil, "%s %s\n", l.bound.Admin, token))
 	}
 	if err != nil {
-		g.log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
+		node.log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
 		return local
 	}
 	local.Token, local.TokenFile = token, path

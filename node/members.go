@@ -2,8 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,36 +12,11 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
 	"github.com/meshgw/meshgw/roster"
 )
-
-// callAll calls a service of every node that has not left, this one included, and returns
-// the results by node name. Failed nodes are called too: they may be unreachable only for
-// gossip. See gossip.Config.Services.
-func (g *gateway) callAll(ctx context.Context, service string, request []byte) []calls.Result {
-	var nodes []calls.Node
-	for _, m := range g.mesh.Members() { // sorted by name
-		if m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
-			nodes = append(nodes, calls.Node{Name: m.Name, Region: m.Region, Alive: m.Status == api.MemberAlive})
-		}
-	}
-	return calls.Everywhere(ctx, nodes, g.env.now, rand.IntN, service, request, g.mesh.Call)
-}
-
-// callNode calls a service of one live node. Its error is for the user: there is no such node.
-func (g *gateway) callNode(ctx context.Context, node, service string, request []byte) (calls.Result, error) {
-	if _, err := g.members.liveNode(node, g.cfg.Node.Name); err != nil {
-		return calls.Result{}, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
-	defer cancel()
-	data, err := g.mesh.Call(ctx, node, service, request)
-	return calls.Result{Node: node, Data: data, Err: err}, nil
-}
 
 // members combines what Serf knows about each node with the node's own report.
 type members struct {

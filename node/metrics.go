@@ -156,7 +156,7 @@ func (n collector) collectCertificates(set setter) {
 
 // collectACME counts the host names that get certificates by ACME.
 func (n collector) collectACME(set setter) {
-	if c := n.certificateStatus(); c != nil {
+	if c := n.automatic.status(); c != nil {
 		for state, names := range map[string]int{"valid": c.Valid - c.Failing, "failing": c.Failing, "missing": c.Missing} {
 			set("acme_certificates", float64(names), state)
 		}

@@ -2,11 +2,34 @@ package node
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane/discovery"
+	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/node/abilities"
+	"github.com/meshgw/meshgw/node/credentials"
+	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
 )
+
+// requirements finds out what routes need and this node, or the whole mesh, does not have.
+type requirements struct {
+	*base
+	routes      *table.Routes
+	members     *members
+	credentials *credentials.Store
+	secrets     files.Secrets
+}
+
+// lacks returns what this node lacks for rules and upstreams that it does not serve yet.
+func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
+	return abilities.Node{
+		Region: r.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: discovery.SystemLookup, LookupSRV: net.DefaultResolver.LookupSRV,
+	}.Lacks(rules, upstreams)
+}
 
 // knownListeners returns the names of the listeners of all nodes. own are those of the node
 // self. ok is false if a node of an older version does not report its listeners.
@@ -26,29 +49,29 @@ func (m members) knownListeners(self string, own []string) (names []string, ok b
 }
 
 // listenerNames returns the listeners of this node's settings, and those of the route table for any node.
-func (g *gateway) listenerNames() []string {
-	names := g.cfg.Listen.Names()
-	for _, l := range g.routes.Store().Table().Listeners() {
+func (r *requirements) listenerNames() []string {
+	names := r.cfg.Listen.Names()
+	for _, l := range r.routes.Store().Table().Listeners() {
 		names = append(names, l.Name)
 	}
 	return names
 }
 
 // nodeListeners implements table.Hooks.NodeListeners.
-func (g *gateway) nodeListeners() (own, elsewhere []string) {
-	for _, report := range g.members.roster.Nodes() {
-		if report.ID != g.identity.ID {
+func (r *requirements) nodeListeners() (own, elsewhere []string) {
+	for _, report := range r.members.roster.Nodes() {
+		if report.ID != r.identity.ID {
 			elsewhere = append(elsewhere, strings.Split(report.Listeners, ",")...)
 		}
 	}
-	return g.cfg.Listen.Names(), elsewhere
+	return r.cfg.Listen.Names(), elsewhere
 }
 
 // unknownListeners returns a warning for each listener that a route names and no node has.
-func (g *gateway) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
-	known, ok := g.members.knownListeners(g.identity.ID, g.listenerNames())
+func (r *requirements) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
+	known, ok := r.members.knownListeners(r.identity.ID, r.listenerNames())
 	for i := range routes {
-		if routes[i].TLS == "auto" && len(g.cfg.Listen.Automatic) == 0 {
+		if routes[i].TLS == "auto" && len(r.cfg.Listen.Automatic) == 0 {
 			warnings = append(warnings, routetable.Problem{
 				Severity: routetable.Warning, Path: fmt.Sprintf("routes[%d].tls", i), Object: "route/" + routes[i].Name,
 				Message: "this node gets no certificates: start it with --tls routes",
@@ -69,19 +92,19 @@ func (g *gateway) unknownListeners(routes []routetable.Route) (warnings routetab
 // missingFor returns a function that lists what a rule needs and cannot have now: credentials
 // that are not loaded, and what settingsMissingFor lists. Until then the rule rejects such
 // requests.
-func (g *gateway) missingFor() func(*routetable.Rule) []string {
-	settings := g.settingsMissingFor()
+func (r *requirements) missingFor() func(*routetable.Rule) []string {
+	settings := r.settingsMissingFor()
 	return func(rule *routetable.Rule) []string {
-		return append(g.credentials.MissingFor(rule), settings(rule)...)
+		return append(r.credentials.MissingFor(rule), settings(rule)...)
 	}
 }
 
 // settingsMissingFor returns a function that lists what a rule needs and the settings of nodes
 // do not have: client certificates that this node does not ask for, or a listener that no node
 // has.
-func (g *gateway) settingsMissingFor() func(*routetable.Rule) []string {
-	known, ok := g.members.knownListeners(g.identity.ID, g.listenerNames())
-	asksClients := g.cfg.Listen.AsksClients() || slices.ContainsFunc(g.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
+func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
+	known, ok := r.members.knownListeners(r.identity.ID, r.listenerNames())
+	asksClients := r.cfg.Listen.AsksClients() || slices.ContainsFunc(r.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
 		return l.TLS != nil && len(l.TLS.CAs().Files()) > 0
 	})
 	return func(rule *routetable.Rule) (all []string) {

@@ -83,8 +83,8 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	loops := []func(context.Context){func(ctx context.Context) { n.saveKeyUsage(ctx, n.env.now) }, n.rememberFindings, n.starter.Run}
-	if n.certificates != nil {
-		n.replacer = certificates.NewReplacer(n.certificates)
+	if n.automatic.certificates != nil {
+		n.replacer = certificates.NewReplacer(n.automatic.certificates)
 		loops = append(loops, n.replacer.Run)
 	}
 	return dropSharedIdentity(n.dir, n.serve(ctx, n.serveAdmin, loops...))
@@ -133,7 +133,7 @@ func (n *Node) services() map[string]gossip.Service {
 		eventsService:   n.serveEvents,
 		limitService:    func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
 		endpointService: n.serveEndpoint,
-		acmeService:     n.serveChallenge,
+		acmeService:     func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
 		removeKeyService: n.serveRemoveKey,
 
@@ -170,7 +170,8 @@ func (n *Node) Reload() error {
 	check(n.reloadAdminTokens(), "admin tokens not reloaded; the old ones stay valid")
 	check(n.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	check(n.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
-	check(n.reloadCertificates(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
+	n.automatic.retry()
+	check(n.states.Reseal(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
 	n.credentials.Reload()
 	err := errors.Join(errs...)
 	n.unfinishedWork.failedReload.Store(errorLines(err))

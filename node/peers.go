@@ -64,20 +64,6 @@ func samePeers(a, b []gossip.Peer) bool {
 	})
 }
 
-// memberChanged saves the peers at once, because a node without seeds could not rejoin after a
-// crash. It also deletes the reports of a member that Serf has removed.
-func (g *gateway) memberChanged(m gossip.Member, change gossip.Change) {
-	loop.Wake(g.peers.changed)
-	g.limiter.MembersChanged()
-	if g.certificates != nil {
-		g.certificates.Wake()
-	}
-	for _, id := range g.peers.gone.update(m.Name, change, g.members.roster.Nodes()) {
-		g.members.roster.Delete(id)
-		g.health.DeleteNode(id)
-	}
-}
-
 // goneMembers maps the name of each failed or left member to the node IDs that had the name
 // then. A node that lost its data directory returns with the same name and a new ID, maybe
 // before Serf removes the old member.
@@ -106,17 +92,6 @@ func (d goneMembers) update(name string, change gossip.Change, known []roster.No
 	return nil
 }
 
-// addressChanged reports the new address of this node.
-func (g *gateway) addressChanged() {
-	g.report.publish()
-	if !g.announced.Load() {
-		return
-	}
-	if err := g.writeReady(); err != nil {
-		g.log.Error().Err(err).Msg("could not write the new address to the ready file")
-	}
-}
-
 // dropSharedIdentity returns err. If another node has the same ID, this node gets a new one at
 // its next start.
 func dropSharedIdentity(dir *datadir.Dir, err error) error {
@@ -128,18 +103,18 @@ func dropSharedIdentity(dir *datadir.Dir, err error) error {
 }
 
 // warnIsolated logs a warning every minute while this node reaches less than half of the mesh.
-func (g *gateway) warnIsolated(ctx context.Context) {
+func warnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
 	var since, warned time.Time
 	loop.Every(ctx, time.Second, func(now time.Time) {
-		switch isolated := g.mesh.Isolated(); {
+		switch isolated := mesh.Isolated(); {
 		case isolated && now.Sub(warned) >= time.Minute:
 			if since.IsZero() {
 				since = now
 			}
 			warned = now
-			g.log.Warn().Time("since", since).Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").Msg("isolated")
+			log.Warn().Time("since", since).Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").Msg("isolated")
 		case !isolated && !since.IsZero():
-			g.log.Info().Time("since", since).Msg("no longer isolated")
+			log.Info().Time("since", since).Msg("no longer isolated")
 			since, warned = time.Time{}, time.Time{}
 		}
 	})

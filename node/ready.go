@@ -2,9 +2,9 @@ package node
 
 import (
 	"context"
-	"sync"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -56,20 +56,16 @@ func (a *availability) becomeReady(ctx context.Context) {
 // startServing makes a starting node ready. It does nothing if the node is draining.
 func (a *availability) startServing() { a.report.switchPhase(roster.Starting, roster.Serving) }
 
-func (g *gateway) newTableDiscovery() *tableDiscovery {
-	store := g.routes.Store()
+// newTableDiscovery returns what asks the mesh for its states when this node starts.
+func (a *availability) newTableDiscovery(table *states.Table, mesh *gossip.Mesh, members *members) *tableDiscovery {
+	store := a.routes.Store()
 	return &tableDiscovery{
-		fetch: func(ctx context.Context) []gossip.FetchResult {
-			var others sync.WaitGroup
-			defer others.Wait()
-			others.Go(func() { g.fetchWithTable(ctx) })
-			return g.mesh.Fetch(ctx, routesState, maxFormerPeers)
-		},
+		fetch:         func(ctx context.Context) []gossip.FetchResult { return fetchBeforeReady(ctx, table, mesh) },
 		version:       func() uint64 { return store.Table().Version() },
 		changed:       store.Changed,
-		expectedTable: g.members.expectedTable,
-		alone:         g.tableSettled(),
-		hasSeeds:      len(g.cfg.Gossip.Join) > 0, hasRouteFile: g.cfg.RoutesFile != "" || len(g.cfg.Upstream) > 0,
+		expectedTable: members.expectedTable,
+		alone:         a.tableSettled(),
+		hasSeeds:      len(a.cfg.Gossip.Join) > 0, hasRouteFile: a.cfg.RoutesFile != "" || len(a.cfg.Upstream) > 0,
 		known: make(chan struct{}), late: make(chan struct{}),
 	}
 }

@@ -29,7 +29,7 @@ func (n *Node) Status() api.Status {
 		Upstreams: n.upstreams(),
 		Limits:    n.limitStatus(),
 
-		Certificates: n.certificateStatus(),
+		Certificates: n.automatic.status(),
 		Load:         apiLoad(*n.report.load.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
 	}

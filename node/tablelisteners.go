@@ -17,11 +17,18 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // tableListeners are the listeners of the route table that this node has open.
 type tableListeners struct {
+	node    *base
+	routes  *table.Routes
+	plane   *dataplane.Server
+	secrets files.Secrets
+	changed func() // called after a listener was opened or closed
+
 	mu     sync.Mutex // held while listeners are opened and closed
 	open   map[string]*tableListener
 	failed map[string]string // why a listener could not be opened, as logged last
@@ -41,24 +48,23 @@ const listenerRetry = 5 * time.Second
 // in the settings would be served at the program's port, too.
 var errListenerOfSettings = errors.New("a program has written this listener, but the settings of this node have a listener of the same name")
 
-// syncListeners opens and closes listeners so that they are those of the route table for this region. What
+// sync opens and closes listeners so that they are those of the route table for this region. What
 // could not be opened is tried again with the next call.
-func (g *gateway) syncListeners() {
-	if g.openAndClose() {
-		g.report.publish()
+func (l *tableListeners) sync() {
+	if l.openAndClose() {
+		l.changed()
 	}
 }
 
-func (g *gateway) openAndClose() (changed bool) {
-	l := &g.tableListeners
+func (l *tableListeners) openAndClose() (changed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	wanted := map[string]*routetable.Listener{}
-	for _, spec := range g.routes.Table().Listeners() {
+	for _, spec := range l.routes.Table().Listeners() {
 		switch {
-		case spec.Region != "" && spec.Region != g.cfg.Node.Region:
-		case slices.Contains(g.cfg.Listen.Names(), spec.Name) && g.routes.Store().ProgramOf(spec.ID()) != "":
-			l.log(g.log, spec.Name, errListenerOfSettings)
+		case spec.Region != "" && spec.Region != l.node.cfg.Node.Region:
+		case slices.Contains(l.node.cfg.Listen.Names(), spec.Name) && l.routes.Store().ProgramOf(spec.ID()) != "":
+			l.log(l.node.log, spec.Name, errListenerOfSettings)
 		default:
 			wanted[spec.Name] = spec
 		}
@@ -66,29 +72,29 @@ func (g *gateway) openAndClose() (changed bool) {
 	hasNewTLS := false
 	for name, open := range l.open {
 		if spec := wanted[name]; spec == nil || !samePort(spec, open.spec) {
-			g.plane.RemoveListener(open.served)
+			l.plane.RemoveListener(open.served)
 			delete(l.open, name)
-			g.log.Info().Str("listener", name).Str("address", open.spec.Address).Msg("listener closed")
+			l.node.log.Info().Str("listener", name).Str("address", open.spec.Address).Msg("listener closed")
 			changed = true
 		} else if !reflect.DeepEqual(spec.TLS, open.spec.TLS) {
-			err := open.setTLS(g, spec)
-			l.log(g.log, name, err)
+			err := open.setTLS(l, spec)
+			l.log(l.node.log, name, err)
 			hasNewTLS = hasNewTLS || err == nil
 		}
 	}
 	if hasNewTLS {
-		g.plane.RecheckClientCertificates()
+		l.plane.RecheckClientCertificates()
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if l.open[name] != nil {
 			continue
 		}
-		open, err := g.openTableListener(wanted[name])
-		if l.log(g.log, name, err); err != nil {
+		open, err := l.openTableListener(wanted[name])
+		if l.log(l.node.log, name, err); err != nil {
 			continue
 		}
 		l.open[name], changed = open, true
-		g.log.Info().Str("listener", name).Str("address", open.served.Addr().String()).Msg("listener opened")
+		l.node.log.Info().Str("listener", name).Str("address", open.served.Addr().String()).Msg("listener opened")
 	}
 	return changed
 }
@@ -105,21 +111,21 @@ func (l *tableListeners) log(log zerolog.Logger, name string, err error) {
 }
 
 // lacksForListeners returns why this node could not open listeners of a change.
-func (g *gateway) lacksForListeners(specs []routetable.Listener) (problems []api.Mistake) {
-	here := g.tableListeners.addresses()
+func (l *tableListeners) lacksForListeners(specs []routetable.Listener) (problems []api.Mistake) {
+	here := l.addresses()
 	for i := range specs {
 		spec := &specs[i]
-		if spec.Region != "" && spec.Region != g.cfg.Node.Region {
+		if spec.Region != "" && spec.Region != l.node.cfg.Node.Region {
 			continue
 		}
 		id := spec.ID().String()
-		if _, _, err := g.listenerTLS(spec); err != nil {
+		if _, _, err := l.listenerTLS(spec); err != nil {
 			problems = append(problems, api.Mistake{Object: id, Field: "tls", Detail: err.Error()})
 		}
 		if here[spec.Name] != "" {
 			continue // it may move to another port
 		}
-		ln, err := g.env.listen(spec.Address)
+		ln, err := l.node.env.listen(spec.Address)
 		if err != nil {
 			problems = append(problems, api.Mistake{Object: id, Field: "address", Detail: err.Error()})
 			continue
@@ -134,25 +140,25 @@ func samePort(a, b *routetable.Listener) bool {
 	return a.Address == b.Address && (a.TLS == nil) == (b.TLS == nil)
 }
 
-func (g *gateway) openTableListener(spec *routetable.Listener) (*tableListener, error) {
-	l := &tableListener{served: &dataplane.Listener{Name: spec.Name}}
-	err := l.setTLS(g, spec)
+func (l *tableListeners) openTableListener(spec *routetable.Listener) (*tableListener, error) {
+	open := &tableListener{served: &dataplane.Listener{Name: spec.Name}}
+	err := open.setTLS(l, spec)
 	if err != nil {
 		return nil, err
 	}
 	if spec.TLS != nil {
-		l.served.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: l.secureFor}
+		open.served.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: open.secureFor}
 	}
-	if l.served.Listener, err = g.env.listen(spec.Address); err != nil {
+	if open.served.Listener, err = l.node.env.listen(spec.Address); err != nil {
 		return nil, fmt.Errorf("listen for %s: %w", spec.Name, err)
 	}
-	g.plane.AddListener(l.served)
-	return l, nil
+	l.plane.AddListener(open.served)
+	return open, nil
 }
 
 // setTLS has new connections use the certificates of spec. After an error nothing has changed.
-func (l *tableListener) setTLS(g *gateway, spec *routetable.Listener) error {
-	certificates, secure, err := g.listenerTLS(spec)
+func (l *tableListener) setTLS(all *tableListeners, spec *routetable.Listener) error {
+	certificates, secure, err := all.listenerTLS(spec)
 	if err == nil {
 		l.spec, l.certificates = spec, certificates
 		l.secure.Store(secure)
@@ -170,7 +176,7 @@ func (l *tableListener) secureFor(hello *tls.ClientHelloInfo) (*tls.Config, erro
 }
 
 // listenerTLS loads the certificates of a listener; nil if it has none.
-func (g *gateway) listenerTLS(spec *routetable.Listener) (*edgetls.Certificates, *tls.Config, error) {
+func (l *tableListeners) listenerTLS(spec *routetable.Listener) (*edgetls.Certificates, *tls.Config, error) {
 	if spec.TLS == nil {
 		return nil, nil, nil
 	}
@@ -178,12 +184,12 @@ func (g *gateway) listenerTLS(spec *routetable.Listener) (*edgetls.Certificates,
 	for i, c := range spec.TLS.Certificates {
 		pairs[i] = edgetls.File(c)
 	}
-	certificates, err := edgetls.LoadFrom(g.readFileOrSecret, pairs, spec.TLS.CAs(), nil)
+	certificates, err := edgetls.LoadFrom(l.readFileOrSecret, pairs, spec.TLS.CAs(), nil)
 	if err != nil {
 		return nil, nil, err
 	}
 	secure := certificates.Config()
-	secure.Time = g.env.now
+	secure.Time = l.node.env.now
 	switch {
 	case spec.TLS.ClientCertRequired:
 		secure.ClientAuth = tls.RequireAndVerifyClientCert
@@ -196,8 +202,8 @@ func (g *gateway) listenerTLS(spec *routetable.Listener) (*edgetls.Certificates,
 // maxCertificate is the largest size of a certificate file, in bytes.
 const maxCertificate = 4 << 20
 
-func (g *gateway) readFileOrSecret(path string) ([]byte, error) {
-	return files.Secrets(g.secrets.Find).Read(path, maxCertificate)
+func (l *tableListeners) readFileOrSecret(path string) ([]byte, error) {
+	return l.secrets.Read(path, maxCertificate)
 }
 
 // reload reads the certificates again. Old ones stay in use where that fails.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/node/trials"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -30,24 +29,6 @@ func (g trialMesh) Push()                           { g.mesh.Push(trialsState) }
 func (g trialMesh) Send(member string, data []byte) { g.mesh.SendDatagram(member, trialsState, data) }
 func (g trialMesh) Publish()                        { g.publishTables() }
 func (g trialMesh) Clients() int                    { return g.requests.Clients() }
-
-// publishTables has the data plane serve the current table, and that of the running trial to its
-// share of the clients.
-func (g *gateway) publishTables() {
-	g.publishMu.Lock()
-	defer g.publishMu.Unlock()
-	table := g.routes.Table()
-	s := g.trials.Serving(table)
-	if s == nil {
-		g.plane.Publish(table)
-		g.credentials.Retain(table)
-		return
-	}
-	g.plane.PublishWithTrial(table, &dataplane.Trial{
-		Ref: s.Ref, Table: s.Table, All: s.All, Split: s.Split, Key: s.Key, Preview: s.Preview, Counter: s.Counter,
-	})
-	g.credentials.RetainAll(table, s.Table)
-}
 
 // trialRoutes adds trials to the route table. It implements admin.Trials.
 type trialRoutes struct {

@@ -55,8 +55,8 @@ func (m trialRoutes) endReplaced(applied *api.Applied, running *trial.Known, by 
 }
 
 // tryFile tries a change of the route file that this node watches. See table.Hooks.Try.
-func (g *gateway) tryFile(p *table.Proposal, question []byte, author string) error {
-	running, ended := g.trials.Find(trial.HashChanges(p.Changes))
+func (m trialRoutes) tryFile(p *table.Proposal, question []byte, author string) error {
+	running, ended := m.trials.Find(trial.HashChanges(p.Changes))
 	switch {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
 		return table.ErrOnTrial
@@ -66,15 +66,15 @@ func (g *gateway) tryFile(p *table.Proposal, question []byte, author string) err
 		return fmt.Errorf("%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE", table.ErrTakenBack, ended.ID(), ended.End.Reason)
 	}
 	if question != nil {
-		if err := g.obstacle(question); err != nil {
+		if err := obstacle(m.callAll, question); err != nil {
 			return fmt.Errorf("the change waits until all nodes can serve it: %w", err)
 		}
 	}
-	plan := g.trials.UsualPlan(p.Trial)
+	plan := m.trials.UsualPlan(p.Trial)
 	if running != nil {
 		plan.Replaces = running.Ref()
 	}
-	if _, err := g.trials.Begin(context.Background(), plan, p.Changes, g.routes.Table().Version(), author, "route file changed"); err != nil { // it waits a few seconds at most
+	if _, err := m.trials.Begin(context.Background(), plan, p.Changes, m.Routes.Table().Version(), author, "route file changed"); err != nil { // it waits a few seconds at most
 		return err
 	}
 	return table.ErrOnTrial

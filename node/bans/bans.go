@@ -3,7 +3,6 @@ package bans
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/ban"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
@@ -32,34 +32,35 @@ type Config struct {
 type Bans struct {
 	cfg     Config
 	list    *ban.List
-	dir     *datadir.Dir
+	file    *saved.File
 	log     zerolog.Logger
 	changed chan struct{} // gossip has changed the list
-	unsaved chan struct{} // the list has to be saved
 
 	set    atomic.Pointer[ban.Set] // never nil
 	active atomic.Int64            // bans in force
 
-	// Both are held from reading the list until it is published or saved, so that an older
-	// list never replaces a newer one.
-	enforceMu, saveMu sync.Mutex
+	// enforceMu is held from reading the list until it is published, so that an older list never replaces a
+	// newer list.
+	enforceMu sync.Mutex
 }
 
 // Open loads the bans from disk. A damaged file is set aside.
 func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Bans, error) {
-	b := &Bans{cfg: cfg, list: ban.NewList(), dir: dir, log: log, changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1)}
-	data, err := dir.Read(file)
-	if err != nil {
-		return nil, fmt.Errorf("read bans: %w", err)
-	}
-	if data != nil {
-		if err := b.list.Restore(time.Now(), data); err != nil {
-			dir.SetAside(file, err)
-		}
+	b := &Bans{cfg: cfg, list: ban.NewList(), log: log, changed: make(chan struct{}, 1)}
+	b.file = saved.NewFile(saved.Content{ // without a digest, because the snapshot has the remaining time of each ban
+		Name:     file,
+		Snapshot: func() []byte { return b.list.Snapshot(time.Now()) },
+		Restore:  func(data []byte) error { return b.list.Restore(time.Now(), data) },
+	})
+	if err := b.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
+		return nil, err
 	}
 	b.enforce()
 	return b, nil
 }
+
+// File returns the copy of the list on disk. Run saves it.
+func (b *Bans) File() *saved.File { return b.file }
 
 // Contains reports whether a client is banned. It is called for every request.
 func (b *Bans) Contains(ip netip.Addr) bool {
@@ -85,7 +86,7 @@ func (b *Bans) enforce() (next time.Time) {
 func (b *Bans) Run(ctx context.Context) {
 	var saving sync.WaitGroup
 	defer saving.Wait()
-	saving.Go(func() { b.saveLoop(ctx) })
+	saving.Go(func() { b.file.Run(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -100,28 +101,10 @@ func (b *Bans) Run(ctx context.Context) {
 		if after := b.active.Load(); after != before {
 			b.log.Info().Int64("bans", after).Msg("bans in force")
 		}
-		loop.Wake(b.unsaved)
+		b.file.Touch()
 		timer.Reset(b.untilNext(next))
 	}
 }
-
-// saveLoop saves changes of the list until ctx ends, and once after that. It runs by itself so
-// that a slow disk delays no ban.
-func (b *Bans) saveLoop(ctx context.Context) {
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-b.unsaved:
-		}
-		if !b.save() {
-			loop.Pause(ctx, saveRetry)
-			loop.Wake(b.unsaved)
-		}
-	}
-}
-
-// saveRetry is the pause after the disk has failed.
-const saveRetry = 5 * time.Second
 
 // untilNext returns how long to wait for the next ban to end. It is at most a minute, because
 // the time left of each ban is saved to disk.
@@ -131,16 +114,6 @@ func (b *Bans) untilNext(next time.Time) time.Duration {
 		pause = min(pause, max(0, time.Until(next)))
 	}
 	return pause
-}
-
-func (b *Bans) save() (saved bool) {
-	b.saveMu.Lock()
-	defer b.saveMu.Unlock()
-	err := b.dir.Write(file, b.list.Snapshot(time.Now()))
-	if err != nil {
-		b.log.Error().Err(err).Msg("could not save the bans, will try again")
-	}
-	return err == nil
 }
 
 // Digest implements gossip.State.
@@ -216,9 +189,7 @@ func (b *Bans) Unban(cidr, by string) (api.Ban, error) {
 func (b *Bans) publish() {
 	b.enforce()
 	b.cfg.Push()
-	if !b.save() {
-		loop.Wake(b.unsaved)
-	}
+	b.file.SaveOrRetry()
 }
 
 func apiBan(b ban.Ban) api.Ban {

@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/issuance"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/datadir"
@@ -24,15 +25,22 @@ import (
 )
 
 const (
-	maxOrders     = 4                      // of this node at once
-	orderTimeout  = 9 * time.Minute        // less than issuance.MaxOrderTime
-	saveInterval  = 100 * time.Millisecond // at least, between two writes; a crash loses what came since the last one
-	saveRetry     = 15 * time.Second
+	maxOrders     = 4               // of this node at once
+	orderTimeout  = 9 * time.Minute // less than issuance.MaxOrderTime
 	maxRest       = 30 * time.Second
 	windowRefresh = 6 * time.Hour // between two questions about when to renew a certificate
 	cleanInterval = time.Hour
 	readyInterval = 200 * time.Millisecond
 )
+
+const stateFile = "certificates.snapshot"
+
+// Keyring encrypts what is written to the disk. gossip.Mesh implements it.
+type Keyring interface {
+	PrimaryKey() string // names the key that Seal uses; empty if nothing is encrypted
+	Seal(data []byte) []byte
+	Unseal(file []byte) ([]byte, error)
+}
 
 // Mesh is what Automatic needs to know about the other nodes.
 type Mesh struct {
@@ -62,13 +70,12 @@ type Automatic struct {
 	store     *issuance.Store
 	authority *authority
 	wake      chan struct{} // names, nodes or records have changed
-	unsaved   chan struct{} // records have changed
 
 	serving    serving
 	challenges *challenges
 	names      atomic.Pointer[names]
 	files      func() []*x509.Certificate
-	disk       disk
+	file       *saved.File
 	full       bool // as last logged
 
 	mu      sync.Mutex // guards the fields below
@@ -85,15 +92,16 @@ type Automatic struct {
 func New(cfg *config.Config, build string, now func() time.Time, files func() []*x509.Certificate, log zerolog.Logger) (*Automatic, error) {
 	a := &Automatic{
 		settings: cfg.ACME, selected: cfg.Listen.Automatic, self: cfg.Node.Name, log: log, now: now, files: files,
-		wake: make(chan struct{}, 1), unsaved: make(chan struct{}, 1),
+		wake:   make(chan struct{}, 1),
 		orders: map[string]bool{}, asked: map[string]time.Time{}, cleaned: now(),
 	}
 	a.SetRoutes(nil)
 	a.challenges = newChallenges(func(ctx context.Context, question string) string { return a.mesh.Ask(ctx, question) })
 	a.store = issuance.NewStore(cfg.ACME.Directory, func() {
 		loop.Wake(a.wake)
-		loop.Wake(a.unsaved)
+		a.file.Touch()
 	})
+	a.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: a.store.Snapshot, Restore: a.store.Restore, Digest: a.store.Digest})
 	a.publish()
 	solvers, err := a.solvers()
 	if err == nil {
@@ -123,8 +131,7 @@ func (a *Automatic) ownSolvers() map[string]acmez.Solver {
 // Open loads the certificates of earlier runs from dir, where they are kept from then on. It
 // has to be called before Run.
 func (a *Automatic) Open(dir *datadir.Dir, keys Keyring) {
-	a.disk = disk{dir: dir, keys: keys}
-	if err := a.store.Restore(a.disk.read()); err != nil {
+	if err := a.file.Open(saved.Node{Dir: dir, Keys: keys, Log: a.log}); err != nil {
 		dir.SetAside(stateFile, err)
 	}
 	damaged := a.publish()
@@ -139,6 +146,9 @@ func (a *Automatic) Open(dir *datadir.Dir, keys Keyring) {
 
 // Store returns the replicated records.
 func (a *Automatic) Store() *issuance.Store { return a.store }
+
+// File returns the copy of the records on disk. Run saves it.
+func (a *Automatic) File() *saved.File { return a.file }
 
 // Connect sets how to reach the other nodes. It has to be called before Run.
 func (a *Automatic) Connect(mesh Mesh) { a.mesh = mesh }
@@ -172,10 +182,10 @@ func (a *Automatic) Certificate(serverName string) *tls.Certificate {
 
 // Run orders certificates when they are due, until ctx ends.
 func (a *Automatic) Run(ctx context.Context) {
-	defer a.save() // what the last orders brought, too
+	defer a.file.SaveOrRetry() // what the last orders brought, too
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { a.saveLoop(ctx) })
+	running.Go(func() { a.file.Run(ctx) })
 	running.Go(func() { a.followWindows(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -188,9 +198,7 @@ func (a *Automatic) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		a.publish()
-		if a.disk.outdated() {
-			loop.Wake(a.unsaved)
-		}
+		a.file.Touch() // the gossip key may have changed
 		next := a.beginOrders(ctx, &running)
 		loop.Pause(ctx, restAfter(began))
 		timer.Reset(max(next.Sub(a.now()), 100*time.Millisecond))
@@ -328,7 +336,7 @@ func (a *Automatic) accountKey() string {
 	}
 	key = a.store.SetAccount(key)
 	a.push()
-	loop.Wake(a.unsaved)
+	a.file.Touch()
 	return key
 }
 
@@ -358,7 +366,7 @@ func (a *Automatic) order(ctx context.Context, key, name string, begun time.Time
 		a.store.Succeed(a.self, name, c)
 		a.log.Info().Str("name", name).Time("until", c.Until).Time("renew", c.Renew).Msg("got a certificate")
 	}
-	loop.Wake(a.unsaved)
+	a.file.Touch()
 	a.push()
 }
 
@@ -382,40 +390,9 @@ func (a *Automatic) clean(now time.Time) {
 	}
 }
 
-// saveLoop saves records that have changed until ctx ends.
-func (a *Automatic) saveLoop(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-a.unsaved:
-		}
-		began, rest := time.Now(), saveRetry // the disk may be full
-		if a.save() {
-			rest = max(saveInterval, restAfter(began))
-		} else {
-			loop.Wake(a.unsaved)
-		}
-		loop.Pause(ctx, rest)
-	}
-}
-
-func (a *Automatic) save() (ok bool) {
-	err := a.disk.write(a.store.Snapshot)
-	if err != nil {
-		a.log.Error().Err(err).Msg("could not save the certificates; without them, a restart orders them again")
-	}
-	return err == nil
-}
-
 // Reseal encrypts the certificates on disk anew if the gossip key has changed. Unless it fails,
 // the old key may be deleted after that.
-func (a *Automatic) Reseal() error {
-	if !a.disk.outdated() {
-		return nil
-	}
-	return a.disk.write(a.store.Snapshot)
-}
+func (a *Automatic) Reseal() error { return a.file.Reseal() }
 
 // followWindows asks the authority from time to time when it wants the certificates that this
 // node orders to be renewed: it may withdraw some early.

@@ -22,7 +22,6 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/issuance"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/datadir"
@@ -214,6 +213,13 @@ func flipped(data []byte) []byte {
 // open returns an Automatic for shop.example whose authority is never asked.
 func open(t *testing.T, dir string, keys *keyring) *Automatic {
 	t.Helper()
+	a, _ := openWithDir(t, dir, keys)
+	return a
+}
+
+// openWithDir also returns the data directory, which has to be closed before a restart.
+func openWithDir(t *testing.T, dir string, keys *keyring) (*Automatic, *datadir.Dir) {
+	t.Helper()
 	d, err := datadir.Open(dir, zerolog.Nop())
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +235,7 @@ func open(t *testing.T, dir string, keys *keyring) *Automatic {
 	a.Open(d, keys)
 	a.Connect(Mesh{})
 	a.look(time.Now())
-	return a
+	return a, d
 }
 
 func TestChallengesAreAnsweredByAnyNode(t *testing.T) {
@@ -284,9 +290,9 @@ func TestCertificatesSurviveARestartWithTheSameGossipKey(t *testing.T) {
 		"a key that is unknown": {"a", "a", "b", false},
 	} {
 		dir, keys := t.TempDir(), &keyring{tt.before}
-		first := open(t, dir, keys)
+		first, firstDir := openWithDir(t, dir, keys)
 		first.store.Succeed("a", "shop.example", selfSigned(t, "shop.example"))
-		first.save()
+		first.file.SaveOrRetry()
 		keys.key = tt.rotated
 		if err := first.Reseal(); err != nil {
 			t.Fatal(err)
@@ -298,7 +304,7 @@ func TestCertificatesSurviveARestartWithTheSameGossipKey(t *testing.T) {
 		if open := bytes.Contains(file, []byte("PRIVATE KEY")); open != (tt.rotated == "") {
 			t.Errorf("%s: the key is readable: %v", name, open)
 		}
-		first.disk.dir.Close()
+		firstDir.Close()
 		if second := open(t, dir, &keyring{tt.after}); (second.Certificate("shop.example") != nil) != tt.want {
 			t.Errorf("%s: the certificate is there: %v", name, !tt.want)
 		}
@@ -320,7 +326,7 @@ func TestADamagedFileStopsNoNode(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(dir, stateFile+".damaged")); err != nil {
 			t.Errorf("%s: it is not set aside: %v", name, err)
 		}
-		if !a.save() {
+		if !a.file.SaveOrRetry() {
 			t.Errorf("%s: nothing can be saved", name)
 		}
 	}
@@ -333,10 +339,10 @@ func TestADamagedCertificateIsOrderedAnew(t *testing.T) {
 	damaged.Chain = strings.Replace(good.Chain, "M", "N", 1)
 	for c, want := range map[issuance.Certificate]int{good: 0, damaged: 1} {
 		dir := t.TempDir()
-		first := open(t, dir, new(keyring))
+		first, firstDir := openWithDir(t, dir, new(keyring))
 		first.store.Succeed("a", "shop.example", c)
-		first.save()
-		first.disk.dir.Close()
+		first.file.SaveOrRetry()
+		firstDir.Close()
 		second := open(t, dir, new(keyring))
 		if due, _ := second.store.Plan(time.Now(), second.view, second.wanted()); len(due) != want {
 			t.Errorf("due are %v, want %d", due, want)
@@ -355,13 +361,13 @@ func TestCertificatesAreSavedWhenAFullDiskHasRoomAgain(t *testing.T) {
 		a := open(t, dir, new(keyring))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go a.saveLoop(ctx)
-		loop.Wake(a.unsaved)
+		go a.file.Run(ctx)
+		a.file.Touch()
 		synctest.Wait()
 		if err := os.Remove(blocked); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * saveRetry)
+		time.Sleep(30 * time.Second)
 		if _, err := os.Stat(filepath.Join(dir, stateFile)); err != nil {
 			t.Error(err)
 		}

@@ -74,7 +74,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	a.store.RetryNow()
 	a.push()
 	loop.Wake(a.wake)
-	loop.Wake(a.unsaved)
+	a.file.Touch()
 	a.log.Warn().Int("names", len(a.store.ReplacedCertificates())).Msg("all certificates are ordered anew with another account")
 	return nil
 }
@@ -189,7 +189,7 @@ func (r *Replacer) settle(ctx context.Context, name string, old issuance.Replace
 	}
 	a.store.SetRevoked(a.now(), name, old, problem)
 	a.push()
-	loop.Wake(a.unsaved)
+	a.file.Touch()
 	return true
 }
 

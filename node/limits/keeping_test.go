@@ -20,7 +20,7 @@ func daily() *quota.Limit {
 
 // stateOf returns a State that knows l. Its clock is *now.
 func stateOf(now *time.Time, l *quota.Limit) *State {
-	s := newState(nil, func() time.Time { return *now })
+	s := newState(func() time.Time { return *now })
 	s.SetQuotas([]*quota.Limit{l})
 	return s
 }

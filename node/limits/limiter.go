@@ -32,7 +32,6 @@ type Limiter struct {
 	inbox          chan []byte   // datagrams of other nodes; dropped if it is full
 	pollNow        chan struct{} // there is something to send
 	membersChanged chan struct{}
-	unsaved        chan struct{} // the state may have changed since it was saved
 	ended          chan struct{} // closed when Run has returned: waiting requests get no answer any more
 
 	mu            sync.Mutex // guards the rest
@@ -74,7 +73,7 @@ func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limi
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation}),
 		epoch:  time.Now(), state: state, mesh: mesh, log: log,
-		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), unsaved: make(chan struct{}, 1), ended: make(chan struct{}),
+		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
 		names: map[quota.Key]string{}, nodes: map[quota.NodeID]string{},
 	}

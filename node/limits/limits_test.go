@@ -313,14 +313,14 @@ func TestLongQuotasSurviveARestart(t *testing.T) {
 }
 
 func FuzzState(f *testing.F) {
-	s := newState(nil, time.Now)
+	s := newState(time.Now)
 	s.Put(secretKey, 0, make([]byte, 16))
 	s.AddRecords([]quota.Record{{Key: 1, Limit: 2, Home: 3, Incarnation: 4, Charged: 5, Taken: 6, At: time.Unix(7, 0)}})
 	whole, _ := s.Delta(nil)
 	f.Add(whole)
 	f.Add(s.Digest())
 	f.Fuzz(func(t *testing.T, data []byte) {
-		a, b := newState(nil, time.Now), newState(nil, time.Now)
+		a, b := newState(time.Now), newState(time.Now)
 		if a.Merge(data) != nil {
 			return
 		}

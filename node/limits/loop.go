@@ -6,12 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/quota"
 )
 
 const (
-	maxSavePause    = time.Minute            // what was charged since then is lost in a crash
 	membersInterval = 250 * time.Millisecond // between two looks at the members' round trips and incarnations
 	recordsInterval = 10 * time.Second       // between two times that usage of long quotas is sent and saved
 	leaveTimeout    = 100 * time.Millisecond // for giving the leases back
@@ -21,7 +19,7 @@ const (
 // and saves the state. When ctx ends, it gives all leases back and returns.
 func (l *Limiter) Run(ctx context.Context) {
 	defer close(l.ended)
-	defer func() { l.save() }()
+	defer l.state.file.SaveOrRetry()
 	defer l.publishRecords() // after the leases were given back: what came back unused is not counted
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -31,7 +29,7 @@ func (l *Limiter) Run(ctx context.Context) {
 	prober := newProber(l.mesh)
 	wg.Go(func() { prober.run(loopCtx) })
 	wg.Go(func() { l.recordsLoop(loopCtx) })
-	wg.Go(func() { l.saveLoop(loopCtx) })
+	wg.Go(func() { l.state.file.Run(loopCtx) })
 
 	due := time.NewTimer(0)
 	defer due.Stop()
@@ -172,30 +170,5 @@ func (l *Limiter) publishRecords() {
 	if len(records) > 0 {
 		l.mesh.Push()
 	}
-	loop.Wake(l.unsaved)
-}
-
-// saveLoop saves the state until ctx ends. It runs by itself, because a slow disk can take
-// longer than a lease lasts, and saves less often if there is much to write.
-func (l *Limiter) saveLoop(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.unsaved:
-		}
-		began := time.Now()
-		if l.save() && !loop.Pause(ctx, min(20*time.Since(began), maxSavePause)) {
-			return
-		}
-	}
-}
-
-// save reports whether it could save the state.
-func (l *Limiter) save() bool {
-	err := l.state.save()
-	if err != nil {
-		l.log.Error().Err(err).Msg("could not save the usage of long quotas; trying again later")
-	}
-	return err == nil
+	l.state.file.Touch()
 }

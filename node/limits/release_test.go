@@ -13,7 +13,7 @@ var releasedState []byte
 
 func TestStateOfTheLastReleaseIsRead(t *testing.T) {
 	t.Parallel()
-	s := newState(nil, func() time.Time { return time.Date(2026, 12, 23, 15, 0, 0, 0, time.UTC) }) // its usage ends after a day
+	s := newState(func() time.Time { return time.Date(2026, 12, 23, 15, 0, 0, 0, time.UTC) }) // its usage ends after a day
 	if err := s.Merge(releasedState); err != nil {
 		t.Fatal(err)
 	}

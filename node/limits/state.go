@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -13,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/quota"
 )
@@ -29,9 +28,8 @@ type State struct {
 	secret  atomic.Pointer[quota.Secret] // never nil; a random one until the mesh's is known
 	quotas  atomic.Pointer[map[uint64]*quota.Limit]
 	changed chan struct{} // there are fresh records
-	dir     *datadir.Dir
+	file    *saved.File
 	now     func() time.Time
-	saved   uint64 // hash of what is on disk; used by save only
 	keeping keeping
 
 	mu          sync.Mutex // guards the rest
@@ -53,22 +51,18 @@ const CreateSecretAfter = 5 * time.Second
 // OpenState restores the state from disk. A damaged file is set aside. now is the wall
 // clock.
 func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*State, error) {
-	s := newState(dir, now)
-	data, err := dir.Read(stateFile)
-	if err != nil {
-		return nil, fmt.Errorf("read quotas: %w", err)
-	}
-	if err := s.restore(data); err != nil {
-		dir.SetAside(stateFile, err)
-		log.Warn().Msg("the saved usage of long quotas is damaged; getting it from the other nodes")
+	s := newState(now)
+	if err := s.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
 
-func newState(dir *datadir.Dir, now func() time.Time) *State {
-	s := &State{dir: dir, now: now, changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
+func newState(now func() time.Time) *State {
+	s := &State{now: now, changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*maxRecords + 1, Key: 64, Value: 128}, s.checkEntry)
+	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Digest: s.Digest})
 	s.quotas.Store(&map[uint64]*quota.Limit{})
 	own := new(quota.Secret)
 	_, _ = rand.Read(own[:]) // never fails, see crypto/rand
@@ -233,15 +227,5 @@ func (s *State) AddRecords(records []quota.Record) {
 	}
 }
 
-// save writes the state to disk if it has changed. It must not be called concurrently.
-func (s *State) save() error {
-	sum := xxhash.Sum64(s.Summary())
-	if sum == s.saved {
-		return nil
-	}
-	if err := s.dir.Write(stateFile, s.Snapshot()); err != nil {
-		return err
-	}
-	s.saved = sum
-	return nil
-}
+// File returns the copy of the state on disk. Limiter.Run saves it.
+func (s *State) File() *saved.File { return s.file }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/endpointset"
-	"github.com/meshgw/meshgw/node/internal/saved"
+	"github.com/meshgw/meshgw/internal/saved"
 )
 
 // Sets are the endpoint sets of the mesh, as the admin API shows and changes them. It is safe for
@@ -18,12 +18,10 @@ type Sets struct {
 	now    func() time.Time
 }
 
-// Open loads the sets from disk.
-func Open(region string, now func() time.Time, cfg saved.Config) (*Sets, error) {
+// New returns the endpoint sets of a node in region. changed is called after each change.
+func New(region string, now func() time.Time, changed func()) *Sets {
 	sets := endpointset.New()
-	cfg.File = "endpoint-sets.snapshot"
-	s := &Sets{State: saved.New(sets, cfg), sets: sets, region: region, now: now}
-	return s, s.Load(nil)
+	return &Sets{State: saved.New("endpoint-sets.snapshot", sets, changed), sets: sets, region: region, now: now}
 }
 
 // Find returns the parts of a set; nil if there is none.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/owned"
-	"github.com/meshgw/meshgw/node/internal/saved"
+	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -40,14 +40,13 @@ func (r replica) Merge(data []byte) error {
 	return err
 }
 
-// New returns the secrets of a node. Load reads those of earlier runs. encrypted reports whether gossip is
-// encrypted: without that, no secrets are accepted.
-func New(encrypted func() bool, now func() time.Time, cfg saved.Config) *Secrets {
+// New returns the secrets of a node. encrypted reports whether gossip is encrypted: without that, no secrets
+// are accepted. changed is called after each change.
+func New(encrypted func() bool, now func() time.Time, changed func()) *Secrets {
 	values := owned.NewMap(owned.Bounds{Entries: maxSecrets, Key: routetable.MaxName, Content: maxContent, Bytes: maxBytes}, func(name string, _ []byte) error {
 		return checkName(name)
 	})
-	cfg.File = "secrets.snapshot"
-	return &Secrets{State: saved.New(replica{values}, cfg), values: values, encrypted: encrypted, now: now}
+	return &Secrets{State: saved.New("secrets.snapshot", replica{values}, changed), values: values, encrypted: encrypted, now: now}
 }
 
 func checkName(name string) error {

@@ -1,0 +1,192 @@
+// Package saved keeps copies of replicated states on disk, so that they outlive all nodes.
+//
+// A File (file.go) loads, encrypts and writes the copy of one state. A State (state.go) adds a File to a
+// replica that users change through the admin API.
+package saved
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/internal/loop"
+)
+
+// Dir stores files. datadir.Dir implements it.
+type Dir interface {
+	Read(name string) ([]byte, error) // returns nil if the file does not exist
+	Write(name string, data []byte) error
+	SetAside(name string, why error)
+}
+
+// Keyring encrypts files. gossip.Mesh implements it.
+type Keyring interface {
+	PrimaryKey() string // names the key that Seal uses
+	Seal(data []byte) []byte
+	Unseal(file []byte) ([]byte, error)
+}
+
+// Content connects a File with the state that it saves.
+type Content struct {
+	Name     string // of the file in the data directory
+	Snapshot func() []byte
+	Restore  func(snapshot []byte) error
+
+	// Digest returns a value that changes whenever the snapshot does. If Digest is nil, each Save writes the
+	// file.
+	Digest func() []byte
+
+	// Interval is the shortest time between two writes in the background. Zero means 100 ms.
+	Interval time.Duration
+}
+
+// Node is what a File needs from its node.
+type Node struct {
+	Dir  Dir
+	Keys Keyring // if nil, the file is not encrypted
+	Push func()  // sends changes of the state to the other nodes; only a State calls it
+	Log  zerolog.Logger
+}
+
+// File is the copy of a state on disk. It is safe for concurrent use once Open has returned.
+type File struct {
+	content Content
+	node    Node
+	unsaved chan struct{} // the state may have changed since it was saved
+	begun   atomic.Uint64 // counts the calls of Save that got the lock
+
+	mu    sync.Mutex // held while the file is written
+	saved []byte     // digest of the content on disk
+	key   string     // the key that encrypts the content on disk
+	write uint64     // the value of begun at the last successful write
+}
+
+// NewFile returns a File for content. The caller of Open also has to call Run.
+func NewFile(content Content) *File {
+	if content.Interval == 0 {
+		content.Interval = 100 * time.Millisecond
+	}
+	return &File{content: content, unsaved: make(chan struct{}, 1)}
+}
+
+// IsOpen reports whether Open has been called.
+func (f *File) IsOpen() bool { return f.node.Dir != nil }
+
+// Open restores the state from the file of an earlier run. A damaged file is set aside.
+func (f *File) Open(node Node) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.node = node
+	data, err := node.Dir.Read(f.content.Name)
+	switch {
+	case err != nil:
+		return fmt.Errorf("read %s: %w", f.content.Name, err)
+	case data == nil:
+		f.key = f.primaryKey() // there is nothing to encrypt again
+	case node.Keys != nil:
+		data, err = node.Keys.Unseal(data)
+	}
+	if err == nil && data != nil {
+		err = f.content.Restore(data)
+	}
+	if err != nil {
+		node.Dir.SetAside(f.content.Name, err)
+		return nil
+	}
+	f.saved = f.digest()
+	return nil
+}
+
+// Touch tells Run that the state may have changed. It does not block.
+func (f *File) Touch() { loop.Wake(f.unsaved) }
+
+const (
+	retryAfter = 5 * time.Second  // the pause after the disk has failed
+	maxRest    = 30 * time.Second // the longest pause after a write; a crash loses the changes of that time
+)
+
+// Run saves the state after each Touch, and once more when ctx ends. It spends at most a tenth of the time on
+// writing, so that a large state or a slow disk does not delay other work.
+func (f *File) Run(ctx context.Context) {
+	defer f.SaveOrRetry()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.unsaved:
+		}
+		began, rest := time.Now(), retryAfter
+		if f.SaveOrRetry() {
+			rest = max(f.content.Interval, min(9*time.Since(began), maxRest))
+		}
+		if !loop.Pause(ctx, rest) {
+			return
+		}
+	}
+}
+
+// SaveOrRetry saves the state and reports whether it succeeded. It logs a failure, and Run then tries again.
+func (f *File) SaveOrRetry() (saved bool) {
+	err := f.Save()
+	if err != nil {
+		f.node.Log.Error().Err(err).Msg("could not save a replicated state, will try again")
+		f.Touch()
+	}
+	return err == nil
+}
+
+// Save writes the file, unless it is up to date and encrypted with the primary key. If several calls wait for
+// the disk, the first call writes for all of them.
+func (f *File) Save() error {
+	before := f.begun.Load()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.write > before {
+		return nil // a write that began after this call has saved its changes
+	}
+	write := f.begun.Add(1)
+	digest, key := f.digest(), f.primaryKey() // before the snapshot, which may be newer
+	if digest != nil && bytes.Equal(digest, f.saved) && key == f.key {
+		return nil
+	}
+	data := f.content.Snapshot()
+	if f.node.Keys != nil {
+		data = f.node.Keys.Seal(data)
+	}
+	if err := f.node.Dir.Write(f.content.Name, data); err != nil {
+		return fmt.Errorf("save %s: %w", f.content.Name, err)
+	}
+	f.saved, f.key, f.write = digest, key, write
+	return nil
+}
+
+// Reseal saves the file if it may be encrypted with another key than the primary key. If Reseal returns nil,
+// the file needs no other key.
+func (f *File) Reseal() error {
+	f.mu.Lock()
+	current := f.key == f.primaryKey()
+	f.mu.Unlock()
+	if current {
+		return nil
+	}
+	return f.Save()
+}
+
+func (f *File) digest() []byte {
+	if f.content.Digest == nil {
+		return nil
+	}
+	return f.content.Digest()
+}
+
+func (f *File) primaryKey() string {
+	if f.node.Keys == nil {
+		return ""
+	}
+	return f.node.Keys.PrimaryKey()
+}

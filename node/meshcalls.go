@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/calls"
+)
+
+// meshCalls calls the services of other nodes.
+type meshCalls struct {
+	self    string // the name of this node
+	now     func() time.Time
+	mesh    *gossip.Mesh
+	members *members
+}
+
+// callAll calls a service of every node that has not left, this one included, and returns
+// the results by node name. Failed nodes are called too: they may be unreachable only for
+// gossip. See gossip.Config.Services.
+func (c *meshCalls) callAll(ctx context.Context, service string, request []byte) []calls.Result {
+	var nodes []calls.Node
+	for _, m := range c.mesh.Members() { // sorted by name
+		if m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
+			nodes = append(nodes, calls.Node{Name: m.Name, Region: m.Region, Alive: m.Status == api.MemberAlive})
+		}
+	}
+	return calls.Everywhere(ctx, nodes, c.now, rand.IntN, service, request, c.mesh.Call)
+}
+
+// callNode calls a service of one live node. Its error is for the user: there is no such node.
+func (c *meshCalls) callNode(ctx context.Context, node, service string, request []byte) (calls.Result, error) {
+	if _, err := c.members.liveNode(node, c.self); err != nil {
+		return calls.Result{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+	defer cancel()
+	data, err := c.mesh.Call(ctx, node, service, request)
+	return calls.Result{Node: node, Data: data, Err: err}, nil
+}

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"sync"
+
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/states"
+)
+
+// Names of the replicated states. Other nodes know them, so they cannot change.
+const (
+	nodesState        = "nodes"
+	routesState       = "routes"
+	healthState       = "health"
+	limitsState       = "limits"
+	bansState         = "bans"
+	rotationState     = "asks"
+	trialsState       = "trials"
+	endpointSetsState = "endpoint-sets"
+	secretsState      = "secrets"
+	certificatesState = "certificates"
+)
+
+// stateRows is the table of replicated states. Package states explains the columns.
+func (g *gateway) stateRows() []states.Row {
+	rows := []states.Row{
+		// These states describe running nodes, so they are not saved.
+		{Name: nodesState, State: g.members.roster, Receive: g.tallies.receive},
+		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat},
+		{Name: rotationState, State: g.rotation.requests},
+		{Name: trialsState, State: g.trials, Receive: g.trials.Receive},
+
+		// The route table has several files, with its history and earlier versions, which package table writes.
+		{Name: routesState, State: g.routes.Store(), BeforeReady: true},
+
+		{Name: limitsState, State: g.limitState, File: g.limitState.File(), Receive: g.limiter.Receive},
+		{Name: bansState, State: g.bans, File: g.bans.File()},
+		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true},
+		{Name: secretsState, State: g.secrets, File: g.secrets.File, Encrypted: true, BeforeReady: true},
+
+		// Nodes of version 0.3.0 send these datagrams. They are discarded without counting as errors.
+		{Name: "workload", Receive: func([]byte) {}},
+	}
+	if c := g.automatic.certificates; c != nil {
+		rows = append(rows, states.Row{Name: certificatesState, State: c.Store(), File: c.File(), Encrypted: true, BeforeReady: true})
+	}
+	return rows
+}
+
+// gossipStates returns the states that gossip replicates, by name.
+func gossipStates(table *states.Table) map[string]gossip.State {
+	all := map[string]gossip.State{}
+	for _, row := range table.Replicated() {
+		all[row.Name] = row.State
+	}
+	return all
+}
+
+// fetchBeforeReady fetches the states that a node needs before it is ready. It returns the results for the
+// route table.
+func fetchBeforeReady(ctx context.Context, table *states.Table, mesh *gossip.Mesh) (routes []gossip.FetchResult) {
+	var all sync.WaitGroup
+	for _, row := range table.Replicated() {
+		if !row.BeforeReady {
+			continue
+		}
+		all.Go(func() {
+			if results := mesh.Fetch(ctx, row.Name, maxFormerPeers); row.Name == routesState {
+				routes = results
+			}
+		})
+	}
+	all.Wait()
+	return routes
+}
