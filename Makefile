@@ -1,17 +1,18 @@
 GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
-# Names the tests that failed at the end. Up to five of them run once more, by themselves: on a
-# busy machine a process may get no CPU for seconds. What passes only then is still listed.
-GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped --rerun-fails=1 --rerun-fails-max-failures 5 --rerun-fails-abort-on-data-race
+# Names the tests that failed at the end. Tests wait more than they compute, so more of them run at once than there are cores.
+GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -p 4 -parallel 4 -timeout 30m
 COMMIT := $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
 # The compiler optimises what users get by cmd/meshgw/default.pgo. Tests do without: to compile all
 # for it once more takes minutes.
 PGO := auto
 export GOFLAGS := $(GOFLAGS) -pgo=off
+# Releases are built without cgo. The tests are too, so that they need no C compiler and share compiled packages with the programs.
+export CGO_ENABLED := 0
 # Development tools have a module of their own, which keeps their dependencies out of the programs.
 MODULES := scripts
 PROGRAMS := ./cmd/meshgw ./cmd/meshgw-events ./cmd/meshgw-kubernetes ./cmd/meshgw-xds
 # Without what only debuggers read, which is a quarter of the program.
-BUILD := CGO_ENABLED=0 go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
+BUILD := go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
 
 .PHONY: help
 help: ## show this list
@@ -51,45 +52,72 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 	$(BUILD) ./cmd/meshgw
 	bin/meshgw demo --for 3m
 
-# What has processes takes longest, so it begins, and its tests wait more than they
-# compute, so more run at once than there are processors.
-AT_ONCE := -parallel 4
 .PHONY: test
-test: ## every test that needs neither root nor a service, real processes included
-	$(GO_TEST) --packages './internal/testing/e2e ./...' -- -shuffle=on $(AT_ONCE) -timeout 30m
-	for m in $(MODULES); do (cd $$m && $(GO_TEST) --packages ./... -- -shuffle=on) || exit; done
+test: ## unit tests, simulations, and smoke tests with real processes; needs only Go
+	$(GO_TEST) -short ./...
+	for m in $(MODULES); do (cd $$m && $(GO_TEST) -short ./...) || exit; done
+
+# The packages below the current directory that leave out tests under -short.
+LONG = $$(go list -f '{{.Dir}}' ./... | while read -r dir; do grep -qsE 'testing\.Short\(|programs\.Build\(|\[short\]' "$$dir"/*_test.go "$$dir"/testdata/script/* && echo ".$${dir\#"$$PWD"}"; done)
+.PHONY: test-long
+test-long: ## what make test leaves out: all tests with real processes, and the slowest others (needs bash, curl, Python 3)
+	$(GO_TEST) ./internal/testing/e2e $(LONG)
+	@# Go's test cache ignores files outside a test's own module, such as the sources of the gateway.
+	for m in $(MODULES); do (cd $$m && $(GO_TEST) -count=1 $(LONG)) || exit; done
 
 # Not raced: packages that start no goroutine, even in their tests; the commands, which are clients. Of quota, failover and
 # the simulated meshes only what runs at once. See race-e2e for processes.
 UNRACED := /(cmd|internal/testing/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 .PHONY: race
+race race-e2e: CGO_ENABLED := 1
 race: ## most of it again under the race detector (needs a C compiler)
-	$(GO_TEST) --packages "$$(go list ./... | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)' | xargs)" -- -race -shuffle=on -short $(AT_ONCE) -timeout 30m
+	$(GO_TEST) -race -short $$(go list ./... | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
 	go test -race -run 'Concurrent|Goroutines|Contention|WhileItChanges|Deadlock' ./quota ./failover
 	go test -race -short -run 'TestSeeds$$' ./internal/testing/sim
 	cd scripts && go test -race -short ./bench ./chaosrunner
 
 .PHONY: race-e2e
-race-e2e: ## real processes under the race detector (minutes; not in check)
-	go test -race -short -parallel 1 -timeout 30m ./internal/testing/e2e
+race-e2e: ## real processes under the race detector (minutes)
+	go test -race -parallel 1 -timeout 60m ./internal/testing/e2e
 
 HTTP2_TESTS := Killed|Frozen|Freeze|Posts|Rolling|SlowUpstream|LargeBodies|Region|ClosedPort|Limit|Quota|AtOnce|Stopped|SIGTERM|Applies|Request|Top|Traces|Ban|Proxies|DeadUpstream|DeadEndpoint|EverythingDown
 .PHONY: test-http2
-test-http2: ## what processes are asked by clients, again over HTTP/2 (minutes; not in check)
+test-http2: ## what processes are asked by clients, again over HTTP/2 (minutes)
 	MESHGW_HTTP2=1 go test -run '$(HTTP2_TESTS)' ./internal/testing/e2e
 
+ROOT_TESTS = $(shell grep -l '^//go:build root' internal/testing/e2e/*_test.go | xargs grep -ho '^func Test[A-Za-z0-9_]*' | cut -c 6- | paste -sd '|')
 .PHONY: test-root
 test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
 	scripts/install-tools.sh
-	$(GO_TEST) --format testname --packages ./internal/testing/e2e -- -tags root -timeout 20m $(AT_ONCE) -run "Namespace|SlowHTTPTest|StatusPage|Prometheus|Downloads"
+	$(GO_TEST) -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
+
+# One test runs at a time, because some of them assert figures that hold only on a machine with no other work.
+FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 5h
+.PHONY: test-full
+test-full: ## every test at full size and in random order, as root (hours); see sim-full for the simulations
+	scripts/install-tools.sh
+	$(FULL_TEST) -tags root $$(go list ./... | grep -vE '/internal/testing/(sim|yearsim)$$')
+	for m in $(MODULES); do (cd $$m && $(FULL_TEST) ./...) || exit; done
+
+.PHONY: sim-full
+sim-full: ## the simulations at full size and in random order: two days of whole nodes, a year of limits (hours)
+	$(FULL_TEST) -p 2 ./internal/testing/sim ./internal/testing/yearsim
 
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
 	scripts/test-kubernetes
 
+.PHONY: test-gateway-api
+test-gateway-api: ## the official suite alone, with all extended features; the same as make test-kubernetes SUITE=all
+	SUITE=all scripts/test-kubernetes
+
 .PHONY: test-events
-test-events: ## meshgw-events with RabbitMQ, too, as root (minutes; micromamba); MESHGW_FULL=1 for more load and faults
+test-events: ## meshgw-events with RabbitMQ, too, as root (minutes; micromamba)
 	scripts/test-events
+
+.PHONY: test-events-full
+test-events-full: ## the same at full size
+	MESHGW_FULL=1 scripts/test-events
 
 .PHONY: test-alerts
 test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Prometheus and a real mesh
@@ -203,7 +231,17 @@ fuzz-short: ## every fuzz target for 200 inputs, the same in every run
 	FUZZSEED=1 FUZZTIME=200x scripts/fuzz.sh
 
 .PHONY: check
-check: build lint apidiff test race fuzz-short ## what to run before a pull request; needs no root
+check: test build lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
+
+.PHONY: tools
+tools: ## install the Debian packages that make ci needs, as root
+	scripts/install-tools.sh
 
 .PHONY: ci
-ci: check test-root chaos-short test-dist ## what CI runs: check, and what needs root and Debian
+ci: tools check test-root chaos-short test-dist ## what CI runs for every change, as root (Debian)
+
+# The workflow .github/workflows/ci.yml runs each of these targets as a job.
+NIGHTLY := build test-full sim-full test-http2 race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full vuln
+.PHONY: nightly
+nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
+	$(MAKE) --keep-going $(NIGHTLY)

@@ -40,6 +40,9 @@ type specReport struct {
 }
 
 func TestH2SpecFindsWhatIsKnown(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds and runs h2spec; make test-long runs it")
+	}
 	t.Parallel()
 	tool := filepath.Join(t.TempDir(), "h2spec")
 	build := exec.Command("go", "build", "-modfile=../tools.mod", "-o", tool, "github.com/summerwind/h2spec/cmd/h2spec")

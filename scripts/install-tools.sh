@@ -1,10 +1,10 @@
 #!/bin/sh
-# Installs what the tests of `make check` need besides Go, or the pairs of command
+# Installs what the tests of `make ci` need besides Go, or the pairs of command
 # and package that are named, from Debian's packages.
 # Says so and fails where it cannot: nothing is skipped in silence.
 set -eu
 missing=
-[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl node:nodejs promtool:prometheus
+[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl python3:python3 node:nodejs promtool:prometheus
 for pair; do
 	command -v "${pair%%:*}" >/dev/null || missing="$missing ${pair##*:}"
 done

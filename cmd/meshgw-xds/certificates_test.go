@@ -17,7 +17,7 @@ func certificates(t *testing.T) (file func(name string) string) {
 		"ca", "node 127.0.0.1",
 		"ca --out clients-ca.pem --out-key clients-ca-key.pem", "node shop-1 --ca clients-ca.pem --ca-key clients-ca-key.pem",
 	} {
-		cmd := exec.Command(filepath.Join(bin, "meshgw"), append([]string{"cert"}, strings.Fields(args)...)...)
+		cmd := exec.Command(meshgw(t), append([]string{"cert"}, strings.Fields(args)...)...)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", args, err, out)

@@ -75,7 +75,7 @@ func TestTheCommandsOfThePage(t *testing.T) {
 
 	dir := t.TempDir()
 	for name, script := range map[string]string{
-		"meshgw":     fmt.Sprintf("exec %s/meshgw \"$@\"", bin),
+		"meshgw":     fmt.Sprintf("exec %s \"$@\"", meshgw(t)),
 		"meshgw-xds": fmt.Sprintf("%s=1 exec %s --node http://%s:9901 --listen %[3]s:18000 --metrics %[3]s:18001 \"$@\"", asProgram, os.Args[0], address),
 		"grpcurl":    fmt.Sprintf("%s=1 exec %s \"$@\"", asGrpcurl, os.Args[0]),
 	} {

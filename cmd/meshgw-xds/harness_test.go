@@ -88,7 +88,7 @@ func startNode(t *testing.T, name, region string, args ...string) *node {
 	t.Helper()
 	dir := t.TempDir()
 	ready := filepath.Join(dir, "ready")
-	n := &node{process: start(t, name, exec.Command(filepath.Join(bin, "meshgw"), append([]string{
+	n := &node{process: start(t, name, exec.Command(meshgw(t), append([]string{
 		"agent", "--node", name, "--region", region, "--data-dir", filepath.Join(dir, "data"), "--ready-file", ready, "--profile", "local",
 		"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--bind", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--log-format", "json",
 	}, args...)...))}

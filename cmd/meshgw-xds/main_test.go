@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"testing"
+
+	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
 // These tests run meshgw-xds and the nodes as processes of their own, on loopback, with clients of grpc-go. With MESHGW_FULL=1 they
@@ -35,12 +38,22 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		defer os.RemoveAll(bin)
-		build := exec.Command("go", "-C", "../..", "build", "-ldflags", "-s -w", "-o", bin+"/", "./cmd/meshgw")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
-			return 1
+		if flag.Parse(); !testing.Short() {
+			if err := programs.Compile(bin, false, programs.Meshgw); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				return 1
+			}
 		}
 		return m.Run()
 	}())
+}
+
+// meshgw returns the path of the gateway. With -short it skips the test instead.
+func meshgw(t *testing.T) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts real processes; make test-long runs it")
+	}
+	programs.DependOn(t, programs.Meshgw)
+	return filepath.Join(bin, "meshgw")
 }

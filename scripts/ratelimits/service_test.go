@@ -20,6 +20,8 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
 const routes = `
@@ -44,12 +46,7 @@ routes:
 func startNode(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	dir := t.TempDir()
-	program, table := filepath.Join(dir, "meshgw"), filepath.Join(dir, "routes.yaml")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/meshgw") // as internal/testing/e2e does, so it is compiled once
-	build.Dir, build.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	program, table := programs.Build(t, programs.Meshgw), filepath.Join(dir, "routes.yaml")
 	if err := os.WriteFile(table, []byte(routes), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/programs"
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
@@ -31,6 +33,10 @@ const binVariable = "MESHGW_E2E_BIN"
 
 func TestMain(m *testing.M) {
 	rig.ServeEndpoint()
+	flag.Parse()
+	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
+		_ = run.Set("^TestSmoke") // a string flag accepts every value
+	}
 	if bin = os.Getenv(binVariable); bin != "" {
 		os.Exit(m.Run())
 	}
@@ -42,16 +48,11 @@ func TestMain(m *testing.M) {
 		}
 		defer os.RemoveAll(dir)
 		bin = dir
-		args, environment := []string{"build", "-ldflags", "-s -w", "-o", dir + "/"}, append(os.Environ(), "CGO_ENABLED=0") // as it is released
 		if raced {
-			environment = os.Environ() // the race detector needs cgo
-			args = append(args, "-race")
 			_ = os.Setenv("GORACE", "atexit_sleep_ms=0") // each command would take a second longer than it does
 		}
-		build := exec.Command("go", append(args, "github.com/meshgw/meshgw/cmd/meshgw", "github.com/hashicorp/serf/cmd/serf")...)
-		build.Env = environment
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
+		if err := programs.Compile(dir, raced, programs.Meshgw, "github.com/hashicorp/serf/cmd/serf"); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 		return m.Run()
@@ -68,6 +69,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
+	programs.DependOn(t, programs.Meshgw)
 	w := &world{t: t, dir: t.TempDir()}
 	w.keyring = filepath.Join(w.dir, "keyring.json")
 	key := strings.TrimSpace(w.run("meshgw", "keygen"))

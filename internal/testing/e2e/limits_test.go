@@ -364,7 +364,8 @@ func TestALimitOfScopeNodeIsEveryNodesOwn(t *testing.T) {
 	}
 }
 
-func TestRequestsAtOnceAreBoundedOverTheMesh(t *testing.T) {
+func TestSmokeRequestsAtOnceAreBoundedOverTheMesh(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
@@ -459,7 +460,8 @@ func TestANodeThatIsStoppedHandsItsLeasesBack(t *testing.T) {
 	l.stop()
 }
 
-func TestALongQuotaSurvivesARestart(t *testing.T) {
+func TestSmokeALongQuotaSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	w, ps := limited(t, 1, "  - {name: l, rate: 5/d}\n")
 	use := func(p *process, n int) (allowed int) {
 		for range n {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-func TestThreeNodesStartedAtOnceFormAMesh(t *testing.T) {
+func TestSmokeThreeNodesStartedAtOnceFormAMesh(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.start("a", "--region", "us")
 	b := w.launch("b", "--region", "eu", "--join", a.listen.Gossip)

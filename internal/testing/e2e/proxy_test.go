@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-func TestEveryNodeProxiesWhatOneFileSays(t *testing.T) {
+func TestSmokeEveryNodeProxiesWhatOneFileSays(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	one, two := upstream(t, "one"), upstream(t, "two")
 	file := w.routeFile("routes.yaml", "/orders", one.URL, two.URL)
@@ -58,7 +59,8 @@ func TestEveryNodeProxiesWhatOneFileSays(t *testing.T) {
 	}
 }
 
-func TestAChangedFileIsServedAndABrokenOneChangesNothing(t *testing.T) {
+func TestSmokeAChangedFileIsServedAndABrokenOneChangesNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	one, two := upstream(t, "one"), upstream(t, "two")
 	file := w.routeFile("routes.yaml", "/", one.URL)
@@ -90,7 +92,8 @@ func TestAChangedFileIsServedAndABrokenOneChangesNothing(t *testing.T) {
 	}
 }
 
-func TestTheTableSurvivesKillAndServesWithNoPeerInSight(t *testing.T) {
+func TestSmokeTheTableSurvivesKillAndServesWithNoPeerInSight(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	one := upstream(t, "one")
 	file := w.routeFile("routes.yaml", "/", one.URL)
@@ -119,7 +122,8 @@ func TestTheTableSurvivesKillAndServesWithNoPeerInSight(t *testing.T) {
 	}
 }
 
-func TestADeadUpstreamIsTheGatewaysErrorAndAnotherEndpointTakesOver(t *testing.T) {
+func TestSmokeADeadUpstreamIsTheGatewaysErrorAndAnotherEndpointTakesOver(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	one, two := upstream(t, "one"), upstream(t, "two")
 	file := w.routeFile("routes.yaml", "/", one.URL, two.URL)
@@ -141,7 +145,8 @@ func TestADeadUpstreamIsTheGatewaysErrorAndAnotherEndpointTakesOver(t *testing.T
 	}
 }
 
-func TestSIGTERMDrainsAndEndsWithZero(t *testing.T) {
+func TestSmokeSIGTERMDrainsAndEndsWithZero(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)

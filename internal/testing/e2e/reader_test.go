@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,12 +12,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/docpage"
+	"github.com/meshgw/meshgw/internal/testing/programs"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // A reader follows a page of the docs in one shell, in an empty directory:
@@ -48,10 +48,11 @@ var (
 func newReader(t *testing.T) *reader {
 	t.Helper()
 	for _, tool := range []string{"bash", "curl", "python3"} {
-		if _, err := exec.LookPath(tool); err != nil && os.Getenv("CI") == "" {
-			t.Skipf("the docs use %s, which is not installed", tool)
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Fatalf("the docs use %s, which is not installed", tool)
 		}
 	}
+	programs.DependOn(t, programs.Meshgw)
 	r := &reader{t: t, dir: t.TempDir(), ports: map[string]string{}}
 	// The shell's last act is to kill its process group, also if the test itself is killed.
 	cmd := exec.Command("bash", "-c", `trap 'kill -9 0' EXIT; while read -r step; do . "$step" >"$step.out" 2>&1 </dev/null; echo $?; done`)
@@ -83,20 +84,13 @@ func (r *reader) printLogs() {
 	}
 }
 
-// freePort returns the port that replaces a port of the page. It lies below the range from
-// which the system hands out ports, so no other connection takes it before it is used.
+// freePort returns the port that replaces a port of the page.
 func (r *reader) freePort(port string) string {
-	for r.ports[port] == "" {
-		candidate := strconv.Itoa(20000 + (os.Getpid()*100+int(portsTried.Add(1)))%12000)
-		if l, err := net.Listen("tcp", ":"+candidate); err == nil {
-			_ = l.Close()
-			r.ports[port] = candidate
-		}
+	if r.ports[port] == "" {
+		r.ports[port] = strconv.Itoa(rig.FreePort(r.t))
 	}
 	return r.ports[port]
 }
-
-var portsTried atomic.Int64
 
 // follow does what the selected sections of the page say.
 func (r *reader) follow(page docpage.Page, selected func(section string) bool) {

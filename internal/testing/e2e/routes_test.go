@@ -42,7 +42,7 @@ func (p *process) answers(path, body string) error {
 	return err
 }
 
-func TestAnEditGoesInAtAnyNodeAndIsServedByAll(t *testing.T) {
+func TestSmokeAnEditGoesInAtAnyNodeAndIsServedByAll(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a := w.start("a")
@@ -157,7 +157,7 @@ func TestTwoEditsOfOneVersionBothSurviveOrAreShown(t *testing.T) {
 // MESHGW_KILLS sets how often; 200 for the figure in docs.
 func TestKillDuringAppliesLosesNothingAcknowledged(t *testing.T) {
 	kills := 25
-	if testing.Short() {
+	if raced {
 		kills = 5
 	}
 	if n, err := strconv.Atoi(os.Getenv("MESHGW_KILLS")); err == nil {

@@ -15,7 +15,6 @@ import (
 	"io"
 	"maps"
 	"math/big"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -35,6 +34,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/programs"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
@@ -48,12 +49,7 @@ func startNode(t *testing.T) *api.Client {
 	dir := t.TempDir()
 	program := os.Getenv("MESHGW")
 	if program == "" {
-		program = filepath.Join(dir, "meshgw")
-		build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program, "./cmd/meshgw")
-		build.Dir = "../../../.."
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		program = programs.Build(t, programs.Meshgw)
 	}
 	command := func(args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), program, args...)
@@ -226,12 +222,7 @@ func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate) *site 
 	s := &site{ports: map[string]string{}, clientCert: certificate, result: translator.Add(plan, c)}
 	for i := range plan.Table.Listeners { // the usual ports may be taken on this machine
 		l := &plan.Table.Listeners[i]
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		l.Address = free.Addr().String()
-		_ = free.Close()
+		l.Address = fmt.Sprint("127.0.0.1:", rig.FreePort(t))
 		s.ports[map[bool]string{true: "https", false: "http"}[l.TLS != nil]] = l.Address
 	}
 	m, err := mesh.Open(t.Context(), startNode(t))

@@ -1,0 +1,99 @@
+package programs
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Meshgw is the import path of the gateway.
+const Meshgw = "github.com/meshgw/meshgw/cmd/meshgw"
+
+// Build compiles the main package with that import path for one test, and returns the path of
+// the program. With -short it skips the test instead.
+func Build(t *testing.T, program string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts real processes; make test-long runs it")
+	}
+	DependOn(t, program)
+	dir := t.TempDir()
+	if err := Compile(dir, false, program); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, path.Base(program))
+}
+
+// Compile writes programs to dir. They are built without cgo, as in a release, unless race asks
+// for the race detector. A test that runs one of the programs must also call [DependOn].
+func Compile(dir string, race bool, programs ...string) error {
+	root, err := moduleRoot()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command("go", "-C", root, "build", "-ldflags", "-s -w", "-o", dir+"/")
+	if race {
+		cmd.Args = append(cmd.Args, "-race")
+	} else {
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	}
+	cmd.Args = append(cmd.Args, programs...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("build %s: %w\n%s", strings.Join(programs, " "), err, out)
+	}
+	return nil
+}
+
+// DependOn makes Go's test cache forget the results of the calling package when a source file of
+// the program changes. The cache does not see what a subprocess reads, but it does record the
+// files that a test looks at. It records nothing before the first test starts, so a call from
+// TestMain would have no effect.
+func DependOn(t *testing.T, program string) {
+	t.Helper()
+	once, _ := visited.LoadOrStore(program, sync.OnceValue(func() error { return visitSources(program) }))
+	if err := once.(func() error)(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+var visited sync.Map //nolint:gochecknoglobals // one visit for each program is enough in a test process
+
+func visitSources(program string) error {
+	// go.mod stands for the packages of other modules.
+	const format = `{{with .Module}}{{if .Main}}{{.GoMod}}
+{{$.Dir}}
+{{range $.EmbedFiles}}{{$.Dir}}/{{.}}
+{{end}}{{end}}{{end}}`
+	root, err := moduleRoot()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command("go", "-C", root, "list", "-pgo=off", "-deps", "-f", format, program)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return fmt.Errorf("list the sources of %s: %w", program, err)
+	}
+	for name := range strings.FieldsFuncSeq(string(out), func(r rune) bool { return r == '\n' }) {
+		f, err := os.Open(name) // opening a directory records the size and time of each file in it
+		if err != nil {
+			return err
+		}
+		_ = f.Close()
+	}
+	return nil
+}
+
+// moduleRoot returns the directory of the gateway's module, also for a test of the module in scripts.
+func moduleRoot() (string, error) {
+	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/meshgw/meshgw").Output()
+	if err != nil {
+		return "", fmt.Errorf("find the module: %w", err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}

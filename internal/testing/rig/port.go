@@ -1,0 +1,54 @@
+package rig
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"syscall"
+	"testing"
+)
+
+// Linux assigns ports from 32768 upwards to connections and to listeners on port 0. A port below
+// that range is only ever taken by a program that asks for it by number.
+const firstPort, portCount = 20000, 12000
+
+// FreePort returns a TCP and UDP port that is free on every address. No other caller, in this
+// process or in another, gets the same port before the test ends. Use it only where port 0 won't
+// do, because the port has to be known before anything listens on it.
+func FreePort(tb testing.TB) int {
+	tb.Helper()
+	start := rand.IntN(portCount)
+	for i := range portCount {
+		port := firstPort + (start+i)%portCount
+		// An abstract socket is a lock that the kernel releases even if the process is killed.
+		lock, err := net.Listen("unix", fmt.Sprint("@meshgw-test-port-", port))
+		if err != nil {
+			continue
+		}
+		if !isFree(port) {
+			_ = lock.Close()
+			continue
+		}
+		tb.Cleanup(func() { _ = lock.Close() })
+		return port
+	}
+	tb.Fatalf("no port from %d to %d is free", firstPort, firstPort+portCount-1)
+	return 0
+}
+
+func isFree(port int) bool {
+	// A process that is being forked inherits a socket for a moment, and would keep the port busy.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	tcp, err := net.ListenTCP("tcp", &net.TCPAddr{Port: port})
+	if err != nil {
+		return false
+	}
+	defer tcp.Close()
+	udp, err := net.ListenUDP("udp", &net.UDPAddr{Port: port})
+	if err != nil {
+		return false
+	}
+	defer udp.Close()
+	return true
+}
