@@ -108,6 +108,25 @@ linters:
             - {pkg: github.com/meshgw/meshgw/dataplane$, desc: only package node sees all layers}
             - {pkg: github.com/hashicorp, desc: only package node sees all layers}
             - {pkg: github.com/valyala/fasthttp, desc: only package node sees all layers}
+        # A feature knows the contract in internal/filter, and nothing that is above it or beside it.
+        features:
+          files: ["**/internal/features/**.go", "!$test"]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/internal/features, desc: a feature does not know the other features; it reads its configuration from the rule}
+            - {pkg: github.com/meshgw/meshgw/node, desc: a feature reaches the node through filter.Host}
+            - {pkg: github.com/meshgw/meshgw/admin, desc: a feature reaches the node through filter.Host}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: a feature reaches the node through filter.Host}
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: a feature reaches the data plane through filter.Host}
+            - {pkg: github.com/meshgw/meshgw/dataplane/match, desc: a feature does not know the steps of a request}
+            - {pkg: github.com/meshgw/meshgw/dataplane/admit, desc: a feature does not know the steps of a request}
+            - {pkg: github.com/meshgw/meshgw/dataplane/forward, desc: a feature does not know the steps of a request}
+            - {pkg: github.com/meshgw/meshgw/dataplane/respond, desc: a feature does not know the steps of a request}
+            - {pkg: github.com/meshgw/meshgw/dataplane/observe, desc: a feature does not know the steps of a request}
+        # Every program that uses routetable links the configuration of all features.
+        feature-specs:
+          list-mode: strict
+          files: ["**/internal/features/*/spec/*.go", "!$test"]
+          allow: [$gostd, github.com/meshgw/meshgw/internal/values, github.com/meshgw/meshgw/routetable/canonical, github.com/meshgw/meshgw/routetable/check]
         # Test support stays out of the programs.
         product:
           files: ["!$test", "!**/internal/testing/**.go", "!**/scripts/**.go"]

@@ -253,6 +253,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	if secrets, ok := s.node.(Secrets); ok {
 		addSecrets(secrets, get, post)
 	}
+	if features, ok := s.node.(Features); ok {
+		addFeatures(features, m)
+	}
 
 	m.HandleFunc("GET /v1/routes", s.document)
 	m.HandleFunc("GET /v1/routes/schema", schema)

@@ -64,6 +64,7 @@ type gateway struct {
 	meshTLS     *credentials.MeshTLS
 	automatic   *automaticTLS
 	needs       requirements
+	features    features
 
 	health      *health.State
 	tallies     *tallies
@@ -157,6 +158,10 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if err := g.states.Add(g.stateRows()...); err != nil {
 		return err
 	}
+	g.features.create(g)
+	if err := g.features.join(g.states, services); err != nil {
+		return err
+	}
 	if g.mesh, err = gossip.New(g.gossipConfig(queries, services), gossipStates(g.states), g.log); err != nil {
 		return err
 	}
@@ -208,7 +213,7 @@ func (g *gateway) openDataDir() (err error) {
 	g.sets = endpointsets.New(g.cfg.Node.Region, g.env.now, func() { g.plane.RefreshEndpoints() })
 	g.secrets = secrets.New(g.encryptsGossip, g.env.now, g.secretsChanged)
 	g.credentials.UseSecrets(g.secrets.Find)
-	g.needs = requirements{base: &g.base, routes: g.routes, members: &g.members, credentials: g.credentials, secrets: g.secrets.Find}
+	g.needs = requirements{base: &g.base, routes: g.routes, members: &g.members, credentials: g.credentials, secrets: g.secrets.Find, features: &g.features}
 	return nil
 }
 
@@ -260,6 +265,9 @@ func (g *gateway) createDataPlane() {
 	g.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	g.convergence = drift.NewConvergence(g.registry)
 	g.plane = dataplane.New(g.planeConfig(), g.log, g.registry)
+	g.features.host.Proxy = g.plane.Proxy()
+	g.features.registerMetrics(g.registry)
+	g.features.prepare(g.routes.Table(), nil)
 	g.plane.Publish(g.routes.Table())
 	g.credentials.Retain(g.routes.Table())
 	g.automatic.setRoutes(g.routes.Table())
@@ -300,10 +308,12 @@ func (g *gateway) publishTables() {
 	table := g.routes.Table()
 	s := g.trials.Serving(table)
 	if s == nil {
+		g.features.prepare(table, nil)
 		g.plane.Publish(table)
 		g.credentials.Retain(table)
 		return
 	}
+	g.features.prepare(table, s.Table)
 	g.plane.PublishWithTrial(table, &dataplane.Trial{
 		Ref: s.Ref, Table: s.Table, All: s.All, Split: s.Split, Key: s.Key, Preview: s.Preview, Counter: s.Counter,
 	})
@@ -377,6 +387,7 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Limiter:       g.limiter,
 		Secret:        g.limiter.Secret,
 		Credentials:   g.credentials,
+		Features:      g.features.all,
 		Now:           g.env.now,
 
 		IdleTimeout: live.IdleTimeout, ProxyIdleTimeout: live.ProxyIdleTimeout,

@@ -20,15 +20,17 @@ type requirements struct {
 	*base
 	routes      *table.Routes
 	members     *members
+	features    *features
 	credentials *credentials.Store
 	secrets     files.Secrets
 }
 
 // lacks returns what this node lacks for rules and upstreams that it does not serve yet.
 func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
-	return abilities.Node{
+	own := abilities.Node{
 		Region: r.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: discovery.SystemLookup, LookupSRV: net.DefaultResolver.LookupSRV,
 	}.Lacks(rules, upstreams)
+	return append(own, r.features.lacks(rules)...)
 }
 
 // knownListeners returns the names of the listeners of all nodes. own are those of the node

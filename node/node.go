@@ -14,7 +14,6 @@ import (
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/internal/ondemand"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -33,7 +32,6 @@ type Node struct {
 	admin          *admin.Server // nil = it does not serve yet
 	reachability   reachability
 	replacer       *certificates.Replacer // nil = no name gets a certificate by ACME
-	starter        *ondemand.Starter      // set before other nodes can call
 }
 
 // Parts of the admin API that other packages implement. Their names are not exported, so that Node
@@ -76,13 +74,13 @@ func (n *Node) Run(ctx context.Context) error {
 		n.gossipKeys = gossipKeys{keyring: n.mesh, call: n.callAll, store: n.dir, events: n.log, work: &n.unfinishedWork}
 		n.adminBans, n.adminEndpointSets, n.adminSecrets, n.trafficReports = n.bans, n.sets, n.secrets, n.reports
 		n.registry.MustRegister(collector{n})
-		n.starter = n.newStarter()
 	}
 	close(n.opened)
 	if err != nil {
 		return err
 	}
-	loops := []func(context.Context){func(ctx context.Context) { n.saveKeyUsage(ctx, n.env.now) }, n.rememberFindings, n.starter.Run}
+	loops := []func(context.Context){func(ctx context.Context) { n.saveKeyUsage(ctx, n.env.now) }, n.rememberFindings}
+	loops = append(loops, n.features.loops()...)
 	if n.automatic.certificates != nil {
 		n.replacer = certificates.NewReplacer(n.automatic.certificates)
 		loops = append(loops, n.replacer.Run)
@@ -136,9 +134,6 @@ func (n *Node) services() map[string]gossip.Service {
 		acmeService:     func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
 		removeKeyService: n.serveRemoveKey,
-
-		ondemand.StartService: func(q []byte) ([]byte, error) { return n.starter.ServeStart(q) },
-		ondemand.UseService:   func(q []byte) ([]byte, error) { return n.starter.ServeUse(q) },
 
 		traffic.Service:        func(q []byte) ([]byte, error) { return n.reports.Serve(q) },
 		traffic.HistoryService: func(q []byte) ([]byte, error) { return n.reports.ServeHistory(q) },

@@ -21,7 +21,10 @@ var update = flag.Bool("update", false, "rewrite the parts of the docs that are 
 
 func TestTheReferenceHasEveryMetric(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{}, newOnDemandCalls(), onDemandCollector{})
+	registry.MustRegister(collector{})
+	var all features
+	all.create(new(gateway))
+	all.registerMetrics(registry)
 	dataplane.New(dataplane.Config{}, zerolog.Nop(), registry)
 	drift.NewConvergence(registry)
 	described := make(chan *prometheus.Desc)

@@ -14,7 +14,14 @@
 package filter
 
 import (
+	"context"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -41,4 +48,36 @@ type Feature struct {
 	// list. The request has no rule yet. Intercept may respond or reject like Filter.Request. It must
 	// not allocate for a request that it lets pass.
 	Intercept func(x *exchange.Exchange) *Response
+
+	// Prepare is called before the data plane serves a table, and one call at a time. onTrial is nil unless
+	// a trial is running. Prepare loads what is new and drops what is unused, but requests to the old
+	// table may still be in progress. The change waits until Prepare returns.
+	Prepare func(table, onTrial *routetable.Table)
+
+	// Lacks returns what this node lacks to serve the rules, such as a file. It is called before a change
+	// is applied, and a mistake that is not a warning refuses the change. It must not use Host.Proxy.
+	Lacks func(rules []*routetable.Rule) []api.Mistake
+
+	// Run does the feature's background work until ctx ends, which is after the last request.
+	Run func(ctx context.Context)
+
+	// States are the feature's rows in the table of replicated states.
+	States []states.Row
+
+	// Services answer the calls of Host.Mesh, by name. A name cannot change after a release.
+	Services map[string]Service
+
+	// Metrics are exported at /metrics, and listed in docs/reference.md with their help texts.
+	Metrics []prometheus.Collector
+
+	// API has the feature's endpoints in the admin API, by method and path below /v1/features/NAME:
+	// "POST /purge", or "GET " for that path itself. GET needs any token, and POST a token that may write.
+	API map[string]AdminHandler
 }
+
+// Service answers a call from a node of the mesh.
+type Service = func(request []byte) ([]byte, error)
+
+// AdminHandler returns the JSON response to a request of the admin API. caller is NAME@ADDRESS of the
+// authenticated caller, and decode reads the request's JSON into a value. Errors are *api.Problem.
+type AdminHandler = func(r *http.Request, caller string, decode func(into any) error) (any, error)

@@ -1,6 +1,11 @@
 package filter
 
 import (
+	"context"
+	"time"
+
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/quota"
 )
@@ -8,8 +13,30 @@ import (
 // Host is what a node offers to its features. A constructor keeps the pointer. Whatever only one
 // feature needs, such as a setting of the node, is a further argument of that feature's constructor.
 type Host struct {
-	// Proxy is set after the constructors have returned, and before any function of a Feature is called.
+	Node string // the name of this node
+	Log  zerolog.Logger
+	Now  func() time.Time // the node's wall clock, for times that other nodes read
+
+	// Mesh may be called once the node runs, but not by a constructor.
+	Mesh Mesh
+	// Proxy is nil in a constructor. It is set before the first call of Feature.Prepare.
 	Proxy Proxy
+}
+
+// Mesh calls the Feature.Services of nodes. A node of an older version may lack a service.
+type Mesh interface {
+	// Nodes returns the nodes that have not left the mesh, including this node.
+	Nodes() []Node
+	// Call calls a service of one node.
+	Call(ctx context.Context, node, service string, request []byte) ([]byte, error)
+	// CallAll calls a service of all nodes, and returns the successful answers by node.
+	CallAll(ctx context.Context, service string, request []byte) map[string][]byte
+}
+
+// Node is a node of the mesh.
+type Node struct {
+	Name  string
+	Alive bool
 }
 
 // Proxy is what features can ask of the data plane.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -99,7 +100,7 @@ func (s *Starter) isLost(node string) bool {
 // noteFailed notes which nodes have failed, and since when. Unless that matters it forgets them, since there may be
 // thousands to look at.
 func (s *Starter) noteFailed(now time.Time, matters bool) {
-	var nodes []Node
+	var nodes []filter.Node
 	if matters {
 		nodes = s.cfg.Nodes()
 	}
@@ -113,7 +114,7 @@ func (s *Starter) noteFailed(now time.Time, matters bool) {
 		}
 	}
 	for name := range s.failedAt {
-		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == name }) {
+		if !slices.ContainsFunc(nodes, func(n filter.Node) bool { return n.Name == name }) {
 			delete(s.failedAt, name)
 		}
 	}

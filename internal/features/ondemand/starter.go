@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -32,7 +33,7 @@ const (
 // Config is what a Starter needs. All fields are required.
 type Config struct {
 	Self      string // name of this node
-	Nodes     func() []Node
+	Nodes     func() []filter.Node
 	Call      func(ctx context.Context, node, service string, request []byte) ([]byte, error)
 	CallAll   func(ctx context.Context, service string, request []byte) map[string][]byte // answers by node; of some there may be none
 	Table     func() *routetable.Table
@@ -40,12 +41,6 @@ type Config struct {
 	Post      func(ctx context.Context, url string) error
 	Called    func(upstream, call string, err error) // counts
 	Log       zerolog.Logger
-}
-
-// Node is a node of the mesh that has not left.
-type Node struct {
-	Name  string
-	Alive bool
 }
 
 // Upstreams is what the data plane knows of upstreams that are started on demand.
@@ -70,8 +65,8 @@ type Starter struct {
 	failedAt map[string]time.Time // since when nodes have failed
 }
 
-// New returns a Starter. Run has to run.
-func New(cfg Config) *Starter {
+// NewStarter returns a Starter. Run has to run.
+func NewStarter(cfg Config) *Starter {
 	return &Starter{
 		cfg: cfg, calls: make(chan string, 256), starts: map[string]*start{}, stops: map[string]*stop{},
 		askedAt: map[string]time.Time{}, failedAt: map[string]time.Time{},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -44,7 +45,7 @@ func newMesh(t *testing.T, size int) *mesh {
 	m := &mesh{table: table, nodes: map[string]*Starter{}, dead: map[string]bool{}, usedAt: time.Now()}
 	for i := range size {
 		name := fmt.Sprintf("n%d", i)
-		m.nodes[name] = New(Config{
+		m.nodes[name] = NewStarter(Config{
 			Self: name, Nodes: m.all, Call: m.call, CallAll: m.callAll, Table: func() *routetable.Table { return m.table },
 			Upstreams: m, Called: func(string, string, error) {}, Log: zerolog.Nop(),
 			Post: func(_ context.Context, url string) error { return m.post(name, url) },
@@ -53,9 +54,9 @@ func newMesh(t *testing.T, size int) *mesh {
 	return m
 }
 
-func (m *mesh) all() (all []Node) {
+func (m *mesh) all() (all []filter.Node) {
 	for name := range m.nodes {
-		all = append(all, Node{Name: name, Alive: true})
+		all = append(all, filter.Node{Name: name, Alive: true})
 	}
 	return all
 }

@@ -1,0 +1,102 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/meshgw/meshgw/admin"
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/features/gather"
+	"github.com/meshgw/meshgw/internal/features/ondemand"
+	"github.com/meshgw/meshgw/internal/features/ratelimits"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/states"
+	"github.com/meshgw/meshgw/node/credentials"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// listFeatures is the list of features, in the order in which their filters run. Actions come last, because no
+// filter runs after a filter has responded.
+func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
+	return []filter.Feature{
+		ondemand.New(host, onDemandPlane{g}, credentials.NewCaller(g.isForbiddenAddr).Post),
+		ratelimits.New(host),
+		gather.New(host),
+	}
+}
+
+// features connects the features with the node.
+type features struct {
+	host filter.Host
+	all  []filter.Feature
+}
+
+// create makes the features of g. It opens and starts nothing.
+func (fs *features) create(g *gateway) {
+	fs.host = filter.Host{Node: g.cfg.Node.Name, Log: g.log, Now: g.env.now, Mesh: featureMesh{g}}
+	fs.all = append(fs.all, listFeatures(&fs.host, g)...)
+}
+
+// join adds the features' replicated states and services to those of the node.
+func (fs *features) join(table *states.Table, services map[string]gossip.Service) error {
+	for _, f := range fs.all {
+		if err := table.Add(f.States...); err != nil {
+			return err
+		}
+		for name, service := range f.Services {
+			if services[name] != nil {
+				return fmt.Errorf("two services are named %q", name)
+			}
+			services[name] = service
+		}
+	}
+	return nil
+}
+
+func (fs *features) registerMetrics(registry prometheus.Registerer) {
+	for _, f := range fs.all {
+		registry.MustRegister(f.Metrics...)
+	}
+}
+
+func (fs *features) loops() (all []func(context.Context)) {
+	for _, f := range fs.all {
+		if f.Run != nil {
+			all = append(all, f.Run)
+		}
+	}
+	return all
+}
+
+func (fs *features) prepare(table, onTrial *routetable.Table) {
+	for _, f := range fs.all {
+		if f.Prepare != nil {
+			f.Prepare(table, onTrial)
+		}
+	}
+}
+
+func (fs *features) lacks(rules []*routetable.Rule) (all []api.Mistake) {
+	for _, f := range fs.all {
+		if f.Lacks != nil {
+			all = append(all, f.Lacks(rules)...)
+		}
+	}
+	return all
+}
+
+// FeatureAPI implements admin.Features.
+func (n *Node) FeatureAPI() map[string]admin.FeatureHandler {
+	all := map[string]admin.FeatureHandler{}
+	for _, f := range n.features.all {
+		for pattern, handler := range f.API {
+			method, path, _ := strings.Cut(pattern, " ")
+			all[method+" /v1/features/"+f.Name+path] = handler
+		}
+	}
+	return all
+}
