@@ -2,7 +2,6 @@ package formats_test
 
 import (
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/bufbuild/protocompile"
@@ -27,9 +26,19 @@ func TestCodecsAgreeWithTheProtoFiles(t *testing.T) {
 	must(t, err)
 	s := &schema{files: files, seen: map[protoreflect.FullName]bool{}}
 
-	for _, check := range slices.Concat(gossipChecks, stateChecks, routeChecks) {
-		check(t, s)
-	}
+	t.Run("packets", s.packets)
+	t.Run("syncs", s.syncs)
+	t.Run("identities", s.identities)
+	t.Run("calls", s.calls)
+	t.Run("replicated map", s.replicatedMap)
+	t.Run("bans", s.bans)
+	t.Run("endpoint sets", s.endpointSets)
+	t.Run("nodes", s.nodes)
+	t.Run("tallies", s.tallies)
+	t.Run("health", s.health)
+	t.Run("released states", s.releasedStates)
+	t.Run("changesets", s.changesets)
+	t.Run("old table", s.oldTable)
 
 	for _, file := range files {
 		for i := range file.Messages().Len() {

@@ -14,8 +14,6 @@ import (
 	"github.com/meshgw/meshgw/gossip/wire"
 )
 
-var gossipChecks = []func(*testing.T, *schema){packets, syncs, identities, calls}
-
 // readsBack checks that a codec reads the value that it wrote before.
 func readsBack[T any](t *testing.T, want T, decode func([]byte) (T, error), data []byte) {
 	t.Helper()
@@ -24,7 +22,7 @@ func readsBack[T any](t *testing.T, want T, decode func([]byte) (T, error), data
 	}
 }
 
-func packets(t *testing.T, s *schema) {
+func (s *schema) packets(t *testing.T) {
 	changes := wire.Message{Forward: true, State: "bans", Data: []byte("x"), Sender: "10.0.0.1:7946", Hashes: []wire.StateHash{{State: "routes", Sum: 7}}}
 	datagram := wire.Message{Service: "limits", Data: []byte("y")}
 	for text, m := range map[string]wire.Message{
@@ -41,12 +39,12 @@ func packets(t *testing.T, s *schema) {
 	s.expect(t, "Packet", trailer, `sender: "10.0.0.1:7946" hashes {state: "routes" sum: 7}`)
 }
 
-func syncs(t *testing.T, s *schema) {
+func (s *schema) syncs(t *testing.T) {
 	m := wire.Sync{State: "bans", Digest: []byte("a"), Delta: []byte("b")}
 	readsBack(t, m, wire.DecodeSync, s.expect(t, "Sync", m.Encode(), `state: "bans" digest: "a" delta: "b"`))
 }
 
-func identities(t *testing.T, s *schema) {
+func (s *schema) identities(t *testing.T) {
 	request, answer := filled[wire.IdentityRequest](), filled[wire.IdentityAnswer]()
 	readsBack(t, request, wire.DecodeIdentityRequest, s.expect(t, "IdentityRequest", request.Encode(),
 		`name: "Name" id: "ID" run_id: "RunID" searches_from: "SearchesFrom" advertised: "Advertised"`))
@@ -66,7 +64,7 @@ func (c *recordedConn) Write(b []byte) (int, error) {
 
 func (c *recordedConn) Read(b []byte) (int, error) { return io.TeeReader(c.Conn, &c.read).Read(b) }
 
-func calls(t *testing.T, s *schema) {
+func (s *schema) calls(t *testing.T) {
 	server := stream.Server{
 		Keys: func() *memberlist.Keyring { return nil },
 		Answer: func(_ *stream.Stream, service string, _ []byte) ([]byte, error) {

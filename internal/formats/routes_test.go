@@ -14,8 +14,6 @@ import (
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
-var routeChecks = []func(*testing.T, *schema){changesets, oldTable}
-
 // putUpstream writes an upstream whose only endpoint has this port.
 func putUpstream(t *testing.T, store *replica.Store, name string, port int, edit replica.Edit) {
 	t.Helper()
@@ -25,7 +23,7 @@ func putUpstream(t *testing.T, store *replica.Store, name string, port int, edit
 	must(t, store.Commit(prepared))
 }
 
-func changesets(t *testing.T, s *schema) {
+func (s *schema) changesets(t *testing.T) {
 	store, other := replica.NewStore("a"), replica.NewStore("b")
 	edit := replica.Edit{Source: "routes.yaml", Author: "ann", Message: "move", At: time.Unix(0, 5)}
 	putUpstream(t, store, "app", 81, edit)
@@ -67,7 +65,7 @@ type crashedGate struct{ replica.Gate }
 func (crashedGate) IsSetAside(crdt.Stamp) bool { return true }
 
 // oldTable checks the fields that appear only after the history and old tombstones were dropped.
-func oldTable(t *testing.T, s *schema) {
+func (s *schema) oldTable(t *testing.T) {
 	store := replica.NewStore("a")
 	putUpstream(t, store, "first", 80, replica.Edit{})
 	early := store.Digest()

@@ -16,8 +16,6 @@ import (
 	"github.com/meshgw/meshgw/roster"
 )
 
-var stateChecks = []func(*testing.T, *schema){replicatedMap, bans, endpointSets, nodes, tallies, health, releasedStates}
-
 // filled returns a struct in which every field is set, so that a field that is added to the struct
 // reaches the codec. A string is set to the name of its field, and a number to the length of that name.
 func filled[T any]() (value T) {
@@ -40,7 +38,7 @@ func filled[T any]() (value T) {
 	return value
 }
 
-func replicatedMap(t *testing.T, s *schema) {
+func (s *schema) replicatedMap(t *testing.T) {
 	newMap := func() *crdt.Map {
 		return crdt.NewMap(crdt.Bounds{Entries: 10, Graves: 10, Key: 10, Value: 10}, func(string, []byte) error { return nil })
 	}
@@ -64,7 +62,7 @@ func replicatedMap(t *testing.T, s *schema) {
 	}
 }
 
-func bans(t *testing.T, s *schema) {
+func (s *schema) bans(t *testing.T) {
 	now, list := time.UnixMilli(5000), ban.NewList()
 	must(t, list.Put(now, ban.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Minute, Reason: "scrapes", By: "ann", Node: "a", At: now}))
 	snapshot := s.decode(t, "Bans", list.Snapshot(now.Add(time.Second)))
@@ -74,7 +72,7 @@ func bans(t *testing.T, s *schema) {
 	s.expect(t, "Ban", at(snapshot, "records", "value").Bytes(), `duration_ms: 60000 reason: "scrapes" by: "ann" node: "a" at: 5000`)
 }
 
-func endpointSets(t *testing.T, s *schema) {
+func (s *schema) endpointSets(t *testing.T) {
 	sets := endpointset.New()
 	_, err := sets.Put(time.UnixMilli(5000), "cart.shop", endpointset.Part{Region: "eu", Source: "consul", Addresses: []endpointset.Address{{Host: "10.0.0.7", Port: 80}}})
 	must(t, err)
@@ -86,7 +84,7 @@ func endpointSets(t *testing.T, s *schema) {
 	s.expect(t, "EndpointSet", at(owned, "content").Bytes(), `addresses: "10.0.0.7:80"`)
 }
 
-func nodes(t *testing.T, s *schema) {
+func (s *schema) nodes(t *testing.T) {
 	node := filled[roster.Node]()
 	r := roster.New(node.ID, node.Incarnation)
 	r.SetSelf(node)
@@ -106,7 +104,7 @@ func nodes(t *testing.T, s *schema) {
 	}, report)
 }
 
-func tallies(t *testing.T, s *schema) {
+func (s *schema) tallies(t *testing.T) {
 	served := make([]roster.Served, 20) // in a mesh of this size a tally asks for an answer
 	for i := range served {
 		served[i].ID = fmt.Sprintf("%02d", i)
@@ -120,7 +118,7 @@ func tallies(t *testing.T, s *schema) {
 	s.expect(t, "Tally", datagram, fmt.Sprintf(`list: %d sender: 2 table_version: 9 table_digest: "abc" serving: "\1\2" asks: true`, list))
 }
 
-func health(t *testing.T, s *schema) {
+func (s *schema) health(t *testing.T) {
 	down, up := filled[failover.Verdict](), failover.Verdict{Check: failover.CheckUp}
 	down.Check = failover.CheckDown
 	verdicts := failover.Verdicts{Incarnation: 2, Region: "eu", Verdicts: []failover.Verdict{down, up}}
@@ -136,7 +134,7 @@ func health(t *testing.T, s *schema) {
 }
 
 // releasedStates reads what a released version wrote.
-func releasedStates(t *testing.T, s *schema) {
+func (s *schema) releasedStates(t *testing.T) {
 	for file, name := range map[string]string{
 		"data/bans.snapshot": "Bans", "data/limits.snapshot": "Map",
 		"messages/bans": "Bans", "messages/health": "Map", "messages/nodes": "Map", "messages/routes": "Routes",
