@@ -12,13 +12,14 @@ type Certificate struct {
 	names      []string
 	expires    time.Time
 	serverName string
+	text       *lazyText
 }
 
 // NewCertificate reads a verified client certificate. Its names are its subject alternative
 // names only (RFC 9525, section 2): DNS names in lower case, email addresses, IP addresses
 // and URIs.
 func NewCertificate(leaf *x509.Certificate) *Certificate {
-	c := &Certificate{expires: leaf.NotAfter}
+	c := &Certificate{expires: leaf.NotAfter, text: &lazyText{leaf: leaf}}
 	for _, name := range leaf.DNSNames {
 		c.names = append(c.names, strings.ToLower(name))
 	}
@@ -34,7 +35,7 @@ func NewCertificate(leaf *x509.Certificate) *Certificate {
 
 // ShownTo returns the certificate as a client has shown it in a connection to serverName.
 func (c *Certificate) ShownTo(serverName string) *Certificate {
-	return &Certificate{c.names, c.expires, serverName}
+	return &Certificate{c.names, c.expires, serverName, c.text}
 }
 
 // ServerName returns the host for which the certificate was verified; empty = the client has named none.

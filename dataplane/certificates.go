@@ -3,11 +3,13 @@ package dataplane
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/auth"
+	"github.com/meshgw/meshgw/internal/revocation"
 )
 
 // clientCertificate returns the verified certificate of a client; nil if it presented none.
@@ -19,7 +21,7 @@ func clientCertificate(state tls.ConnectionState) *auth.Certificate {
 }
 
 // RecheckClientCertificates closes the connections whose client certificate the listener would no longer accept. Call it
-// after the client CAs of a listener may have changed. All other connections stay open.
+// after the client CAs or revocation lists of a listener may have changed. All other connections stay open.
 func (s *Server) RecheckClientCertificates() {
 	s.clients.caChanges.Add(1)
 	s.clients.mu.Lock()
@@ -33,7 +35,19 @@ func (s *Server) RecheckClientCertificates() {
 		}
 	}
 	if closed > 0 {
-		s.log.Info().Int("connections", closed).Msg("closed the connections of clients whose CA is no longer trusted")
+		s.log.Info().Int("connections", closed).Msg("closed the connections of clients whose certificate is no longer trusted")
+	}
+}
+
+// warnOfRevocationList logs, at most once a minute, that a handshake has failed for lack of a current revocation list.
+// Unlike other failed handshakes, this one needs the operator.
+func (s *Server) warnOfRevocationList(err error) {
+	if !errors.Is(err, revocation.ErrNoCurrentList) {
+		return
+	}
+	now, last := s.cfg.Now().Unix(), s.clients.crlWarnedAt.Load()
+	if now-last >= 60 && s.clients.crlWarnedAt.CompareAndSwap(last, now) {
+		s.log.Warn().Err(err).Msg("refused a client certificate; update the revocation lists of the listener")
 	}
 }
 
@@ -44,34 +58,37 @@ func (c *clientConns) addCertified(conn *clientConn) {
 	c.certified[conn] = struct{}{}
 }
 
-// hasTrustedCA reports whether the CAs that the listener has now for the connection's server name verify the client certificate.
+// hasTrustedCA reports whether the CAs that the listener has now for the connection's server name verify the client
+// certificate, and have not revoked it.
 func (c *clientConn) hasTrustedCA(now time.Time) bool {
 	state := c.Conn.(*tls.Conn).ConnectionState() //nolint:forcetypeassert // the connection has a certificate
-	roots := clientCAsOf(c.listener.TLS, state.ServerName)
-	if roots == nil {
+	config := configFor(c.listener.TLS, state.ServerName)
+	if config.ClientCAs == nil {
 		return false
 	}
-	options := x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	options := x509.VerifyOptions{Roots: config.ClientCAs, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	chain := state.VerifiedChains[0]
-	if _, err := chain[len(chain)-1].Verify(options); err == nil { // checks no signature if the CA is still in the pool
-		return true
-	}
-	options.Intermediates = x509.NewCertPool()
-	for _, cert := range state.PeerCertificates[1:] {
-		options.Intermediates.AddCert(cert)
-	}
-	_, err := chain[0].Verify(options)
-	return err == nil
-}
-
-// clientCAsOf returns the CAs that a new connection to serverName would get, or nil if there are none.
-func clientCAsOf(config *tls.Config, serverName string) *x509.CertPool {
-	if config.GetConfigForClient != nil {
-		if own, err := config.GetConfigForClient(&tls.ClientHelloInfo{ServerName: serverName}); err == nil && own != nil {
-			return own.ClientCAs
+	if _, err := chain[len(chain)-1].Verify(options); err != nil { // checks no signature if the CA is still in the pool
+		options.Intermediates = x509.NewCertPool()
+		for _, cert := range state.PeerCertificates[1:] {
+			options.Intermediates.AddCert(cert)
+		}
+		if state.VerifiedChains, err = chain[0].Verify(options); err != nil {
+			return false
 		}
 	}
-	return config.ClientCAs
+	state.DidResume = false // the chain has just been verified
+	return config.VerifyConnection == nil || config.VerifyConnection(state) == nil
+}
+
+// configFor returns the settings that a new connection to serverName would get.
+func configFor(config *tls.Config, serverName string) *tls.Config {
+	if config.GetConfigForClient != nil {
+		if own, err := config.GetConfigForClient(&tls.ClientHelloInfo{ServerName: serverName}); err == nil && own != nil {
+			return own
+		}
+	}
+	return config
 }
 
 // linkCertificate returns the verified certificate of the other end of a link; nil if there is no

@@ -54,6 +54,7 @@ type clientConns struct {
 
 	cooldown      cooldown     // for clients that abused HTTP/2
 	caChanges     atomic.Int64 // calls of Server.RecheckClientCertificates
+	crlWarnedAt   atomic.Int64 // Unix time of the last warning about a revocation list
 	proxyWarnedAt atomic.Int64 // when a missing PROXY header was last logged, as a moment
 }
 

@@ -124,3 +124,27 @@ func TestNoSpellingOfADeniedPathReachesAnEndpoint(t *testing.T) {
 		t.Error("nothing reached the endpoint")
 	}
 }
+
+func TestEncodedSlashesCannotReachThePathOfAnotherRoute(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	spec := toUpstream(up.addr)
+	spec.Routes[0].EncodedSlashes = "same_route"
+	spec.Routes = append(spec.Routes, routetable.Route{
+		Name: "guarded", Respond: &routetable.Respond{Status: 403},
+		Match: []routetable.Match{{PathPrefix: "/admin"}, {Path: "/api/keys"}, {PathRegex: "/files/[^/]+/secret"}},
+	})
+	g := startGateway(t, dataplane.Config{}, spec)
+	for path, want := range map[string]int{
+		"/api/projects/group%2Fname": 200, "/api/queues/%2F/orders": 200, "/@scope%2fpackage": 200, "/a%5Cb": 200,
+		"/admin%2Fusers": 400, "/%2Fadmin": 400, "/admin%5cusers": 400, "/api%2F%2Fkeys": 400, "/a%2F..%2Fadmin": 400,
+		"/files/a%5Cb%2Fsecret": 400, "/files/a%2Fb%5Csecret": 400, // for servers that read only one of the two as a slash
+	} {
+		a, _, _ := g.dial(t).send("GET " + path + " HTTP/1.1\r\nHost: a.test\r\n\r\n").answer("GET")
+		if a.StatusCode != want {
+			t.Errorf("%s: got %d, want %d", path, a.StatusCode, want)
+		} else if heads := up.seen(); want == 200 && strings.Fields(heads[len(heads)-1])[1] != path {
+			t.Errorf("%s: the endpoint got %s", path, heads[len(heads)-1])
+		}
+	}
+}

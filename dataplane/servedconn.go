@@ -118,7 +118,8 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(writeTimeout))) != nil {
 		return "", false
 	}
-	if errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})) != nil {
+	if err := errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})); err != nil {
+		c.server.warnOfRevocationList(err)
 		return "", false
 	}
 	state := conn.ConnectionState()

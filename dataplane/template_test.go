@@ -19,6 +19,7 @@ func TestHeaderValuesWithPlaceholders(t *testing.T) {
 	for _, name := range []string{
 		"request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query", "request.header.User-Agent",
 		"request.header.none", "request.attempt", "request.timeout_ms", "client.ip", "tenant.name", "route.name", "node.name", "node.region",
+		"request.port", "request.uri", "client.cert.verify", "client.cert.subject",
 	} {
 		all["x-"+strings.ReplaceAll(name, ".", "-")] = "<${" + name + "}>"
 	}
@@ -48,6 +49,7 @@ func TestHeaderValuesWithPlaceholders(t *testing.T) {
 			"x-request-path: </a/b>", "x-request-query: <c=d&e>", "x-request-header-user-agent: <curl; \x22${request.id}>",
 			"x-request-header-none: <>", "x-client-ip: <192.0.2.7>", "x-tenant-name: <acme>", "x-route-name: <all>",
 			"x-node-name: <n1>", "x-node-region: <eu>", "x-request-attempt: <1>", "x-request-timeout_ms: <15000>",
+			"x-request-port: <81>", "x-request-uri: </a//b?c=d&e>", "x-client-cert-verify: <NONE>", "x-client-cert-subject: <>",
 		} {
 			if strings.Count(got, "\r\n"+want+"\r\n") != 1 {
 				t.Errorf("%s: %q is not there once in\n%s", protocol, want, got)

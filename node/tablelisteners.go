@@ -184,7 +184,11 @@ func (l *tableListeners) listenerTLS(spec *routetable.Listener) (*edgetls.Certif
 	for i, c := range spec.TLS.Certificates {
 		pairs[i] = edgetls.File(c)
 	}
-	certificates, err := edgetls.LoadFrom(l.readFileOrSecret, pairs, spec.TLS.CAs(), nil)
+	byHost := make(map[string]edgetls.File, len(spec.TLS.HostCertificates))
+	for host, c := range spec.TLS.HostCertificates {
+		byHost[host] = edgetls.File(c)
+	}
+	certificates, err := edgetls.LoadForHosts(l.readFileOrSecret, pairs, byHost, spec.TLS.CAs())
 	if err != nil {
 		return nil, nil, err
 	}

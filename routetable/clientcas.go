@@ -9,18 +9,20 @@ import (
 // ClientCAs says which CAs verify the client certificates of a listener, by host. It is immutable.
 type ClientCAs struct {
 	files map[string]string // by host, without its asterisk; empty = all others
+	crls  map[string]string // the revocation lists, by the same keys as files; the value is empty if there are none
 }
 
-// CAs returns client_ca and host_client_cas together.
+// CAs returns client_ca and host_client_cas together, with their revocation lists.
 func (l *ListenerTLS) CAs() ClientCAs {
-	files := map[string]string{}
+	files, crls := map[string]string{}, map[string]string{}
 	if l.ClientCA != "" {
-		files[""] = l.ClientCA
+		files[""], crls[""] = l.ClientCA, l.ClientCRL
 	}
 	for host, file := range l.HostClientCAs {
-		files[strings.TrimPrefix(host, "*")] = file
+		key := strings.TrimPrefix(host, "*")
+		files[key], crls[key] = file, l.HostClientCRLs[host]
 	}
-	return ClientCAs{files}
+	return ClientCAs{files, crls}
 }
 
 // Files returns each file or secret with CAs once.
@@ -31,11 +33,21 @@ func (c ClientCAs) For(serverName string) string {
 	return narrowest(c.files, strings.ToLower(serverName))
 }
 
+// RevocationFiles returns each file or secret with revocation lists once.
+func (c ClientCAs) RevocationFiles() []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(maps.Values(c.crls))), func(file string) bool { return file == "" })
+}
+
+// RevocationFileFor returns the file or secret with the revocation lists for a connection to serverName, or "" if there is none.
+func (c ClientCAs) RevocationFileFor(serverName string) string {
+	return narrowest(c.crls, strings.ToLower(serverName))
+}
+
 // TrustsCertificate reports whether a client certificate holds for a host, if a listener has verified it for serverName:
-// both must have the same CAs.
+// both must have the same CAs and revocation lists.
 func (t *Table) TrustsCertificate(listener, serverName string, host []byte) bool {
 	c := t.clientCerts[listener]
-	return !c.byHost || c.cas.For(serverName) == narrowest(c.cas.files, host)
+	return !c.byHost || c.cas.For(serverName) == narrowest(c.cas.files, host) && c.cas.RevocationFileFor(serverName) == narrowest(c.cas.crls, host)
 }
 
 // RequiresCertificate reports whether a listener has client_cert_required.
@@ -69,6 +81,20 @@ func (v *validator) hostClientCAs(files map[string]string) {
 			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
 		case files[host] == "":
 			v.errorf(field, "expected a PEM file or secret with CAs")
+		}
+	}
+}
+
+func (v *validator) clientCRLs(l *ListenerTLS) {
+	if l.ClientCRL != "" && l.ClientCA == "" {
+		v.errorf("tls.client_crl", "needs client_ca; the lists for host_client_cas go into host_client_crls")
+	}
+	for _, host := range slices.Sorted(maps.Keys(l.HostClientCRLs)) {
+		switch field := "tls.host_client_crls." + host; {
+		case l.HostClientCAs[host] == "":
+			v.errorf(field, "needs CAs for %q in host_client_cas", host)
+		case l.HostClientCRLs[host] == "":
+			v.errorf(field, "expected a file or secret with revocation lists")
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		Gather:          route.Gather,
 		IsByNode:        route.RateLimits || route.Gather != nil,
 		errorPages:      compileErrorPages(route.ErrorPages),
-		hasPathKeys:     route.EncodedSlashes == "keep",
+		hasPathKeys:     route.keepsEncodedSlashes(),
 		upgrade:         route.Upgrade,
 	}
 	if r.ResponseHeaders.names("content-encoding") {

@@ -204,6 +204,9 @@ func secretConditions(at string, list []NameValue, replace func(field, value str
 		if v := &list[i]; v.Value != "" {
 			v.Value = replace(check.Element(at, i)+".value", v.Value)
 		}
+		if v := &list[i]; v.ValueRegex != "" {
+			v.ValueRegex = replace(check.Element(at, i)+".value_regex", v.ValueRegex)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package routetable
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -106,18 +107,33 @@ func (v *validator) listener(l *Listener) {
 	}
 	v.hosts("tls.separate_hosts", l.TLS.SeparateHosts)
 	v.hostClientCAs(l.TLS.HostClientCAs)
+	v.clientCRLs(l.TLS)
+	v.hostCertificates(l.TLS.HostCertificates)
 	if l.TLS.ClientCertRequired && l.TLS.ClientCA == "" {
 		v.errorf("tls.client_cert_required", "needs client_ca, which verifies the certificates")
 	}
 	if l.TLS.AnyClientCert && len(l.TLS.CAs().files) > 0 {
 		v.errorf("tls.any_client_cert", "cannot be combined with client_ca or host_client_cas, which refuse other certificates")
 	}
-	if len(l.TLS.Certificates) == 0 {
+	if len(l.TLS.Certificates)+len(l.TLS.HostCertificates) == 0 {
 		v.errorf("tls.certificates", "expected at least one certificate, with cert and key")
 	}
 	for i, c := range l.TLS.Certificates {
 		if c.Cert == "" || c.Key == "" {
 			v.errorf(fmt.Sprintf("tls.certificates[%d]", i), "expected cert and key")
+		}
+	}
+}
+
+func (v *validator) hostCertificates(all map[string]CertificateFiles) {
+	for _, host := range slices.Sorted(maps.Keys(all)) {
+		switch field := "tls.host_certificates." + host; {
+		case host == "*":
+			v.errorf(field, "the certificates for all other hosts are in certificates")
+		case !IsHostPattern(host) || host != strings.ToLower(host):
+			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
+		case all[host].Cert == "" || all[host].Key == "":
+			v.errorf(field, "expected cert and key")
 		}
 	}
 }

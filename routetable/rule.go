@@ -58,7 +58,7 @@ type Rule struct {
 	Compress *Compress // all fields are set
 	Mirror   *MirrorTarget
 
-	hasPathKeys bool      // encoded_slashes: keep, or a template; the check of a path is short without them
+	hasPathKeys bool      // encoded slashes are kept, or there is a template; the check of a path is short without them
 	upgrade     string    // as in Route
 	created     time.Time // zero = the stamp says which route is older
 	conditions  match.Route[Rule]
@@ -66,12 +66,12 @@ type Rule struct {
 
 // AcceptsPath reports whether the route accepts a path that it matched. By default it rejects
 // paths with an encoded slash or backslash, because servers disagree on whether these
-// separate segments.
+// separate segments. For such a path, Table.AcceptsEncodedSlashes must hold too.
 func (r *Rule) AcceptsPath(path []byte) bool {
 	if !r.hasPathKeys {
 		return !canonical.HasEscapedSlash(path)
 	}
-	return (r.Spec.EncodedSlashes == "keep" || !canonical.HasEscapedSlash(path)) && (r.template == nil || r.fitsTemplate(path))
+	return (r.Spec.keepsEncodedSlashes() || !canonical.HasEscapedSlash(path)) && (r.template == nil || r.fitsTemplate(path))
 }
 
 // AcceptsUpgrade reports whether clients may switch to protocols, the value of Upgrade.

@@ -26,7 +26,7 @@ func words() map[string][]any {
 		"Sticky.same_site":      {"lax", "strict", "none"},
 		"Balance.policy":        {"least_request", "round_robin", "random", "consistent_hash", "ewma"},
 		"Failover.via":          {"mesh", "direct"},
-		"Route.encoded_slashes": {"reject", "keep"},
+		"Route.encoded_slashes": {"reject", "keep", "same_route"},
 		"Route.tls":             {"auto", "off"},
 		"Route.satisfy":         {"any", "all"},
 		"Route.upgrade":         {"any", "websocket", "off"},
@@ -96,7 +96,7 @@ func (s *schemas) structure(t reflect.Type) object {
 	s.defs[t.Name()] = def
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if options == "" {
+		if options == "" && f.Tag.Get("or") == "" {
 			required = append(required, name)
 		}
 		property := s.of(f.Type)

@@ -2,7 +2,8 @@ package routetable
 
 // The objects of a route file as plain data. JSON tags are the keys of the file, in YAML
 // too. Absent fields are zero: Compile applies the defaults, so that they are neither
-// stored nor sent to other nodes.
+// stored nor sent to other nodes. A key without omitempty is required, unless the file has
+// the key in its tag "or".
 
 // Spec is the content of a route file.
 type Spec struct {
@@ -158,7 +159,7 @@ type Route struct {
 	Name            string         `json:"name"`
 	Hosts           []string       `json:"hosts,omitempty"`            // names or patterns such as *.example.com; none or "*" = every host
 	Match           []Match        `json:"match,omitempty"`            // one of them must match; none = every request
-	EncodedSlashes  string         `json:"encoded_slashes,omitempty"`  // paths with %2F or %5C: reject (default) or keep
+	EncodedSlashes  string         `json:"encoded_slashes,omitempty"`  // paths with %2F or %5C: reject (default), keep, or same_route, which keeps them if this route also matches the path with slashes in their place
 	Upgrade         string         `json:"upgrade,omitempty"`          // protocols that clients may switch to by the header Upgrade: any (default; never HTTP or TLS), websocket or off
 	Listeners       []string       `json:"listeners,omitempty"`        // names of listeners; none = all
 	TLS             string         `json:"tls,omitempty"`              // certificates for the hosts by ACME: auto or off; default is the setting --tls of the nodes
@@ -196,9 +197,9 @@ type Match struct {
 	PathPrefix string      `json:"path_prefix,omitempty"` // whole segments: /a matches /a and /a/b, but not /ab
 	PathRegex  string      `json:"path_regex,omitempty"`  // RE2 syntax; must match the whole path
 	Methods    []string    `json:"methods,omitempty"`
-	Headers    []NameValue `json:"headers,omitempty"` // compared with the exact value
-	Query      []NameValue `json:"query,omitempty"`   // compared with the exact value
-	Cookies    []NameValue `json:"cookies,omitempty"` // compared with the exact value
+	Headers    []NameValue `json:"headers,omitempty"` // compared with an exact value or a regular expression
+	Query      []NameValue `json:"query,omitempty"`   // compared with an exact value or a regular expression
+	Cookies    []NameValue `json:"cookies,omitempty"` // compared with an exact value or a regular expression
 }
 
 // GatheredPart is one of the responses that a route gathers.
@@ -211,8 +212,9 @@ type GatheredPart struct {
 // NameValue is a header, query parameter or cookie with its value.
 type NameValue struct {
 	Name       string `json:"name"`
-	Value      string `json:"value"`
-	IgnoreCase bool   `json:"ignore_case,omitempty"` // of headers only: upper and lower case letters are equal
+	Value      string `json:"value" or:"value_regex"` // a match can have value_regex instead
+	IgnoreCase bool   `json:"ignore_case,omitempty"`  // of headers only: upper and lower case letters are equal
+	ValueRegex string `json:"value_regex,omitempty"`  // in a match, instead of value: a regular expression in RE2 syntax that must match the whole value
 }
 
 // Split is the share of a route's requests that an upstream gets, or that get a fixed response.
@@ -400,14 +402,18 @@ type Listener struct {
 
 // ListenerTLS has the certificates of a listener.
 type ListenerTLS struct {
-	Certificates []CertificateFiles `json:"certificates"`        // chosen by the name that the client asks for; the first is for all others
-	ClientCA     string             `json:"client_ca,omitempty"` // PEM file or secret with the CAs of client certificates; empty = none are requested
+	Certificates []CertificateFiles `json:"certificates,omitempty"` // chosen by the name that the client asks for; the first is for all others. Required unless there are host_certificates
+	ClientCA     string             `json:"client_ca,omitempty"`    // PEM file or secret with the CAs of client certificates; empty = none are requested
 
 	HostClientCAs map[string]string `json:"host_client_cas,omitempty"` // instead of client_ca for some hosts or patterns. Their certificates hold for no host with other CAs
 
 	ClientCertRequired bool     `json:"client_cert_required,omitempty"` // clients without a certificate can't connect; by default they can, and auth of the route decides
 	AnyClientCert      bool     `json:"any_client_cert,omitempty"`      // without CAs: clients are asked for a certificate, and connect with any or none. It authenticates nobody
 	SeparateHosts      []string `json:"separate_hosts,omitempty"`       // hosts or patterns with connections of their own: an HTTP/2 request for another host than these were opened for gets 421
+
+	ClientCRL        string                      `json:"client_crl,omitempty"`        // file or secret with the revocation lists of the CAs in client_ca. Every CA in a client's chain needs a current list
+	HostClientCRLs   map[string]string           `json:"host_client_crls,omitempty"`  // revocation lists for the hosts or patterns in host_client_cas
+	HostCertificates map[string]CertificateFiles `json:"host_certificates,omitempty"` // certificates that are used only for these hosts or patterns, instead of certificates. An exact name wins over a wildcard
 }
 
 // CertificateFiles names a certificate with its chain, and its key: PEM files, or secrets as secret:NAME.

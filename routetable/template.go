@@ -30,6 +30,14 @@ const (
 	ErrorStatus   // for error pages only
 	ErrorReason   // for error pages only; the value of x-meshgw-error
 	RequestHeader // first value of the named request header; empty if absent
+
+	RequestPort       // the port that the client asked for
+	RequestURI        // path and query as the client sent them
+	ClientCertVerify  // SUCCESS if the request has a verified client certificate, else NONE
+	ClientCertSubject // as in RFC 4514; empty without a certificate, like the variables below
+	ClientCertIssuer  // as in RFC 4514
+	ClientCertSerial  // in hex
+	ClientCertPEM     // percent-encoded
 )
 
 const headerPlaceholder = "request.header."
@@ -37,13 +45,14 @@ const headerPlaceholder = "request.header."
 func variables() []string {
 	return []string{
 		"", "request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query", "request.attempt", "request.timeout_ms",
-		"client.ip", "tenant.name", "route.name", "node.name", "node.region", "error.status", "error.reason",
+		"client.ip", "tenant.name", "route.name", "node.name", "node.region", "error.status", "error.reason", headerPlaceholder + "NAME",
+		"request.port", "request.uri", "client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
 	}
 }
 
 // headerVariables returns the variables that are allowed in header values.
 func headerVariables() []string {
-	return append(variables()[1:ErrorStatus:ErrorStatus], headerPlaceholder+"NAME")
+	return slices.Delete(variables(), int(ErrorStatus), int(ErrorReason)+1)[1:]
 }
 
 // pageVariables returns the variables that are allowed in error pages: none that the client

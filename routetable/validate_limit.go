@@ -130,6 +130,9 @@ func (v *validator) identify(id *Identify) {
 			v.errorf("identify.jwt_claim", "expected a name and a value")
 		}
 		v.exactCase("identify.jwt_claim", *c)
+		if c.ValueRegex != "" {
+			v.errorf("identify.jwt_claim.value_regex", "a claim is compared with an exact value: use value")
+		}
 	}
 	for field, text := range v.Each("identify.api_key_sha256", id.APIKeySHA256) {
 		if sum, err := hex.DecodeString(text); err != nil || len(sum) != 32 {

@@ -29,7 +29,7 @@ func (v *validator) route(r *Route) {
 		v.errorf("created", "expected a time such as 2026-01-31T12:00:00Z, got %q", r.Created)
 	}
 	v.automaticTLS(r)
-	v.keyword("encoded_slashes", r.EncodedSlashes, "reject", "keep")
+	v.keyword("encoded_slashes", r.EncodedSlashes, "reject", "keep", "same_route")
 	v.keyword("upgrade", r.Upgrade, "any", "websocket", "off")
 	v.action(r)
 	v.rewrite(r)
@@ -213,6 +213,12 @@ func (v *validator) conditions(at string, list []NameValue, headers bool) {
 		}
 		if headers && nv.Value != strings.Trim(nv.Value, " \t") {
 			v.warnf(field+".value", "matches no request: values of headers neither begin nor end with a space")
+		}
+		v.atMostOne(field, choice{"value", nv.Value != ""}, choice{"value_regex", nv.ValueRegex != ""})
+		if nv.ValueRegex != "" {
+			if why := match.CheckRegex(nv.ValueRegex); why != "" {
+				v.errorf(field+".value_regex", "%s", why)
+			}
 		}
 		if len(nv.Name)+len(nv.Value) > check.MaxText {
 			v.errorf(field, "expected at most %d bytes", check.MaxText)

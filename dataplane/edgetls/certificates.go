@@ -11,8 +11,10 @@ import (
 	"net/netip"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/internal/revocation"
 )
 
 // File has the paths of a certificate chain and its key, both PEM.
@@ -58,10 +60,13 @@ const ChallengeProtocol = "acme-tls/1"
 type Certificates struct {
 	read      func(path string) ([]byte, error)
 	files     []File
+	hostFiles map[string]File // see LoadForHosts
 	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
 	pairs     atomic.Pointer[[]tls.Certificate]
-	pools     atomic.Pointer[map[string]*x509.CertPool] // by file
+	hostPairs atomic.Pointer[map[string]*tls.Certificate]  // by the keys of hostFiles
+	pools     atomic.Pointer[map[string]*x509.CertPool]    // by file
+	revoked   atomic.Pointer[map[string]*revocation.Lists] // by file
 }
 
 // Load reads files. Clients that ask for a name without a certificate get the first one. clientCA
@@ -86,7 +91,7 @@ func LoadFrom(read func(path string) ([]byte, error), files []File, clientCAs Cl
 // Reload reads the files again. After an error nothing has changed. Open connections are not
 // affected.
 func (c *Certificates) Reload() error {
-	if len(c.files) == 0 && c.automatic == nil {
+	if len(c.files)+len(c.hostFiles) == 0 && c.automatic == nil {
 		return errors.New("no certificate given")
 	}
 	pairs, errs := make([]tls.Certificate, len(c.files)), make([]error, len(c.files))
@@ -103,10 +108,14 @@ func (c *Certificates) Reload() error {
 			errs = append(errs, fmt.Errorf("read CA of clients: %w", err))
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
+	hostPairs, hostErr := c.readHostPairs()
+	revoked, revokedErr := c.readRevocationLists()
+	if err := errors.Join(append(errs, hostErr, revokedErr)...); err != nil {
 		return err
 	}
 	c.pairs.Store(&pairs)
+	c.hostPairs.Store(&hostPairs)
+	c.revoked.Store(&revoked)
 	c.pools.Store(&pools)
 	return nil
 }
@@ -121,6 +130,9 @@ func (c *Certificates) Leaves() (all []*x509.Certificate) {
 	for _, pair := range *c.pairs.Load() {
 		all = append(all, pair.Leaf)
 	}
+	for _, pair := range *c.hostPairs.Load() {
+		all = append(all, pair.Leaf)
+	}
 	return all
 }
 
@@ -133,7 +145,13 @@ func (c *Certificates) Config() *tls.Config {
 		GetCertificate: c.choose,
 	}
 	if len(c.clientCAs.Files()) > 0 {
-		base.ClientAuth, base.VerifyConnection = tls.VerifyClientCertIfGiven, c.verifyResumed
+		base.ClientAuth = tls.VerifyClientCertIfGiven
+		base.VerifyConnection = func(state tls.ConnectionState) error {
+			if base.Time != nil {
+				return c.verifyClient(state, base.Time())
+			}
+			return c.verifyClient(state, time.Now())
+		}
 		base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			now := base.Clone()
 			now.GetConfigForClient, now.ClientCAs = nil, c.poolFor(hello.ServerName)
@@ -167,20 +185,26 @@ func (c *Certificates) answerChallenges(next func(*tls.ClientHelloInfo) (*tls.Co
 	}
 }
 
-// verifyResumed verifies the client certificate of a resumed session again, so that a session ends
-// with its CA or certificate.
-func (c *Certificates) verifyResumed(state tls.ConnectionState) error {
-	if !state.DidResume || len(state.PeerCertificates) == 0 {
+// verifyClient rejects a revoked client certificate. It also verifies the certificate of a resumed session
+// again, so that a session ends with its CA or certificate.
+func (c *Certificates) verifyClient(state tls.ConnectionState, now time.Time) error {
+	if len(state.PeerCertificates) == 0 {
 		return nil
+	}
+	if !state.DidResume {
+		return c.checkRevocation(state.ServerName, state.VerifiedChains, now)
 	}
 	between := x509.NewCertPool()
 	for _, cert := range state.PeerCertificates[1:] {
 		between.AddCert(cert)
 	}
-	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
+	chains, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
 		Roots: c.poolFor(state.ServerName), Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return c.checkRevocation(state.ServerName, chains, now)
 }
 
 // ofAddress returns the certificate for the IP address that a client has connected to, because it
@@ -211,6 +235,9 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 			return found, nil
 		}
 	}
+	if found := c.ofHost(hello.ServerName); found != nil {
+		return found, nil
+	}
 	pairs := *c.pairs.Load()
 	for i := range pairs {
 		if hello.SupportsCertificate(&pairs[i]) == nil {
@@ -218,9 +245,12 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 		}
 	}
 	if c.automatic != nil {
-		if found := c.automatic.Certificate(hello.ServerName); found != nil || len(pairs) == 0 {
+		if found := c.automatic.Certificate(hello.ServerName); found != nil {
 			return found, nil
 		}
+	}
+	if len(pairs) == 0 {
+		return nil, nil //nolint:nilnil // makes the alert
 	}
 	return &pairs[0], nil
 }

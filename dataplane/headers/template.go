@@ -65,6 +65,15 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 		return append(b, x.Path...)
 	case routetable.RequestQuery:
 		return append(b, x.Query...)
+	case routetable.RequestPort:
+		return strconv.AppendInt(b, int64(x.PublicPort()), 10)
+	case routetable.RequestURI:
+		if b = append(b, x.UpstreamPath...); x.HasQuery {
+			b = append(append(b, '?'), x.Query...)
+		}
+		return b
+	case routetable.ClientCertVerify, routetable.ClientCertSubject, routetable.ClientCertIssuer, routetable.ClientCertSerial, routetable.ClientCertPEM:
+		return append(b, certificateValue(x, p.Variable)...)
 	case routetable.RequestAttempt:
 		return strconv.AppendInt(b, int64(x.AttemptNumber()), 10)
 	case routetable.RequestTimeout:
@@ -91,4 +100,26 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 		return append(b, x.Result.Problem.Code.String()...)
 	}
 	return b
+}
+
+// certificateValue returns a property of the client's certificate.
+func certificateValue(x *exchange.Exchange, v routetable.Variable) string {
+	if x.ClientCert == nil || !x.ClientCert.Valid(x.Start) {
+		if v == routetable.ClientCertVerify {
+			return "NONE"
+		}
+		return ""
+	}
+	switch text := x.ClientCert.Text(); v {
+	case routetable.ClientCertSubject:
+		return text.Subject
+	case routetable.ClientCertIssuer:
+		return text.Issuer
+	case routetable.ClientCertSerial:
+		return text.Serial
+	case routetable.ClientCertPEM:
+		return text.PEM
+	default:
+		return "SUCCESS"
+	}
 }

@@ -53,11 +53,14 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 		}
 	}
 	if !hit.Rule.AcceptsPath(x.Path) {
-		detail := "The path has an encoded slash or backslash (%2F, %5C). The route allows them if it has encoded_slashes: keep."
+		detail := "The path has an encoded slash or backslash (%2F, %5C). The route allows them if it has encoded_slashes: same_route or keep."
 		if !canonical.HasEscapedSlash(x.Path) {
 			detail = "The path_template of the route would make a path with dot segments of this one."
 		}
 		return x.Result.Reject(*problem.Invalid(400, detail))
+	}
+	if !x.Preflight && !p.Compiled.AcceptsEncodedSlashes(request, hit.Rule) {
+		return x.Result.Reject(*problem.Invalid(400, "The path has an encoded slash or backslash (%2F, %5C). Read as a slash, it makes a path that does not belong to this route."))
 	}
 	if x.Upgrade != nil && !hit.Rule.AcceptsUpgrade(x.Upgrade) {
 		return x.Result.Reject(problem.Error{Code: problem.Denied, Detail: "The route does not allow the protocol that Upgrade names."})

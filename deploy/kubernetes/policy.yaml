@@ -195,10 +195,13 @@ spec:
                     - cidrs
                     type: object
                   encoded_slashes:
-                    description: 'paths with %2F or %5C: reject (default) or keep'
+                    description: 'paths with %2F or %5C: reject (default), keep, or
+                      same_route, which keeps them if this route also matches the
+                      path with slashes in their place'
                     enum:
                     - reject
                     - keep
+                    - same_route
                     type: string
                   error_pages:
                     description: for errors of the gateway itself; the first one that

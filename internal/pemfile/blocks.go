@@ -32,10 +32,14 @@ const asn1Sequence = 0x30
 
 var errBinary = errors.New("a binary file, expected PEM: convert it with openssl pkcs12 -in FILE -nodes -out NEW (.pfx, .p12), or with openssl pkey -inform DER -in FILE -out NEW (a key)")
 
+func isBinary(data []byte) bool {
+	return len(data) > 1 && data[0] == asn1Sequence && data[1] >= utf8.RuneSelf
+}
+
 // blocksIn returns the PEM blocks of a file in order. Text outside of the blocks is
 // ignored.
 func blocksIn(data []byte) ([]block, error) {
-	if len(data) > 1 && data[0] == asn1Sequence && data[1] >= utf8.RuneSelf {
+	if isBinary(data) {
 		return nil, errBinary
 	}
 	decoded, err := textfile.Decode(data)

@@ -44,7 +44,7 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 		e.Why += "; it answers 503: " + found.Broken
 	}
 	if hit, ok := table.Match(request); ok {
-		if !hit.Rule.AcceptsPath(request.Path) {
+		if !hit.Rule.AcceptsPath(request.Path) || !table.AcceptsEncodedSlashes(request, hit.Rule) {
 			why := "of the escaped slash"
 			if !canonical.HasEscapedSlash(request.Path) {
 				why = "path_template would make dot segments of the path"

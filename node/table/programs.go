@@ -28,7 +28,10 @@ func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) 
 		}
 	}
 	for _, l := range table.Listeners() {
-		if l.TLS != nil && slices.Contains(l.TLS.CAs().Files(), file) && r.store.ProgramOf(l.ID()) != program {
+		if l.TLS == nil {
+			continue
+		}
+		if cas := l.TLS.CAs(); slices.Contains(append(cas.Files(), cas.RevocationFiles()...), file) && r.store.ProgramOf(l.ID()) != program {
 			return l.ID(), true
 		}
 	}

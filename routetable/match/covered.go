@@ -120,7 +120,10 @@ func (c *Conditions) coversFields(o *Conditions) bool {
 func coversValues(c, o []Value) bool {
 	return !slices.ContainsFunc(c, func(v Value) bool {
 		return !slices.ContainsFunc(o, func(w Value) bool {
-			return v.Name == w.Name && v.equals([]byte(w.Value)) && (v.IgnoreCase || !w.IgnoreCase)
+			if w.Regex != nil {
+				return v.Name == w.Name && v.Regex != nil && v.Regex.String() == w.Regex.String()
+			}
+			return v.Name == w.Name && v.accepts([]byte(w.Value)) && (v.IgnoreCase || !w.IgnoreCase)
 		})
 	})
 }

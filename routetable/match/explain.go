@@ -111,14 +111,17 @@ func evaluate[R any](hosts []string, m *Match[R], r *Request) *Evaluation[R] {
 			check(false, "another value of query parameter %s", v.Name)
 			continue
 		}
-		check(true, "query %s=%s", v.Name, v.Value)
+		sent, _ := r.Fields.Query(v.Name)
+		check(true, "query %s=%s", v.Name, sent)
 	}
 	for i, v := range c.Cookies {
 		if !hasCookies(r.Fields, c.Cookies[i:i+1]) {
 			check(false, "another value of cookie %s", v.Name)
 			continue
 		}
-		check(true, "cookie %s=%s", v.Name, v.Value)
+		header, _ := r.Fields.Header("cookie")
+		sent, _ := Cookie(header, v.Name)
+		check(true, "cookie %s=%s", v.Name, sent)
 	}
 	return e
 }

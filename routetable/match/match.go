@@ -56,6 +56,7 @@ type Value struct {
 	Name       string
 	Value      string
 	IgnoreCase bool
+	Regex      *regexp.Regexp // if not nil, it replaces Value and IgnoreCase
 }
 
 // ExactPath makes m match only this path.
@@ -144,14 +145,17 @@ func contains[T string | []byte](want []string, have T) bool {
 
 func hasHeaders(fields Fields, want []Value) bool {
 	for i := range want {
-		if got, ok := fields.Header(want[i].Name); !ok || !want[i].equals(got) {
+		if got, ok := fields.Header(want[i].Name); !ok || !want[i].accepts(got) {
 			return false
 		}
 	}
 	return true
 }
 
-func (v *Value) equals(got []byte) bool {
+func (v *Value) accepts(got []byte) bool {
+	if v.Regex != nil {
+		return v.Regex.Match(got)
+	}
 	if !v.IgnoreCase {
 		return string(got) == v.Value
 	}
@@ -175,7 +179,7 @@ func lowerASCII(c byte) byte {
 
 func hasQuery(fields Fields, want []Value) bool {
 	for i := range want {
-		if got, ok := fields.Query(want[i].Name); !ok || string(got) != want[i].Value {
+		if got, ok := fields.Query(want[i].Name); !ok || !want[i].accepts(got) {
 			return false
 		}
 	}
@@ -189,6 +193,6 @@ func hasCookies(fields Fields, want []Value) bool {
 	header, _ := fields.Header("cookie")
 	return !slices.ContainsFunc(want, func(v Value) bool {
 		got, ok := Cookie(header, v.Name)
-		return !ok || string(got) != v.Value
+		return !ok || !v.accepts(got)
 	})
 }

@@ -45,6 +45,21 @@ func MatchesNoPath(pattern string) bool {
 	return start != "" && start[0] != '/' || strings.ContainsAny(start, "?#")
 }
 
+// ValueRegex compiles a valid pattern that must match the whole value of a header, query parameter or cookie.
+// It returns nil for the empty pattern. A dot also matches a line break, so that %0A in a query does not get
+// a request past a pattern such as .*admin.*.
+func ValueRegex(pattern string, ignoreCase bool) *regexp.Regexp {
+	if pattern == "" {
+		return nil
+	}
+	flags := "s"
+	if ignoreCase {
+		flags = "is"
+	}
+	re, _ := regexp.Compile(`^(?` + flags + `:` + pattern + `)$`) // CheckRegex has accepted it
+	return re
+}
+
 // compileRegex compiles a pattern that must match the whole path. literal is the length of its
 // constant start.
 func compileRegex(pattern string) (re *regexp.Regexp, literal int, err error) {

@@ -22,7 +22,8 @@ type decoder struct {
 type field struct {
 	name     string // key in a route file
 	required bool
-	nonZero  bool // an optional number that must not be 0, because 0 means that it is absent
+	nonZero  bool   // an optional number that must not be 0, because 0 means that it is absent
+	or       string // the key that can take the place of a required key
 }
 
 // path is the field path of a value. It is only converted to a string for an error.
@@ -146,7 +147,7 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		}
 	}
 	for _, f := range fields {
-		if f.required && n.get(f.name) == nil && !at.inDefaults() {
+		if f.required && n.get(f.name) == nil && (f.or == "" || n.get(f.or) == nil) && !at.inDefaults() {
 			d.report(n, at, "%s is missing", f.name)
 		}
 	}
@@ -159,7 +160,7 @@ func (d *decoder) fieldsOf(t reflect.Type) []field {
 	}
 	var fields []field
 	for f := range t.Fields() {
-		fields = append(fields, field{fieldName(f), required(f), isNumber(f.Type) && !required(f)})
+		fields = append(fields, field{fieldName(f), required(f), isNumber(f.Type) && !required(f), f.Tag.Get("or")})
 	}
 	if d.fields == nil {
 		d.fields = map[reflect.Type][]field{}

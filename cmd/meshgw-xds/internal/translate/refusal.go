@@ -32,7 +32,7 @@ func (m *Mesh) refusal(c *candidate) *Refusal {
 		return because(codes.PermissionDenied, "it is for certain client addresses")
 	case slices.ContainsFunc(r.Limits, func(l *routetable.LimitRule) bool { return !l.Shadow }):
 		return because(codes.PermissionDenied, "it has limits")
-	case slices.ContainsFunc(c.match.Headers, func(h routetable.NameValue) bool { return routetable.HasHidden([]byte(h.Value)) }):
+	case slices.ContainsFunc(c.match.Headers, isHidden):
 		return because(codes.PermissionDenied, "the token of the node hides the value of a header that it asks for: use one with the role write")
 	case r.Respond != nil:
 		return because(codeOf(r.Respond.Status), "it responds itself")

@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -50,15 +51,23 @@ func matchPath(to *route.RouteMatch, m *routetable.Match) {
 func matchHeader(h routetable.NameValue) *route.HeaderMatcher {
 	m := &route.HeaderMatcher{Name: h.Name}
 	switch {
-	case routetable.HasHidden([]byte(h.Value)):
+	case isHidden(h):
 		m.HeaderMatchSpecifier = &route.HeaderMatcher_PresentMatch{PresentMatch: true}
-	case h.IgnoreCase:
-		pattern := &matcher.RegexMatcher{Regex: "(?i)" + regexp.QuoteMeta(h.Value)}
+	case h.IgnoreCase || h.ValueRegex != "":
+		pattern := &matcher.RegexMatcher{Regex: cmp.Or(h.ValueRegex, regexp.QuoteMeta(h.Value))}
+		if h.IgnoreCase {
+			pattern.Regex = "(?i)" + pattern.Regex
+		}
 		m.HeaderMatchSpecifier = &route.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: pattern} //nolint:staticcheck // see above
 	default:
 		m.HeaderMatchSpecifier = &route.HeaderMatcher_ExactMatch{ExactMatch: h.Value} //nolint:staticcheck // see above
 	}
 	return m
+}
+
+// isHidden reports whether the node has hidden what a header must be.
+func isHidden(h routetable.NameValue) bool {
+	return routetable.HasHidden([]byte(h.Value + h.ValueRegex))
 }
 
 func toCluster(name string) *route.RouteAction {

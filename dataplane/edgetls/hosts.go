@@ -1,0 +1,51 @@
+package edgetls
+
+import (
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/internal/pemfile"
+)
+
+// LoadForHosts is LoadFrom with certificates that are bound to hosts. The keys of hostFiles are names or
+// patterns such as *.example.com, in lower case. A client gets the certificate of the narrowest key that covers
+// its server name, whatever names the certificate has. Other clients get a certificate from files.
+func LoadForHosts(read func(path string) ([]byte, error), files []File, hostFiles map[string]File, clientCAs ClientCAs) (*Certificates, error) {
+	c := &Certificates{read: read, files: files, hostFiles: hostFiles, clientCAs: clientCAs}
+	return c, c.Reload()
+}
+
+func (c *Certificates) readHostPairs() (map[string]*tls.Certificate, error) {
+	byHost, byFile := map[string]*tls.Certificate{}, map[File]*tls.Certificate{}
+	for _, host := range slices.Sorted(maps.Keys(c.hostFiles)) {
+		f := c.hostFiles[host]
+		if byFile[f] == nil {
+			pair, err := pemfile.Pair(f.Cert, f.Key, c.read)
+			if err != nil {
+				return nil, fmt.Errorf("read certificate of %s: %w", host, err)
+			}
+			byFile[f] = &pair
+		}
+		byHost[host] = byFile[f]
+	}
+	return byHost, nil
+}
+
+// ofHost returns the certificate that is bound to a server name, or nil.
+func (c *Certificates) ofHost(serverName string) *tls.Certificate {
+	byHost := *c.hostPairs.Load()
+	if len(byHost) == 0 {
+		return nil
+	}
+	rest := strings.ToLower(serverName)
+	found := byHost[rest]
+	for more := true; found == nil && more; {
+		if _, rest, more = strings.Cut(rest, "."); more {
+			found = byHost["*."+rest]
+		}
+	}
+	return found
+}

@@ -1,0 +1,36 @@
+package pemfile
+
+import (
+	"fmt"
+)
+
+// RevocationList is a certificate revocation list that has not been parsed yet.
+type RevocationList struct {
+	DER   []byte
+	Place string // the path and, in a PEM file, the line; for error messages
+}
+
+// RevocationLists returns the revocation lists in the content of a PEM or DER file. A file without any is an error.
+func RevocationLists(path string, data []byte) ([]RevocationList, error) {
+	if isBinary(data) { // DER, as CAs publish their lists
+		return []RevocationList{{data, path}}, nil
+	}
+	blocks, err := blocksIn(data)
+	if err != nil {
+		return nil, withPath(path, err)
+	}
+	var all []RevocationList
+	for _, b := range blocks {
+		place := fmt.Sprintf("%s:%d", path, b.line)
+		if b.err != nil {
+			return nil, fmt.Errorf("%s: %w", place, b.err)
+		}
+		if b.kind == "X509 CRL" {
+			all = append(all, RevocationList{b.data, place})
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s: no revocation list found: expected -----BEGIN X509 CRL-----%s", path, foundInstead(blocks))
+	}
+	return all, nil
+}
