@@ -29,7 +29,7 @@ func TestTheReferenceHasEveryKeyOfARouteFile(t *testing.T) {
 	if !begins || !ends {
 		t.Fatal("no place for the keys")
 	}
-	keys := keyTables(commentsOf(t, "spec.go"))
+	keys := keyTables(specComments(t))
 	want := bytes.Join([][]byte{head, []byte(keysBegin), []byte(keys), []byte(keysEnd), tail}, nil)
 	if *update {
 		if err := os.WriteFile(path, want, 0o644); err != nil {
@@ -80,9 +80,9 @@ func keyTables(comments map[string]string) string {
 // table of its own.
 func valueOf(t reflect.Type) (text string, inner reflect.Type) {
 	switch t {
-	case reflect.TypeFor[routetable.Duration]():
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
 		return "duration", nil
-	case reflect.TypeFor[routetable.Bytes]():
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
 		return "size", nil
 	case reflect.TypeFor[routetable.Rate]():
 		return "rate", nil

@@ -34,11 +34,5 @@ func (v *validator) gather(r *Route) {
 			v.errorf(at+".path", "the query is malformed: %q", query)
 		}
 	}
-	for _, other := range []choice{
-		{"rewrite", r.Rewrite != nil}, {"request_headers", r.RequestHeaders != nil}, {"timeouts", r.Timeouts != nil}, {"retries", r.Retries != nil},
-	} {
-		if other.isSet {
-			v.errorf(other.name, "cannot be combined with gather: the routes of its paths decide on that")
-		}
-	}
+	v.rejectForwardingKeys(r, "gather", "the routes of its paths decide on that")
 }

@@ -20,7 +20,8 @@ func HasHidden(doc []byte) bool { return bytes.Contains(doc, []byte(hiddenPrefix
 // Hide replaces the values of o that may be secret:
 //   - the values of headers that endpoints get, and of response headers that are named like credentials;
 //   - the values that headers, queries, cookies and Envoy descriptors must have to match;
-//   - the queries of URLs that nodes request, and user:password@ in any URL.
+//   - the queries of URLs that nodes request, and user:password@ in any URL;
+//   - the values that a feature names as its secrets.
 //
 // name returns a short name of a value.
 func Hide(o Object, name func(value string) string) {
@@ -163,6 +164,7 @@ func routeSecrets(o *Route, replace func(field, value string) string) {
 	}
 	for i := range o.Auth {
 		at := check.Element("auth", i)
+		authFeatures.secrets(at, &o.Auth[i], replace)
 		if jwt := o.Auth[i].JWT; jwt != nil {
 			secretQuery(at+".jwt.jwks", &jwt.JWKS, replace)
 		}
@@ -173,6 +175,7 @@ func routeSecrets(o *Route, replace func(field, value string) string) {
 	for i := range o.Gather {
 		secretQuery(check.Element("gather", i)+".path", &o.Gather[i].Path, replace)
 	}
+	routeFeatures.secrets("", o, replace)
 	responseSecrets("", o.ResponseHeaders, o.Respond, replace)
 }
 

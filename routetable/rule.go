@@ -14,7 +14,7 @@ import (
 // immutable, and several tables may share it.
 //
 // The first of Broken, Respond, Redirect and Targets that is set decides what happens to a
-// request.
+// request. If none is set, a feature answers it.
 type Rule struct {
 	Name  string
 	Index int        // unique in the table and below Table.RuleIndexLimit
@@ -35,7 +35,11 @@ type Rule struct {
 
 	RateLimits bool // the route answers the rate limit service, instead of all these
 	Gather     []GatheredPart
-	IsByNode   bool // the node itself answers: by RateLimits or Gather
+
+	// IsByNode reports whether RateLimits or Gather is set.
+	//
+	// Deprecated: The data plane no longer reads it, and it does not cover the actions of other features.
+	IsByNode bool
 
 	RewriteHost     string // empty = Host is not changed
 	rewritePath     rewriteMode

@@ -52,9 +52,9 @@ type schemas struct {
 func (s *schemas) of(t reflect.Type) object {
 	const reference = `|\$\{.*`
 	switch t {
-	case reflect.TypeFor[routetable.Duration]():
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
 		return object{"type": []string{"string", "integer"}, "pattern": `^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0` + reference + `)$`, "minimum": 0, "maximum": 0}
-	case reflect.TypeFor[routetable.Bytes]():
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
 		return object{"type": []string{"string", "integer"}, "pattern": `^([0-9]+(B|KiB|MiB|GiB|TiB)?` + reference + `)$`, "minimum": 0}
 	case reflect.TypeFor[routetable.Rate]():
 		return object{"type": "string", "pattern": `^([0-9]+/[smhd]` + reference + `)$`}
@@ -152,7 +152,7 @@ func commentsOf(t *testing.T, file string) map[string]string {
 
 func TestSchemaAgreesWithSpec(t *testing.T) {
 	t.Parallel()
-	s := &schemas{comments: commentsOf(t, "spec.go"), defs: object{}}
+	s := &schemas{comments: specComments(t), defs: object{}}
 	s.of(reflect.TypeFor[routetable.Spec]())
 	root := s.defs["Spec"].(object)
 	delete(s.defs, "Spec")

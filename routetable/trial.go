@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/values"
 )
 
 // Share is a share of the clients, in hundredths of a percent. Route files have 5%, 0.5% or 5.
@@ -37,7 +39,7 @@ func (s *Share) UnmarshalText(text []byte) error {
 }
 
 // UnmarshalJSON parses a string, or a number of percent.
-func (s *Share) UnmarshalJSON(data []byte) error { return s.UnmarshalText(unquoted(data)) }
+func (s *Share) UnmarshalJSON(data []byte) error { return s.UnmarshalText(values.Unquoted(data)) }
 
 func (v *validator) trial(t *Trial) {
 	const largest, longest = 50 * percent, 30 * 24 * time.Hour // as in a trial that a user begins

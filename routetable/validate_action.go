@@ -9,7 +9,11 @@ import (
 
 // action checks that a route has exactly one action.
 func (v *validator) action(r *Route) {
-	v.oneOf("", choice{"upstream", r.Upstream != ""}, choice{"split", r.Split != nil}, choice{"redirect", r.Redirect != nil}, choice{"respond", r.Respond != nil}, choice{"rate_limits", r.RateLimits}, choice{"gather", r.Gather != nil})
+	v.oneOf("", routeFeatures.appendActions([]choice{
+		{"upstream", r.Upstream != ""}, {"split", r.Split != nil}, {"redirect", r.Redirect != nil}, {"respond", r.Respond != nil},
+		{"rate_limits", r.RateLimits}, {"gather", r.Gather != nil},
+	}, r)...)
+	v.features(r)
 	v.rateLimits(r)
 	v.gather(r)
 	v.split(r.Split)

@@ -32,7 +32,10 @@ func (v *validator) cidrs(at string, c *CIDRs) {
 }
 
 func (v *validator) auth(at string, a *Auth) {
-	v.oneOf(at, choice{"jwt", a.JWT != nil}, choice{"api_key", a.APIKey != nil}, choice{"basic", a.Basic != nil}, choice{"mtls", a.MTLS != nil}, choice{"forward", a.Forward != nil})
+	v.oneOf(at, authFeatures.appendAll([]choice{
+		{"jwt", a.JWT != nil}, {"api_key", a.APIKey != nil}, {"basic", a.Basic != nil}, {"mtls", a.MTLS != nil}, {"forward", a.Forward != nil},
+	}, a)...)
+	authFeatures.validate(at, a, v.Reporter)
 	if a.JWT != nil {
 		v.jwt(at+".jwt", a.JWT)
 	}
