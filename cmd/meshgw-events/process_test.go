@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
+	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
@@ -132,7 +133,16 @@ func startBroker(tb testing.TB, kind string, config ...string) (*process, string
 	port, dir := freePort(tb), tb.TempDir()
 	if kind == "rabbit" {
 		mapper, nodes := freePort(tb), freePort(tb)
-		return startProcess(tb, port, func() *exec.Cmd { return rabbitCommand(tb, port, mapper, nodes, dir, config) }), "amqp://" + address(port)
+		p := startProcess(tb, port, func() *exec.Cmd { return rabbitCommand(tb, port, mapper, nodes, dir, config) })
+		url := "amqp://" + address(port)
+		eventually(tb, "RabbitMQ accepts a login", func() error { // its port can be open for a moment before that
+			conn, err := amqp.Dial(url)
+			if err == nil {
+				err = conn.Close()
+			}
+			return err
+		})
+		return p, url
 	}
 	return startProcess(tb, port, func() *exec.Cmd { return again(tb, kind, strconv.Itoa(port), dir) }), kind + "://" + address(port)
 }
