@@ -14,8 +14,9 @@ type History struct {
 
 	// routed is true for the types of accepted events. It is false for a type that was never accepted, once an event of
 	// that type has become a dead letter because the gateway rejected it.
-	routed           map[string]bool
-	routedTypeFailed bool // an event of an accepted type has failed since the service last accepted an event
+	routed map[string]bool
+	// routedTypeFailed is the latest failure of an event of an accepted type.
+	routedTypeFailed uint64
 }
 
 // maxTypes bounds the memory for event types.
@@ -88,7 +89,7 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 
 func (h *History) accept(a *Attempts) {
 	h.accepted = max(h.accepted, a.started)
-	h.firstFailed, h.severalFailed, h.routedTypeFailed = nil, false, false
+	h.firstFailed, h.severalFailed = nil, false
 	h.learn(a.Type, true)
 }
 
@@ -108,7 +109,9 @@ func (h *History) fail(a *Attempts, v Verdict) {
 	}
 	a.bad = a.bad || a.streak >= 2
 	a.excused = a.excused || v != Unrouted
-	h.routedTypeFailed = h.routedTypeFailed || h.routed[a.Type]
+	if h.routed[a.Type] {
+		h.routedTypeFailed = a.failed
+	}
 	switch {
 	case a.bad:
 	case h.firstFailed == nil:
@@ -128,7 +131,7 @@ func (h *History) failsAlone(a *Attempts) bool {
 // would soon hold up every key, and no event could overtake them. That a type is new proves nothing, because its first
 // event may arrive during an outage. The gateway must have rejected it right after it passed on another event.
 func (h *History) lacksRoute(a *Attempts) bool {
-	if h.routedTypeFailed {
+	if h.routedTypeFailed > h.accepted { // a slow response to an earlier request does not show that the routes are back
 		return false
 	}
 	if routed, known := h.routed[a.Type]; known {
