@@ -22,7 +22,8 @@ const rabbitDefinitions = `{
 		{"vhost": "/", "name": "length", "pattern": "^short", "apply-to": "queues", "priority": 0, "definition": {"max-length": 3}},
 		{"vhost": "/", "name": "drop", "pattern": "^dropping", "apply-to": "queues", "priority": 0, "definition": {"max-length": 1000, "overflow": "drop-head"}},
 		{"vhost": "/", "name": "drop-letters", "pattern": "^forgetful-dead", "apply-to": "queues", "priority": 0, "definition": {"max-length": 1000, "overflow": "drop-head"}},
-		{"vhost": "/", "name": "lease", "pattern": "^leased", "apply-to": "queues", "priority": 0, "definition": {"expires": 10000}},
+		{"vhost": "/", "name": "lease", "pattern": "^leased[.]", "apply-to": "queues", "priority": 0, "definition": {"expires": 2000}},
+		{"vhost": "/", "name": "lease-letters", "pattern": "^lent-dead", "apply-to": "queues", "priority": 0, "definition": {"expires": 2000}},
 		{"vhost": "/", "name": "high", "pattern": "^patient", "apply-to": "queues", "priority": 0, "definition": {"delivery-limit": 120}},
 		{"vhost": "/", "name": "ttl", "pattern": "^expiring", "apply-to": "queues", "priority": 0, "definition": {"message-ttl": 500}}
 	]
@@ -45,6 +46,7 @@ func TestRabbitMQ(t *testing.T) {
 		"HighDeliveryLimit":      testHighDeliveryLimit,
 		"FullLetterQueue":        testFullLetterQueue,
 		"MessageTTL":             testMessageTTL,
+		"RefusalAfterReconnect":  testRefusalAfterReconnect,
 		"Expires":                testExpires,
 		"ExistingQueue":          testExistingQueue,
 		"UnreadQueue":            testUnreadQueue,
@@ -155,6 +157,15 @@ func testDropHead(t *testing.T, url string, _ *amqp.Channel) {
 			}
 		}
 	}
+	out, err := again(t, "copy", "--broker", url, "--deliver", "forgetful"+to, "--read-from", "forgetful=other", "--listen", address(freePort(t))).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "forgetful-dead.*") {
+		t.Errorf("want a refusal for the dead letters of an existing queue, got %v\n%s", err, out)
+	}
+	publisher := start(t, "--broker", url)
+	publisher.post("/publish/dropping", "").want(t, 409, "overflow=drop-head")
+	publisher.post("/publish/forgetful", "").want(t, 409, "forgetful-dead.*")
+	start(t, "--broker", url, "--allow-loss").post("/publish/dropping", "").want(t, 202, "")
+
 	p := startLogged(t, "--broker", url, "--deliver", "dropping"+to, "--deliver", "short-rejecting"+to, "--allow-loss")
 	p.waitForLog("WARN", "the queues dropping.*", "drop-head")
 	p.waitForLog("WARN", "the queues dropping-dead.*", "drop-head")
@@ -199,47 +210,57 @@ func testFullLetterQueue(t *testing.T, url string, _ *amqp.Channel) {
 	}
 }
 
-func testMessageTTL(t *testing.T, url string, _ *amqp.Channel) {
-	t.Helper()
-	p := startLogged(t, "--broker", url, "--deliver", "expiring=http://"+startService(t, nil).address)
-	p.waitForLog("WARN", "message-ttl")
-	eventually(t, "publishing is refused", func() error {
-		if r := p.post("/publish/expiring", ""); r.status != http.StatusConflict {
+// waitForRefusal waits until publishing to a topic answers 409 with the given words.
+func (p *program) waitForRefusal(topic, words string) {
+	p.t.Helper()
+	eventually(p.t, "publishing is refused", func() error {
+		if r := p.post("/publish/"+topic, ""); r.status != http.StatusConflict || !strings.Contains(r.body, words) {
 			return fmt.Errorf("%d %s", r.status, r.body)
 		}
 		return nil
 	})
 }
 
-func testExpires(t *testing.T, url string, ch *amqp.Channel) {
+func testMessageTTL(t *testing.T, url string, ch *amqp.Channel) {
 	t.Helper()
-	p := startLogged(t, "--broker", url, "--deliver", "leased=http://"+startService(t, nil).address)
-	p.waitForLog("WARN", "leased-dead.any", "the expires limit")
-	eventually(t, "publishing is refused", func() error {
-		if r := p.post("/publish/leased", ""); r.status != http.StatusConflict {
-			return fmt.Errorf("%d %s", r.status, r.body)
+	start(t, "--broker", url).waitForRefusal("expiring-unread", "message-ttl")
+
+	must(ch.QueueDeclare("lasting", true, false, false, false, nil))
+	s := startService(t, func(w http.ResponseWriter, _ string) { w.WriteHeader(http.StatusBadRequest) })
+	p := startLogged(t, "--broker", url, "--deliver", "expiring=http://"+s.address, "--read-from", "expiring=lasting")
+	p.waitForLog("WARN", "expiring-dead.*", "message-ttl")
+	eventually(t, "a dead letter is refused", func() error {
+		p.publish("expiring", "bad")
+		if log := string(must(os.ReadFile(p.log))); !strings.Contains(log, "store a dead letter") {
+			return errors.New(log)
 		}
 		return nil
 	})
-	for range 2 {
-		must(0, ch.Publish("", "leased-dead.any", false, false, amqp.Publishing{Body: []byte("letter")}))
-	}
-	conn := must(amqp.Dial(url))
-	defer conn.Close()
-	for range 2 { // the broker looks for expired queues only every few seconds, so one period would prove nothing
-		control := must(conn.Channel())
-		must(control.QueueDeclare("leased-control", true, false, false, false, amqp.Table{"x-queue-type": "quorum"}))
-		eventually(t, "an unused queue has expired", func() error {
-			if _, err := control.QueueDeclarePassive("leased-control", true, false, false, false, nil); err == nil {
-				return errors.New("it still exists")
-			}
-			return nil
-		})
-	}
-	if _, err := ch.QueueDeclarePassive("leased-dead.any", true, false, false, false, nil); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the letters are still there", p.metric(`meshgw_events_dead_letters{topic="leased"} 2`))
+	p.waitForLog("ERROR", "store a dead letter", "message-ttl")
+	p.process.kill()
+	eventually(t, "the event has stayed in its queue", atLeast(1, func() int {
+		return must(ch.QueueDeclarePassive("lasting", true, false, false, false, nil)).Messages
+	}))
+}
+
+func testExpires(t *testing.T, url string, _ *amqp.Channel) {
+	t.Helper()
+	p := startLogged(t, "--broker", url, "--deliver", "lent=http://"+startService(t, nil).address)
+	p.waitForRefusal("leased", "the queues leased.*: the expires limit")
+	p.waitForLog("WARN", "lent-dead.*", "the expires limit")
+	p.waitForRefusal("lent", "the queues lent-dead.*: the expires limit")
+}
+
+func testRefusalAfterReconnect(t *testing.T, url string, ch *amqp.Channel) {
+	t.Helper()
+	p := startLogged(t, "--broker", url, "--deliver", "expiring-again=http://"+startService(t, nil).address)
+	p.waitForReadyz(200)
+	p.waitForRefusal("expiring-again", "message-ttl")
+	must(ch.QueueDelete("expiring-again.0", false, false, false)) // which ends the subscription's connection
+	p.waitForLog("WARN", "the subscription is not running")
+	p.post("/publish/expiring-again", "").want(t, 409, "message-ttl")
+	p.waitForReadyz(200)
+	p.post("/publish/expiring-again", "").want(t, 409, "message-ttl")
 }
 
 func testExistingQueue(t *testing.T, url string, ch *amqp.Channel) {

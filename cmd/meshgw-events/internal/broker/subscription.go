@@ -35,6 +35,9 @@ type Subscription struct {
 // Running reports whether the subscription is receiving the topic's events from the broker.
 func (s *Subscription) Running() bool { return s.running.Load() }
 
+// Started reports whether the subscription has ever run.
+func (s *Subscription) Started() bool { return s.started.Load() }
+
 // SetRunning is called by a Subscriber when the subscription starts or stops receiving events.
 func (s *Subscription) SetRunning(running bool) {
 	s.running.Store(running)
@@ -55,14 +58,18 @@ func (s *Subscription) Keep(ctx context.Context, log *slog.Logger, run func(cont
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, ErrUnsafe) && !s.started.Load() {
+		if errors.Is(err, ErrUnsafe) && !s.Started() {
 			return err
 		}
 		if err != nil && (err.Error() != why || time.Since(began) > time.Minute) {
 			why = err.Error()
 			log.Warn("the subscription is not running; retrying", "topic", s.Topic, "error", err)
 		}
-		if !loop.Pause(ctx, again) {
+		pause := again
+		if errors.Is(err, ErrUnsafe) { // only an operator can change that, and the check is expensive for the broker
+			pause = recheckEvery
+		}
+		if !loop.Pause(ctx, pause) {
 			return nil
 		}
 	}

@@ -1,131 +1,124 @@
 package rabbit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/meshgw/meshgw/internal/loop"
-
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/event"
 )
 
-// The policy settings message-ttl and expires show only once their time has passed. This file watches a test message and
-// an unused test queue for as long as a subscription runs. The test queues end with the connection.
+// The policy settings message-ttl and expires show only once their time has passed. This file measures how long a test
+// message and an unused test queue live. The test queues end with the connection.
 
-const (
-	// expiryEvery is how often the test message and the unused test queue are looked for.
-	expiryEvery = time.Second
-	// headStart is how long after the creation of the unused test queue the lease of the dead-letter queue is renewed.
-	// The test queue therefore expires first, which leaves time to renew the lease again.
-	headStart = 5 * time.Second
-)
+// slowestLook bounds the interval between two looks at a test queue, which is a tenth of its age.
+const slowestLook = 30 * time.Second
 
-// lifetime measures how long a policy lets a test message or a test queue live.
-type lifetime struct {
+// expiryProbe measures the time limit of one policy setting.
+type expiryProbe struct {
+	guard   *guard
 	setting string
-	born    time.Time     // zero while there is nothing to watch
-	limit   time.Duration // zero unless a policy was found
-	unsafe  error         // set if the limit is a severe risk
+	queue   string
+	message bool // the test is about a message in the queue, not about the queue itself
+
+	conn   *amqp.Connection // which owns the queue; nil while no test runs
+	born   time.Time        // when the test began
+	due    time.Time        // of the next look
+	limit  time.Duration    // zero unless a policy was found
+	unsafe error            // set if the limit is a severe risk
 }
 
-// observe notes whether the test message or test queue has gone, and weighs the risk for q.
-func (l *lifetime) observe(s *broker.Settings, q queue, gone bool) {
-	if l.born.IsZero() {
-		return
+// expiryProbes returns the tests for the guard's topic. Only dead letters are lost to message-ttl, because other expired
+// events become dead letters.
+func (g *guard) expiryProbes() []*expiryProbe {
+	probes := []*expiryProbe{{guard: g, setting: "the expires limit of a policy", queue: g.probeName("expires")}}
+	if g.letters == nil {
+		probes = append(probes, &expiryProbe{guard: g, setting: "the message-ttl limit of a policy", queue: g.probeName("ttl"), message: true})
 	}
-	switch age := time.Since(l.born); {
-	case gone && (l.limit == 0 || age < l.limit/2): // the first result is too high if the policy was added later
-		l.limit = age.Round(time.Second)
-		l.unsafe = s.Weigh("queue "+q.String(), []broker.Risk{broker.AgeRisk(l.setting, l.limit)})
-	case !gone && age > 2*l.limit: // the policy was changed
-		l.limit, l.unsafe = 0, nil
-	}
-	if gone {
-		l.born = time.Time{}
-	}
+	return probes
 }
 
-// watchExpiry looks for policies that expire the dead letters of topic, or their whole queue. While it finds a short
-// limit, events for the topic are refused.
-func (r *Rabbit) watchExpiry(ctx context.Context, conn *amqp.Connection, topic string) {
-	defer r.unsafe.Delete(topic)
-	ch, err := conn.Channel()
-	if err != nil {
-		return // the subscription notices that the connection has gone
+// look continues the test if that is due. It begins a new test when the previous test has ended or failed. A failure
+// does not change what was found before.
+func (p *expiryProbe) look(ctx context.Context, conn *amqp.Connection) (err error) {
+	if p.conn != nil && p.conn != conn { // the queue has ended with its connection, which says nothing about policies
+		p.conn, p.due = nil, time.Time{}
 	}
-	dead := deadQueue(topic)
-	holding, unused := probeName(dead.topic), probeName(dead.topic)
-	if !r.declareProbe(ch, dead, holding, amqp.Table{}) {
-		return
+	if time.Now().Before(p.due) {
+		return nil
 	}
-	ttl, lease := lifetime{setting: "the message-ttl limit of a policy"}, lifetime{setting: "the expires limit of a policy"}
-	renewed := false // since the unused queue was created
-	for ok := true; ok; ok = loop.Pause(ctx, expiryEvery) {
-		state, err := ch.QueueDeclarePassive(holding, false, false, true, false, nil)
+	defer func() {
+		p.due = time.Now().Add(min(time.Since(p.born)/10, slowestLook))
 		if err != nil {
-			return
+			p.conn = nil
 		}
-		ttl.observe(r.settings, dead, state.Messages == 0)
-		if state.Messages == 0 && r.publisher.publish(ctx, destination{key: holding}, amqp.Publishing{}) == nil {
-			ttl.born = time.Now()
+	}()
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	if p.conn != nil {
+		gone, err := p.gone(ctx)
+		if hasCode(err, amqp.NotFound) { // an expires policy has deleted the queue of the test message
+			return p.begin(ctx, conn)
 		}
-		if lease.born.IsZero() {
-			if !r.declareProbe(ch, dead, unused, amqp.Table{"x-message-ttl": int64(0)}) { // so that it stays empty
-				return
-			}
-			lease.born, renewed = time.Now(), false
+		if err != nil {
+			return err
 		}
-		// A passive declare would count as a use of this classic queue, but a message does not.
-		gone := errors.Is(r.publisher.publish(ctx, destination{key: unused}, amqp.Publishing{}), broker.ErrNoTopic)
-		lease.observe(r.settings, dead, gone)
-		if err := cmp.Or(ttl.unsafe, lease.unsafe); err != nil {
-			r.unsafe.Store(topic, err)
-		} else {
-			r.unsafe.Delete(topic)
-		}
-		if gone || !renewed && time.Since(lease.born) >= headStart {
-			renewed = true
-			if err := r.renewLease(ctx, conn, topic, lease.limit > 0); err != nil && lease.limit > 0 && ctx.Err() == nil {
-				r.settings.WarnOnce("a queue can't be kept from expiring", "queue "+dead.String(), err.Error())
-			}
+		if p.observe(gone, time.Since(p.born)); !gone {
+			return nil
 		}
 	}
+	return p.begin(ctx, conn)
 }
 
-// declareProbe creates a test queue for the policies of q, and reports whether that has worked.
-func (r *Rabbit) declareProbe(ch *amqp.Channel, q queue, name string, arguments amqp.Table) bool {
-	arguments["x-queue-type"] = "classic"
-	arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"] = "", name+"-none"
-	_, err := ch.QueueDeclare(name, false, false, true, false, arguments)
-	if err != nil {
-		r.settings.WarnOnce("policies are not checked", "queue "+q.String(), "a test queue can't be declared")
-	}
-	return err == nil
-}
-
-// renewLease makes the dead-letter queue of topic count as used. Only reading does that for a quorum queue; declaring,
-// binding and publishing don't. Reading replaces each letter by a copy, so a queue with letters is read only if a policy
-// is known to expire it.
-func (r *Rabbit) renewLease(ctx context.Context, conn *amqp.Connection, topic string, expires bool) error {
-	name := deadQueue(topic).String()
-	switch count, exists, err := length(conn, name); {
-	case err != nil || !exists || count > 0 && !expires:
-		return err
-	case count > 0:
-		return r.Letters(ctx, topic, func(*event.Event) (bool, error) { return false, nil })
-	}
-	ch, err := conn.Channel()
+// begin creates the test queue, and the test message if there is one.
+func (p *expiryProbe) begin(ctx context.Context, conn *amqp.Connection) error {
+	ch, err := open(conn)
 	if err != nil {
 		return err
 	}
-	d, arrived, err := ch.Get(name, false)
-	if arrived {
-		err = r.renew(ctx, name, &d)
+	defer func() { _ = ch.Close() }()
+	arguments := amqp.Table{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": p.queue + "-none"}
+	if !p.message {
+		arguments["x-message-ttl"] = int64(0) // so that the queue stays empty
 	}
-	return cmp.Or(err, ch.Close())
+	born := time.Now()
+	if _, err := ch.QueueDeclare(p.queue, false, false, true, false, arguments); err != nil {
+		return err
+	}
+	p.conn, p.born = conn, born
+	if p.message {
+		return ch.send(ctx, destination{key: p.queue}, amqp.Publishing{})
+	}
+	return nil
+}
+
+// gone reports whether the test message or the test queue has expired.
+func (p *expiryProbe) gone(ctx context.Context) (bool, error) {
+	ch, err := open(p.conn)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = ch.Close() }()
+	if p.message {
+		state, err := ch.QueueDeclarePassive(p.queue, false, false, true, false, nil)
+		return state.Messages == 0, err
+	}
+	// A passive declare would count as a use of this classic queue, but a message does not.
+	if err = ch.send(ctx, destination{key: p.queue}, amqp.Publishing{}); errors.Is(err, errNoQueue) {
+		return true, nil
+	}
+	return false, err
+}
+
+// observe weighs the result of a look at the given age.
+func (p *expiryProbe) observe(gone bool, age time.Duration) {
+	switch {
+	case gone && (p.limit == 0 || age < p.limit/2): // the first result is too high if the policy was added later
+		p.limit = age.Round(time.Second)
+		p.unsafe = p.guard.rabbit.settings.Weigh(p.guard.object(), []broker.Risk{broker.AgeRisk(p.setting, p.limit)})
+	case !gone && age > 2*p.limit: // the policy was changed
+		p.limit, p.unsafe = 0, nil
+	}
 }

@@ -24,20 +24,18 @@ const (
 	probeWait = 500 * time.Millisecond
 )
 
-func probeName(topic string) string { return topic + ".probe-" + rand.Text()[:8] }
+// probeName returns the name of this replica's test queue for a setting. The name does not change between tests, because
+// RabbitMQ never frees the memory for the name of a quorum queue.
+func (g *guard) probeName(setting string) string {
+	return g.topic + ".probe-" + g.rabbit.id[:8] + "-" + setting
+}
 
-// checkPolicies returns an ErrUnsafe if a policy would delete the events of topic when a queue is full, or when they
-// are returned too often. Each restart of a replica returns the events that it holds. It also warns of queues that other
-// policies could harm.
-func (r *Rabbit) checkPolicies(ctx context.Context, conn *amqp.Connection, topic string) error {
+// checkDeliveryLimit returns an ErrUnsafe if a policy would delete the events of topic when they are returned too often.
+// Each restart of a replica returns the events that it holds. It also warns of queues that other policies could harm.
+func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) error {
 	object := "the queues " + topic + ".*"
 	limit, err := r.deliveryLimit(ctx, conn, topic)
-	if err == nil {
-		err = r.checkOverflow(ctx, conn, topic)
-	}
 	switch {
-	case errors.Is(err, broker.ErrUnsafe):
-		return err
 	case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // permissions, or a limit on queues
 		r.settings.WarnOnce("policies are not checked", object, err.Error())
 		return nil
@@ -95,24 +93,16 @@ func openProbe(conn *amqp.Connection, name string, further amqp.Table) (ch *chan
 	}, nil
 }
 
-// checkOverflow returns an ErrUnsafe if a policy makes the full queues of topic, or its queue for dead letters, drop their
-// oldest messages. The length limit can't be read, so the risk always counts as severe.
-func (r *Rabbit) checkOverflow(ctx context.Context, conn *amqp.Connection, topic string) error {
-	for _, prefix := range []string{topic, broker.DeadTopic(topic)} {
-		drops, err := dropsHead(ctx, conn, probeName(prefix))
-		switch object := "the queues " + prefix + ".*"; {
-		case hasCode(err, amqp.AccessRefused), hasCode(err, amqp.PreconditionFailed): // the other checks may still work
-			r.settings.WarnOnce("policies are not checked", object, err.Error())
-		case err != nil:
-			return err
-		case drops:
-			const setting = "a policy with overflow=drop-head deletes the oldest events of a full queue (overflow=reject-publish is safe)"
-			if err := r.settings.Weigh(object, []broker.Risk{{Setting: setting, Severe: true}}); err != nil {
-				return err
-			}
-		}
+// checkOverflow returns an ErrUnsafe if a policy makes the full queues of the topic drop their oldest messages. The
+// length limit can't be read, so the risk always counts as severe.
+func (g *guard) checkOverflow(ctx context.Context, conn *amqp.Connection) error {
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	if drops, err := dropsHead(ctx, conn, g.probeName("overflow")); err != nil || !drops {
+		return err
 	}
-	return nil
+	const setting = "a policy with overflow=drop-head deletes the oldest events of a full queue (overflow=reject-publish is safe)"
+	return g.rabbit.settings.Weigh(g.object(), []broker.Risk{{Setting: setting, Severe: true}})
 }
 
 // dropsHead reports whether a second message displaces the first from a queue that has room for one message.
@@ -122,7 +112,7 @@ func dropsHead(ctx context.Context, conn *amqp.Connection, name string) (bool, e
 		return false, err
 	}
 	defer remove()
-	const first, second = "first", "second"
+	first, second := "first", rand.Text() // the queue may be left over from an interrupted test
 	for _, kind := range []string{first, second} {
 		if err := ch.send(ctx, destination{key: name}, amqp.Publishing{Type: kind}); errors.Is(err, errRefused) {
 			return false, nil
@@ -136,7 +126,7 @@ func dropsHead(ctx context.Context, conn *amqp.Connection, name string) (bool, e
 
 // deliveryLimit returns how often a message may be returned to a queue of topic, or -1 if it finds no limit.
 func (r *Rabbit) deliveryLimit(ctx context.Context, conn *amqp.Connection, topic string) (int, error) {
-	name := probeName(topic)
+	name := topic + ".probe-" + rand.Text()[:8] // a new name each time; see redeclareAfter
 	ch, remove, err := openProbe(conn, name, nil)
 	if err != nil {
 		return 0, err

@@ -126,14 +126,22 @@ func explain(err error) error {
 	return broker.Classify(err)
 }
 
-// take returns a channel for an event. It declares q if need be, unless q is zero.
-func (p *publisher) take(conn *amqp.Connection, q queue) (*channel, error) {
+// ensure declares q if need be, unless q is zero.
+func (p *publisher) ensure(conn *amqp.Connection, q queue) error {
 	value, known := p.known.Load(q)
 	if deleted, _ := value.(time.Time); q != (queue{}) && (!known || !deleted.IsZero() && time.Since(deleted) > redeclareAfter) {
 		if err := declare(conn, q); err != nil {
-			return nil, fmt.Errorf("declare queue %s: %w", q, err)
+			return fmt.Errorf("declare queue %s: %w", q, err)
 		}
 		p.known.Store(q, time.Time{})
+	}
+	return nil
+}
+
+// take returns a channel for an event that goes to q.
+func (p *publisher) take(conn *amqp.Connection, q queue) (*channel, error) {
+	if err := p.ensure(conn, q); err != nil {
+		return nil, err
 	}
 	for {
 		select {

@@ -24,7 +24,8 @@ type Rabbit struct {
 	settings  *broker.Settings
 	dialer    *dialer
 	publisher *publisher
-	unsafe    sync.Map // for each topic whose events a policy would delete, the error that says so
+	guards    sync.Map                    // the *guard of each topic whose own queues were used
+	spawn     func(func(context.Context)) // runs a task in the background until Close is called
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 }
@@ -39,6 +40,7 @@ func Open(s *broker.Settings, vhost string) (*Rabbit, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Rabbit{id: rand.Text(), settings: s, dialer: &dialer{settings: s, vhost: vhost}, stop: stop}
+	r.spawn = func(task func(context.Context)) { r.running.Go(func() { task(ctx) }) }
 	r.publisher = newPublisher()
 	tried := make(chan struct{})
 	r.running.Go(func() { r.connect(ctx, sync.OnceFunc(func() { close(tried) })) })
@@ -124,10 +126,13 @@ func (r *Rabbit) Ping(ctx context.Context) error {
 
 // Publish returns when a quorum of the queue's replicas has stored the event.
 func (r *Rabbit) Publish(ctx context.Context, topic string, e *event.Event) error {
-	if why, ok := r.unsafe.Load(topic); ok {
-		return why.(error)
+	to := r.destination(topic, e)
+	if to.own != (queue{}) {
+		if err := r.admit(ctx, to.own); err != nil {
+			return err
+		}
 	}
-	return r.publisher.publish(ctx, r.destination(topic, e), message(e))
+	return r.publisher.publish(ctx, to, message(e))
 }
 
 // destination returns where an event of topic is published.

@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,13 +78,37 @@ func (c *consumer) prepare(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("declare queue %s: %w", dead, err)
 	}
-	if c.origin != "" {
+	if c.origin == "" {
+		for _, q := range queues(topic) {
+			if err := declare(c.conn, q); err != nil {
+				return fmt.Errorf("declare queue %s: %w", q, err)
+			}
+		}
+	}
+	check, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	err := c.checkPolicies(check)
+	if err != nil && !errors.Is(err, broker.ErrUnsafe) && check.Err() != nil && ctx.Err() == nil {
+		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
 		return nil
 	}
-	for _, q := range queues(topic) {
-		if err := declare(c.conn, q); err != nil {
-			return fmt.Errorf("declare queue %s: %w", q, err)
+	return err
+}
+
+// checkPolicies starts the guard of the topic's own queues, and returns an ErrUnsafe if the subscription must not start.
+func (c *consumer) checkPolicies(ctx context.Context) error {
+	topic := c.subscription.Topic
+	if c.origin != "" {
+		topic = broker.DeadTopic(topic)
+	}
+	// A subscription that has run before carries on under drop-head, because its queues would otherwise fill up.
+	if g := c.guard(topic); !c.subscription.Started() {
+		if found, err := g.wait(ctx); err != nil || found.overflow != nil {
+			return cmp.Or(found.overflow, err)
 		}
+	}
+	if c.origin != "" {
+		return nil
 	}
 	// The check publishes, so it needs another connection than the one for acknowledgements. That connection is blocked
 	// while the broker is short of memory, which is when delivery matters most.
@@ -92,15 +117,8 @@ func (c *consumer) prepare(ctx context.Context) error {
 		return err
 	}
 	defer hangUp(conn)
-	check, cancel := context.WithTimeout(ctx, checkWait)
-	defer cancel()
-	defer context.AfterFunc(check, func() { hangUp(conn) })()
-	err = c.checkPolicies(check, conn, topic)
-	if err != nil && check.Err() != nil && ctx.Err() == nil {
-		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
-		return nil
-	}
-	return err
+	defer context.AfterFunc(ctx, func() { hangUp(conn) })()
+	return c.checkDeliveryLimit(ctx, conn, topic)
 }
 
 // run delivers events until ctx ends, or the connection or a queue has gone.
@@ -119,7 +137,6 @@ func (c *consumer) run(ctx context.Context) error {
 		}
 		c.reading.Go(func() { cancel(c.read(ctx, name, messages)) })
 	}
-	c.watching.Go(func() { c.watchExpiry(ctx, c.conn, s.Topic) })
 	c.watching.Go(func() { c.survey(ctx) })
 	s.SetRunning(true)
 	select {
