@@ -5,6 +5,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/features/errorpages"
 	"github.com/meshgw/meshgw/internal/features/gather"
 	"github.com/meshgw/meshgw/internal/features/ratelimits"
 	"github.com/meshgw/meshgw/internal/filter"
@@ -21,11 +22,14 @@ type features struct {
 func (s *Server) initFeatures() {
 	if s.features.all = s.cfg.Features; s.features.all == nil {
 		host := &filter.Host{Proxy: s.Proxy()}
-		s.features.all = []filter.Feature{ratelimits.New(host), gather.New(host)}
+		s.features.all = []filter.Feature{errorpages.New(host), ratelimits.New(host), gather.New(host)}
 	}
 	for _, f := range s.features.all {
 		if f.Intercept != nil {
 			s.features.interceptors = append(s.features.interceptors, f.Intercept)
+		}
+		if f.ErrorBody != nil {
+			s.responder.ErrorBodies = append(s.responder.ErrorBodies, f.ErrorBody)
 		}
 	}
 }

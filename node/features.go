@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/features/errorpages"
 	"github.com/meshgw/meshgw/internal/features/gather"
 	"github.com/meshgw/meshgw/internal/features/ondemand"
 	"github.com/meshgw/meshgw/internal/features/ratelimits"
@@ -23,6 +24,7 @@ import (
 // filter runs after a filter has responded.
 func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 	return []filter.Feature{
+		errorpages.New(host), // first, so that its hook sees the final response
 		ondemand.New(host, onDemandPlane{g}, credentials.NewCaller(g.isForbiddenAddr).Post),
 		ratelimits.New(host),
 		gather.New(host),

@@ -20,18 +20,45 @@ func errorPageKeywords() []string {
 	}
 }
 
+// The values of ErrorPage.Source. The empty value means fromGateway.
+const (
+	fromGateway  = "gateway"
+	fromUpstream = "upstream"
+	fromAny      = "any"
+)
+
+func (p *ErrorPage) isForGateway() bool  { return p.Source != fromUpstream }
+func (p *ErrorPage) isForUpstream() bool { return p.Source == fromUpstream || p.Source == fromAny }
+
 // PageRule is a compiled ErrorPage.
 type PageRule struct {
-	on          []string
+	spec        *ErrorPage
 	ContentType string
 	Body        []Part
+
+	Upstream       string      // the upstream that has the page, or "" if the page is Body
+	RequestHeaders *HeaderEdit // for Upstream; may be nil
+	UsePageStatus  bool
 }
 
-// ErrorPage returns the first error page of r that matches, or nil.
+// ErrorPage returns the first page of r that matches an error of the gateway, or nil.
 func (r *Rule) ErrorPage(status int, reason string) *PageRule {
 	for i := range r.errorPages {
-		if r.errorPages[i].isFor(status, reason) {
-			return &r.errorPages[i]
+		if p := &r.errorPages[i]; p.spec.isForGateway() && p.isFor(status, reason) {
+			return p
+		}
+	}
+	return nil
+}
+
+// UpstreamErrorPage returns the first page of r that matches the status of an upstream's response, or nil.
+func (r *Rule) UpstreamErrorPage(status int) *PageRule {
+	if status < 400 {
+		return nil
+	}
+	for i := range r.errorPages {
+		if p := &r.errorPages[i]; p.spec.isForUpstream() && p.isFor(status, "") {
+			return p
 		}
 	}
 	return nil
@@ -40,45 +67,94 @@ func (r *Rule) ErrorPage(status int, reason string) *PageRule {
 // HasErrorPages reports whether r has any error page.
 func (r *Rule) HasErrorPages() bool { return len(r.errorPages) > 0 }
 
+// HasUpstreamErrorPages reports whether r has a page for the responses of upstreams.
+func (r *Rule) HasUpstreamErrorPages() bool {
+	return slices.ContainsFunc(r.errorPages, func(p PageRule) bool { return p.spec.isForUpstream() })
+}
+
 func (p *PageRule) isFor(status int, reason string) bool {
-	return len(p.on) == 0 || slices.ContainsFunc(p.on, func(word string) bool {
+	return len(p.spec.On) == 0 || slices.ContainsFunc(p.spec.On, func(word string) bool {
 		return word == reason || word == strconv.Itoa(status) || word == strconv.Itoa(status/100)+"xx"
 	})
 }
 
 func compileErrorPages(pages []ErrorPage) []PageRule {
 	var out []PageRule
-	for _, p := range pages {
+	for i := range pages {
+		p := &pages[i]
 		body, plain, _ := parseTemplate(p.Body, pageVariables())
 		if body == nil {
 			body = []Part{{Text: plain}}
 		}
-		out = append(out, PageRule{p.On, cmp.Or(p.ContentType, "text/html; charset=utf-8"), body})
+		out = append(out, PageRule{p, cmp.Or(p.ContentType, "text/html; charset=utf-8"), body, p.Upstream, compilePageHeaders(p.RequestHeaders), p.UsePageStatus})
 	}
 	return out
+}
+
+func compilePageHeaders(ops *HeaderOps) *HeaderEdit {
+	if ops == nil {
+		return nil
+	}
+	edit := &HeaderEdit{Set: sortedFields(ops.Set), Add: sortedFields(ops.Add), Remove: lowerCased(ops.Remove)}
+	for _, fields := range [][]Field{edit.Set, edit.Add} {
+		for i := range fields {
+			fields[i].Parts, fields[i].Value, _ = parseTemplate(fields[i].Value, pageRequestVariables())
+		}
+	}
+	return edit
 }
 
 func (v *validator) errorPages(pages []ErrorPage) {
 	if !v.Bounded("error_pages", len(pages)) {
 		return
 	}
-	for i, p := range pages {
-		at := check.Element("error_pages", i)
-		v.NotEmpty(at+".on", p.On)
-		for j, word := range p.On {
-			if !slices.Contains(errorPageKeywords(), word) {
-				v.errorf(at+"."+check.Element("on", j), "expected one of %s, got %q", strings.Join(errorPageKeywords(), ", "), word)
-			}
-		}
-		if len(p.Body) > maxRespond {
-			v.errorf(at+".body", "expected at most %d bytes, got %d", maxRespond, len(p.Body))
-		}
-		v.placeholders(at+".body", p.Body, pageVariables())
-		if major, minor, ok := strings.Cut(p.ContentType, "/"); p.ContentType != "" && (!ok || !check.IsToken(major) || minor == "" || !check.IsHeaderValue(minor)) {
-			v.errorf(at+".content_type", "expected a media type such as text/html or application/json, got %q", p.ContentType)
-		}
-		if i > 0 && len(pages[i-1].On) == 0 {
+	gatewayCovered, upstreamCovered := false, false
+	for i := range pages {
+		p, at := &pages[i], check.Element("error_pages", i)
+		v.keyword(at+".source", p.Source, fromGateway, fromUpstream, fromAny)
+		v.pageConditions(at, p)
+		v.pageContent(at, p)
+		if (gatewayCovered || !p.isForGateway()) && (upstreamCovered || !p.isForUpstream()) {
 			v.errorf(at, "never used: the page before it is for all errors")
 		}
+		if len(p.On) == 0 {
+			gatewayCovered, upstreamCovered = gatewayCovered || p.isForGateway(), upstreamCovered || p.isForUpstream()
+		}
+	}
+}
+
+func (v *validator) pageConditions(at string, p *ErrorPage) {
+	v.NotEmpty(at+".on", p.On)
+	for j, word := range p.On {
+		field := at + "." + check.Element("on", j)
+		status, _ := strconv.Atoi(word)
+		isStatus := word == "4xx" || word == "5xx" || len(word) == 3 && status >= 400 && status <= 599
+		switch {
+		case p.isForUpstream() && isStatus, p.isForGateway() && slices.Contains(errorPageKeywords(), word):
+		case p.isForUpstream():
+			v.errorf(field, "expected a status from 400 to 599, 4xx or 5xx, got %q", word)
+		case isStatus:
+			v.errorf(field, "expected one of %s, got %q: for the responses of upstreams, set source to upstream or any", strings.Join(errorPageKeywords(), ", "), word)
+		default:
+			v.errorf(field, "expected one of %s, got %q", strings.Join(errorPageKeywords(), ", "), word)
+		}
+	}
+}
+
+func (v *validator) pageContent(at string, p *ErrorPage) {
+	if p.Upstream != "" {
+		v.atMostOne(at, choice{"upstream", true}, choice{"body", p.Body != ""}, choice{"content_type", p.ContentType != ""})
+		v.headerOpsWith(at+".request_headers", p.RequestHeaders, pageRequestVariables())
+		return
+	}
+	if p.RequestHeaders != nil || p.UsePageStatus {
+		v.errorf(at, "request_headers and use_page_status need an upstream that has the page")
+	}
+	if len(p.Body) > maxRespond {
+		v.errorf(at+".body", "expected at most %d bytes, got %d", maxRespond, len(p.Body))
+	}
+	v.placeholders(at+".body", p.Body, pageVariables())
+	if major, minor, ok := strings.Cut(p.ContentType, "/"); p.ContentType != "" && (!ok || !check.IsToken(major) || minor == "" || !check.IsHeaderValue(minor)) {
+		v.errorf(at+".content_type", "expected a media type such as text/html or application/json, got %q", p.ContentType)
 	}
 }

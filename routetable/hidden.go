@@ -112,7 +112,7 @@ func secretsOf(o Object, name func(value string) string) map[string]string {
 
 // isPlaceholder reports whether a value is only a placeholder, such as ${request.id}.
 func isPlaceholder(value string) bool {
-	parts, _, err := parseTemplate(value, headerVariables())
+	parts, _, err := parseTemplate(value, pageRequestVariables())
 	return err == nil && len(parts) == 1 && parts[0].Variable != NoVariable
 }
 
@@ -171,6 +171,9 @@ func routeSecrets(o *Route, replace func(field, value string) string) {
 		if forward := o.Auth[i].Forward; forward != nil {
 			secretQuery(at+".forward.url", &forward.URL, replace)
 		}
+	}
+	for i := range o.ErrorPages {
+		secretOps(check.Element("error_pages", i)+".request_headers", o.ErrorPages[i].RequestHeaders, replace)
 	}
 	for i := range o.Gather {
 		secretQuery(check.Element("gather", i)+".path", &o.Gather[i].Path, replace)

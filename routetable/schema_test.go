@@ -22,7 +22,7 @@ func words() map[string][]any {
 	priorities := []any{"critical", "high", "normal", "low"}
 	return map[string][]any{
 		"Upstream.protocol":     {"http1", "h2c", "h2"},
-		"ErrorPage.on":          {"4xx", "5xx", 400, 401, 403, 408, 413, 421, 429, 502, 503, 504, 508, "400", "401", "403", "408", "413", "421", "429", "502", "503", "504", "508", "bad_request", "too_large", "denied", "unauthenticated", "quota_exceeded", "concurrency_exceeded", "overloaded", "no_healthy_upstream", "circuit_open", "pending_full", "connect_failure", "upstream_timeout", "upstream_reset", "redirect_loop"},
+		"ErrorPage.source":      {"gateway", "upstream", "any"},
 		"Sticky.same_site":      {"lax", "strict", "none"},
 		"Balance.policy":        {"least_request", "round_robin", "random", "consistent_hash", "ewma"},
 		"Failover.via":          {"mesh", "direct"},
@@ -39,6 +39,10 @@ func words() map[string][]any {
 		"JWT.algorithms":        {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"},
 	}
 }
+
+// errorCodes are the codes that an error page can be for, as a pattern.
+const errorCodes = "bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|" +
+	"no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop"
 
 // object is a JSON Schema or a part of it.
 type object = map[string]any
@@ -109,6 +113,9 @@ func (s *schemas) structure(t reflect.Type) object {
 			} else {
 				property = object{"enum": list}
 			}
+		}
+		if t.Name()+"."+name == "ErrorPage.on" { // any status of an error, or a keyword
+			property["items"] = object{"type": []string{"string", "integer"}, "pattern": `^([45]([0-9]{2}|xx)|` + errorCodes + `)$`, "minimum": 400, "maximum": 599}
 		}
 		if comment := s.comments[t.Name()+"."+f.Name]; comment != "" {
 			property["description"] = comment

@@ -186,7 +186,7 @@ type Route struct {
 	Respond         *Respond       `json:"respond,omitempty"`     // a fixed response
 	RateLimits      bool           `json:"rate_limits,omitempty"` // answers Envoy's rate limit service by the limits that have a descriptor; needs auth or allow
 	Gather          []GatheredPart `json:"gather,omitempty"`      // one JSON object with the responses to several paths of the same host
-	ErrorPages      []ErrorPage    `json:"error_pages,omitempty"` // for errors of the gateway itself; the first one that matches is used
+	ErrorPages      []ErrorPage    `json:"error_pages,omitempty"` // replace the bodies of errors; the first page that matches is used
 	Created         string         `json:"created,omitempty"`     // time such as 2026-01-31T12:00:00Z. Of routes that match equally the earliest wins, then the first by name; those without created come before
 }
 
@@ -325,12 +325,17 @@ type Respond struct {
 	Headers map[string]string `json:"headers,omitempty"` // a body has content-type text/plain unless it is set here
 }
 
-// ErrorPage replaces the JSON body of errors that the gateway itself returns. Errors of
-// upstreams are not changed.
+// ErrorPage replaces the body of an error response. By default it applies only to errors that the
+// gateway itself returns, and not to the responses of upstreams.
 type ErrorPage struct {
 	On          []string `json:"on,omitzero"`            // a status, 4xx, 5xx or an error code of x-meshgw-error; none = all
-	Body        string   `json:"body"`                   // up to 64 KiB; may contain ${request.id}, ${error.status} and ${error.reason}
+	Body        string   `json:"body" or:"upstream"`     // up to 64 KiB; may contain ${request.id}, ${error.status} and ${error.reason}. A page with an upstream has no body
 	ContentType string   `json:"content_type,omitempty"` // default text/html; charset=utf-8
+
+	Source         string     `json:"source,omitempty"`          // whose errors the page replaces: gateway (default), upstream or any
+	Upstream       string     `json:"upstream,omitempty"`        // instead of body: an upstream that returns the page for GET /
+	RequestHeaders *HeaderOps `json:"request_headers,omitempty"` // changes of the headers that this upstream gets; values may also contain ${error.status} and ${error.reason}
+	UsePageStatus  bool       `json:"use_page_status,omitempty"` // the client gets the status of this upstream instead of the status of the error
 }
 
 // Limit limits the requests of each key, over the whole mesh or per node.

@@ -59,6 +59,9 @@ func headerVariables() []string {
 // controls.
 func pageVariables() []string { return []string{"request.id", "error.status", "error.reason"} }
 
+// pageRequestVariables returns the variables that are allowed in the request for an error page.
+func pageRequestVariables() []string { return variables()[1:] }
+
 const maxParts = 64 // per template
 
 // Part is a constant text or a placeholder of a template.

@@ -238,6 +238,12 @@ func (v *validator) exactCase(field string, nv NameValue) {
 }
 
 func (v *validator) headerOps(at string, ops *HeaderOps) {
+	if ops != nil {
+		v.headerOpsWith(at, ops, headerVariables())
+	}
+}
+
+func (v *validator) headerOpsWith(at string, ops *HeaderOps, variables []string) {
 	if ops == nil {
 		return
 	}
@@ -246,7 +252,7 @@ func (v *validator) headerOps(at string, ops *HeaderOps) {
 			v.errorf(field, "cannot be set: only the client can wait for 100 Continue. With remove: [expect] the gateway sends it")
 		}
 		v.changeableHeader(field, name)
-		v.placeholders(field, value, headerVariables())
+		v.placeholders(field, value, variables)
 	}
 	v.headerValues(at+".set", ops.Set, check)
 	v.headerValues(at+".add", ops.Add, check)

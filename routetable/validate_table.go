@@ -25,6 +25,9 @@ func (v *validator) references(all Objects) {
 		for j, m := range r.mirrors() {
 			upstream(r.mirrorField(j)+".upstream", m.Upstream)
 		}
+		for j := range r.ErrorPages {
+			upstream(check.Element("error_pages", j)+".upstream", r.ErrorPages[j].Upstream)
+		}
 		for j, name := range r.Limits {
 			if !limits.contains(name) {
 				v.at("routes", i, r)

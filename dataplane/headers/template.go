@@ -97,6 +97,9 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.ErrorStatus:
 		return strconv.AppendInt(b, int64(x.Result.Status), 10)
 	case routetable.ErrorReason:
+		if x.Result.Problem == nil {
+			return append(b, "upstream_error"...)
+		}
 		return append(b, x.Result.Problem.Code.String()...)
 	}
 	return b

@@ -53,9 +53,9 @@ func GatewayHeader(name string) GatewayHeaders {
 	return 0
 }
 
-// replacedGatewayHeaders returns the gateway's headers that edit, which may be nil, sets or
+// ReplacedGatewayHeaders returns the gateway's headers that edit, which may be nil, sets or
 // removes.
-func replacedGatewayHeaders(edit *routetable.HeaderEdit) (all GatewayHeaders) {
+func ReplacedGatewayHeaders(edit *routetable.HeaderEdit) (all GatewayHeaders) {
 	if edit == nil {
 		return 0
 	}

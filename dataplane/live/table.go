@@ -183,7 +183,7 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 			live.Limits = append(live.Limits, p.Limits[l.Index])
 		}
 	}
-	live.ReplacedHeaders = replacedGatewayHeaders(r.RequestHeaders)
+	live.ReplacedHeaders = ReplacedGatewayHeaders(r.RequestHeaders)
 	var err error
 	if live.Auth, err = b.Auth.build(r, p); err == nil && b.Filters != nil {
 		live.Filters, err = b.Filters(r)
@@ -214,7 +214,7 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 	for i, target := range slices.Concat(r.Targets, r.Answers) {
 		if target.Rule != nil {
 			own := *live
-			own.Rule, own.ReplacedHeaders = target.Rule, replacedGatewayHeaders(target.Rule.RequestHeaders)
+			own.Rule, own.ReplacedHeaders = target.Rule, ReplacedGatewayHeaders(target.Rule.RequestHeaders)
 			live.shares[i].Rule = &own
 		}
 	}

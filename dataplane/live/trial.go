@@ -74,7 +74,7 @@ func (t *Trial) differs(r *routetable.Rule, p *Table) bool {
 
 // services returns the services that rules use which differ from p, sorted by name.
 func (t *Trial) services(p *Table) (all []*routetable.Service) {
-	used := map[*routetable.Service]bool{}
+	used, hasPages := map[*routetable.Service]bool{}, map[string]bool{}
 	for _, r := range t.Table.Rules() {
 		if !t.differs(r, p) {
 			continue
@@ -85,9 +85,12 @@ func (t *Trial) services(p *Table) (all []*routetable.Service) {
 		for m := r.Mirror; m != nil; m = m.Next {
 			used[m.Upstream] = true
 		}
+		for i := range r.Spec.ErrorPages {
+			hasPages[r.Spec.ErrorPages[i].Upstream] = true
+		}
 	}
 	for _, service := range t.Table.Services() {
-		if used[service] {
+		if used[service] || hasPages[service.Name] {
 			all = append(all, service)
 		}
 	}

@@ -2,6 +2,7 @@
 package respond
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
@@ -12,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -21,6 +23,9 @@ type Responder struct {
 	Headers     *headers.Writer
 	compressors compress.Pool
 	Draining    *atomic.Bool // connections close after their response
+
+	// ErrorBodies are the ErrorBody functions of the features.
+	ErrorBodies []func(*exchange.Exchange) *filter.Response
 }
 
 // Send sends the response of the endpoint, or that of the rule.
@@ -115,20 +120,15 @@ func declaredLength(a *upstream.Response) int64 {
 func (rs *Responder) SendError(x *exchange.Exchange) {
 	r := x.Result.Problem
 	x.Result.Status = r.StatusCode()
-	kind, p := "application/problem+json", x.ErrorPage(r)
+	p := x.ErrorPage(r)
 	if r.AuthResponse != nil && !x.GRPC && (p == nil || len(r.AuthResponse.Body) > 0 || r.AuthResponse.Status/100 == 3) {
 		rs.sendAuthResponse(x, r)
 		return
 	}
-	if p != nil {
-		kind, x.Scratch.ErrorBody = p.ContentType, rs.Headers.AppendParts(x.Scratch.ErrorBody[:0], x, p.Body)
-	} else {
-		x.Scratch.ErrorBody = r.AppendBody(x.Scratch.ErrorBody[:0], x.RequestID)
-	}
-	fields := message.Append(nil, "content-type", []byte(kind))
+	fields, body := rs.errorBody(x, p)
 	if x.GRPC && x.Result.Status != exchange.StatusClientClosed {
 		fields = x.Result.GRPCErrorFields(r)
-		x.Result.Status, x.Scratch.ErrorBody = 200, x.Scratch.ErrorBody[:0]
+		x.Result.Status, body = 200, nil
 	}
 	fields = message.Append(fields, "x-meshgw-error", []byte(r.Code.String()))
 	fields = message.Append(fields, "cache-control", []byte("no-store")) // a cache would keep a 404 or 414, for others too
@@ -139,7 +139,26 @@ func (rs *Responder) SendError(x *exchange.Exchange) {
 	if r.Status == 405 && !headers.HasField(r.Fields, []byte("allow")) {
 		fields = message.Append(fields, "allow", []byte(allowedMethods))
 	}
-	rs.writeLocal(x, rs.Headers.ResponseFields(x, fields, nil), x.Scratch.ErrorBody, r.Close)
+	rs.writeLocal(x, rs.Headers.ResponseFields(x, fields, nil), body, r.Close)
+}
+
+// errorBody returns the body for x.Result.Problem, and the headers that describe it. page may be nil.
+func (rs *Responder) errorBody(x *exchange.Exchange, page *routetable.PageRule) (fields []message.Field, body []byte) {
+	if !x.GRPC && x.Forwarded == nil {
+		for _, replace := range rs.ErrorBodies {
+			if own := replace(x); own != nil {
+				x.Result.Status = own.Status
+				return slices.Clip(own.Fields), own.Body
+			}
+		}
+	}
+	kind := "application/problem+json"
+	if page != nil && page.Upstream == "" {
+		kind, x.Scratch.ErrorBody = page.ContentType, rs.Headers.AppendParts(x.Scratch.ErrorBody[:0], x, page.Body)
+	} else {
+		x.Scratch.ErrorBody = x.Result.Problem.AppendBody(x.Scratch.ErrorBody[:0], x.RequestID)
+	}
+	return message.Append(nil, "content-type", []byte(kind)), x.Scratch.ErrorBody
 }
 
 // SendLocal sends a response of the gateway itself that is not an error.

@@ -7,7 +7,8 @@
 //  2. the route's AuthMethod, among its other methods of authentication;
 //  3. Filter.Request of each filter, after the limits;
 //  4. Hook.Response in reverse order, after the request was forwarded;
-//  5. Hook.Finish in reverse order, after the last byte of the response.
+//  5. Feature.ErrorBody, if the gateway responds with an error of its own;
+//  6. Hook.Finish in reverse order, after the last byte of the response.
 //
 // All of this happens at the gateway that the client is connected to. A request that arrives over a
 // mesh link meets no feature.
@@ -48,6 +49,11 @@ type Feature struct {
 	// list. The request has no rule yet. Intercept may respond or reject like Filter.Request. It must
 	// not allocate for a request that it lets pass.
 	Intercept func(x *exchange.Exchange) *Response
+
+	// ErrorBody is called before the gateway sends an error of its own, which is x.Result.Problem. A result
+	// other than nil supplies the status, body and content headers, and must have no Stream. x.Rule may be
+	// nil. ErrorBody may block, and is not called for gRPC or if an auth service has made the response.
+	ErrorBody func(x *exchange.Exchange) *Response
 
 	// Prepare is called before the data plane serves a table, and one call at a time. onTrial is nil unless
 	// a trial is running. Prepare loads what is new and drops what is unused, but requests to the old

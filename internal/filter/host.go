@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // Host is what a node offers to its features. A constructor keeps the pointer. Whatever only one
@@ -44,6 +45,13 @@ type Proxy interface {
 	// Subrequests sends the requests concurrently on behalf of x, and waits for all of them. If the
 	// client leaves meanwhile, it rejects x and returns false.
 	Subrequests(x *exchange.Exchange, all []Subrequest) bool
+	// Fetch sends GET / to an upstream of x.Table, with the client's headers as changed by edit, which may
+	// be nil. x must have a rule, and placeholders in edit get their values from x.
+	// No route applies, and the request is not logged.
+	// Fetch returns nil if the upstream has not delivered a response of up to 1 MiB in time.
+	Fetch(x *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *Response
+	// AppendText appends a text whose placeholders get their values from x.
+	AppendText(b []byte, x *exchange.Exchange, text []routetable.Part) []byte
 	// IsSubrequest reports whether x was made by Subrequests.
 	IsSubrequest(x *exchange.Exchange) bool
 	// Draining reports whether the node is asking its clients to use other nodes.

@@ -128,6 +128,11 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 		}
 		p.route.Auth = append(p.route.Auth, way)
 	}
+	for i := range p.route.ErrorPages {
+		if p.route.ErrorPages[i].Upstream != "" { // it could name the upstream of another namespace
+			return invalid(fmt.Sprintf("spec.route.error_pages[%d].upstream", i), errors.New("a Policy can only have pages with a body"))
+		}
+	}
 	checked := p.route
 	checked.Respond = &routetable.Respond{Status: 200} // an action is needed
 	return validate("spec.route", &checked)

@@ -76,6 +76,9 @@ func routeSchema() object {
 	forward["required"] = []any{"service"}
 	forward["properties"].(object)["service"] = reference(object{"port": object{"type": "integer", "minimum": 1, "maximum": 65535}})
 	forward["properties"].(object)["path"] = object{"type": "string", "pattern": "^/", "description": "that the service is asked by, default /"}
+	page := d.without("ErrorPage", "upstream", "request_headers", "use_page_status") // upstreams of the table belong to all namespaces
+	page["required"] = []any{"body"}
+	route["properties"].(object)["error_pages"].(object)["items"] = page
 	maps.Copy(route["properties"].(object), object{
 		"limits": object{"type": "array", "items": limit, "description": "all of them hold, over the whole mesh"},
 		"auth": object{

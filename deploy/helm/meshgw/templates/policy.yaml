@@ -205,15 +205,16 @@ spec:
                     - same_route
                     type: string
                   error_pages:
-                    description: for errors of the gateway itself; the first one that
+                    description: replace the bodies of errors; the first page that
                       matches is used
                     items:
-                      description: ErrorPage replaces the JSON body of errors that
-                        the gateway itself returns. Errors of upstreams are not changed.
+                      description: ErrorPage replaces the body of an error response.
+                        By default it applies only to errors that the gateway itself
+                        returns, and not to the responses of upstreams.
                       properties:
                         body:
                           description: up to 64 KiB; may contain ${request.id}, ${error.status}
-                            and ${error.reason}
+                            and ${error.reason}. A page with an upstream has no body
                           type: string
                         content_type:
                           description: default text/html; charset=utf-8
@@ -222,36 +223,17 @@ spec:
                           description: a status, 4xx, 5xx or an error code of x-meshgw-error;
                             none = all
                           items:
-                            enum:
-                            - 4xx
-                            - 5xx
-                            - "400"
-                            - "401"
-                            - "403"
-                            - "408"
-                            - "413"
-                            - "421"
-                            - "429"
-                            - "502"
-                            - "503"
-                            - "504"
-                            - "508"
-                            - bad_request
-                            - too_large
-                            - denied
-                            - unauthenticated
-                            - quota_exceeded
-                            - concurrency_exceeded
-                            - overloaded
-                            - no_healthy_upstream
-                            - circuit_open
-                            - pending_full
-                            - connect_failure
-                            - upstream_timeout
-                            - upstream_reset
-                            - redirect_loop
+                            pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop)$
                             type: string
                           type: array
+                        source:
+                          description: 'whose errors the page replaces: gateway (default),
+                            upstream or any'
+                          enum:
+                          - gateway
+                          - upstream
+                          - any
+                          type: string
                       required:
                       - body
                       type: object

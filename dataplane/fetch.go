@@ -1,0 +1,95 @@
+package dataplane
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// Bounds of Fetch. The body is held in memory, and a client waits for it.
+const (
+	maxFetched   = 1 << 20
+	fetchTimeout = 5 * time.Second
+)
+
+var errFetchBounds = errors.New("the response is too large or too slow")
+
+// AppendText implements filter.Proxy.
+func (p proxy) AppendText(b []byte, x *exchange.Exchange, text []routetable.Part) []byte {
+	return p.server.headers.AppendParts(b, x, text)
+}
+
+// Fetch implements filter.Proxy.
+func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *filter.Response {
+	u := from.Table.UpstreamByName[upstream]
+	if u == nil {
+		return nil
+	}
+	var sub subrequest
+	sub.prepare(p.server, from, filter.Subrequest{Target: "/"})
+	x := &sub.x
+	x.Client, x.RequestID, x.Identity, x.Table, x.Trial = from.Client, from.RequestID, from.Identity, from.Table, from.Trial
+	rule, target := *u.ForwardedRule, *u.ForwardedRule.Targets[0]
+	rule.Rule = &routetable.Rule{Name: from.Rule.Name, RequestHeaders: p.expand(from, edit)}
+	target.Timeouts.Request, target.Timeouts.Idle = exchange.Shorter(target.Timeouts.Request, fetchTimeout), fetchTimeout
+	x.Rule, x.Target, x.ReplacedHeaders = &rule, &target, live.ReplacedGatewayHeaders(rule.RequestHeaders)
+
+	var response *filter.Response
+	var err error
+	if p.server.forwarder.Forward(x) {
+		response, err = readFetched(x)
+	}
+	if x.Attempt.Conn != nil || x.Attempt.HTTP2 != nil {
+		p.server.forwarder.ReleaseUpstream(x, time.Now(), err)
+	}
+	return response
+}
+
+// expand returns edit with the values of its placeholders for x.
+func (p proxy) expand(x *exchange.Exchange, edit *routetable.HeaderEdit) *routetable.HeaderEdit {
+	if edit == nil {
+		return nil
+	}
+	out := &routetable.HeaderEdit{Set: slices.Clone(edit.Set), Add: slices.Clone(edit.Add), Remove: edit.Remove}
+	for _, fields := range [][]routetable.Field{out.Set, out.Add} {
+		for i := range fields {
+			if f := &fields[i]; f.Parts != nil {
+				f.Value, f.Parts = string(p.AppendText(nil, x, f.Parts)), nil
+			}
+		}
+	}
+	return out
+}
+
+// readFetched copies the response of an endpoint. It returns nil for an error of another gateway.
+func readFetched(x *exchange.Exchange) (*filter.Response, error) {
+	if x.IsErrorOfGateway() {
+		return nil, nil //nolint:nilnil // the connection is in order
+	}
+	r := &filter.Response{Status: x.Attempt.Response.Status}
+	for _, f := range x.Attempt.Response.Fields {
+		r.Fields = append(r.Fields, message.Field{Name: slices.Clone(f.Name), Value: slices.Clone(f.Value), ID: f.ID})
+	}
+	if body, ok := x.Attempt.Body.Whole(); ok {
+		r.Body = slices.Clone(body)
+		return r, nil
+	}
+	for len(r.Body) <= maxFetched && time.Since(x.Start) < fetchTimeout {
+		piece, err := x.Attempt.Body.Next()
+		if errors.Is(err, io.EOF) {
+			return r, nil
+		}
+		if err != nil {
+			return nil, &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
+		}
+		r.Body = append(r.Body, piece...)
+	}
+	return nil, errFetchBounds
+}
