@@ -10,7 +10,8 @@ import (
 )
 
 // The authority refuses nonces, takes its time, and wants an account binding. All certificates are
-// renewed, while two of three nodes are killed and stopped. Only the full test shows that none expires.
+// renewed, while two of three nodes are killed and stopped. That none expires is asserted with
+// MESHGW_FULL=1, and in virtual time by TestNoCertificateExpiresWhileNodesRestart in node/certificates.
 func TestEveryNameKeepsACertificateWhileNodesRestart(t *testing.T) {
 	t.Parallel()
 	lifetime, names, restarts := 18*time.Second, make([]string, 5), 2

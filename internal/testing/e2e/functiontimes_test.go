@@ -70,7 +70,11 @@ func (f *function) startsInTime(when string, nodes []*process) *process {
 	_, last = crowd(500, 1, "/thumbs/a", nodes...)
 	running := last.Sub(again) // what the machine needs for so many processes and requests
 	f.t.Logf("%s: %d calls, %d failed, the last response %v after the start; %v while it runs", when, starts, len(failures), late.Round(time.Millisecond), running.Round(time.Millisecond))
-	if most := max(500*time.Millisecond, running+200*time.Millisecond); starts != 1 || len(failures) > 0 || late > most {
+	most := 500 * time.Millisecond
+	if len(nodes) > 3 { // so many processes fill two cores; a test of package dataplane asserts 0.5 s in virtual time
+		most = max(most, running+200*time.Millisecond)
+	}
+	if starts != 1 || len(failures) > 0 || late > most {
 		f.t.Errorf("want one call, no failure and at most %v; failed: %.500q", most, failures)
 	}
 	return f.callerSince(calls, nodes)
