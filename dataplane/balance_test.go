@@ -19,6 +19,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -27,12 +28,7 @@ const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 // closed returns an address that refuses connections.
 func closed(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
+	return fmt.Sprint("127.0.0.1:", rig.FreePort(t))
 }
 
 func TestDeadEndpointCostsNoRequest(t *testing.T) {
@@ -210,6 +206,7 @@ func TestA500IsTriedAgainOnlyWhereThatIsAskedFor(t *testing.T) {
 }
 
 func TestRetriesStayWithinTheBudget(t *testing.T) {
+	t.Parallel()
 	var hits atomic.Int64
 	busy := func(head string, c net.Conn, r *bufio.Reader) bool {
 		hits.Add(1)
@@ -485,6 +482,7 @@ func TestDrainLosesNoRequest(t *testing.T) {
 }
 
 func TestDrainFinishesWhatIsInFlight(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	up := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool { <-release; return okay(head, c, r) })
 	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))

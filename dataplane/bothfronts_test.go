@@ -121,6 +121,7 @@ func fieldsOf(h http.Header) []string {
 }
 
 func TestDecisionsAreTheSameOverBothProtocols(t *testing.T) {
+	t.Parallel()
 	over1, over2 := decided(t, "HTTP/1.1"), decided(t, "HTTP/2")
 	if len(over1) != len(over2) {
 		t.Fatalf("HTTP/1.1: %q\nHTTP/2: %q", over1, over2)

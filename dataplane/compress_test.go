@@ -46,6 +46,7 @@ func expand(t *testing.T, encoding string, body io.Reader) io.Reader {
 }
 
 func TestCompressionIsNegotiated(t *testing.T) {
+	t.Parallel()
 	text := strings.Repeat("all work and no play ", 200)
 	plain := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nETag: \"v1\"\r\nAccept-Ranges: bytes\r\nContent-Length: %d\r\n", len(text))
 	for _, test := range []struct {

@@ -93,6 +93,10 @@ type Config struct {
 	// Now is the clock for the expiry of tokens and certificates; nil = time.Now.
 	Now func() time.Time
 
+	// Random is the source of the random numbers that choose endpoints and the requests to mirror.
+	// It must be safe for concurrent use; nil = math/rand/v2.
+	Random func() uint64
+
 	// DrainFinish is how long Serve waits for requests in flight after its context has ended; 0 =
 	// 30 s.
 	DrainFinish time.Duration

@@ -130,12 +130,7 @@ func TestWhyAnEndpointCannotBeReachedIsSaidInTheWordsOfTheCause(t *testing.T) {
 // A restarted service must not be reported as out of service until somebody asks for it.
 func TestAnEndpointThatIsBackIsNoticedWithoutRequests(t *testing.T) {
 	t.Parallel()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	ln.Close()
+	addr := closed(t)
 	g := startGateway(t, dataplane.Config{}, toUpstream(addr))
 	if got, _, _ := g.dial(t).send(get).answer("GET"); got.StatusCode != http.StatusBadGateway {
 		t.Fatalf("got %d without an endpoint", got.StatusCode)
@@ -143,7 +138,8 @@ func TestAnEndpointThatIsBackIsNoticedWithoutRequests(t *testing.T) {
 	if e := g.Upstreams()[0]; !e.Unreached || e.Reason != "connection refused" {
 		t.Fatalf("the endpoint's state is %+v", e)
 	}
-	if ln, err = net.Listen("tcp", addr); err != nil {
+	ln, err := net.Listen("tcp", addr)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer ln.Close()

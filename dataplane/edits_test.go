@@ -60,6 +60,7 @@ func TestEditsHoldForTheFieldsThatTheGatewayAdds(t *testing.T) {
 
 // The gateway of the other region adds nothing that the route has taken away or set.
 func TestEditsHoldInOtherRegions(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, okay)
 	spec := inUS(rec.addr)
 	edits := map[string]string{"x-request-id": "mine", "x_old_name": "a", "x-meshgw-debug": "b", "forwarded": "for=unknown", "x-forwarded-proto": "https"}

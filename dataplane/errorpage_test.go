@@ -60,6 +60,7 @@ func TestARoutesOwnErrorPages(t *testing.T) {
 }
 
 func TestAnErrorOfAnotherRegionGetsTheRoutesPage(t *testing.T) {
+	t.Parallel()
 	spec := inUS("127.0.0.1:1")
 	spec.Routes[0].ErrorPages = pages()
 	eu, us := pair(t, spec, nil)

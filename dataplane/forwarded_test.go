@@ -38,6 +38,7 @@ func TestOnlyTrustedProxiesAreBelieved(t *testing.T) {
 // Everything that tells the client or the endpoint how the client came has it from the
 // load balancer that ended TLS.
 func TestTheSchemeAndPortOfTheClientAreToldEverywhere(t *testing.T) {
+	t.Parallel()
 	up := startRecorder(t, nil)
 	spec := toUpstream(up.addr)
 	spec.Upstreams[0].Balance = &routetable.Balance{Sticky: &routetable.Sticky{}}

@@ -223,6 +223,7 @@ func TestEndpointThatSpeaksNoHTTP2(t *testing.T) {
 // A connection that dies while it is being opened is one error more, however
 // often and at whatever moment it does.
 func TestEndpointThatHangsUpOnHTTP2(t *testing.T) {
+	t.Parallel()
 	up := startRecorder(t, func(string, net.Conn, *bufio.Reader) bool { return false })
 	spec := toUpstream(up.addr)
 	spec.Upstreams[0].Protocol = "h2c"

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"strings"
@@ -82,6 +83,9 @@ func startGatewayOn(tb testing.TB, ln net.Listener, cfg dataplane.Config, spec *
 	tb.Helper()
 	g := &gateway{addr: ln.Addr().String(), log: &safeBuffer{}, reg: prometheus.NewRegistry()}
 	cfg.Node, cfg.Region = "n1", "eu"
+	if _, isTest := tb.(*testing.T); isTest { // a benchmark would measure the lock
+		cfg.Random = seeded()
+	}
 	g.Server = dataplane.New(cfg, zerolog.New(g.log), g.reg)
 	g.publish(tb, spec)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -95,6 +99,17 @@ func startGatewayOn(tb testing.TB, ln net.Listener, cfg dataplane.Config, spec *
 	})
 	tb.Cleanup(g.stop)
 	return g
+}
+
+// seeded returns random numbers that are the same in every run.
+func seeded() func() uint64 {
+	var mu sync.Mutex
+	source := rand.NewPCG(1, 2)
+	return func() uint64 {
+		mu.Lock()
+		defer mu.Unlock()
+		return source.Uint64()
+	}
 }
 
 // memoryListener accepts the connections that are sent to it.

@@ -105,6 +105,7 @@ func TestAmbiguousRequestsAreRefused(t *testing.T) {
 
 // A streamed body that is malformed is refused with 400 and not completed.
 func TestMalformedChunksAreNotCompleted(t *testing.T) {
+	t.Parallel()
 	for name, body := range map[string]string{
 		"cut at a chunk's border": "5\r\nhello\r\n",
 		"cut inside a chunk":      "5\r\nhel",
@@ -205,6 +206,7 @@ func TestTargetsAreForwardedAsTheyCame(t *testing.T) {
 
 // Answers that two parsers could read differently never reach the client.
 func TestAmbiguousAnswersAreRefused(t *testing.T) {
+	t.Parallel()
 	for name, raw := range map[string]string{
 		"two lengths":          "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok",
 		"two lengths in one":   "HTTP/1.1 200 OK\r\nContent-Length: 2, 3\r\n\r\nok",
@@ -240,6 +242,7 @@ func TestAmbiguousAnswersAreRefused(t *testing.T) {
 
 // Services send heads that are not valid but clear, and other clients take them. Their connection serves no other request.
 func TestAnswersThatAreOnlyClearArePassedOn(t *testing.T) {
+	t.Parallel()
 	for name, raw := range map[string]string{
 		"length twice":         "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\nok",
 		"length twice in one":  "HTTP/1.1 200 OK\r\nContent-Length: 2, 2\r\n\r\nok",

@@ -211,6 +211,7 @@ func (g *gateway) decisions(t *testing.T, limit, decision string) float64 {
 }
 
 func TestWhomALimitCounts(t *testing.T) {
+	t.Parallel()
 	local := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	tenants := []routetable.Tenant{
 		{Name: "acme", Identify: &routetable.Identify{Header: "x-tenant", Value: "a"}},

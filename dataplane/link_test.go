@@ -54,6 +54,7 @@ func startLinkedWith(t *testing.T, cfg dataplane.Config, spec *routetable.Spec, 
 			return c
 		}
 	}
+	cfg.Random = seeded()
 	g.Server = dataplane.New(cfg, zerolog.New(g.log), g.reg)
 	g.publish(t, spec)
 	var listeners []dataplane.Listener
@@ -131,6 +132,7 @@ func pair(t *testing.T, spec *routetable.Spec, trust *authority) (eu, us *linked
 }
 
 func TestRequestsCrossTheLinkAsTheyShallReachTheEndpoint(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, okay)
 	spec := inUS(rec.addr + "/base")
 	spec.Routes[0].Match = []routetable.Match{{PathPrefix: "/in"}}
@@ -174,6 +176,7 @@ func TestRequestsCrossTheLinkAsTheyShallReachTheEndpoint(t *testing.T) {
 }
 
 func TestTheLinkIsSecuredByNodeCertificates(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, okay)
 	trust := newAuthority(t)
 	eu, us := pair(t, inUS(rec.addr), trust)
@@ -209,6 +212,7 @@ func TestTheLinkIsSecuredByNodeCertificates(t *testing.T) {
 }
 
 func TestWhatTheLinkRefuses(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, okay)
 	_, us := pair(t, inUS(rec.addr), nil)
 	const good = "hop=1;node=eu-1;region=eu;upstream=up"
@@ -242,6 +246,7 @@ func TestWhatTheLinkRefuses(t *testing.T) {
 }
 
 func TestTunnelsAndStreamsCrossTheLink(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
 		if strings.HasPrefix(head, "GET /ws") {
 			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
@@ -275,6 +280,7 @@ func TestTunnelsAndStreamsCrossTheLink(t *testing.T) {
 // The other gateway's table gives the request 30 s: what bounds it there is what
 // the link says.
 func TestADeadlineCrossesTheLink(t *testing.T) {
+	t.Parallel()
 	given := make(chan time.Time, 8)
 	rec := startRecorder(t, func(_ string, _ net.Conn, r *bufio.Reader) bool {
 		_, _ = r.ReadByte() // silent until the gateway gives up
@@ -303,6 +309,7 @@ func TestADeadlineCrossesTheLink(t *testing.T) {
 }
 
 func TestAnUpstreamsOwnErrorThroughAPeerIsFinal(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, always("HTTP/1.1 503 Service Unavailable\r\nx-meshgw-error: overloaded\r\nContent-Length: 2\r\n\r\nno"))
 	spec := inUS(rec.addr)
 	spec.Upstreams[0].Retries = &routetable.Retries{Attempts: 1}
@@ -324,6 +331,7 @@ func TestAnUpstreamsOwnErrorThroughAPeerIsFinal(t *testing.T) {
 // Nothing was sent to an endpoint that could not be connected to, so even what must
 // not come twice goes to the next region.
 func TestWhatAnotherRegionCannotConnectToGoesToTheNext(t *testing.T) {
+	t.Parallel()
 	spec := inUS("127.0.0.1:1") // nobody listens
 	spec.Upstreams[0].Endpoints = append(spec.Upstreams[0].Endpoints, routetable.Endpoint{URL: "http://" + startRecorder(t, okay).addr, Region: "ap"})
 	spec.Upstreams[0].Failover = &routetable.Failover{Regions: []string{"us", "ap"}}
@@ -354,6 +362,7 @@ func TestWhatAnotherRegionCannotConnectToGoesToTheNext(t *testing.T) {
 }
 
 func TestWhatNoRegionHasRoomForIsRefusedEarly(t *testing.T) {
+	t.Parallel()
 	rec := startRecorder(t, okay)
 	spec := inUS(rec.addr)
 	eu := startLinked(t, "eu-1", "eu", spec, nil)
@@ -401,6 +410,7 @@ func TestANewUpstreamFailsOverBeforeGatewaysTellTheirRoom(t *testing.T) {
 // While a region is cut off, nodes of others check its endpoints, and can't reach them. When it is back, its own nodes
 // do so again.
 func TestWhatOthersFoundOfACutRegionIsForgotten(t *testing.T) {
+	t.Parallel()
 	spec := inUS("127.0.0.1:1") // nobody listens
 	spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/", Interval: routetable.Duration(100 * time.Millisecond), Timeout: routetable.Duration(100 * time.Millisecond)}
 	eu := startLinked(t, "eu-1", "eu", spec, nil)

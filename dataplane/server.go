@@ -133,7 +133,7 @@ func (s *Server) initSteps() {
 	}
 	s.forwarder = forward.Forwarder{
 		Log: s.log, Metrics: s.requestMetrics, Headers: s.headers, Sticky: &s.sticky, Regions: s.regions, Endpoints: s.endpoints,
-		Pauses: &s.pauses, Spawn: s.spawn, Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
+		Pauses: &s.pauses, Spawn: s.spawn, Random: s.cfg.Random, Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
 		CopyBuffers: sync.Pool{New: func() any { return new(make([]byte, forward.ReadBuffer)) }}, Table: &s.table, Tunnels: &s.tunnels, Draining: &s.draining,
 	}
 	s.tables = live.Builder{

@@ -273,6 +273,7 @@ func TestHeadHasNoBody(t *testing.T) {
 }
 
 func TestExpectationIsMetOnlyWhenTheRequestIsAdmitted(t *testing.T) {
+	t.Parallel()
 	up := startRecorder(t, nil)
 	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
 	c := g.dial(t).send("POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n")
@@ -440,6 +441,7 @@ func TestShutdownDoesNotWaitForABodyThatIsAnsweredEarlyOverHTTP2(t *testing.T) {
 }
 
 func TestChunkedBodyOverTheLimitIsRefused(t *testing.T) {
+	t.Parallel()
 	up := startRecorder(t, nil)
 	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
 	c := g.dial(t).send("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n")

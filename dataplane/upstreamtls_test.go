@@ -13,6 +13,7 @@ import (
 )
 
 func TestCertificatesOfEndpointsAreHeldToTheNames(t *testing.T) {
+	t.Parallel()
 	file := certificateFile(t, "cart.test")
 	pair, err := tls.LoadX509KeyPair(file.Cert, file.Key)
 	if err != nil {

@@ -34,6 +34,7 @@ type Forwarder struct {
 	Endpoints *endpoint.Node
 	Pauses    *pause.Detector
 	Spawn     func(func())
+	Random    func() uint64 // nil = math/rand/v2
 
 	Conns           *upstream.Registry
 	ResponseBuffers *sync.Pool // *[]byte of BufferSize

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"os"
 	"time"
 
@@ -32,7 +31,7 @@ func (fw *Forwarder) mirror(x *exchange.Exchange) {
 		return
 	}
 	for m := x.Rule.Mirror; m != nil; m = m.Next {
-		if rand.Float64()*100 < m.Percent {
+		if float64(fw.random()>>11)/(1<<53)*100 < m.Percent {
 			fw.copyFor(m.Upstream, x)
 		}
 	}
@@ -51,7 +50,7 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 		return
 	}
 	now := time.Now()
-	picked, err := u.LocalBalancer.Pick(now, rand.Uint64(), nil)
+	picked, err := u.LocalBalancer.Pick(now, fw.random(), nil)
 	if err != nil {
 		u.Shared.Mirrored.Add(-1)
 		fw.Metrics.Mirrored.WithLabelValues(u.Name, "failed").Inc()

@@ -16,11 +16,11 @@ import (
 // pick chooses an endpoint that was not tried yet, or a remote gateway. A request that a
 // remote gateway has forwarded stays in this region.
 func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoint, error) {
-	if e := pickSticky(x); e != nil {
+	if e := fw.pickSticky(x); e != nil {
 		return e, nil
 	}
 	u := x.Target.Upstream
-	key := hashKey(x)
+	key := fw.hashKey(x)
 	if x.Forwarded != nil {
 		picked, err := u.LocalBalancer.Pick(now, key, x.Scratch.Tried)
 		return u.EndpointOf[picked], err
@@ -63,14 +63,14 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	u, now := x.Target.Upstream, time.Now()
 	if f.unreachableRegion != "" {
-		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, hashKey(x), x.Scratch.Tried); e != nil {
+		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), x.Scratch.Tried); e != nil {
 			return e
 		}
 	}
 	if e, err := fw.pick(x, now); err == nil {
 		return e
 	}
-	picked, _ := u.LocalBalancer.PickLastResort(now, hashKey(x), x.Scratch.Tried) // nil after an error
+	picked, _ := u.LocalBalancer.PickLastResort(now, fw.hashKey(x), x.Scratch.Tried) // nil after an error
 	return u.EndpointOf[picked]
 }
 
@@ -83,7 +83,7 @@ func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpo
 //  5. the first local endpoint of step 3.
 func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpoint.Endpoint, error) {
 	if staysInSession(x, f) {
-		return retryInSession(x, f)
+		return fw.retryInSession(x, f)
 	}
 	u, now := x.Target.Upstream, time.Now()
 	first, err := fw.pick(x, now)
@@ -98,14 +98,14 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 		if tried = append(tried, e.State); len(tried) > len(x.Scratch.Tried)+maxRetryPicks {
 			break
 		}
-		picked, err := u.LocalBalancer.Pick(now, hashKey(x), tried)
+		picked, err := u.LocalBalancer.Pick(now, fw.hashKey(x), tried)
 		if err != nil {
 			break
 		}
 		e = u.EndpointOf[picked]
 	}
 	if x.Forwarded == nil && x.Attempt.Count-x.Attempt.Unsent+1 >= x.Target.Retries.Attempts {
-		if other := u.RegionPlan.Load().PickOtherRegion(now, hashKey(x), x.Scratch.Tried); other != nil {
+		if other := u.RegionPlan.Load().PickOtherRegion(now, fw.hashKey(x), x.Scratch.Tried); other != nil {
 			return other, nil
 		}
 	}
@@ -127,10 +127,10 @@ func worthRetrying(x *exchange.Exchange, e *endpoint.Endpoint, f *attemptError) 
 }
 
 // hashKey returns the hash of a request for consistent_hash; a random number for other policies.
-func hashKey(x *exchange.Exchange) uint64 {
+func (fw *Forwarder) hashKey(x *exchange.Exchange) uint64 {
 	u := x.Target.Upstream
 	if u.Balance != routetable.ConsistentHash {
-		return rand.Uint64()
+		return fw.random()
 	}
 	var value []byte
 	switch h := &u.Hash; {
@@ -145,7 +145,14 @@ func hashKey(x *exchange.Exchange) uint64 {
 		value = x.Path
 	}
 	if len(value) == 0 {
-		return rand.Uint64()
+		return fw.random()
 	}
 	return xxhash.Sum64(value)
+}
+
+func (fw *Forwarder) random() uint64 {
+	if fw.Random == nil {
+		return rand.Uint64()
+	}
+	return fw.Random()
 }

@@ -44,7 +44,7 @@ func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *en
 
 // pickSticky returns the endpoint of the client's session or private connection, or a gateway of its
 // region. It returns nil if the client has no such endpoint, or has to move.
-func pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
+func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 	u, e := x.Target.Upstream, x.StickyEndpoint
 	if e == nil {
 		e = x.Private.EndpointOf(u)
@@ -59,7 +59,7 @@ func pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 		plan := u.RegionPlan.Load()
 		for i := range plan.Regions {
 			if plan.Regions[i].Region == e.Address.Region {
-				return plan.Regions[i].PickForSession(time.Now(), hashKey(x), x.Scratch.Tried)
+				return plan.Regions[i].PickForSession(time.Now(), fw.hashKey(x), x.Scratch.Tried)
 			}
 		}
 	}
@@ -84,11 +84,11 @@ func staysInSession(x *exchange.Exchange, f *attemptError) bool {
 // retryInSession returns the endpoint of the session for a retry, or another gateway that leads to it. If the endpoint
 // has died meanwhile, the retry finds that it can't connect and moves on. An error response is retried only if the
 // route file asks for that.
-func retryInSession(x *exchange.Exchange, f *attemptError) (*endpoint.Endpoint, error) {
+func (fw *Forwarder) retryInSession(x *exchange.Exchange, f *attemptError) (*endpoint.Endpoint, error) {
 	at := x.Attempt.Endpoint
 	switch {
 	case at.Gateway != "":
-		if other := pickSticky(x); other != nil {
+		if other := fw.pickSticky(x); other != nil {
 			return other, nil
 		}
 		if f.overloaded {
