@@ -70,8 +70,8 @@ func (w *world) startAuthorityWith(more map[string]any, nodes int, lifetime time
 		a.hosts = append(a.hosts, network+strconv.Itoa(i+1))
 	}
 	own := network + "100"
-	a.httpPort, a.tlsPort = w.freePort(own), w.freePort(own)
-	listen, management := w.freePort(own), w.freePort(own)
+	a.httpPort, a.tlsPort = rig.FreePort(w.t), rig.FreePort(w.t)
+	listen, management := rig.FreePort(w.t), rig.FreePort(w.t)
 	cert, key := w.ownCertificate(own)
 	a.ca, a.directory = cert, fmt.Sprintf("https://%s:%d/dir", own, listen)
 	pebbleSettings := map[string]any{
@@ -101,16 +101,6 @@ func (w *world) startAuthorityWith(more map[string]any, nodes int, lifetime time
 	})
 	a.roots = w.fetchRoot(cert, fmt.Sprintf("https://%s:%d/roots/0", own, management))
 	return a
-}
-
-func (w *world) freePort(host string) int {
-	w.t.Helper()
-	l, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 // ownCertificate makes a certificate for an address that signs itself.

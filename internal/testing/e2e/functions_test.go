@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // function is a service that runs only between calls of /up and /down, and the scheduler that these calls go to.
@@ -35,12 +37,7 @@ type function struct {
 
 func newFunction(t *testing.T) *function {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &function{t: t, addr: ln.Addr().String(), takes: 2 * time.Second}
-	ln.Close()
+	f := &function{t: t, addr: fmt.Sprint("127.0.0.1:", rig.FreePort(t)), takes: 2 * time.Second}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /thumbs/up", func(_ http.ResponseWriter, r *http.Request) {
 		f.starts.Add(1)
