@@ -80,6 +80,8 @@ func runLab(m *testing.M, definitions string) (code int, err error) {
 		fmt.Println("logs are in", here.dir)
 		return code, nil
 	}
+	cancel()
+	stopAll() // running processes would write new files into the directory
 	return 0, os.RemoveAll(here.dir)
 }
 
@@ -87,6 +89,8 @@ func (l *lab) path(name string) string { return filepath.Join(l.dir, name) }
 
 // command returns a program of bin, whose output goes to a file.
 func (l *lab) command(logFile string, env []string, name string, args ...string) (*exec.Cmd, error) {
+	processes.Lock()
+	defer processes.Unlock()
 	out, err := os.OpenFile(l.path(logFile+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err

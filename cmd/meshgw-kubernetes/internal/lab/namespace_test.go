@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -94,16 +95,36 @@ var starter = func() chan func() {
 	return work
 }()
 
+// processes has every process that start has started.
+var processes struct {
+	sync.Mutex // guards all; also held while a log file is created
+	all        []*os.Process
+	running    sync.WaitGroup
+}
+
+// stopAll kills all processes and waits until they have ended. It keeps the lock, so that the
+// kubelet cannot start another pod before the test program exits.
+func stopAll() {
+	processes.Lock()
+	for _, p := range processes.all {
+		_ = p.Kill() // it may have ended already
+	}
+	processes.running.Wait()
+}
+
 func start(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	processes.Lock()
+	defer processes.Unlock()
 	started := make(chan error)
 	starter <- func() { started <- cmd.Start() }
 	err := <-started
 	if err == nil {
-		go func() { _ = cmd.Wait() }() // whoever needs its end looks for what it does
+		processes.all = append(processes.all, cmd.Process)
+		processes.running.Go(func() { _ = cmd.Wait() }) // whoever needs its end looks for what it does
 	}
 	return err
 }
