@@ -1,6 +1,7 @@
 GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
-# Names the tests that failed at the end. Tests wait more than they compute, so more of them run at once than there are cores.
-GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -p 4 -parallel 4 -timeout 30m
+# gotestsum names the tests that failed at the end. Tests wait more than they compute, so more of them run at once than
+# there are cores. make lint runs go vet, which would otherwise analyse all dependencies again for each set of build flags.
+GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -vet=off -p 4 -parallel 8 -timeout 30m
 COMMIT := $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
 # The compiler optimises what users get by cmd/meshgw/default.pgo. Tests do without: to compile all
 # for it once more takes minutes.
@@ -54,7 +55,7 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 
 .PHONY: test
 test: ## unit tests, simulations, and smoke tests with real processes; needs only Go
-	$(GO_TEST) -short ./...
+	$(GO_TEST) -short -parallel 16 ./dataplane ./... # dataplane takes longest, so it starts first
 	for m in $(MODULES); do (cd $$m && $(GO_TEST) -short ./...) || exit; done
 
 # The packages below the current directory that leave out tests under -short.
@@ -72,9 +73,9 @@ UNRACED := /(cmd|internal/testing/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failove
 race race-e2e: CGO_ENABLED := 1
 race: ## most of it again under the race detector (needs a C compiler)
 	$(GO_TEST) -race -short $$(go list ./... | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
-	go test -race -run 'Concurrent|Goroutines|Contention|WhileItChanges|Deadlock' ./quota ./failover
-	go test -race -short -run 'TestSeeds$$' ./internal/testing/sim
-	cd scripts && go test -race -short ./bench ./chaosrunner
+	$(GO_TEST) -race -run 'Concurrent|Goroutines|Contention|WhileItChanges|Deadlock' ./quota ./failover
+	$(GO_TEST) -race -short -run 'TestSeeds$$' ./internal/testing/sim
+	cd scripts && $(GO_TEST) -race -short ./bench ./chaosrunner
 
 .PHONY: race-e2e
 race-e2e: ## real processes under the race detector (minutes)
@@ -89,7 +90,7 @@ ROOT_TESTS = $(shell grep -l '^//go:build root' internal/testing/e2e/*_test.go |
 .PHONY: test-root
 test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
 	scripts/install-tools.sh
-	$(GO_TEST) -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
+	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
 
 # One test runs at a time, because some of them assert figures that hold only on a machine with no other work.
 FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 5h
@@ -126,7 +127,7 @@ test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Pro
 
 .PHONY: lint
 lint: ## golangci-lint, with the import rules, and actionlint; changes nothing
-	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --build-tags kubernetes) || exit; done
+	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
 
@@ -223,8 +224,8 @@ trial-sim: ## trials of route tables simulated, TRIALS of each kind (default 100
 test-dist: ## build packages, image and chart, install each and send it a request, as root (Debian)
 	scripts/install-tools.sh rpm:rpm curl:curl
 	$(MAKE) dist DIST='-platforms linux/amd64'
-	cd scripts/dist && $(GO_TOOL) golangci-lint run
-	go -C scripts/dist test -count=1 ./...
+	cd scripts/dist && $(GO_TOOL) golangci-lint run --allow-serial-runners
+	go -C scripts/dist test -vet=off -count=1 ./...
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzz target for 200 inputs, the same in every run
@@ -236,9 +237,23 @@ check: test build lint apidiff test-long race fuzz-short ## the part of make ci 
 .PHONY: tools
 tools: ## install the Debian packages that make ci needs, as root
 	scripts/install-tools.sh
+	scripts/install-tools.sh rpm:rpm
 
-.PHONY: ci
-ci: tools check test-root chaos-short test-dist ## what CI runs for every change, as root (Debian)
+# Work that mostly waits runs beside work that mostly computes. chaos-short and test-dist stay apart,
+# because a chaos scenario writes to directories that the tests of the packages expect to be absent.
+SIDE_BY_SIDE := --no-print-directory --output-sync=target -j 3
+.PHONY: ci ci-waiting ci-computing
+ci: tools test ## what CI runs for every change: check, test-root, chaos-short and test-dist, as root (Debian)
+	$(MAKE) $(SIDE_BY_SIDE) ci-waiting ci-computing
+	$(MAKE) $(SIDE_BY_SIDE) chaos-short race
+
+ci-waiting:
+	$(MAKE) test-long
+	$(MAKE) test-root
+
+# At a low priority, so that it does not delay the processes under test.
+ci-computing:
+	nice $(MAKE) test-dist fuzz-short lint apidiff build
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job.
 NIGHTLY := build test-full sim-full test-http2 race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full vuln

@@ -13,14 +13,14 @@ if [ -n "${FUZZSEED:-}" ]; then
 	export GODEBUG="fuzzseed=$FUZZSEED"
 	cache=$bin/cache # without what earlier runs found
 fi
-for pkg in $(go list ./...); do
-	dir=$(go list -f '{{.Dir}}' "$pkg")
+go list -f '{{.ImportPath}} {{.Dir}}' ./... >"$bin/packages"
+while read -r pkg dir <&3; do
 	grep -qs '^func Fuzz' "$dir"/*_test.go || continue
-	go test -c -fuzz . -o "$bin/fuzz.test" "$pkg"
+	go test -c -vet=off -ldflags '-s -w' -fuzz . -o "$bin/fuzz.test" "$pkg"
 	for target in $(cd "$dir" && "$bin/fuzz.test" -test.list '^Fuzz'); do
 		echo "fuzz $pkg $target"
 		(cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "${FUZZTIME:-30s}" \
 			-test.fuzzminimizetime 1x ${FUZZSEED:+-test.parallel 1} \
 			-test.fuzzcachedir "$cache/$pkg")
 	done
-done
+done 3<"$bin/packages"
