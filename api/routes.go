@@ -32,6 +32,9 @@ type Change struct {
 	Kind string `json:"kind"` // route, upstream, limit or tenant
 	Name string `json:"name"`
 	Diff string `json:"diff,omitempty"` // unified diff of the object as YAML
+
+	// Before is the object as JSON before an update. Only the history has it, and only for changes that have a Diff.
+	Before string `json:"before,omitempty"`
 }
 
 // ApplyOptions are the query parameters of POST /v1/routes and POST /v1/routes/rollback.

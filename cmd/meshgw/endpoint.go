@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -130,36 +131,59 @@ func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string
 	if err != nil {
 		return nil, err
 	}
-	for i := 1; i < len(history); i++ {
-		if url, ok := strings.CutPrefix(history[i-1].Message, "drain "); !ok || !isSameEndpoint(url, endpoint) {
+	for i, change := range history {
+		if url, ok := strings.CutPrefix(change.Message, "drain "); !ok || !isSameEndpoint(url, endpoint) {
 			continue
 		}
-		if weights, err := weightsIn(ctx, client, history[i].ID, endpoint); err != nil || len(weights) > 0 {
-			return weights, err
+		upstreams, err := upstreamsBefore(ctx, client, history[i:])
+		if err != nil {
+			return nil, fmt.Errorf("read the upstreams before the drain, or give the weight with --weight: %w", err)
+		}
+		if weights := weightsIn(upstreams, endpoint); len(weights) > 0 {
+			return weights, nil
 		}
 	}
 	return map[string]*int{}, nil
 }
 
-// weightsIn returns the weights of an endpoint in a version of the route table, for the upstreams in which it is not drained.
-func weightsIn(ctx context.Context, client *api.Client, version, endpoint string) (map[string]*int, error) {
-	doc, _, err := client.Document(ctx, version, true)
+// upstreamsBefore returns the upstreams as they were before the first changeset of history. It prefers the changeset's
+// own copies, because the edits of a controller soon make the whole table of that time too old to be shown.
+func upstreamsBefore(ctx context.Context, client *api.Client, history []api.Changeset) (all []routetable.Upstream, err error) {
+	for _, c := range history[0].Changes {
+		if c.Kind != routetable.KindUpstream || c.Before == "" {
+			continue
+		}
+		var u routetable.Upstream
+		if err := json.Unmarshal([]byte(c.Before), &u); err != nil {
+			return nil, err
+		}
+		all = append(all, u)
+	}
+	if len(all) > 0 || len(history) == 1 {
+		return all, nil
+	}
+	doc, _, err := client.Document(ctx, history[1].ID, true) // nodes of version 0.3.0 don't send Change.Before
 	if err != nil {
 		return nil, err
 	}
 	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
 	if err != nil {
-		return nil, fmt.Errorf("read the route table before the drain: %w", err)
+		return nil, err
 	}
+	return file.Spec.Upstreams, nil
+}
+
+// weightsIn returns the weights of an endpoint, for the upstreams in which it is not drained.
+func weightsIn(upstreams []routetable.Upstream, endpoint string) map[string]*int {
 	weights := map[string]*int{}
-	for _, u := range file.Spec.Upstreams {
+	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
 			if isSameEndpoint(e.URL, endpoint) && (e.Weight == nil || *e.Weight > 0) {
 				weights[u.Name] = e.Weight
 			}
 		}
 	}
-	return weights, nil
+	return weights
 }
 
 // weightChange is what drain or undrain does to an endpoint.
@@ -211,7 +235,10 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, change 
 	}
 	applied, err := client.Apply(ctx, doc, api.ApplyOptions{IfMatch: etag, Message: change.verb + " " + endpoint})
 	for _, w := range applied.Warnings {
-		printf(warn, "warning: %s: %s\n", w.Object, w.Detail)
+		if w.Object != "" {
+			w.Detail = w.Object + ": " + w.Detail
+		}
+		printf(warn, "warning: %s\n", w.Detail)
 	}
 	return applied.Version, err
 }

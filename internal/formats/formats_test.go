@@ -38,6 +38,7 @@ func TestCodecsAgreeWithTheProtoFiles(t *testing.T) {
 	t.Run("health", s.health)
 	t.Run("released states", s.releasedStates)
 	t.Run("changesets", s.changesets)
+	t.Run("object of a program", s.objectOfProgram)
 	t.Run("old table", s.oldTable)
 
 	for _, file := range files {

@@ -59,6 +59,15 @@ func (s *schema) changesets(t *testing.T) {
 	}
 }
 
+func (s *schema) objectOfProgram(t *testing.T) {
+	store, nomad := replica.NewStore("a"), replica.SourceOfProgram("nomad")
+	putUpstream(t, store, "app", 81, replica.Edit{Source: nomad, Author: nomad, At: time.UnixMilli(5000)})
+	changes, _ := store.Changes(10_000)
+	if got := at(s.decode(t, "Routes", changes), "changesets", "writes", "entry", "written_at").Uint(); got != 5000 {
+		t.Errorf("the object was written at %d", got)
+	}
+}
+
 // crashedGate says that every table has crashed a node.
 type crashedGate struct{ replica.Gate }
 

@@ -157,15 +157,14 @@ func (r *Routes) prepare(file *routefile.File, e replica.Edit, dryRun bool) (p *
 	if err != nil {
 		return nil, nil, err
 	}
-	changed := map[string]bool{}
-	for _, c := range p.Diff() {
-		changed[c.Kind+"/"+c.Name] = true
+	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)), r.orphanedRoutes(p))
+	if r.hooks.UnknownRegions != nil {
+		all = append(all, r.hooks.UnknownRegions(file.Spec)...)
 	}
-	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)))
 	if next := p.Table(); next != nil {
 		all = append(all, next.Unused(file.Spec)...)
 	}
-	return p, file.Locate(slices.DeleteFunc(all, func(w routetable.Problem) bool { return !changed[w.Object] })), nil
+	return p, file.Locate(ofChanged(p, all)), nil
 }
 
 // Rollback restores the content of an older version as a new version.
@@ -179,7 +178,7 @@ func (r *Routes) Rollback(_ context.Context, version string, o api.ApplyOptions)
 		return api.Applied{}, err
 	}
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Rollback(stamp, edit) }, o.DryRun)
-	return r.apiApplied(p, o, err)
+	return r.takenBack(p, o, err)
 }
 
 // editOf converts the options of an apply. If-Match is a version or an ETag of the form
@@ -274,9 +273,19 @@ func (r *Routes) history(edit func(routetable.Object)) []api.Changeset {
 		if message == "" && rev.Rollback != "" {
 			message = "rollback to " + rev.Rollback
 		}
+		changes := apiChanges(rev.Changes, maxDiffs, edit)
+		for i, c := range rev.Changes[:min(len(changes), maxDiffs)] {
+			if changes[i].Op != api.OpUpdate {
+				continue
+			}
+			if edit != nil {
+				c.Before = edited(c.Kind, c.Before, edit)
+			}
+			changes[i].Before = string(c.Before)
+		}
 		all = append(all, api.Changeset{
 			ID: rev.Stamp.String(), Version: rev.Stamp.Version, Node: rev.Stamp.Node, At: rev.At, By: rev.Author,
-			Message: message, Conflict: lost[rev.Stamp], Changes: apiChanges(rev.Changes, maxDiffs, edit),
+			Message: message, Conflict: lost[rev.Stamp], Changes: changes,
 		})
 	}
 	return all
@@ -300,6 +309,8 @@ func apiError(err error) error {
 		return api.NewProblem(http.StatusPreconditionFailed, "%v", err)
 	case errors.Is(err, replica.ErrUnknownVersion):
 		return api.NewProblem(http.StatusNotFound, "%v: `meshgw routes history` lists them", err)
+	case errors.Is(err, replica.ErrTooOld):
+		return api.NewProblem(http.StatusNotFound, "%v", err)
 	case errors.Is(err, replica.ErrAmbiguousVersion):
 		return api.NewProblem(http.StatusConflict, "%v", err)
 	}

@@ -78,8 +78,9 @@ func (f *routeFile) replacesEarlier() bool {
 // keepNeeded takes all objects of earlier files but routes out of what c deletes: routes of others may
 // use them.
 func (c *sourceChange) keepNeeded() {
+	isEarlier := idsOf(c.earlier)
 	c.remove = slices.DeleteFunc(c.remove, func(id string) bool {
-		return routetable.ParseID(id).Kind != routetable.KindRoute && slices.ContainsFunc(c.earlier, func(o sourceObject) bool { return o.ID == id })
+		return routetable.ParseID(id).Kind != routetable.KindRoute && isEarlier[id]
 	})
 }
 

@@ -66,6 +66,10 @@ type Hooks struct {
 	MissingFor func() func(*routetable.Rule) []string
 	// UnknownListeners warns about listeners that no node has.
 	UnknownListeners func([]routetable.Route) routetable.Problems
+	// UnknownRegions warns about regions that no node belongs to. It may be nil.
+	UnknownRegions func(*routetable.Spec) routetable.Problems
+	// MissingSecrets warns about secrets that a table names and the mesh does not have. It may be nil.
+	MissingSecrets func(*routetable.Table) routetable.Problems
 	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
 	// that other nodes have open. If it is nil, there are none.
 	NodeListeners func() (own, elsewhere []string)

@@ -3,7 +3,7 @@ package table
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -25,42 +25,23 @@ func (r *Routes) Undo(_ context.Context, version string, o api.ApplyOptions) (ap
 		return api.Applied{}, err
 	}
 	edit.Message = cmp.Or(edit.Message, "undo of "+version)
-	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) {
-		rev, err := r.store.Show(stamp)
-		if err != nil {
-			return nil, err
-		}
-		if err := r.takeBack(rev, &edit); err != nil {
-			return nil, err
-		}
-		return r.store.Prepare(edit)
-	}, o.DryRun)
-	return r.apiApplied(p, o, err)
+	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Undo(stamp, edit) }, o.DryRun)
+	if again, ok := errors.AsType[*replica.ChangedAgainError](err); ok {
+		err = changedAgain(again.Objects)
+	}
+	return r.takenBack(p, o, err)
 }
 
-// takeBack has the edit restore what the objects of a version were before.
-func (r *Routes) takeBack(rev replica.Revision, edit *replica.Edit) error {
-	edit.Spec, edit.Part, edit.Delete = new(routetable.Spec), true, nil
-	var changed []string
-	for _, c := range rev.Changes {
-		id := routetable.ID{Kind: c.Kind, Name: c.Name}
-		switch now := r.store.Trace(id, c.After); {
-		case now.There && r.store.Trace(id, c.Before).Holds, !now.There && c.Before == nil:
-			continue // taken back already
-		case !now.Holds && (now.There || c.After != nil):
-			changed = append(changed, id.String())
-		case c.Before == nil:
-			edit.Delete = append(edit.Delete, id.String())
-		default:
-			object := routetable.NewObject(c.Kind)
-			if err := json.Unmarshal(c.Before, object); err != nil {
-				return fmt.Errorf("read %s: %w", id, err)
-			}
-			edit.Spec.Add(object)
-		}
+// changedAgain returns the problem of an undo whose objects were changed by later versions.
+func changedAgain(objects []routetable.ID) *api.Problem {
+	const most = 50
+	var names []string
+	for _, id := range objects[:min(len(objects), most)] {
+		names = append(names, id.String())
 	}
-	if len(changed) > 0 {
-		return api.NewProblem(http.StatusConflict, "nothing was changed: later versions changed %s again. `meshgw routes history` shows them; undo those first, or edit by hand", strings.Join(changed, ", "))
+	list := strings.Join(names, ", ")
+	if more := len(objects) - most; more > 0 {
+		list += fmt.Sprintf(" and %d more objects", more)
 	}
-	return nil
+	return api.NewProblem(http.StatusConflict, "nothing was changed: later versions changed %s again. `meshgw routes history` shows them; undo those first, or edit by hand", list)
 }

@@ -7,7 +7,8 @@
 //
 // Store (store.go) is the entry point. edit.go and prepare.go make edits, exchange.go talks
 // to other replicas, state.go holds the merge rules, wire*.go the message format, bounds.go
-// the limits. history.go, conflict.go and provenance.go answer questions about the past.
+// the limits. history.go, past.go, conflict.go and provenance.go answer questions about the past,
+// and takeback.go has rollback and undo.
 //
 // The package is pure: gossip sends its messages, and node writes its snapshots to disk.
 package replica

@@ -18,7 +18,8 @@ type Edit struct {
 	// Source is the file that Spec comes from, by a name that is the same on all nodes with
 	// this file. The file then owns the objects that it writes, and existing ones that no
 	// file owns. Objects that it owns and that are missing in Spec are deleted. It may also be a program
-	// (SourceOfProgram), which can't write objects of others.
+	// (SourceOfProgram), which can't write objects of others. The objects of a program keep their owner
+	// when others edit them.
 	Source string
 	// Part means that Spec and Delete have only the changes since the last edit from
 	// Source. Other objects stay, and objects in Delete may be missing.
@@ -33,6 +34,8 @@ type Edit struct {
 	// Conditions. Prepare returns ErrStale if one does not hold; zero values are ignored.
 	IfVersion crdt.Stamp // the newest changeset; a stamp without a node compares only the version
 	IfDigest  string     // first characters of Table.Digest
+
+	owners map[routetable.ID]string // the programs to which Undo returns deleted objects
 }
 
 // PreparedEdit is an edit that is validated but not applied yet.
@@ -47,11 +50,12 @@ type PreparedEdit struct {
 // Prepare validates an edit against the current table. If there are errors, it returns them
 // as a routetable.Problems with field paths of e.Spec. To apply the edit, write
 // PreparedEdit.Snapshot to disk and then call Commit. If Commit returns ErrStale, start again.
-func (s *Store) Prepare(e Edit) (*PreparedEdit, error) {
+func (s *Store) Prepare(e Edit) (*PreparedEdit, error) { return s.prepare(s.currentState(), e) }
+
+func (s *Store) prepare(st *state, e Edit) (*PreparedEdit, error) {
 	if err := e.checkNotes(); err != nil {
 		return nil, err
 	}
-	st := s.currentState()
 	if err := st.checkConditions(e); err != nil {
 		return nil, err
 	}
@@ -61,12 +65,12 @@ func (s *Store) Prepare(e Edit) (*PreparedEdit, error) {
 	if err := st.checkOwners(e); err != nil {
 		return nil, err
 	}
-	written := idsOf(e.Spec)
-	warnings, err := st.check(e, written)
+	named := namedBy(e)
+	warnings, err := st.check(e, named)
 	if err != nil {
 		return nil, err
 	}
-	writes, err := st.writes(e, written)
+	writes, err := st.writes(e, named)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +78,7 @@ func (s *Store) Prepare(e Edit) (*PreparedEdit, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.warnings = warnings
+	p.warnings = append(warnings, st.takenNames(writes)...)
 	return p, nil
 }
 
@@ -87,30 +91,6 @@ func (e *Edit) checkNotes() error {
 		}
 	}
 	return nil
-}
-
-// Rollback prepares an edit that restores the content of an earlier version, except what programs have
-// written. The result is
-// a new version. A version without a node is resolved as in Show.
-func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
-	if err := by.checkNotes(); err != nil {
-		return nil, err
-	}
-	st := s.currentState()
-	if err := st.checkConditions(by); err != nil {
-		return nil, err
-	}
-	target, err := st.resolve(version)
-	if err != nil {
-		return nil, err
-	}
-	var writes []write
-	for k, data := range st.at(target.stamp) {
-		if e := st.entries.get(k); e == nil || !isProgram(e.source) {
-			writes = st.appendWrite(writes, k, data, st.sourceOf(k))
-		}
-	}
-	return s.prepareWrites(st, &changeset{author: by.Author, message: by.Message, at: by.At, rollback: target.stamp.String(), writes: writes})
 }
 
 func (s *Store) prepareWrites(st *state, c *changeset) (*PreparedEdit, error) {

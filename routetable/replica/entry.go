@@ -16,7 +16,7 @@ type entry struct {
 	replaced crdt.Stamp // the entry that the author replaced; zero if there was none
 	source   string     // the file that owns the object; empty if none does
 	data     []byte     // canonical JSON; nil for a tombstone
-	unknown  []byte     // fields added by a newer version, forwarded unchanged
+	unknown  []byte     // fields that version 0.3.0 does not know, forwarded unchanged; see writtenAt
 
 	object routetable.Object // nil if this version cannot parse data
 	fault  string            // why the object is not served; empty if it is

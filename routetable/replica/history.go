@@ -52,7 +52,7 @@ func (s *Store) Diff(from, to crdt.Stamp) ([]Change, error) {
 
 // SpecAt returns all objects of an earlier version, sorted by name. A version without a
 // node is resolved as in Show. Objects that this version of the program cannot parse are
-// left out.
+// left out. If the history no longer has the later changes, the error wraps ErrTooOld.
 func (s *Store) SpecAt(version crdt.Stamp) (*routetable.Spec, error) {
 	content, err := s.currentState().contentAt(version)
 	if err != nil {
@@ -84,30 +84,18 @@ func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	for k, data := range s.at(c.stamp) {
-		if data == nil {
-			delete(content, k)
+	then := s.pastAt(c)
+	if len(then.unknown) > 0 || then.mayLackDeleted {
+		return nil, tooOld(c)
+	}
+	for id, old := range then.changed {
+		if old.data == nil {
+			delete(content, id)
 		} else {
-			content[k] = data
+			content[id] = old.data
 		}
 	}
 	return content, nil
-}
-
-// at returns the data that objects had at stamp, for all objects that have changed since.
-// nil means that the object did not exist.
-func (s *state) at(stamp crdt.Stamp) map[routetable.ID][]byte {
-	then := map[routetable.ID][]byte{}
-	for _, c := range s.history {
-		for _, w := range c.writes {
-			if c.stamp.Compare(stamp) <= 0 {
-				then[w.ID] = w.data
-			} else if _, known := then[w.ID]; !known {
-				then[w.ID] = w.before
-			}
-		}
-	}
-	return then
 }
 
 // resolve finds a changeset by VERSION@NODE. VERSION alone works if all changesets with

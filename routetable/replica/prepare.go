@@ -26,17 +26,17 @@ func (s *state) checkConditions(e Edit) error {
 
 // check validates the table as it will be after e. It ignores errors that exist already in
 // objects that e does not change: a merge can cause these.
-func (s *state) check(e Edit, written map[routetable.ID]bool) (warnings routetable.Problems, err error) {
+func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems, err error) {
 	merged := e.Spec.Objects()
 	for _, entry := range s.entries {
-		if !written[entry.ID] && entry.fault == "" && !entry.deleted() && !s.deletes(e, written, entry) {
+		if !named.written[entry.ID] && entry.fault == "" && !entry.deleted() && !named.deletes(e, entry) {
 			merged.Add(entry.object)
 		}
 	}
 	var errs routetable.Problems
 	var before map[string]bool
 	for _, p := range routetable.ValidatePart(e.Spec, merged) { // all other objects were validated before
-		isWritten := p.Object == "" || written[routetable.ParseID(p.Object)]
+		isWritten := p.Object == "" || named.written[routetable.ParseID(p.Object)]
 		if !isWritten {
 			p.Path = "" // the index is not one in the user's file
 			if before == nil {
@@ -62,19 +62,29 @@ func (s *state) existingErrors() map[string]bool {
 	return set
 }
 
-// idsOf returns the IDs of all objects in spec.
-func idsOf(spec *routetable.Spec) map[routetable.ID]bool {
-	set := make(map[routetable.ID]bool, len(spec.Routes)) // most objects are routes
-	all := spec.Objects()
-	for o := range all.All {
-		set[o.ID()] = true
+// namedObjects are the objects that an edit writes, and the objects that it deletes by name.
+type namedObjects struct {
+	written, deleted map[routetable.ID]bool
+}
+
+func namedBy(e Edit) namedObjects {
+	n := namedObjects{
+		written: make(map[routetable.ID]bool, len(e.Spec.Routes)), // most objects are routes
+		deleted: make(map[routetable.ID]bool, len(e.Delete)),
 	}
-	return set
+	all := e.Spec.Objects()
+	for o := range all.All {
+		n.written[o.ID()] = true
+	}
+	for _, object := range e.Delete {
+		n.deleted[routetable.ParseID(object)] = true
+	}
+	return n
 }
 
 // writes returns the writes that e consists of.
-func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) {
-	writes := make([]write, 0, len(written))
+func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
+	writes := make([]write, 0, len(named.written))
 	all := e.Spec.Objects()
 	for o := range all.All {
 		data, err := json.Marshal(o)
@@ -85,10 +95,10 @@ func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) 
 		if len(data) > maxObject {
 			return nil, fmt.Errorf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, len(data), maxObject)
 		}
-		writes = s.appendWrite(writes, id, data, cmp.Or(e.Source, s.sourceOf(id)))
+		writes = s.appendWrite(writes, id, data, s.ownerAfter(e, id))
 	}
 	for _, old := range s.entries {
-		if s.deletes(e, written, old) {
+		if named.deletes(e, old) {
 			owner := ""
 			if isProgram(old.source) {
 				owner = old.source // so that a rollback does not bring it back
@@ -107,14 +117,23 @@ func (s *state) writes(e Edit, written map[routetable.ID]bool) ([]write, error) 
 	return writes, nil
 }
 
-// deletes reports whether e deletes old. written has the objects that e writes.
-func (s *state) deletes(e Edit, written map[routetable.ID]bool, old *entry) bool {
-	if written[old.ID] || old.deleted() {
+// deletes reports whether e deletes old.
+func (n namedObjects) deletes(e Edit, old *entry) bool {
+	if n.written[old.ID] || old.deleted() {
 		return false
 	}
 	// Prune does not delete objects that this version cannot parse: the user could not have
 	// put them into the file.
-	return e.Prune && old.object != nil && !isProgram(old.source) || e.Source != "" && !e.Part && old.source == e.Source || slices.Contains(e.Delete, old.String())
+	return e.Prune && old.object != nil && !isProgram(old.source) || e.Source != "" && !e.Part && old.source == e.Source || n.deleted[old.ID]
+}
+
+// ownerAfter returns the source of an object after e has written it.
+func (s *state) ownerAfter(e Edit, id routetable.ID) string {
+	now := s.sourceOf(id)
+	if isProgram(now) {
+		return now // otherwise the program could never write its object again
+	}
+	return cmp.Or(e.owners[id], e.Source, now)
 }
 
 func (s *state) sourceOf(k routetable.ID) string {
@@ -148,6 +167,7 @@ func (s *state) commit(node string, c *changeset) *state {
 	var objects objectReader
 	for _, w := range c.writes {
 		w.stamp = c.stamp
+		s.setWriteTime(w.entry, c)
 		w.decode(&objects)
 	}
 	s.setMilestone(c)

@@ -56,6 +56,22 @@ func (s *state) checkOwners(e Edit) error {
 	return errs.Err()
 }
 
+// takenNames warns of writes that give someone else an object that a program has deleted. If the program writes
+// that object again, its whole edit is rejected.
+func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
+	for _, w := range writes {
+		old := s.entries.get(w.ID)
+		if old == nil || !old.deleted() || !isProgram(old.source) || isProgram(w.source) {
+			continue
+		}
+		program, _ := ProgramOf(old.source)
+		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Object: w.String(), Message: fmt.Sprintf(
+			"%s %s belonged to the program %s, whose edits are now rejected if they have this name. To restore the program's object instead, undo this edit and then undo version %s",
+			w.Kind, w.Name, program, old.stamp)})
+	}
+	return warnings
+}
+
 func ownerName(source string) string {
 	if name, ok := ProgramOf(source); ok {
 		return "the program " + name

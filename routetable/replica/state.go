@@ -32,13 +32,14 @@ type derived struct {
 	contentDigest string // Table.Digest
 
 	conflicts func() []Conflict // computed on first use
+	programs  func() []Program  // computed on first use
 	deltas    *deltaCache
 }
 
 // finish computes the derived values.
 func (s *state) finish() *state {
 	s.digest, s.contentDigest = s.encodeDigest(), routetable.Digest(s.contents)
-	s.conflicts, s.deltas = sync.OnceValue(s.findConflicts), new(deltaCache)
+	s.conflicts, s.programs, s.deltas = sync.OnceValue(s.findConflicts), sync.OnceValue(s.findPrograms), new(deltaCache)
 	return s
 }
 

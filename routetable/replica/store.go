@@ -18,6 +18,9 @@ var (
 	// ErrUnknownVersion means that the history does not contain a version.
 	ErrUnknownVersion = errors.New("no such version in the history")
 
+	// ErrTooOld means that the history lists a version, but cannot give the table of that version.
+	ErrTooOld = errors.New("too old: the history no longer has all the changes that were made after it")
+
 	// ErrAmbiguousVersion means that several nodes wrote different changesets with the same
 	// version number.
 	ErrAmbiguousVersion = errors.New("several nodes wrote that version: name it VERSION@NODE, as the history shows it")

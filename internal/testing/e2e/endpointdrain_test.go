@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/api"
 )
 
 // What is sent once only, a POST, fails where its endpoint dies meanwhile: none does
@@ -79,6 +81,13 @@ routes: [{name: forum, upstream: forum}]
 	}
 	if out := w.run("meshgw", "endpoint", "drain", url, admin); !strings.Contains(out, "can be stopped") || isServed(cookie) {
 		t.Errorf("want no session to be served after: %s", out)
+	}
+	controller, err := api.New(a.listen.Admin, "", nil)
+	for i := 0; err == nil && i < 55; i++ { // makes the table before the drain too old to be shown
+		_, err = controller.Apply(t.Context(), fmt.Appendf(nil, "routes: [{name: busy, hosts: [h%d.example], respond: {status: 200}}]", i), api.ApplyOptions{Source: "busy"})
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	if out := w.run("meshgw", "endpoint", "undrain", url, admin); !strings.Contains(out, "has weight 7") {
 		t.Errorf("undrain: %s", out)

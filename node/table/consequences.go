@@ -1,0 +1,65 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/replica"
+)
+
+// orphanedRoutes warns of each listener that p deletes or renames while routes still list it.
+func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Problems) {
+	listedBy := map[string][]sourceObject{}
+	var deleted []string
+	for _, c := range p.Diff() {
+		if c.Kind == routetable.KindListener && c.After == nil {
+			deleted, listedBy[c.Name] = append(deleted, c.Name), nil
+		}
+	}
+	if len(deleted) == 0 || p.Table() == nil {
+		return nil
+	}
+	for _, rule := range p.Table().Rules() {
+		for _, name := range rule.Spec.Listeners {
+			if routes, isDeleted := listedBy[name]; isDeleted {
+				listedBy[name] = append(routes, sourceObject{ID: rule.Spec.ID().String()})
+			}
+		}
+	}
+	inSettings := r.hooks.restriction().SettingsListeners
+	for _, name := range deleted {
+		if routes := listedBy[name]; len(routes) > 0 && !slices.Contains(inSettings, name) {
+			warnings = append(warnings, routetable.Problem{
+				Severity: routetable.Warning, Object: routetable.ID{Kind: routetable.KindListener, Name: name}.String(),
+				Message: fmt.Sprintf("listener %s is deleted, but is still listed by %s, which can no longer be reached there", name, summaryOfNames(routes)),
+			})
+		}
+	}
+	return warnings
+}
+
+// takenBack returns the result of a rollback or an undo. The nodes are not asked about these edits, so it warns
+// of what the restored objects need and the mesh no longer has.
+func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err error) (api.Applied, error) {
+	applied, err := r.apiApplied(p, o, err)
+	if err != nil {
+		return applied, err
+	}
+	warnings := slices.Concat(p.Warnings(), r.orphanedRoutes(p))
+	if next := p.Table(); next != nil && r.hooks.MissingSecrets != nil {
+		warnings = append(warnings, ofChanged(p, r.hooks.MissingSecrets(next))...)
+	}
+	applied.Warnings = append(applied.Warnings, apiMistakes(warnings[:min(len(warnings), maxDiffs)])...)
+	return applied, nil
+}
+
+// ofChanged drops the warnings about objects that p does not change.
+func ofChanged(p *replica.PreparedEdit, warnings routetable.Problems) routetable.Problems {
+	changed := map[string]bool{}
+	for _, c := range p.Diff() {
+		changed[c.Kind+"/"+c.Name] = true
+	}
+	return slices.DeleteFunc(warnings, func(w routetable.Problem) bool { return !changed[w.Object] })
+}
