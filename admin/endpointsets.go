@@ -14,6 +14,11 @@ type EndpointSets interface {
 	RemoveEndpointSet(name, source string) (api.EndpointSet, error)
 }
 
+// EndpointSetRemover is implemented by EndpointSets that can remove a set from another region than the node's.
+type EndpointSetRemover interface {
+	RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error)
+}
+
 // changeBySource returns the handler of a change that programs with the role source may make.
 func changeBySource[Ask, Result any](change func(ask Ask, source string) (Result, error)) handler {
 	return withBody(func(r *http.Request, ask Ask) (Result, error) { return change(ask, sourceOf(r)) })
@@ -26,6 +31,12 @@ func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) 
 		if len(ask.Addresses) > 0 {
 			return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "addresses: a set is removed as a whole; to keep some, POST them to /v1/endpoint-sets")
 		}
-		return sets.RemoveEndpointSet(ask.Name, source)
+		if ask.Region == "" {
+			return sets.RemoveEndpointSet(ask.Name, source)
+		}
+		if remover, ok := sets.(EndpointSetRemover); ok {
+			return remover.RemoveEndpointSetIn(ask.Name, ask.Region, source)
+		}
+		return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "region: this node removes sets only from its own region")
 	}))
 }

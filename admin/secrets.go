@@ -14,12 +14,25 @@ type Secrets interface {
 	RemoveSecret(name, source string) (api.Secret, error)
 }
 
+// SecretRemover is implemented by Secrets that can remove a secret which the route table uses.
+type SecretRemover interface {
+	ForceRemoveSecret(name, source string) (api.Secret, error)
+}
+
 func addSecrets(secrets Secrets, get, post func(path string, h handler)) {
 	get("/v1/secrets", show(secrets.Secrets))
-	post("/v1/secrets", changeBySource(secrets.PutSecret))
+	post("/v1/secrets", changeBySource(func(ask api.SecretRequest, source string) (api.Secret, error) {
+		if ask.Force {
+			return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "force: only the removal of a secret can be forced")
+		}
+		return secrets.PutSecret(ask, source)
+	}))
 	post("/v1/secrets/remove", changeBySource(func(ask api.SecretRequest, source string) (api.Secret, error) {
 		if ask.Content != "" {
 			return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "content: to remove a secret, send its name only")
+		}
+		if remover, ok := secrets.(SecretRemover); ok && ask.Force {
+			return remover.ForceRemoveSecret(ask.Name, source)
 		}
 		return secrets.RemoveSecret(ask.Name, source)
 	}))

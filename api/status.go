@@ -37,6 +37,8 @@ type Status struct {
 
 	Certificates *Certificates `json:"certificates,omitempty"` // nil = the node gets none by ACME
 
+	Sources []Source `json:"sources,omitempty"` // the controllers that own anything, ordered by name
+
 	Load     Load     `json:"load"`
 	Problems []string `json:"problems,omitempty"` // why the node is not ready or cannot save its routes, and which seeds it has never reached
 

@@ -53,7 +53,7 @@ func (r Survey) certificates() api.Check {
 		}
 		return what, renewCommand(cert.Use)
 	})
-	c.Findings = slices.Concat(c.Findings, r.unissued(), r.unverified(), r.differingCerts(), r.differingKeys(), r.overusedKeys(),
+	c.Findings = slices.Concat(c.Findings, r.unusableSecrets(), r.unissued(), r.unverified(), r.differingCerts(), r.differingKeys(), r.overusedKeys(),
 		r.reloadErrors(), r.unfinishedRotation(r.failedMembers(r.strays())))
 	c.Notes = r.openRPCNotes()
 	c.Summary = "gossip is not encrypted; "

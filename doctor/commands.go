@@ -14,6 +14,8 @@ const (
 	showTable     = "meshgw routes get"
 	showTrial     = "meshgw routes trial show"
 	fixListeners  = "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"
+	fixRegion     = "meshgw routes get # save it, correct the region, then: meshgw routes apply FILE; or start a node with that --region"
+	fixSecret     = "meshgw secret list # then write the right content: meshgw secret put NAME FILE"
 	showTop       = "meshgw top"
 	showErrors    = "meshgw top --sort errors"
 	showKeys      = "meshgw keys list"
@@ -39,6 +41,11 @@ func undrain(node string) string      { return "meshgw undrain " + shellQuote(no
 // removeMember is for machines that are gone for good, so its comment names the alternative.
 func removeMember(node string) string {
 	return "meshgw remove " + shellQuote(node) + " # only if it will not come back, else start it again"
+}
+
+// removeSet is for a region that was closed, so its comment names the alternative.
+func removeSet(name, region string) string {
+	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) + " # only if the region will get no nodes again"
 }
 
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not

@@ -22,6 +22,9 @@ type Facts struct {
 	Routes api.RoutesStatus `json:"routes"`
 	Drift  api.Drift        `json:"drift"` // of all nodes, as this node sees them
 
+	Sources      []api.Source  `json:"sources,omitempty"`
+	EmptyRegions []EmptyRegion `json:"empty_regions,omitempty"`
+
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`
 
@@ -44,6 +47,8 @@ type Facts struct {
 	Unverified   []string          `json:"unverified,omitempty"` // upstreams whose endpoints may show any certificate
 	Keys         []string          `json:"keys"`                 // fingerprints of the gossip keys, primary key first; empty = gossip is not encrypted
 	OpenRPC      bool              `json:"open_rpc"`             // gossip is encrypted, but Serf RPC has no auth key
+
+	UnusableSecrets []string `json:"unusable_secrets,omitempty"` // why objects cannot use the current content of their secrets
 
 	Sealed map[string]uint64 `json:"sealed,omitempty"` // packets that this node has encrypted with each key since it was installed
 

@@ -15,7 +15,7 @@ const driftDelay = 10 * time.Second
 
 // routes checks that all nodes serve the whole newest table.
 func (r Survey) routes() api.Check {
-	c := api.Check{Name: api.CheckRoutes, Notes: r.trial()}
+	c := api.Check{Name: api.CheckRoutes, Notes: append(r.trial(), r.sources()...)}
 	version, digest, holders := r.newest()
 	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))
 	if holders < len(r.Answers) {
@@ -27,7 +27,7 @@ func (r Survey) routes() api.Check {
 			Nodes: []string{lag.Name}, Since: lag.Since, Next: showDrift,
 		})
 	}
-	c.Findings = append(c.Findings, r.blamed()...)
+	c.Findings = slices.Concat(c.Findings, r.blamed(), r.emptyRegions())
 	var pending groups[api.Pending]
 	var conflicts groups[int]
 	for _, a := range r.Answers {
@@ -71,6 +71,8 @@ func commandFor(p api.Pending, node string) string {
 		return showTrial
 	case p.Kind == "file":
 		return onNode(node, checkFile(p.Name))
+	case p.Kind == "listener" && strings.Contains(p.Reason, "address already in use"):
+		return onNode(node, showListeners)
 	case endedProcess(p):
 		return replaceTable(node)
 	case strings.HasPrefix(p.Reason, "no node has a listener"):

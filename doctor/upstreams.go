@@ -37,15 +37,17 @@ type upstreamReports struct {
 	refused groups[string]
 	share   map[string]float64 // share of rejected requests by upstream
 	alone   groups[[2]string]  // upstream and reason
+	regions map[string]string  // by node
 }
 
 // collectUpstreams combines what the nodes report.
 func (r Survey) collectUpstreams() *upstreamReports {
 	all := &upstreamReports{
 		names: map[string]bool{}, total: map[place]int{}, bad: map[place]map[string]bool{}, share: map[string]float64{},
-		causes: map[unhealthyEndpoint][]string{},
+		causes: map[unhealthyEndpoint][]string{}, regions: map[string]string{},
 	}
 	for _, a := range r.Answers {
+		all.regions[a.Node] = a.Region
 		for _, u := range a.Upstreams {
 			all.names[u.Name] = true
 			for region, n := range u.Total {
@@ -155,7 +157,7 @@ func (all *upstreamReports) down() (found []api.Finding) {
 				f.Since = since
 			}
 			if all.total[at] == 1 {
-				f.Next = onNode(all.out.nodes[s][0], testEndpoint(s.url))
+				f.Next = all.test(s)
 			}
 		}
 		slices.Sort(f.Nodes)
@@ -177,10 +179,18 @@ func (all *upstreamReports) outOfService() (found []api.Finding) {
 		}
 		found = append(found, api.Finding{
 			What:  fmt.Sprintf("%s%s: %s is out of service: %s", s.upstream, inRegion(s.region), s.url, joinSome(all.causes[s])),
-			Nodes: all.out.nodes[s], Since: all.out.since[s], Next: onNode(all.out.nodes[s][0], testEndpoint(s.url)),
+			Nodes: all.out.nodes[s], Since: all.out.since[s], Next: all.test(s),
 		})
 	}
 	return found
+}
+
+// test returns the command that tests an endpoint. It prefers a node of the endpoint's region, because the address
+// may be unreachable from other regions, or belong to another machine there.
+func (all *upstreamReports) test(s unhealthyEndpoint) string {
+	nodes := slices.Concat(all.out.nodes[s], slices.Sorted(maps.Keys(all.regions)))
+	at := slices.IndexFunc(nodes, func(node string) bool { return all.regions[node] == s.region })
+	return onNode(nodes[max(0, at)], testEndpoint(s.url))
 }
 
 // withoutFailover notes upstreams that cannot fail over.

@@ -99,6 +99,9 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 	for _, c := range n.mesh.UnreachableCallers() {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})
 	}
+	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
+	unusable := n.secrets.Problems()
+	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
 	f.Unverified = unverified(n.routes.Table())
 	f.Keys, f.Sealed = n.keyUsage(n.env.now().UTC())
 	f.Started, f.Unfinished = n.started.UTC(), n.unfinished()

@@ -118,7 +118,7 @@ func (g *gateway) init(cfg config.Config, build string, log *logs.Log) {
 	g.opened, g.peers.changed, g.peers.gone = make(chan struct{}), make(chan struct{}, 1), goneMembers{}
 	g.tallies = newTallies()
 	g.log = namedLog(log.Events, cfg.Node)
-	g.tableListeners = tableListeners{node: &g.base, changed: g.report.publish, open: map[string]*tableListener{}, failed: map[string]string{}}
+	g.tableListeners = tableListeners{node: &g.base, changed: g.report.publish, open: map[string]*tableListener{}, failed: map[string]listenerFailure{}}
 	g.addresses.node, g.addresses.ports, g.addresses.added = &g.base, &g.ports, &g.tableListeners
 	g.report.phase.Store(new(roster.Starting))
 	g.report.load.Store(&roster.Load{})
@@ -211,7 +211,7 @@ func (g *gateway) openDataDir() (err error) {
 		return err
 	}
 	g.sets = endpointsets.New(g.cfg.Node.Region, g.env.now, func() { g.plane.RefreshEndpoints() })
-	g.secrets = secrets.New(g.encryptsGossip, g.env.now, g.secretsChanged)
+	g.secrets = secrets.New(g.encryptsGossip, g.env.now, g.tablesInService, g.secretsChanged)
 	g.credentials.UseSecrets(g.secrets.Find)
 	g.needs = requirements{base: &g.base, routes: g.routes, members: &g.members, credentials: g.credentials, secrets: g.secrets.Find, features: &g.features}
 	return nil
@@ -277,6 +277,7 @@ func (g *gateway) createDataPlane() {
 	}, g.log)
 	g.routes.Start(table.Hooks{
 		MissingFor: g.needs.missingFor, UnknownListeners: g.needs.unknownListeners, NodeListeners: g.needs.nodeListeners,
+		UnknownRegions: g.unknownRegions, MissingSecrets: g.secrets.Missing,
 		Lacks: g.needs.lacks, LacksForListeners: g.tableListeners.lacksForListeners,
 		WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere,
 		Obstacle:     func(question []byte) error { return obstacle(g.callAll, question) },

@@ -30,9 +30,11 @@ func (n *Node) Status() api.Status {
 		Limits:    n.limitStatus(),
 
 		Certificates: n.automatic.status(),
+		Sources:      n.sources(),
 		Load:         apiLoad(*n.report.load.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
 	}
+	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.pending()...)
 	s.Node.StartedAt, s.Problems = n.started, n.joinProblems()
 	if why := n.routes.SaveError(); why != "" {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
@@ -31,7 +29,14 @@ type tableListeners struct {
 
 	mu     sync.Mutex // held while listeners are opened and closed
 	open   map[string]*tableListener
-	failed map[string]string // why a listener could not be opened, as logged last
+	failed map[string]listenerFailure // the listeners that are not open as the table has them
+}
+
+// listenerFailure is why a listener could not be opened or changed.
+type listenerFailure struct {
+	reason   string
+	handOver *routetable.Listener // set if it failed to take over a port from another listener of this node
+	at       time.Time            // of that attempt
 }
 
 type tableListener struct {
@@ -59,80 +64,77 @@ func (l *tableListeners) sync() {
 func (l *tableListeners) openAndClose() (changed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	wanted := map[string]*routetable.Listener{}
-	for _, spec := range l.routes.Table().Listeners() {
-		switch {
-		case spec.Region != "" && spec.Region != l.node.cfg.Node.Region:
-		case slices.Contains(l.node.cfg.Listen.Names(), spec.Name) && l.routes.Store().ProgramOf(spec.ID()) != "":
-			l.log(l.node.log, spec.Name, errListenerOfSettings)
-		default:
-			wanted[spec.Name] = spec
-		}
-	}
+	wanted := l.wanted()
 	hasNewTLS := false
 	for name, open := range l.open {
-		if spec := wanted[name]; spec == nil || !samePort(spec, open.spec) {
-			l.plane.RemoveListener(open.served)
-			delete(l.open, name)
-			l.node.log.Info().Str("listener", name).Str("address", open.spec.Address).Msg("listener closed")
-			changed = true
-		} else if !reflect.DeepEqual(spec.TLS, open.spec.TLS) {
-			err := open.setTLS(l, spec)
-			l.log(l.node.log, name, err)
+		switch spec := wanted[name]; {
+		case spec == nil || (spec.TLS == nil) != (open.spec.TLS == nil):
+		case reflect.DeepEqual(spec.TLS, open.spec.TLS):
+			if samePort(spec, open.spec) {
+				l.record(name, nil)
+			}
+		default: // also if the listener moves, because its old port may have to stay open
+			atOldPort := *spec
+			atOldPort.Address = open.spec.Address
+			err := open.setTLS(l, &atOldPort)
+			l.record(name, err)
 			hasNewTLS = hasNewTLS || err == nil
 		}
 	}
 	if hasNewTLS {
 		l.plane.RecheckClientCertificates()
 	}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if l.open[name] != nil {
-			continue
+	changed = l.openWanted(wanted)
+	for name, open := range l.open {
+		if wanted[name] == nil {
+			l.close(open)
+			changed = true
 		}
-		open, err := l.openTableListener(wanted[name])
-		if l.log(l.node.log, name, err); err != nil {
-			continue
-		}
-		l.open[name], changed = open, true
-		l.node.log.Info().Str("listener", name).Str("address", open.served.Addr().String()).Msg("listener opened")
 	}
 	return changed
 }
 
-// log logs why a listener could not be opened or changed, once for each reason.
-func (l *tableListeners) log(log zerolog.Logger, name string, err error) {
-	switch {
-	case err == nil:
-		delete(l.failed, name)
-	case l.failed[name] != err.Error():
-		l.failed[name] = err.Error()
-		log.Error().Err(err).Str("listener", name).Msg("could not open a listener as the route table has it, will try again")
-	}
-}
-
-// lacksForListeners returns why this node could not open listeners of a change.
-func (l *tableListeners) lacksForListeners(specs []routetable.Listener) (problems []api.Mistake) {
-	here := l.addresses()
-	for i := range specs {
-		spec := &specs[i]
+// wanted returns the listeners of the table that this node has to open, and forgets the failures of other listeners.
+func (l *tableListeners) wanted() map[string]*routetable.Listener {
+	wanted, isHere := map[string]*routetable.Listener{}, map[string]bool{}
+	for _, spec := range l.routes.Table().Listeners() {
 		if spec.Region != "" && spec.Region != l.node.cfg.Node.Region {
 			continue
 		}
-		id := spec.ID().String()
-		if _, _, err := l.listenerTLS(spec); err != nil {
-			problems = append(problems, api.Mistake{Object: id, Field: "tls", Detail: err.Error()})
+		isHere[spec.Name] = true
+		if slices.Contains(l.node.cfg.Listen.Names(), spec.Name) && l.routes.Store().ProgramOf(spec.ID()) != "" {
+			l.record(spec.Name, errListenerOfSettings)
+		} else {
+			wanted[spec.Name] = spec
 		}
-		if here[spec.Name] != "" {
-			continue // it may move to another port
-		}
-		ln, err := l.node.env.listen(spec.Address)
-		if err != nil {
-			problems = append(problems, api.Mistake{Object: id, Field: "address", Detail: err.Error()})
-			continue
-		}
-		_ = ln.Close()
 	}
-	return problems
+	maps.DeleteFunc(l.failed, func(name string, _ listenerFailure) bool { return !isHere[name] })
+	return wanted
+}
+
+// record keeps why a listener could not be opened or changed, and logs each new reason. A nil error clears it.
+func (l *tableListeners) record(name string, err error) {
+	switch {
+	case err == nil:
+		delete(l.failed, name)
+	case l.failed[name].reason != err.Error():
+		l.failed[name] = listenerFailure{reason: err.Error()}
+		l.node.log.Error().Err(err).Str("listener", name).Msg("could not open a listener as the route table has it, will try again")
+	}
+}
+
+// pending returns the listeners that are not open as the table has them.
+func (l *tableListeners) pending() (all []api.Pending) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(l.failed)) {
+		reason := l.failed[name].reason
+		if open := l.open[name]; open != nil {
+			reason += "; it is still open at " + open.spec.Address + " with its previous settings"
+		}
+		all = append(all, api.Pending{Kind: routetable.KindListener, Name: name, Reason: reason})
+	}
+	return all
 }
 
 // samePort reports whether a listener can become another one while it is open.
@@ -140,20 +142,37 @@ func samePort(a, b *routetable.Listener) bool {
 	return a.Address == b.Address && (a.TLS == nil) == (b.TLS == nil)
 }
 
-func (l *tableListeners) openTableListener(spec *routetable.Listener) (*tableListener, error) {
-	open := &tableListener{served: &dataplane.Listener{Name: spec.Name}}
-	err := open.setTLS(l, spec)
+// prepare loads the certificates of a listener, which listen can then open.
+func (l *tableListeners) prepare(spec *routetable.Listener) (*tableListener, error) {
+	next := new(tableListener)
+	return next, next.setTLS(l, spec)
+}
+
+// listen opens the port of next, and then closes the port that a listener of this name had before.
+func (l *tableListeners) listen(next *tableListener) error {
+	name := next.spec.Name
+	ln, err := l.node.env.listen(next.spec.Address)
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("listen for %s: %w", name, err)
 	}
-	if spec.TLS != nil {
-		open.served.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: open.secureFor}
+	next.served = &dataplane.Listener{Name: name, Listener: ln}
+	if next.spec.TLS != nil {
+		next.served.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: next.secureFor}
 	}
-	if open.served.Listener, err = l.node.env.listen(spec.Address); err != nil {
-		return nil, fmt.Errorf("listen for %s: %w", spec.Name, err)
+	l.plane.AddListener(next.served)
+	l.node.log.Info().Str("listener", name).Str("address", ln.Addr().String()).Msg("listener opened")
+	if old := l.open[name]; old != nil {
+		l.close(old)
 	}
-	l.plane.AddListener(open.served)
-	return open, nil
+	l.open[name] = next
+	return nil
+}
+
+// close closes the port of an open listener. Its requests in progress continue.
+func (l *tableListeners) close(open *tableListener) {
+	l.plane.RemoveListener(open.served)
+	delete(l.open, open.spec.Name)
+	l.node.log.Info().Str("listener", open.spec.Name).Str("address", open.spec.Address).Msg("listener closed")
 }
 
 // setTLS has new connections use the certificates of spec. After an error nothing has changed.

@@ -137,18 +137,3 @@ func (v *validator) hostCertificates(all map[string]CertificateFiles) {
 		}
 	}
 }
-
-// ports reports listeners that want the same port in one region.
-func (v *validator) ports(all Objects) {
-	first := map[string]*Listener{}
-	for i, l := range all.Listeners {
-		for _, region := range []string{l.Region, ""} {
-			if other := first[l.Address+" "+region]; other != nil {
-				v.at("listeners", i, l)
-				v.crossErrorf("address", "listener %s has the address %s already", other.Name, l.Address)
-				break
-			}
-		}
-		first[l.Address+" "+l.Region] = l
-	}
-}

@@ -51,6 +51,7 @@ func (v *validator) all(part *Spec, all Objects) Problems {
 		v.trial(part.Trial)
 	}
 	v.table(all)
+	v.ports(all.Listeners, len(part.Listeners))
 	return v.problems
 }
 
@@ -58,6 +59,7 @@ func (v *validator) all(part *Spec, all Objects) Problems {
 func ValidateCrossObject(all Objects) Problems {
 	v := newValidator()
 	v.table(all)
+	v.ports(all.Listeners, 0)
 	return v.problems
 }
 
@@ -65,7 +67,6 @@ func ValidateCrossObject(all Objects) Problems {
 func (v *validator) table(all Objects) {
 	v.references(all)
 	v.identities(all.Tenants)
-	v.ports(all)
 	v.routeTimeouts(all)
 	v.queues(all)
 }

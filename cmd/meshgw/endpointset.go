@@ -34,6 +34,7 @@ no new ones; requests in progress go on. Without addresses the service has no en
 		if err != nil {
 			return asUsageError(err)
 		}
+		printWarnings(cmd.ErrOrStderr(), set.Warning)
 		printf(cmd.OutOrStdout(), "%s has %s in region %s\n", set.Name, count(len(set.Addresses), "endpoint"), orDash(set.Region))
 		return nil
 	})
@@ -59,11 +60,12 @@ func printEndpointSets(w io.Writer, sets []api.EndpointSet) error {
 
 func endpointSetRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a set from the region of the node",
-		Example: "  meshgw endpoint-set remove cart.shop", Args: cobra.ExactArgs(1),
+		Use: "remove NAME", Short: "Remove a set from one region",
+		Example: "  meshgw endpoint-set remove cart.shop\n  meshgw endpoint-set remove cart.shop --region us", Args: cobra.ExactArgs(1),
 	}
+	region := cmd.Flags().String("region", "", "remove the set from `REGION`, which may have no nodes any more (default the node's region)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		set, err := client.RemoveEndpointSet(cmd.Context(), args[0])
+		set, err := client.RemoveEndpointSetIn(cmd.Context(), args[0], *region)
 		if err != nil {
 			return asUsageError(err)
 		}

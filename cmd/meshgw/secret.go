@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,9 +44,17 @@ func secretPutCommand() *cobra.Command {
 		if err != nil {
 			return asUsageError(err)
 		}
+		printWarnings(cmd.ErrOrStderr(), secret.Warning)
 		printf(cmd.OutOrStdout(), "route files can name it: secret:%s\n", secret.Name)
 		return nil
 	})
+}
+
+// printWarnings prints each line of text as a warning.
+func printWarnings(w io.Writer, text string) {
+	for line := range strings.Lines(text) {
+		printf(w, "warning: %s\n", strings.TrimSpace(line))
+	}
 }
 
 func secretListCommand() *cobra.Command {
@@ -71,8 +80,13 @@ func secretRemoveCommand() *cobra.Command {
 		Use: "remove NAME", Short: "Remove a secret from all nodes",
 		Example: "  meshgw secret remove orders-ca", Args: cobra.ExactArgs(1),
 	}
+	force := cmd.Flags().Bool("force", false, "remove the secret even if the route table uses it")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		secret, err := client.RemoveSecret(cmd.Context(), args[0])
+		remove := client.RemoveSecret
+		if *force {
+			remove = client.ForceRemoveSecret
+		}
+		secret, err := remove(cmd.Context(), args[0])
 		if err != nil {
 			return asUsageError(err)
 		}

@@ -117,6 +117,13 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 		printf(t, "trial\t%s\n", trialText(s.Routes.Trial))
 	}
 	printCertificates(t, s.Certificates, len(m.Members) > 1)
+	for _, source := range s.Sources {
+		when := "at an unknown time"
+		if !source.LastWrite.IsZero() {
+			when = "at " + source.LastWrite.Local().Format(time.DateTime)
+		}
+		printf(t, "source\t%s owns %s, last wrote %s\n", source.Name, source.Owns(), when)
+	}
 	if s.Isolated {
 		printf(t, "ISOLATED\tthis node reaches less than half of the mesh; data about other nodes may be outdated\n")
 	}

@@ -96,10 +96,11 @@ func (c *Certificates) Reload() error {
 	}
 	pairs, errs := make([]tls.Certificate, len(c.files)), make([]error, len(c.files))
 	for i, f := range c.files {
-		var err error
-		if pairs[i], err = pemfile.Pair(f.Cert, f.Key, c.read); err != nil {
+		pair, err := pemfile.LastValidPair(f.Cert, f.Key, c.read)
+		if err != nil {
 			errs[i] = fmt.Errorf("read certificate: %w", err)
 		}
+		pairs[i] = pair.Certificate
 	}
 	pools := map[string]*x509.CertPool{}
 	for _, file := range c.clientCAs.Files() {

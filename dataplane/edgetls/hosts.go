@@ -23,11 +23,11 @@ func (c *Certificates) readHostPairs() (map[string]*tls.Certificate, error) {
 	for _, host := range slices.Sorted(maps.Keys(c.hostFiles)) {
 		f := c.hostFiles[host]
 		if byFile[f] == nil {
-			pair, err := pemfile.Pair(f.Cert, f.Key, c.read)
+			pair, err := pemfile.LastValidPair(f.Cert, f.Key, c.read)
 			if err != nil {
 				return nil, fmt.Errorf("read certificate of %s: %w", host, err)
 			}
-			byFile[f] = &pair
+			byFile[f] = &pair.Certificate
 		}
 		byHost[host] = byFile[f]
 	}

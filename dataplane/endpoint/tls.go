@@ -36,11 +36,11 @@ func TLSConfigWith(spec routetable.UpstreamTLS, host string, protocol routetable
 		}
 	}
 	if spec.Cert != "" {
-		pair, err := pemfile.Pair(spec.Cert, spec.Key, readPEM)
+		pair, err := pemfile.LastValidPair(spec.Cert, spec.Key, readPEM)
 		if err != nil {
 			return nil, fmt.Errorf("read client certificate: %w", err)
 		}
-		cfg.Certificates = []tls.Certificate{pair}
+		cfg.Certificates = []tls.Certificate{pair.Certificate}
 	}
 	switch names := spec.SubjectAltNames; {
 	case spec.InsecureSkipVerify:

@@ -76,6 +76,9 @@ func (s *Sets) Names() []string {
 	return slices.Sorted(maps.Keys(s.parts))
 }
 
+// Sources returns the programs that own parts of sets, by name. The result must not be modified.
+func (s *Sets) Sources() map[string]owned.Source { return s.values.Sources() }
+
 // update takes a part of a set over from values. The slice of parts is replaced, since callers of Find
 // may have it.
 func (s *Sets) update(name, region string) {

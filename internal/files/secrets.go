@@ -11,6 +11,13 @@ type Secrets func(name string) (content []byte, version uint64, ok bool)
 
 const secretPrefix = "secret:"
 
+// PreviousSuffix follows the name of a secret to ask for its content in the last valid pair of certificate and key.
+// The name of a secret cannot contain it.
+const PreviousSuffix = "#previous"
+
+// SecretPath returns the path by which a route table names a secret.
+func SecretPath(name string) string { return secretPrefix + name }
+
 // NamesSecret reports whether path stands for a secret.
 func NamesSecret(path string) bool { return strings.HasPrefix(path, secretPrefix) }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/endpointset"
+	"github.com/meshgw/meshgw/internal/owned"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -77,11 +78,17 @@ func (s *schema) endpointSets(t *testing.T) {
 	_, err := sets.Put(time.UnixMilli(5000), "cart.shop", endpointset.Part{Region: "eu", Source: "consul", Addresses: []endpointset.Address{{Host: "10.0.0.7", Port: 80}}})
 	must(t, err)
 	snapshot := s.decode(t, "Map", sets.Snapshot())
-	owned := s.decode(t, "Owned", at(snapshot, "records", "value").Bytes())
-	if at(snapshot, "records", "key").String() != "cart.shop/eu" || at(owned, "source").String() != "consul" {
-		t.Errorf("got %v with the value %v", snapshot, owned)
+	part := s.decode(t, "Owned", at(snapshot, "records", "value").Bytes())
+	if at(snapshot, "records", "key").String() != "cart.shop/eu" || at(part, "source").String() != "consul" {
+		t.Errorf("got %v with the value %v", snapshot, part)
 	}
-	s.expect(t, "EndpointSet", at(owned, "content").Bytes(), `addresses: "10.0.0.7:80"`)
+	s.expect(t, "EndpointSet", at(part, "content").Bytes(), `addresses: "10.0.0.7:80"`)
+
+	secrets := owned.NewMap(owned.Bounds{Entries: 1, Key: 10, Content: 100, Bytes: 100}, nil)
+	_, err = secrets.Write(time.UnixMilli(5000), "key", owned.Value{Source: "vault", Content: []byte("new"), Previous: []byte("old")})
+	must(t, err)
+	value, _ := secrets.Get("key")
+	s.expect(t, "Owned", value, `source: "vault" content: "new" written_at: 5000 previous: "old"`)
 }
 
 func (s *schema) nodes(t *testing.T) {

@@ -1,5 +1,6 @@
 // Package owned is a replicated map for what programs tell the mesh. Each value belongs to the program
-// that wrote it: another program can't replace or remove it.
+// that wrote it: another program can't replace or remove it. A person can do both, and a value that a
+// person replaces keeps its owner.
 //
 // The package is pure: the current time is an argument, and it sends nothing itself.
 package owned
@@ -7,6 +8,8 @@ package owned
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -18,7 +21,7 @@ import (
 // Errors of Put and Remove.
 var (
 	ErrFull    = errors.New("the mesh has the maximum of them: remove some first")
-	ErrForeign = errors.New("another program has written it")
+	ErrForeign = errors.New("it belongs to someone else")
 	ErrUnknown = errors.New("there is none with this name")
 )
 
@@ -29,12 +32,21 @@ const MaxSource = 128
 type Value struct {
 	Source  string // the program that wrote it; empty = a person, who may replace everything
 	Content []byte // never modified
+
+	// Previous is earlier content that readers may use if Content does not work. Write leaves it out if the two
+	// together exceed Bounds.Content.
+	Previous []byte
+
+	// WrittenAt is when Source last changed the value. Write sets it. It is zero for the values of people.
+	WrittenAt time.Time
 }
 
 // Values are encoded as protobuf messages. Fields that a newer version has added are ignored.
 const (
-	fieldSource  = 1
-	fieldContent = 2
+	fieldSource    = 1
+	fieldContent   = 2
+	fieldWrittenAt = 3
+	fieldPrevious  = 4
 )
 
 func (v Value) encode() []byte {
@@ -42,7 +54,14 @@ func (v Value) encode() []byte {
 	if v.Source != "" {
 		b = protowire.AppendString(protowire.AppendTag(b, fieldSource, protowire.BytesType), v.Source)
 	}
-	return protowire.AppendBytes(protowire.AppendTag(b, fieldContent, protowire.BytesType), v.Content)
+	b = protowire.AppendBytes(protowire.AppendTag(b, fieldContent, protowire.BytesType), v.Content)
+	if ms := v.WrittenAt.UnixMilli(); ms > 0 {
+		b = protowire.AppendVarint(protowire.AppendTag(b, fieldWrittenAt, protowire.VarintType), uint64(ms))
+	}
+	if len(v.Previous) > 0 {
+		b = protowire.AppendBytes(protowire.AppendTag(b, fieldPrevious, protowire.BytesType), v.Previous)
+	}
+	return b
 }
 
 func decode(data []byte) (v Value, err error) {
@@ -54,12 +73,25 @@ func decode(data []byte) (v Value, err error) {
 			v.Source = string(f.Bytes)
 		case f.Num == fieldContent && f.Type == protowire.BytesType:
 			v.Content = f.Bytes
+		case f.Num == fieldWrittenAt && f.Type == protowire.VarintType:
+			v.WrittenAt = timeOf(f.Number)
+		case f.Num == fieldPrevious && f.Type == protowire.BytesType:
+			v.Previous = f.Bytes
 		}
 	}
 	if len(v.Source) > MaxSource {
 		return v, crdt.ErrTooLarge
 	}
 	return v, nil
+}
+
+// timeOf converts milliseconds since 1970. It returns zero for a time that JSON cannot express.
+func timeOf(ms uint64) time.Time {
+	const year10000 = 253_402_300_800_000
+	if ms >= year10000 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(ms)).UTC()
 }
 
 // Bounds limit what one node writes. After a partition both sides may have reached them, so twice as much
@@ -71,13 +103,17 @@ type Bounds struct {
 	Bytes   int // of all values together
 }
 
+// fieldOverhead is the most that the tag and the length of a field take, in bytes.
+const fieldOverhead = 8
+
 const maxDeleted = 2000 // keys that are remembered, so that a node that was away does not bring them back
 
 // Map is the replicated map. Of two values for a key, the one written later wins. It is safe for
 // concurrent use, but Put and Remove of one key should not run at the same time.
 type Map struct {
 	*crdt.Map
-	bounds Bounds
+	bounds  Bounds
+	counted atomic.Pointer[countedSources] // the last result of Sources
 }
 
 // NewMap returns an empty Map. check is called for what other nodes have written.
@@ -99,19 +135,32 @@ func (m *Map) Find(key string) (v Value, version uint64, ok bool) {
 		return v, 0, false
 	}
 	v, err := decode(data)
-	return v, m.Version(key), err == nil
+	version = m.Version(key)
+	if v.Source != "" && v.WrittenAt.IsZero() { // written by version 0.3.0, whose versions are times
+		v.WrittenAt = timeOf(version)
+	}
+	return v, version, err == nil
 }
 
 // Write sets the value of a key. It reports whether that has changed anything.
 func (m *Map) Write(now time.Time, key string, v Value) (changed bool, err error) {
+	if err := m.MayChange(key, v.Source); err != nil {
+		return false, err
+	}
 	old, _, exists := m.Find(key)
+	if len(v.Content)+len(v.Previous)+fieldOverhead > m.bounds.Content {
+		v.Previous = nil
+	}
 	switch count, size := m.Size(); {
-	case exists && v.Source != "" && v.Source != old.Source:
-		return false, ErrForeign
-	case exists && v.Source == old.Source && bytes.Equal(v.Content, old.Content):
+	case exists && bytes.Equal(v.Content, old.Content):
 		return false, nil
-	case !exists && count >= m.bounds.Entries, size+len(v.Content)-len(old.Content) > m.bounds.Bytes:
+	case !exists && count >= m.bounds.Entries, size+len(v.Content)+len(v.Previous)-len(old.Content)-len(old.Previous) > m.bounds.Bytes:
 		return false, ErrFull
+	}
+	if v.Source == "" {
+		v.Source, v.WrittenAt = old.Source, old.WrittenAt // otherwise the program could never write its value again
+	} else {
+		v.WrittenAt = now
 	}
 	// A node that has just joined has not seen the newest versions, so the time is the least.
 	return m.Put(key, uint64(max(0, now.UnixMilli())), v.encode()), nil
@@ -119,14 +168,35 @@ func (m *Map) Write(now time.Time, key string, v Value) (changed bool, err error
 
 // Remove deletes a key. source is that of the caller: see Value.
 func (m *Map) Remove(key, source string) error {
-	switch old, _, exists := m.Find(key); {
-	case !exists:
+	if _, _, exists := m.Find(key); !exists {
 		return ErrUnknown
-	case source != "" && source != old.Source:
-		return ErrForeign
+	}
+	if err := m.MayChange(key, source); err != nil {
+		return err
 	}
 	m.Delete(key)
 	return nil
+}
+
+// MayChange returns the error that Write and Remove would return because the value belongs to someone other than source.
+func (m *Map) MayChange(key, source string) error {
+	switch old, _, exists := m.Find(key); {
+	case !exists || source == "" || source == old.Source:
+		return nil
+	case old.Source == "":
+		return fmt.Errorf("%w: an operator has written it, and can hand it over by removing it", ErrForeign)
+	default:
+		return fmt.Errorf("%w: the program %s has written it", ErrForeign, old.Source)
+	}
+}
+
+// Warning returns the warning for a person who has replaced the value of a program, or "" if writer is the owner.
+// what names the value.
+func Warning(what, owner, writer string) string {
+	if owner == writer {
+		return ""
+	}
+	return fmt.Sprintf("%s belongs to the program %s, which undoes this change with its next write", what, owner)
 }
 
 // Digest implements gossip.State.

@@ -11,7 +11,7 @@ import (
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func newMap() *owned.Map {
-	return owned.NewMap(owned.Bounds{Entries: 2, Key: 10, Content: 10, Bytes: 15}, func(string, []byte) error { return nil })
+	return owned.NewMap(owned.Bounds{Entries: 2, Key: 10, Content: 10, Bytes: 25}, func(string, []byte) error { return nil })
 }
 
 func value(source, content string) owned.Value {
@@ -63,7 +63,7 @@ func TestAMapIsBounded(t *testing.T) {
 	if _, err := m.Write(start, "c", value("", "1")); !errors.Is(err, owned.ErrFull) {
 		t.Errorf("a third value: %v", err)
 	}
-	if _, err := m.Write(start, "b", value("", "0123456789abcdef")); !errors.Is(err, owned.ErrFull) {
+	if _, err := m.Write(start, "b", value("", "0123456789abcdef0123456789")); !errors.Is(err, owned.ErrFull) {
 		t.Errorf("too many bytes: %v", err)
 	}
 }
@@ -88,5 +88,22 @@ func TestTheLaterWriteWins(t *testing.T) {
 	}
 	if v, _, _ := fresh.Find("a"); string(v.Content) != "3" {
 		t.Errorf("got %s", v.Content)
+	}
+}
+
+func TestAPersonsFixKeepsTheOwner(t *testing.T) {
+	t.Parallel()
+	m := owned.NewMap(owned.Bounds{Entries: 2, Key: 10, Content: 10, Bytes: 100}, nil)
+	write(t, m, "a", value("nomad", "1"))
+	write(t, m, "b", value("", "1"))
+	if _, err := m.Write(start.Add(time.Hour), "a", value("", "2")); err != nil {
+		t.Fatal(err)
+	}
+	if got := m.Sources(); len(got) != 1 || got["nomad"] != (owned.Source{Values: 1, WrittenAt: start}) {
+		t.Errorf("got the sources %v, want nomad with the time of its own write", got)
+	}
+	write(t, m, "a", value("nomad", "3"))
+	if err := m.Remove("a", "nomad"); err != nil || len(m.Sources()) > 0 {
+		t.Errorf("got %v, and the sources %v", err, m.Sources())
 	}
 }

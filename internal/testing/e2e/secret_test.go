@@ -89,5 +89,5 @@ routes:
 	if out := w.run("meshgw", "secret", "list", "--admin", a.listen.Admin); !strings.Contains(out, "orders-ca") || strings.Contains(out, "BEGIN") {
 		t.Errorf("list: %s", out)
 	}
-	w.run("meshgw", "secret", "remove", "users", "--admin", a.listen.Admin)
+	w.run("meshgw", "secret", "remove", "users", "--force", "--admin", a.listen.Admin)
 }

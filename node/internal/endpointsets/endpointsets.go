@@ -1,11 +1,15 @@
 package endpointsets
 
 import (
+	"errors"
+	"iter"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/endpointset"
+	"github.com/meshgw/meshgw/internal/owned"
 	"github.com/meshgw/meshgw/internal/saved"
 )
 
@@ -35,6 +39,22 @@ func (s *Sets) Regions(name string) (regions []string) {
 	return regions
 }
 
+// Parts yields the name and the region of each part of each set, in order.
+func (s *Sets) Parts() iter.Seq2[string, string] {
+	return func(yield func(name, region string) bool) {
+		for _, name := range s.sets.Names() {
+			for _, p := range s.sets.Find(name) {
+				if !yield(name, p.Region) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Sources returns the programs that own parts of sets, by name. The result must not be modified.
+func (s *Sets) Sources() map[string]owned.Source { return s.sets.Sources() }
+
 // The methods below implement admin.EndpointSets.
 
 // EndpointSets returns all sets, by name and region.
@@ -50,6 +70,9 @@ func (s *Sets) EndpointSets() []api.EndpointSet {
 
 // PutEndpointSet gives a set its addresses in this region. They are on disk when it returns.
 func (s *Sets) PutEndpointSet(ask api.EndpointSetRequest, source string) (api.EndpointSet, error) {
+	if ask.Region != "" && ask.Region != s.region {
+		return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "region: this node writes the addresses of region %s: send those of %s to a node there", s.region, ask.Region)
+	}
 	p := endpointset.Part{Region: s.region, Source: source}
 	for _, text := range ask.Addresses {
 		a, err := endpointset.ParseAddress(text)
@@ -65,27 +88,39 @@ func (s *Sets) PutEndpointSet(ask api.EndpointSetRequest, source string) (api.En
 	if changed {
 		s.Publish()
 	}
-	return s.partHere(ask.Name), nil
+	set := s.part(ask.Name, s.region)
+	set.Warning = owned.Warning("endpoint set "+ask.Name, set.Source, source)
+	return set, nil
 }
 
 // RemoveEndpointSet removes a set from this region.
 func (s *Sets) RemoveEndpointSet(name, source string) (api.EndpointSet, error) {
-	removed := s.partHere(name)
-	if err := s.sets.Remove(name, s.region, source); err != nil {
+	return s.RemoveEndpointSetIn(name, s.region, source)
+}
+
+// RemoveEndpointSetIn removes a set from any region, such as a region that has no nodes any more.
+func (s *Sets) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error) {
+	removed := s.part(name, region)
+	err := s.sets.Remove(name, region, source)
+	if others := s.Regions(name); errors.Is(err, owned.ErrUnknown) && len(others) > 0 {
+		return api.EndpointSet{}, api.NewProblem(http.StatusNotFound, `endpoint set %s is not in region %s, but in %s: name the region with --region, or "region" in the API`,
+			name, region, strings.Join(others, ", "))
+	}
+	if err != nil {
 		return api.EndpointSet{}, saved.Problem("endpoint set "+name, err)
 	}
 	s.Publish()
 	return removed, nil
 }
 
-// partHere returns what a set has in this region.
-func (s *Sets) partHere(name string) api.EndpointSet {
+// part returns what a set has in a region.
+func (s *Sets) part(name, region string) api.EndpointSet {
 	for _, p := range s.sets.Find(name) {
-		if p.Region == s.region {
+		if p.Region == region {
 			return apiSet(name, p)
 		}
 	}
-	return api.EndpointSet{Name: name, Region: s.region, Addresses: []string{}}
+	return api.EndpointSet{Name: name, Region: region, Addresses: []string{}}
 }
 
 func apiSet(name string, p endpointset.Part) api.EndpointSet {

@@ -1,5 +1,7 @@
 // Package secrets keeps the secrets of the mesh: certificates, keys and password files that a route table
 // names instead of files. They travel over encrypted gossip only, and are encrypted on disk.
+//
+// uses.go finds the objects that use a secret, and checks.go catches the changes that would break these objects.
 package secrets
 
 import (
@@ -7,9 +9,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/owned"
 	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/routetable"
@@ -22,6 +26,9 @@ type Secrets struct {
 	values    *owned.Map
 	encrypted func() bool // whether gossip is
 	now       func() time.Time
+	tables    func() []*routetable.Table
+	index     useIndex
+	verdicts  verdicts
 }
 
 // Bounds of secrets.
@@ -41,12 +48,12 @@ func (r replica) Merge(data []byte) error {
 }
 
 // New returns the secrets of a node. encrypted reports whether gossip is encrypted: without that, no secrets
-// are accepted. changed is called after each change.
-func New(encrypted func() bool, now func() time.Time, changed func()) *Secrets {
+// are accepted. tables returns the route tables in service. changed is called after each change.
+func New(encrypted func() bool, now func() time.Time, tables func() []*routetable.Table, changed func()) *Secrets {
 	values := owned.NewMap(owned.Bounds{Entries: maxSecrets, Key: routetable.MaxName, Content: maxContent, Bytes: maxBytes}, func(name string, _ []byte) error {
 		return checkName(name)
 	})
-	return &Secrets{State: saved.New("secrets.snapshot", replica{values}, changed), values: values, encrypted: encrypted, now: now}
+	return &Secrets{State: saved.New("secrets.snapshot", replica{values}, changed), values: values, encrypted: encrypted, now: now, tables: tables}
 }
 
 func checkName(name string) error {
@@ -56,11 +63,18 @@ func checkName(name string) error {
 	return nil
 }
 
-// Find returns the content of a secret, with a version that changes with it.
+// Find returns the content of a secret, with a version that changes with it. It implements files.Secrets.
 func (s *Secrets) Find(name string) (content []byte, version uint64, ok bool) {
+	name, wantsPrevious := strings.CutSuffix(name, files.PreviousSuffix)
 	v, version, ok := s.values.Find(name)
+	if wantsPrevious {
+		return v.Previous, version, len(v.Previous) > 0
+	}
 	return v.Content, version, ok
 }
+
+// Sources returns the programs that own secrets, by name. The result must not be modified.
+func (s *Secrets) Sources() map[string]owned.Source { return s.values.Sources() }
 
 // The methods below implement admin.Secrets.
 
@@ -85,7 +99,14 @@ func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, e
 	case ask.Content == "" || len(ask.Content) > maxContent:
 		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "content: a secret has 1 to %d bytes, not %d", maxContent, len(ask.Content))
 	}
-	changed, err := s.values.Write(s.now(), ask.Name, owned.Value{Source: source, Content: []byte(ask.Content)})
+	if err := s.values.MayChange(ask.Name, source); err != nil { // before the checks, which say something about the content
+		return api.Secret{}, saved.Problem("secret "+ask.Name, err)
+	}
+	previous, warning, err := s.checkContent(ask.Name, []byte(ask.Content))
+	if err != nil {
+		return api.Secret{}, err
+	}
+	changed, err := s.values.Write(s.now(), ask.Name, owned.Value{Source: source, Content: []byte(ask.Content), Previous: previous})
 	if err != nil {
 		return api.Secret{}, saved.Problem("secret "+ask.Name, err)
 	}
@@ -93,11 +114,22 @@ func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, e
 		s.Publish()
 	}
 	secret, _ := s.describe(ask.Name)
+	secret.Warning = strings.TrimSpace(warning + "\n" + owned.Warning("secret "+ask.Name, secret.Source, source))
 	return secret, nil
 }
 
-// RemoveSecret removes a secret.
+// RemoveSecret removes a secret, unless the route table uses it.
 func (s *Secrets) RemoveSecret(name, source string) (api.Secret, error) {
+	if _, _, exists := s.values.Find(name); exists && s.values.MayChange(name, source) == nil {
+		if err := s.checkRemoval(name); err != nil {
+			return api.Secret{}, err
+		}
+	}
+	return s.ForceRemoveSecret(name, source)
+}
+
+// ForceRemoveSecret removes a secret even if the route table uses it.
+func (s *Secrets) ForceRemoveSecret(name, source string) (api.Secret, error) {
 	removed, _ := s.describe(name)
 	if err := s.values.Remove(name, source); err != nil {
 		return api.Secret{}, saved.Problem("secret "+name, err)

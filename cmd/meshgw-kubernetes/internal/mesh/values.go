@@ -94,10 +94,13 @@ func (v *values) removeOthers(ctx context.Context, want map[string]string) error
 			continue
 		}
 		err := v.delete(ctx, name)
-		if problem, _ := errors.AsType[*api.Problem](err); err != nil && (problem == nil || problem.Status != http.StatusNotFound) {
+		switch problem, _ := errors.AsType[*api.Problem](err); {
+		case problem != nil && problem.Status == http.StatusConflict: // an object still uses it; the next write tries again
+		case err == nil, problem != nil && problem.Status == http.StatusNotFound:
+			delete(v.known, name)
+		default:
 			return fmt.Errorf("remove %s %s: %w", v.kind, name, err)
 		}
-		delete(v.known, name)
 	}
 	return nil
 }

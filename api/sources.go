@@ -1,0 +1,35 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Source is a controller with what it owns. Its name is that of its token, or the value of ?source.
+type Source struct {
+	Name         string `json:"name"`
+	Objects      int    `json:"objects"`       // routes, upstreams and other objects of the route table
+	EndpointSets int    `json:"endpoint_sets"` // a set counts once for each region
+	Secrets      int    `json:"secrets"`
+
+	// LastWrite is when the controller last changed anything that it still owns, by the clock of the node that
+	// took the change. Writing the same content again does not count. LastWrite is zero if the time is unknown.
+	LastWrite time.Time `json:"last_write,omitzero"`
+}
+
+// Owns describes what the controller owns, such as "2 objects, 1 secret".
+func (s Source) Owns() string {
+	var parts []string
+	add := func(n int, noun string) {
+		if n == 1 {
+			parts = append(parts, "1 "+noun)
+		} else if n > 1 {
+			parts = append(parts, fmt.Sprintf("%d %ss", n, noun))
+		}
+	}
+	add(s.Objects, "object")
+	add(s.EndpointSets, "endpoint set")
+	add(s.Secrets, "secret")
+	return strings.Join(parts, ", ")
+}
