@@ -110,47 +110,51 @@ func TestEachAddressOfANameGetsItsPartOfTheWeight(t *testing.T) {
 }
 
 func TestANameIsFollowedWhileItsConnectionsAreInUse(t *testing.T) {
-	t.Parallel()
-	port := onOnePort(t, well, "127.0.0.2", "127.0.0.3")
-	names := &hosts{}
-	names.set("move.test", "127.0.0.2")
-	g := startGateway(t, dataplane.Config{Resolve: names.lookup}, toUpstream("move.test:"+port))
-	if got := g.got(t, 3); got["127.0.0.2"] != 3 {
-		t.Fatalf("got %v", got)
-	}
-	names.set("move.test", "127.0.0.3")
-	begun := time.Now()
-	for g.got(t, 1)["127.0.0.3"] == 0 {
-		if time.Since(begun) > 15*time.Second {
-			t.Fatal("after 15 s requests still go to the old address")
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		n.startEndpoints("127.0.0.2", "127.0.0.3")
+		names := &hosts{}
+		names.set("move.test", "127.0.0.2")
+		g := n.startGateway(dataplane.Config{Resolve: names.lookup}, toUpstream("move.test:80"))
+		if got := g.got(t, 3); got["127.0.0.2"] != 3 {
+			t.Fatalf("got %v", got)
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	names.set("move.test") // vanishes
-	time.Sleep(3 * time.Second)
-	if got := g.got(t, 10); got["127.0.0.3"] != 10 {
-		t.Errorf("with the name gone: %v", got)
-	}
+		names.set("move.test", "127.0.0.3")
+		begun := time.Now()
+		for g.got(t, 1)["127.0.0.3"] == 0 {
+			if time.Since(begun) > 15*time.Second {
+				t.Fatal("after 15 s requests still go to the old address")
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		names.set("move.test") // vanishes
+		time.Sleep(3 * time.Second)
+		if got := g.got(t, 10); got["127.0.0.3"] != 10 {
+			t.Errorf("with the name gone: %v", got)
+		}
+	})
 }
 
 func TestANameThatCannotBeReachedIsLookedUpAtOnce(t *testing.T) {
-	t.Parallel()
-	port := onOnePort(t, well, "127.0.0.2")
-	names := &hosts{}
-	names.set("move.test", "127.0.0.5")
-	g := startGateway(t, dataplane.Config{Resolve: names.lookup}, toUpstream("move.test:"+port))
-	names.set("move.test", "127.0.0.2")
-	begun := time.Now()
-	for g.got(t, 1)["127.0.0.2"] == 0 {
-		if time.Since(begun) > 6*time.Second { // a lookup on time comes after 9
-			t.Fatal("it waits for the next lookup on time")
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		n.startEndpoints("127.0.0.2")
+		names := &hosts{}
+		names.set("move.test", "127.0.0.5")
+		g := n.startGateway(dataplane.Config{Resolve: names.lookup}, toUpstream("move.test:80"))
+		names.set("move.test", "127.0.0.2")
+		begun := time.Now()
+		for g.got(t, 1)["127.0.0.2"] == 0 {
+			if time.Since(begun) > 6*time.Second { // a lookup on time comes after 9
+				t.Fatal("it waits for the next lookup on time")
+			}
+			time.Sleep(50 * time.Millisecond)
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	})
 }
 
 // partly is a network in which some addresses lead nowhere: they refuse, or hang.
 type partly struct {
+	*virtualNet
+
 	mu    sync.Mutex // guards the rest
 	hangs map[string]bool
 }
@@ -173,7 +177,7 @@ func (p *partly) dial(ctx context.Context, network, address string) (net.Conn, e
 		<-ctx.Done()
 		return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
 	}
-	return new(net.Dialer).DialContext(ctx, network, address)
+	return p.virtualNet.dial(ctx, network, address)
 }
 
 func TestADeadAddressCostsNoRequest(t *testing.T) {
@@ -181,56 +185,58 @@ func TestADeadAddressCostsNoRequest(t *testing.T) {
 	for _, protocol := range []string{"http1", "h2c"} {
 		for _, hangs := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, it hangs: %v", protocol, hangs), func(t *testing.T) {
-				t.Parallel()
-				port := onOnePort(t, well, "127.0.0.2")
-				names, network := &hosts{}, &partly{}
-				names.set("pool.test", "127.0.0.2", "127.0.0.5", "127.0.0.6")
-				network.set("127.0.0.5", hangs)
-				network.set("127.0.0.6", hangs)
-				spec := toUpstream("pool.test:" + port)
-				spec.Upstreams[0].Protocol, spec.Upstreams[0].Retries = protocol, &routetable.Retries{Attempts: 1}
-				g := startGateway(t, dataplane.Config{Resolve: names.lookup, Dial: network.dial}, spec)
-				var clients sync.WaitGroup
-				for range 20 {
-					clients.Go(func() {
-						begun := time.Now()
-						a, body, err := g.dial(t).send("POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nhi").answer("POST")
-						if err != nil || a.StatusCode != 200 || time.Since(begun) > 5*time.Second {
-							t.Errorf("%v %d %s after %v", err, a.StatusCode, body, time.Since(begun))
-						}
+				inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+					n.startEndpoints("127.0.0.2")
+					names, network := &hosts{}, &partly{virtualNet: n}
+					names.set("pool.test", "127.0.0.2", "127.0.0.5", "127.0.0.6")
+					network.set("127.0.0.5", hangs)
+					network.set("127.0.0.6", hangs)
+					spec := toUpstream("pool.test:80")
+					spec.Upstreams[0].Protocol, spec.Upstreams[0].Retries = protocol, &routetable.Retries{Attempts: 1}
+					g := n.startGateway(dataplane.Config{Resolve: names.lookup, Dial: network.dial}, spec)
+					var clients sync.WaitGroup
+					for range 20 {
+						clients.Go(func() {
+							begun := time.Now()
+							a, body, err := g.dial(t).send("POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nhi").answer("POST")
+							if err != nil || a.StatusCode != 200 || time.Since(begun) > 5*time.Second {
+								t.Errorf("%v %d %s after %v", err, a.StatusCode, body, time.Since(begun))
+							}
+						})
+					}
+					clients.Wait()
+					until(t, "the others are left out", func() bool {
+						return g.got(t, 1)["127.0.0.2"] == 1 && strings.Count(g.log.String(), "address left out") == 2
 					})
-				}
-				clients.Wait()
-				until(t, "the others are left out", func() bool {
-					return g.got(t, 1)["127.0.0.2"] == 1 && strings.Count(g.log.String(), "address left out") == 2
+					if e := g.Upstreams()[0]; e.State != "closed" || e.Reason != "" {
+						t.Errorf("the status shows %+v", e)
+					}
 				})
-				if e := g.Upstreams()[0]; e.State != "closed" || e.Reason != "" {
-					t.Errorf("the status shows %+v", e)
-				}
 			})
 		}
 	}
 }
 
 func TestAnAddressThatDiesIsLeftOutUntilItIsBack(t *testing.T) {
-	t.Parallel()
-	port := onOnePort(t, well, "127.0.0.2", "127.0.0.3")
-	names, network := &hosts{}, &partly{}
-	names.set("pool.test", "127.0.0.2", "127.0.0.3")
-	spec := toUpstream("pool.test:" + port)
-	spec.Upstreams[0].Balance = &routetable.Balance{Policy: "round_robin"}
-	g := startGateway(t, dataplane.Config{Resolve: names.lookup, Dial: network.dial}, spec)
-	if got := g.got(t, 10); len(got) != 2 {
-		t.Fatalf("got %v", got)
-	}
-	g.publish(t, toUpstream("127.0.0.9:1")) // ends the connections
-	network.set("127.0.0.3", true)
-	g.publish(t, spec)
-	if got := g.got(t, 10); got["127.0.0.2"] != 10 {
-		t.Errorf("with one dead: %v", got)
-	}
-	network.set("127.0.0.3", false)
-	until(t, "it is back", func() bool { return g.got(t, 1)["127.0.0.3"] == 1 })
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		n.startEndpoints("127.0.0.2", "127.0.0.3")
+		names, network := &hosts{}, &partly{virtualNet: n}
+		names.set("pool.test", "127.0.0.2", "127.0.0.3")
+		spec := toUpstream("pool.test:80")
+		spec.Upstreams[0].Balance = &routetable.Balance{Policy: "round_robin"}
+		g := n.startGateway(dataplane.Config{Resolve: names.lookup, Dial: network.dial}, spec)
+		if got := g.got(t, 10); len(got) != 2 {
+			t.Fatalf("got %v", got)
+		}
+		g.publish(t, toUpstream("127.0.0.9:1")) // ends the connections
+		network.set("127.0.0.3", true)
+		g.publish(t, spec)
+		if got := g.got(t, 10); got["127.0.0.2"] != 10 {
+			t.Errorf("with one dead: %v", got)
+		}
+		network.set("127.0.0.3", false)
+		until(t, "it is back", func() bool { return g.got(t, 1)["127.0.0.3"] == 1 })
+	})
 }
 
 func TestEachAddressHasHealthOfItsOwn(t *testing.T) {
@@ -255,28 +261,29 @@ func TestEachAddressHasHealthOfItsOwn(t *testing.T) {
 }
 
 func TestAClientStaysWithOneAddress(t *testing.T) {
-	t.Parallel()
-	port := onOnePort(t, well, "127.0.0.2", "127.0.0.3")
-	names := &hosts{}
-	names.set("pool.test", "127.0.0.2")
-	spec := stickyTo("pool.test:" + port)
-	g := startGateway(t, dataplane.Config{Resolve: names.lookup, Secret: oneSecret}, spec)
-	_, cookie, _ := g.visit(t, "")
-	names.set("pool.test", "127.0.0.2", "127.0.0.3")
-	until(t, "the second address is used", func() bool { who, _, _ := g.visit(t, ""); return who == "127.0.0.3" })
-	for i := range 20 { // with the cookie of when there was one
-		who, after, _ := g.visit(t, cookie)
-		if who != "127.0.0.2" || (after != cookie) != (i == 0) {
-			t.Fatalf("visit %d: went to %s, with cookie %q and then %q", i+1, who, cookie, after)
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		n.startEndpoints("127.0.0.2", "127.0.0.3")
+		names := &hosts{}
+		names.set("pool.test", "127.0.0.2")
+		spec := stickyTo("pool.test:80")
+		g := n.startGateway(dataplane.Config{Resolve: names.lookup, Secret: oneSecret}, spec)
+		_, cookie, _ := g.visit(t, "")
+		names.set("pool.test", "127.0.0.2", "127.0.0.3")
+		until(t, "the second address is used", func() bool { who, _, _ := g.visit(t, ""); return who == "127.0.0.3" })
+		for i := range 20 { // with the cookie of when there was one
+			who, after, _ := g.visit(t, cookie)
+			if who != "127.0.0.2" || (after != cookie) != (i == 0) {
+				t.Fatalf("visit %d: went to %s, with cookie %q and then %q", i+1, who, cookie, after)
+			}
+			cookie = after
 		}
-		cookie = after
-	}
-	other := startGateway(t, dataplane.Config{Resolve: names.lookup, Secret: oneSecret}, spec)
-	for range 20 {
-		if who, _, set := other.visit(t, cookie); who != "127.0.0.2" || set != "" {
-			t.Fatalf("at another node it went to %s, which set %q", who, set)
+		other := n.startGateway(dataplane.Config{Resolve: names.lookup, Secret: oneSecret}, spec)
+		for range 20 {
+			if who, _, set := other.visit(t, cookie); who != "127.0.0.2" || set != "" {
+				t.Fatalf("at another node it went to %s, which set %q", who, set)
+			}
 		}
-	}
+	})
 }
 
 func TestACopyGoesToAnAddressThatCanBeReached(t *testing.T) {

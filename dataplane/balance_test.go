@@ -444,16 +444,35 @@ func TestKilledEndpointFailsNoGet(t *testing.T) {
 		return !killed.Load() && okay(head, c, r)
 	})
 	g := startGateway(t, dataplane.Config{}, toUpstream(ups[0].addr, ups[1].addr, victim.addr))
-	stop := make(chan struct{})
-	go func() {
-		time.Sleep(200 * time.Millisecond)
+	ok, bad := underLoad(t, g, func() {
+		awaitRequests(t, victim)
 		killed.Store(true)
-		time.Sleep(300 * time.Millisecond)
-		close(stop)
-	}()
-	if ok, bad := load(t, g.addr, 8, stop); bad > 0 || ok == 0 {
+		before := len(victim.seen())
+		until(t, "a request meets the killed endpoint", func() bool { return len(victim.seen()) > before })
+		awaitRequests(t, ups[0])
+	})
+	if bad > 0 || ok == 0 {
 		t.Errorf("%d answered, %d failed", ok, bad)
 	}
+}
+
+// underLoad calls do while eight clients send requests.
+func underLoad(t *testing.T, g *gateway, do func()) (answered, failed int64) {
+	t.Helper()
+	stop := make(chan struct{})
+	var clients sync.WaitGroup
+	clients.Go(func() { answered, failed = load(t, g.addr, 8, stop) })
+	defer clients.Wait() // sets the results
+	defer close(stop)
+	do()
+	return
+}
+
+// awaitRequests waits until an endpoint has received 500 more requests.
+func awaitRequests(t *testing.T, endpoint *recorder) {
+	t.Helper()
+	before := len(endpoint.seen())
+	until(t, "500 more requests", func() bool { return len(endpoint.seen()) >= before+500 })
 }
 
 func TestDrainLosesNoRequest(t *testing.T) {
@@ -462,15 +481,12 @@ func TestDrainLosesNoRequest(t *testing.T) {
 		return okay(head, c, r)
 	})
 	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
-	stop := make(chan struct{})
-	go func() {
-		defer close(stop)
-		time.Sleep(200 * time.Millisecond)
+	ok, bad := underLoad(t, g, func() {
+		awaitRequests(t, up)
 		g.SetDraining(true)
-		time.Sleep(200 * time.Millisecond)
+		awaitRequests(t, up)
 		g.stop()
-	}()
-	ok, bad := load(t, g.addr, 8, stop)
+	})
 	// A connection that is opened in the very moment the listener closes is
 	// reset by the kernel; one per client at most.
 	if bad > 8 || ok == 0 {

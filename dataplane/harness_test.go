@@ -44,6 +44,8 @@ type gateway struct {
 	log  *safeBuffer
 	reg  *prometheus.Registry
 	stop func() // ends Serve and waits
+
+	connect func(ctx context.Context, network, address string) (net.Conn, error) // for dial; nil = TCP
 }
 
 type safeBuffer struct {
@@ -141,7 +143,11 @@ func (g *gateway) publish(tb testing.TB, spec *routetable.Spec) {
 // dial opens a connection to the gateway that ends with the test.
 func (g *gateway) dial(tb testing.TB) *client {
 	tb.Helper()
-	c, err := net.Dial("tcp", g.addr)
+	connect := g.connect
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
+	c, err := connect(context.Background(), "tcp", g.addr)
 	if err != nil {
 		tb.Fatal(err)
 	}

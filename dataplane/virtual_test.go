@@ -1,0 +1,70 @@
+package dataplane_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"testing"
+	"testing/synctest"
+
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/meshtest"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// A virtualNet is a network in memory. Unlike sockets, it lets a test run in virtual time.
+type virtualNet struct {
+	t        *testing.T
+	network  *meshtest.Network
+	gateways int
+}
+
+// inVirtualTime runs a parallel test in a synctest bubble.
+func inVirtualTime(t *testing.T, test func(*testing.T, *virtualNet)) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := meshtest.NewNetwork(1)
+		network.Delay(0, 0) // time stands still while a goroutine waits for the lock of a writer
+		test(t, &virtualNet{t: t, network: network})
+	})
+}
+
+func (n *virtualNet) listen(address, port string) net.Listener {
+	n.t.Helper()
+	ln, err := n.network.Host(address).ListenStream(net.JoinHostPort(address, port))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return ln
+}
+
+func (n *virtualNet) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	return n.network.Host("127.0.0.1").Dial(ctx, address)
+}
+
+// startGateway starts a gateway on the network. If cfg has a Dial, it must end in n.dial.
+func (n *virtualNet) startGateway(cfg dataplane.Config, spec *routetable.Spec) *gateway {
+	n.t.Helper()
+	if cfg.Dial == nil {
+		cfg.Dial = n.dial
+	}
+	n.gateways++
+	g := startGatewayOn(n.t, n.listen("127.0.0.1", fmt.Sprint(8000+n.gateways)), cfg, spec, nil)
+	g.connect = n.dial
+	return g
+}
+
+// startEndpoints starts an endpoint at port 80 of each address. Each responds with its address.
+func (n *virtualNet) startEndpoints(addresses ...string) {
+	n.t.Helper()
+	for _, address := range addresses {
+		ln := n.listen(address, "80")
+		server := &http.Server{Protocols: new(http.Protocols), Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, address) })}
+		server.Protocols.SetHTTP1(true)
+		server.Protocols.SetUnencryptedHTTP2(true)
+		go func() { _ = server.Serve(ln) }()
+		n.t.Cleanup(func() { _ = server.Close() })
+	}
+}
