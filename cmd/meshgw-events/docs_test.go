@@ -16,6 +16,7 @@ import (
 )
 
 func TestCommandsOfTheManual(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/events.md")
 	if err != nil {

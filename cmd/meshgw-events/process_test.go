@@ -82,6 +82,7 @@ type process struct {
 
 func startProcess(tb testing.TB, port int, command func() *exec.Cmd) *process {
 	tb.Helper()
+	skipIfShort(tb)
 	p := &process{t: tb, command: command, port: port}
 	tb.Cleanup(p.kill)
 	p.start()
@@ -118,6 +119,7 @@ func (p *process) signal(s syscall.Signal) {
 // again returns a command that runs this program in another role.
 func again(tb testing.TB, role string, args ...string) *exec.Cmd {
 	tb.Helper()
+	skipIfShort(tb)
 	self, err := os.Executable()
 	if err != nil {
 		tb.Fatal(err)
@@ -125,6 +127,13 @@ func again(tb testing.TB, role string, args ...string) *exec.Cmd {
 	cmd := exec.Command(self, args...)
 	cmd.Env = append(os.Environ(), "MESHGW_EVENTS_TEST="+role, "MESHGW_EVENTS_COUNT="+filepath.Join(tb.TempDir(), "count"))
 	return cmd
+}
+
+func skipIfShort(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("starts real processes; make test-long runs it")
+	}
 }
 
 // startBroker returns a broker that can be killed, and its URL. config has further lines for rabbitmq.conf.

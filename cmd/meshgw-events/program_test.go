@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // program is meshgw-events as a user starts it.
@@ -94,12 +95,7 @@ func (r response) want(t *testing.T, status int, text string) {
 
 func freePort(tb testing.TB) int {
 	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return rig.FreePort(tb)
 }
 
 func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
