@@ -64,6 +64,6 @@ func (h *argonHash) check() error {
 }
 
 func (h *argonHash) matches(password []byte) bool {
-	sum := argon2.IDKey(password, h.salt, h.passes, h.memory, h.lanes, uint32(len(h.sum))) //nolint:gosec // at most maxArgonSize
+	sum := argon2.IDKey(password, h.salt, h.passes, h.memory, h.lanes, uint32(len(h.sum))) // at most maxArgonSize
 	return subtle.ConstantTimeCompare(sum, h.sum) == 1
 }

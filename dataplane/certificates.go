@@ -61,7 +61,7 @@ func (c *clientConns) addCertified(conn *clientConn) {
 // hasTrustedCA reports whether the CAs that the listener has now for the connection's server name verify the client
 // certificate, and have not revoked it.
 func (c *clientConn) hasTrustedCA(now time.Time) bool {
-	state := c.Conn.(*tls.Conn).ConnectionState() //nolint:forcetypeassert // the connection has a certificate
+	state := c.Conn.(*tls.Conn).ConnectionState() // the connection has a certificate
 	config := configFor(c.listener.TLS, state.ServerName)
 	if config.ClientCAs == nil {
 		return false

@@ -65,7 +65,7 @@ func TestANodeThatStopsLetsClientsReceiveAll(t *testing.T) {
 				speaks.SetHTTP2(protocol == "HTTP/2")
 				speaks.SetUnencryptedHTTP2(protocol == "HTTP/2")
 				transport := &http.Transport{
-					Protocols: speaks, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // it signs itself
+					Protocols: speaks, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // it signs itself
 					DialContext: func(context.Context, string, string) (net.Conn, error) { return dialSlowLine(g.addr, size/3) },
 				}
 				defer transport.CloseIdleConnections()

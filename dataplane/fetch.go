@@ -71,7 +71,7 @@ func (p proxy) expand(x *exchange.Exchange, edit *routetable.HeaderEdit) *routet
 // readFetched copies the response of an endpoint. It returns nil for an error of another gateway.
 func readFetched(x *exchange.Exchange) (*filter.Response, error) {
 	if x.IsErrorOfGateway() {
-		return nil, nil //nolint:nilnil // the connection is in order
+		return nil, nil // the connection is in order
 	}
 	r := &filter.Response{Status: x.Attempt.Response.Status}
 	for _, f := range x.Attempt.Response.Fields {

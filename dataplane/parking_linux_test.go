@@ -29,7 +29,7 @@ func TestConnectionsThatAreIdleForLongHaveNoGoroutine(t *testing.T) {
 		gateways[0]: func() *client { return gateways[0].dial(t) },
 		gateways[1]: func() *client {
 			c := gateways[1].dial(t)
-			c.Conn = tls.Client(c.Conn, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // it signs itself
+			c.Conn = tls.Client(c.Conn, &tls.Config{InsecureSkipVerify: true}) // it signs itself
 			c.r = bufio.NewReader(c.Conn)
 			return c
 		},

@@ -33,7 +33,7 @@ func (c *clientConn) readProxyHeader() bool {
 	}
 	c.secureAtBalancer = from.TLS
 	if encrypted, ok := c.Conn.(*tls.Conn); ok && from.To.IsValid() {
-		encrypted.NetConn().(*tlsSocket).to = netip.AddrPortFrom(from.To, 0) //nolint:forcetypeassert // accept makes it so
+		encrypted.NetConn().(*tlsSocket).to = netip.AddrPortFrom(from.To, 0)
 	}
 	if !from.Addr.IsValid() {
 		return true // a health check of the load balancer itself

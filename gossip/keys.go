@@ -28,7 +28,7 @@ var (
 // loadKeyring reads a keyring file. An empty keyring is an error: memberlist would accept
 // it and send everything unencrypted.
 func loadKeyring(file string) (*memberlist.Keyring, error) {
-	data, err := os.ReadFile(file) //nolint:gosec // the operator names it
+	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read keyring: %w", err)
 	}

@@ -71,7 +71,7 @@ func (i *importer) shut(r *routetable.Route) {
 }
 
 func asJSON(setting any) string {
-	text, _ := json.Marshal(setting) //nolint:errchkjson // it has only texts and numbers
+	text, _ := json.Marshal(setting) // it has only texts and numbers
 	return string(text)
 }
 

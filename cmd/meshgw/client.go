@@ -62,7 +62,7 @@ func (t *clientFlags) client() (*api.Client, error) {
 func (t *clientFlags) tls() (*tls.Config, error) {
 	ca, cert, key := cmp.Or(t.ca, os.Getenv("MESHGW_CA")), cmp.Or(t.cert, os.Getenv("MESHGW_CERT")), cmp.Or(t.key, os.Getenv("MESHGW_KEY"))
 	if ca == "" && cert == "" && key == "" {
-		return nil, nil //nolint:nilnil // the system's CAs, and no certificate
+		return nil, nil // the system's CAs, and no certificate
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {

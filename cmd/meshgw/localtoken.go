@@ -36,7 +36,7 @@ func (a *localAuth) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	found, err := readLocalToken(resp.Header.Get(api.TokenFileHeader))
 	if err != nil || used != nil && *used == *found {
-		return resp, nil //nolint:nilerr // the response says what else to do
+		return resp, nil // the response says what else to do
 	}
 	again := found.addTo(r)
 	if again == r { // the token is for another node

@@ -144,7 +144,7 @@ func warnFirst(cmd *cobra.Command, client *api.Client, apply change, o api.Apply
 	}
 	status, err := client.Status(cmd.Context())
 	if err != nil || len(status.Routes.Files) == 0 {
-		return false, nil //nolint:nilerr // the change itself will show the error
+		return false, nil // the change itself will show the error
 	}
 	o.DryRun = true
 	_, err = apply(cmd.Context(), client, o, cmd.ErrOrStderr())

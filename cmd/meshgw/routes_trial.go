@@ -121,7 +121,7 @@ func (f *trialFlags) options(cmd *cobra.Command) (*api.TrialOptions, error) {
 				return nil, fmt.Errorf("%w: --%s is only for a trial: add --trial SHARE", errUsage, name)
 			}
 		}
-		return nil, nil //nolint:nilnil // there is no trial
+		return nil, nil // there is no trial
 	}
 	f.trial.Steps = f.share + f.steps
 	return &f.trial, nil

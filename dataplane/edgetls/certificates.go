@@ -180,7 +180,7 @@ func (c *Certificates) answerChallenges(next func(*tls.ClientHelloInfo) (*tls.Co
 			return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{ChallengeProtocol}, Certificates: []tls.Certificate{*answer}}, nil
 		}
 		if next == nil {
-			return nil, nil //nolint:nilnil // the settings of the listener
+			return nil, nil // the settings of the listener
 		}
 		return next(hello)
 	}
@@ -251,7 +251,7 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 		}
 	}
 	if len(pairs) == 0 {
-		return nil, nil //nolint:nilnil // makes the alert
+		return nil, nil // makes the alert
 	}
 	return &pairs[0], nil
 }

@@ -50,7 +50,7 @@ func (fw *Forwarder) switchToWebSocket(x *exchange.Exchange, stream *http2.Strea
 		return err
 	}
 	conn.Begin(fw.ResponseBuffers)
-	sum := sha1.Sum(append(append([]byte(nil), key...), "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"...)) //nolint:gosec // see above
+	sum := sha1.Sum(append(append([]byte(nil), key...), "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"...))
 	fields := message.Append(x.Attempt.Response.Fields, "sec-websocket-accept", []byte(base64.StdEncoding.EncodeToString(sum[:])))
 	x.Attempt.Conn, x.Attempt.Response = conn, upstream.Response{Status: 101, Fields: fields}
 	return nil

@@ -55,7 +55,7 @@ func (f WebFormat) Encode(part []byte) []byte {
 // WebTrailers returns the last message of a response, which has the lines of the trailers.
 func WebTrailers(lines []byte) []byte {
 	const isTrailers = 0x80
-	return append(binary.BigEndian.AppendUint32([]byte{isTrailers}, uint32(len(lines))), lines...) //nolint:gosec // a few KiB
+	return append(binary.BigEndian.AppendUint32([]byte{isTrailers}, uint32(len(lines))), lines...)
 }
 
 // DecodeWebText returns the messages in a body of WebText, in which padding may come in the middle.

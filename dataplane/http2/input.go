@@ -14,7 +14,7 @@ const inputSize = 64 << 10 // bytes read at once; more than a frame
 // buffers has the buffers of inputs and outputs that are empty.
 var buffers = sync.Pool{New: func() any { return new(make([]byte, inputSize)) }} //nolint:gochecknoglobals // a pool serves all the better, the more use it
 
-func takeBuffer() *[]byte { return buffers.Get().(*[]byte) } //nolint:forcetypeassert // the pool holds nothing else
+func takeBuffer() *[]byte { return buffers.Get().(*[]byte) }
 
 // input reads from a connection. It holds a buffer only while there is something in it.
 type input struct {

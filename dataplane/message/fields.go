@@ -84,7 +84,7 @@ func (f *Field) parse(b []byte) (size int) {
 		return 0
 	}
 	if text := b[colon+1 : end]; len(text) > 1 && text[0] == ' ' && text[1] > ' ' && text[len(text)-1] > ' ' {
-		f.Value, f.line = text[1:], uint32(end+2) //nolint:gosec // a part of a head
+		f.Value, f.line = text[1:], uint32(end+2)
 	} else {
 		f.Value, f.line = TrimBlanks(text), 0
 	}

@@ -83,7 +83,7 @@ func (p *IdlePoller) Add(raw syscall.RawConn, at *Ticket, resume func()) bool {
 
 // watch adds a socket to the epoll instance, with the last ticket. p.mu is held.
 func (p *IdlePoller) watch(fd uintptr) {
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT, Fd: int32(p.last), Pad: int32(p.last >> 32)} //nolint:gosec // both halves
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT, Fd: int32(p.last), Pad: int32(p.last >> 32)}
 	p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, int(fd), &event)
 	if p.watchErr == syscall.EEXIST { //nolint:errorlint // a bare errno
 		p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_MOD, int(fd), &event)
@@ -102,7 +102,7 @@ func (p *IdlePoller) Remove(at *Ticket) bool {
 
 // take removes the connection of an event, and returns its function; nil if it was removed.
 func (p *IdlePoller) take(event *unix.EpollEvent) func() {
-	t := Ticket(uint32(event.Fd)) | Ticket(uint32(event.Pad))<<32 //nolint:gosec // as watch has split it
+	t := Ticket(uint32(event.Fd)) | Ticket(uint32(event.Pad))<<32
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	resume := p.resume[t]

@@ -26,7 +26,7 @@ func TryRead(fd int, p []byte) (int, error) {
 		case n == 0:
 			return 0, io.EOF
 		default:
-			return int(n), nil //nolint:gosec // at most len(p)
+			return int(n), nil // at most len(p)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func write(call uintptr, fd int, from unsafe.Pointer, count int) (int, error) {
 		n, _, errno := syscall.RawSyscall6(call, uintptr(fd), uintptr(from), uintptr(count), 0, 0, 0)
 		switch errno {
 		case 0:
-			return int(n), nil //nolint:gosec // at most what there is to write
+			return int(n), nil // at most what there is to write
 		case syscall.EINTR:
 		default:
 			return 0, errno

@@ -22,7 +22,7 @@ var transfers = sync.Pool{New: func() any { //nolint:gochecknoglobals // a pool 
 }}
 
 func beginTransfer(parts [3][]byte) *transfer {
-	t := transfers.Get().(*transfer) //nolint:forcetypeassert // the pool holds nothing else
+	t := transfers.Get().(*transfer)
 	t.parts = parts
 	return t
 }

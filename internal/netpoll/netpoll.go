@@ -26,7 +26,7 @@ func NewWaiter() (*Waiter, error) {
 		syscall.CloseOnExec(fd)
 		err = errors.Join(err, syscall.SetNonblock(fd, true))
 	}
-	w := &Waiter{sender: pair[0], receiver: os.NewFile(uintptr(pair[1]), "netpoll")} //nolint:gosec // a descriptor is not negative
+	w := &Waiter{sender: pair[0], receiver: os.NewFile(uintptr(pair[1]), "netpoll")}
 	if err == nil {
 		w.raw, err = w.receiver.SyscallConn()
 	}
@@ -42,7 +42,7 @@ func (w *Waiter) Wait() {
 	signal, isSent := make([]byte, 1), false
 	_ = w.raw.Read(func(fd uintptr) bool {
 		if isSent {
-			_, _ = syscall.Read(int(fd), signal) //nolint:gosec // a descriptor fits
+			_, _ = syscall.Read(int(fd), signal)
 			return true
 		}
 		_, err := syscall.Write(w.sender, signal)

@@ -81,7 +81,7 @@ func (b *block) certificate() (*x509.Certificate, error) {
 	case b.kind == "PKCS7" || b.kind == "CMS":
 		return nil, errors.New("PKCS #7 is not supported: convert the file with openssl pkcs7 -print_certs")
 	case !b.isCertificate():
-		return nil, nil //nolint:nilnil // keys and the like may stand beside certificates
+		return nil, nil // keys and the like may stand beside certificates
 	}
 	data := b.data
 	var first asn1.RawValue

@@ -53,7 +53,7 @@ type authority struct {
 }
 
 func newAuthority(settings config.ACME, userAgent string, solvers map[string]acmez.Solver) (*authority, error) {
-	transport := http.DefaultTransport.(*http.Transport).Clone() //nolint:forcetypeassert // net/http documents it
+	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxResponseHeaderBytes = maxAnswerHeader
 	if settings.CA != "" {
 		roots, err := pemfile.Pool(settings.CA, os.ReadFile)

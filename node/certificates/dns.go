@@ -123,7 +123,7 @@ const recordVariable = "MESHGW_DNS_RECORD"
 func (d *dnsCommand) locate(ctx context.Context, name string) (string, error) {
 	at, err := follow(ctx, name, d.alias)
 	if err != nil {
-		return name, nil //nolint:nilerr // the command may need no help
+		return name, nil // the command may need no help
 	}
 	return at, nil
 }
@@ -133,7 +133,7 @@ func (d *dnsCommand) add(ctx context.Context, r txtRecord) error { return d.run(
 func (d *dnsCommand) remove(ctx context.Context, r txtRecord) error { return d.run(ctx, "cleanup", r) }
 
 func (d *dnsCommand) run(ctx context.Context, action string, r txtRecord) error {
-	command := exec.CommandContext(ctx, d.path, action, r.name, r.value) //nolint:gosec // the operator names it
+	command := exec.CommandContext(ctx, d.path, action, r.name, r.value)
 	command.Env = append(os.Environ(), recordVariable+"="+r.at)
 	command.WaitDelay = time.Second
 	output, err := command.CombinedOutput()

@@ -44,9 +44,9 @@ func (s *serving) findFirst() {
 	s.name = ""
 	s.first.Store(nil)
 	for key, c := range s.byName.Range {
-		if name := key.(string); s.name == "" || isBefore(name, s.name) { //nolint:forcetypeassert // publish stores it
+		if name := key.(string); s.name == "" || isBefore(name, s.name) {
 			s.name = name
-			s.first.Store(c.(*tls.Certificate)) //nolint:forcetypeassert // the same
+			s.first.Store(c.(*tls.Certificate))
 		}
 	}
 }

@@ -13,12 +13,12 @@ const crashFile = "crash.txt"
 // last process crashed, empty if it did not; the rest of that output stays in the directory.
 func (d *Dir) CatchCrash() (reason string) {
 	path := filepath.Join(d.path, crashFile)
-	if last, err := os.ReadFile(path); err == nil && len(last) > 0 { //nolint:gosec // within the data dir
+	if last, err := os.ReadFile(path); err == nil && len(last) > 0 {
 		reason = crashReason(string(last))
 		_ = os.Rename(path, path+Previous) // only for people
 		d.log.Error().Str("reason", reason).Str("kept_as", crashFile+Previous).Msg("the last process of this node crashed")
 	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600) //nolint:gosec // within the data dir
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err == nil {
 		err = debug.SetCrashOutput(f, debug.CrashOptions{})
 		_ = f.Close() // the runtime has its own descriptor

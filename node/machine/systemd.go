@@ -62,7 +62,7 @@ func send(conn net.Conn, state string, descriptors []int) error {
 		_, err := conn.Write([]byte(state))
 		return err
 	}
-	raw, err := conn.(syscall.Conn).SyscallConn() //nolint:forcetypeassert // a *net.UnixConn
+	raw, err := conn.(syscall.Conn).SyscallConn()
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (p *Proposal) Covers(changes []trial.Change) bool {
 // not say otherwise, nothing is served yet, or only settings change.
 func (r *Routes) Propose(doc []byte, o api.ApplyOptions) (*Proposal, error) {
 	if r.store.Table().Trial() == nil && !bytes.Contains(doc, []byte("trial")) {
-		return nil, nil //nolint:nilnil // the usual case, without the cost of a second edit
+		return nil, nil // the usual case, without the cost of a second edit
 	}
 	o.DryRun = true
 	p, _, err := r.change(doc, o)

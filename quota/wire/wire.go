@@ -58,7 +58,7 @@ func thousandths(amount float64) int64 {
 		return maxAmount
 	case amount*1000 <= -maxAmount:
 		return -maxAmount
-	case amount != amount: //nolint:gocritic // NaN
+	case amount != amount: // NaN
 		return 0
 	}
 	return int64(math.Floor(amount * 1000))

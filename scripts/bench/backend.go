@@ -27,7 +27,7 @@ func backend(p plan) error {
 	if err != nil {
 		return err
 	}
-	file, err := listener.(*net.TCPListener).File() //nolint:forcetypeassert // it is
+	file, err := listener.(*net.TCPListener).File()
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (l *closedLoad) connect(addr string) error {
 	if err != nil {
 		return err
 	}
-	file, err := c.(*net.TCPConn).File() //nolint:forcetypeassert // it is
+	file, err := c.(*net.TCPConn).File()
 	if err != nil {
 		return err
 	}

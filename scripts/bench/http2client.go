@@ -34,7 +34,7 @@ func dial(addr string, local net.Addr, secure bool, protocol string) (net.Conn, 
 	if !secure {
 		return d.Dial("tcp4", addr)
 	}
-	return tls.DialWithDialer(d, "tcp4", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}}) //nolint:gosec // its certificate is ours
+	return tls.DialWithDialer(d, "tcp4", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}}) // its certificate is ours
 }
 
 func newHTTP2Client(addr string, local net.Addr, secure bool) (*http2Client, error) {

@@ -121,7 +121,7 @@ func (l *load) connect() (net.Conn, *bufio.Reader) {
 
 // ended reports whether the other side has closed an idle connection.
 func ended(c net.Conn) (closed bool) {
-	raw, err := c.(*net.TCPConn).SyscallConn() //nolint:forcetypeassert // it is
+	raw, err := c.(*net.TCPConn).SyscallConn()
 	if err != nil {
 		return true
 	}

@@ -141,7 +141,7 @@ func (p *process) serves() error {
 		return err
 	}
 	var last string
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} //nolint:gosec // its certificate is ours
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} // its certificate is ours
 	defer client.CloseIdleConnections()
 	for range 100 {
 		req, err := http.NewRequest(http.MethodGet, p.setup.URL(p.path+"/1k"), nil)

@@ -71,7 +71,7 @@ func (b *bench) checkMesh(node *process) error {
 		return err
 	}
 	served := slices.DeleteFunc(mesh.Members, func(m api.MeshNode) bool {
-		return m.Status != api.MemberAlive || m.Routes.Version < uint64(b.rounds*b.seconds) //nolint:gosec // both are positive
+		return m.Status != api.MemberAlive || m.Routes.Version < uint64(b.rounds*b.seconds)
 	})
 	if len(served) != busyNodes+1 {
 		return fmt.Errorf("only %d nodes serve the edits", len(served))

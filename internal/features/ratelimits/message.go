@@ -150,7 +150,7 @@ func readDescriptor(b []byte) (Descriptor, error) {
 	return d, nil
 }
 
-func costOf(n uint64) int64 { return int64(min(n, maxCost)) } //nolint:gosec // it is bounded
+func costOf(n uint64) int64 { return int64(min(n, maxCost)) }
 
 // Status is the decision on a Descriptor.
 type Status struct {
@@ -204,7 +204,7 @@ func AppendResponse(b []byte, all []Status, retryAfter string) []byte {
 	if retryAfter != "" {
 		b = appendMessage(b, 3, func(b []byte) []byte { return appendText(appendText(b, 1, "retry-after"), 2, retryAfter) })
 	}
-	binary.BigEndian.PutUint32(b[begin+1:], uint32(len(b)-begin-prefixLength)) //nolint:gosec // it is far smaller
+	binary.BigEndian.PutUint32(b[begin+1:], uint32(len(b)-begin-prefixLength))
 	return b
 }
 
@@ -216,7 +216,7 @@ func HealthResponse(isServing bool) []byte {
 		status = serving
 	}
 	message := appendNumber(nil, 1, status)
-	return append([]byte{0, 0, 0, 0, byte(len(message))}, message...) //nolint:gosec // it has two bytes
+	return append([]byte{0, 0, 0, 0, byte(len(message))}, message...)
 }
 
 func (s *Status) append(b []byte) []byte {
@@ -232,11 +232,11 @@ func (s *Status) append(b []byte) []byte {
 		return b
 	}
 	b = appendMessage(b, 2, func(b []byte) []byte {
-		return appendText(appendNumber(appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32))), 2, unitOf(s.Per)), 3, s.Name) //nolint:gosec // not negative
+		return appendText(appendNumber(appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32))), 2, unitOf(s.Per)), 3, s.Name)
 	})
 	b = appendNumber(b, 3, uint64(min(max(0, s.Remaining), math.MaxUint32)))
 	return appendMessage(b, 4, func(b []byte) []byte {
-		return appendNumber(appendNumber(b, 1, uint64(s.Reset/time.Second)), 2, uint64(s.Reset%time.Second)) //nolint:gosec // not negative
+		return appendNumber(appendNumber(b, 1, uint64(s.Reset/time.Second)), 2, uint64(s.Reset%time.Second))
 	})
 }
 

@@ -248,7 +248,7 @@ func goDownload(t *testing.T, version, url string) func(context.Context) (int, e
 		speaks.SetHTTP1(version == "HTTP/1.1")
 		speaks.SetHTTP2(version == "HTTP/2")
 		speaks.SetUnencryptedHTTP2(version == "HTTP/2")
-		transport := &http.Transport{Protocols: speaks, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // it signs itself
+		transport := &http.Transport{Protocols: speaks, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // it signs itself
 		defer transport.CloseIdleConnections()
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 		if err != nil {

@@ -63,7 +63,7 @@ routes:
 	send(conns["the rest of a head"], head)
 	send(conns["the rest of an answer"], "GET /slow HTTP/1.1\r\n"+host)
 	thawed := make(chan struct{})
-	interrupted := tls.Client(&interrupted{Conn: dialTo(a.listen.HTTPS), until: thawed}, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // see certificate
+	interrupted := tls.Client(&interrupted{Conn: dialTo(a.listen.HTTPS), until: thawed}, &tls.Config{InsecureSkipVerify: true}) // see certificate
 	conns["a handshake"] = interrupted
 	shaken := make(chan error, 1)
 	go func() { shaken <- interrupted.HandshakeContext(t.Context()) }()

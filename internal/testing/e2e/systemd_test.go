@@ -166,7 +166,7 @@ func TestARestartUnderSystemdRefusesNobody(t *testing.T) {
 	eventually(t, patience, "the old port is closed", func() error {
 		c, err := net.Dial("tcp", next.listen.HTTP)
 		if err != nil {
-			return nil //nolint:nilerr // as it should be
+			return nil
 		}
 		c.Close()
 		return errors.New("it accepts")

@@ -13,11 +13,11 @@ import (
 type Plain struct{}
 
 // Marshal implements encoding.Codec.
-func (Plain) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil } //nolint:forcetypeassert // as it is used
+func (Plain) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
 
 // Unmarshal implements encoding.Codec.
 func (Plain) Unmarshal(b []byte, v any) error {
-	*v.(*[]byte) = bytes.Clone(b) //nolint:forcetypeassert // as it is used
+	*v.(*[]byte) = bytes.Clone(b)
 	return nil
 }
 

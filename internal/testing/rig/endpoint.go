@@ -75,7 +75,7 @@ func (e Endpoint) serve() error {
 		return err
 	}
 	_, _ = fmt.Println(ln.Addr())
-	return http.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // of one test, on a network of its own
+	return http.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if seen != nil {
 			_, _ = fmt.Fprintln(seen, r.Method, r.RequestURI)
 		}

@@ -45,7 +45,7 @@ func CheckClientCA(ctx context.Context, clientCA, link string) error {
 	defer conn.Close() //nolint:errcheck // nothing was sent
 	isOfMesh := false
 	err = tls.Client(conn, &tls.Config{
-		InsecureSkipVerify: true, //nolint:gosec // nothing is sent; the certificate is only looked at
+		InsecureSkipVerify: true, // nothing is sent; the certificate is only looked at
 		VerifyConnection: func(s tls.ConnectionState) error {
 			between := x509.NewCertPool()
 			for _, cert := range s.PeerCertificates[1:] {
