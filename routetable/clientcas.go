@@ -12,6 +12,10 @@ type ClientCAs struct {
 	crls  map[string]string // the revocation lists, by the same keys as files; the value is empty if there are none
 }
 
+// NoClientCA is the value in host_client_cas for a host that asks for no client certificate, although client_ca or a
+// pattern covers the host.
+const NoClientCA = "none"
+
 // CAs returns client_ca and host_client_cas together, with their revocation lists.
 func (l *ListenerTLS) CAs() ClientCAs {
 	files, crls := map[string]string{}, map[string]string{}
@@ -20,13 +24,20 @@ func (l *ListenerTLS) CAs() ClientCAs {
 	}
 	for host, file := range l.HostClientCAs {
 		key := strings.TrimPrefix(host, "*")
+		if file == NoClientCA {
+			file = ""
+		}
 		files[key], crls[key] = file, l.HostClientCRLs[host]
 	}
 	return ClientCAs{files, crls}
 }
 
 // Files returns each file or secret with CAs once.
-func (c ClientCAs) Files() []string { return slices.Compact(slices.Sorted(maps.Values(c.files))) }
+func (c ClientCAs) Files() []string { return distinctFiles(c.files) }
+
+func distinctFiles(byHost map[string]string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(maps.Values(byHost))), func(file string) bool { return file == "" })
+}
 
 // For returns the file or secret for a connection to serverName; empty = no certificate is requested.
 func (c ClientCAs) For(serverName string) string {
@@ -34,9 +45,7 @@ func (c ClientCAs) For(serverName string) string {
 }
 
 // RevocationFiles returns each file or secret with revocation lists once.
-func (c ClientCAs) RevocationFiles() []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(maps.Values(c.crls))), func(file string) bool { return file == "" })
-}
+func (c ClientCAs) RevocationFiles() []string { return distinctFiles(c.crls) }
 
 // RevocationFileFor returns the file or secret with the revocation lists for a connection to serverName, or "" if there is none.
 func (c ClientCAs) RevocationFileFor(serverName string) string {
@@ -80,18 +89,22 @@ func (v *validator) hostClientCAs(files map[string]string) {
 		case !IsHostPattern(host) || host != strings.ToLower(host):
 			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
 		case files[host] == "":
-			v.errorf(field, "expected a PEM file or secret with CAs")
+			v.errorf(field, "expected a PEM file or secret with CAs, or none")
 		}
 	}
 }
 
+// clientCRLs checks the revocation lists, and the other keys that need CAs for a host.
 func (v *validator) clientCRLs(l *ListenerTLS) {
+	if l.ClientCertRequired && slices.Contains(slices.Collect(maps.Values(l.HostClientCAs)), NoClientCA) {
+		v.errorf("tls.client_cert_required", "cannot be combined with none in host_client_cas")
+	}
 	if l.ClientCRL != "" && l.ClientCA == "" {
 		v.errorf("tls.client_crl", "needs client_ca; the lists for host_client_cas go into host_client_crls")
 	}
 	for _, host := range slices.Sorted(maps.Keys(l.HostClientCRLs)) {
 		switch field := "tls.host_client_crls." + host; {
-		case l.HostClientCAs[host] == "":
+		case l.HostClientCAs[host] == "" || l.HostClientCAs[host] == NoClientCA:
 			v.errorf(field, "needs CAs for %q in host_client_cas", host)
 		case l.HostClientCRLs[host] == "":
 			v.errorf(field, "expected a file or secret with revocation lists")

@@ -48,6 +48,9 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		r.Redirect = new(*d)
 		r.Redirect.Status = cmp.Or(d.Status, 302)
 		r.rewritePath, r.rewriteTo = pathRewrite(d.Path, d.PathPrefix)
+		if d.PathTemplate != "" {
+			r.rewritePath, r.template, r.hasPathKeys = fillTemplate, parsePathTemplate(d.PathTemplate), true
+		}
 	}
 	c.resolve(r)
 	r.conditions = match.Route[Rule]{Hosts: match.Hosts(route.Hosts), Matches: compileMatches(r)}

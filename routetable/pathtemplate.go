@@ -59,15 +59,15 @@ func (r *Rule) fitsTemplate(path []byte) bool {
 	return err == nil && bytes.Equal(same, made)
 }
 
-// pathTemplate checks the template of a rewrite.
-func (v *validator) pathTemplate(r *Route) {
-	const field = "rewrite.path_template"
-	if r.Rewrite.PathTemplate == "" {
-		v.literalGroup(r)
+// pathTemplate checks the template in to, which describes the rewrite or redirect in the field at.
+func (v *validator) pathTemplate(at string, r *Route, to *Rewrite) {
+	field := at + ".path_template"
+	if to.PathTemplate == "" {
+		v.literalGroup(at, r, to.Path)
 		return
 	}
-	v.atMostOne("rewrite", choice{"path", r.Rewrite.Path != ""}, choice{"path_prefix", r.Rewrite.PathPrefix != nil}, choice{"path_template", true})
-	v.Path(field, r.Rewrite.PathTemplate)
+	v.atMostOne(at, choice{"path", to.Path != ""}, choice{"path_prefix", to.PathPrefix != nil}, choice{"path_template", true})
+	v.Path(field, to.PathTemplate)
 	for i := range r.Match {
 		if r.Match[i].PathRegex != r.Match[0].PathRegex {
 			v.errorf(field, "match[%d] has another path_regex than match[0], whose groups it would get: make a route of each", i)
@@ -82,7 +82,7 @@ func (v *validator) pathTemplate(r *Route) {
 	if err != nil {
 		return // reported there
 	}
-	for _, n := range parsePathTemplate(r.Rewrite.PathTemplate).groups {
+	for _, n := range parsePathTemplate(to.PathTemplate).groups {
 		if n > pattern.NumSubexp() {
 			v.errorf(field, "$%d stands for group %d of path_regex, which has %d", n, n, pattern.NumSubexp())
 		}
@@ -90,9 +90,9 @@ func (v *validator) pathTemplate(r *Route) {
 }
 
 // literalGroup warns of $1 in a path where other gateways would replace it.
-func (v *validator) literalGroup(r *Route) {
-	t := parsePathTemplate(r.Rewrite.Path)
+func (v *validator) literalGroup(at string, r *Route, path string) {
+	t := parsePathTemplate(path)
 	if len(t.groups) > 0 && slices.ContainsFunc(r.Match, func(m Match) bool { return m.PathRegex != "" }) {
-		v.warnf("rewrite.path", "$%d stands for itself: path_template replaces it by what path_regex has matched", t.groups[0])
+		v.warnf(at+".path", "$%d stands for itself: path_template replaces it by what path_regex has matched", t.groups[0])
 	}
 }

@@ -92,12 +92,19 @@ func (r *Rule) AppendLocation(dst []byte, from *Origin) []byte {
 		dst = strconv.AppendInt(dst, int64(port), 10)
 	}
 	dst = append(dst, base...)
-	dst = appendPath(dst, r.rewritePath, r.rewriteTo, from.Path, from.Prefix)
+	dst = r.appendRedirectPath(dst, from)
 	if len(from.Query) > 0 {
 		dst = append(dst, '?')
 		dst = append(dst, from.Query...)
 	}
 	return dst
+}
+
+func (r *Rule) appendRedirectPath(dst []byte, from *Origin) []byte {
+	if r.rewritePath == fillTemplate {
+		return r.appendFromTemplate(dst, from.Path)
+	}
+	return appendPath(dst, r.rewritePath, r.rewriteTo, from.Path, from.Prefix)
 }
 
 // destination returns scheme and port of the Location header.
@@ -122,7 +129,7 @@ func (r *Rule) LeadsBack(from *Origin) bool {
 		return false
 	}
 	var path [128]byte
-	return r.rewritePath == keepPath || bytes.Equal(appendPath(path[:0], r.rewritePath, r.rewriteTo, from.Path, from.Prefix), from.Path)
+	return r.rewritePath == keepPath || bytes.Equal(r.appendRedirectPath(path[:0], from), from.Path)
 }
 
 func schemePort(scheme string) int {

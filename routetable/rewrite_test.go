@@ -119,3 +119,18 @@ func TestLocation(t *testing.T) {
 		}
 	}
 }
+
+func TestARedirectFillsItsTemplate(t *testing.T) {
+	t.Parallel()
+	r := oneRule(t, routetable.Route{Match: []routetable.Match{{PathRegex: "/(?:old|new)/(.*)"}}, Redirect: &routetable.Redirect{PathTemplate: "/new/$1"}})
+	from := routetable.Origin{Scheme: "https", Host: []byte("a.io"), Port: 443, Path: []byte("/old/a/b"), Query: []byte("q=1"), Prefix: -1}
+	if got := string(r.AppendLocation(nil, &from)); got != "https://a.io/new/a/b?q=1" || r.LeadsBack(&from) {
+		t.Errorf("got %s", got)
+	}
+	if from.Path = []byte("/new/a"); !r.LeadsBack(&from) {
+		t.Error("the redirect to the same path is not recognized as a loop")
+	}
+	if problems := routetable.ValidateObject(&routetable.Route{Name: "a", Redirect: &routetable.Redirect{PathTemplate: "/new/$1"}}).Errors(); len(problems) != 1 || problems[0].Path != "redirect.path_template" {
+		t.Errorf("without path_regex: got %v", problems)
+	}
+}

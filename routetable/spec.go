@@ -244,13 +244,14 @@ type HeaderOps struct {
 
 // Redirect responds with a redirect. Fields that are not set stay as in the request.
 type Redirect struct {
-	Scheme     string  `json:"scheme,omitempty"`
-	Host       string  `json:"host,omitempty"`
-	Port       int     `json:"port,omitempty"`
-	Path       string  `json:"path,omitempty"`
-	PathPrefix *string `json:"path_prefix,omitempty"` // replaces the prefix that matched
-	Status     int     `json:"status,omitempty"`      // 301, 302 (default), 303, 307 or 308
-	AllowLoop  bool    `json:"allow_loop,omitempty"`  // also redirects to the URL that was requested, such as by 303 after a POST; by default that is an error
+	Scheme       string  `json:"scheme,omitempty"`
+	Host         string  `json:"host,omitempty"`
+	Port         int     `json:"port,omitempty"`
+	Path         string  `json:"path,omitempty"`
+	PathPrefix   *string `json:"path_prefix,omitempty"`   // replaces the prefix that matched
+	PathTemplate string  `json:"path_template,omitempty"` // replaces a path that matched by path_regex, as in rewrite
+	Status       int     `json:"status,omitempty"`        // 301, 302 (default), 303, 307 or 308
+	AllowLoop    bool    `json:"allow_loop,omitempty"`    // also redirects to the URL that was requested, such as by 303 after a POST; by default that is an error
 }
 
 // Mirror sends copies of some requests to another upstream and ignores the responses.
@@ -288,7 +289,8 @@ type APIKey struct {
 
 // Basic accepts the users of a password file.
 type Basic struct {
-	File string `json:"file"` // lines of USER:HASH, as htpasswd -B writes them
+	File  string `json:"file"`            // lines of USER:HASH, as htpasswd -B writes them
+	Realm string `json:"realm,omitempty"` // the name of the protected area in WWW-Authenticate, default meshgw
 }
 
 // ForwardAuth asks another service whether to accept a request.
@@ -410,7 +412,7 @@ type ListenerTLS struct {
 	Certificates []CertificateFiles `json:"certificates,omitempty"` // chosen by the name that the client asks for; the first is for all others. Required unless there are host_certificates
 	ClientCA     string             `json:"client_ca,omitempty"`    // PEM file or secret with the CAs of client certificates; empty = none are requested
 
-	HostClientCAs map[string]string `json:"host_client_cas,omitempty"` // instead of client_ca for some hosts or patterns. Their certificates hold for no host with other CAs
+	HostClientCAs map[string]string `json:"host_client_cas,omitempty"` // instead of client_ca for some hosts or patterns. Their certificates hold for no host with other CAs. The value none requests no certificate
 
 	ClientCertRequired bool     `json:"client_cert_required,omitempty"` // clients without a certificate can't connect; by default they can, and auth of the route decides
 	AnyClientCert      bool     `json:"any_client_cert,omitempty"`      // without CAs: clients are asked for a certificate, and connect with any or none. It authenticates nobody

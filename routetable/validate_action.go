@@ -86,7 +86,7 @@ func (v *validator) rewrite(r *Route) {
 		if w.Host != "" {
 			v.HostPort("rewrite.host", w.Host)
 		}
-		v.pathTemplate(r)
+		v.pathTemplate("rewrite", r, w)
 		if w.Path == "" && w.PathPrefix == nil && w.PathTemplate == "" && w.Host == "" {
 			v.errorf("rewrite", "expected path, path_prefix, path_template or host")
 		}
@@ -96,6 +96,7 @@ func (v *validator) rewrite(r *Route) {
 		return
 	}
 	v.pathChange("redirect", d.Path, d.PathPrefix)
+	v.pathTemplate("redirect", r, &Rewrite{Path: d.Path, PathPrefix: d.PathPrefix, PathTemplate: d.PathTemplate})
 	for _, i := range notByPrefix(r) {
 		if d.PathPrefix != nil {
 			v.errorf("redirect.path_prefix", "match[%d] does not match by path_prefix, so there is no prefix to replace", i)
@@ -109,7 +110,7 @@ func (v *validator) rewrite(r *Route) {
 	if !slices.Contains([]int{0, 301, 302, 303, 307, 308}, d.Status) {
 		v.errorf("redirect.status", "expected 301, 302, 303, 307 or 308, got %d", d.Status)
 	}
-	if d.Scheme == "" && d.Host == "" && d.Port == 0 && d.Path == "" && d.PathPrefix == nil && !d.AllowLoop {
+	if d.Scheme == "" && d.Host == "" && d.Port == 0 && d.Path == "" && d.PathPrefix == nil && d.PathTemplate == "" && !d.AllowLoop {
 		v.errorf("redirect", "redirects to the same URL: set scheme, host, port, path or path_prefix")
 	}
 }

@@ -42,6 +42,9 @@ func (v *validator) auth(at string, a *Auth) {
 	if a.APIKey != nil && a.APIKey.Header != "" {
 		v.HeaderName(at+".api_key.header", a.APIKey.Header)
 	}
+	if a.Basic != nil {
+		v.HeaderValue(at+".basic.realm", a.Basic.Realm)
+	}
 	if a.Basic != nil && a.Basic.File == "" {
 		v.errorf(at+".basic.file", "expected a file of name:hash lines")
 	}

@@ -30,7 +30,7 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	b = h.appendForwardedToAuth(b, x)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
-		if f := &x.Fields[i]; h.sentToAuthService(f) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
+		if f := &x.Fields[i]; h.sentToAuthService(f) && !isReplacedCertHeader(x, f.Name) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
 			b = f.AppendTo(b)
 		}
 	}
@@ -42,13 +42,22 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	return append(b, "\r\n"...)
 }
 
-// appendForwardedToAuth appends the X-Forwarded headers, with the values that the route sets for
-// the upstream: auth services build links from them, too.
+// certHeaderPrefix begins the headers in which nginx describes the client certificate.
+const certHeaderPrefix = "ssl-client-"
+
+// isReplacedCertHeader reports whether the route sets or removes a header that describes the client certificate. An auth
+// service may trust such a header, so it must not get the client's own value.
+func isReplacedCertHeader(x *exchange.Exchange, name []byte) bool {
+	return message.HasPrefixFold(name, certHeaderPrefix) && live.IsEdited(x.Rule.RequestHeaders, name)
+}
+
+// appendForwardedToAuth appends the X-Forwarded and ssl-client headers, with the values that the route sets for
+// the upstream: auth services use them, too.
 func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange) []byte {
 	var set live.GatewayHeaders
 	if edit := x.Rule.RequestHeaders; edit != nil {
 		for i := range edit.Set {
-			if f := &edit.Set[i]; strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0 {
+			if f := &edit.Set[i]; strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0 || strings.HasPrefix(f.Name, certHeaderPrefix) {
 				set |= live.GatewayHeader(f.Name)
 				b = append(append(b, f.Name...), ": "...)
 				b = append(h.appendValue(b, x, f), "\r\n"...)

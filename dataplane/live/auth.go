@@ -1,7 +1,9 @@
 package live
 
 import (
+	"cmp"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/meshgw/meshgw/auth"
@@ -28,6 +30,8 @@ type AuthMethod struct {
 	Users            *auth.Users  // for Basic
 	Service          *AuthService // for Forward
 	Feature          any          // a filter.AuthMethod if the method is a feature; that package imports this one
+
+	basicChallenge string
 }
 
 // AuthBuilder makes the authentication of rules.
@@ -88,6 +92,7 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 		}
 	case a.Basic != nil:
 		m.Users = new(auth.Users)
+		m.basicChallenge = `Basic realm="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(cmp.Or(a.Basic.Realm, "meshgw")) + `", charset="UTF-8"`
 		if b.Users != nil {
 			m.Users = b.Users(a.Basic.File)
 		}
@@ -108,7 +113,7 @@ func (m *AuthMethod) challenge(invalid bool) string {
 	case m.APIKey != nil:
 		return `ApiKey realm="meshgw", header=` + strconv.Quote(m.APIKey.Header)
 	case m.Basic != nil:
-		return `Basic realm="meshgw", charset="UTF-8"`
+		return m.basicChallenge
 	case m.MTLS != nil:
 		return `ClientCertificate realm="meshgw"` // not a registered scheme: there is none for certificates
 	}
