@@ -1,40 +1,42 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
 )
 
-// errClosed is returned if Ingresses have paths that would answer 503.
-var errClosed = errors.New("some paths would answer 503")
+var (
+	errClosed    = errors.New("some paths would answer 503 or would not be served")
+	errNoIngress = errors.New("no Ingress was checked")
+)
 
 func checkCommand() *cobra.Command {
+	var (
+		files   []string
+		options ingressFlags
+	)
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Show how Ingresses would be served differently than by ingress-nginx",
 		Long: `Show for each Ingress what would be different from ingress-nginx. The command reads the
-cluster, or the files that you name, and changes nothing. It exits with 1 if a path
-would answer 503.`,
+cluster, or the files that you name, and changes nothing. Give it the same flags as the
+controller. It exits with 1 if a path would answer 503 or would not be served, if a
+document cannot be read, or if it finds no Ingress of the class.`,
 		Example: `  meshgw-kubernetes check --ingress-config ingress-nginx/ingress-nginx-controller
   meshgw-kubernetes check -f ingresses.yaml`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -43,179 +45,142 @@ would answer 503.`,
 			}
 			return nil
 		},
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			settings := ingress.Settings{Settings: derive.Settings{Region: "check"}, IsPart: len(files) > 0}
+			if settings.Options, err = options.read(); err != nil {
+				return cli.Usage(err)
+			}
+			var in *checkInput
+			if settings.IsPart {
+				in, err = readFiles(files)
+			} else {
+				in, err = readCluster(cmd.Context())
+			}
+			if err != nil {
+				return err
+			}
+			return printCheck(cmd.OutOrStdout(), in, settings)
+		},
 	}
-	files := cmd.Flags().StringArrayP("file", "f", nil, "YAML or JSON `FILE` with Ingresses and the objects that they refer to, or - for standard input; may be repeated (default: the whole cluster)")
-	classes := cmd.Flags().String("ingress-class", "nginx", "`NAME,...` of the classes to check in a cluster")
-	configMap := cmd.Flags().String("ingress-config", "", "`NAMESPACE/NAME` of the ingress-nginx ConfigMap")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return runCheck(cmd.Context(), *files, split(*classes), *configMap, cmd.OutOrStdout())
-	}
+	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON `FILE` with Ingresses and the objects that they refer to, or - for standard input; may be repeated (default: the whole cluster)")
+	options.register(cmd, "nginx")
 	return cmd
 }
 
-// runCheck prints by Ingress what will be different from ingress-nginx, for the objects of files or of a cluster.
-func runCheck(ctx context.Context, files, classes []string, configMap string, out io.Writer) error {
-	settings := ingress.Settings{Config: configMap, Settings: derive.Settings{Region: "check"}}
-	c := new(ingress.Cluster)
-	if len(files) == 0 {
-		settings.Classes = classes
-		if err := readCluster(ctx, c); err != nil {
-			return err
-		}
-	}
-	for _, name := range files {
-		text, err := readInput(name)
-		if err != nil {
-			return cli.Usage(err)
-		}
-		if err := addObjects(c, text); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	if len(files) > 0 {
-		settings.IsPart = true
-		for i := range c.Ingresses {
-			settings.Classes = append(settings.Classes, ingress.ClassOf(&c.Ingresses[i]))
-		}
-	}
-	return printCheck(out, c, settings)
+// report is the output of the check command.
+type report struct {
+	strings.Builder
+	worst ingress.Impact
 }
 
-func printCheck(out io.Writer, c *ingress.Cluster, settings ingress.Settings) error {
+// printCheck translates the objects as the controller does, and prints what is different from ingress-nginx.
+func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error {
 	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
 	translator := ingress.Translator{Settings: settings}
-	result := translator.Add(plan, c)
-	refused := map[string]string{}
+	result := translator.Add(plan, &in.Cluster)
 	_, problems := routetable.Compile(plan.Table)
+	refused, general := map[string]string{}, slices.Concat(result.ConfigNotes(), unusedConfigMaps(in.ConfigMaps, settings.Config))
 	for _, p := range problems.Errors() {
 		refused[p.Object] = p.Message
+		general = append(general, ingress.Note{Subject: p.Object, Message: "the mesh would refuse it: " + p.Message, Impact: ingress.Unserved})
 	}
-	var text strings.Builder
-	for _, n := range result.ConfigNotes() {
-		text.WriteString(n.String() + "\n")
-	}
-	all, same, isClosed := result.Notes(refused), 0, false
+	var r report
+	forAll := r.section("All Ingresses", general)
+	all, same := result.Notes(refused), 0
 	for _, of := range all {
-		if len(of.Notes) == 0 {
+		if max(forAll, r.section(of.Ingress.Namespace+"/"+of.Ingress.Name, of.Notes)) < ingress.Different {
 			same++
-			continue
-		}
-		text.WriteString(of.Ingress.Namespace + "/" + of.Ingress.Name + "\n")
-		for _, n := range of.Notes {
-			text.WriteString("  " + strings.ReplaceAll(n.String(), "\n", " ") + "\n")
-			isClosed = isClosed || n.Closed
 		}
 	}
-	if _, err := fmt.Fprintf(out, "%s%d of %d Ingresses are served as by ingress-nginx\n", text.String(), same, len(all)); err != nil {
+	total := len(all) + r.skipped(result)
+	r.unread(in)
+	fmt.Fprintf(&r, "%d of %d Ingresses are served as by ingress-nginx", same, total)
+	if forAll == ingress.NodeSetting {
+		r.WriteString(", once the nodes have the settings named above")
+	}
+	if _, err := fmt.Fprintln(out, r.String()); err != nil {
 		return err
 	}
-	if isClosed {
+	switch {
+	case len(all) == 0:
+		return errNoIngress
+	case r.worst >= ingress.Unserved:
 		return errClosed
 	}
 	return nil
 }
 
-// readInput reads a file, or standard input if the name is "-".
-func readInput(name string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(os.Stdin)
+// section prints notes under a title, and returns their most serious impact.
+func (r *report) section(title string, notes []ingress.Note) (worst ingress.Impact) {
+	if len(notes) > 0 {
+		r.line(title)
 	}
-	return os.ReadFile(name)
+	for _, n := range notes {
+		text := "  " + n.String()
+		if n.Impact <= ingress.Ignored {
+			text += " (same responses)"
+		}
+		r.line(text)
+		worst = max(worst, n.Impact)
+	}
+	r.worst = max(r.worst, worst)
+	return worst
 }
 
-// addObjects adds the objects in the text of a file. Kinds that no Ingress refers to are left out.
-func addObjects(c *ingress.Cluster, text []byte) error {
-	text, err := textfile.DecodeUTF8(text) // PowerShell saves what kubectl prints in UTF-16
-	if err != nil {
-		return err
-	}
-	for i, document := range bytes.Split(append([]byte("\n"), text...), []byte("\n---")) {
-		if err := addDocument(c, document); err != nil {
-			return fmt.Errorf("document %d: %w", i+1, err)
+// line prints text on one line, without the control characters that an annotation may contain.
+func (r *report) line(text string) {
+	r.WriteString(strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) {
+			return ' '
 		}
-	}
-	return nil
+		return c
+	}, text) + "\n")
 }
 
-func addDocument(c *ingress.Cluster, document []byte) error {
-	var head struct {
-		metav1.TypeMeta
-		Items []runtime.RawExtension
-	}
-	if err := yaml.Unmarshal(document, &head); err != nil {
-		return err
-	}
-	switch head.APIVersion + " " + head.Kind {
-	case "v1 List":
-		for _, item := range head.Items {
-			if err := addDocument(c, item.Raw); err != nil {
-				return err
-			}
+// skipped prints the Ingresses that the controller would not serve. It returns how many of them have no class, since
+// ingress-nginx may serve those today.
+func (r *report) skipped(result *ingress.Result) (withoutClass int) {
+	for _, ing := range result.Skipped {
+		r.line(ing.Namespace + "/" + ing.Name)
+		if class := ingress.ClassOf(ing); class != "" {
+			r.line("  ingressClassName: not checked, because --ingress-class does not list " + class)
+			continue
 		}
-	case "networking.k8s.io/v1 Ingress":
-		return add(&c.Ingresses, document)
-	case "v1 Service":
-		return add(&c.Services, document)
-	case "v1 Secret":
-		if err := add(&c.Secrets, document); err != nil {
-			return err
-		}
-		s := &c.Secrets[len(c.Secrets)-1]
-		for key, text := range s.StringData { // as the API server does
-			if s.Data == nil {
-				s.Data = map[string][]byte{}
-			}
-			s.Data[key] = []byte(text)
-		}
-	case "v1 ConfigMap":
-		return add(&c.ConfigMaps, document)
+		r.line("  ingressClassName: not served, because it has no class: set --watch-ingress-without-class, or make the IngressClass the default")
+		withoutClass++
 	}
-	if head.Kind == "Ingress" {
-		return fmt.Errorf("%s is too old for today's clusters: expected networking.k8s.io/v1", head.APIVersion)
-	}
-	return nil
+	return withoutClass
 }
 
-func add[T any, O interface {
-	*T
-	client.Object
-}](to *[]T, document []byte) error {
-	o := O(new(T))
-	if err := yaml.Unmarshal(document, o); err != nil {
-		return err
+// unread prints the objects in files that have no part in the result.
+func (r *report) unread(in *checkInput) {
+	for _, name := range in.repeated {
+		r.line(name + " occurs more than once, and only the last was checked")
 	}
-	if o.GetNamespace() == "" {
-		o.SetNamespace("default")
+	var kinds []string
+	for _, kind := range slices.Sorted(maps.Keys(in.otherKinds)) {
+		kinds = append(kinds, strconv.Itoa(in.otherKinds[kind])+" "+kind)
 	}
-	*to = append(*to, *o)
-	return nil
+	if len(kinds) > 0 {
+		r.line("Objects of other kinds were not checked: " + strings.Join(kinds, ", "))
+	}
 }
 
-// readCluster reads what Ingresses and their annotations refer to.
-func readCluster(ctx context.Context, to *ingress.Cluster) error {
-	cluster, err := clusterConfig()
-	if err != nil {
-		return err
-	}
-	scheme := runtime.NewScheme()
-	if err := errors.Join(corev1.AddToScheme(scheme), networkingv1.AddToScheme(scheme)); err != nil {
-		return err
-	}
-	c, err := client.New(cluster, client.Options{Scheme: scheme})
-	if err != nil {
-		return err
-	}
-	var (
-		ingresses  networkingv1.IngressList
-		services   corev1.ServiceList
-		secrets    corev1.SecretList
-		configMaps corev1.ConfigMapList
-	)
-	for _, list := range []client.ObjectList{&ingresses, &services, &secrets, &configMaps} {
-		if err := c.List(ctx, list); err != nil {
-			return fmt.Errorf("list %T: %w", list, err)
+// unusedConfigMaps returns notes about ConfigMaps that seem to belong to ingress-nginx, and that the controller would not read.
+func unusedConfigMaps(all []corev1.ConfigMap, used string) (notes []ingress.Note) {
+	for i := range all {
+		c := &all[i]
+		name := c.Namespace + "/" + c.Name
+		isSettings := strings.Contains(c.Name, "nginx") && (strings.HasSuffix(c.Name, "-controller") || c.Name == "nginx-configuration" || c.Name == "nginx-load-balancer-conf")
+		isStreams := strings.HasSuffix(c.Name, "tcp-services") || strings.HasSuffix(c.Name, "udp-services") || strings.HasSuffix(c.Name, "nginx-tcp") || strings.HasSuffix(c.Name, "nginx-udp")
+		switch {
+		case len(c.Data) == 0:
+		case isSettings && used == "":
+			keys := strings.Join(slices.Sorted(maps.Keys(c.Data)), ", ")
+			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its keys (" + keys + ") have no effect without --ingress-config " + name, Impact: ingress.Different})
+		case isStreams:
+			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its TCP or UDP ports are not served, which does not affect the Ingresses", Impact: ingress.Ignored})
 		}
 	}
-	to.Ingresses, to.Services, to.Secrets, to.ConfigMaps = ingresses.Items, services.Items, secrets.Items, configMaps.Items
-	return nil
+	return notes
 }

@@ -12,7 +12,7 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "all.yaml")
 	ingress := func(name, annotation string) string {
-		return `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: ` + name + `, annotations: {` + annotation + `}}, spec: {rules: [{host: ` + name + `.example.com, http: {paths: [{path: /, pathType: Prefix,
+		return `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: ` + name + `, annotations: {` + annotation + `}}, spec: {ingressClassName: nginx, rules: [{host: ` + name + `.example.com, http: {paths: [{path: /, pathType: Prefix,
   backend: {service: {name: web, port: {number: 80}}}}]}}]}}`
 	}
 	text := ingress("same", `nginx.ingress.kubernetes.io/proxy-body-size: 8m`) + "\n---\n" + ingress("other", `nginx.ingress.kubernetes.io/proxy-cookie-path: / /a`) +
@@ -48,5 +48,55 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 	}
 	if code := run(t.Context(), []string{"check", "-f", file + ".missing"}, &out, &errs); code != 2 || !strings.Contains(errs.String(), file+".missing") {
 		t.Errorf("with a missing file: got exit code %d and %s", code, &errs)
+	}
+}
+
+func TestCheckTellsTheTruth(t *testing.T) {
+	t.Parallel()
+	const (
+		rules     = `"rules": [{"host": "a.example.com", "http": {"paths": [{"path": "/", "pathType": "Prefix", "backend": {"service": {"name": "web", "port": {"number": 80}}}}]}}]`
+		head      = `"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", `
+		body      = `"metadata": {"name": "a"}, "spec": {"ingressClassName": "nginx", ` + rules + `}`
+		plain     = "{" + head + body + "}\n"
+		classless = "{" + head + `"metadata": {"name": "b"}, "spec": {` + rules + "}}\n"
+		named     = "--ingress-config=default/ingress-nginx-controller"
+	)
+	config := func(data string) string {
+		return plain + "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: ingress-nginx-controller}, data: " + data + "}"
+	}
+	for name, c := range map[string]struct {
+		text, flag string
+		code       int
+		want       []string
+	}{
+		"a list from the API server": {text: `{"apiVersion": "networking.k8s.io/v1", "kind": "IngressList", "items": [{` + body + `}]}`, want: []string{"1 of 1 "}},
+		"an array":                   {text: "[" + plain + "]", want: []string{"1 of 1 "}},
+		"a sequence of JSON values":  {text: plain + classless, want: []string{"default/b\n", "has no class", "1 of 2 "}},
+		"a cut sequence":             {text: plain + classless[:30], code: 1, want: []string{"document 2"}},
+		"a document without a kind":  {text: plain + "---\na: b", code: 1, want: []string{"document 2"}},
+		"a misplaced field":          {text: strings.Replace(plain, `"paths"`, `"path"`, 1), code: 1, want: []string{`unknown field "path"`}},
+		"no Ingress":                 {text: "# nothing\n---\n{apiVersion: apps/v1, kind: Deployment}", code: 1, want: []string{"1 Deployment", "no Ingress was checked"}},
+		"another class":              {text: plain, flag: "--ingress-class=internal", code: 1, want: []string{"does not list nginx"}},
+		"no class, by the flag":      {text: classless, flag: "--watch-ingress-without-class", want: []string{"1 of 1 "}},
+		"an invalid host":            {text: strings.Replace(plain, "a.example", strings.Repeat("a", 64), 1), code: 1, want: []string{"not a valid host", "0 of 1 "}},
+		"a missing ConfigMap":        {text: plain, flag: named, code: 1, want: []string{"there is no ConfigMap", "0 of 1 "}},
+		"an empty ConfigMap":         {text: config("null"), flag: named, want: []string{"1 of 1 "}},
+		"a ConfigMap that is unused": {text: config("{block-cidrs: 10.0.0.1}"), want: []string{"block-cidrs", "--ingress-config", "0 of 1 "}},
+		"keys without an effect":     {text: config("{worker-processes: '2', misspelled: a}"), flag: named, want: []string{"worker-processes", "misspelled", "1 of 1 "}},
+		"a key that differs":         {text: config("{ssl-protocols: TLSv1.3}"), flag: named, want: []string{"ssl-protocols", "0 of 1 "}},
+		"a key for the nodes":        {text: config("{use-proxy-protocol: 'true'}"), flag: named, want: []string{"proxy_protocol", "once the nodes have"}},
+		"a flag without a namespace": {text: plain, flag: "--default-ssl-certificate=tls", code: 2, want: []string{"NAMESPACE/NAME"}},
+	} {
+		file := filepath.Join(t.TempDir(), "all.yaml")
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		code := run(t.Context(), append([]string{"check", "-f", file}, strings.Fields(c.flag)...), &out, &out)
+		for _, want := range c.want {
+			if code != c.code || !strings.Contains(out.String(), want) {
+				t.Errorf("%s: want exit code %d and %q, got %d and\n%s", name, c.code, want, code, &out)
+			}
+		}
 	}
 }

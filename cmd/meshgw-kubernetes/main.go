@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 type settings struct {
 	admin, namespace, nodes string
 	localDomain             string
-	classes, ingressConfig  string
+	ingresses               ingressFlags
 	publishStatus           bool
 	scaler                  string
 }
@@ -72,8 +72,7 @@ Requests do not pass through it. You can run any number of replicas.
 	flags.StringVar(&s.namespace, "namespace", "meshgw", "`NAMESPACE` of the nodes, in which Gateways get their Services")
 	flags.StringVar(&s.nodes, "nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the nodes' pods, as NAME=VALUE,...")
 	flags.StringVar(&s.localDomain, "local-services", "", "`DOMAIN` of the cluster, such as cluster.local; if set, each Gateway also gets a Service in its own namespace, for pods to use")
-	flags.StringVar(&s.classes, "ingress-class", "", "serve the Ingresses of these classes as ingress-nginx does: `NAME,...`, such as nginx")
-	flags.StringVar(&s.ingressConfig, "ingress-config", "", "`NAMESPACE/NAME` of the ingress-nginx ConfigMap whose settings apply to these Ingresses")
+	s.ingresses.register(root, "")
 	flags.BoolVar(&s.publishStatus, "publish-status", false, "write the load balancer's address into the status of these Ingresses; stop ingress-nginx first, or the two overwrite each other")
 	flags.StringVar(&s.scaler, "scaler", ":8090", "`ADDRESS` at which the mesh starts and stops Deployments on demand; an empty value turns this off")
 
@@ -92,6 +91,10 @@ func (s *settings) runController(ctx context.Context) error {
 	if s.localDomain != "" && len(validation.IsDNS1123Subdomain(s.localDomain)) > 0 {
 		return cli.Usage(fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", s.localDomain))
 	}
+	ingresses, err := s.ingresses.read()
+	if err != nil {
+		return cli.Usage(err)
+	}
 	connections := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute} // many sets are written at once
 	client, err := api.New(s.admin, os.Getenv("MESHGW_TOKEN"), &http.Client{Transport: connections})
 	if err != nil {
@@ -108,7 +111,7 @@ func (s *settings) runController(ctx context.Context) error {
 	klog.SetSlogLogger(slog.Default())
 	c := &controller.Controller{
 		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain},
-		Ingresses: controller.Ingresses{Classes: split(s.classes), Config: s.ingressConfig, PublishStatus: s.publishStatus},
+		Ingresses: controller.Ingresses{Options: ingresses, PublishStatus: s.publishStatus},
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return controller.Lead(ctx, cluster, s.namespace, c.Run) })

@@ -3,7 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: meshgw-ingress}
 rules:
-  - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [ingresses, ingressclasses], verbs: [list, watch]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]} # annotations refer to them
   - {apiGroups: [""], resources: [events], verbs: [create]}
   - {apiGroups: [networking.k8s.io], resources: [ingresses/status], verbs: [update]} # for --publish-status

@@ -36,6 +36,9 @@ kubernetes:
   ingress:
     class: "" # NAME,... of the classes whose Ingresses are served as by ingress-nginx, such as nginx; empty = none
     config: "" # NAMESPACE/NAME of the ConfigMap of ingress-nginx
+    withoutClass: false # also serve Ingresses that name no class
+    defaultCertificate: "" # NAMESPACE/NAME of the TLS Secret for hosts without a certificate
+    defaultBackend: "" # NAMESPACE/NAME of the Service for custom-http-errors and for requests that no Ingress matches
     publishStatus: false # only after ingress-nginx has ended, or both write the address
 
 # More settings, by the variables that `meshgw agent --help` names, for example MESHGW_TENANT_HEADER: x-tenant.

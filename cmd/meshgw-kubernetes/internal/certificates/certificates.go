@@ -3,9 +3,13 @@
 package certificates
 
 import (
+	"bytes"
+	"crypto/x509"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/internal/revocation"
 )
 
 // CAKey is the key of a Secret or ConfigMap that has the certificates of authorities.
@@ -17,10 +21,33 @@ func CheckCAs(text string) error {
 	return err
 }
 
+// CRLKey is the key of a Secret that has the revocation lists of the authorities in CAKey.
+const CRLKey = "ca.crl"
+
+// RevocationLists returns the revocation lists of a Secret in PEM, or "" if the Secret has none.
+func RevocationLists(s *corev1.Secret) (string, error) {
+	data := s.Data[CRLKey]
+	if len(data) == 0 {
+		return "", nil
+	}
+	if _, err := revocation.Parse(CRLKey, data); err != nil {
+		return "", err
+	}
+	if !bytes.Contains(data, []byte("-----BEGIN")) { // the secrets of a mesh are text
+		return encode("X509 CRL", data), nil
+	}
+	return string(data), nil
+}
+
 // Checker remembers which Secrets have a valid certificate: a thousand RSA keys take a second to check, and every change
 // of an endpoint asks again. It is not safe for concurrent use. A nil Checker remembers nothing.
 type Checker struct {
-	known map[version]error
+	known map[version]verdict
+}
+
+type verdict struct {
+	leaf *x509.Certificate
+	err  error
 }
 
 type version struct{ uid, resource string }
@@ -30,22 +57,28 @@ const maxKnown = 100_000
 
 // Check returns why nodes would refuse the certificate and key of a Secret.
 func (c *Checker) Check(s *corev1.Secret) error {
-	if c == nil {
-		return check(s)
-	}
-	at := version{string(s.UID), s.ResourceVersion}
-	err, isKnown := c.known[at]
-	if !isKnown {
-		if c.known == nil || len(c.known) >= maxKnown {
-			c.known = map[version]error{}
-		}
-		err = check(s)
-		c.known[at] = err
-	}
+	_, err := c.Leaf(s)
 	return err
 }
 
-func check(s *corev1.Secret) error {
-	_, err := pemfile.Pair(corev1.TLSCertKey, corev1.TLSPrivateKeyKey, func(key string) ([]byte, error) { return s.Data[key], nil })
-	return err
+// Leaf returns the certificate of a Secret without its chain, or why nodes would refuse the certificate and key.
+func (c *Checker) Leaf(s *corev1.Secret) (*x509.Certificate, error) {
+	if c == nil {
+		return leaf(s)
+	}
+	at := version{string(s.UID), s.ResourceVersion}
+	v, isKnown := c.known[at]
+	if !isKnown {
+		if c.known == nil || len(c.known) >= maxKnown {
+			c.known = map[version]verdict{}
+		}
+		v.leaf, v.err = leaf(s)
+		c.known[at] = v
+	}
+	return v.leaf, v.err
+}
+
+func leaf(s *corev1.Secret) (*x509.Certificate, error) {
+	pair, err := pemfile.Pair(corev1.TLSCertKey, corev1.TLSPrivateKeyKey, func(key string) ([]byte, error) { return s.Data[key], nil })
+	return pair.Leaf, err
 }

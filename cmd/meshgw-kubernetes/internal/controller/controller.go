@@ -86,7 +86,10 @@ func (c *Controller) run(ctx context.Context) error {
 	}
 	w.settings.Region, w.settings.Experimental, w.settings.Checker = w.mesh.Region, isExperimental, new(certificates.Checker)
 	if kinds.ingresses {
-		w.ingresses = &ingresses{c.Ingresses, ingress.Translator{Settings: ingress.Settings{Settings: w.settings, Classes: c.Classes, Config: c.Config}}, map[string]time.Time{}}
+		if w.ingresses, err = newIngresses(ctx, w.cluster, c.Ingresses, w.settings); err != nil {
+			return err
+		}
+		kinds.ingressClasses = w.ingresses.hasClasses
 	}
 	w.kinds = kinds
 	objects, err := watch(ctx, c.Cluster, scheme, kinds, w.changed)

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -21,9 +23,8 @@ import (
 
 // Ingresses says which Ingresses are served, if any.
 type Ingresses struct {
-	Classes       []string // of Ingresses; none = none are served
-	Config        string   // NAMESPACE/NAME of the ConfigMap of ingress-nginx
-	PublishStatus bool     // writes the address of the load balancer into their status
+	ingress.Options
+	PublishStatus bool // writes the address of the load balancer into their status
 }
 
 // ingresses is what the writer remembers of Ingresses.
@@ -31,6 +32,23 @@ type ingresses struct {
 	Ingresses
 	translator ingress.Translator
 	told       map[string]time.Time // events, by their names
+	hasClasses bool                 // IngressClasses may be read
+	logged     []ingress.Note       // about the ConfigMap and the options
+}
+
+// newIngresses prepares to serve Ingresses. The role of an older installation may not allow reading IngressClasses,
+// which are needed only to find the default class.
+func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses, settings derive.Settings) (*ingresses, error) {
+	i := &ingresses{Ingresses: options, translator: ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: options.Options}}, told: map[string]time.Time{}}
+	switch err := cluster.List(ctx, new(networkingv1.IngressClassList), client.Limit(1)); {
+	case apierrors.IsForbidden(err), meta.IsNoMatchError(err):
+		slog.Warn("cannot list IngressClasses, so the default class is not known", "error", err.Error())
+	case err != nil:
+		return nil, fmt.Errorf("list IngressClasses: %w", err)
+	default:
+		i.hasClasses = true
+	}
+	return i, nil
 }
 
 // eventsLast is how long the API server keeps events.
@@ -42,7 +60,22 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 	if err := objects.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list Ingresses: %w", err)
 	}
-	return i.translator.Add(to, &ingress.Cluster{Ingresses: all.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices}), nil
+	var classes networkingv1.IngressClassList
+	if i.hasClasses {
+		if err := objects.List(ctx, &classes, client.UnsafeDisableDeepCopy); err != nil {
+			return nil, fmt.Errorf("list IngressClasses: %w", err)
+		}
+	}
+	result := i.translator.Add(to, &ingress.Cluster{
+		Ingresses: all.Items, IngressClasses: classes.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices,
+	})
+	for _, n := range result.ConfigNotes() {
+		if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {
+			slog.Warn("a setting for all Ingresses is not applied", "reason", n.String())
+		}
+	}
+	i.logged = result.ConfigNotes()
+	return result, nil
 }
 
 // news returns events that say what is different and were not written yet, and the Ingresses whose address changes.
@@ -50,7 +83,7 @@ func (i *ingresses) news(result *ingress.Result, refused map[string]string, now 
 	maps.DeleteFunc(i.told, func(_ string, at time.Time) bool { return now.Sub(at) >= eventsLast }) // so that they are written again
 	for _, of := range result.Notes(refused) {
 		for _, n := range of.Notes {
-			if e := newEvent(of.Ingress, n, now); i.told[e.Namespace+"/"+e.Name].IsZero() {
+			if e := newEvent(of.Ingress, n, now); n.Impact > ingress.NoEffect && i.told[e.Namespace+"/"+e.Name].IsZero() {
 				all = append(all, e)
 			}
 		}
@@ -77,7 +110,7 @@ func (w *writer) writeEvent(ctx context.Context, e *corev1.Event) error {
 // newEvent returns an event whose name depends on what it says, so that nothing is told twice.
 func newEvent(ing *networkingv1.Ingress, n ingress.Note, now time.Time) *corev1.Event {
 	text, reason := n.String(), "Different"
-	if n.Closed {
+	if n.Impact == ingress.Closed {
 		reason = "Closed"
 	}
 	const longest = 1024 // by the API server

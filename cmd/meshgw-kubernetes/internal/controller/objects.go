@@ -35,7 +35,7 @@ func newScheme() (*runtime.Scheme, error) {
 type kinds struct {
 	gateways, ingresses       bool
 	listenerSets, tlsPolicies bool // which older versions of the Gateway API have not
-	policies                  bool
+	policies, ingressClasses  bool
 }
 
 // findKinds returns the kinds of the Gateway API that a cluster has, and whether it has the experimental ones.
@@ -75,6 +75,9 @@ func (k kinds) list() (all []client.Object) {
 	if k.ingresses {
 		all = append(all, new(networkingv1.Ingress))
 	}
+	if k.ingressClasses {
+		all = append(all, new(networkingv1.IngressClass))
+	}
 	return all
 }
 
@@ -89,22 +92,17 @@ func (k kinds) secrets() fields.Selector {
 	)
 }
 
-// maxConfigMap is the size up to which ConfigMaps are kept: those with headers and settings of ingress-nginx are smaller.
-const maxConfigMap = 64 << 10
-
-// withoutLargeData removes what neither a Gateway nor an Ingress can want.
-func withoutLargeData(o any) (any, error) {
+// trimConfigMap removes from a ConfigMap what is never read. The Gateway API reads only certificates, but Ingresses can
+// refer to any key of any ConfigMap.
+func (k kinds) trimConfigMap(o any) (any, error) {
 	c, ok := o.(*corev1.ConfigMap)
 	if !ok {
 		return o, nil
 	}
 	c.ManagedFields, c.BinaryData = nil, nil
-	size := 0
-	for _, value := range c.Data {
-		size += len(value)
-	}
-	if size > maxConfigMap {
-		maps.DeleteFunc(c.Data, func(key, _ string) bool { return key != certificates.CAKey }) // a bundle of all public authorities is larger
+	delete(c.Annotations, corev1.LastAppliedConfigAnnotation)
+	if !k.ingresses {
+		maps.DeleteFunc(c.Data, func(key, _ string) bool { return key != certificates.CAKey })
 	}
 	return c, nil
 }
@@ -113,7 +111,7 @@ func withoutLargeData(o any) (any, error) {
 func watch(ctx context.Context, config *rest.Config, scheme *runtime.Scheme, kinds kinds, changed chan<- struct{}) (cache.Cache, error) {
 	objects, err := cache.New(config, cache.Options{
 		Scheme: scheme, DefaultTransform: cache.TransformStripManagedFields(),
-		ByObject: map[client.Object]cache.ByObject{new(corev1.Secret): {Field: kinds.secrets()}, new(corev1.ConfigMap): {Transform: withoutLargeData}},
+		ByObject: map[client.Object]cache.ByObject{new(corev1.Secret): {Field: kinds.secrets()}, new(corev1.ConfigMap): {Transform: kinds.trimConfigMap}},
 	})
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference) (upstrea
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
 		return "", &problem{string(gateway.RouteReasonInvalidKind), fmt.Sprintf("name: Service %s/%s is an ExternalName, which would get round ReferenceGrants", namespace, ref.Name)}
 	}
-	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == valueOr(ref.Port, 0) })
+	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == valueOr(ref.Port, 0) && IsTCP(&p) })
 	if i < 0 {
 		return "", &problem{string(gateway.RouteReasonBackendNotFound), fmt.Sprintf("port: Service %s/%s has no port %d", namespace, ref.Name, valueOr(ref.Port, 0))}
 	}
@@ -67,6 +67,9 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference) (upstrea
 	b.backends[upstream] = to
 	return upstream, nil
 }
+
+// IsTCP reports whether a port of a Service is a TCP port. A Service may use the same number for UDP.
+func IsTCP(p *corev1.ServicePort) bool { return p.Protocol == "" || p.Protocol == corev1.ProtocolTCP }
 
 // needs returns the objects of the mesh that a backend needs, by KIND/NAME.
 func (to backend) needs() []string {

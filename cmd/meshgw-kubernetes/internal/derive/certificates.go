@@ -74,13 +74,44 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 		l.needs = append(l.needs, "secret/"+ca)
 	}
 	secrets, _ := b.certificates(l) // it was checked
+	port := l.gateway.ports[l.Port]
+	catchAll := port.hosts[""]
+	isFallback := l == catchAll || l.kind == "Gateway" && (catchAll == nil || !catchAll.isServed()) // for clients that ask for an unknown name
 	for _, s := range secrets {
 		files, needs := b.addSecret(s)
 		l.needs = append(l.needs, needs...)
-		if !slices.Contains(at.TLS.Certificates, files) {
+		if isFallback && !slices.Contains(at.TLS.Certificates, files) {
 			at.TLS.Certificates = append(at.TLS.Certificates, files)
 		}
 	}
+	if l.host != "" {
+		b.bindCertificates(l, secrets, at.TLS)
+	}
+}
+
+// bindCertificates has the hosts of a listener use its certificates, whatever other listeners of the port have. If a
+// wildcard listener has several certificates, each name gets the first certificate that lists it.
+func (b *builder) bindCertificates(l *listener, secrets []*corev1.Secret, to *routetable.ListenerTLS) {
+	if to.HostCertificates == nil {
+		to.HostCertificates = map[string]routetable.CertificateFiles{}
+	}
+	bind := func(host string, s *corev1.Secret) {
+		if _, isBound := to.HostCertificates[host]; !isBound {
+			to.HostCertificates[host], _ = b.addSecret(s)
+		}
+	}
+	for _, s := range secrets {
+		leaf, _ := b.Checker.Leaf(s) // it was checked
+		if leaf.VerifyHostname(l.host) == nil {
+			bind(l.host, s)
+		}
+		for _, name := range leaf.DNSNames {
+			if name = strings.ToLower(name); len(secrets) > 1 && routetable.IsHostPattern(name) && l.gateway.ports[l.Port].owner(name) == l {
+				bind(name, s)
+			}
+		}
+	}
+	bind(l.host, secrets[0])
 }
 
 // validation says how a Gateway checks the certificates of clients at a port; nil = not at all.

@@ -148,6 +148,10 @@ func (b *builder) checkListener(l *listener) {
 		l.problem = &problem{string(gateway.ListenerReasonUnsupportedProtocol), "protocol: HTTP and HTTPS are served"}
 		return
 	}
+	if l.host != "" && !routetable.IsHostPattern(l.host) { // the mesh would refuse the whole port
+		l.problem = &problem{string(gateway.ListenerReasonUnsupportedValue), "hostname: not a valid host name; a label may have 63 characters"}
+		return
+	}
 	group := gateway.Group(gateway.GroupName)
 	known := []gateway.RouteGroupKind{{Group: &group, Kind: "HTTPRoute"}, {Group: &group, Kind: "GRPCRoute"}}
 	if l.AllowedRoutes == nil || len(l.AllowedRoutes.Kinds) == 0 {

@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,7 +17,7 @@ const prefix = "nginx.ingress.kubernetes.io/"
 // fate says what becomes of an annotation of ingress-nginx, or of a key of its ConfigMap.
 type fate struct {
 	kind fateKind
-	why  string // for told and guards
+	why  string // the message of the note
 }
 
 type fateKind int
@@ -24,41 +25,73 @@ type fateKind int
 const (
 	unknown fateKind = iota
 	translated
-	needless // there is nothing to do
-	told     // it has no effect
-	guards   // it has no effect, and may decide who is let in
+	needless    // it has no effect, and responses are the same
+	nodeSetting // a setting of the nodes replaces it
+	told        // it has no effect, and some responses differ
+	guards      // it has no effect, and may control access
 )
 
+const noFirewall = "the gateway has no web application firewall; without a snippet that turns it on, ModSecurity only logs"
+
+// note returns the note for a fate. Annotations that are translated or control access are noted where they are read.
+func (f fate) note(subject string) (n Note, isNoted bool) {
+	switch f.kind {
+	case unknown:
+		return Note{subject, "no effect: the current ingress-nginx does not know it either", Ignored}, true
+	case needless:
+		return Note{subject, cmp.Or(f.why, "no effect: it tunes nginx"), NoEffect}, true
+	case nodeSetting:
+		return Note{subject, f.why, NodeSetting}, true
+	case told:
+		return Note{subject, f.why, Different}, true
+	case translated, guards:
+	}
+	return Note{}, false
+}
+
+func isOff(value string) bool { return slices.Contains([]string{"", "false", "off", "0"}, value) }
+
 // fateOf returns what becomes of an annotation. Those that are translated may be noted besides, by their value.
-func fateOf(annotation string) fate {
+func fateOf(annotation, value string) fate {
 	switch annotation {
 	case "affinity", "session-cookie-name", "session-cookie-expires", "session-cookie-max-age", "session-cookie-samesite",
 		"allowlist-source-range", "whitelist-source-range", "denylist-source-range", "satisfy",
 		"app-root", "rewrite-target", "use-regex", "x-forwarded-prefix", "upstream-vhost", "server-alias",
-		"auth-secret", "auth-secret-type", "auth-type", "auth-tls-secret", "auth-tls-verify-client",
+		"auth-realm", "auth-secret", "auth-secret-type", "auth-type", "auth-tls-secret", "auth-tls-verify-client", "auth-tls-pass-certificate-to-upstream",
 		"auth-method", "auth-response-headers", "auth-signin", "auth-signin-redirect-param", "auth-snippet", "auth-url", "enable-global-auth",
 		"backend-protocol", "proxy-ssl-name", "proxy-ssl-secret", "proxy-ssl-verify", "service-upstream", "ssl-passthrough",
-		"canary", "canary-by-cookie", "canary-by-header", "canary-by-header-value", "canary-weight", "canary-weight-total",
-		"configuration-snippet", "server-snippet", "custom-headers",
+		"canary", "canary-by-cookie", "canary-by-header", "canary-by-header-pattern", "canary-by-header-value", "canary-weight", "canary-weight-total",
+		"configuration-snippet", "server-snippet", "custom-headers", "custom-http-errors", "default-backend", "disable-proxy-intercept-errors",
 		"cors-allow-credentials", "cors-allow-headers", "cors-allow-methods", "cors-allow-origin", "cors-expose-headers", "cors-max-age", "enable-cors",
 		"force-ssl-redirect", "ssl-redirect", "from-to-www-redirect", "permanent-redirect", "permanent-redirect-code", "temporal-redirect", "temporal-redirect-code",
 		"limit-burst-multiplier", "limit-connections", "limit-rpm", "limit-rps", "load-balance", "upstream-hash-by", "mirror-target",
 		"proxy-body-size", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout",
 		"proxy-next-upstream", "proxy-next-upstream-timeout", "proxy-next-upstream-tries":
 		return fate{kind: translated}
-	case "affinity-canary-behavior", "affinity-mode", "session-cookie-change-on-failure", "session-cookie-conditional-samesite-none", "session-cookie-path", "session-cookie-secure",
-		"auth-always-set-cookie", "auth-cache-duration", "auth-cache-key", "auth-keepalive", "auth-keepalive-requests", "auth-keepalive-share-vars", "auth-keepalive-timeout",
-		"auth-realm", "auth-tls-verify-depth", "client-body-buffer-size", "connection-proxy-header", "enable-access-log", "enable-rewrite-log", "http2-push-preload",
-		"enable-opentelemetry", "opentelemetry-operation-name", "opentelemetry-trust-incoming-span", "mirror-request-body", "preserve-trailing-slash",
-		"proxy-buffer-size", "proxy-buffering", "proxy-buffers-number", "proxy-busy-buffers-size", "proxy-http-version", "proxy-max-temp-file-size", "proxy-request-buffering",
-		"proxy-ssl-ciphers", "proxy-ssl-protocols", "proxy-ssl-server-name", "proxy-ssl-verify-depth", "relative-redirects", "ssl-ciphers", "ssl-prefer-server-ciphers",
-		"upstream-hash-by-subset", "upstream-hash-by-subset-size", "use-port-in-redirects":
+	case "affinity-mode", "session-cookie-change-on-failure", "auth-always-set-cookie",
+		"auth-cache-duration", "auth-cache-key", "auth-keepalive", "auth-keepalive-requests", "auth-keepalive-share-vars", "auth-keepalive-timeout",
+		"client-body-buffer-size", "enable-access-log", "enable-rewrite-log", "preserve-trailing-slash", "upstream-hash-by-subset-size",
+		"enable-opentelemetry", "opentelemetry-operation-name", "opentelemetry-trust-incoming-span",
+		"proxy-buffer-size", "proxy-buffering", "proxy-buffers-number", "proxy-busy-buffers-size", "proxy-max-temp-file-size", "proxy-request-buffering":
 		return fate{kind: needless}
+	case "proxy-ssl-ciphers", "proxy-ssl-protocols", "proxy-ssl-server-name", "proxy-ssl-verify-depth", "ssl-ciphers", "ssl-prefer-server-ciphers":
+		return fate{needless, "no effect: the gateway uses TLS 1.2 and 1.3 with its own settings"}
+	case "enable-modsecurity", "enable-owasp-core-rules", "modsecurity-transaction-id":
+		return fate{needless, noFirewall}
 	}
 	if why := guardReason(annotation); why != "" {
 		return fate{guards, why}
 	}
 	if why := reason(annotation); why != "" {
+		if isOff(value) {
+			return fate{needless, "no effect: it is turned off"}
+		}
+		return fate{told, why}
+	}
+	if same, why := sameFor(annotation); why != "" {
+		if slices.Contains(same, strings.ToLower(value)) {
+			return fate{needless, "no effect: the gateway always behaves like this"}
+		}
 		return fate{told, why}
 	}
 	return fate{}
@@ -71,14 +104,14 @@ func reason(annotation string) string {
 		return "login services get the URL of the request in X-Original-URL"
 	case "auth-tls-error-page":
 		return "clients without a certificate get 401"
-	case "auth-tls-pass-certificate-to-upstream":
-		return "Services do not get the certificate"
-	case "canary-by-header-pattern":
-		return "headers are compared with a text: use canary-by-header-value"
-	case "custom-http-errors", "default-backend", "disable-proxy-intercept-errors":
-		return "errors of Services are passed on unchanged"
-	case "enable-modsecurity", "enable-owasp-core-rules", "modsecurity-transaction-id":
-		return "there is no web application firewall; without a snippet that turns it on it only logs"
+	case "http2-push-preload":
+		return "the gateway does not push resources"
+	case "relative-redirects", "use-port-in-redirects":
+		return "redirects have an absolute URL with the port that the client used"
+	case "upstream-hash-by-subset":
+		return "each key is mapped to one endpoint instead of a subset"
+	case "session-cookie-conditional-samesite-none":
+		return "all browsers get the same SameSite attribute"
 	case "fastcgi-index", "fastcgi-params-configmap":
 		return "FastCGI is not spoken"
 	case "limit-allowlist", "limit-whitelist":
@@ -97,6 +130,27 @@ func reason(annotation string) string {
 		return "only HTTP is served"
 	}
 	return ""
+}
+
+// sameFor returns the values of an annotation that describe what the gateway does anyway, and what differs for other values.
+func sameFor(annotation string) (values []string, why string) {
+	switch annotation {
+	case "session-cookie-path":
+		return []string{"/"}, "the cookie has the path /"
+	case "session-cookie-secure":
+		return []string{"false"}, "the cookie is marked as Secure only over HTTPS"
+	case "affinity-canary-behavior":
+		return []string{"legacy"}, "a sticky session does not keep a client on the canary"
+	case "mirror-request-body":
+		return []string{"on"}, "mirrored requests have the body"
+	case "proxy-http-version":
+		return []string{"1.1"}, "Services get HTTP/1.1"
+	case "connection-proxy-header":
+		return []string{"keep-alive", "upgrade"}, "connections to Services are kept open"
+	case "auth-tls-verify-depth":
+		return []string{"1"}, "certificate chains of any length are accepted if they lead to the CA"
+	}
+	return nil, ""
 }
 
 // guardNames returns the annotations without effect that may decide who is let in.
@@ -130,18 +184,16 @@ func annotationsOf(ing *networkingv1.Ingress) map[string]string {
 	return out
 }
 
-// noteAnnotations notes what has no effect. Values that turn something off are none.
+// noteAnnotations notes the annotations that have no effect.
 func (o *object) noteAnnotations() {
 	for _, name := range slices.Sorted(maps.Keys(o.values)) {
-		if slices.Contains([]string{"", "false", "off", "0"}, o.values[name]) {
-			continue
+		if n, isNoted := fateOf(name, o.values[name]).note(name); isNoted && o.values[name] != "" {
+			o.note(n)
 		}
-		switch f := fateOf(name); f.kind {
-		case unknown:
-			o.tell(name, "ingress-nginx does not know it, either")
-		case told:
-			o.tell(name, "%s", f.why)
-		case translated, needless, guards: // those that guard are noted by translation.guard
+	}
+	for key := range o.Annotations {
+		if hasAnyPrefix(key, "ingress.kubernetes.io/", "nginx.org/", "nginx.com/") {
+			o.report(NoEffect, key, "no effect: only annotations that begin with %s are read", prefix)
 		}
 	}
 }
@@ -168,7 +220,7 @@ func (o *object) isOn(name string, otherwise bool) bool {
 	}
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		o.tell(name, "expected true or false, got %q, which ingress-nginx ignores, too", text)
+		o.ignore(name, "expected true or false, got %q, which ingress-nginx ignores, too", text)
 		return otherwise
 	}
 	return on
@@ -182,7 +234,7 @@ func (o *object) number(name string, otherwise int) int {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 {
-		o.tell(name, "expected a number, got %q, which ingress-nginx ignores, too", text)
+		o.ignore(name, "expected a number, got %q, which ingress-nginx ignores, too", text)
 		return otherwise
 	}
 	return n
@@ -190,9 +242,11 @@ func (o *object) number(name string, otherwise int) int {
 
 // seconds returns a timeout that is set; 0 = none.
 func (o *object) seconds(name string) time.Duration {
-	const longest = 24 * time.Hour // in the table
-	return min(time.Duration(o.number(name, 0))*time.Second, longest)
+	return time.Duration(min(o.number(name, 0), int(longestTimeout/time.Second))) * time.Second
 }
+
+// longestTimeout is the longest timeout that the table accepts.
+const longestTimeout = 24 * time.Hour
 
 // list returns values that are separated by commas.
 func (o *object) list(name string) []string { return splitList(o.text(name, "")) }

@@ -111,3 +111,8 @@ func (p *snippetParser) quoted(quote byte) (word string, isQuoted, ok bool) {
 	}
 	return "quote", false, false
 }
+
+// String returns the directive without its block.
+func (d directive) String() string {
+	return strings.TrimSpace(d.name + " " + strings.Join(d.args, " "))
+}

@@ -1,11 +1,14 @@
-// Package ingress says what a mesh should have so that the Ingresses of a cluster are served as ingress-nginx serves
-// them, and what will be different. Translator.Add adds it to the plan of package derive.
+// Package ingress translates the Ingresses of a cluster into routes that serve them as ingress-nginx does, and reports
+// every difference. Translator.Add adds the routes to a plan of package derive.
 //
-// server.go sorts Ingresses by host and path, path.go says which requests a path gets. translation.go turns a path
-// into routes, with a file for each subject: guard.go for who is let in, upstream.go for Services, headers.go,
-// traffic.go, snippet.go; part.go and rank.go for the paths that snippets name. config.go and annotations.go have what ingress-nginx can be told, listener.go the ports.
+//   - options.go selects the Ingresses. config.go and annotations.go list what ingress-nginx can be configured with.
+//   - server.go groups paths by host. namespace.go keeps namespaces apart where they name the same host.
+//   - path.go and rank.go decide which requests a path gets, and routes.go builds the routes of a host.
+//   - translation.go builds the routes of one path, with a file for each subject, such as guard.go, login.go,
+//     upstream.go, errors.go and snippet.go.
+//   - listener.go opens the ports, and certificate.go binds certificates to hosts.
 //
-// What is not translated is a Note. Where it may decide who is let in, the path answers 503.
+// Whatever is not translated becomes a Note. If it may control access, the path responds with 503.
 //
-// The package is pure: it talks to nobody, and reads no clock.
+// The package uses no network and no clock.
 package ingress

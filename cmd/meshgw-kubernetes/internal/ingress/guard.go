@@ -1,16 +1,13 @@
 package ingress
 
 import (
-	"fmt"
+	"bytes"
+	"cmp"
 	"maps"
-	"net"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/routetable"
@@ -22,7 +19,7 @@ import (
 // guard sets who is let in.
 func (t *translation) guard() {
 	for _, n := range t.config.notes {
-		if n.Closed {
+		if n.Impact == Closed {
 			t.close(n.Subject, "%s", n.Message)
 		}
 	}
@@ -31,9 +28,12 @@ func (t *translation) guard() {
 			t.close(name, "%s", guardReason(name))
 		}
 	}
+	if t.config.value("modsecurity-snippet", "") != "" && t.of.isOn("enable-modsecurity", t.config.isOn("enable-modsecurity", false)) {
+		t.close(t.config.subject("modsecurity-snippet"), "%s", guardReason("modsecurity-snippet"))
+	}
 	t.route.Allow, t.route.Deny = t.networks("allowlist-source-range", "whitelist-source-range"), t.networks("denylist-source-range")
 	if blocked := t.config.value("block-cidrs", ""); blocked != "" {
-		t.route.Deny = t.addNetworks(t.route.Deny, "block-cidrs", splitList(blocked))
+		t.route.Deny = t.addNetworks(t.route.Deny, t.config.subject("block-cidrs"), splitList(blocked))
 	}
 	t.authenticate()
 }
@@ -75,6 +75,10 @@ func (t *translation) addNetworks(to *routetable.CIDRs, subject string, all []st
 	if to != nil {
 		out.CIDRs = slices.Clone(to.CIDRs)
 	}
+	if total := len(out.CIDRs) + len(all); total > check.MaxList {
+		t.close(subject, "a route can have %d networks, got %d", check.MaxList, total)
+		return out
+	}
 	for _, text := range all {
 		if _, err := check.Network(text); err != nil {
 			t.close(subject, "%q is no network", text)
@@ -91,51 +95,81 @@ func (t *translation) secretOf(o *object, annotation string) *corev1.Secret {
 	if name == "" {
 		return nil
 	}
-	namespace, rest, found := strings.Cut(name, "/")
-	if !found {
-		namespace, rest = o.Namespace, name
-	}
-	secret := t.secrets[namespace+"/"+rest]
+	key, isAllowed := o.resolve(name)
+	secret := t.secrets[key]
 	switch {
-	case namespace != o.Namespace && !t.config.isOn("allow-cross-namespace-resources", false): // first, or the answer would tell whether it exists
-		t.close(annotation, "Secrets of other namespaces are not allowed: set allow-cross-namespace-resources in the ConfigMap of --ingress-config")
+	case !isAllowed: // first, or the answer would tell whether it exists
+		t.close(annotation, "Secrets of other namespaces are not allowed: %s", allowOtherNamespaces)
 		return nil
 	case secret == nil && !t.IsPart:
-		t.close(annotation, "there is no Secret %s/%s", namespace, rest)
+		t.close(annotation, "there is no Secret %s", key)
 	}
 	return secret
 }
 
-// certificate asks for a client certificate. All paths of a host do as soon as one Ingress says so.
+// certificate asks for a client certificate. If the owner of a host asks for one, it applies to all paths of the host.
 func (t *translation) certificate() *routetable.Auth {
-	if t.server.guard == nil {
+	owners := t.server.owner().guard
+	guard := cmp.Or(owners, t.share.guard)
+	if guard == nil {
 		return nil
 	}
-	secret := t.secretOf(t.server.guard, "auth-tls-secret")
-	if secret == nil {
+	if guard != t.of && guard.own("auth-tls-match-cn") != "" {
+		t.close("auth-tls-match-cn", "%s", guardReason("auth-tls-match-cn"))
+	}
+	if own := t.share.guard; t.isGuest() && own != nil && own.own("auth-tls-verify-client") != "off" && !t.asksAlike(own, owners) {
+		t.close("auth-tls-secret", "namespace %s owns the host %s and does not ask for the same client certificates", t.server.owner().namespace, t.server.host)
 		return nil
 	}
-	switch verify := t.server.guard.text("auth-tls-verify-client", "on"); verify {
-	case "on":
-	case "off":
-		return nil
-	default:
-		t.close("auth-tls-verify-client", "%s is not supported: a certificate is asked for or not", verify)
+	verify := guard.text("auth-tls-verify-client", "on")
+	if verify == "off" {
 		return nil
 	}
-	ca := string(secret.Data[certificates.CAKey])
-	if err := certificates.CheckCAs(ca); err != nil {
-		t.close("auth-tls-secret", "%v", err)
+	if verify != "on" && verify != "optional" {
+		t.close("auth-tls-verify-client", "%s is not supported: expected on, optional or off", verify)
 		return nil
 	}
-	for _, host := range t.route.Hosts {
-		t.clientCAs[host] = t.addSecret(secret, "ca", ca)
+	if secret := t.secretOf(guard, "auth-tls-secret"); secret != nil {
+		t.trustClients(secret)
 	}
-	t.setRequest("ssl-client-verify", "SUCCESS")
-	for _, name := range []string{"ssl-client-cert", "ssl-client-subject-dn", "ssl-client-issuer-dn"} {
-		t.setRequest(name, "") // or clients could send their own
+	t.setRequest("ssl-client-verify", "${client.cert.verify}")
+	t.setRequest("ssl-client-subject-dn", "${client.cert.subject}")
+	t.setRequest("ssl-client-issuer-dn", "${client.cert.issuer}")
+	t.setRequest("ssl-client-cert", "")
+	if guard.isOn("auth-tls-pass-certificate-to-upstream", false) {
+		t.setRequest("ssl-client-cert", "${client.cert.pem}")
 	}
+	if verify == "optional" {
+		return nil
+	}
+	guard.tell("auth-tls-secret", "clients without a certificate get 401, and an invalid certificate ends the handshake, instead of 400")
 	return &routetable.Auth{MTLS: new(struct{})}
+}
+
+// asksAlike reports whether two Ingresses accept the same client certificates. other may be nil.
+func (t *translation) asksAlike(own, other *object) bool {
+	if other == nil || own.text("auth-tls-verify-client", "on") != other.text("auth-tls-verify-client", "on") {
+		return false
+	}
+	a, b := t.secretOf(own, "auth-tls-secret"), t.secretOf(other, "auth-tls-secret")
+	if a == nil || b == nil {
+		return t.IsPart
+	}
+	return bytes.Equal(a.Data[certificates.CAKey], b.Data[certificates.CAKey]) && bytes.Equal(a.Data[certificates.CRLKey], b.Data[certificates.CRLKey])
+}
+
+// trustClients has the host verify client certificates with the CAs and the revocation lists in a Secret.
+func (t *translation) trustClients(secret *corev1.Secret) {
+	ca := string(secret.Data[certificates.CAKey])
+	crl, err := certificates.RevocationLists(secret)
+	if err = cmp.Or(certificates.CheckCAs(ca), err); err != nil {
+		t.close("auth-tls-secret", "%v", err)
+		return
+	}
+	t.server.clientCA = t.addSecret(secret, "ca", ca)
+	if crl != "" {
+		t.server.clientCRL = t.addSecret(secret, "crl", crl)
+	}
 }
 
 // password asks for a user name and a password.
@@ -169,123 +203,5 @@ func (t *translation) password() *routetable.Auth {
 		return nil
 	}
 	t.setRequest("authorization", "")
-	return &routetable.Auth{Basic: &routetable.Basic{File: t.addSecret(secret, "users", users)}}
-}
-
-// loginService asks a login service.
-func (t *translation) loginService() *routetable.Auth {
-	text := func(name string) string { return t.of.own(name) }
-	if text("auth-url") == "" {
-		if t.config.value("global-auth-url", "") == "" || !t.of.isOn("enable-global-auth", true) {
-			return nil
-		}
-		text = func(name string) string { return t.config.value("global-"+name, "") }
-	}
-	if t.config.isExempt("no-auth-locations", t.path) {
-		return nil
-	}
-	if method := text("auth-method"); method != "" && method != "GET" {
-		t.close("auth-method", "login services are asked by GET")
-	}
-	at, err := t.serviceURL(text("auth-url"))
-	if err != nil {
-		t.close("auth-url", "%v", err)
-		return nil
-	}
-	out := &routetable.ForwardAuth{URL: at}
-	for _, name := range splitList(text("auth-response-headers")) {
-		if !strings.EqualFold(name, "set-cookie") { // clients always get it
-			out.CopyHeaders = append(out.CopyHeaders, name)
-		}
-	}
-	t.checkAuthSnippet()
-	if page := text("auth-signin"); page != "" {
-		if out.LoginURL, out.LoginParameter, err = t.loginPage(page, text("auth-signin-redirect-param")); err != nil {
-			t.of.tell("auth-signin", "%v: clients without login get 401", err)
-		}
-	}
-	return &routetable.Auth{Forward: out}
-}
-
-// serviceURL returns the URL of a login service. One that is a path of an Ingress is asked directly: the way through
-// the load balancer may not lead back.
-func (t *translation) serviceURL(text string) (string, error) {
-	host := t.server.host
-	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host").Replace(text)
-	u, err := url.Parse(strings.Replace(text, "$host", "host.invalid", 1))
-	if err != nil {
-		return "", fmt.Errorf("expected a URL, got %q", text)
-	}
-	if u.Host != "host.invalid" {
-		host = strings.ToLower(u.Hostname())
-	}
-	if l := t.plainLocation(host, u.Path); l != nil {
-		if service := t.services[l.of.Namespace+"/"+l.service.Name]; service != nil && service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone {
-			for _, p := range service.Spec.Ports {
-				if p.Port == l.service.Port.Number || p.Name != "" && p.Name == l.service.Port.Name {
-					u.Scheme, u.Host = "http", net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(p.Port)))
-				}
-			}
-		}
-	}
-	if u.Host == "host.invalid" {
-		if strings.HasPrefix(host, "*") {
-			return "", fmt.Errorf("no Ingress of the host has the path %s", u.Path)
-		}
-		u.Host = host
-	}
-	if strings.Contains(u.String(), "$") || strings.Contains(u.String(), "%24") {
-		return "", fmt.Errorf("only $host is replaced there: %s", text)
-	}
-	return u.String(), nil
-}
-
-// plainLocation returns the location of a host that gets requests for a path, if it passes them on as they are.
-func (t *translation) plainLocation(host, path string) (found *location) {
-	s := t.servers[host]
-	if s == nil {
-		return nil
-	}
-	for _, l := range s.locations {
-		rest, ok := strings.CutPrefix(path, strings.TrimSuffix(l.path, "/"))
-		if ok && (rest == "" || rest[0] == '/' && l.kind != networkingv1.PathTypeExact) && (found == nil || len(l.path) > len(found.path)) {
-			found = l
-		}
-	}
-	if found == nil || found.service == nil || found.rewrites() || found.of.text("backend-protocol", "HTTP") != "HTTP" {
-		return nil
-	}
-	return found
-}
-
-// loginPage returns the URL of a login page, and the parameter that gets the URL of the request.
-func (t *translation) loginPage(text, parameter string) (page, name string, err error) {
-	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host", "$request_method", "GET").Replace(text)
-	isHere := strings.HasPrefix(text, "https://$host/") || strings.HasPrefix(text, "http://$host/")
-	base, query, _ := strings.Cut(text, "?")
-	var kept []string
-	for part := range strings.SplitSeq(query, "&") {
-		key, value, _ := strings.Cut(part, "=")
-		switch {
-		case strings.HasSuffix(value, "request_uri") || strings.HasSuffix(value, "target_url"): // the gateway adds it
-			parameter = key
-		case part != "":
-			kept = append(kept, part)
-		}
-	}
-	if isHere {
-		_, base, _ = strings.Cut(strings.TrimPrefix(strings.TrimPrefix(base, "https://"), "http://"), "/")
-		base = "/" + base
-	}
-	page = base
-	if len(kept) > 0 {
-		page += "?" + strings.Join(kept, "&")
-	}
-	if strings.Contains(page, "$") {
-		return "", "", fmt.Errorf("only $host and the URL of the request are replaced there, got %q", text)
-	}
-	if parameter == "rd" {
-		parameter = ""
-	}
-	return page, parameter, nil
+	return &routetable.Auth{Basic: &routetable.Basic{File: t.addSecret(secret, "users", users), Realm: t.of.own("auth-realm")}}
 }

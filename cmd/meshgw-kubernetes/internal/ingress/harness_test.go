@@ -118,11 +118,18 @@ func pod(name string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/auth" {
 			w.Header().Set("X-User", r.Header.Get("X-Login"))
+			w.Header().Set("X-Subject", r.Header.Get("Ssl-Client-Subject-Dn")+r.Header.Get("Ssl-Client-Cert"))
 			w.Header().Set("X-Asked", r.Header.Get("X-Original-Url"))
 			if r.Header.Get("X-Login") != "ann" {
 				w.WriteHeader(http.StatusUnauthorized)
 			}
 		}
+		if status, err := strconv.Atoi(r.Header.Get("X-Status")); err == nil && name != "errors" {
+			w.WriteHeader(status)
+		} else if status, err := strconv.Atoi(r.Header.Get("X-Code")); err == nil {
+			w.WriteHeader(status)
+		}
+		w.Header().Set("X-Powered-By", "pod")
 		size, _ := io.Copy(io.Discard, r.Body)
 		fmt.Fprintf(w, "%s got %s %s for %s by %s with %d bytes\n", name, r.Method, r.URL, r.Host, r.Proto, size)
 		for _, field := range slices.Sorted(maps.Keys(r.Header)) {
@@ -166,13 +173,18 @@ func addService(t *testing.T, c *ingress.Cluster, name string, kind string) {
 // newCertificate returns a certificate for all hosts that is a CA, too.
 func newCertificate(t *testing.T) (cert, keyPEM []byte) {
 	t.Helper()
+	return newCertificateFor(t, "*.test")
+}
+
+func newCertificateFor(t *testing.T, hosts ...string) (cert, keyPEM []byte) {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, DNSNames: []string{"*.test"}, NotAfter: time.Now().Add(24 * time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, DNSNames: hosts, NotAfter: time.Now().Add(24 * time.Hour),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
@@ -204,6 +216,16 @@ func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
 	if err != nil {
 		t.Fatal(err)
 	}
+	revoked := &x509.RevocationList{
+		Number: big.NewInt(1), NextUpdate: time.Now().Add(time.Hour), RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: pair.Leaf.SerialNumber, RevocationTime: time.Now()}},
+	}
+	signer, _ := pair.PrivateKey.(*ecdsa.PrivateKey)
+	list, err := x509.CreateRevocationList(rand.Reader, revoked, pair.Leaf, signer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secret("revoking", map[string][]byte{"ca.crt": cert, "ca.crl": list})
+	secret("damaged-list", map[string][]byte{"ca.crt": cert, "ca.crl": list[:len(list)/2]})
 	return pair
 }
 
@@ -215,10 +237,11 @@ type site struct {
 }
 
 // serve has a new node serve a cluster.
-func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate) *site {
+func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate, options ingress.Options) *site {
 	t.Helper()
+	options.Classes, options.Config = []string{"nginx"}, "nginx/config"
 	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
-	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu", Namespace: "meshgw"}, Classes: []string{"nginx"}, Config: "nginx/config"}}
+	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu", Namespace: "meshgw"}, Options: options}}
 	s := &site{ports: map[string]string{}, clientCert: certificate, result: translator.Add(plan, c)}
 	for i := range plan.Table.Listeners { // the usual ports may be taken on this machine
 		l := &plan.Table.Listeners[i]
@@ -278,6 +301,9 @@ func (s *site) ask(t *testing.T, host, request string) string {
 		return err.Error()
 	}
 	out := strconv.Itoa(resp.StatusCode) + "\n"
+	if resp.TLS != nil {
+		out += "certificate for " + strings.Join(resp.TLS.PeerCertificates[0].DNSNames, ", ") + "\n"
+	}
 	for _, field := range slices.Sorted(maps.Keys(resp.Header)) {
 		out += strings.ToLower(field) + ": " + strings.Join(resp.Header[field], ", ") + "\n"
 	}

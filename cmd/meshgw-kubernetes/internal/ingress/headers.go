@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,10 +14,20 @@ func (t *translation) changeHeaders() {
 	t.setRequest("x-real-ip", "${client.ip}") // many applications believe them, so clients must not send their own
 	t.setRequest("x-scheme", "${request.scheme}")
 	t.setRequest("x-forwarded-scheme", "${request.scheme}")
+	t.setRequest("x-forwarded-port", "${request.port}")
+	if t.config.isOn("proxy-add-original-uri-header", false) {
+		t.setRequest("x-original-uri", "${request.uri}")
+	}
+	for _, name := range splitList(t.config.value("hide-headers", "")) {
+		t.setResponse(name, "")
+	}
+	if t.config.isOn("use-gzip", false) || t.config.isOn("enable-brotli", false) {
+		t.route.Compress = t.gzip()
+	}
 	if to := t.of.own("x-forwarded-prefix"); to != "" && t.rewrites() {
 		t.setRequest("x-forwarded-prefix", to)
 	}
-	if t.server.hasTLS && t.config.isOn("hsts", true) {
+	if t.hasTLS() && t.config.isOn("hsts", true) {
 		value := "max-age=" + t.config.value("hsts-max-age", "31536000")
 		if t.config.isOn("hsts-include-subdomains", true) {
 			value += "; includeSubDomains"
@@ -27,10 +38,33 @@ func (t *translation) changeHeaders() {
 		t.setResponse("strict-transport-security", value) // browsers ignore it on plain HTTP
 	}
 	t.cors()
-	t.headersOf("proxy-set-headers in ConfigMap "+t.Config, t.config.value("proxy-set-headers", ""), t.setRequest)
-	t.headersOf("add-headers in ConfigMap "+t.Config, t.config.value("add-headers", ""), t.setResponse)
+	t.headersOf(t.config.subject("proxy-set-headers"), t.config.value("proxy-set-headers", ""), t.setRequest)
+	t.headersOf(t.config.subject("add-headers"), t.config.value("add-headers", ""), t.setResponse)
+	t.customHeaders()
+}
+
+// gzip returns the compression that the ConfigMap describes.
+func (t *translation) gzip() *routetable.Compress {
+	c := &routetable.Compress{Encodings: []string{"gzip"}, MinBytes: max(1, parseNumber(t.config.value("gzip-min-length", "256")))}
+	if types := splitList(t.config.value("gzip-types", "")); len(types) > 0 && !slices.Contains(types, "*") {
+		types = append(types, "text/html") // nginx always compresses this type
+		c.Types = types
+	}
+	return c
+}
+
+// customHeaders sets the response headers from the ConfigMap that an annotation names.
+func (t *translation) customHeaders() {
+	if t.of.own("custom-headers") == "" {
+		return
+	}
+	configMap, isAllowed := t.of.resolve(t.of.own("custom-headers"))
+	if !isAllowed {
+		t.of.tell("custom-headers", "ConfigMaps of other namespaces are not allowed: %s", allowOtherNamespaces)
+		return
+	}
 	allowed := splitList(t.config.value("global-allowed-response-headers", ""))
-	t.headersOf("custom-headers", t.of.own("custom-headers"), func(name, value string) {
+	t.headersOf("custom-headers", configMap, func(name, value string) {
 		if !slices.ContainsFunc(allowed, func(a string) bool { return strings.EqualFold(a, name) }) {
 			t.of.tell("custom-headers", "%s is not in global-allowed-response-headers of the ConfigMap of --ingress-config, so it is not set", name)
 			return
@@ -44,9 +78,6 @@ func (t *translation) headersOf(subject, configMap string, set func(name, value 
 	if configMap == "" {
 		return
 	}
-	if !strings.Contains(configMap, "/") {
-		configMap = t.of.Namespace + "/" + configMap
-	}
 	found := t.configMaps[configMap]
 	if found == nil {
 		if !t.IsPart {
@@ -54,7 +85,8 @@ func (t *translation) headersOf(subject, configMap string, set func(name, value 
 		}
 		return
 	}
-	for name, text := range found.Data {
+	for _, name := range slices.Sorted(maps.Keys(found.Data)) {
+		text := found.Data[name]
 		if value, ok := t.expand(text); ok {
 			set(name, value)
 		} else {
@@ -65,17 +97,38 @@ func (t *translation) headersOf(subject, configMap string, set func(name, value 
 
 // setRequest sets a header for the Service; an empty value removes it.
 func (t *translation) setRequest(name, value string) {
+	if t.isOwnHeader(name) {
+		return
+	}
+	if strings.EqualFold(name, "host") {
+		if !t.setHost(value) {
+			t.close("header "+name, "the host for the Service cannot depend on the request")
+		}
+		return
+	}
 	t.route.RequestHeaders = setHeader(t.route.RequestHeaders, name, value)
 }
 
 // setResponse sets a header for the client; an empty value removes it.
 func (t *translation) setResponse(name, value string) {
-	t.route.ResponseHeaders = setHeader(t.route.ResponseHeaders, name, value)
+	if !t.isOwnHeader(name) {
+		t.route.ResponseHeaders = setHeader(t.route.ResponseHeaders, name, value)
+	}
+}
+
+// isOwnHeader reports whether a header describes the connection or the framing, which only the gateway may do.
+func (t *translation) isOwnHeader(name string) bool {
+	switch strings.ToLower(name) {
+	case "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "content-length":
+		t.of.report(NoEffect, "header "+name, "no effect: the gateway sets this header itself")
+		return true
+	}
+	return false
 }
 
 // addResponse adds a header for the client to those of the Service.
 func (t *translation) addResponse(name, value string) {
-	if value == "" {
+	if value == "" || t.isOwnHeader(name) {
 		return
 	}
 	if t.route.ResponseHeaders == nil {
@@ -121,7 +174,7 @@ func (t *translation) cors() {
 		case origin == "null" && c.Credentials:
 			t.of.tell("cors-allow-origin", "null is not allowed with credentials, since any web page can have this origin")
 		case origin != "*" && origin != "null" && !strings.Contains(origin, "://"):
-			t.of.tell("cors-allow-origin", "expected an origin such as https://example.com, got %q, which ingress-nginx ignores, too", origin)
+			t.of.ignore("cors-allow-origin", "expected an origin such as https://example.com, got %q, which ingress-nginx ignores, too", origin)
 		default:
 			c.Origins = append(c.Origins, strings.TrimSuffix(origin, "/"))
 		}

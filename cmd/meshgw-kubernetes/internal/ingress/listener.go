@@ -2,8 +2,6 @@ package ingress
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -32,45 +30,8 @@ func (b *builder) openPorts() {
 		port int
 		tls  *routetable.ListenerTLS
 	}{{"http", httpPort, nil}, {"https", httpsPort, b.certificates()}} {
-		if p.port == httpsPort && p.tls == nil {
-			continue // a listener needs a certificate
-		}
 		b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{Name: b.listener(p.port), Address: fmt.Sprintf(":%d", firstPort+p.port), Region: b.Region, TLS: p.tls})
 		ports = append(ports, corev1.ServicePort{Name: p.name, Protocol: corev1.ProtocolTCP, Port: int32(p.port), TargetPort: intstr.FromInt(firstPort + p.port)})
 	}
 	b.plan.Services = append(b.plan.Services, derive.LoadBalancer(b.Settings.Settings, serviceName, ports))
-}
-
-// certificates returns the valid certificates of all Ingresses; nil if there are none.
-func (b *builder) certificates() *routetable.ListenerTLS {
-	found := map[string]*corev1.Secret{}
-	for _, o := range b.objects {
-		for i, entry := range o.Spec.TLS {
-			if entry.SecretName == "" {
-				continue
-			}
-			key, subject := o.Namespace+"/"+entry.SecretName, fmt.Sprintf("spec.tls[%d]", i)
-			if s := b.secrets[key]; s == nil {
-				if !b.IsPart {
-					o.tell(subject, "there is no Secret %s yet", key)
-				}
-			} else if err := b.Checker.Check(s); err != nil {
-				o.tell(subject, "Secret %s: %v", key, err)
-			} else {
-				found[key] = s
-			}
-		}
-	}
-	if len(found) == 0 {
-		return nil
-	}
-	out := &routetable.ListenerTLS{ClientCA: b.clientCAs["*"], HostClientCAs: maps.Clone(b.clientCAs)}
-	delete(out.HostClientCAs, "*")
-	for _, key := range slices.Sorted(maps.Keys(found)) {
-		s := found[key]
-		out.Certificates = append(out.Certificates, routetable.CertificateFiles{
-			Cert: b.addSecret(s, "cert", string(s.Data[corev1.TLSCertKey])), Key: b.addSecret(s, "key", string(s.Data[corev1.TLSPrivateKeyKey])),
-		})
-	}
-	return out
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
 )
 
-// translate returns the table for a cluster, which must be valid, and the notes of the first Ingress.
+// translate returns the table for a cluster, which must be valid, and the notes of the first Ingress that become events.
 func translate(t *testing.T, c *ingress.Cluster, settings ingress.Settings) (*routetable.Spec, []ingress.Note) {
 	t.Helper()
 	settings.Region, settings.Classes = "eu", []string{"nginx"}
@@ -26,7 +26,7 @@ func translate(t *testing.T, c *ingress.Cluster, settings ingress.Settings) (*ro
 	if _, problems := routetable.Compile(plan.Table); len(problems.Errors()) > 0 {
 		t.Errorf("the table is not valid: %v", problems.Errors())
 	}
-	return plan.Table, result.Notes(nil)[0].Notes
+	return plan.Table, slices.DeleteFunc(result.Notes(nil)[0].Notes, func(n ingress.Note) bool { return n.Impact == ingress.NoEffect })
 }
 
 // These are annotations as the charts of Harbor, Argo CD, Rancher, GitLab, Keycloak, Nextcloud and others have them.
@@ -51,12 +51,12 @@ func TestUsualAnnotationsGiveNoNote(t *testing.T) {
 	} {
 		c := &ingress.Cluster{
 			Ingresses:  []networkingv1.Ingress{newIngress(t, "a", "app.example.com", annotations, "/app(/|$)(.*) web ImplementationSpecific"), newIngress(t, "b", "app.example.com", "", "/app(/|$)(.*) web ImplementationSpecific")},
-			ConfigMaps: []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"allow-snippet-annotations": "true"}}},
+			ConfigMaps: []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"allow-snippet-annotations": "true", "limit-req-status-code": "429", "limit-conn-status-code": "429"}}},
 		}
 		if !strings.Contains(annotations, "canary") {
 			c.Ingresses = c.Ingresses[:1]
 		}
-		if _, notes := translate(t, c, ingress.Settings{IsPart: true, Config: "nginx/config"}); len(notes) > 0 {
+		if _, notes := translate(t, c, ingress.Settings{IsPart: true, Options: ingress.Options{Config: "nginx/config"}}); len(notes) > 0 {
 			t.Errorf("%s: got %v", annotations, notes)
 		}
 	}
@@ -73,7 +73,7 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 		{annotations: `auth-type: digest, auth-secret: users`, subject: "auth-type"},
 		{annotations: `auth-type: basic, auth-secret: none`, subject: "auth-secret"},
 		{annotations: `auth-type: basic, auth-secret: other/users`, subject: "auth-secret"},
-		{annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: optional`, subject: "auth-tls-verify-client"},
+		{annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: optional_no_ca`, subject: "auth-tls-verify-client"},
 		{annotations: `auth-tls-secret: shop/damaged`, subject: "auth-tls-secret"},
 		{annotations: `backend-protocol: HTTPS, proxy-ssl-secret: shop/cert, proxy-ssl-verify: "on"`, subject: "proxy-ssl-secret"},
 		{annotations: `auth-tls-secret: shop/ca, auth-tls-match-cn: CN=a`, subject: "auth-tls-match-cn"},
@@ -82,8 +82,15 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 		{annotations: `configuration-snippet: 'more_set_headers "A: b";'`, subject: "configuration-snippet"},
 		{annotations: `configuration-snippet: 'auth_request /a;'`, config: `allow-snippet-annotations: "true"`, subject: "configuration-snippet"},
 		{annotations: `configuration-snippet: 'more_set_headers "A: b'`, config: `allow-snippet-annotations: "true"`, subject: "configuration-snippet"},
-		{annotations: `use-regex: "true"`, path: "/a/(?!public).*", subject: "path /a/"},
-		{config: `block-user-agents: curl`, subject: "block-user-agents in ConfigMap nginx/config"},
+		{annotations: `use-regex: "true"`, path: "/a/(?!public).*", subject: "path /a/(?!public).*"},
+		{annotations: `auth-tls-secret: damaged-list`, subject: "auth-tls-secret"},
+		{annotations: `server-snippet: 'proxy_ssl_verify on;'`, config: `allow-snippet-annotations: "true"`, subject: "server-snippet"},
+		{annotations: `server-snippet: 'location ~ ^/(?!a) { deny all; }'`, config: `allow-snippet-annotations: "true"`, subject: "server-snippet"},
+		{annotations: `configuration-snippet: 'allow 10.0.0.1; deny 10.0.0.0/8;'`, config: `allow-snippet-annotations: "true"`, subject: "configuration-snippet"},
+		{annotations: `enable-cors: "true", cors-allow-methods: "get"`, subject: "path /a"},
+		{config: `block-cidrs: "` + strings.Repeat("192.0.2.1,", 2000) + `"`, subject: "block-cidrs in ConfigMap nginx/config"},
+		{config: `block-referers: "~^$"`, subject: "block-referers in ConfigMap nginx/config"},
+		{config: `block-user-agents: "~bot(?!any)"`, subject: "block-user-agents in ConfigMap nginx/config"},
 		{config: `server-snippet: 'if ($bad) { return 403; }'`, subject: "server-snippet in ConfigMap nginx/config"},
 		{config: `global-auth-url: "https://a.example.com/$uri"`, subject: "auth-url"},
 	} {
@@ -93,8 +100,8 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 		cluster := &ingress.Cluster{Ingresses: []networkingv1.Ingress{newIngress(t, "a", "a.test", c.annotations, c.path+" web Prefix")}}
 		addSecrets(t, cluster)
 		cluster.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: parse[map[string]string](t, "{"+c.config+"}")}}
-		table, notes := translate(t, cluster, ingress.Settings{Config: "nginx/config"})
-		if !slices.ContainsFunc(notes, func(n ingress.Note) bool { return n.Subject == c.subject && n.Closed }) {
+		table, notes := translate(t, cluster, ingress.Settings{Options: ingress.Options{Config: "nginx/config"}})
+		if !slices.ContainsFunc(notes, func(n ingress.Note) bool { return n.Subject == c.subject && n.Impact == ingress.Closed }) {
 			t.Errorf("%s %s: got %v, want %s", c.annotations, c.config, notes, c.subject)
 		}
 		for _, r := range table.Routes {
@@ -109,10 +116,10 @@ func TestNothingOpensThatWasGuarded(t *testing.T) {
 func TestTheConfigMapStaysInUse(t *testing.T) {
 	t.Parallel()
 	c := &ingress.Cluster{Ingresses: []networkingv1.Ingress{newIngress(t, "a", "a.test", "", "/ web Prefix")}}
-	if _, notes := translate(t, c, ingress.Settings{Config: "nginx/config", IsPart: true}); len(notes) != 1 || !notes[0].Closed {
+	if _, notes := translate(t, c, ingress.Settings{Options: ingress.Options{Config: "nginx/config"}, IsPart: true}); len(notes) != 1 || notes[0].Impact != ingress.Closed {
 		t.Errorf("without it: got %v", notes)
 	}
-	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Config: "nginx/config", IsPart: true, Classes: []string{"nginx"}}}
+	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, IsPart: true, Options: ingress.Options{Config: "nginx/config", Classes: []string{"nginx"}}}}
 	c.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"proxy-body-size": "2m"}}}
 	for range 2 {
 		plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
@@ -121,6 +128,37 @@ func TestTheConfigMapStaysInUse(t *testing.T) {
 			t.Errorf("got %v and %+v", notes, plan.Table.Routes[0])
 		}
 		c.ConfigMaps = nil
+	}
+}
+
+func TestAnEmptyConfigMapMeansTheDefaults(t *testing.T) {
+	t.Parallel()
+	c := &ingress.Cluster{
+		Ingresses:  []networkingv1.Ingress{newIngress(t, "a", "a.test", "", "/ web Prefix")},
+		ConfigMaps: []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}}},
+	}
+	if table, notes := translate(t, c, ingress.Settings{IsPart: true, Options: ingress.Options{Config: "nginx/config"}}); len(notes) > 0 || table.Routes[0].Respond != nil {
+		t.Errorf("got %v and %+v", notes, table.Routes)
+	}
+}
+
+func TestPortsAreFoundAsByIngressNginx(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ spec, port, want string }{
+		{`{ports: [{port: 80, targetPort: 8080}]}`, `{number: 8080}`, "set+http://eu.shop.web.80"},
+		{`{ports: [{port: 80, targetPort: web}]}`, `{name: web}`, "set+http://eu.shop.web.80"},
+		{`{ports: [{port: 53, targetPort: 80, protocol: UDP}, {port: 80}]}`, `{number: 80}`, "set+http://eu.shop.web.80"},
+		{`{type: ExternalName, externalName: nas.test, ports: [{port: 80, targetPort: 5000}]}`, `{number: 80}`, "http://nas.test:5000"},
+		{`{type: ExternalName, externalName: nas.test, ports: [{name: ui, port: 81}]}`, `{name: ui}`, "http://nas.test:81"},
+		{`{type: ExternalName, externalName: nas.test}`, `{number: 82}`, "http://nas.test:82"},
+	} {
+		ing := newIngress(t, "a", "a.test", "", "/ web Prefix")
+		ing.Spec.Rules[0].HTTP.Paths[0].Backend.Service.Port = parse[networkingv1.ServiceBackendPort](t, c.port)
+		service := parse[corev1.Service](t, `{metadata: {namespace: shop, name: web}, spec: `+c.spec+`}`)
+		table, notes := translate(t, &ingress.Cluster{Ingresses: []networkingv1.Ingress{ing}, Services: []corev1.Service{service}}, ingress.Settings{})
+		if got := table.Upstreams[0].Endpoints; len(notes) > 0 || len(got) != 1 || got[0].URL != c.want {
+			t.Errorf("%s of %s: got %v and %v, want %s", c.port, c.spec, got, notes, c.want)
+		}
 	}
 }
 
@@ -155,7 +193,7 @@ func BenchmarkManyIngresses(b *testing.B) {
 		name := fmt.Sprintf("a%d", i)
 		c.Ingresses = append(c.Ingresses, newIngress(b, name, name+".test", `proxy-body-size: 8m, proxy-read-timeout: "120", enable-cors: "true"`, "/ web Prefix"))
 	}
-	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Classes: []string{"nginx"}, IsPart: true}}
+	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}, IsPart: true}}
 	b.ReportAllocs()
 	for b.Loop() {
 		translator.Add(&derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}, c).Notes(nil)

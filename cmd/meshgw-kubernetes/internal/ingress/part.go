@@ -13,39 +13,38 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/routetable/match"
 )
 
-// runPart does what a snippet says of some of the paths of a location, by a route for these. Where it cannot, these
-// alone respond with 503.
-func (t *translation) runPart(subject string, d directive) {
-	isOwn := strings.HasPrefix(subject, "configuration") // else it is said of the whole host
-	if !isOwn && t.path != "/" && slices.ContainsFunc(t.server.locations, func(l *location) bool { return l.path == "/" }) {
-		return // it is done for /
-	}
-	text := strings.TrimSpace(d.name + " " + strings.Join(d.args, " "))
-	if isOwn && d.name == "rewrite" && len(d.args) > 0 {
-		if !t.confine(subject, text, &d) {
-			return
-		}
-	} else if !t.isFirst("part of " + t.server.host + " " + text) {
+// runPart adds a route for the paths that a location block or rewrite of a snippet selects. If the directive cannot be
+// translated, only these paths respond with 503.
+func (t *translation) runPart(from snippet, d directive) {
+	text, isOwn := d.String(), from.level == inLocation
+	switch {
+	case d.name == "location" && len(d.args) == 1 && strings.HasPrefix(d.args[0], "@"): // reached only from directives that are noted
+		return
+	case from.of != nil && from.of.Namespace == t.of.Namespace && t.isGuest() && (!isOwn || d.name == "location"):
+		t.close(from.subject, "namespace %s owns the host %s, and only the owner can use %s", t.server.owner().namespace, t.server.host, text)
+		return
+	case isOwn && d.name == "rewrite" && len(d.args) > 0 && !t.confine(from.subject, text, &d):
 		return
 	}
-	m, isKnown := partOf(d, t.server.hasPatterns())
+	m, isKnown := partOf(d, t.share.hasPatterns)
+	if !isKnown { // the paths are unknown, so it could protect any of them
+		t.close(from.subject, "%s is not translated", text)
+		return
+	}
+	if (!isOwn || d.name == "location") && (!t.standsForHost(isOwn) || !t.server.isFirst(text)) {
+		return
+	}
 	part := *t
 	part.route.Match, part.isClosed, part.rank = []routetable.Match{m}, false, t.rankOf(d, m, isOwn)
-	if isKnown && d.name == "rewrite" {
-		isKnown = part.runRewrite(d.args, isOwn)
-	} else if isKnown {
+	if d.name == "rewrite" {
+		isKnown = part.runRewrite(from.subject, d.args, isOwn)
+	} else {
 		isKnown = part.runLocation(d.block)
 	}
 	if !isKnown {
-		t.of.note(Note{Subject: subject, Message: text + " is not translated", Closed: true})
-		if m.Path+m.PathPrefix+m.PathRegex == "" {
-			t.isClosed = true // nobody knows which paths these are
-			return
-		}
-		part.isClosed = true
+		part.close(from.subject, "%s is not translated", text)
 	}
 	if !part.isUnchanged {
 		t.parts = append(t.parts, &part)
@@ -53,12 +52,18 @@ func (t *translation) runPart(subject string, d directive) {
 	}
 }
 
+// standsForHost reports whether the location may add the parts that exist once per host. Those of a server snippet
+// belong to the owner's path /, if there is one.
+func (t *translation) standsForHost(isOwn bool) bool {
+	isRoot := func(l *location) bool { return l.path == "/" && l.share == t.share }
+	return !t.isGuest() && (isOwn || t.path == "/" || !slices.ContainsFunc(t.server.locations, isRoot))
+}
+
 // addParts adds the routes of the parts. Those that lead to the Service are guarded as the location is.
 func (t *translation) addParts() {
 	for _, part := range t.parts {
 		t.of.parts++
-		kind, r := "part-"+strconv.Itoa(t.of.parts), part.bare()
-		r.Respond, r.Redirect = part.route.Respond, part.route.Redirect
+		kind, r := "part-"+strconv.Itoa(t.of.parts), part.answered()
 		switch isAnswered := r.Respond != nil || r.Redirect != nil; {
 		case part.isClosed || t.isClosed && !isAnswered:
 			part.addOne(kind, part.closed())
@@ -73,7 +78,7 @@ func (t *translation) addParts() {
 // confine reports whether a rewrite of the location can match one of its paths, and lets it match no others: a route
 // has only one pattern. If that cannot be done it closes the location.
 func (t *translation) confine(subject, text string, d *directive) bool {
-	pattern, own := d.args[0], literalStart(t.path)
+	pattern, own := d.args[0], t.literalStart()
 	start, isExact := literalStart(pattern), t.kind == networkingv1.PathTypeExact
 	switch isFromStart := strings.HasPrefix(pattern, "^"); {
 	case t.path == "/" && !isExact:
@@ -91,16 +96,20 @@ func (t *translation) confine(subject, text string, d *directive) bool {
 
 // rankOf returns the rank of the next part.
 func (t *translation) rankOf(d directive, m routetable.Match, isOwn bool) rank {
-	place := math.MaxInt - len(t.parts)
+	r := rank{place: math.MaxInt - len(t.parts)}
 	switch {
 	case m.PathRegex == "":
-		return rank{byPath, len(m.PathPrefix), place}
+		if r.length = len(m.PathPrefix); t.server.isShared() {
+			r.depth = len(strings.TrimSuffix(m.PathPrefix, "/"))
+		}
 	case d.name != "rewrite":
-		return rank{patternOfSnippet, 0, place}
+		r.kind = patternOfSnippet
 	case isOwn:
-		return rank{byPath, len(t.path), place}
+		r.depth, r.seniority, r.length = t.rank.depth, t.rank.seniority, t.rank.length
+	default:
+		r.kind = rewriteOfServer
 	}
-	return rank{rewriteOfServer, 0, place}
+	return r
 }
 
 // partOf returns which requests a directive is for. hasPatterns says that the paths of the host are patterns.
@@ -125,10 +134,7 @@ func partOf(d directive, hasPatterns bool) (m routetable.Match, isKnown bool) {
 	case "~*":
 		m.PathRegex = ".*?(?i:" + path + ").*"
 	}
-	if m.PathRegex != "" && match.CheckRegex(m.PathRegex) != "" {
-		m.PathRegex = ""
-	}
-	return m, m.Path+m.PathPrefix+m.PathRegex != ""
+	return m, m.Path+m.PathPrefix+m.PathRegex != "" && firstError(&routetable.Route{Name: "part", Match: []routetable.Match{m}, Respond: closedResponse()}) == ""
 }
 
 // runLocation has the part respond as a block says, as people close paths such as /metrics.
@@ -159,19 +165,16 @@ func (t *translation) runLocation(block []directive) bool {
 }
 
 // runRewrite changes the path of the requests of the part, or redirects them. isOwn says that it stands in the location.
-func (t *translation) runRewrite(args []string, isOwn bool) bool {
+func (t *translation) runRewrite(subject string, args []string, isOwn bool) bool {
 	if len(args) < 2 || len(args) > 3 || len(t.route.Split) == 0 {
 		return false
 	}
 	pattern, target := args[0], args[1]
-	if len(args) == 3 && (args[2] == "redirect" || args[2] == "permanent") {
-		code := map[string]int{"redirect": http.StatusFound, "permanent": http.StatusMovedPermanently}[args[2]]
-		if p, err := regexp.Compile(pattern); err == nil { // ^(/app)$ $1/ is for one path
-			if only := strings.NewReplacer("^", "", "$", "", "(", "", ")", "").Replace(pattern); regexp.QuoteMeta(only) == only && p.MatchString(only) {
-				target = p.ReplaceAllString(only, strings.ReplaceAll(target, "$1", "${1}"))
-			}
-		}
-		return t.redirectTo(target, code)
+	switch flag := strings.Join(args[2:], ""); {
+	case flag == "permanent":
+		return t.redirectRewritten(subject, target, pattern, http.StatusMovedPermanently)
+	case flag == "redirect" || isURL(target):
+		return t.redirectRewritten(subject, target, pattern, http.StatusFound)
 	}
 	if stays := isOwn && args[len(args)-1] == "break"; !strings.HasPrefix(target, "/") || !stays && t.mayLeave(target) {
 		return false
@@ -194,6 +197,6 @@ func (t *translation) mayLeave(target string) bool {
 	isWithin := strings.HasPrefix(start, t.path)
 	return slices.ContainsFunc(t.server.locations, func(l *location) bool {
 		isSame := l.of == t.of && reflect.DeepEqual(l.service, t.service)
-		return !isSame && overlap(start, literalStart(l.path)) && (!isWithin || len(l.path) >= len(t.path)) && !t.config.isExempt("no-auth-locations", l.path)
+		return !isSame && l.share == t.share && overlap(start, literalStart(l.path)) && (!isWithin || len(l.path) >= len(t.path)) && !t.config.isExempt("no-auth-locations", l.path)
 	})
 }

@@ -2,23 +2,32 @@ package ingress
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/routetable/match"
 )
 
-// hasPatterns reports whether the paths of a host are patterns: all are as soon as one Ingress says so, or rewrites
-// its paths.
-func (s *server) hasPatterns() bool {
-	return slices.ContainsFunc(s.locations, func(l *location) bool {
-		return l.of.isOn("use-regex", false) || l.rewrites()
-	})
+// makesPatterns reports whether the location turns the paths that its namespace has on the host into regular expressions.
+func (l *location) makesPatterns() bool { return l.of.isOn("use-regex", false) || l.rewrites() }
+
+// takesAll reports whether the location matches every path.
+func (l *location) takesAll() bool {
+	return l.path == "/" && (l.share.hasPatterns || l.kind != networkingv1.PathTypeExact)
+}
+
+// literalStart returns the text with which all paths of the location begin.
+func (l *location) literalStart() string {
+	if l.share.hasPatterns {
+		return literalStart(l.path)
+	}
+	return l.path
 }
 
 // rewrites reports whether the Service gets another path.
@@ -32,8 +41,8 @@ func (l *location) rewrites() bool {
 func pattern(path string) string { return "(?i)(?:" + path + ").*" }
 
 // matches returns which requests a location gets.
-func (s *server) matches(l *location, hasPatterns bool) []routetable.Match {
-	if hasPatterns {
+func (s *server) matches(l *location) []routetable.Match {
+	if l.share.hasPatterns {
 		if l.path == "/" { // tried last, too
 			return []routetable.Match{{PathPrefix: "/"}}
 		}
@@ -62,22 +71,47 @@ func (s *server) isHidden(l *location) bool {
 	})
 }
 
-// closeUnknownPatterns has a location whose pattern the table does not know respond to all that begins as it does:
-// its requests must not fall to another one.
-func (l *location) closeUnknownPatterns() (why string) {
-	if why = match.CheckRegex(pattern(l.path)); why != "" {
-		if at := strings.IndexAny(l.path, `\^$.|?*+()[]{}`); at > 0 {
-			l.path = l.path[:at]
-		} else {
-			l.path = "/"
+// checkPath closes a location whose path the table cannot match. The location then takes all requests that begin like its
+// path, because they must not fall through to a location with other access rules. It returns false if no request
+// can have the path, such as a plain path with a question mark.
+func (t *translation) checkPath() (isServed bool) {
+	why := firstError(&routetable.Route{Name: "path", Match: t.route.Match, Respond: closedResponse()})
+	if why == "" {
+		return true
+	}
+	if !t.share.hasPatterns && firstError(&routetable.Route{Name: "path", Match: []routetable.Match{{Path: t.path}}, Respond: closedResponse()}) != "" {
+		t.of.report(Unserved, "path "+t.path, "no request can have this path (%s)", why)
+		return false
+	}
+	t.close("path "+t.path, "the gateway cannot match this path (%s)", why)
+	start := t.path[:min(len(t.path), 200)]
+	if end := strings.IndexFunc(start, func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/-_", r)
+	}); end >= 0 {
+		if start = start[:end]; t.share.hasPatterns && end > 1 && strings.ContainsRune("?*{", rune(t.path[end])) {
+			start = start[:end-1] // the last letter is optional
 		}
 	}
-	return why
+	t.route.Match, t.server.needsRanks = []routetable.Match{{PathRegex: pattern(start)}}, true
+	return true
+}
+
+// escapePath encodes spaces and letters outside ASCII as clients do. nginx compares decoded paths, and the table does not.
+func escapePath(path string) string {
+	var b strings.Builder
+	for _, c := range []byte(path) {
+		if c == ' ' || c > unicode.MaxASCII {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
 }
 
 // createdAt returns a time for each location, by which the table orders those that match equally. It is that of the
 // Ingress, but for patterns of the same length: of these ingress-nginx tries the last in the alphabet first.
-func (s *server) createdAt(hasPatterns bool) map[*location]string {
+func (s *server) createdAt() map[*location]string {
 	all := slices.Clone(s.locations)
 	slices.SortStableFunc(all, func(a, b *location) int {
 		return cmp.Or(cmp.Compare(len(b.path), len(a.path)), strings.Compare(b.path, a.path))
@@ -86,7 +120,7 @@ func (s *server) createdAt(hasPatterns bool) map[*location]string {
 	var last time.Time
 	for i, l := range all {
 		at := l.of.CreationTimestamp.UTC()
-		if hasPatterns && i > 0 && len(all[i-1].path) == len(l.path) && !at.After(last) && all[i-1].path != l.path {
+		if l.share.hasPatterns && i > 0 && len(all[i-1].path) == len(l.path) && !at.After(last) && all[i-1].path != l.path {
 			at = last.Add(time.Second)
 		}
 		last = at

@@ -7,13 +7,16 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/match"
 )
 
 // rank says in which order nginx tries what a host has; the highest comes first.
 type rank struct {
-	kind   rankKind
-	length int // of the path
-	place  int // of a part of a snippet: the earlier, the higher; 0 for a location
+	kind      rankKind
+	depth     int // on a shared host, the length of the literal beginning of the path
+	seniority int // on a shared host, higher for the namespace that came earlier
+	length    int // of the path
+	place     int // of a part of a snippet: the earlier, the higher; 0 for a location
 }
 
 type rankKind int
@@ -25,25 +28,27 @@ const (
 )
 
 func (r rank) compare(o rank) int {
-	return cmp.Or(cmp.Compare(r.kind, o.kind), cmp.Compare(r.length, o.length), cmp.Compare(r.place, o.place))
+	return cmp.Or(cmp.Compare(r.kind, o.kind), cmp.Compare(r.depth, o.depth), cmp.Compare(r.seniority, o.seniority), cmp.Compare(r.length, o.length), cmp.Compare(r.place, o.place))
 }
 
-// rankedRoute is a route of a host, by its index in the table.
+// rankedRoute is a route of a host.
 type rankedRoute struct {
-	index int
-	rank  rank
+	routetable.Route
+	rank rank
 }
 
 // orderByRank has the table try routes by their ranks. It prefers patterns to prefixes, and of these the one with the
-// longer literal beginning, then the longer one. So all become patterns that only differ in length.
-func orderByRank(routes []routetable.Route, ranked []rankedRoute) {
+// longer literal beginning, then the longer one. So all become patterns that only differ in length. It returns
+// false if a pattern becomes too long for the table.
+func orderByRank(ranked []rankedRoute) (fits bool) {
+	fits = true
 	slices.SortStableFunc(ranked, func(a, b rankedRoute) int { return a.rank.compare(b.rank) })
 	below, longest := 0, 0 // lengths of the patterns of lower ranks, and of all so far
 	for i, r := range ranked {
 		if i > 0 && r.rank != ranked[i-1].rank {
 			below = longest
 		}
-		route := &routes[r.index]
+		route := &ranked[i]
 		route.Match = with(route.Match, func(m *routetable.Match) {
 			if m.PathPrefix != "" {
 				m.PathPrefix, m.PathRegex = "", regexp.QuoteMeta(strings.TrimSuffix(m.PathPrefix, "/"))+"(?:/.*)?"
@@ -51,9 +56,11 @@ func orderByRank(routes []routetable.Route, ranked []rankedRoute) {
 			if m.PathRegex != "" {
 				m.PathRegex = longerThan(below, `\B`+m.PathRegex) // which holds before the first slash, and is no literal
 				longest = max(longest, len(m.PathRegex))
+				fits = fits && match.CheckRegex(m.PathRegex) == ""
 			}
 		})
 	}
+	return fits
 }
 
 // longerThan appends empty groups to a pattern until it has more than length bytes.

@@ -3,6 +3,7 @@ package ingress
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -58,32 +59,63 @@ func (t *translation) redirectTo(to string, code int) bool {
 	return true
 }
 
+// redirectRewritten redirects to the target of a rewrite, in which $1 to $9 stand for the groups of pattern. As in nginx, the
+// query of the request is kept unless the target ends with a question mark.
+func (t *translation) redirectRewritten(subject, target, pattern string, code int) bool {
+	target, dropsQuery := strings.CutSuffix(target, "?")
+	if strings.HasSuffix(target, "$request_uri") {
+		return t.redirectTo(target, code)
+	}
+	target = strings.NewReplacer("$scheme://", "//", "$http_host", "$host").Replace(target)
+	if base, keepsPath := strings.CutSuffix(target, "$uri"); keepsPath {
+		return t.redirectTo(base+"$request_uri", code)
+	}
+	to, rest := &routetable.Redirect{Status: code}, target
+	if scheme, afterScheme, isURL := strings.Cut(target, "//"); isURL && slices.Contains([]string{"", "http:", "https:"}, scheme) {
+		afterScheme = strings.TrimPrefix(afterScheme, "$host")
+		end := strings.IndexAny(afterScheme+"/", "/$?#")
+		u := url.URL{Host: afterScheme[:end]}
+		to.Scheme, to.Host, to.Port, rest = strings.TrimSuffix(scheme, ":"), u.Hostname(), parseNumber(u.Port()), afterScheme[end:]
+	}
+	if strings.ContainsAny(rest, "?#") || dropsQuery && !strings.Contains(rest, "$") {
+		if !dropsQuery {
+			t.of.tell(subject, "the query of the request is not appended to %s", target)
+		}
+		return t.redirectTo(target, code)
+	}
+	path, usesGroups, err := fillTarget("/"+strings.TrimPrefix(rest, "/"), pattern)
+	if err != nil {
+		return false
+	}
+	if usesGroups {
+		to.PathTemplate = path
+	} else {
+		to.Path = path
+	}
+	t.route.Respond, t.route.Redirect = nil, to
+	return true
+}
+
 // redirectRoot redirects requests for / of the host.
 func (t *translation) redirectRoot() {
 	to := t.of.own("app-root")
-	if !strings.HasPrefix(to, "/") || !t.isFirst("root of "+t.server.host) {
+	switch {
+	case to == "":
+		return
+	case !strings.HasPrefix(to, "/"):
+		t.of.ignore("app-root", "expected a path, got %q", to)
+		return
+	case t.isGuest() && !slices.ContainsFunc(t.server.locations, func(l *location) bool { return l.share == t.share && l.path == "/" }):
+		t.of.tell("app-root", "namespace %s owns the host %s, so / is not redirected", t.server.owner().namespace, t.server.host)
+		return
+	case !t.server.isFirst("root"):
 		return
 	}
 	r := t.bare()
-	r.Match, r.Listeners = []routetable.Match{{Path: "/"}}, []string{t.listener(httpPort), t.listener(httpsPort)}
+	r.Match, r.Listeners = []routetable.Match{{Path: "/"}}, t.listeners()
 	r.Redirect = &routetable.Redirect{Path: to, Status: http.StatusFound}
+	if strings.ContainsAny(to, "?#") {
+		r.Redirect, r.Respond = nil, &routetable.Respond{Status: http.StatusFound, Headers: map[string]string{"location": to}}
+	}
 	t.addOne("root", r)
-}
-
-// redirectWWW redirects from www.HOST to HOST, or the other way round.
-func (t *translation) redirectWWW() {
-	if !t.of.isOn("from-to-www-redirect", false) || strings.HasPrefix(t.server.host, "*") {
-		return
-	}
-	other, hasWWW := strings.CutPrefix(t.server.host, "www.")
-	if !hasWWW {
-		other = "www." + other
-	}
-	if t.servers[other] != nil || !t.isFirst("redirect of "+other) {
-		return
-	}
-	t.addOne("www", routetable.Route{
-		Hosts: []string{other}, TLS: "off", Created: t.route.Created, Listeners: []string{t.listener(httpPort), t.listener(httpsPort)},
-		Redirect: &routetable.Redirect{Host: t.server.host, Status: t.redirectCode()},
-	})
 }

@@ -10,17 +10,30 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// Note says what is different from ingress-nginx.
+// Note reports a setting that has no effect, or a different effect than in ingress-nginx.
 type Note struct {
-	Subject string // an annotation without its prefix, or a field of the Ingress
+	Subject string // an annotation without its prefix, a field of the Ingress, or a key of the ConfigMap
 	Message string
-	Closed  bool // paths answer 503, since the subject may decide who is let in
+	Impact  Impact
 }
+
+// Impact says what a Note means for requests. A greater value is more serious.
+type Impact int
+
+// The impacts. Below Different, requests get the same responses as from ingress-nginx.
+const (
+	NoEffect    Impact = iota // the setting tunes nginx
+	Ignored                   // the setting is probably a mistake, which ingress-nginx ignores too
+	NodeSetting               // the nodes need a setting that the controller cannot make
+	Different                 // some requests get another response
+	Unserved                  // a host or path is not served
+	Closed                    // paths answer 503
+)
 
 // String returns the note as one line.
 func (n Note) String() string {
 	text := n.Subject + ": " + n.Message
-	if n.Closed {
+	if n.Impact == Closed {
 		text += ", so these paths answer 503"
 	}
 	return text
@@ -28,6 +41,8 @@ func (n Note) String() string {
 
 // Result is what became of Ingresses.
 type Result struct {
+	Skipped []*networkingv1.Ingress // the Ingresses whose class is not served
+
 	objects []*object
 	config  *config
 	service *corev1.Service // the load balancer; nil = not yet there
@@ -46,18 +61,18 @@ func (r *Result) Notes(refused map[string]string) (all []Noted) {
 		notes := slices.Clone(o.notes)
 		for _, route := range o.routes {
 			if why := refused["route/"+route]; why != "" {
-				notes = append(notes, Note{Subject: "route " + route, Message: "the mesh refuses it, so its requests get 500: " + why})
+				notes = append(notes, Note{Subject: "route " + route, Message: "the mesh refuses it, so its requests get 500: " + why, Impact: Unserved})
 			}
 		}
 		slices.SortStableFunc(notes, func(a, b Note) int {
-			return cmp.Or(compareBool(b.Closed, a.Closed), strings.Compare(a.Subject, b.Subject))
+			return cmp.Or(cmp.Compare(b.Impact, a.Impact), strings.Compare(a.Subject, b.Subject))
 		})
 		all = append(all, Noted{o.Ingress, notes})
 	}
 	return all
 }
 
-// ConfigNotes returns what the ConfigMap says that is not done.
+// ConfigNotes returns the notes about the ConfigMap and the options, which concern all Ingresses.
 func (r *Result) ConfigNotes() []Note { return r.config.notes }
 
 // Statuses returns the Ingresses whose status changes, with the address of the load balancer.
@@ -77,14 +92,4 @@ func (r *Result) Statuses() (changed []*networkingv1.Ingress) {
 		}
 	}
 	return changed
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }

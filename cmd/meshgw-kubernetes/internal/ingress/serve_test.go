@@ -34,7 +34,7 @@ const (
 func scenes() []scene {
 	return []scene{
 		{name: "plain", asks: [][]string{
-			{"GET http /a?b=1 x-real-ip: 9.9.9.9", "200", "web got GET /a?b=1 for plain.test", "got x-real-ip: 127.0.0.1", "got x-scheme: http"},
+			{"GET http /a?b=1 x-real-ip: 9.9.9.9", "200", "web got GET /a?b=1 for plain.test", "got x-real-ip: 127.0.0.1", "got x-scheme: http", "got x-forwarded-port: 80\n"},
 			{"POST http / x-size: 1048576", "200"},
 			{"POST http / x-size: 1048577", "413"},
 		}},
@@ -52,7 +52,7 @@ func scenes() []scene {
 		}},
 		{name: "tls", hasTLS: true, asks: [][]string{
 			{"GET http /a?b=1", "308", "location: https://tls.test/a?b=1"},
-			{"GET https /", "200", "strict-transport-security: max-age=31536000; includeSubDomains", "got x-forwarded-proto: https"},
+			{"GET https /", "200", "strict-transport-security: max-age=31536000; includeSubDomains", "got x-forwarded-proto: https", "got x-forwarded-port: 443\n"},
 			{"GET http / x-forwarded-proto: https", "200"},
 		}},
 		{name: "clear", hasTLS: true, annotations: `ssl-redirect: "false"`, asks: [][]string{{"GET http /", "200"}, {"GET https /", "200"}}},
@@ -75,7 +75,7 @@ func scenes() []scene {
 		{name: "allowed", annotations: `allowlist-source-range: "127.0.0.0/8"`, asks: [][]string{{"GET http /", "200"}}},
 		{name: "denied", annotations: `denylist-source-range: "127.0.0.1"`, asks: [][]string{{"GET http /", "403"}}},
 		{name: "password", annotations: `auth-type: basic, auth-secret: users, auth-realm: Staff`, asks: [][]string{
-			{"GET http /", "401", "www-authenticate: Basic"}, {"GET http / authorization: Basic YW5uOnNlY3JldA==", "200", "!got authorization"},
+			{"GET http /", "401", `www-authenticate: Basic realm="Staff"`}, {"GET http / authorization: Basic YW5uOnNlY3JldA==", "200", "!got authorization"},
 		}},
 		{name: "passwords", annotations: `auth-type: basic, auth-secret: shop/map, auth-secret-type: auth-map`, asks: [][]string{{"GET http / authorization: Basic YW5uOnNlY3JldA==", "200"}, {"GET http / authorization: Basic YW5uOngK", "401"}}},
 		{name: "any", annotations: `satisfy: any, auth-type: basic, auth-secret: users, whitelist-source-range: 10.0.0.0/8`, asks: [][]string{{"GET http / authorization: Basic YW5uOnNlY3JldA==", "503"}}},
@@ -99,7 +99,44 @@ func scenes() []scene {
 			{"GET http /a", "302", "location: " + login + "?to=http%3A%2F%2Fsignin.test%2Fa\n"}, {"GET http /a x-login: ann", "200"},
 		}},
 		{name: "open", annotations: `enable-global-auth: "false"`, asks: [][]string{{"GET http /", "200"}}},
-		{name: "certificate", hasTLS: true, annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: "on"`, asks: [][]string{{"GET https / ssl-client-verify: x, ssl-client-subject-dn: CN=root", "200", "got ssl-client-verify: SUCCESS", "!subject-dn"}}},
+		{name: "certificate", hasTLS: true, annotations: `auth-tls-secret: shop/ca, auth-tls-verify-client: "on"`, asks: [][]string{{"GET https / ssl-client-verify: x, ssl-client-subject-dn: CN=root", "200", "got ssl-client-verify: SUCCESS", "got ssl-client-subject-dn: CN=test\n", "got ssl-client-issuer-dn: CN=test\n", "!got ssl-client-cert"}}},
+		{name: "optional", hasTLS: true, annotations: `auth-tls-secret: ca, auth-tls-verify-client: optional, auth-tls-pass-certificate-to-upstream: "true"`, asks: [][]string{
+			{"GET https /", "200", "got ssl-client-verify: SUCCESS", "got ssl-client-cert: -----BEGIN"},
+			{"GET https / x-opened-for: plain.test, ssl-client-subject-dn: CN=root", "200", "got ssl-client-verify: NONE", "!CN=root"},
+		}},
+		{name: "certified-login", hasTLS: true, annotations: `auth-tls-secret: ca, auth-url: "https://login.test/auth", auth-response-headers: X-Subject`, asks: [][]string{
+			{"GET https / x-login: ann, ssl-client-subject-dn: CN=root, ssl-client-cert: forged", "200", "got x-subject: CN=test\n"},
+		}},
+		{name: "damaged-list", hasTLS: true, annotations: `auth-tls-secret: damaged-list`, asks: [][]string{{"GET https /", "503"}}},
+		{name: "*.guarded", annotations: `auth-tls-secret: other-ca`},
+		{name: "open.guarded", asks: [][]string{{"GET https /", "200"}}},
+		{name: "slashes", locked: "/admin", asks: [][]string{
+			{"GET http /projects/group%2Fname", "200", "got GET /projects/group%2Fname "}, {"GET http /admin%2Fusers", "400"}, {"GET http /a/..%2Fadmin", "400"},
+		}},
+		{name: "umlaut", paths: []string{"/bücher web Prefix"}, asks: [][]string{{"GET http /b%C3%BCcher/a", "200"}}},
+		{name: "lookahead", annotations: `use-regex: "true"`, paths: []string{"/ web Prefix", "/(?!public).* canary ImplementationSpecific"}, asks: [][]string{{"GET http /a", "503"}}},
+		{name: "url", annotations: `rewrite-target: "https://new.test/start"`, asks: [][]string{{"GET http /a?b=1", "302", "location: https://new.test/start?b=1\n"}}},
+		{name: "url-groups", annotations: `rewrite-target: "https://new.test:8443/docs/$2"`, paths: []string{"/old(/|$)(.*) web ImplementationSpecific"}, asks: [][]string{
+			{"GET http /OLD/a/b?c=1", "302", "location: https://new.test:8443/docs/a/b?c=1\n"}, {"GET http /old", "302", "location: https://new.test:8443/docs/\n"}, {"GET http /other", "404"},
+		}},
+		{name: "url-whole", annotations: `rewrite-target: "https://new.test$1"`, paths: []string{"(/.*) web ImplementationSpecific"}, asks: [][]string{{"GET http /a", "302", "location: https://new.test/a\n"}}},
+		{name: "errors", annotations: `custom-http-errors: "404,503", default-backend: errors`, asks: [][]string{
+			{"GET http /a?b=1 x-status: 404, accept: text/html", "404", "errors got GET /?b=1 ", "got x-code: 404", "got x-format: text/html", "got x-original-uri: /a?b=1", "got x-service-name: web"},
+			{"GET http /a x-status: 500", "500", "web got"},
+		}},
+		{name: "own-errors", annotations: `custom-http-errors: "404,502", default-backend: errors, disable-proxy-intercept-errors: "true"`, asks: [][]string{{"GET http / x-status: 404", "404", "web got"}}},
+		{name: "no-pods", annotations: `default-backend: canary`, paths: []string{"/ missing Prefix"}, asks: [][]string{{"GET http /a", "canary got GET /a "}}},
+		{name: "tuned", annotations: `configuration-snippet: 'client_max_body_size 2k; proxy_read_timeout 5m;', server-snippet: 'client_max_body_size 1g; ssl_stapling on;'`, asks: [][]string{
+			{"POST http / x-size: 2048", "200"}, {"POST http / x-size: 2049", "413"},
+		}},
+		{name: "rules", annotations: `configuration-snippet: 'allow 10.0.0.0/8; deny all;'`, asks: [][]string{{"GET http /", "403"}}},
+		{name: "own-rules", annotations: `server-snippet: 'deny 10.0.0.1; allow 127.0.0.1; deny all;'`, asks: [][]string{{"GET http /", "200"}}},
+		{
+			name: "if", annotations: `server-snippet: 'if ($http_user_agent ~* "(crawler|spider)") { return 403; } if ($request_method = DELETE) { return 405; }'`,
+			canary: `canary: "true", canary-by-header: user-agent, canary-by-header-pattern: "^Beta"`, asks: [][]string{
+				{"GET http /", "web"}, {"GET http / user-agent: A Spider", "403"}, {"GET http / user-agent: Beta 2", "canary"}, {"GET http / user-agent: Beta spider", "403"}, {"DELETE http /", "405"},
+			},
+		},
 		{name: "other-ca", hasTLS: true, annotations: `auth-tls-secret: other-ca, server-alias: "alias-ca.test, no:host"`, asks: [][]string{
 			{"GET https /", "unknown certificate authority"}, {"GET https / x-opened-for: certificate.test", "421"}, {"GET https / x-opened-for: plain.test", "401"},
 		}},
@@ -126,7 +163,7 @@ func scenes() []scene {
 			{"GET http /a", "200"},
 			{"GET http /.well-known/webfinger", "web got GET /index.php/.well-known/webfinger "},
 			{"GET http /old/a/b", "web got GET /new/a/b "},
-			{"GET http /dashboard", "302", "location: /dashboard/\n"},
+			{"GET http /dashboard", "302", "location: http://parts.test/dashboard/\n"},
 			{"GET http /meta", "503"},
 			{"GET http /.well-known/carddav", "301", "location: /remote.php/dav\n"},
 			{"GET http /data/a", "403"},
@@ -190,7 +227,7 @@ func scenes() []scene {
 func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 	t.Parallel()
 	c := new(ingress.Cluster)
-	for name, kind := range map[string]string{"web": "", "canary": "", "tls": "https", "h2c": "h2c"} {
+	for name, kind := range map[string]string{"web": "", "canary": "", "errors": "", "tls": "https", "h2c": "h2c"} {
 		addService(t, c, name, kind)
 	}
 	certificate := addSecrets(t, c)
@@ -216,7 +253,7 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 		}
 	}
 	c.Ingresses = append(c.Ingresses, newIngress(t, "login-service", "login.test", "", "/auth web Prefix", "/start web Prefix"))
-	site := serve(t, c, certificate)
+	site := serve(t, c, certificate, ingress.Options{})
 	for _, s := range append(scenes(),
 		scene{name: "bare", asks: [][]string{{"GET http /a", "308", "location: http://www.bare.test/a"}}},
 		scene{name: "any.wild", asks: [][]string{{"GET http /a", "200"}}},
@@ -225,15 +262,55 @@ func TestIngressesAreServedAsByIngressNginx(t *testing.T) {
 		scene{name: "third", asks: [][]string{{"GET http /a", "web got GET /a for third.test"}}},
 	) {
 		for _, ask := range s.asks {
-			got := site.ask(t, s.name+".test", ask[0])
-			for i, want := range ask[1:] {
-				not, isNot := strings.CutPrefix(want, "!")
-				if isNot && strings.Contains(got, not) || !isNot && !strings.Contains(got, want) || i == 0 && want[0] >= '0' && want[0] <= '9' && !strings.HasPrefix(got, want) {
-					t.Errorf("%s: %s: want %q, got\n%s", s.name, ask[0], want, got)
-				}
-			}
+			site.expect(t, s.name+".test", ask[0], ask[1:]...)
 		}
 	}
+}
+
+// expect sends a request, and checks that the response has some texts. It must not have those that begin with !.
+func (s *site) expect(t *testing.T, host, request string, wanted ...string) {
+	t.Helper()
+	got := s.ask(t, host, request)
+	for i, want := range wanted {
+		not, isNot := strings.CutPrefix(want, "!")
+		if isNot && strings.Contains(got, not) || !isNot && !strings.Contains(got, want) || i == 0 && want[0] >= '0' && want[0] <= '9' && !strings.HasPrefix(got, want) {
+			t.Errorf("%s: %s: want %q, got\n%s", host, request, want, got)
+		}
+	}
+}
+
+func TestSettingsForAllIngressesAreApplied(t *testing.T) {
+	t.Parallel()
+	c := new(ingress.Cluster)
+	for _, name := range []string{"web", "canary", "errors"} {
+		addService(t, c, name, "")
+	}
+	certificate := addSecrets(t, c)
+	c.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{
+		"block-user-agents": strings.Repeat("SomeOtherAgent,", 100) + `GPTBot, "~*crawl", ~^Old/[0-9],`, "block-referers": `~spam\.example`,
+		"custom-http-errors": "502", "hide-headers": "X-Powered-By", "use-gzip": "true", "gzip-min-length": "10",
+	}}}
+	c.IngressClasses = []networkingv1.IngressClass{parse[networkingv1.IngressClass](t, `{metadata: {name: nginx, annotations: {ingressclass.kubernetes.io/is-default-class: "true"}}}`)}
+	paths := []string{"/app web Prefix", "/exact web Exact"}
+	app := newIngress(t, "app", "app.test", `ssl-redirect: "false"`, paths...)
+	app.Spec.IngressClassName, app.Spec.TLS = nil, []networkingv1.IngressTLS{{Hosts: []string{"app.test"}}}
+	c.Ingresses = []networkingv1.Ingress{app, newIngress(t, "canary", "app.test", `canary: "true", canary-by-header: x-canary, canary-by-cookie: canary`, "/exact canary Exact")}
+	site := serve(t, c, certificate, ingress.Options{DefaultCertificate: "shop/cert", DefaultBackend: "shop/errors"})
+	for _, ask := range [][]string{
+		{"GET https /app", "200", "certificate for *.test", "!x-powered-by"},
+		{"GET http /app accept-encoding: gzip", "200", "content-encoding: gzip"},
+		{"GET http /app x-status: 502", "502", "errors got GET / "},
+		{"GET http /other", "200", "errors got GET /other "},
+		{"GET http /app user-agent: gptbot", "403"},
+		{"GET http /app user-agent: not GPTBot", "200"},
+		{"GET http /exact user-agent: WebCrawler/2", "403"},
+		{"GET http /exact user-agent: Old/1, x-canary: always, cookie: canary=always", "403"},
+		{"GET http /exact user-agent: old/1, x-canary: always", "200", "canary got"},
+		{"GET http /other referer: https://spam.example/", "403"},
+	} {
+		site.expect(t, "app.test", ask[0], ask[1:]...)
+	}
+	site.expect(t, "unknown.test", "GET https /", "200", "errors got", "certificate for *.test")
 }
 
 // Each annotation of ingress-nginx is translated and tried above, has nothing to do, or is told.

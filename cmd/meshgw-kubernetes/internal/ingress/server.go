@@ -10,33 +10,38 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// server has what all Ingresses say of a host, as nginx does. A host that has one answers only there: requests do not
-// fall to a wildcard.
+// anyHost is the host of the rules that name no host.
+const anyHost = "*"
+
+// server holds what all Ingresses configure for a host. As in nginx, requests for the host never fall through to a wildcard.
 type server struct {
-	host      string // "*" = all others
+	host      string
 	aliases   []string
+	www       string   // the host that is redirected to this host, if any
+	shares    []*share // by namespace, the owner first
 	locations []*location
-	hasTLS    bool
-	fallback  *location // for what no location takes
-	guard     *object   // whose client certificates all paths want; nil = none
-	snippet   *object   // whose server-snippet holds for all paths; nil = none
+	fallback  *location // for requests that match no location
+
+	clientCA, clientCRL string // as the table refers to them; empty if clients need no certificate
 
 	routes     []rankedRoute
-	needsRanks bool // snippets have paths that the table would try in another order
+	added      map[string]bool // the routes that exist once per host
+	needsRanks bool            // the table would try the paths in the wrong order
 }
 
 // location is a path of a host.
 type location struct {
 	server  *server
+	share   *share
 	of      *object
 	path    string
 	kind    networkingv1.PathType
-	service *networkingv1.IngressServiceBackend // nil = none
+	service *networkingv1.IngressServiceBackend // nil if the backend is not a Service
 	canary  *location                           // gets a part of the requests
 	number  int                                 // in its Ingress, for the name
 }
 
-// addServers adds the Ingresses that are no canaries, the oldest first.
+// addServers adds the Ingresses that are not canaries, the oldest first.
 func (b *builder) addServers() {
 	for _, o := range b.objects {
 		if o.isCanary() {
@@ -45,51 +50,121 @@ func (b *builder) addServers() {
 		rules := o.Spec.Rules
 		if len(rules) == 0 && o.Spec.DefaultBackend != nil {
 			rules = []networkingv1.IngressRule{{}}
+		} else if len(rules) == 0 {
+			o.report(Unserved, "spec", "there are neither rules nor a defaultBackend")
 		}
 		for _, rule := range rules {
-			s := b.serverOf(rule.Host)
-			s.hasTLS = s.hasTLS || len(o.Spec.TLS) > 0
-			if s.guard == nil && o.own("auth-tls-secret") != "" {
-				s.guard = o
-			}
-			if s.snippet == nil && o.own("server-snippet") != "" {
-				s.snippet = o
-			}
-			if len(s.aliases) == 0 {
-				s.aliases = b.aliasesOf(o)
-			}
-			if s.fallback == nil && o.Spec.DefaultBackend != nil {
-				s.fallback = o.location(networkingv1.HTTPIngressPath{Backend: *o.Spec.DefaultBackend})
-			}
-			if rule.HTTP == nil {
-				continue
-			}
-			for _, path := range rule.HTTP.Paths {
-				l := o.location(path)
-				if other := s.find(l); other != nil {
-					o.tell("path "+l.path, "%s has this path of %s already", other.of.key(), s.host)
-					continue
-				}
-				s.add(l)
+			if s := b.serverFor(o, hostOf(rule.Host)); s != nil {
+				b.addRule(s, o, rule)
 			}
 		}
 	}
-	isAlias := map[string]bool{}
-	for _, s := range b.sortedServers() {
-		if s.fallback != nil && !slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" }) {
+	if b.DefaultBackend != "" && b.servers[anyHost] == nil {
+		b.servers[anyHost] = &server{host: anyHost}
+	}
+	isServer := func(name string) bool { return b.servers[name] != nil }
+	for _, s := range b.servers {
+		if s.fallback != nil && !slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" && l.kind != networkingv1.PathTypeExact }) {
 			s.add(s.fallback)
 		}
-		s.aliases = slices.DeleteFunc(s.aliases, func(alias string) bool { // a name has one server, with its guards
-			isTaken := isAlias[alias] || b.servers[alias] != nil
-			isAlias[alias] = true
-			return isTaken
-		})
+		for _, l := range s.locations {
+			l.share.hasPatterns = l.share.hasPatterns || l.makesPatterns()
+		}
+		if s.aliases = slices.DeleteFunc(s.aliases, isServer); isServer(s.www) {
+			s.www = ""
+		}
+	}
+}
+
+// serverFor returns the server for a rule of an Ingress, or nil if the Ingress cannot have the host.
+func (b *builder) serverFor(o *object, host string) *server {
+	switch other := b.otherNames[host]; {
+	case host != anyHost && !routetable.IsHostPattern(host):
+		o.report(Unserved, "host "+host, "this is not a valid host name (a label may have 63 characters), so it is not served")
+		return nil
+	case b.servers[host] != nil:
+	case other != nil && other.Namespace != o.Namespace:
+		o.report(Unserved, "host "+host, "the older Ingress %s uses this name as an alias or redirect, so this rule is not served", other.key())
+		return nil
+	default:
+		b.servers[host] = &server{host: host}
+	}
+	if strings.HasPrefix(host, "*.") {
+		o.tell("host "+host, "the wildcard matches any number of labels, instead of exactly one")
+	}
+	return b.servers[host]
+}
+
+func (b *builder) addRule(s *server, o *object, rule networkingv1.IngressRule) {
+	sh := s.join(o)
+	b.addOtherNames(s, o)
+	if s.fallback == nil && o.Spec.DefaultBackend != nil {
+		s.fallback = o.location(networkingv1.HTTPIngressPath{Backend: *o.Spec.DefaultBackend})
+		s.fallback.share = sh
+	}
+	if rule.HTTP == nil {
+		return
+	}
+	for _, path := range rule.HTTP.Paths {
+		l := o.location(path)
+		l.share = sh
+		switch other := s.rival(l); {
+		case other == nil:
+			s.add(l)
+		case other.path == l.path && other.kind == l.kind:
+			o.ignore("path "+l.path, "%s already has this path on %s", other.of.key(), s.host)
+		default:
+			o.report(Unserved, "path "+l.path, "%s in another namespace already has the path %s on %s, so this path is not served", other.of.key(), other.path, s.host)
+		}
+	}
+}
+
+// addOtherNames adds the aliases of a host and the name that redirects to it. A name belongs to the oldest Ingress that uses it.
+func (b *builder) addOtherNames(s *server, o *object) {
+	claim := func(annotation, name string) bool {
+		switch {
+		case s.owner().namespace != o.Namespace:
+			o.tell(annotation, "only namespace %s, which owns the host %s, can give it other names", s.owner().namespace, s.host)
+		case !routetable.IsHostPattern(name):
+			o.tell(annotation, `expected a host name or "*." and a host name, got %q`, name)
+		case b.otherNames[name] == o || name == s.host || name == s.www || slices.Contains(s.aliases, name):
+		case b.servers[name] != nil || b.otherNames[name] != nil:
+			o.ignore(annotation, "the name %s is already in use", name)
+		default:
+			b.otherNames[name] = o
+			return true
+		}
+		return false
+	}
+	for _, alias := range o.list("server-alias") {
+		if alias = strings.ToLower(alias); claim("server-alias", alias) {
+			s.aliases = append(s.aliases, alias)
+		}
+	}
+	if o.isOn("from-to-www-redirect", false) && !strings.HasPrefix(s.host, "*") {
+		other, hasWWW := strings.CutPrefix(s.host, "www.")
+		if !hasWWW {
+			other = "www." + other
+		}
+		if claim("from-to-www-redirect", other) {
+			s.www = other
+		}
 	}
 }
 
 func (s *server) add(l *location) {
 	l.server = s
 	s.locations = append(s.locations, l)
+}
+
+// hosts returns the names at which the locations are served.
+func (s *server) hosts() []string { return append([]string{s.host}, s.aliases...) }
+
+// isFirst reports whether a route that exists once per host was not added yet, and records that it is now.
+func (s *server) isFirst(what string) bool {
+	was := s.added[what]
+	s.added[what] = true
+	return !was
 }
 
 // addCanaries has the paths of canaries take a part of the requests to the same path.
@@ -103,35 +178,30 @@ func (b *builder) addCanaries() {
 				continue
 			}
 			for _, path := range rule.HTTP.Paths {
-				canary := o.location(path)
-				switch l := b.serverOf(rule.Host).find(canary); {
-				case canary.service == nil:
-					o.tell("path "+canary.path, "only Services can be backends")
-				case l == nil:
-					o.tell("canary", "no other Ingress has the path %s of %s, so it gets no requests", canary.path, hostOf(rule.Host))
-				case l.canary != nil:
-					o.tell("canary", "%s is the canary for the path %s already", l.canary.of.key(), canary.path)
-				default:
-					l.canary, canary.server = canary, l.server
-				}
+				b.attachCanary(o.location(path), hostOf(rule.Host))
 			}
 		}
 	}
 }
 
-func (b *builder) serverOf(host string) *server {
-	host = hostOf(host)
-	s := b.servers[host]
-	if s == nil {
-		s = &server{host: host}
-		b.servers[host] = s
+func (b *builder) attachCanary(canary *location, host string) {
+	switch o, l := canary.of, b.servers[host].find(canary); {
+	case canary.service == nil:
+		o.tell("path "+canary.path, "only Services can be backends")
+	case l == nil:
+		o.ignore("canary", "no other Ingress has the path %s on %s, so the canary gets no requests", canary.path, host)
+	case l.of.Namespace != o.Namespace && !b.config.allowsOtherNamespaces():
+		o.tell("canary", "the path %s on %s belongs to another namespace, so the canary gets no requests: %s", canary.path, host, allowOtherNamespaces)
+	case l.canary != nil:
+		o.ignore("canary", "%s is already the canary for the path %s", l.canary.of.key(), canary.path)
+	default:
+		l.canary, canary.server = canary, l.server
 	}
-	return s
 }
 
 func hostOf(host string) string {
 	if host == "" {
-		return "*"
+		return anyHost
 	}
 	return strings.ToLower(host)
 }
@@ -143,20 +213,8 @@ func (b *builder) sortedServers() (all []*server) {
 	return all
 }
 
-// aliasesOf returns further hosts of an Ingress.
-func (b *builder) aliasesOf(o *object) (all []string) {
-	for _, alias := range o.list("server-alias") {
-		if !routetable.IsHostPattern(alias) {
-			o.tell("server-alias", `expected a host name or "*." and a host name, got %q`, alias)
-			continue
-		}
-		all = append(all, strings.ToLower(alias))
-	}
-	return all
-}
-
 func (o *object) location(path networkingv1.HTTPIngressPath) *location {
-	l := &location{of: o, path: path.Path, kind: networkingv1.PathTypePrefix, service: path.Backend.Service, number: o.paths}
+	l := &location{of: o, path: escapePath(path.Path), kind: networkingv1.PathTypePrefix, service: path.Backend.Service, number: o.paths}
 	o.paths++
 	if l.path == "" {
 		l.path = "/"
@@ -167,8 +225,11 @@ func (o *object) location(path networkingv1.HTTPIngressPath) *location {
 	return l
 }
 
-// find returns the location with the path of l; nil if there is none.
+// find returns the location with the path of l, or nil. s may be nil.
 func (s *server) find(l *location) *location {
+	if s == nil {
+		return nil
+	}
 	i := slices.IndexFunc(s.locations, func(o *location) bool { return o.path == l.path && o.kind == l.kind })
 	if i < 0 {
 		return nil
@@ -176,19 +237,21 @@ func (s *server) find(l *location) *location {
 	return s.locations[i]
 }
 
-// hasWiderServer reports whether requests that the routes of a host leave would fall to another one.
-func (b *builder) hasWiderServer(host string) bool {
-	if host == "*" {
-		return false
+// widerHosts returns the wildcards that cover a host, the narrowest first.
+func widerHosts(host string) (all []string) {
+	if host == anyHost {
+		return nil
 	}
 	for rest := strings.TrimPrefix(host, "*."); ; {
 		_, parent, found := strings.Cut(rest, ".")
 		if !found {
-			return b.servers["*"] != nil
+			return append(all, anyHost)
 		}
-		if b.servers["*."+parent] != nil {
-			return true
-		}
-		rest = parent
+		all, rest = append(all, "*."+parent), parent
 	}
+}
+
+// hasWiderServer reports whether requests that match no route of a host would fall through to another host.
+func (b *builder) hasWiderServer(host string) bool {
+	return slices.ContainsFunc(widerHosts(host), func(wider string) bool { return b.servers[wider] != nil || b.otherNames[wider] != nil })
 }

@@ -5,72 +5,144 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// runSnippets does what the snippets of nginx's configuration say, as far as they set headers or respond.
+// level says in which block of the nginx configuration a snippet stands.
+type level int
+
+const (
+	inHTTP level = iota
+	inServer
+	inLocation
+)
+
+// snippet is a piece of nginx configuration.
+type snippet struct {
+	subject, text string
+	level         level
+	of            *object // nil for a key of the ConfigMap
+}
+
+// runSnippets translates the snippets that apply to the location.
 func (t *translation) runSnippets() {
-	for _, key := range []string{"http-snippet", "server-snippet", "location-snippet"} {
-		t.runSnippet(key+" in ConfigMap "+t.Config, t.config.value(key, ""))
+	ofConfig := func(key string, at level) {
+		if text := t.config.value(key, ""); text != "" {
+			t.runSnippet(snippet{t.config.subject(key), text, at, nil})
+		}
 	}
-	if from := t.server.snippet; from != nil && t.allowsSnippets("server-snippet") {
-		t.runSnippet("server-snippet", from.own("server-snippet"))
+	ofIngress := func(o *object, name string, at level) {
+		if o != nil && o.own(name) != "" {
+			t.runSnippet(snippet{name, o.own(name), at, o})
+		}
 	}
-	if text := t.of.own("configuration-snippet"); text != "" && t.allowsSnippets("configuration-snippet") {
-		t.runSnippet("configuration-snippet", text)
+	ofConfig("http-snippet", inHTTP)
+	ofConfig("server-snippet", inServer)
+	ofIngress(t.server.owner().snippet, "server-snippet", inServer)
+	if t.isGuest() {
+		ofIngress(t.share.snippet, "server-snippet", inServer)
 	}
+	ofIngress(t.of, "configuration-snippet", inLocation)
+	ofConfig("location-snippet", inLocation)
 }
 
-// allowsSnippets reports whether Ingresses may have snippets; if not, the location is closed.
-func (t *translation) allowsSnippets(name string) bool {
-	isAllowed := t.config.isOn("allow-snippet-annotations", false)
-	if !isAllowed {
-		t.close(name, "snippets are not allowed: set allow-snippet-annotations in the ConfigMap of --ingress-config")
+// allowsSnippet reports whether Ingresses may have snippets. If not, the location is closed unless the snippet only tunes nginx.
+func (t *translation) allowsSnippet(name string, all []directive) bool {
+	if t.config.isOn("allow-snippet-annotations", false) {
+		return true
 	}
-	return isAllowed
+	const why = "snippets are not allowed: set allow-snippet-annotations in the ConfigMap of --ingress-config"
+	if slices.ContainsFunc(all, func(d directive) bool { return !isNeedless(d.name) && !isSetPerLocation(d.name) }) {
+		t.close(name, why)
+	} else {
+		t.of.tell(name, why)
+	}
+	return false
 }
 
-// checkAuthSnippet closes the location if a snippet tells the login service more than the gateway does.
-func (t *translation) checkAuthSnippet() {
-	text := t.of.own("auth-snippet")
-	if text == "" || !t.allowsSnippets("auth-snippet") {
-		return
+// checkAuthSnippet closes the location if a snippet sends the login service more than the gateway does.
+func (t *translation) checkAuthSnippet(text string) {
+	subject := "auth-snippet"
+	if t.usesGlobalLogin() {
+		subject = t.config.subject("global-auth-snippet")
 	}
 	all, err := parseDirectives(text)
 	if err != nil {
-		t.close("auth-snippet", "%v", err)
+		t.close(subject, "%v", err)
 	}
 	for _, d := range all {
 		isSent := d.name == "proxy_set_header" && len(d.args) == 2 && strings.HasPrefix(d.args[1], "$") &&
 			slices.Contains([]string{"x-forwarded-host", "x-forwarded-method", "x-forwarded-uri", "x-forwarded-proto", "x-forwarded-for", "x-original-url", "x-original-method"}, strings.ToLower(d.args[0]))
 		if !isSent && !isNeedless(d.name) {
-			t.close("auth-snippet", "the login service gets no %s", strings.Join(d.args, " "))
+			t.close(subject, "%s is not translated", d)
 		}
 	}
 }
 
-func (t *translation) runSnippet(subject, text string) {
-	all, err := parseDirectives(text)
+func (t *translation) runSnippet(from snippet) {
+	all, err := parseDirectives(from.text)
 	if err != nil {
-		t.close(subject, "%v", err)
+		t.close(from.subject, "%v", err)
 		return
 	}
+	if from.of != nil && !t.allowsSnippet(from.subject, all) {
+		return
+	}
+	all = t.runAccessRules(from, all)
 	isLater := func(d directive) bool { return d.name == "location" || d.name == "rewrite" } // they need what the others say
 	for _, d := range all {
 		if !isLater(d) {
-			t.run(subject, d)
+			t.run(from, d)
 		}
 	}
 	for _, d := range all {
 		if isLater(d) {
-			t.runPart(subject, d)
+			t.runPart(from, d)
 		}
 	}
 }
 
-// run does what a directive says.
-func (t *translation) run(subject string, d directive) {
+// runAccessRules translates allow and deny, and returns the other directives. nginx applies the first rule that matches,
+// so this works for deny rules that are followed by allow rules and "deny all". In other cases it returns all directives.
+func (t *translation) runAccessRules(from snippet, all []directive) []directive {
+	isRule := func(d directive) bool { return (d.name == "allow" || d.name == "deny") && len(d.args) == 1 }
+	var allowed, denied []string
+	deniesRest := false
+	for _, d := range all {
+		switch {
+		case !isRule(d) || deniesRest:
+		case d.name == "allow":
+			allowed = append(allowed, d.args[0])
+		case d.args[0] == "all":
+			deniesRest = true
+		case len(allowed) > 0:
+			return all
+		default:
+			denied = append(denied, d.args[0])
+		}
+	}
+	if len(allowed)+len(denied) == 0 && !deniesRest || t.route.Allow != nil || t.of.own("satisfy") == "any" {
+		return all
+	}
+	if deniesRest && len(allowed) == 0 {
+		denied = []string{"0.0.0.0/0", "::/0"}
+	} else if deniesRest && !slices.Contains(allowed, "all") {
+		t.route.Allow = t.addNetworks(nil, from.subject, allowed)
+	}
+	if len(denied) > 0 {
+		t.route.Deny = t.addNetworks(t.route.Deny, from.subject, denied)
+	}
+	return slices.DeleteFunc(all, isRule)
+}
+
+// run translates a directive.
+func (t *translation) run(from snippet, d directive) {
+	if from.level != inLocation && (isSetPerLocation(d.name) || d.name == "proxy_set_header") {
+		t.of.report(Ignored, from.subject, "%s has no effect here, because ingress-nginx sets it again for each path", d.name)
+		return
+	}
 	var done bool
 	switch d.name {
 	case "more_set_headers":
@@ -92,43 +164,88 @@ func (t *translation) run(subject string, d directive) {
 		}
 	case "return":
 		done = t.returns(d.args)
+	case "gzip":
+		if t.route.Compress, done = nil, true; slices.Equal(d.args, []string{"on"}) {
+			t.route.Compress = t.gzip()
+		}
+	case "if":
+		done = t.runIf(d)
+	case "client_max_body_size", "proxy_read_timeout", "proxy_send_timeout", "grpc_read_timeout", "grpc_send_timeout":
+		done = len(d.args) == 1 && t.setLimit(d.name, d.args[0])
 	}
 	switch {
-	case done || isNeedless(d.name):
-	case isHarmless(d):
-		t.of.tell(subject, "%s has no effect", d.name)
+	case done:
+	case isNeedless(d.name) || from.level == inHTTP && isDefinition(d.name):
+		t.of.report(NoEffect, from.subject, "%s has no effect", d.name)
+	case isHarmless(d) || from.level == inHTTP && d.name == "server":
+		t.of.tell(from.subject, "%s has no effect", d.name)
 	default:
-		t.close(subject, "%s is not translated", strings.TrimSpace(d.name+" "+strings.Join(d.args, " ")))
+		t.close(from.subject, "%s is not translated", d)
 	}
 }
 
-// isNeedless reports whether a directive is about nginx alone.
+// setLimit applies client_max_body_size or a timeout.
+func (t *translation) setLimit(name, value string) bool {
+	if name == "client_max_body_size" {
+		size, ok := parseSize(value)
+		if ok {
+			t.route.MaxBody = new(routetable.Bytes(size))
+		}
+		return ok
+	}
+	if _, err := strconv.Atoi(value); err == nil {
+		value += "s"
+	}
+	timeout, err := time.ParseDuration(value)
+	if err != nil || timeout <= 0 {
+		return false
+	}
+	var read, write time.Duration
+	if was := t.route.Timeouts; was != nil {
+		read, write = time.Duration(*was.Response), time.Duration(*was.Idle)
+	}
+	if timeout = min(timeout, longestTimeout); strings.Contains(name, "read") {
+		read = timeout
+	} else {
+		write = timeout
+	}
+	t.timeouts(read, write)
+	return true
+}
+
+// isSetPerLocation reports whether ingress-nginx writes a directive into every location, which overrides the enclosing blocks.
+func isSetPerLocation(name string) bool {
+	return hasAnyPrefix(name, "client_max_body_size", "proxy_read_timeout", "proxy_send_timeout", "proxy_connect_timeout", "proxy_next_upstream", "proxy_redirect", "proxy_cookie_domain", "proxy_cookie_path")
+}
+
+// isDefinition reports whether a directive of the http block only defines something that other directives can use.
+func isDefinition(name string) bool {
+	return slices.Contains([]string{"map", "geo", "geoip2", "split_clients", "upstream", "limit_req_zone", "limit_conn_zone", "lua_shared_dict"}, name) || strings.HasPrefix(name, "proxy_cache_") ||
+		strings.Contains(name, "_hash_")
+}
+
+// isNeedless reports whether a directive tunes nginx without changing responses.
 func isNeedless(name string) bool {
-	for _, start := range []string{
-		"proxy_buffer", "proxy_busy_buffers", "proxy_max_temp", "proxy_temp", "proxy_request_buffering", "client_header_buffer", "large_client_header", "client_body_buffer",
-		"http2_", "keepalive_", "send_timeout", "client_header_timeout", "client_body_timeout", "ssl_session", "ssl_buffer", "tcp_no", "chunked_transfer", "underscores_in_headers", "access_log", "error_log", "log_", "proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name", "server_tokens",
-	} {
-		if strings.HasPrefix(name, start) {
-			return true
-		}
-	}
-	return false
+	return hasAnyPrefix(name,
+		"proxy_buffer", "proxy_busy_buffers", "proxy_max_temp", "proxy_temp", "proxy_request_buffering", "client_header_buffer", "large_client_header", "client_body_buffer", "client_body_temp",
+		"http2_", "keepalive_", "send_timeout", "client_header_timeout", "client_body_timeout", "ssl_session", "ssl_buffer", "ssl_stapling", "tcp_no", "sendfile", "chunked_transfer",
+		"underscores_in_headers", "ignore_invalid_headers", "access_log", "error_log", "log_", "rewrite_log", "proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name",
+		"proxy_ssl_session", "proxy_socket_keepalive", "grpc_socket_keepalive", "grpc_buffer", "fastcgi_buffer", "fastcgi_read_timeout", "server_tokens", "lingering_", "reset_timedout", "resolver",
+		"opentelemetry", "opentracing", "output_buffers", "gzip_")
 }
 
-// isHarmless reports whether a directive cannot decide who is let in: it is about caches, compression or text.
+// isHarmless reports whether a directive changes responses but cannot control access, such as one about caching.
 func isHarmless(d directive) bool {
-	if d.name == "if" {
+	switch d.name {
+	case "if":
 		return !slices.ContainsFunc(d.block, func(o directive) bool { return o.name == "if" || !isHarmless(o) })
+	case "set": // variables of ingress-nginx choose the Service
+		return len(d.args) > 0 && !hasAnyPrefix(d.args[0], "$proxy_", "$args")
 	}
-	for _, start := range []string{
-		"expires", "etag", "gzip", "brotli", "sub_filter", "add_header", "more_set_headers", "more_clear_headers", "proxy_cache", "proxy_ignore_headers", "proxy_hide_header",
-		"proxy_cookie", "proxy_redirect", "proxy_read_timeout", "proxy_send_timeout", "proxy_connect_timeout", "proxy_next_upstream", "proxy_ssl", "charset", "types", "error_page", "set", "default_type", "limit_rate", "opentelemetry", "add_trailer",
-	} {
-		if strings.HasPrefix(d.name, start) {
-			return true
-		}
-	}
-	return isNeedless(d.name)
+	return isNeedless(d.name) || isSetPerLocation(d.name) || hasAnyPrefix(d.name,
+		"expires", "etag", "gzip", "gunzip", "brotli", "sub_filter", "subs_filter", "add_header", "more_set_headers", "more_clear_headers", "proxy_cache", "proxy_no_cache", "proxy_ignore_",
+		"proxy_hide_header", "proxy_cookie", "proxy_intercept_errors", "proxy_force_ranges", "proxy_ssl_name", "grpc_read_timeout", "grpc_send_timeout", "grpc_connect_timeout", "grpc_next_upstream",
+		"charset", "types", "error_page", "default_type", "limit_rate", "add_trailer", "absolute_redirect", "port_in_redirect", "server_name_in_redirect", "set_real_ip_from", "real_ip_")
 }
 
 // setAll sets headers that are written as NAME: VALUE. It returns false if it cannot.

@@ -13,7 +13,7 @@ import (
 // limitTraffic sets the limits of sizes, times and rates.
 func (t *translation) limitTraffic() {
 	t.route.MaxBody = t.size("proxy-body-size", "1m")
-	t.timeouts()
+	t.timeouts(t.of.seconds("proxy-read-timeout"), t.of.seconds("proxy-send-timeout"))
 	t.retries()
 	burst := int64(t.of.number("limit-burst-multiplier", 5))
 	for _, rate := range []struct {
@@ -35,31 +35,44 @@ func (t *translation) limitTraffic() {
 func (t *translation) limit(annotation string, l routetable.Limit) {
 	l.Name, l.Key = t.name(t.of.Namespace, t.of.Name, strings.TrimPrefix(annotation, "limit-")), []string{"client_ip"}
 	if !t.isValid(&l) {
+		t.close(annotation, "the limit is not valid")
 		return
 	}
+	statusKey := "limit-req-status-code"
+	if l.Concurrency > 0 {
+		statusKey = "limit-conn-status-code"
+	}
+	if status := t.config.value(statusKey, "503"); status != "429" {
+		t.of.tell(annotation, "rejected requests get 429 instead of %s", status)
+	}
+	t.of.report(NoEffect, annotation, "the limit applies across all nodes instead of to each replica")
 	t.route.Limits = append(t.route.Limits, l.Name)
 	if t.isFirst("limit " + l.Name) {
 		t.plan.Table.Limits = append(t.plan.Table.Limits, l)
 	}
 }
 
-// size returns a size as nginx has it, such as 8m; 0 = no limit.
+// size returns the size in an annotation. Zero means no limit.
 func (t *translation) size(name, otherwise string) *routetable.Bytes {
-	text := strings.ToLower(t.of.text(name, otherwise))
-	shift := map[byte]int{'k': 10, 'm': 20, 'g': 30}[text[len(text)-1]]
-	n, err := strconv.ParseInt(strings.TrimRight(text, "bkmg"), 10, 32)
-	if err != nil || n < 0 {
-		t.of.tell(name, "expected a size such as 8m, got %q: it is %s", text, otherwise)
-		n, shift = 1, 20
+	n, ok := parseSize(t.of.text(name, otherwise))
+	if !ok {
+		t.of.ignore(name, "expected a size such as 8m, got %q, so the limit is %s", t.of.text(name, ""), otherwise)
+		n, _ = parseSize(otherwise)
 	}
-	size := routetable.Bytes(n << shift)
-	return &size
+	return new(routetable.Bytes(n))
+}
+
+// parseSize reads a size as nginx writes it, such as 8m.
+func parseSize(text string) (int64, bool) {
+	digits := strings.TrimRight(strings.ToLower(text), "bkmg")
+	shift := map[string]int{"k": 10, "m": 20, "g": 30}[strings.TrimSuffix(strings.ToLower(text)[len(digits):], "b")]
+	n, err := strconv.ParseInt(digits, 10, 64-shift)
+	return n << shift, err == nil && n >= 0
 }
 
 // timeouts sets how long the Service may be silent. nginx limits the time between two reads or writes, and has no limit
 // for a whole request.
-func (t *translation) timeouts() {
-	read, write := t.of.seconds("proxy-read-timeout"), t.of.seconds("proxy-send-timeout")
+func (t *translation) timeouts(read, write time.Duration) {
 	if read == 0 && write == 0 {
 		return
 	}

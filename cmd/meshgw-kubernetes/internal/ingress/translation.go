@@ -7,83 +7,46 @@ import (
 	"strconv"
 	"strings"
 
-	networkingv1 "k8s.io/api/networking/v1"
-
 	"github.com/meshgw/meshgw/routetable"
-
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 // translation makes the routes of a location.
 type translation struct {
 	*builder
 	*location
-	route    routetable.Route // for all requests to the location
-	isClosed bool             // what may decide who is let in is not translated
-	rank     rank
-	parts    []*translation // for some of the paths, by snippets
+	route      routetable.Route // for all requests to the location
+	isClosed   bool             // what may decide who is let in is not translated
+	rank       rank
+	parts      []*translation // for some of the paths, by snippets
+	conditions []condition    // if blocks of snippets
 
 	isUnchanged bool // of a part: its requests need no route
 
 	authVariables [][2]string // variables of snippets, and the headers of the login service that they stand for
 }
 
-// addRoutes adds the routes of a host.
-func (b *builder) addRoutes(s *server) {
-	hasPatterns, hosts := s.hasPatterns(), append([]string{s.host}, s.aliases...)
-	unknown := map[*location]string{}
-	if hasPatterns {
-		for _, l := range s.locations {
-			unknown[l] = l.closeUnknownPatterns()
-		}
-	}
-	created := s.createdAt(hasPatterns)
-	for _, l := range s.locations {
-		t := &translation{builder: b, location: l, rank: rank{length: len(l.path)}}
-		t.route = routetable.Route{
-			Hosts: hosts, Match: s.matches(l, hasPatterns), Created: created[l], TLS: "off", Listeners: []string{b.listener(httpPort), b.listener(httpsPort)},
-		}
-		if why := unknown[l]; why != "" {
-			t.close("path "+l.path, "what follows is a pattern that RE2 does not have: %s", why)
-		}
-		t.translate()
-	}
-	if s.needsRanks {
-		orderByRank(b.plan.Table.Routes, s.routes)
-	}
-	takesAll := func(l *location) bool {
-		return l.path == "/" && (hasPatterns || l.kind != networkingv1.PathTypeExact)
-	}
-	if !slices.ContainsFunc(s.locations, takesAll) && slices.ContainsFunc(hosts, b.hasWiderServer) {
-		b.plan.Table.Routes = append(b.plan.Table.Routes, routetable.Route{
-			Name: b.name("none", hostName(s.host)), Hosts: hosts, Listeners: []string{b.listener(httpPort), b.listener(httpsPort)}, TLS: "off",
-			Respond: &routetable.Respond{Status: http.StatusNotFound},
-		})
-	}
-}
-
-// name returns the name of an object of the table.
-func (b *builder) name(parts ...string) string {
-	return derive.TableName(append([]string{b.Region, "ingress"}, parts...)...)
-}
-
-// hostName returns a host as a part of a name.
-func hostName(host string) string { return strings.Replace(host, "*", "any", 1) }
-
 // close has the location respond with 503: subject may decide who is let in, and is not translated.
 func (t *translation) close(subject, format string, args ...any) {
 	t.isClosed = true
-	t.of.note(Note{Subject: subject, Message: fmt.Sprintf(format, args...), Closed: true})
+	t.of.report(Closed, subject, format, args...)
 }
 
-// isValid reports whether the table takes an upstream or limit, and notes why not: it would refuse everything. Routes
-// that it refuses are left out later.
+// isValid reports whether the table accepts an upstream or limit, and notes why not.
 func (t *translation) isValid(o routetable.Object) bool {
 	problems := routetable.ValidateObject(o).Errors()
 	for _, p := range problems {
 		t.of.tell(o.ID().String(), "%s: %s", p.Path, p.Message)
 	}
 	return len(problems) == 0
+}
+
+// firstError returns why the table refuses a route, or "" if the route is valid.
+func firstError(r *routetable.Route) string {
+	problems := routetable.ValidateObject(r).Errors()
+	if len(problems) == 0 {
+		return ""
+	}
+	return problems[0].Path + ": " + problems[0].Message
 }
 
 // translate adds the routes of the location.
@@ -93,10 +56,14 @@ func (t *translation) translate() {
 	t.limitTraffic()
 	t.redirect()
 	t.send()
+	t.errorPages()
 	t.runSnippets()
 	r := t.route
 	if r.Respond != nil || r.Redirect != nil {
 		r.Split, r.Rewrite, r.Mirror, r.Timeouts, r.Retries = nil, nil, nil, nil, nil
+	}
+	if r.Redirect != nil || r.Respond != nil && r.Respond.Headers["location"] != "" { // nginx redirects before it checks access
+		r.Auth, r.Satisfy, r.Allow, r.Deny = t.answered().Auth, "", nil, nil
 	}
 	if t.isClosed {
 		r = t.closed()
@@ -104,7 +71,6 @@ func (t *translation) translate() {
 	t.addServed("", r)
 	t.addParts()
 	t.redirectRoot()
-	t.redirectWWW()
 }
 
 // addServed adds a route, and the redirect to HTTPS that comes before it.
@@ -134,7 +100,21 @@ func (t *translation) bare() routetable.Route {
 // closed returns a route for the same requests that lets nobody in.
 func (t *translation) closed() routetable.Route {
 	r := t.bare()
-	r.Respond = &routetable.Respond{Status: http.StatusServiceUnavailable, Body: "The gateway cannot guard this path as its Ingress asks. The events of the Ingress say why.\n"}
+	r.Respond = closedResponse()
+	return r
+}
+
+func closedResponse() *routetable.Respond {
+	return &routetable.Respond{Status: http.StatusServiceUnavailable, Body: "The gateway cannot guard this path as its Ingress asks. The events of the Ingress say why.\n"}
+}
+
+// answered returns a route that only sends the response of a snippet. As in nginx, only a client certificate is checked first.
+func (t *translation) answered() routetable.Route {
+	r := t.bare()
+	r.Respond, r.Redirect = t.route.Respond, t.route.Redirect
+	if len(t.route.Auth) > 0 && t.route.Auth[0].MTLS != nil {
+		r.Auth = t.route.Auth[:1]
+	}
 	return r
 }
 
@@ -146,15 +126,32 @@ func (t *translation) add(kind string, r routetable.Route) {
 	t.addOne(kind, r)
 }
 
+// addOne adds a route, and the routes for the if blocks of snippets.
 func (t *translation) addOne(kind string, r routetable.Route) {
+	if t.addValid(kind, r) {
+		t.addConditions(kind, &r)
+	}
+}
+
+// addValid adds a route. If the table would refuse it, its requests get 503, so that they do not fall through to another
+// route. It returns false if even the conditions of the route are invalid.
+func (t *translation) addValid(kind string, r routetable.Route) bool {
 	number := fmt.Sprintf("%02d", t.number)
 	if kind != "" {
 		number += "-" + kind
 	}
-	r.Name = t.name(t.of.Namespace, t.of.Name, number)
-	t.server.routes = append(t.server.routes, rankedRoute{len(t.plan.Table.Routes), t.rank})
-	t.plan.Table.Routes = append(t.plan.Table.Routes, r)
+	r.Name, r.EncodedSlashes = t.name(t.of.Namespace, t.of.Name, number), encodedSlashes
+	if why := firstError(&r); why != "" {
+		r = routetable.Route{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Created: r.Created, TLS: r.TLS, Listeners: r.Listeners, Respond: closedResponse()}
+		if firstError(&r) != "" {
+			t.of.tell("path "+t.path, "a route is left out because it is not valid (%s)", why)
+			return false
+		}
+		t.of.report(Closed, "path "+t.path, "the route is not valid (%s)", why)
+	}
+	t.server.routes = append(t.server.routes, rankedRoute{r, t.rank})
 	t.of.routes = append(t.of.routes, r.Name)
+	return true
 }
 
 // with returns matches with a further condition.
@@ -186,15 +183,21 @@ func (t *translation) addCanary(kind string, r *routetable.Route) {
 		switch value := c.own("canary-by-header-value"); {
 		case value != "":
 			choose("canary-header", second, is(value))
-		case c.own("canary-by-header-pattern") == "":
+		case c.own("canary-by-header-pattern") != "":
+			if pattern, err := valuePattern("~", c.own("canary-by-header-pattern")); err != nil {
+				c.tell("canary-by-header-pattern", "%v", err)
+			} else {
+				choose("canary-header", second, requireHeader(routetable.NameValue{Name: header, ValueRegex: pattern}))
+			}
+		default:
 			choose("canary-header", second, is("always"))
 			choose("canary-header-never", primary, is("never"))
 		}
 	}
 	if cookie := c.own("canary-by-cookie"); cookie != "" {
-		for value, upstream := range map[string]string{"always": second, "never": primary} {
-			choose("canary-cookie-"+value, upstream, func(m *routetable.Match) {
-				m.Cookies = append(m.Cookies, routetable.NameValue{Name: cookie, Value: value})
+		for _, choice := range []struct{ value, upstream string }{{"always", second}, {"never", primary}} {
+			choose("canary-cookie-"+choice.value, choice.upstream, func(m *routetable.Match) {
+				m.Cookies = append(m.Cookies, routetable.NameValue{Name: cookie, Value: choice.value})
 			})
 		}
 	}
@@ -209,7 +212,7 @@ func (t *translation) redirectsToHTTPS() bool {
 	if t.config.isExempt("no-tls-redirect-locations", t.path) {
 		return false
 	}
-	return t.of.isOn("force-ssl-redirect", false) || t.server.hasTLS && t.of.isOn("ssl-redirect", true)
+	return t.of.isOn("force-ssl-redirect", false) || t.hasTLS() && t.of.isOn("ssl-redirect", true)
 }
 
 func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {
@@ -225,8 +228,8 @@ func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {
 	}
 }
 
-func (t *translation) redirectCode() int {
-	if code, err := strconv.Atoi(t.config.value("http-redirect-code", "")); err == nil && slices.Contains([]int{301, 302, 307, 308}, code) {
+func (b *builder) redirectCode() int {
+	if code, err := strconv.Atoi(b.config.value("http-redirect-code", "")); err == nil && slices.Contains([]int{301, 302, 307, 308}, code) {
 		return code
 	}
 	return http.StatusPermanentRedirect

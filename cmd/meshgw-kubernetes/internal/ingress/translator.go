@@ -9,33 +9,38 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/meshgw/meshgw/routetable"
 
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 // Settings are what the result depends on besides the cluster.
 type Settings struct {
 	derive.Settings
-	Classes []string // names of the IngressClasses that are served
-	Config  string   // NAMESPACE/NAME of the ConfigMap of ingress-nginx; empty = its defaults
-	IsPart  bool     // the cluster has more objects than are known: those that are missing are not noted
+	Options
+	IsPart bool // the cluster has more objects than are known: those that are missing are not noted
 }
 
 // Cluster is what was read of a cluster. Nothing of it is changed.
 type Cluster struct {
-	Ingresses  []networkingv1.Ingress
-	Services   []corev1.Service
-	Slices     []discoveryv1.EndpointSlice
-	Secrets    []corev1.Secret
-	ConfigMaps []corev1.ConfigMap
+	Ingresses      []networkingv1.Ingress
+	IngressClasses []networkingv1.IngressClass
+	Services       []corev1.Service
+	Slices         []discoveryv1.EndpointSlice
+	Secrets        []corev1.Secret
+	ConfigMaps     []corev1.ConfigMap
 }
 
-// Translator translates Ingresses. It remembers the ConfigMap.
+// Translator translates Ingresses. It is not safe for concurrent use.
 type Translator struct {
 	Settings
-	lastConfig map[string]string // what the ConfigMap had
+	lastConfig *corev1.ConfigMap  // as last seen
+	selfSigned *certificates.Pair // for hosts without a certificate
+	arrivals   map[types.UID]int  // the round in which each Ingress was first seen
+	round      int
 }
 
 // object is an Ingress that is served.
@@ -59,9 +64,10 @@ type builder struct {
 	slices     map[string][]*discoveryv1.EndpointSlice
 	secrets    map[string]*corev1.Secret
 	configMaps map[string]*corev1.ConfigMap
-	servers    map[string]*server // by host
-	clientCAs  map[string]string  // how the table refers to the CAs of client certificates, by host
-	added      map[string]bool    // limits and upstreams of the table
+	servers    map[string]*server      // by host
+	otherNames map[string]*object      // the Ingresses that use a name as an alias or redirect
+	skipped    []*networkingv1.Ingress // of other classes
+	added      map[string]bool         // limits and upstreams of the table
 }
 
 // Add adds to a plan what the Ingresses ask for.
@@ -78,12 +84,12 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	}
 	slices.SortFunc(to.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
 	slices.SortFunc(to.Table.Upstreams, func(a, o routetable.Upstream) int { return strings.Compare(a.Name, o.Name) })
-	return &Result{objects: b.objects, config: b.config, service: b.services[t.Namespace+"/"+serviceName]}
+	return &Result{Skipped: b.skipped, objects: b.objects, config: b.config, service: b.services[t.Namespace+"/"+serviceName]}
 }
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 	b := &builder{
-		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, clientCAs: map[string]string{},
+		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{},
 		services: byKey(c.Services), secrets: byKey(c.Secrets), configMaps: byKey(c.ConfigMaps), slices: map[string][]*discoveryv1.EndpointSlice{},
 	}
 	for i := range c.Slices {
@@ -91,15 +97,33 @@ func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 		b.slices[service] = append(b.slices[service], &c.Slices[i])
 	}
 	b.config = b.readConfig()
+	if t.DefaultBackend != "" && b.services[t.DefaultBackend] == nil && !t.IsPart {
+		b.config.note("--default-backend-service", Different, "there is no Service "+t.DefaultBackend)
+	}
+	b.selectIngresses(c)
+	return b
+}
+
+// selectIngresses finds the Ingresses that are served, and sorts them so that the oldest comes first. Creation times have
+// whole seconds, so within one second the Ingress that is already served keeps its hosts and paths.
+func (b *builder) selectIngresses(c *Cluster) {
+	withoutClass, arrivals := b.servesWithoutClass(c.IngressClasses), make(map[types.UID]int, len(c.Ingresses))
+	b.round++
 	for i := range c.Ingresses {
-		if ing := &c.Ingresses[i]; ing.DeletionTimestamp == nil && slices.Contains(t.Classes, ClassOf(ing)) {
+		ing := &c.Ingresses[i]
+		switch class := ClassOf(ing); {
+		case ing.DeletionTimestamp != nil:
+		case slices.Contains(b.Classes, class), class == "" && withoutClass:
 			b.objects = append(b.objects, &object{Ingress: ing, config: b.config, values: annotationsOf(ing)})
+			arrivals[ing.UID] = cmp.Or(b.arrivals[ing.UID], b.round)
+		default:
+			b.skipped = append(b.skipped, ing)
 		}
 	}
-	slices.SortFunc(b.objects, func(a, o *object) int { // of two with the same path the older is served
-		return cmp.Or(a.CreationTimestamp.Compare(o.CreationTimestamp.Time), strings.Compare(a.key(), o.key()))
+	b.arrivals = arrivals
+	slices.SortFunc(b.objects, func(a, o *object) int {
+		return cmp.Or(a.CreationTimestamp.Compare(o.CreationTimestamp.Time), cmp.Compare(arrivals[a.UID], arrivals[o.UID]), strings.Compare(a.key(), o.key()))
 	})
-	return b
 }
 
 func byKey[T any, P interface {
@@ -115,19 +139,20 @@ func byKey[T any, P interface {
 	return out
 }
 
-// ClassOf returns the name of the class of an Ingress, which older ones have in an annotation.
-func ClassOf(ing *networkingv1.Ingress) string {
-	if ing.Spec.IngressClassName != nil {
-		return *ing.Spec.IngressClassName
-	}
-	return ing.Annotations["kubernetes.io/ingress.class"]
-}
-
 func (o *object) key() string { return o.Namespace + "/" + o.Name }
 
-// tell notes what is different, once.
+// tell reports that some requests get another response than from ingress-nginx.
 func (o *object) tell(subject, format string, args ...any) {
-	o.note(Note{Subject: subject, Message: fmt.Sprintf(format, args...)})
+	o.report(Different, subject, format, args...)
+}
+
+// ignore reports a setting that has no effect in ingress-nginx either.
+func (o *object) ignore(subject, format string, args ...any) {
+	o.report(Ignored, subject, format, args...)
+}
+
+func (o *object) report(impact Impact, subject, format string, args ...any) {
+	o.note(Note{Subject: subject, Message: fmt.Sprintf(format, args...), Impact: impact})
 }
 
 func (o *object) note(n Note) {

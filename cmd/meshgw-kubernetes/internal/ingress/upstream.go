@@ -1,8 +1,10 @@
 package ingress
 
 import (
+	"cmp"
 	"fmt"
 	"net"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,11 +25,14 @@ func (t *translation) send() {
 		return
 	}
 	if t.service == nil {
-		t.of.tell("path "+t.path, "only Services can be backends")
-		t.route.Respond = &routetable.Respond{Status: 503}
+		t.close("path "+t.path, "only Services can be backends")
 		return
 	}
-	t.route.Split = []routetable.Split{{Upstream: t.addUpstream(t.location), Weight: 1}}
+	upstream := t.addUpstream(t.location)
+	if t.of.own("default-backend") != "" && !t.hasEndpoints() {
+		upstream = cmp.Or(t.ownDefaultBackend(), upstream)
+	}
+	t.route.Split = []routetable.Split{{Upstream: upstream, Weight: 1}}
 	t.rewritePath()
 	if host := t.of.own("upstream-vhost"); host != "" && !t.setHost(host) {
 		t.of.tell("upstream-vhost", "variables of requests are not replaced there")
@@ -38,7 +43,7 @@ func (t *translation) send() {
 func (t *translation) setHost(text string) bool {
 	host, ok := t.expand(text)
 	switch {
-	case host == "${request.host}": // it does
+	case host == "${request.host}" || text == "${request.host}": // as without a rewrite
 		return true
 	case !ok || strings.Contains(host, "${"):
 		return false
@@ -72,7 +77,8 @@ func (t *translation) addUpstream(l *location) string {
 		u.Timeouts = &routetable.Timeouts{Connect: &connect}
 	}
 	if !t.isValid(&u) {
-		u = routetable.Upstream{Name: name} // its requests get 503
+		l.of.report(Closed, "path "+l.path, "the upstream is not valid")
+		u = routetable.Upstream{Name: name}
 	}
 	t.plan.Table.Upstreams = append(t.plan.Table.Upstreams, u)
 	return name
@@ -93,26 +99,51 @@ func (t *translation) endpoint(l *location, scheme string) string {
 		return ""
 	}
 	if service == nil {
-		l.of.tell("path "+l.path, "there is no Service %s", key)
+		l.of.report(Closed, "path "+l.path, "there is no Service %s", key)
 		return ""
 	}
 	if service.Spec.Type == corev1.ServiceTypeExternalName {
 		return t.externalEndpoint(l, service, scheme)
 	}
-	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
-		return l.service.Port.Name != "" && p.Name == l.service.Port.Name || p.Port == l.service.Port.Number
-	})
-	if i < 0 {
-		l.of.tell("path "+l.path, "Service %s has no port %s", key, portName(l))
+	port := portOf(service, l)
+	if port == nil {
+		l.of.report(Closed, "path "+l.path, "Service %s has no TCP port %s", key, portName(l))
 		return ""
 	}
-	port := &service.Spec.Ports[i]
 	if l.of.isOn("service-upstream", false) && service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone {
 		return scheme + "://" + net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(port.Port)))
 	}
-	set := derive.TableName(t.Region, service.Namespace, service.Name, strconv.Itoa(int(port.Port)))
-	t.plan.Sets[set] = derive.Addresses(service, t.slices[key], port.Name)
-	return "set+" + scheme + "://" + set
+	return "set+" + scheme + "://" + t.addSet(service, port)
+}
+
+// portOf returns the port of a Service that a location names, or nil. Like ingress-nginx, it takes the first port whose
+// number, name or target port matches.
+func portOf(service *corev1.Service, l *location) *corev1.ServicePort {
+	name := portName(l)
+	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
+		return derive.IsTCP(&p) && (strconv.Itoa(int(p.Port)) == name || p.Name == name || p.TargetPort.String() == name)
+	})
+	if i < 0 {
+		return nil
+	}
+	return &service.Spec.Ports[i]
+}
+
+// addSet adds the endpoint set for a port of a Service, and returns its name.
+func (b *builder) addSet(service *corev1.Service, port *corev1.ServicePort) string {
+	set := derive.TableName(b.Region, service.Namespace, service.Name, strconv.Itoa(int(port.Port)))
+	b.plan.Sets[set] = derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name)
+	return set
+}
+
+// hasEndpoints reports whether the Service of the location can take requests.
+func (t *translation) hasEndpoints() bool {
+	service := t.services[t.of.Namespace+"/"+t.service.Name]
+	if service == nil || service.Spec.Type == corev1.ServiceTypeExternalName {
+		return service != nil
+	}
+	port := portOf(service, t.location)
+	return port != nil && len(t.plan.Sets[t.addSet(service, port)]) > 0
 }
 
 // externalEndpoint returns the URL of a Service that stands for a name outside the cluster. As with ingress-nginx, that
@@ -120,13 +151,14 @@ func (t *translation) endpoint(l *location, scheme string) string {
 func (t *translation) externalEndpoint(l *location, service *corev1.Service, scheme string) string {
 	host := strings.TrimSuffix(service.Spec.ExternalName, ".")
 	if ip := net.ParseIP(host); strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost") || ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast()) {
-		l.of.tell("path "+l.path, "Service %s/%s leads to %s, which is the node itself", service.Namespace, service.Name, host)
+		l.of.report(Closed, "path "+l.path, "Service %s/%s leads to %s, which is the node itself", service.Namespace, service.Name, host)
 		return ""
 	}
 	port := int(l.service.Port.Number)
 	for _, p := range service.Spec.Ports {
-		if p.Name == l.service.Port.Name && p.Name != "" {
-			port = int(p.Port)
+		if p.Name == portName(l) || p.Port == l.service.Port.Number {
+			port = cmp.Or(p.TargetPort.IntValue(), int(p.Port))
+			break
 		}
 	}
 	if port == 0 {
@@ -160,7 +192,7 @@ func (t *translation) protocol(u *routetable.Upstream, l *location) (scheme stri
 		u.TLS = t.upstreamTLS(l)
 		return "https"
 	}
-	t.of.tell("backend-protocol", "%s is not spoken: the Service is spoken to by HTTP", protocol)
+	t.of.report(Unserved, "backend-protocol", "%s is not supported: the Service is spoken to by HTTP", protocol)
 	return "http"
 }
 
@@ -205,7 +237,7 @@ func (b *builder) addSecret(of *corev1.Secret, part, content string) string {
 // balance returns how an endpoint is chosen.
 func (t *translation) balance(of *object) *routetable.Balance {
 	out := new(routetable.Balance)
-	switch by := of.own("upstream-hash-by"); {
+	switch by := of.text("upstream-hash-by", ""); {
 	case by != "":
 		if out.Hash = hashOf(by); out.Hash != nil {
 			out.Policy = "consistent_hash"
@@ -252,9 +284,9 @@ func (t *translation) rewritePath() {
 		return
 	}
 	target := t.of.own("rewrite-target")
-	if strings.HasPrefix(target, "http://") || strings.HasPrefix(target, "https://") {
-		if !t.redirectTo(target, 302) {
-			t.close("rewrite-target", "a redirect cannot have parts of the path: %s", target)
+	if isURL(target) {
+		if !t.redirectRewritten("rewrite-target", target, t.path, http.StatusFound) {
+			t.close("rewrite-target", "the URL has variables that cannot be replaced: %s", target)
 		}
 		return
 	}
@@ -271,6 +303,9 @@ func (t *translation) rewritePath() {
 		t.rewrite().Path = path
 	}
 }
+
+// isURL reports whether nginx redirects to the target of a rewrite.
+func isURL(target string) bool { return hasAnyPrefix(target, "http://", "https://", "$scheme://") }
 
 // fillTarget returns a target as the table has it, without groups that the pattern does not have.
 func fillTarget(target, path string) (filled string, usesGroups bool, err error) {

@@ -48,6 +48,20 @@ func (t *translation) variable(name string) (value string, known bool) {
 		return "${request.path}", true
 	case "args", "query_string":
 		return "${request.query}", true
+	case "request_uri":
+		return "${request.uri}", true
+	case "server_port", "pass_port":
+		return "${request.port}", true
+	case "ssl_client_verify":
+		return "${client.cert.verify}", true
+	case "ssl_client_s_dn":
+		return "${client.cert.subject}", true
+	case "ssl_client_i_dn":
+		return "${client.cert.issuer}", true
+	case "ssl_client_serial":
+		return "${client.cert.serial}", true
+	case "ssl_client_escaped_cert":
+		return "${client.cert.pem}", true
 	case "namespace":
 		return t.of.Namespace, true
 	case "ingress_name":

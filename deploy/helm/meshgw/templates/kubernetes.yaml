@@ -40,7 +40,7 @@ metadata:
   name: {{ $clusterRole }}-ingress
   labels: {{- include "meshgw.labels" . | nindent 4 }}
 rules:
-  - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [ingresses, ingressclasses], verbs: [list, watch]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]} # annotations refer to them
   - {apiGroups: [""], resources: [events], verbs: [create]}
   {{- if .Values.kubernetes.ingress.publishStatus }}
@@ -109,6 +109,15 @@ spec:
             - {{ printf "--ingress-class=%s" .class | quote }}
             {{- if .config }}
             - {{ printf "--ingress-config=%s" .config | quote }}
+            {{- end }}
+            {{- if .withoutClass }}
+            - --watch-ingress-without-class
+            {{- end }}
+            {{- if .defaultCertificate }}
+            - {{ printf "--default-ssl-certificate=%s" .defaultCertificate | quote }}
+            {{- end }}
+            {{- if .defaultBackend }}
+            - {{ printf "--default-backend-service=%s" .defaultBackend | quote }}
             {{- end }}
             {{- if .publishStatus }}
             - --publish-status

@@ -1,0 +1,163 @@
+package ingress
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/match"
+)
+
+// block reads a key that lists header values to block. The entries are joined into as few patterns as possible.
+func (c *config) block(key, header string) {
+	var patterns []string
+	for entry := range strings.SplitSeq(c.value(key, ""), ",") {
+		if entry = strings.TrimSpace(entry); entry == "" {
+			continue
+		}
+		pattern, err := blockedPattern(entry)
+		if err != nil {
+			c.note(c.subject(key), Closed, fmt.Sprintf("%s: %v", entry, err))
+			return
+		}
+		if last := len(patterns) - 1; last >= 0 && match.CheckRegex(patterns[last]+"|"+pattern) == "" {
+			patterns[last] += "|" + pattern
+		} else {
+			patterns = append(patterns, pattern)
+		}
+	}
+	for _, pattern := range patterns {
+		c.blocked = append(c.blocked, routetable.NameValue{Name: header, ValueRegex: pattern})
+	}
+}
+
+// blockedPattern translates one entry, which is written as in an nginx map: a text that is compared without regard to
+// case, or a pattern after ~ or ~*.
+func blockedPattern(entry string) (string, error) {
+	if entry[0] == '"' || entry[0] == '\'' {
+		word, _, ok := (&snippetParser{rest: entry}).next()
+		if !ok {
+			return "", errors.New("the quote is not closed")
+		}
+		entry = word
+	}
+	for _, operator := range []string{"~*", "~"} {
+		if pattern, ok := strings.CutPrefix(entry, operator); ok {
+			return valuePattern(operator, pattern)
+		}
+	}
+	return valuePattern("~*", "^"+regexp.QuoteMeta(entry)+"$")
+}
+
+// valuePattern returns a pattern for the whole value of a header from a comparison with =, ~ or ~*.
+func valuePattern(operator, operand string) (string, error) {
+	var pattern string
+	switch operator {
+	case "=":
+		pattern = regexp.QuoteMeta(operand)
+	case "~":
+		pattern = ".*(?:" + operand + ").*"
+	case "~*":
+		pattern = ".*(?i:" + operand + ").*"
+	default:
+		return "", fmt.Errorf("the operator %s is not supported", operator)
+	}
+	if why := match.CheckRegex(pattern); why != "" {
+		return "", errors.New(why)
+	}
+	if matchesEmpty, _ := regexp.MatchString("^(?:"+pattern+")$", ""); matchesEmpty {
+		return "", errors.New("a route cannot match the absence of a header")
+	}
+	return pattern, nil
+}
+
+// addBlocks adds the routes that reject blocked clients at a host. The table compares paths before headers, so these
+// routes repeat every match of the host with one more condition.
+func (b *builder) addBlocks(s *server) {
+	if len(b.config.blocked) == 0 {
+		return
+	}
+	served, seen := []routetable.Match{{PathPrefix: "/"}}, map[string]bool{}
+	for _, r := range s.routes {
+		for _, m := range r.Match {
+			if key := fmt.Sprint(m); !seen[key] && key != fmt.Sprint(served[0]) {
+				served, seen[key] = append(served, m), true
+			}
+		}
+	}
+	var blocked []routetable.Match
+	for _, header := range b.config.blocked {
+		blocked = append(blocked, with(served, requireHeader(header))...)
+	}
+	for i, matches := range slices.Collect(slices.Chunk(blocked, check.MaxList)) {
+		r := b.hostRoute(s, "blocked-"+strconv.Itoa(i))
+		r.Match, r.Created, r.Respond = matches, beforeIngresses(0), &routetable.Respond{Status: http.StatusForbidden}
+		b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+	}
+}
+
+// requireHeader returns a function that adds a header condition to a match. A match can have only one condition for
+// each header, so an existing condition is replaced.
+func requireHeader(header routetable.NameValue) func(*routetable.Match) {
+	return func(m *routetable.Match) {
+		m.Headers = append(slices.DeleteFunc(m.Headers, func(h routetable.NameValue) bool { return strings.EqualFold(h.Name, header.Name) }), header)
+	}
+}
+
+// beforeIngresses returns a creation time with which a route wins against equally specific routes of Ingresses, and
+// against routes with a higher place.
+func beforeIngresses(place int) string {
+	return time.Date(0, time.January, 1, 0, 0, place, 0, time.UTC).Format(time.RFC3339)
+}
+
+// condition is an if block of a snippet that responds to some requests.
+type condition struct {
+	require func(*routetable.Match)
+	answer  routetable.Route
+}
+
+// runIf translates an if block that compares a header or the method, and responds. It returns false for other blocks.
+func (t *translation) runIf(d directive) bool {
+	words := slices.Clone(d.args)
+	if len(words) < 3 {
+		return false
+	}
+	words[0], words[len(words)-1] = strings.TrimPrefix(words[0], "("), strings.TrimSuffix(words[len(words)-1], ")")
+	if words = slices.DeleteFunc(words, func(w string) bool { return w == "" }); len(words) != 3 {
+		return false
+	}
+	variable, operator, operand := words[0], words[1], words[2]
+	var require func(*routetable.Match)
+	if header, isHeader := strings.CutPrefix(variable, "$http_"); isHeader && header != "host" && (operator != "=" || !strings.Contains(operand, "$")) {
+		pattern, err := valuePattern(operator, operand)
+		if err != nil || !check.IsToken(header) {
+			return false
+		}
+		require = requireHeader(routetable.NameValue{Name: strings.ReplaceAll(header, "_", "-"), ValueRegex: pattern})
+	} else if variable == "$request_method" && operator == "=" && check.IsToken(operand) && operand == strings.ToUpper(operand) {
+		require = func(m *routetable.Match) { m.Methods = []string{operand} }
+	}
+	block := *t
+	block.route.Respond, block.route.Redirect = nil, nil
+	if require == nil || !block.runLocation(d.block) || block.isUnchanged {
+		return false
+	}
+	t.conditions = append(t.conditions, condition{require, block.answered()})
+	return true
+}
+
+// addConditions adds a route for each if block, which takes some of the requests of r.
+func (t *translation) addConditions(kind string, r *routetable.Route) {
+	for i, c := range t.conditions {
+		answer := c.answer
+		answer.Listeners, answer.Match, answer.Created = r.Listeners, with(r.Match, c.require), beforeIngresses(1+i)
+		t.addValid(subKind(kind, "if-"+strconv.Itoa(i)), answer)
+	}
+}

@@ -1,0 +1,183 @@
+package ingress
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/meshgw/meshgw/routetable"
+)
+
+func (t *translation) usesGlobalLogin() bool {
+	return t.of.own("auth-url") == "" && t.config.value("global-auth-url", "") != "" && t.of.isOn("enable-global-auth", true)
+}
+
+// loginService asks a login service.
+func (t *translation) loginService() *routetable.Auth {
+	text := func(name string) string { return t.of.own(name) }
+	if text("auth-url") == "" {
+		if !t.usesGlobalLogin() {
+			return nil
+		}
+		text = func(name string) string { return t.config.value("global-"+name, "") }
+	}
+	if t.config.isExempt("no-auth-locations", t.path) {
+		return nil
+	}
+	if method := text("auth-method"); method != "" && method != "GET" {
+		t.close("auth-method", "login services are asked by GET")
+	}
+	at, err := t.serviceURL(text("auth-url"))
+	if err != nil {
+		t.close("auth-url", "%v", err)
+		return nil
+	}
+	out := &routetable.ForwardAuth{URL: at}
+	for _, name := range splitList(text("auth-response-headers")) {
+		if !strings.EqualFold(name, "set-cookie") { // clients always get it
+			out.CopyHeaders = append(out.CopyHeaders, name)
+		}
+	}
+	t.checkAuthSnippet(text("auth-snippet"))
+	if page := text("auth-signin"); page != "" {
+		if out.LoginURL, out.LoginParameter, err = t.loginPage(page, text("auth-signin-redirect-param")); err != nil {
+			t.of.tell("auth-signin", "%v: clients without login get 401", err)
+		}
+	}
+	return &routetable.Auth{Forward: out}
+}
+
+// serviceURL returns the URL of a login service. If the Ingress's own namespace serves the URL's host, the Service behind
+// the URL is called directly, because the load balancer may not be reachable from inside the cluster. Any other host is
+// resolved by DNS: another namespace can list any name in an Ingress, wherever that name really leads.
+func (t *translation) serviceURL(text string) (string, error) {
+	host := t.server.host
+	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host").Replace(text)
+	u, err := url.Parse(strings.Replace(text, "$host", "host.invalid", 1))
+	if err != nil {
+		return "", fmt.Errorf("expected a URL, got %q", text)
+	}
+	if u.Host != "host.invalid" {
+		host = strings.ToLower(u.Hostname())
+	}
+	if s := t.servers[host]; s != nil && (u.Port() == "" || u.Port() == "80" || u.Port() == "443") {
+		l, err := t.loginLocation(s, cmp.Or(u.Path, "/"), s == t.server || s.owner().namespace == t.of.Namespace)
+		if err != nil {
+			return "", err
+		}
+		if address := t.clusterAddress(l); address != "" {
+			u.Scheme, u.Host = "http", address
+		}
+	}
+	if u.Host == "host.invalid" {
+		if strings.HasPrefix(host, "*") {
+			return "", fmt.Errorf("no Ingress of the host has the path %s", u.Path)
+		}
+		u.Host = host
+	}
+	if strings.Contains(u.String(), "$") || strings.Contains(u.String(), "%24") {
+		return "", fmt.Errorf("only $host is replaced there: %s", text)
+	}
+	return u.String(), nil
+}
+
+// loginLocation returns the location to call directly for a path of a host, or nil to resolve the host by DNS. isOurs says
+// that the host is known to lead to this gateway.
+//
+// A namespace must not take over logins by adding a longer path. So the namespace that has served the path first keeps
+// it. If that namespace serves only /, either namespace could be the login service, and the result is an error.
+func (t *translation) loginLocation(s *server, path string, isOurs bool) (*location, error) {
+	var first, longest *location
+	for _, l := range s.locations {
+		if l.of.own("auth-url") != "" && l.of.Namespace == t.of.Namespace || !l.takes(path) {
+			continue // a path behind a login is not the login service
+		}
+		if first == nil || l.share == first.share && len(l.path) > len(first.path) {
+			first = l
+		}
+		if longest == nil || len(l.path) > len(longest.path) {
+			longest = l
+		}
+	}
+	switch {
+	case first == nil:
+	case first.share == longest.share || longest.of.Namespace == t.of.Namespace:
+		first = longest
+	case !isOurs || first.path == "/" || t.clusterAddress(first) == "":
+		return nil, fmt.Errorf("both %s and %s serve %s%s: use the name of the login Service in the URL", first.of.key(), longest.of.key(), s.host, path)
+	}
+	if !isOurs {
+		first = nil
+	}
+	return first, nil
+}
+
+// takes reports whether the location matches a path.
+func (l *location) takes(path string) bool {
+	switch {
+	case l.share.hasPatterns:
+		matches, _ := regexp.MatchString("^"+pattern(l.path), path)
+		return matches
+	case l.kind == networkingv1.PathTypeExact:
+		return path == l.path
+	case l.kind == networkingv1.PathTypePrefix:
+		return strings.HasPrefix(path+"/", strings.TrimSuffix(l.path, "/")+"/")
+	}
+	return strings.HasPrefix(path, l.path)
+}
+
+// clusterAddress returns the cluster IP and port of a location's Service, or "" if the location does more than pass requests
+// on. l may be nil.
+func (t *translation) clusterAddress(l *location) string {
+	if l == nil || l.service == nil || l.rewrites() || l.of.text("backend-protocol", "HTTP") != "HTTP" {
+		return ""
+	}
+	service := t.services[l.of.Namespace+"/"+l.service.Name]
+	if service == nil || service.Spec.ClusterIP == "" || service.Spec.ClusterIP == corev1.ClusterIPNone {
+		return ""
+	}
+	port := portOf(service, l)
+	if port == nil {
+		return ""
+	}
+	return net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(port.Port)))
+}
+
+// loginPage returns the URL of a login page, and the parameter that gets the URL of the request.
+func (t *translation) loginPage(text, parameter string) (page, name string, err error) {
+	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host", "$request_method", "GET").Replace(text)
+	isHere := strings.HasPrefix(text, "https://$host/") || strings.HasPrefix(text, "http://$host/")
+	base, query, _ := strings.Cut(text, "?")
+	var kept []string
+	for part := range strings.SplitSeq(query, "&") {
+		key, value, _ := strings.Cut(part, "=")
+		switch {
+		case strings.HasSuffix(value, "request_uri") || strings.HasSuffix(value, "target_url"): // the gateway adds it
+			parameter = key
+		case part != "":
+			kept = append(kept, part)
+		}
+	}
+	if isHere {
+		_, base, _ = strings.Cut(strings.TrimPrefix(strings.TrimPrefix(base, "https://"), "http://"), "/")
+		base = "/" + base
+	}
+	page = base
+	if len(kept) > 0 {
+		page += "?" + strings.Join(kept, "&")
+	}
+	if strings.Contains(page, "$") {
+		return "", "", fmt.Errorf("only $host and the URL of the request are replaced there, got %q", text)
+	}
+	if parameter == "rd" {
+		parameter = ""
+	}
+	return page, parameter, nil
+}

@@ -1,0 +1,89 @@
+package ingress
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
+)
+
+// addRoutes adds the routes of a host.
+func (b *builder) addRoutes(s *server) {
+	s.noteIsolation()
+	for !b.translateLocations(s) {
+		if !s.isShared() {
+			b.closeHost(s)
+			break
+		}
+		s.dropYoungestGuest()
+	}
+	for _, r := range s.routes {
+		b.plan.Table.Routes = append(b.plan.Table.Routes, r.Route)
+	}
+	b.addBlocks(s)
+	if !slices.ContainsFunc(s.locations, (*location).takesAll) && (b.DefaultBackend != "" || slices.ContainsFunc(s.hosts(), b.hasWiderServer)) {
+		b.addNotFound(s)
+	}
+	if s.www != "" {
+		r := b.hostRoute(s, "www")
+		r.Hosts, r.Redirect = []string{s.www}, &routetable.Redirect{Host: s.host, Status: b.redirectCode()}
+		b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+	}
+}
+
+// translateLocations sets the routes of a host. It returns false if the table cannot try them in the right order.
+func (b *builder) translateLocations(s *server) bool {
+	s.routes, s.added = nil, map[string]bool{}
+	s.needsRanks = s.isShared() && slices.ContainsFunc(s.shares, func(sh *share) bool { return sh.hasPatterns })
+	hosts, ranks, created := s.hosts(), s.ranks(), s.createdAt()
+	for _, l := range s.locations {
+		t := &translation{builder: b, location: l, rank: ranks[l]}
+		t.route = routetable.Route{Hosts: hosts, Match: s.matches(l), Created: created[l], TLS: "off", Listeners: b.listeners()}
+		if t.checkPath() {
+			t.translate()
+		}
+	}
+	return !s.needsRanks || orderByRank(s.routes)
+}
+
+// closeHost has all paths of a host respond with 503.
+func (b *builder) closeHost(s *server) {
+	for _, o := range s.owner().objects {
+		o.report(Closed, "host "+s.host, "the host has too many or too long paths to try them in the order of nginx")
+	}
+	r := b.hostRoute(s, "closed")
+	r.Created, r.Respond = beforeIngresses(0), closedResponse()
+	s.routes = []rankedRoute{{Route: r}}
+}
+
+// addNotFound adds the route for requests that match no path of a host.
+func (b *builder) addNotFound(s *server) {
+	r := b.hostRoute(s, "none")
+	if upstream := b.defaultBackend(); upstream != "" {
+		r.Upstream = upstream
+	} else {
+		r.Respond = &routetable.Respond{Status: http.StatusNotFound}
+	}
+	b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+}
+
+// hostRoute returns a route for all requests to a host. Its name has an underscore where the routes of an Ingress have
+// the namespace, so that no Ingress can produce the same name.
+func (b *builder) hostRoute(s *server, kind string) routetable.Route {
+	return routetable.Route{
+		Name: b.name("_"+kind, strings.Replace(s.host, "*", "_", 1)), Hosts: s.hosts(), Listeners: b.listeners(), TLS: "off", EncodedSlashes: encodedSlashes,
+	}
+}
+
+// encodedSlashes passes paths with %2F on, unless decoding them would lead to another route with other access rules.
+const encodedSlashes = "same_route"
+
+// name returns the name of an object of the table.
+func (b *builder) name(parts ...string) string {
+	return derive.TableName(append([]string{b.Region, "ingress"}, parts...)...)
+}
+
+func (b *builder) listeners() []string { return []string{b.listener(httpPort), b.listener(httpsPort)} }
