@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -43,6 +44,8 @@ type Status struct {
 	Problems []string `json:"problems,omitempty"` // why the node is not ready or cannot save its routes, and which seeds it has never reached
 
 	RestartFor []string `json:"restart_for,omitempty"` // settings whose new values in the file wait for a restart, as of the last reload
+
+	Features map[string]json.RawMessage `json:"features,omitempty"` // what optional features report, by name
 }
 
 // Node describes a node.

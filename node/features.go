@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -86,6 +87,23 @@ func (fs *features) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 	for _, f := range fs.all {
 		if f.Lacks != nil {
 			all = append(all, f.Lacks(rules)...)
+		}
+	}
+	return all
+}
+
+// status returns the value of api.Status.Features.
+func (fs *features) status() map[string]json.RawMessage {
+	all := map[string]json.RawMessage{}
+	for _, f := range fs.all {
+		if f.Status == nil {
+			continue
+		}
+		switch data, err := json.Marshal(f.Status()); {
+		case err != nil:
+			fs.host.Log.Error().Err(err).Msgf("could not encode the status of the feature %s", f.Name)
+		case string(data) != "null":
+			all[f.Name] = data
 		}
 	}
 	return all

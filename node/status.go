@@ -33,6 +33,7 @@ func (n *Node) Status() api.Status {
 		Sources:      n.sources(),
 		Load:         apiLoad(*n.report.load.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
+		Features:     n.features.status(),
 	}
 	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.pending()...)
 	s.Node.StartedAt, s.Problems = n.started, n.joinProblems()

@@ -76,6 +76,10 @@ type Feature struct {
 	// Metrics are exported at /metrics, and listed in docs/reference.md with their help texts.
 	Metrics []prometheus.Collector
 
+	// Status returns the JSON value of features.NAME in /v1/status, or nil if there is nothing to show.
+	// Users with a read-only token can see it.
+	Status func() any
+
 	// API has the feature's endpoints in the admin API, by method and path below /v1/features/NAME:
 	// "POST /purge", or "GET " for that path itself. GET needs any token, and POST a token that may write.
 	API map[string]AdminHandler
