@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/internal/revocation"
 )
@@ -69,22 +70,22 @@ type Certificates struct {
 	revoked   atomic.Pointer[map[string]*revocation.Lists] // by file
 }
 
-// Load reads files. Clients that ask for a name without a certificate get the first one. clientCA
+// Load reads the files of pairs. Clients that ask for a name without a certificate get the first one. clientCA
 // is a PEM file of the CAs that verify client certificates; empty = no client certificates are
 // requested.
-func Load(files []File, clientCA string) (*Certificates, error) {
-	return LoadWith(files, clientCA, nil)
+func Load(pairs []File, clientCA string) (*Certificates, error) {
+	return LoadWith(pairs, clientCA, nil)
 }
 
 // LoadWith is Load for listeners that also serve automatic certificates. Those from files win
 // for their names. There may be no files.
-func LoadWith(files []File, clientCA string, automatic Automatic) (*Certificates, error) {
-	return LoadFrom(os.ReadFile, files, sameCAs(clientCA), automatic)
+func LoadWith(pairs []File, clientCA string, automatic Automatic) (*Certificates, error) {
+	return LoadFrom(os.ReadFile, pairs, sameCAs(clientCA), automatic)
 }
 
 // LoadFrom is LoadWith for files that read returns, and CAs that may differ by host.
-func LoadFrom(read func(path string) ([]byte, error), files []File, clientCAs ClientCAs, automatic Automatic) (*Certificates, error) {
-	c := &Certificates{read: read, files: files, clientCAs: clientCAs, automatic: automatic}
+func LoadFrom(read func(path string) ([]byte, error), pairs []File, clientCAs ClientCAs, automatic Automatic) (*Certificates, error) {
+	c := &Certificates{read: read, files: pairs, clientCAs: clientCAs, automatic: automatic}
 	return c, c.Reload()
 }
 
@@ -96,7 +97,7 @@ func (c *Certificates) Reload() error {
 	}
 	pairs, errs := make([]tls.Certificate, len(c.files)), make([]error, len(c.files))
 	for i, f := range c.files {
-		pair, err := pemfile.LastValidPair(f.Cert, f.Key, c.read)
+		pair, err := files.LastValidPair(f.Cert, f.Key, c.read)
 		if err != nil {
 			errs[i] = fmt.Errorf("read certificate: %w", err)
 		}

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/internal/files"
 )
 
 // LoadForHosts is LoadFrom with certificates that are bound to hosts. The keys of hostFiles are names or
 // patterns such as *.example.com, in lower case. A client gets the certificate of the narrowest key that covers
 // its server name, whatever names the certificate has. Other clients get a certificate from files.
-func LoadForHosts(read func(path string) ([]byte, error), files []File, hostFiles map[string]File, clientCAs ClientCAs) (*Certificates, error) {
-	c := &Certificates{read: read, files: files, hostFiles: hostFiles, clientCAs: clientCAs}
+func LoadForHosts(read func(path string) ([]byte, error), pairs []File, hostFiles map[string]File, clientCAs ClientCAs) (*Certificates, error) {
+	c := &Certificates{read: read, files: pairs, hostFiles: hostFiles, clientCAs: clientCAs}
 	return c, c.Reload()
 }
 
@@ -23,7 +23,7 @@ func (c *Certificates) readHostPairs() (map[string]*tls.Certificate, error) {
 	for _, host := range slices.Sorted(maps.Keys(c.hostFiles)) {
 		f := c.hostFiles[host]
 		if byFile[f] == nil {
-			pair, err := pemfile.LastValidPair(f.Cert, f.Key, c.read)
+			pair, err := files.LastValidPair(f.Cert, f.Key, c.read)
 			if err != nil {
 				return nil, fmt.Errorf("read certificate of %s: %w", host, err)
 			}

@@ -36,7 +36,7 @@ func TLSConfigWith(spec routetable.UpstreamTLS, host string, protocol routetable
 		}
 	}
 	if spec.Cert != "" {
-		pair, err := pemfile.LastValidPair(spec.Cert, spec.Key, readPEM)
+		pair, err := files.LastValidPair(spec.Cert, spec.Key, readPEM)
 		if err != nil {
 			return nil, fmt.Errorf("read client certificate: %w", err)
 		}

@@ -99,9 +99,10 @@ func TestEveryCommandOfAFindingWorksAsPrinted(t *testing.T) {
 			} else if got, err := a.get("/"); err == nil {
 				id = got.header.Get("x-request-id")
 			}
+			a.works("meshgw endpoint-set put left.behind")
 			for _, line := range commandsOfTheDoctor(t, map[string]string{
 				"meshgw status --upstream ": "orders", "ip route get ": "127.0.0.1", "meshgw trace ": id, "meshgw undrain ": "b",
-				"meshgw routes validate ": wrong, "meshgw routes diff ": other,
+				"meshgw routes validate ": wrong, "meshgw routes diff ": other, "meshgw endpoint-set remove ": "left.behind --region default",
 			}) {
 				a.works(line)
 			}

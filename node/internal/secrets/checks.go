@@ -9,7 +9,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/files"
-	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -58,7 +57,7 @@ func (s *Secrets) checkContent(name string, content []byte) (previous []byte, wa
 // lastValid returns the content that a secret has in the last valid pair, or nil if there is no valid pair.
 func (s *Secrets) lastValid(name string, pair need) []byte {
 	read := readerOf(s.Find)
-	valid, err := pemfile.LastValidPair(pair.path, pair.key, read)
+	valid, err := files.LastValidPair(pair.path, pair.key, read)
 	if err != nil {
 		return nil
 	}
@@ -119,7 +118,7 @@ func (s *Secrets) Problems() (all []string) {
 func (n need) judge(secrets files.Secrets, versions [2]uint64) verdict {
 	v := verdict{versions: versions, err: n.check(secrets)}
 	if v.err != nil && n.content == certificateAndKey {
-		_, err := pemfile.LastValidPair(n.path, n.key, readerOf(secrets))
+		_, err := files.LastValidPair(n.path, n.key, readerOf(secrets))
 		v.hasValidPair = err == nil
 	}
 	return v

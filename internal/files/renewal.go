@@ -1,9 +1,9 @@
-package pemfile
+package files
 
 import (
 	"crypto/tls"
 
-	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 // ValidPair is a certificate with its key, and the paths from which the two were read.
@@ -12,11 +12,11 @@ type ValidPair struct {
 	CertPath, KeyPath string
 }
 
-// LastValidPair is like Pair, but bridges the renewal of a pair that is kept in secrets of the mesh. The two secrets are
+// LastValidPair is like pemfile.Pair, but bridges the renewal of a pair that is kept in secrets of the mesh. The two secrets are
 // replaced one after the other. While they don't match, it tries their previous content and returns the matching
 // pair that expires last. If no pair matches, the error is that of the current content.
-func LastValidPair(certPath, keyPath string, read Reader) (ValidPair, error) {
-	current, err := Pair(certPath, keyPath, read)
+func LastValidPair(certPath, keyPath string, read pemfile.Reader) (ValidPair, error) {
+	current, err := pemfile.Pair(certPath, keyPath, read)
 	if err == nil {
 		return ValidPair{current, certPath, keyPath}, nil
 	}
@@ -26,7 +26,7 @@ func LastValidPair(certPath, keyPath string, read Reader) (ValidPair, error) {
 			if cert == certPath && key == keyPath {
 				continue
 			}
-			if pair, err := Pair(cert, key, read); err == nil && (best.Leaf == nil || pair.Leaf.NotAfter.After(best.Leaf.NotAfter)) {
+			if pair, err := pemfile.Pair(cert, key, read); err == nil && (best.Leaf == nil || pair.Leaf.NotAfter.After(best.Leaf.NotAfter)) {
 				best = ValidPair{pair, cert, key}
 			}
 		}
@@ -38,8 +38,8 @@ func LastValidPair(certPath, keyPath string, read Reader) (ValidPair, error) {
 }
 
 func withPrevious(path string) []string {
-	if files.NamesSecret(path) {
-		return []string{path, path + files.PreviousSuffix}
+	if NamesSecret(path) {
+		return []string{path, path + PreviousSuffix}
 	}
 	return []string{path}
 }

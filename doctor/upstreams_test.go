@@ -1,0 +1,24 @@
+package doctor_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/doctor"
+)
+
+func TestAnEndpointIsTestedFromItsOwnRegion(t *testing.T) {
+	t.Parallel()
+	r := well()
+	r.Answers[0].Upstreams[0].Bad = []api.Endpoint{{URL: "http://10.0.0.7", Region: "us", State: "unhealthy"}}
+	var commands []string
+	for _, c := range doctor.Diagnose(r).Checks {
+		for _, f := range c.Findings {
+			commands = append(commands, f.Next)
+		}
+	}
+	if len(commands) != 1 || !strings.HasSuffix(commands[0], "# on us-1") {
+		t.Errorf("got %q, want one command for us-1", commands)
+	}
+}
