@@ -32,7 +32,7 @@ type Dir struct {
 	beforeClose func() // nil = nothing
 }
 
-// Open creates the directory if it does not exist, and locks it.
+// Open creates the directory if it does not exist, and locks it if the file system has locks.
 func Open(path string, log zerolog.Logger) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("make data dir: %w", err)
@@ -47,12 +47,16 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open data dir: %w", err)
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	switch err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+	case err == nil:
+	case errors.Is(err, syscall.ENOLCK), errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.EINVAL): // as on NFS without a lock service
+		log.Warn().Err(err).Str("file", lock.Name()).Msg("the file system of the data directory has no locks: make sure that no other node uses this directory")
+	case errors.Is(err, syscall.EWOULDBLOCK):
 		defer func() { _ = lock.Close() }()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("data dir %s is in use by another meshgw process%s. A node that was stopped uses it until its requests have ended", path, holder(lock))
-		}
-		return nil, fmt.Errorf("lock data dir: %w", err)
+		return nil, fmt.Errorf("data dir %s is in use by another meshgw process%s. A node that was stopped uses it until its requests have ended", path, holder(lock))
+	default:
+		_ = lock.Close()
+		return nil, fmt.Errorf("lock data dir %s: %w", path, err)
 	}
 	// Only the message above reads it, so errors do not matter.
 	_ = lock.Truncate(0)
@@ -161,6 +165,17 @@ func (d *Dir) WriteKeeping(name string, data []byte) error {
 		_ = os.Rename(path+Previous+".new", path+Previous)
 	}
 	return d.Write(name, data)
+}
+
+// Exists reports whether a file exists.
+func (d *Dir) Exists(name string) bool {
+	_, err := os.Stat(filepath.Join(d.path, name))
+	return err == nil
+}
+
+// Rename renames a file. It replaces a file that has the new name.
+func (d *Dir) Rename(from, to string) error {
+	return os.Rename(filepath.Join(d.path, from), filepath.Join(d.path, to))
 }
 
 // Remove deletes a file if it exists.
