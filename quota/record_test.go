@@ -56,6 +56,27 @@ func TestDailyQuotaSurvivesARestart(t *testing.T) {
 	}
 }
 
+func TestDailyQuotaOfANodeSurvivesARestart(t *testing.T) {
+	l := daily()
+	l.Local = true
+	a, wall := ask(l, "acme"), time.Unix(1_800_000_000, 0)
+	e := lonely(l, 1, 1)
+	use(e, 0, 700, a)
+	records := e.LocalRecords(10*time.Second, wall, nil)
+	if len(records) != 1 || len(e.NewRecords(10*time.Second, wall, nil)) != 0 {
+		t.Fatalf("got the local records %+v, and want none for other nodes", records)
+	}
+	for away, want := range map[time.Duration]int{time.Minute: 300, 12 * time.Hour: 800, 48 * time.Hour: 1000} {
+		again := lonely(l, 1, 2)
+		if !again.RestoreLocalRecord(0, wall.Add(away), records[0]) {
+			t.Fatal("the record was not accepted")
+		}
+		if got := use(again, 0, 1200, a); got < want || got > want+2 {
+			t.Errorf("%d admitted after %v, want %d", got, away, want)
+		}
+	}
+}
+
 func TestRecordOfAnotherHomeIsChargedOnce(t *testing.T) {
 	l := daily()
 	a := ask(l, "acme")

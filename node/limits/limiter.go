@@ -69,7 +69,7 @@ func NodeID(id string) quota.NodeID { return quota.NodeID(xxhash.Sum64String(id)
 
 // New returns the Limiter of the node id.
 func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
-	return &Limiter{
+	l := &Limiter{
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation}),
 		epoch:  time.Now(), state: state, mesh: mesh, log: log,
@@ -77,6 +77,8 @@ func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limi
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
 		names: map[quota.Key]string{}, nodes: map[quota.NodeID]string{},
 	}
+	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }
+	return l
 }
 
 // Secret returns the secret that keys are hashed with.
@@ -93,6 +95,7 @@ func (l *Limiter) Configure(all []*quota.Limit) {
 	l.engine.Configure(l.now(), all)
 	l.state.SetQuotas(all)
 	l.mergeRecords()
+	l.state.local.handOver(func(r quota.Record) bool { return l.engine.RestoreLocalRecord(l.now(), l.state.now(), r) })
 	loop.Wake(l.pollNow)
 }
 

@@ -30,6 +30,7 @@ func (l *Limiter) Run(ctx context.Context) {
 	wg.Go(func() { prober.run(loopCtx) })
 	wg.Go(func() { l.recordsLoop(loopCtx) })
 	wg.Go(func() { l.state.file.Run(loopCtx) })
+	wg.Go(func() { l.state.local.file.Run(loopCtx) })
 
 	due := time.NewTimer(0)
 	defer due.Stop()
@@ -171,4 +172,5 @@ func (l *Limiter) publishRecords() {
 		l.mesh.Push()
 	}
 	l.state.file.Touch()
+	l.state.local.file.Touch()
 }

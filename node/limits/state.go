@@ -29,6 +29,7 @@ type State struct {
 	quotas  atomic.Pointer[map[uint64]*quota.Limit]
 	changed chan struct{} // there are fresh records
 	file    *saved.File
+	local   *localUsage
 	now     func() time.Time
 	keeping keeping
 
@@ -52,14 +53,15 @@ const CreateSecretAfter = 5 * time.Second
 // clock.
 func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*State, error) {
 	s := newState(now)
-	if err := s.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
+	node := saved.Node{Dir: dir, Log: log}
+	if err := errors.Join(s.file.Open(node), s.local.file.Open(node)); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
 func newState(now func() time.Time) *State {
-	s := &State{now: now, changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
+	s := &State{now: now, local: newLocalUsage(now), changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*maxRecords + 1, Key: 64, Value: 128}, s.checkEntry)
 	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Digest: s.Digest})
