@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/meshgw/meshgw/crdt"
 )
 
@@ -15,7 +17,7 @@ const (
 	// have reached it, so a List accepts twice as many from other nodes.
 	MaxBans = 10_000
 
-	maxTombstones = 1000 // of bans that were lifted; if one is dropped too early and the ban returns, it still ends
+	maxTombstones = 1000 // of bans that were lifted; the map is tracked, so a ban does not return without its tombstone
 )
 
 // ErrFull is returned by Put if there are MaxBans bans.
@@ -38,7 +40,7 @@ type List struct {
 // NewList returns an empty List.
 func NewList() *List {
 	bounds := crdt.Bounds{Entries: 2 * MaxBans, Graves: maxTombstones, Key: 64, Value: 4 * maxText}
-	return &List{expiry: map[string]time.Time{}, lifted: map[string]time.Time{}, bans: crdt.NewMap(bounds, func(key string, value []byte) error {
+	return &List{expiry: map[string]time.Time{}, lifted: map[string]time.Time{}, bans: crdt.NewTrackedMap(bounds, func(key string, value []byte) error {
 		_, err := decode(key, value)
 		return err
 	})}
@@ -46,37 +48,50 @@ func NewList() *List {
 
 // Put bans b.Prefix for b.For, starting now. It replaces an earlier ban of the same prefix.
 func (l *List) Put(now time.Time, b Ban) error {
+	change, err := l.PreparePut(now, b)
+	if err != nil {
+		return err
+	}
+	return l.Merge(now, change)
+}
+
+// PreparePut returns a message for Merge that does what Put does, and changes nothing itself. The message can
+// also be appended to a Snapshot.
+func (l *List) PreparePut(now time.Time, b Ban) (change []byte, err error) {
 	b.For = b.For.Truncate(time.Millisecond)
 	if err := b.Check(); err != nil {
-		return err
+		return nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key := b.Prefix.String()
 	if _, known := l.expiry[key]; !known && len(l.expiry) >= MaxBans {
-		return ErrFull
+		return nil, ErrFull
 	}
-	// A node that has just joined has not seen the newest versions, so the time is the least.
-	l.bans.Put(key, max(l.newest, uint64(max(0, now.UnixMilli()))), b.encode())
-	l.newest = max(l.newest, l.bans.Version(key))
-	l.expiry[key] = now.Add(b.For)
-	delete(l.lifted, key)
-	return nil
+	change = l.bans.PreparePut(key, versionFloor(now), b.encode())
+	return appendRemaining(change, protowire.AppendVarint(nil, uint64(b.For.Milliseconds()))), nil //nolint:gosec // Check accepts only positive lengths
 }
+
+// versionFloor returns the lowest version of a change. It follows the clock, because a node that is cut off has
+// not seen the newest versions.
+func versionFloor(now time.Time) uint64 { return uint64(max(0, now.UnixMilli())) }
 
 // Remove deletes the ban of a prefix for all nodes. It returns the ban, and false if there
 // is none.
 func (l *List) Remove(now time.Time, p netip.Prefix) (Ban, bool) {
+	b, change := l.PrepareRemove(now, p)
+	return b, change != nil && l.Merge(now, change) == nil
+}
+
+// PrepareRemove is to Remove what PreparePut is to Put. change is nil if the prefix is not banned.
+func (l *List) PrepareRemove(now time.Time, p netip.Prefix) (b Ban, change []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	key := p.String()
-	b, ok := l.get(now, key)
-	if ok {
-		l.bans.Delete(key)
-		l.lifted[key] = l.expiry[key]
-		delete(l.expiry, key)
+	b, ok := l.get(now, p.String())
+	if !ok {
+		return b, nil
 	}
-	return b, ok
+	return b, l.bans.PrepareDelete(p.String(), versionFloor(now))
 }
 
 // Expire drops the bans that have ended. It returns when the next one ends, or zero if there is

@@ -117,7 +117,9 @@ func TestBansThatEndLeaveNothing(t *testing.T) {
 	a.Expire(end)
 	tell(t, end, b, a)
 	b.Expire(end)
-	if size := len(a.Snapshot(end)); size != empty || !bytes.Equal(a.Digest(), b.Digest()) || len(a.Digest()) > 100 {
+	tell(t, end, a, b)
+	// All that stays is one entry that says which writes a has made.
+	if size := len(a.Snapshot(end)); size > empty+32 || !bytes.Equal(a.Digest(), b.Digest()) || len(a.Digest()) > 100 {
 		t.Errorf("a snapshot of no bans has %d bytes, a digest %d", size, len(a.Digest()))
 	}
 }

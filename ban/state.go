@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -54,6 +53,10 @@ func (l *List) withRemaining(now time.Time, data []byte) []byte {
 			remaining = protowire.AppendVarint(remaining, uint64(ms))
 		}
 	}
+	return appendRemaining(data, remaining)
+}
+
+func appendRemaining(data, remaining []byte) []byte {
 	if remaining == nil {
 		return data
 	}
@@ -68,17 +71,25 @@ func (l *List) Merge(now time.Time, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return l.merge(now, m)
+	return l.merge(now, m, func(time.Duration) bool { return true })
 }
 
-func (l *List) merge(now time.Time, m message) error {
+// merge merges the deletions of m, and the bans for whose remaining time keep returns true.
+func (l *List) merge(now time.Time, m message, keep func(remaining time.Duration) bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m.newest > max(maxFirstVersion, l.newest+maxVersionJump) {
 		return fmt.Errorf("version %d after %d: %w", m.newest, l.newest, crdt.ErrTooFarAhead)
 	}
-	m = m.only(func(e crdt.Entry, _ time.Duration) bool { return !l.ended.has(e.Key, e.Version) })
-	changed, err := l.bans.Merge(m.encode())
+	live := 0
+	changed, err := l.bans.MergeIf(m.data, func(e crdt.Entry) bool {
+		if !e.Gone {
+			if live++; !keep(m.remaining[live-1]) {
+				return false
+			}
+		}
+		return !l.ended.has(e.Key, e.Version)
+	})
 	if _, rest := errors.AsType[*crdt.LeftOut](err); err != nil && !rest {
 		return err
 	}
@@ -113,7 +124,7 @@ func (l *List) merge(now time.Time, m message) error {
 
 // Snapshot encodes the List for Restore. now must have a wall clock reading.
 func (l *List) Snapshot(now time.Time) []byte {
-	data, _ := l.Delta(now, nil) // a nil digest is always valid
+	data := l.withRemaining(now, l.bans.Snapshot())
 	return protowire.AppendVarint(protowire.AppendTag(data, fieldSaved, protowire.VarintType), uint64(now.UnixMilli()))
 }
 
@@ -126,50 +137,29 @@ func (l *List) Restore(now time.Time, data []byte) error {
 		return err
 	}
 	passed := max(0, now.Sub(time.UnixMilli(m.saved)))
-	m = m.only(func(e crdt.Entry, remaining time.Duration) bool { return e.Gone || remaining > passed })
 	for i := range m.remaining {
 		m.remaining[i] -= passed
 	}
-	return l.merge(now, m)
+	return l.merge(now, m, func(remaining time.Duration) bool { return remaining > 0 })
 }
 
 // message is a decoded message or snapshot.
 type message struct {
-	live, deleted []crdt.Entry
-	remaining     []time.Duration // remaining time of each live entry
-	newest        uint64          // the highest version
-	saved         int64
-}
-
-// only returns m with those entries for which keep returns true.
-func (m message) only(keep func(e crdt.Entry, remaining time.Duration) bool) message {
-	kept := m
-	kept.live, kept.remaining = nil, nil
-	kept.deleted = slices.DeleteFunc(slices.Clone(m.deleted), func(e crdt.Entry) bool { return !keep(e, MaxFor) })
-	for i, e := range m.live {
-		if keep(e, m.remaining[i]) {
-			kept.live, kept.remaining = append(kept.live, e), append(kept.remaining, m.remaining[i])
-		}
-	}
-	return kept
-}
-
-// encode returns the entries as a message of the replicated map.
-func (m message) encode() (data []byte) {
-	for _, e := range slices.Concat(m.deleted, m.live) {
-		data = e.Append(data)
-	}
-	return data
+	data      []byte // the whole message
+	live      []crdt.Entry
+	remaining []time.Duration // remaining time of each live entry
+	newest    uint64          // the highest version
+	saved     int64
 }
 
 func parse(data []byte) (m message, err error) {
+	m.data = data
 	for e, err := range crdt.Entries(data) {
 		m.newest = max(m.newest, e.Version)
 		switch {
 		case err != nil:
 			return message{}, err
 		case e.Gone:
-			m.deleted = append(m.deleted, e)
 		case len(m.live) > 2*MaxBans:
 			return message{}, crdt.ErrTooMany
 		default:

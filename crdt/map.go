@@ -3,19 +3,14 @@ package crdt
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
 	"runtime"
 	"slices"
 	"sync"
-	"unicode/utf8"
 
 	"github.com/cespare/xxhash/v2"
-	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/meshgw/meshgw/internal/protofields"
 )
 
 // A Refusal is an error of Merge or Delta: the reason why their input was rejected.
@@ -71,6 +66,11 @@ type Bounds struct {
 	// return. 0 = keys are only dropped, and deletions by other replicas are ignored.
 	Graves int
 
+	// OldestGraveFirst drops tombstones in the order in which they arrived here. It is for maps that are
+	// compared by Digest, which has no tombstones. By default tombstones with low versions are dropped first,
+	// so that all replicas keep the same tombstones and have the same Summary.
+	OldestGraveFirst bool
+
 	Key   int // bytes
 	Value int // bytes
 	Bytes int // of all values together; 0 = no limit
@@ -111,14 +111,19 @@ type Map struct {
 	groups   []uint64            // hashes for Summary; nil until it is called
 
 	shortDigest []byte // nil if entries have changed since it was computed
+
+	buried uint64     // counts the tombstones that were ever added
+	seen   seenWrites // nil unless the Map is tracked
+	lastID writeID    // of the last write that was made here
 }
 
 type entry struct {
+	id      writeID // zero unless the Map is tracked
 	version uint64
 	deleted bool
 	swept   bool   // a tombstone that SweepTombstones has seen
-	value   []byte // never modified
 	sum     uint32 // hash of value, to distinguish two values with the same version
+	value   []byte // never modified
 }
 
 func newEntry(version uint64, value []byte) entry {
@@ -137,6 +142,12 @@ func (e entry) supersedes(o entry) bool {
 	return bytes.Compare(e.value, o.value) > 0
 }
 
+// sameWrite reports whether two entries are equal except for their IDs, which differ if both replicas received
+// the entry without an ID.
+func (e entry) sameWrite(o entry) bool {
+	return e.version == o.version && e.deleted == o.deleted && e.sum == o.sum
+}
+
 // NewMap returns an empty Map. check returns an error for values that this node cannot
 // decode. It is called for values from other nodes only.
 func NewMap(bounds Bounds, check func(key string, value []byte) error) *Map {
@@ -153,19 +164,30 @@ func (m *Map) Put(key string, floor uint64, value []byte) (changed bool) {
 	if ok && !old.deleted && old.version > floor && bytes.Equal(old.value, value) {
 		return false
 	}
-	m.set(key, newEntry(max(floor, old.version)+1, value))
+	m.write(key, newEntry(m.nextVersion(key, floor), value))
 	return true
 }
 
 // Delete deletes the current value of key on all nodes. If the owner has written a newer
-// version elsewhere, that one stays.
+// version elsewhere, that version stays.
 func (m *Map) Delete(key string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if old, ok := m.entries[key]; ok && !old.deleted {
-		m.set(key, entry{version: old.version, deleted: true})
+		version := old.version
+		if m.seen != nil {
+			version = m.nextVersion(key, 0)
+		}
+		m.write(key, entry{version: version, deleted: true})
 		m.dropTombstones()
 	}
+}
+
+// write stores an entry that was made here.
+func (m *Map) write(key string, e entry) {
+	e.id = m.nextID()
+	m.set(key, e)
+	m.markSeen(e.id, e.version)
 }
 
 // Get returns the value of key. It must not be modified.
@@ -210,6 +232,12 @@ func (m *Map) Each(do func(key string, value []byte) (keep bool)) {
 
 // Snapshot returns all entries, encoded for Merge, in any order.
 func (m *Map) Snapshot() (data []byte) {
+	m.mu.Lock()
+	if m.seen != nil {
+		data, _ = m.encodeSeen(nil)
+		data = appendGroups(data, []byte{1})
+	}
+	m.mu.Unlock()
 	m.each(func(key string, e entry) { data = appendRecord(data, e.record(key)) })
 	return data
 }
@@ -254,7 +282,7 @@ func (m *Map) set(key string, e entry) {
 	}
 	m.flip(key, e)
 	if e.deleted {
-		m.graves.add(key, e.version)
+		m.addGrave(key, e.version)
 	} else {
 		m.live++
 		m.bytes += len(e.value)
@@ -282,76 +310,11 @@ func (m *Map) remove(key string, e entry) {
 
 func (m *Map) discount(key string, e entry) {
 	m.flip(key, e)
+	m.markSeen(e.id, m.newest) // in case the bounds of the set have pushed it out
 	if !e.deleted {
 		m.live--
 		m.bytes -= len(e.value)
 	}
-}
-
-// Merge merges data, which Delta or Changes of another replica returned, and returns the
-// keys whose entry changed. If only some entries are rejected, the error is a *LeftOut;
-// after any other error nothing was merged.
-func (m *Map) Merge(data []byte) (changed []string, err error) {
-	left := new(LeftOut)
-	incoming, err := m.decode(data, left)
-	if err != nil {
-		return nil, err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.dropTooNew(incoming, left)
-	if err := m.checkBounds(incoming); err != nil {
-		return nil, err
-	}
-	steps := 0
-	for _, key := range slices.Sorted(maps.Keys(incoming)) {
-		if old, ok := m.entries[key]; !ok || incoming[key].supersedes(old) {
-			m.set(key, incoming[key])
-			changed = append(changed, key)
-		}
-		m.letOthersIn(&steps)
-	}
-	m.dropTombstones()
-	m.merged = m.merged || left.Entries == 0
-	if left.Entries > 0 {
-		return changed, left
-	}
-	return changed, nil
-}
-
-// dropTooNew removes entries whose version is too far ahead of those known here.
-func (m *Map) dropTooNew(incoming map[string]entry, left *LeftOut) {
-	limit := max(uint64(maxFirstVersion), m.newest+versionJump)
-	if !m.merged {
-		limit = 4 * maxFirstVersion
-	}
-	for key, e := range incoming {
-		if e.version > limit {
-			left.add(fmt.Errorf("version %d of %q, at most %d is accepted: %w", e.version, key, limit, ErrTooFarAhead))
-			delete(incoming, key)
-		}
-	}
-}
-
-// checkBounds returns an error if the map would be too large with incoming merged.
-func (m *Map) checkBounds(incoming map[string]entry) error {
-	grown, bytes := 0, 0
-	for key, e := range incoming {
-		old, ok := m.entries[key]
-		if !ok && !e.deleted {
-			grown++
-		}
-		if !ok || e.supersedes(old) {
-			bytes += len(e.value) - len(old.value)
-		}
-	}
-	switch {
-	case grown > 0 && m.live+grown > m.bounds.Entries:
-		return fmt.Errorf("%d keys: %w", m.live+grown, ErrTooMany)
-	case bytes > 0 && m.bounds.Bytes > 0 && m.bytes+bytes > m.bounds.Bytes:
-		return fmt.Errorf("%d bytes: %w", m.bytes+bytes, ErrTooLarge)
-	}
-	return nil
 }
 
 // Digest returns all keys that have a value, with their versions. Replicas with equal values have
@@ -377,7 +340,7 @@ func (m *Map) Digest() []byte {
 // PartSize bytes.
 func (m *Map) Delta(digest []byte) ([]byte, error) {
 	if summary, ok := summaryIn(digest); ok {
-		return m.Missing(summary, PartSize)
+		return m.deltaFor(digest, summary)
 	}
 	theirs := map[string]record{}
 	for r, err := range records(digest) {
@@ -429,130 +392,6 @@ func (m *Map) Changes(limit int) (data []byte, oversized bool) {
 	return data, oversized
 }
 
-// decode decodes the input of Merge. Invalid and oversized entries are added to left
-// instead.
-func (m *Map) decode(data []byte, left *LeftOut) (map[string]entry, error) {
-	incoming := map[string]entry{}
-	for r, err := range records(data) {
-		if err != nil {
-			return nil, err
-		}
-		switch {
-		case len(r.key) > m.bounds.Key:
-			left.add(fmt.Errorf("key of %d bytes: %w", len(r.key), ErrTooLarge))
-			continue
-		case len(r.value) > m.bounds.Value:
-			left.add(fmt.Errorf("value of %d bytes: %w", len(r.value), ErrTooLarge))
-			continue
-		case r.deleted && m.bounds.Graves == 0:
-			continue
-		case len(incoming) >= m.bounds.Entries+m.bounds.Graves:
-			return nil, ErrTooMany
-		}
-		e := entry{version: r.version, deleted: true}
-		if !r.deleted {
-			e = newEntry(r.version, bytes.Clone(r.value))
-			switch err := m.check(r.key, e.value); {
-			case errors.Is(err, ErrEnded):
-				continue
-			case err != nil:
-				left.add(fmt.Errorf("value of %q: %w", r.key, err))
-				continue
-			}
-		}
-		if old, ok := incoming[r.key]; !ok || e.supersedes(old) {
-			incoming[r.key] = e
-		}
-	}
-	return incoming, nil
-}
-
 func (e entry) record(key string) record {
-	return record{key: key, version: e.version, deleted: e.deleted, value: e.value}
-}
-
-// A record is an encoded entry: changes and deltas contain the value, digests only its
-// hash. A message is a sequence of records, each a protobuf message in field 1. Unknown
-// fields are skipped.
-type record struct {
-	key     string
-	version uint64
-	deleted bool
-	value   []byte
-	sum     uint32
-}
-
-const (
-	fieldRecord = 1
-
-	fieldKey     = 1
-	fieldVersion = 2
-	fieldDeleted = 3
-	fieldValue   = 4
-	fieldSum     = 5
-)
-
-func appendRecord(b []byte, r record) []byte {
-	var m []byte
-	m = protowire.AppendTag(m, fieldKey, protowire.BytesType)
-	m = protowire.AppendString(m, r.key)
-	m = protowire.AppendTag(m, fieldVersion, protowire.VarintType)
-	m = protowire.AppendVarint(m, r.version)
-	if r.deleted {
-		m = protowire.AppendTag(m, fieldDeleted, protowire.VarintType)
-		m = protowire.AppendVarint(m, 1)
-	}
-	if len(r.value) > 0 {
-		m = protowire.AppendTag(m, fieldValue, protowire.BytesType)
-		m = protowire.AppendBytes(m, r.value)
-	}
-	if r.sum != 0 {
-		m = protowire.AppendTag(m, fieldSum, protowire.Fixed32Type)
-		m = protowire.AppendFixed32(m, r.sum)
-	}
-	b = protowire.AppendTag(b, fieldRecord, protowire.BytesType)
-	return protowire.AppendBytes(b, m)
-}
-
-// records yields the records of data. At the first malformed one it yields an error and
-// stops.
-func records(data []byte) iter.Seq2[record, error] {
-	return func(yield func(record, error) bool) {
-		for f, err := range protofields.All(data) {
-			if err != nil {
-				yield(record{}, ErrMalformed)
-				return
-			}
-			if f.Num != fieldRecord || f.Type != protowire.BytesType {
-				continue
-			}
-			r, err := parseRecord(f.Bytes)
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-func parseRecord(data []byte) (r record, err error) {
-	for f, err := range protofields.All(data) {
-		switch {
-		case err != nil:
-			return r, ErrMalformed
-		case f.Num == fieldKey && f.Type == protowire.BytesType:
-			r.key = string(f.Bytes)
-		case f.Num == fieldVersion && f.Type == protowire.VarintType:
-			r.version = f.Number
-		case f.Num == fieldDeleted && f.Type == protowire.VarintType:
-			r.deleted = f.Number != 0
-		case f.Num == fieldValue && f.Type == protowire.BytesType:
-			r.value = f.Bytes
-		case f.Num == fieldSum && f.Type == protowire.Fixed32Type:
-			r.sum = uint32(f.Number)
-		}
-	}
-	if r.key == "" || !utf8.ValidString(r.key) || r.version == 0 {
-		return r, ErrMalformed
-	}
-	return r, nil
+	return record{key: key, version: e.version, deleted: e.deleted, value: e.value, id: e.id}
 }

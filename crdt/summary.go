@@ -15,7 +15,7 @@ import (
 
 const (
 	maxGroups     = 1 << 16
-	maxRecordHead = 40 // bytes of a record besides key and value
+	maxRecordHead = 56 // bytes of a record besides key and value
 )
 
 // Summary returns hashes of the entries, for Missing. Equal replicas have equal summaries.
@@ -47,6 +47,7 @@ func (m *Map) ShortDigest() []byte {
 	defer m.mu.Unlock()
 	if m.shortDigest == nil { // peers compare it all the time, also when nothing changes
 		m.shortDigest = protowire.AppendBytes(protowire.AppendTag(nil, fieldSummary, protowire.BytesType), m.encodeGroups())
+		m.shortDigest = m.appendSeenHashes(m.shortDigest)
 	}
 	return m.shortDigest
 }
@@ -119,14 +120,67 @@ func (e entry) hash(key string) uint64 {
 // differ; nil if there are none. After limit bytes it ends with the group; 0 = no limit. A nil
 // summary lacks all.
 func (m *Map) Missing(summary []byte, limit int) ([]byte, error) {
+	m.mu.Lock()
+	differing, err := m.compare(summary)
+	m.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	data, _ := m.entriesOf(differing, limit)
+	return data, nil
+}
+
+// deltaFor is Delta for a ShortDigest with its summary.
+func (m *Map) deltaFor(digest, summary []byte) ([]byte, error) {
+	var seen []byte
+	var sameSeen bool
+	m.mu.Lock()
+	differing, err := m.compare(summary)
+	if theirs := seenHashesIn(digest); m.seen != nil && theirs != nil {
+		seen, sameSeen = m.encodeSeen(theirs)
+	}
+	m.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	data, partial := m.entriesOf(differing, PartSize)
+	if seen == nil || sameSeen && !slices.Contains(differing, 1) {
+		return data, nil
+	}
+	data = appendGroups(append(data, seen...), differing)
+	if partial {
+		data = protowire.AppendVarint(protowire.AppendTag(data, fieldPartial, protowire.VarintType), 1)
+	}
+	return data, nil
+}
+
+// compare returns a byte for each group of summary, which is 1 if the group differs here. The caller holds m.mu.
+func (m *Map) compare(summary []byte) (differing []byte, err error) {
 	groups := len(summary) / 8
 	if len(summary)%8 != 0 || groups > maxGroups || groups&(groups-1) != 0 {
 		return nil, ErrMalformed
 	}
-	own := m.hashesOf(groups)
+	m.updateGroups()
+	own := m.groups
 	if groups == 0 {
-		groups = len(own)
-		summary = make([]byte, 8*groups)
+		summary = make([]byte, 8*len(own))
+	} else if groups != len(own) {
+		own = m.groupHashes(groups)
+	}
+	differing = make([]byte, len(own))
+	for g, hash := range own {
+		if hash != binary.BigEndian.Uint64(summary[8*g:]) {
+			differing[g] = 1
+		}
+	}
+	return differing, nil
+}
+
+// entriesOf encodes the entries of the groups that are marked with 1. After limit bytes it ends with the current
+// group, unmarks the remaining groups, and reports that the result is partial.
+func (m *Map) entriesOf(groups []byte, limit int) (data []byte, partial bool) {
+	if !slices.Contains(groups, 1) {
+		return nil, false
 	}
 	type member struct {
 		group int
@@ -136,37 +190,27 @@ func (m *Map) Missing(summary []byte, limit int) ([]byte, error) {
 	var missing []member
 	size := 0
 	m.each(func(key string, e entry) {
-		if g := groupOf(key, groups); own[g] != binary.BigEndian.Uint64(summary[8*g:]) {
+		if g := groupOf(key, len(groups)); groups[g] == 1 {
 			missing = append(missing, member{g, key, e})
 			size += len(key) + len(e.value) + maxRecordHead
 		}
 	})
 	if missing == nil {
-		return nil, nil
+		return nil, false
 	}
 	slices.SortFunc(missing, func(a, b member) int { return cmp.Or(a.group-b.group, cmp.Compare(a.key, b.key)) })
 	if limit > 0 {
 		size = min(size, limit+limit/8)
 	}
-	data := make([]byte, 0, size)
+	data = make([]byte, 0, size)
 	for i, e := range missing {
 		if limit > 0 && len(data) >= limit && e.group != missing[i-1].group {
-			break
+			clear(groups[e.group:])
+			return data, true
 		}
 		data = appendRecord(data, e.record(e.key))
 	}
-	return data, nil
-}
-
-// hashesOf returns the hashes for this number of groups, or for that of a Summary if it is 0.
-func (m *Map) hashesOf(groups int) []uint64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.updateGroups()
-	if groups != 0 && groups != len(m.groups) {
-		return m.groupHashes(groups)
-	}
-	return slices.Clone(m.groups)
+	return data, false
 }
 
 // SkipChanges drops what Changes would return if that is more than most entries, and reports

@@ -5,17 +5,23 @@ import (
 	"container/heap"
 )
 
-// graves has the tombstones of a Map in the order in which they are dropped: by version and key.
-// The order depends on the entries alone, so replicas that have the same tombstones drop the same
-// ones. Some are of keys that have got a value since. It is a heap.
+// graves has the tombstones of a Map in the order in which they are dropped: by rank and key. Some of its keys
+// have got a value since. It is a heap.
 type graves []grave
 
 type grave struct {
 	key     string
 	version uint64
+	rank    uint64 // see Bounds.OldestGraveFirst
 }
 
-func (g *graves) add(key string, version uint64) { heap.Push(g, grave{key, version}) }
+func (m *Map) addGrave(key string, version uint64) {
+	rank := version
+	if m.buried++; m.bounds.OldestGraveFirst {
+		rank = m.buried
+	}
+	heap.Push(&m.graves, grave{key, version, rank})
+}
 
 // dropTombstones drops the first tombstones if there are too many.
 func (m *Map) dropTombstones() {
@@ -71,14 +77,14 @@ func (g graves) Len() int { return len(g) }
 
 // Less implements heap.Interface.
 func (g graves) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(g[i].version, g[j].version), cmp.Compare(g[i].key, g[j].key)) < 0
+	return cmp.Or(cmp.Compare(g[i].rank, g[j].rank), cmp.Compare(g[i].key, g[j].key)) < 0
 }
 
 // Swap implements heap.Interface.
 func (g graves) Swap(i, j int) { g[i], g[j] = g[j], g[i] }
 
 // Push implements heap.Interface.
-func (g *graves) Push(x any) { *g = append(*g, x.(grave)) } //nolint:forcetypeassert // by add
+func (g *graves) Push(x any) { *g = append(*g, x.(grave)) } //nolint:forcetypeassert // by addGrave
 
 // Pop implements heap.Interface.
 func (g *graves) Pop() any {

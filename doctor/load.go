@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -46,7 +47,7 @@ func (r Survey) load() api.Check {
 			}
 		}
 	}
-	c.Findings = append(r.sheddingNodes(), r.unsavedRoutes()...)
+	c.Findings = slices.Concat(r.sheddingNodes(), r.unsavedRoutes(), r.incompleteStarts())
 	for _, of := range full.keys {
 		nodes, upTo := full.nodes[of], ""
 		if len(nodes) > 1 && of.what != UpstreamBusy {

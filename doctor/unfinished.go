@@ -22,6 +22,8 @@ type Unfinished struct {
 	BadSettings  []string       `json:"bad_settings,omitempty"`  // why the node could not start again, as of the last reload
 	ManyKeys     time.Time      `json:"many_keys,omitzero"`      // since when the node has had more than one gossip key
 	AwaitsRoutes string         `json:"awaits_routes,omitempty"` // why the node has no routes since its start
+	NotReady     string         `json:"not_ready,omitempty"`     // why a node that has routes has not been ready since its start
+	Locked       []string       `json:"locked,omitempty"`        // files whose gossip key is no longer in the keyring
 	SeedsLost    []SeedLost     `json:"seeds_lost,omitempty"`    // not reached since the start of the node
 	Strangers    []KeyStranger  `json:"strangers,omitempty"`     // processes without a common gossip key
 	Unanswered   []NoAnswer     `json:"unanswered,omitempty"`    // endpoints that do not respond to requests
@@ -101,6 +103,22 @@ func (r Survey) unsavedRoutes() (all []api.Finding) {
 				What:  fmt.Sprintf("%s %s: %s", a.Node, what, u.Reason),
 				Nodes: []string{a.Node}, Next: onNode(a.Node, showDisk(u.Dir)),
 			})
+		}
+	}
+	return all
+}
+
+// incompleteStarts reports nodes that could not load a file, or are not ready although they have routes.
+func (r Survey) incompleteStarts() (all []api.Finding) {
+	for _, a := range r.Answers {
+		for _, path := range a.Unfinished.Locked {
+			all = append(all, api.Finding{
+				What:  fmt.Sprintf("%s cannot decrypt %s, because its gossip key is no longer in the keyring. It uses the entries of the other nodes instead", a.Node, path),
+				Nodes: []string{a.Node}, Next: onNode(a.Node, "rm "+shellQuote(path)) + ", if no entry is missing",
+			})
+		}
+		if why := a.Unfinished.NotReady; why != "" {
+			all = append(all, api.Finding{What: fmt.Sprintf("%s has not been ready since its start: %s", a.Node, why), Nodes: []string{a.Node}, Next: showStatus})
 		}
 	}
 	return all

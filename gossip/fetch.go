@@ -5,8 +5,12 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 )
+
+// ErrUnknownState is the error of a FetchResult if the peer does not replicate the state.
+var ErrUnknownState = errors.New("unknown state")
 
 // A FetchResult is the result of fetching a State from one address.
 type FetchResult struct {
@@ -70,6 +74,9 @@ func (m *Mesh) fetchFrom(ctx context.Context, r *replica, f *FetchResult) {
 	}
 	if f.Name = peer.Name; err == nil {
 		err = m.replicator.pullFrom(ctx, r, f.Addr)
+	}
+	if err != nil && strings.HasSuffix(err.Error(), ErrUnknownState.Error()) { // errors of other nodes are text
+		err = ErrUnknownState
 	}
 	if f.Err = err; err != nil {
 		dial, ok := errors.AsType[*net.OpError](err)

@@ -6,7 +6,6 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
-	"errors"
 
 	"github.com/meshgw/meshgw/gossip/stream"
 )
@@ -14,7 +13,15 @@ import (
 // sealedFile begins the files that Seal returns. The id of the key follows.
 const sealedFile = "meshgw sealed file 1\n"
 
-var errSealed = errors.New("encrypted with a gossip key that is not in the keyring")
+// missingKeyError is the error of Unseal for a file whose key is not in the keyring.
+type missingKeyError struct{}
+
+func (missingKeyError) Error() string {
+	return "encrypted with a gossip key that is not in the keyring"
+}
+
+// MissingKey lets packages that do not import gossip tell this error from a damaged file.
+func (missingKeyError) MissingKey() {}
 
 // PrimaryKey returns the fingerprint of the key with which this node encrypts; empty without a
 // keyring.
@@ -51,7 +58,7 @@ func (m *Mesh) Unseal(file []byte) ([]byte, error) {
 			}
 		}
 	}
-	return nil, errSealed
+	return nil, missingKeyError{}
 }
 
 // fileCipher returns the cipher for files. It makes a random nonce for each.

@@ -197,7 +197,7 @@ func (rep *replicator) decodeSync(request []byte) (wire.Sync, *replica, error) {
 	}
 	r, ok := rep.replicas[theirs.State]
 	if !ok {
-		return theirs, nil, errors.New("unknown state")
+		return theirs, nil, ErrUnknownState
 	}
 	return theirs, r, nil
 }

@@ -20,8 +20,8 @@ const MaxNames = 50_000
 const (
 	maxCertificate = 128 << 10
 	maxBytes       = MaxNames * 6 << 10 // a certificate with its chain and key takes about 4 KB
-	maxDeleted     = 4096
-	maxKey         = 320 // a host name has up to 253 bytes
+	maxDeleted     = 2 * MaxNames       // ForgetReplaced deletes a record for each name at once
+	maxKey         = 320                // a host name has up to 253 bytes
 
 	partSize  = 8 << 20 // of an exchange; gossip.PartSize
 	maxPushed = 64      // records that are sent one by one; peers fetch more at once, as after a start

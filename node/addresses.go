@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"sync/atomic"
 
 	"github.com/meshgw/meshgw/api"
@@ -45,6 +46,17 @@ func (a *addresses) announce(routesVersion uint64) {
 	a.announced.Store(true)
 	if err := errors.Join(machine.NotifySystemd("READY=1"), a.writeReady()); err != nil {
 		a.node.log.Error().Err(err).Msg("serving, but could not report it")
+	}
+}
+
+// removeReady removes the ready file of an earlier run, which may name other ports. A pipe or a device stays.
+func (a *addresses) removeReady() {
+	path := a.node.cfg.ReadyFile
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	if err := os.Remove(path); err != nil && os.Truncate(path, 0) != nil {
+		a.node.log.Warn().Err(err).Msg("could not remove the ready file of an earlier run")
 	}
 }
 

@@ -40,7 +40,7 @@ func (a *availability) Drain() {
 func (a *availability) Undrain() {
 	a.rotation.setDrained(false, time.Time{})
 	a.plane.SetDraining(false)
-	if a.tableSettled() {
+	if isClosed(a.startup.done) {
 		a.report.setPhase(roster.Serving)
 	} else {
 		a.report.setPhase(roster.Starting)

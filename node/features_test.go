@@ -46,14 +46,16 @@ func (m *motto) Changes(int) ([]byte, bool) {
 func (m *motto) Snapshot() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.text
+	return bytes.Clone(m.text)
 }
 
 func (m *motto) Merge(data []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if bytes.Compare(data, m.text) > 0 {
-		m.text, m.sent = bytes.Clone(data), false
+	for text := range bytes.SplitSeq(data, []byte("\n")) { // a snapshot may have changes appended
+		if bytes.Compare(text, m.text) > 0 {
+			m.text, m.sent = bytes.Clone(text), false
+		}
 	}
 	return nil
 }
@@ -88,8 +90,7 @@ func mottoFeature(host *filter.Host) filter.Feature {
 				if err := decode(&ask); err != nil {
 					return nil, err
 				}
-				defer state.Publish()
-				return ask, text.Merge([]byte(ask.Text))
+				return ask, state.Commit("", func() ([]byte, error) { return []byte("\n" + ask.Text), nil })
 			},
 			"GET /answers": func(r *http.Request, _ string, _ func(any) error) (any, error) {
 				return len(host.Mesh.CallAll(r.Context(), "motto", nil)), nil

@@ -99,6 +99,7 @@ type availability struct {
 	plane     *dataplane.Server
 	report    selfReport
 	discovery *tableDiscovery
+	startup   *startup
 	rotation  rotation
 	opened    chan struct{} // closed when gateway.open has returned
 }
@@ -172,14 +173,16 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if g.ports.adminTokens, err = readAdminTokens(&g.cfg); err != nil {
 		return err
 	}
-	if err := g.openListeners(); err != nil {
+	catchUp := newCatchUp(g.states, g.mesh, g.isAlone())
+	if err := g.openListeners(catchUp); err != nil {
 		return err
 	}
 	g.ports.adminLocal = g.ports.newLocalAccess(&g.base)
 	if err := g.routes.ApplyFile(); err != nil {
 		return err
 	}
-	g.discovery = g.newTableDiscovery(g.states, g.mesh, &g.members)
+	g.discovery = g.newTableDiscovery(catchUp, &g.members)
+	g.startup = g.newStartup(catchUp, g.useStates)
 	g.createDataPlane()
 	g.tableListeners.routes, g.tableListeners.plane, g.tableListeners.secrets = g.routes, g.plane, g.secrets.Find
 	g.tableListeners.openAndClose()
@@ -191,6 +194,7 @@ func (g *gateway) openDataDir() (err error) {
 	if g.dir, err = datadir.Open(g.cfg.DataDir, g.log); err != nil {
 		return err
 	}
+	g.removeReady() // only now, because a node that holds the directory may still serve
 	if g.identity, err = g.dir.BeginAs(g.cfg.Node.Name); err != nil {
 		return err
 	}
@@ -229,6 +233,7 @@ func (g *gateway) secretsChanged() {
 		g.log.Error().Err(err).Msg("certificates of listeners not reloaded; the old ones stay in use")
 	}
 	g.plane.RecheckClientCertificates()
+	g.tableListeners.sync() // a listener may have waited for its certificate
 }
 
 // isAlone reports whether this node knows no other, from its settings or an earlier run.
@@ -290,6 +295,14 @@ func (g *gateway) createDataPlane() {
 		Served: g.tableServed, ReportChanged: g.report.publish,
 		Known: g.discovery.known, Synced: g.discovery.synced.Load, MemberSynced: g.mesh.Synced(routesState), MayApplyFile: g.members.mayApplyFile,
 	})
+}
+
+// useStates puts the states that a starting node has fetched into use, without the usual delay. It returns why
+// a listener is not open, or "".
+func (g *gateway) useStates() string {
+	g.publishTables()
+	g.tableListeners.sync()
+	return g.tableListeners.whyClosed()
 }
 
 // tableServed passes a new table to the data plane and reports its version.
@@ -398,7 +411,7 @@ func (g *gateway) planeConfig() dataplane.Config {
 
 // openListeners opens all ports before anything is served, so that a port in use is found in
 // time.
-func (g *gateway) openListeners() error {
+func (g *gateway) openListeners(catchUp *catchUp) error {
 	if err := g.mesh.Listen(); err != nil {
 		return err
 	}
@@ -406,7 +419,7 @@ func (g *gateway) openListeners() error {
 	if c := g.automatic.certificates; c != nil {
 		g.ports.automatic = c
 	}
-	if err := g.states.Open(g.dir, g.mesh, g.log); err != nil {
+	if err := g.states.Open(g.dir, g.mesh, catchUp.meshFor, g.log); err != nil {
 		return err
 	}
 	g.ports.listen, g.ports.now = g.env.listen, g.env.now
@@ -433,6 +446,7 @@ func (g *gateway) close() {
 		g.mesh.Close()
 	}
 	if g.dir != nil {
+		g.removeReady()
 		g.dir.Remove(localTokenFile)
 		g.dir.Close()
 	}
@@ -455,6 +469,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	rest, endRest := context.WithCancel(inner)
 	defer endRest()
 	group.Go(func() error { return admin(rest) })
+	group.Go(func() error { return g.startup.run(rest) })
 	if g.spans != nil {
 		group.Go(func() error { return g.spans.Run(rest) })
 	}
@@ -481,12 +496,13 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 		return group.Wait()
 	}
 	select {
-	case <-g.routes.Settled():
+	case <-g.startup.done:
+	case <-g.startup.delayed:
 	case <-g.discovery.late:
 	case <-rest.Done():
 	}
 	if ctx.Err() == nil && rest.Err() == nil { // not stopped meanwhile
-		if g.tableSettled() {
+		if isClosed(g.startup.done) {
 			g.startServing()
 		} else {
 			group.Go(func() error { g.becomeReady(rest); return nil }) // inner lasts until it returns

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 
-	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -27,6 +25,8 @@ func (a *availability) startupState() string {
 		return "opening its ports"
 	case a.discovery == nil:
 		return "it could not open its ports"
+	case a.tableSettled():
+		return a.startup.waitsFor()
 	case isClosed(a.discovery.known):
 		return "applying the route file"
 	}
@@ -42,12 +42,16 @@ func (a *availability) awaitsRoutes() bool {
 	return a.routes.Table().Version() == 0 && !a.tableSettled()
 }
 
-// becomeReady puts this node into service when its table is settled.
+// becomeReady puts this node into service when everything is in place.
 func (a *availability) becomeReady(ctx context.Context) {
-	a.log.Warn().Str("reason", a.startupState()).Msg("not ready: it has no routes to serve yet")
+	message := "not ready: it has no routes to serve yet"
+	if a.tableSettled() {
+		message = "not ready: it cannot serve all of the route table yet"
+	}
+	a.log.Warn().Str("reason", a.startupState()).Msg(message)
 	select {
 	case <-ctx.Done():
-	case <-a.routes.Settled():
+	case <-a.startup.done:
 		a.startServing()
 		a.log.Info().Uint64("routes_version", a.routes.Table().Version()).Msg("ready")
 	}
@@ -57,16 +61,26 @@ func (a *availability) becomeReady(ctx context.Context) {
 func (a *availability) startServing() { a.report.switchPhase(roster.Starting, roster.Serving) }
 
 // newTableDiscovery returns what asks the mesh for its states when this node starts.
-func (a *availability) newTableDiscovery(table *states.Table, mesh *gossip.Mesh, members *members) *tableDiscovery {
+func (a *availability) newTableDiscovery(states *catchUp, members *members) *tableDiscovery {
 	store := a.routes.Store()
 	return &tableDiscovery{
-		fetch:         func(ctx context.Context) []gossip.FetchResult { return fetchBeforeReady(ctx, table, mesh) },
+		fetch:         states.fetch,
 		version:       func() uint64 { return store.Table().Version() },
 		changed:       store.Changed,
 		expectedTable: members.expectedTable,
 		alone:         a.tableSettled(),
 		hasSeeds:      len(a.cfg.Gossip.Join) > 0, hasRouteFile: a.cfg.RoutesFile != "" || len(a.cfg.Upstream) > 0,
 		known: make(chan struct{}), late: make(chan struct{}),
+	}
+}
+
+// newStartup returns what decides when this node is ready. apply is that of startup.
+func (a *availability) newStartup(states *catchUp, apply func() string) *startup {
+	return &startup{
+		settled: a.routes.Settled(), states: states, restarted: a.routes.Table().Version() > 0, apply: apply, log: a.log,
+		isServed:  func() bool { return a.routes.Table() == a.routes.Store().Table() },
+		checkLost: func() error { return states.table.CheckLost(a.cfg.DataDir) },
+		done:      make(chan struct{}), delayed: make(chan struct{}),
 	}
 }
 

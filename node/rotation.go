@@ -18,7 +18,7 @@ import (
 type rotationRequests struct{ *crdt.Map }
 
 func newRotationRequests() rotationRequests {
-	bounds := crdt.Bounds{Entries: 4096, Graves: 4096, Key: 64, Value: roster.MaxDrainRequest}
+	bounds := crdt.Bounds{Entries: 4096, Graves: 4096, OldestGraveFirst: true, Key: 64, Value: roster.MaxDrainRequest}
 	return rotationRequests{crdt.NewMap(bounds, func(string, []byte) error { return nil })} // ParseDrainRequest ignores what it does not know
 }
 

@@ -1,9 +1,6 @@
 package node
 
 import (
-	"context"
-	"sync"
-
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/states"
 )
@@ -35,7 +32,7 @@ func (g *gateway) stateRows() []states.Row {
 		{Name: routesState, State: g.routes.Store(), BeforeReady: true},
 
 		{Name: limitsState, State: g.limitState, File: g.limitState.File(), Receive: g.limiter.Receive},
-		{Name: bansState, State: g.bans, File: g.bans.File()},
+		{Name: bansState, State: g.bans, File: g.bans.File(), BeforeReady: true},
 		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true},
 		{Name: secretsState, State: g.secrets, File: g.secrets.File, Encrypted: true, BeforeReady: true},
 
@@ -57,20 +54,9 @@ func gossipStates(table *states.Table) map[string]gossip.State {
 	return all
 }
 
-// fetchBeforeReady fetches the states that a node needs before it is ready. It returns the results for the
-// route table.
-func fetchBeforeReady(ctx context.Context, table *states.Table, mesh *gossip.Mesh) (routes []gossip.FetchResult) {
-	var all sync.WaitGroup
-	for _, row := range table.Replicated() {
-		if !row.BeforeReady {
-			continue
-		}
-		all.Go(func() {
-			if results := mesh.Fetch(ctx, row.Name, maxFormerPeers); row.Name == routesState {
-				routes = results
-			}
-		})
-	}
-	all.Wait()
-	return routes
+// States returns the table of replicated states, for tests of whole meshes. It waits until Run has loaded the
+// states.
+func (n *Node) States() *states.Table {
+	<-n.opened
+	return n.states
 }

@@ -42,6 +42,13 @@ func (n *Node) unfinished() doctor.Unfinished {
 		dir, _ := filepath.Abs(n.cfg.DataDir) // for a command that is typed elsewhere
 		u.Unsaved = &doctor.Unsaved{Dir: dir, Reason: why, ButRoutes: routes == ""}
 	}
+	for _, name := range n.states.Locked() {
+		path, _ := filepath.Abs(filepath.Join(n.cfg.DataDir, name))
+		u.Locked = append(u.Locked, path)
+	}
+	if isClosed(n.startup.delayed) && !isClosed(n.startup.done) {
+		u.NotReady = n.startup.waitsFor()
+	}
 	for _, s := range n.mesh.UnreachedSeeds() {
 		u.SeedsLost = append(u.SeedsLost, doctor.SeedLost(s))
 	}

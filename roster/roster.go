@@ -32,7 +32,7 @@ type Roster struct {
 
 // New returns an empty roster for the node with the given ID.
 func New(self string, incarnation uint32) *Roster {
-	bounds := crdt.Bounds{Entries: 4096, Graves: 10_000, Key: 64, Value: maxReport}
+	bounds := crdt.Bounds{Entries: 4096, Graves: 10_000, OldestGraveFirst: true, Key: 64, Value: maxReport}
 	return &Roster{
 		self:         self,
 		incarnation:  incarnation,

@@ -39,7 +39,7 @@ const maxBytes = 3 * MaxSize
 
 // NewSet returns an empty Set for the node with an id that has been started incarnation times.
 func NewSet(node string, incarnation uint32) *Set {
-	bounds := crdt.Bounds{Entries: 20_000, Graves: 20_000, Key: 1024, Value: MaxSize, Bytes: maxBytes}
+	bounds := crdt.Bounds{Entries: 20_000, Graves: 20_000, OldestGraveFirst: true, Key: 1024, Value: MaxSize, Bytes: maxBytes}
 	return &Set{
 		node: node, incarnation: incarnation, replicated: crdt.NewMap(bounds, func(key string, value []byte) error {
 			_, err := decode(key, value)

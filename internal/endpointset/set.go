@@ -84,8 +84,8 @@ func encode(addresses []Address) []byte {
 	return b
 }
 
-// keyOf returns the key of a region's part. A name has no slash.
-func keyOf(name, region string) string { return name + "/" + region }
+// Key returns the key of a region's part. A name has no slash.
+func Key(name, region string) string { return name + "/" + region }
 
 func decode(key string, content []byte) (p Part, err error) {
 	name, region, ok := strings.Cut(key, "/")

@@ -33,33 +33,38 @@ func New() *Sets {
 	})}
 }
 
-// Put replaces the part of a region. It reports whether that has changed anything. Errors are those of
-// owned.Map.Write and of names and addresses.
-func (s *Sets) Put(now time.Time, name string, p Part) (changed bool, err error) {
+// Values returns the replicated map. Its changes have to be merged by Sets.Merge.
+func (s *Sets) Values() *owned.Map { return s.values }
+
+// Entry checks the part of a set, and returns its key and value in the replicated map.
+func Entry(name string, p Part) (key string, v owned.Value, err error) {
 	p.Addresses = slices.Clone(p.Addresses)
 	slices.SortFunc(p.Addresses, Address.compare)
 	p.Addresses = slices.Compact(p.Addresses)
-	if err := errors.Join(CheckName(name), p.check()); err != nil {
-		return false, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	changed, err = s.values.Write(now, keyOf(name, p.Region), owned.Value{Source: p.Source, Content: encode(p.Addresses)})
-	if changed {
-		s.update(name, p.Region)
-	}
-	return changed, err
+	return Key(name, p.Region), owned.Value{Source: p.Source, Content: encode(p.Addresses)}, errors.Join(CheckName(name), p.check())
 }
 
-// Remove deletes the part of a region. source is that of Put.
-func (s *Sets) Remove(name, region, source string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := s.values.Remove(keyOf(name, region), source)
-	if err == nil {
-		s.update(name, region)
+// Put replaces the part of a region, without saving it. It reports whether that has changed anything. Errors are
+// those of Entry and owned.Map.PrepareWrite.
+func (s *Sets) Put(now time.Time, name string, p Part) (changed bool, err error) {
+	key, v, err := Entry(name, p)
+	if err != nil {
+		return false, err
 	}
-	return err
+	change, err := s.values.PrepareWrite(now, key, v, false)
+	if change == nil {
+		return false, err
+	}
+	return true, s.Merge(change)
+}
+
+// Remove deletes the part of a region, without saving that. source is that of Put.
+func (s *Sets) Remove(name, region, source string) error {
+	change, err := s.values.PrepareRemove(time.Time{}, Key(name, region), source)
+	if err != nil {
+		return err
+	}
+	return s.Merge(change)
 }
 
 // Find returns the parts of a set, sorted by region; nil if there is none. They must not be modified.
@@ -83,7 +88,7 @@ func (s *Sets) Sources() map[string]owned.Source { return s.values.Sources() }
 // may have it.
 func (s *Sets) update(name, region string) {
 	parts := slices.DeleteFunc(slices.Clone(s.parts[name]), func(p Part) bool { return p.Region == region })
-	key := keyOf(name, region)
+	key := Key(name, region)
 	if v, _, ok := s.values.Find(key); ok {
 		if p, err := decode(key, v.Content); err == nil { // it was checked
 			p.Source = v.Source

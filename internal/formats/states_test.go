@@ -63,6 +63,29 @@ func (s *schema) replicatedMap(t *testing.T) {
 	}
 }
 
+func (s *schema) trackedMap(t *testing.T) {
+	newMap := func() *crdt.Map {
+		return crdt.NewTrackedMap(crdt.Bounds{Entries: 10, Graves: 10, Key: 10, Value: crdt.PartSize}, func(string, []byte) error { return nil })
+	}
+	m, other := newMap(), newMap()
+	m.Put("a", 5, make([]byte, crdt.PartSize))
+	m.Put("b", 0, make([]byte, crdt.PartSize))
+	m.Put("c", 0, make([]byte, crdt.PartSize)) // so that the keys are in more than one group
+	other.Put("d", 0, nil)
+	if len(at(s.decode(t, "Map", other.ShortDigest()), "seen_hashes").Bytes()) != 8 {
+		t.Error("the digest has no hash of the seen writes")
+	}
+	delta, err := m.Delta(other.ShortDigest())
+	must(t, err)
+	for _, name := range []string{"Map", "Bans"} { // the state "bans" passes these fields on
+		got := s.decode(t, name, delta)
+		if at(got, "seen", "writer").Uint() != at(got, "records", "writer").Uint() || at(got, "seen", "newest").Uint() != 8 || at(got, "seen", "spans").Uint() != 3 ||
+			at(got, "records", "number").Uint() == 0 || len(at(got, "groups").Bytes()) != len(other.Summary())/8 || !at(got, "partial").Bool() {
+			t.Errorf("%s: got the seen writes %v", name, at(got, "seen"))
+		}
+	}
+}
+
 func (s *schema) bans(t *testing.T) {
 	now, list := time.UnixMilli(5000), ban.NewList()
 	must(t, list.Put(now, ban.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Minute, Reason: "scrapes", By: "ann", Node: "a", At: now}))
@@ -85,9 +108,9 @@ func (s *schema) endpointSets(t *testing.T) {
 	s.expect(t, "EndpointSet", at(part, "content").Bytes(), `addresses: "10.0.0.7:80"`)
 
 	secrets := owned.NewMap(owned.Bounds{Entries: 1, Key: 10, Content: 100, Bytes: 100}, nil)
-	_, err = secrets.Write(time.UnixMilli(5000), "key", owned.Value{Source: "vault", Content: []byte("new"), Previous: []byte("old")})
+	change, err := secrets.PrepareWrite(time.UnixMilli(5000), "key", owned.Value{Source: "vault", Content: []byte("new"), Previous: []byte("old")}, false)
 	must(t, err)
-	value, _ := secrets.Get("key")
+	value := at(s.decode(t, "Map", change), "records", "value").Bytes()
 	s.expect(t, "Owned", value, `source: "vault" content: "new" written_at: 5000 previous: "old"`)
 }
 

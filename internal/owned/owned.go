@@ -18,7 +18,7 @@ import (
 	"github.com/meshgw/meshgw/internal/protofields"
 )
 
-// Errors of Put and Remove.
+// Errors of PrepareWrite and PrepareRemove.
 var (
 	ErrFull    = errors.New("the mesh has the maximum of them: remove some first")
 	ErrForeign = errors.New("it belongs to someone else")
@@ -33,11 +33,11 @@ type Value struct {
 	Source  string // the program that wrote it; empty = a person, who may replace everything
 	Content []byte // never modified
 
-	// Previous is earlier content that readers may use if Content does not work. Write leaves it out if the two
+	// Previous is earlier content that readers may use if Content does not work. PrepareWrite leaves it out if the two
 	// together exceed Bounds.Content.
 	Previous []byte
 
-	// WrittenAt is when Source last changed the value. Write sets it. It is zero for the values of people.
+	// WrittenAt is when Source last changed the value. PrepareWrite sets it. It is zero for the values of people.
 	WrittenAt time.Time
 }
 
@@ -106,10 +106,12 @@ type Bounds struct {
 // fieldOverhead is the most that the tag and the length of a field take, in bytes.
 const fieldOverhead = 8
 
-const maxDeleted = 2000 // keys that are remembered, so that a node that was away does not bring them back
+// MaxTombstones is how many removed keys a Map keeps by name. Nodes of version 0.3.0 rely on these tombstones;
+// newer nodes do not, because the map is tracked.
+const MaxTombstones = 2000
 
 // Map is the replicated map. Of two values for a key, the one written later wins. It is safe for
-// concurrent use, but Put and Remove of one key should not run at the same time.
+// concurrent use, but a change of a key has to be merged before the next change of that key is prepared.
 type Map struct {
 	*crdt.Map
 	bounds  Bounds
@@ -118,8 +120,8 @@ type Map struct {
 
 // NewMap returns an empty Map. check is called for what other nodes have written.
 func NewMap(b Bounds, check func(key string, content []byte) error) *Map {
-	limits := crdt.Bounds{Entries: 2 * b.Entries, Graves: maxDeleted, Key: b.Key, Value: b.Content + MaxSource + 16, Bytes: 2 * b.Bytes}
-	return &Map{bounds: b, Map: crdt.NewMap(limits, func(key string, data []byte) error {
+	limits := crdt.Bounds{Entries: 2 * b.Entries, Graves: MaxTombstones, Key: b.Key, Value: b.Content + MaxSource + 16, Bytes: 2 * b.Bytes}
+	return &Map{bounds: b, Map: crdt.NewTrackedMap(limits, func(key string, data []byte) error {
 		v, err := decode(data)
 		if err != nil {
 			return err
@@ -142,10 +144,11 @@ func (m *Map) Find(key string) (v Value, version uint64, ok bool) {
 	return v, version, err == nil
 }
 
-// Write sets the value of a key. It reports whether that has changed anything.
-func (m *Map) Write(now time.Time, key string, v Value) (changed bool, err error) {
+// PrepareWrite returns a message for Merge that sets the value of a key, and changes nothing itself. It returns
+// nil if the key already has this content, unless again is true.
+func (m *Map) PrepareWrite(now time.Time, key string, v Value, again bool) (change []byte, err error) {
 	if err := m.MayChange(key, v.Source); err != nil {
-		return false, err
+		return nil, err
 	}
 	old, _, exists := m.Find(key)
 	if len(v.Content)+len(v.Previous)+fieldOverhead > m.bounds.Content {
@@ -153,32 +156,37 @@ func (m *Map) Write(now time.Time, key string, v Value) (changed bool, err error
 	}
 	switch count, size := m.Size(); {
 	case exists && bytes.Equal(v.Content, old.Content):
-		return false, nil
+		if !again {
+			return nil, nil
+		}
+		return m.PreparePut(key, versionFloor(now), old.encode()), nil
 	case !exists && count >= m.bounds.Entries, size+len(v.Content)+len(v.Previous)-len(old.Content)-len(old.Previous) > m.bounds.Bytes:
-		return false, ErrFull
+		return nil, ErrFull
 	}
 	if v.Source == "" {
 		v.Source, v.WrittenAt = old.Source, old.WrittenAt // otherwise the program could never write its value again
 	} else {
 		v.WrittenAt = now
 	}
-	// A node that has just joined has not seen the newest versions, so the time is the least.
-	return m.Put(key, uint64(max(0, now.UnixMilli())), v.encode()), nil
+	return m.PreparePut(key, versionFloor(now), v.encode()), nil
 }
 
-// Remove deletes a key. source is that of the caller: see Value.
-func (m *Map) Remove(key, source string) error {
+// versionFloor returns the lowest version of a change. It follows the clock, because a node that is cut off has
+// not seen the newest versions.
+func versionFloor(now time.Time) uint64 { return uint64(max(0, now.UnixMilli())) }
+
+// PrepareRemove is like PrepareWrite, but deletes the key. source is the caller, as in Value.
+func (m *Map) PrepareRemove(now time.Time, key, source string) (change []byte, err error) {
 	if _, _, exists := m.Find(key); !exists {
-		return ErrUnknown
+		return nil, ErrUnknown
 	}
 	if err := m.MayChange(key, source); err != nil {
-		return err
+		return nil, err
 	}
-	m.Delete(key)
-	return nil
+	return m.PrepareDelete(key, versionFloor(now)), nil
 }
 
-// MayChange returns the error that Write and Remove would return because the value belongs to someone other than source.
+// MayChange returns the error that PrepareWrite and PrepareRemove would return because the value belongs to someone other than source.
 func (m *Map) MayChange(key, source string) error {
 	switch old, _, exists := m.Find(key); {
 	case !exists || source == "" || source == old.Source:

@@ -93,7 +93,7 @@ func TestTheLaterWriteWins(t *testing.T) {
 
 func TestAPersonsFixKeepsTheOwner(t *testing.T) {
 	t.Parallel()
-	m := owned.NewMap(owned.Bounds{Entries: 2, Key: 10, Content: 10, Bytes: 100}, nil)
+	m := owned.NewMap(owned.Bounds{Entries: 2, Key: 10, Content: 10, Bytes: 100}, func(string, []byte) error { return nil })
 	write(t, m, "a", value("nomad", "1"))
 	write(t, m, "b", value("", "1"))
 	if _, err := m.Write(start.Add(time.Hour), "a", value("", "2")); err != nil {

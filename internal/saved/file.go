@@ -1,7 +1,8 @@
 // Package saved keeps copies of replicated states on disk, so that they outlive all nodes.
 //
-// A File (file.go) loads, encrypts and writes the copy of one state. A State (state.go) adds a File to a
-// replica that users change through the admin API.
+// A File (file.go) loads, encrypts and writes the copy of one state. It saves changes from other nodes in the
+// background, and a user's change before it is acknowledged (commit.go). A State (state.go) is a replica with
+// its File, and a Map (map.go) is a State with entries that users write and remove.
 package saved
 
 import (
@@ -22,6 +23,9 @@ type Dir interface {
 	Read(name string) ([]byte, error) // returns nil if the file does not exist
 	Write(name string, data []byte) error
 	SetAside(name string, why error)
+	Exists(name string) bool
+	Rename(from, to string) error
+	Remove(name string)
 }
 
 // Keyring encrypts files. gossip.Mesh implements it.
@@ -37,6 +41,17 @@ type Content struct {
 	Snapshot func() []byte
 	Restore  func(snapshot []byte) error
 
+	// Merge applies a change of File.Commit. Restore must accept a snapshot with changes appended. Merge may be
+	// nil if the state has no commits.
+	Merge func(change []byte) error
+
+	// Irreplaceable means that nodes cannot create the entries again. A file whose gossip key is missing is
+	// then kept and reported, and loaded when the key is back.
+	Irreplaceable bool
+
+	// Unlocked is called after a running node has loaded such a file. It may be nil.
+	Unlocked func()
+
 	// Digest returns a value that changes whenever the snapshot does. If Digest is nil, each Save writes the
 	// file.
 	Digest func() []byte
@@ -49,7 +64,6 @@ type Content struct {
 type Node struct {
 	Dir  Dir
 	Keys Keyring // if nil, the file is not encrypted
-	Push func()  // sends changes of the state to the other nodes; only a State calls it
 	Log  zerolog.Logger
 }
 
@@ -58,12 +72,17 @@ type File struct {
 	content Content
 	node    Node
 	unsaved chan struct{} // the state may have changed since it was saved
-	begun   atomic.Uint64 // counts the calls of Save that got the lock
+	mesh    Mesh
+	locked  atomic.Bool // there is a file whose key is missing
+	empty   []byte      // the digest of the state before anything was loaded
 
-	mu    sync.Mutex // held while the file is written
-	saved []byte     // digest of the content on disk
-	key   string     // the key that encrypts the content on disk
-	write uint64     // the value of begun at the last successful write
+	queueMu sync.Mutex // guards queue
+	queue   []*commit
+
+	mu     sync.Mutex // held while the file is written, and until the committed changes are applied
+	saved  []byte     // digest of the content on disk; nil if it is unknown
+	key    string     // the key that encrypts the content on disk
+	failed bool       // the last write has failed
 }
 
 // NewFile returns a File for content. The caller of Open also has to call Run.
@@ -81,7 +100,7 @@ func (f *File) IsOpen() bool { return f.node.Dir != nil }
 func (f *File) Open(node Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.node = node
+	f.node, f.empty = node, f.digest()
 	data, err := node.Dir.Read(f.content.Name)
 	switch {
 	case err != nil:
@@ -89,16 +108,20 @@ func (f *File) Open(node Node) error {
 	case data == nil:
 		f.key = f.primaryKey() // there is nothing to encrypt again
 	case node.Keys != nil:
-		data, err = node.Keys.Unseal(data)
+		if data, err = node.Keys.Unseal(data); f.content.Irreplaceable && isMissingKey(err) {
+			f.keepLocked(err)
+			f.key, err = f.primaryKey(), nil
+		}
 	}
 	if err == nil && data != nil {
 		err = f.content.Restore(data)
 	}
 	if err != nil {
 		node.Dir.SetAside(f.content.Name, err)
-		return nil
+	} else {
+		f.saved = f.digest()
 	}
-	f.saved = f.digest()
+	f.unlock()
 	return nil
 }
 
@@ -140,37 +163,41 @@ func (f *File) SaveOrRetry() (saved bool) {
 	return err == nil
 }
 
-// Save writes the file, unless it is up to date and encrypted with the primary key. If several calls wait for
-// the disk, the first call writes for all of them.
+// Save writes the file, unless it is up to date and encrypted with the primary key.
 func (f *File) Save() error {
-	before := f.begun.Load()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.write > before {
-		return nil // a write that began after this call has saved its changes
-	}
-	write := f.begun.Add(1)
-	digest, key := f.digest(), f.primaryKey() // before the snapshot, which may be newer
-	if digest != nil && bytes.Equal(digest, f.saved) && key == f.key {
+	digest := f.digest() // before the snapshot, which may be newer
+	if digest != nil && bytes.Equal(digest, f.saved) && f.key == f.primaryKey() {
 		return nil
 	}
-	data := f.content.Snapshot()
+	return f.write(f.content.Snapshot(), digest)
+}
+
+// write replaces the file. digest is that of data, or nil. The caller holds f.mu.
+func (f *File) write(data, digest []byte) error {
+	key := f.primaryKey()
 	if f.node.Keys != nil {
 		data = f.node.Keys.Seal(data)
 	}
 	if err := f.node.Dir.Write(f.content.Name, data); err != nil {
+		f.saved, f.failed = nil, true
 		return fmt.Errorf("save %s: %w", f.content.Name, err)
 	}
-	f.saved, f.key, f.write = digest, key, write
+	f.saved, f.key, f.failed = digest, key, false
 	return nil
 }
 
 // Reseal saves the file if it may be encrypted with another key than the primary key. If Reseal returns nil,
-// the file needs no other key.
+// the file needs no other key. It also loads a file whose key has come back.
 func (f *File) Reseal() error {
 	f.mu.Lock()
+	unlocked := f.locked.Load() && f.unlock()
 	current := f.key == f.primaryKey()
 	f.mu.Unlock()
+	if unlocked && f.content.Unlocked != nil {
+		f.content.Unlocked()
+	}
 	if current {
 		return nil
 	}

@@ -12,6 +12,10 @@ import (
 func Problem(what string, err error) *api.Problem {
 	status := http.StatusUnprocessableEntity
 	switch {
+	case errors.Is(err, ErrUnsaved):
+		return api.NewProblem(http.StatusInsufficientStorage, "%s: nothing was changed: %v", what, err)
+	case errors.Is(err, ErrBehind):
+		return api.NewProblem(http.StatusServiceUnavailable, "%s: nothing was changed: %v", what, err)
 	case errors.Is(err, owned.ErrForeign), errors.Is(err, owned.ErrFull):
 		status = http.StatusConflict
 	case errors.Is(err, owned.ErrUnknown):

@@ -11,7 +11,7 @@ type Replica interface {
 	Delta(digest []byte) ([]byte, error)
 	Changes(limit int) (data []byte, oversized bool)
 	Merge(data []byte) error
-	Snapshot() []byte // returns all entries, encoded for Merge
+	Snapshot() []byte // returns all entries, encoded for Merge; changes can be appended to it
 }
 
 // State is a replica with its file. It implements gossip.State, and is safe for concurrent use.
@@ -24,7 +24,10 @@ type State struct {
 // New returns a State that saves replica in the named file. changed is called after each change, whether it
 // was made here or on another node. The node's table of states opens and runs the file.
 func New(file string, replica Replica, changed func()) *State {
-	content := Content{Name: file, Snapshot: replica.Snapshot, Restore: replica.Merge, Digest: replica.Digest, Interval: time.Second}
+	content := Content{
+		Name: file, Snapshot: replica.Snapshot, Restore: replica.Merge, Digest: replica.Digest, Interval: time.Second,
+		Merge: replica.Merge, Irreplaceable: true, Unlocked: changed,
+	}
 	return &State{Replica: replica, File: NewFile(content), changed: changed}
 }
 
@@ -39,10 +42,11 @@ func (s *State) Merge(data []byte) error {
 	return err
 }
 
-// Publish puts a change that was made here into use on all nodes, and saves it. If the disk fails, the change
-// stays in use, because the other nodes have it too.
-func (s *State) Publish() {
-	s.changed()
-	s.File.node.Push()
-	s.File.SaveOrRetry()
+// Commit makes a change that a user has asked for, and puts it into use on all nodes. See File.Commit.
+func (s *State) Commit(key string, prepare func() (change []byte, err error)) error {
+	changed, err := s.File.Commit(key, prepare)
+	if changed {
+		s.changed()
+	}
+	return err
 }

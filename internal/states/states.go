@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 
 	"github.com/rs/zerolog"
@@ -46,12 +47,6 @@ type Row struct {
 
 	// BeforeReady means that a starting node fetches the state from the mesh before it is ready.
 	BeforeReady bool
-}
-
-// Mesh is what the table needs from gossip. gossip.Mesh implements it.
-type Mesh interface {
-	saved.Keyring
-	Push(state string)
 }
 
 // Table has the replicated states of a node. Add and Open are called while the node starts; the other methods
@@ -101,23 +96,48 @@ func (t *Table) Datagrams() map[string]func([]byte) {
 	return handlers
 }
 
-// Open loads the states of an earlier run. mesh must have read its keyring.
-func (t *Table) Open(dir saved.Dir, mesh Mesh, log zerolog.Logger) error {
+// Open loads the states of an earlier run. meshFor returns how the file of a replicated state reaches the mesh.
+func (t *Table) Open(dir saved.Dir, keys saved.Keyring, meshFor func(state string) saved.Mesh, log zerolog.Logger) error {
 	for _, row := range t.rows {
-		if row.File == nil || row.File.IsOpen() {
+		if row.File == nil {
 			continue
 		}
-		node := saved.Node{Dir: dir, Push: func() {}, Log: log}
 		if t.replicates(row) {
-			node.Push = func() { mesh.Push(row.Name) }
+			row.File.Connect(meshFor(row.Name))
 		}
+		if row.File.IsOpen() {
+			continue
+		}
+		node := saved.Node{Dir: dir, Log: log}
 		if row.Encrypted {
-			node.Keys = mesh
+			node.Keys = keys
 		}
 		if err := row.File.Open(node); err != nil {
 			return err
 		}
 		t.opened = append(t.opened, row.File)
+	}
+	return nil
+}
+
+// Locked returns the files whose entries could not be loaded because their gossip key is missing.
+func (t *Table) Locked() (names []string) {
+	for _, file := range t.opened {
+		if name := file.Locked(); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// CheckLost returns an error if a file is locked and no other node has sent its state instead. A starting node
+// calls it after it has asked the mesh. dir is the path of the data directory, for the message.
+func (t *Table) CheckLost(dir string) error {
+	for _, file := range t.opened {
+		if name := file.Locked(); name != "" && file.IsEmpty() {
+			return fmt.Errorf("%s is encrypted with a gossip key that is not in the keyring, and no other node has its entries. "+
+				"To keep the entries, add the old key to the end of the keyring file for one start. To start without them, delete the file and write the entries again", filepath.Join(dir, name))
+		}
 	}
 	return nil
 }

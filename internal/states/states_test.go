@@ -34,11 +34,13 @@ type dir map[string][]byte
 func (d dir) Read(name string) ([]byte, error)     { return d[name], nil }
 func (d dir) Write(name string, data []byte) error { d[name] = data; return nil }
 func (d dir) SetAside(name string, _ error)        { delete(d, name) }
+func (d dir) Exists(name string) bool              { return d[name] != nil }
+func (d dir) Remove(name string)                   { delete(d, name) }
+func (d dir) Rename(_, _ string) error             { return errors.ErrUnsupported }
 
 // mesh "encrypts" by putting the key before the data.
 type mesh struct{ key string }
 
-func (m *mesh) Push(string)             {}
 func (m *mesh) PrimaryKey() string      { return m.key }
 func (m *mesh) Seal(data []byte) []byte { return append([]byte(m.key), data...) }
 
@@ -53,7 +55,7 @@ func (m *mesh) Unseal(file []byte) ([]byte, error) {
 func open(t *testing.T, d dir, m *mesh) (*states.Table, *saved.State) {
 	t.Helper()
 	table, state := states.NewTable(true), saved.New("file", new(register), func() {})
-	if err := errors.Join(table.Add(states.Row{Name: "row", State: state, File: state.File, Encrypted: true}), table.Open(d, m, zerolog.Nop())); err != nil {
+	if err := errors.Join(table.Add(states.Row{Name: "row", State: state, File: state.File, Encrypted: true}), table.Open(d, m, func(string) saved.Mesh { return saved.Mesh{} }, zerolog.Nop())); err != nil {
 		t.Fatal(err)
 	}
 	return table, state

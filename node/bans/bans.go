@@ -51,7 +51,9 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Bans, error) {
 		Name:     file,
 		Snapshot: func() []byte { return b.list.Snapshot(time.Now()) },
 		Restore:  func(data []byte) error { return b.list.Restore(time.Now(), data) },
+		Merge:    func(change []byte) error { return b.list.Merge(time.Now(), change) },
 	})
+	b.file.Connect(saved.Mesh{Push: cfg.Push})
 	if err := b.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
 		return nil, err
 	}
@@ -157,15 +159,13 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "for: %v", err)
 	}
-	now := time.Now()
 	banned := ban.Ban{Prefix: p, For: d, Left: d, Reason: ask.Reason, By: by, Node: b.cfg.Node, At: b.cfg.Now().UTC()}
-	switch err := b.list.Put(now, banned); {
+	switch err := b.commit(p, func() ([]byte, error) { return b.list.PreparePut(time.Now(), banned) }); {
 	case errors.Is(err, ban.ErrFull):
 		return api.Ban{}, api.NewProblem(http.StatusConflict, "%v: %d; keep networks out for good by access.deny of the route file", err, ban.MaxBans)
 	case err != nil:
-		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "%v", err)
+		return api.Ban{}, saved.Problem("ban of "+p.String(), err)
 	}
-	b.publish()
 	b.log.Info().Stringer("cidr", p).Dur("for_ms", d).Str("reason", ask.Reason).Str("by", by).Msg("banned")
 	return apiBan(banned), nil
 }
@@ -176,20 +176,33 @@ func (b *Bans) Unban(cidr, by string) (api.Ban, error) {
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "cidr: %v", err)
 	}
-	lifted, ok := b.list.Remove(time.Now(), p)
-	if !ok {
+	var lifted ban.Ban
+	err = b.commit(p, func() (change []byte, err error) {
+		if lifted, change = b.list.PrepareRemove(time.Now(), p); change == nil {
+			return nil, errNotBanned
+		}
+		return change, nil
+	})
+	switch {
+	case errors.Is(err, errNotBanned):
 		return api.Ban{}, api.NewProblem(http.StatusNotFound, "no ban of %s at this node", p)
+	case err != nil:
+		return api.Ban{}, saved.Problem("ban of "+p.String(), err)
 	}
-	b.publish()
 	b.log.Info().Stringer("cidr", p).Str("by", by).Msg("ban lifted")
 	return apiBan(lifted), nil
 }
 
-// publish applies the list on this node, sends it to the others and saves it.
-func (b *Bans) publish() {
-	b.enforce()
-	b.cfg.Push()
-	b.file.SaveOrRetry()
+var errNotBanned = errors.New("not banned")
+
+// commit saves a change of the ban of p, and then enforces it on all nodes.
+func (b *Bans) commit(p netip.Prefix, prepare func() ([]byte, error)) error {
+	changed, err := b.file.Commit(p.String(), prepare)
+	if changed {
+		b.enforce()
+		loop.Wake(b.changed) // the ban may be the next to end
+	}
+	return err
 }
 
 func apiBan(b ban.Ban) api.Ban {

@@ -74,8 +74,11 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	a.store.RetryNow()
 	a.push()
 	loop.Wake(a.wake)
-	a.file.Touch()
 	a.log.Warn().Int("names", len(a.store.ReplacedCertificates())).Msg("all certificates are ordered anew with another account")
+	if err := a.file.Save(); err != nil {
+		a.file.Touch()
+		return api.NewProblem(http.StatusInsufficientStorage, "the replacement has begun, but this node would forget it if it restarted now: %v", err)
+	}
 	return nil
 }
 

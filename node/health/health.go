@@ -50,7 +50,7 @@ type Report struct {
 
 // New returns the empty state of the node with the given id.
 func New(self string, incarnation uint32, region string) *State {
-	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20} // together they fit in one message
+	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, OldestGraveFirst: true, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20} // together they fit in one message
 	return &State{
 		self: self, incarnation: incarnation, region: region,
 		Map:    crdt.NewMap(bounds, checkHealthEntry),

@@ -248,7 +248,9 @@ func (m *machine) kill(r *rand.Rand) {
 		w.applyCuts()
 	}
 	w.log.logf("%s crashes: %s", m.name, how)
-	m.damage(r)
+	if !w.scenario.intactDisks {
+		m.damage(r)
+	}
 }
 
 // damage sometimes damages a file of a machine that is down.

@@ -11,6 +11,8 @@ type scenario struct {
 	nodes   int
 	regions []string // of the nodes in turn; none = all are in eu
 	steps   []step
+
+	intactDisks bool // a crash never damages files
 }
 
 // step is one action on the mesh. It has its own random generator, so that other steps do

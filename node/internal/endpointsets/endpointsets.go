@@ -16,16 +16,16 @@ import (
 // Sets are the endpoint sets of the mesh, as the admin API shows and changes them. It is safe for
 // concurrent use.
 type Sets struct {
-	*saved.State
+	*saved.Map
 	sets   *endpointset.Sets
 	region string // of the node
-	now    func() time.Time
 }
 
 // New returns the endpoint sets of a node in region. changed is called after each change.
 func New(region string, now func() time.Time, changed func()) *Sets {
 	sets := endpointset.New()
-	return &Sets{State: saved.New("endpoint-sets.snapshot", sets, changed), sets: sets, region: region, now: now}
+	values := saved.NewMap(saved.MapConfig{File: "endpoint-sets.snapshot", Values: sets.Values(), Merge: sets.Merge, Now: now, Changed: changed})
+	return &Sets{Map: values, sets: sets, region: region}
 }
 
 // Find returns the parts of a set; nil if there is none.
@@ -81,12 +81,12 @@ func (s *Sets) PutEndpointSet(ask api.EndpointSetRequest, source string) (api.En
 		}
 		p.Addresses = append(p.Addresses, a)
 	}
-	changed, err := s.sets.Put(s.now(), ask.Name, p)
+	key, value, err := endpointset.Entry(ask.Name, p)
+	if err == nil {
+		err = s.Put(key, value)
+	}
 	if err != nil {
 		return api.EndpointSet{}, saved.Problem("endpoint set "+ask.Name, err)
-	}
-	if changed {
-		s.Publish()
 	}
 	set := s.part(ask.Name, s.region)
 	set.Warning = owned.Warning("endpoint set "+ask.Name, set.Source, source)
@@ -101,7 +101,7 @@ func (s *Sets) RemoveEndpointSet(name, source string) (api.EndpointSet, error) {
 // RemoveEndpointSetIn removes a set from any region, such as a region that has no nodes any more.
 func (s *Sets) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error) {
 	removed := s.part(name, region)
-	err := s.sets.Remove(name, region, source)
+	err := s.Remove(endpointset.Key(name, region), source)
 	if others := s.Regions(name); errors.Is(err, owned.ErrUnknown) && len(others) > 0 {
 		return api.EndpointSet{}, api.NewProblem(http.StatusNotFound, `endpoint set %s is not in region %s, but in %s: name the region with --region, or "region" in the API`,
 			name, region, strings.Join(others, ", "))
@@ -109,7 +109,6 @@ func (s *Sets) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet
 	if err != nil {
 		return api.EndpointSet{}, saved.Problem("endpoint set "+name, err)
 	}
-	s.Publish()
 	return removed, nil
 }
 

@@ -22,7 +22,7 @@ import (
 // Secrets are the secrets of the mesh, as the admin API shows and changes them. It is safe for concurrent
 // use.
 type Secrets struct {
-	*saved.State
+	*saved.Map
 	values    *owned.Map
 	encrypted func() bool // whether gossip is
 	now       func() time.Time
@@ -38,22 +38,14 @@ const (
 	maxBytes   = 64 << 20
 )
 
-// replica is the map as a gossip.State.
-type replica struct{ *owned.Map }
-
-// Merge implements gossip.State.
-func (r replica) Merge(data []byte) error {
-	_, err := r.Map.Merge(data)
-	return err
-}
-
 // New returns the secrets of a node. encrypted reports whether gossip is encrypted: without that, no secrets
 // are accepted. tables returns the route tables in service. changed is called after each change.
 func New(encrypted func() bool, now func() time.Time, tables func() []*routetable.Table, changed func()) *Secrets {
 	values := owned.NewMap(owned.Bounds{Entries: maxSecrets, Key: routetable.MaxName, Content: maxContent, Bytes: maxBytes}, func(name string, _ []byte) error {
 		return checkName(name)
 	})
-	return &Secrets{State: saved.New("secrets.snapshot", replica{values}, changed), values: values, encrypted: encrypted, now: now, tables: tables}
+	stored := saved.NewMap(saved.MapConfig{File: "secrets.snapshot", Values: values, Now: now, Changed: changed})
+	return &Secrets{Map: stored, values: values, encrypted: encrypted, now: now, tables: tables}
 }
 
 func checkName(name string) error {
@@ -106,12 +98,9 @@ func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, e
 	if err != nil {
 		return api.Secret{}, err
 	}
-	changed, err := s.values.Write(s.now(), ask.Name, owned.Value{Source: source, Content: []byte(ask.Content), Previous: previous})
+	err = s.Put(ask.Name, owned.Value{Source: source, Content: []byte(ask.Content), Previous: previous})
 	if err != nil {
 		return api.Secret{}, saved.Problem("secret "+ask.Name, err)
-	}
-	if changed {
-		s.Publish()
 	}
 	secret, _ := s.describe(ask.Name)
 	secret.Warning = strings.TrimSpace(warning + "\n" + owned.Warning("secret "+ask.Name, secret.Source, source))
@@ -131,10 +120,9 @@ func (s *Secrets) RemoveSecret(name, source string) (api.Secret, error) {
 // ForceRemoveSecret removes a secret even if the route table uses it.
 func (s *Secrets) ForceRemoveSecret(name, source string) (api.Secret, error) {
 	removed, _ := s.describe(name)
-	if err := s.values.Remove(name, source); err != nil {
+	if err := s.Remove(name, source); err != nil {
 		return api.Secret{}, saved.Problem("secret "+name, err)
 	}
-	s.Publish()
 	return removed, nil
 }
 

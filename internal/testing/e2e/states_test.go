@@ -1,0 +1,146 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+// Each release wrote its directory with this keyring. It has two routes and the usage of a limit and a ban. The last two end
+// by the clock, so their packages test them. The directory of 0.3.0 also has an endpoint set, a secret and a removed secret.
+func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
+	t.Parallel()
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			err := errors.Join(
+				os.CopyFS(filepath.Join(w.dir, "a"), os.DirFS(filepath.Join("testdata/releases", release))),
+				os.WriteFile(w.keyring, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600))
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := w.start("a")
+			if got, err := a.get("/hello"); err != nil || got.body != release {
+				t.Errorf("got %+v, %v", got, err)
+			}
+			if strings.Contains(a.log.String(), `"level":"error"`) {
+				t.Error("the node logged an error")
+			}
+			if release != "0.3.0" {
+				return
+			}
+			secrets, sets := w.run("meshgw", "secret", "list", "--admin", a.listen.Admin), w.run("meshgw", "endpoint-set", "list", "--admin", a.listen.Admin)
+			if !strings.Contains(secrets, "kept") || strings.Contains(secrets, "removed") || !strings.Contains(sets, "127.0.0.1:3000") {
+				t.Errorf("got\n%s%s", secrets, sets)
+			}
+		})
+	}
+}
+
+// readiness returns the body of /readyz.
+func (p *process) readiness() string {
+	response, err := http.Get("http://" + p.listen.Admin + "/readyz") //nolint:noctx // the node answers at once
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return strings.TrimSpace(string(body))
+}
+
+func TestANodeIsNotReadyUntilItsListenersAreOpen(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, address := w.start("a"), ownAddress(endpointPort)
+	w.run("meshgw", "routes", "apply", w.save("routes.yaml", fmt.Appendf(nil, "listeners: [{name: shop, address: %q}]\n", address)), "--admin", a.listen.Admin)
+	a.terminate()
+	a.end(10 * time.Second)
+	if _, err := os.Stat(filepath.Join(w.dir, "a.ready")); err == nil {
+		t.Error("the ready file outlives the node")
+	}
+	other, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	a = w.start("a")
+	if got := a.readiness(); !strings.Contains(got, "listener shop is not open") {
+		t.Errorf("while the port is in use, /readyz says %q", got)
+	}
+	a.finds(t, 10*time.Second, api.CheckLoad, []string{"a"}, "has not been ready since its start")
+	other.Close()
+	eventually(t, 10*time.Second, "a is ready", func() error {
+		if got := a.readiness(); got != "ready" {
+			return errors.New(got)
+		}
+		return nil
+	})
+}
+
+func TestTheReadyFileOfAKilledNodeIsRemovedAtTheNextStart(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	ready := filepath.Join(w.dir, "a.ready")
+	leaveFile := func(*process) { w.save("a.ready", []byte(`{"http":"127.0.0.1:1"}`)) }
+	w.launchWith("a", leaveFile, "--mesh-ca", "missing.pem", "--mesh-cert", "missing.pem", "--mesh-key", "missing.pem").end(10 * time.Second)
+	if _, err := os.Stat(ready); err == nil {
+		t.Error("the file is there, although the node has never served")
+	}
+}
+
+func TestSecretsOutliveAReplacedKeyring(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	oldKey, newKey := strings.TrimSpace(w.run("meshgw", "keygen")), strings.TrimSpace(w.run("meshgw", "keygen"))
+	setKeys := func(format string, keys ...any) {
+		if err := os.WriteFile(w.keyring, fmt.Appendf(nil, format, keys...), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	setKeys("[%q]", oldKey)
+	a := w.start("a")
+	w.run("meshgw", "secret", "put", "users", w.save("users", []byte("x")), "--admin", a.listen.Admin)
+	b := w.start("b", "--join", a.listen.Gossip)
+	b.terminate()
+	b.end(10 * time.Second)
+	a.kill()
+	setKeys("[%q]", newKey)
+	if a = w.launch("a"); a.end(10*time.Second) == 0 || !strings.Contains(a.log.String(), "secrets.snapshot.locked is encrypted") {
+		t.Fatal("a did not refuse to start without its secrets")
+	}
+	setKeys("[%q, %q]", newKey, oldKey)
+	w.start("a").kill()
+	setKeys("[%q]", newKey)
+	a = w.start("a")
+	b = w.start("b", "--join", a.listen.Gossip)
+	if list := w.run("meshgw", "secret", "list", "--admin", b.listen.Admin); !strings.Contains(list, "users") {
+		t.Errorf("after a has started once with the old key, b has: %s", list)
+	}
+	b.finds(t, 10*time.Second, api.CheckLoad, []string{"b"}, "secrets.snapshot.locked")
+}
+
+func TestADailyLimitOfANodeOutlivesRestarts(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	routes := w.save("routes.yaml", []byte("limits: [{name: day, rate: 3/d, scope: node}]\nroutes: [{name: all, limits: [day], respond: {status: 200}}]\n"))
+	for _, statuses := range [][]int{{200, 200}, {}, {200, 429}} {
+		a := w.start("a", "--routes", routes)
+		for _, want := range statuses {
+			if got, err := a.get("/"); err != nil || got.status != want {
+				t.Fatalf("got %d, %v, want %d", got.status, err, want)
+			}
+		}
+		a.terminate()
+		a.end(10 * time.Second)
+	}
+}

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// slowStates are states that arrive at a given time.
+type slowStates struct{ arrival time.Time }
+
+func (slowStates) fetchAgain(context.Context) {}
+
+func (s slowStates) missing() string {
+	if time.Now().Before(s.arrival) {
+		return "secrets"
+	}
+	return ""
+}
+
+func TestANodeIsReadyOnlyWhenEverythingIsInPlace(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		secrets, listener time.Duration // when they are in place
+		restarted         bool
+		ready             time.Duration
+		reason            string
+	}{
+		"late secrets":                    {secrets: time.Minute, ready: time.Minute, reason: "secrets"},
+		"a restarted node uses its disk":  {secrets: time.Hour, restarted: true, ready: statesTimeout, reason: "secrets"},
+		"a port that is busy for a while": {listener: time.Hour, restarted: true, ready: time.Hour, reason: "in use"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				began, settled := time.Now(), make(chan struct{})
+				close(settled)
+				s := startup{
+					settled: settled, states: slowStates{began.Add(tt.secrets)}, restarted: tt.restarted, isServed: func() bool { return true },
+					apply: func() string {
+						if time.Since(began) < tt.listener {
+							return "address in use"
+						}
+						return ""
+					},
+					checkLost: func() error { return nil },
+					done:      make(chan struct{}), delayed: make(chan struct{}),
+				}
+				go s.run(t.Context())
+				if time.Sleep(tt.ready - time.Millisecond); isClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
+					t.Errorf("too early: ready is %v, and the reason is %q", isClosed(s.done), s.waitsFor())
+				}
+				if time.Sleep(time.Second); !isClosed(s.done) {
+					t.Errorf("not ready: %s", s.waitsFor())
+				}
+			})
+		})
+	}
+}
