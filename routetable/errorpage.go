@@ -39,6 +39,7 @@ type PageRule struct {
 	Upstream       string      // the upstream that has the page, or "" if the page is Body
 	RequestHeaders *HeaderEdit // for Upstream; may be nil
 	UsePageStatus  bool
+	Status         int // replaces the status of the error unless it is zero
 }
 
 // ErrorPage returns the first page of r that matches an error of the gateway, or nil.
@@ -86,7 +87,7 @@ func compileErrorPages(pages []ErrorPage) []PageRule {
 		if body == nil {
 			body = []Part{{Text: plain}}
 		}
-		out = append(out, PageRule{p, cmp.Or(p.ContentType, "text/html; charset=utf-8"), body, p.Upstream, compilePageHeaders(p.RequestHeaders), p.UsePageStatus})
+		out = append(out, PageRule{p, cmp.Or(p.ContentType, "text/html; charset=utf-8"), body, p.Upstream, compilePageHeaders(p.RequestHeaders), p.UsePageStatus, p.Status})
 	}
 	return out
 }
@@ -143,12 +144,15 @@ func (v *validator) pageConditions(at string, p *ErrorPage) {
 
 func (v *validator) pageContent(at string, p *ErrorPage) {
 	if p.Upstream != "" {
-		v.atMostOne(at, choice{"upstream", true}, choice{"body", p.Body != ""}, choice{"content_type", p.ContentType != ""})
+		v.atMostOne(at, choice{"upstream", true}, choice{"body", p.Body != ""}, choice{"content_type", p.ContentType != ""}, choice{"status", p.Status != 0})
 		v.headerOpsWith(at+".request_headers", p.RequestHeaders, pageRequestVariables())
 		return
 	}
 	if p.RequestHeaders != nil || p.UsePageStatus {
 		v.errorf(at, "request_headers and use_page_status need an upstream that has the page")
+	}
+	if p.Status != 0 {
+		v.Range(at+".status", int64(p.Status), 400, 599)
 	}
 	if len(p.Body) > maxRespond {
 		v.errorf(at+".body", "expected at most %d bytes, got %d", maxRespond, len(p.Body))

@@ -333,6 +333,7 @@ type ErrorPage struct {
 	On          []string `json:"on,omitzero"`            // a status, 4xx, 5xx or an error code of x-meshgw-error; none = all
 	Body        string   `json:"body" or:"upstream"`     // up to 64 KiB; may contain ${request.id}, ${error.status} and ${error.reason}. A page with an upstream has no body
 	ContentType string   `json:"content_type,omitempty"` // default text/html; charset=utf-8
+	Status      int      `json:"status,omitempty"`       // with body: the status that the client gets, from 400 to 599; default is the status of the error
 
 	Source         string     `json:"source,omitempty"`          // whose errors the page replaces: gateway (default), upstream or any
 	Upstream       string     `json:"upstream,omitempty"`        // instead of body: an upstream that returns the page for GET /

@@ -126,6 +126,9 @@ func (rs *Responder) SendError(x *exchange.Exchange) {
 		return
 	}
 	fields, body := rs.errorBody(x, p)
+	if p != nil && p.Status != 0 && x.Forwarded == nil && x.Result.Status != exchange.StatusClientClosed {
+		x.Result.Status = p.Status
+	}
 	if x.GRPC && x.Result.Status != exchange.StatusClientClosed {
 		fields = x.Result.GRPCErrorFields(r)
 		x.Result.Status, body = 200, nil

@@ -5,6 +5,7 @@ package errorpages
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -51,7 +52,7 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 	x.Result.Status = original.Status // for ${error.status}
 	var r *filter.Response
 	if page.Upstream == "" {
-		r = &filter.Response{Status: original.Status, Fields: message.Append(nil, "content-type", []byte(page.ContentType)), Body: p.host.Proxy.AppendText(nil, x, page.Body)}
+		r = &filter.Response{Status: cmp.Or(page.Status, original.Status), Fields: message.Append(nil, "content-type", []byte(page.ContentType)), Body: p.host.Proxy.AppendText(nil, x, page.Body)}
 	} else if r = p.fetch(x, page); r == nil {
 		return nil
 	}
