@@ -94,7 +94,7 @@ func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error 
 	}
 	total := len(all) + r.skipped(result)
 	r.unread(in)
-	fmt.Fprintf(&r, "%d of %d Ingresses are served as by ingress-nginx", same, total)
+	fmt.Fprintf(&r.Builder, "%d of %d Ingresses are served as by ingress-nginx", same, total)
 	if forAll == ingress.NodeSetting {
 		r.WriteString(", once the nodes have the settings named above")
 	}

@@ -84,6 +84,7 @@ func TestCheckTellsTheTruth(t *testing.T) {
 		"a ConfigMap that is unused": {text: config("{block-cidrs: 10.0.0.1}"), want: []string{"block-cidrs", "--ingress-config", "0 of 1 "}},
 		"keys without an effect":     {text: config("{worker-processes: '2', misspelled: a}"), flag: named, want: []string{"worker-processes", "misspelled", "1 of 1 "}},
 		"a key that differs":         {text: config("{ssl-protocols: TLSv1.3}"), flag: named, want: []string{"ssl-protocols", "0 of 1 "}},
+		"an unused annotation":       {text: strings.Replace(plain, `"a"`, `"a", "annotations": {"nginx.ingress.kubernetes.io/cors-max-age": "5"}`, 1), want: []string{"cors-max-age: no effect without enable-cors", "1 of 1 "}},
 		"a key for the nodes":        {text: config("{use-proxy-protocol: 'true'}"), flag: named, want: []string{"proxy_protocol", "once the nodes have"}},
 		"a flag without a namespace": {text: plain, flag: "--default-ssl-certificate=tls", code: 2, want: []string{"NAMESPACE/NAME"}},
 	} {

@@ -187,7 +187,13 @@ func annotationsOf(ing *networkingv1.Ingress) map[string]string {
 // noteAnnotations notes the annotations that have no effect.
 func (o *object) noteAnnotations() {
 	for _, name := range slices.Sorted(maps.Keys(o.values)) {
-		if n, isNoted := fateOf(name, o.values[name]).note(name); isNoted && o.values[name] != "" {
+		f := fateOf(name, o.values[name])
+		if o.values[name] == "" {
+			continue
+		}
+		if why := o.whyUnused(name); why != "" && f.kind != unknown && f.kind != guards {
+			o.ignore(name, "no effect %s", why)
+		} else if n, isNoted := f.note(name); isNoted {
 			o.note(n)
 		}
 	}
@@ -196,6 +202,35 @@ func (o *object) noteAnnotations() {
 			o.report(NoEffect, key, "no effect: only annotations that begin with %s are read", prefix)
 		}
 	}
+}
+
+// whyUnused returns why ingress-nginx does not read an annotation of this Ingress, or "" if it does.
+func (o *object) whyUnused(name string) string {
+	needs := func(other string) string {
+		if isOff(o.own(other)) {
+			return "without " + other
+		}
+		return ""
+	}
+	switch {
+	case o.isCanary():
+		if !hasAnyPrefix(name, "canary", "load-balance", "upstream-hash-by", "service-upstream", "affinity", "session-cookie-") {
+			return "on a canary, which uses the annotations of the main Ingress"
+		}
+	case strings.HasPrefix(name, "canary-"):
+		return "without canary"
+	case strings.HasPrefix(name, "cors-"):
+		return needs("enable-cors")
+	case strings.HasPrefix(name, "session-cookie-"):
+		return needs("affinity")
+	case hasAnyPrefix(name, "auth-signin", "auth-method", "auth-response-headers", "auth-snippet", "auth-request-redirect"):
+		return needs("auth-url")
+	case strings.HasPrefix(name, "auth-tls-") && name != "auth-tls-secret":
+		return needs("auth-tls-secret")
+	case name == "x-forwarded-prefix":
+		return needs("rewrite-target")
+	}
+	return ""
 }
 
 // own returns an annotation, without what the ConfigMap says.

@@ -116,7 +116,7 @@ func fixedBehavior(key string) (onlyValue, why string) {
 	case "generate-request-id":
 		return "true", "every request gets an X-Request-ID"
 	case "enable-underscores-in-headers":
-		return "true", "headers with underscores in their names are passed on"
+		return "false", "request headers with underscores in their names are dropped"
 	case "retry-non-idempotent":
 		return "false", "a request that is not idempotent is retried only if the Service has not received it"
 	case "use-geoip", "use-geoip2":

@@ -40,8 +40,8 @@ func (t *translation) errorPages() {
 		page.Upstream = t.defaultBackend()
 	}
 	if page.Upstream == "" {
-		t.of.tell(subject, "there is no default backend, so these errors get a plain page with their own status: set --default-backend-service")
-		page.Body, page.ContentType = "Error ${error.status}\n", "text/plain; charset=utf-8"
+		t.of.ignore(subject, "without --default-backend-service these errors become 404, as in an ingress-nginx that has no default backend")
+		page.Status, page.Body, page.ContentType = http.StatusNotFound, "404 Not Found\n", "text/plain; charset=utf-8"
 	} else {
 		page.UsePageStatus, page.RequestHeaders = true, t.errorHeaders()
 	}

@@ -90,7 +90,8 @@ func (t *translation) headersOf(subject, configMap string, set func(name, value 
 		if value, ok := t.expand(text); ok {
 			set(name, value)
 		} else {
-			t.of.tell(subject, "%s has variables that are not replaced: %s", name, text)
+			t.of.tell(subject, "%s has variables that are not replaced, so the header is removed: %s", name, text)
+			set(name, "") // or a client could send the value that the Service trusts
 		}
 	}
 }

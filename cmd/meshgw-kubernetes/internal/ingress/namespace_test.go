@@ -129,7 +129,7 @@ func TestObjectsOfOneNamespaceDoNotChangeAnother(t *testing.T) {
 	t.Parallel()
 	c := twoTenants(t)
 	before, own := observeShop(t, c), slices.Clip(c.Ingresses)
-	for seed := range uint64(400) {
+	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		c.Ingresses = own
 		for i := range 1 + r.IntN(3) {

@@ -38,6 +38,9 @@ func (t *translation) runPart(from snippet, d directive) {
 	}
 	part := *t
 	part.route.Match, part.isClosed, part.rank = []routetable.Match{m}, false, t.rankOf(d, m, isOwn)
+	if m.PathPrefix != "" && m.PathPrefix != "/" { // in nginx, location /a also matches /a.php, and /a/ does not match /a
+		part.route.Match = []routetable.Match{{PathRegex: regexp.QuoteMeta(m.PathPrefix) + ".*"}}
+	}
 	if d.name == "rewrite" {
 		isKnown = part.runRewrite(from.subject, d.args, isOwn)
 	} else {

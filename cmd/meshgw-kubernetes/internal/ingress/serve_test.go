@@ -125,6 +125,7 @@ func scenes() []scene {
 			{"GET http /a x-status: 500", "500", "web got"},
 		}},
 		{name: "own-errors", annotations: `custom-http-errors: "404,502", default-backend: errors, disable-proxy-intercept-errors: "true"`, asks: [][]string{{"GET http / x-status: 404", "404", "web got"}}},
+		{name: "no-pages", annotations: `custom-http-errors: "413,500", proxy-body-size: 1k`, asks: [][]string{{"GET http / x-status: 500", "404", "!web got"}, {"POST http / x-size: 2000", "404"}}},
 		{name: "no-pods", annotations: `default-backend: canary`, paths: []string{"/ missing Prefix"}, asks: [][]string{{"GET http /a", "canary got GET /a "}}},
 		{name: "tuned", annotations: `configuration-snippet: 'client_max_body_size 2k; proxy_read_timeout 5m;', server-snippet: 'client_max_body_size 1g; ssl_stapling on;'`, asks: [][]string{
 			{"POST http / x-size: 2048", "200"}, {"POST http / x-size: 2049", "413"},
@@ -155,7 +156,7 @@ func scenes() []scene {
 		{name: "valued", canary: `canary: "true", canary-by-header: x-canary, canary-by-header-value: eu`, asks: [][]string{{"GET http / x-canary: eu", "canary"}, {"GET http / x-canary: always", "web"}}},
 		{name: "snippet", annotations: `configuration-snippet: 'more_set_headers "X-Frame-Options: DENY"; add_header X-Served-For $host always; proxy_set_header l5d-dst-override $service_name.$namespace.svc.cluster.local; # more
 			proxy_set_header Upgrade $http_upgrade; more_clear_headers X-None;', server-snippet: 'client_header_buffer_size 64k; location /metrics { deny all; return 403; }'`, asks: [][]string{
-			{"GET http /", "200", "x-frame-options: DENY", "x-served-for: snippet.test", "got l5d-dst-override: web.shop.svc.cluster.local"}, {"GET http /metrics/a", "403"},
+			{"GET http /", "200", "x-frame-options: DENY", "x-served-for: snippet.test", "got l5d-dst-override: web.shop.svc.cluster.local"}, {"GET http /metrics/a", "403"}, {"GET http /metrics.json", "403"},
 		}},
 		{name: "parts", annotations: `server-snippet: 'proxy_hide_header X-None; rewrite ^/.well-known/webfinger /index.php/.well-known/webfinger last; rewrite ^/old/(.*)$ /new/$1 last;
 			rewrite ^(/dashboard)$ $1/ redirect; rewrite ^/meta /public.php?service=meta last; location = /.well-known/carddav { return 301 $scheme://$host/remote.php/dav; }

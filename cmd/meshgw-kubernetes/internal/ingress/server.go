@@ -173,6 +173,9 @@ func (b *builder) addCanaries() {
 		if !o.isCanary() {
 			continue
 		}
+		if o.Spec.DefaultBackend != nil {
+			o.tell("spec.defaultBackend", "a canary gets requests only for the paths of its rules")
+		}
 		for _, rule := range o.Spec.Rules {
 			if rule.HTTP == nil {
 				continue

@@ -229,7 +229,7 @@ func isNeedless(name string) bool {
 	return hasAnyPrefix(name,
 		"proxy_buffer", "proxy_busy_buffers", "proxy_max_temp", "proxy_temp", "proxy_request_buffering", "client_header_buffer", "large_client_header", "client_body_buffer", "client_body_temp",
 		"http2_", "keepalive_", "send_timeout", "client_header_timeout", "client_body_timeout", "ssl_session", "ssl_buffer", "ssl_stapling", "tcp_no", "sendfile", "chunked_transfer",
-		"underscores_in_headers", "ignore_invalid_headers", "access_log", "error_log", "log_", "rewrite_log", "proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name",
+		"ignore_invalid_headers", "access_log", "error_log", "log_", "rewrite_log", "proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name",
 		"proxy_ssl_session", "proxy_socket_keepalive", "grpc_socket_keepalive", "grpc_buffer", "fastcgi_buffer", "fastcgi_read_timeout", "server_tokens", "lingering_", "reset_timedout", "resolver",
 		"opentelemetry", "opentracing", "output_buffers", "gzip_")
 }
@@ -245,7 +245,7 @@ func isHarmless(d directive) bool {
 	return isNeedless(d.name) || isSetPerLocation(d.name) || hasAnyPrefix(d.name,
 		"expires", "etag", "gzip", "gunzip", "brotli", "sub_filter", "subs_filter", "add_header", "more_set_headers", "more_clear_headers", "proxy_cache", "proxy_no_cache", "proxy_ignore_",
 		"proxy_hide_header", "proxy_cookie", "proxy_intercept_errors", "proxy_force_ranges", "proxy_ssl_name", "grpc_read_timeout", "grpc_send_timeout", "grpc_connect_timeout", "grpc_next_upstream",
-		"charset", "types", "error_page", "default_type", "limit_rate", "add_trailer", "absolute_redirect", "port_in_redirect", "server_name_in_redirect", "set_real_ip_from", "real_ip_")
+		"underscores_in_headers", "charset", "types", "error_page", "default_type", "limit_rate", "add_trailer", "absolute_redirect", "port_in_redirect", "server_name_in_redirect", "set_real_ip_from", "real_ip_")
 }
 
 // setAll sets headers that are written as NAME: VALUE. It returns false if it cannot.
