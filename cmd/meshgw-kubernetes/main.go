@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
@@ -29,11 +30,9 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/controller"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/monitor"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/scale"
 )
-
-// controllerName is what a GatewayClass of ours says.
-const controllerName = "meshgw.github.io/gateway"
 
 func main() { cli.Main(run) }
 
@@ -49,6 +48,8 @@ type settings struct {
 	admin, namespace, nodes string
 	localDomain             string
 	ingresses               ingressFlags
+	services                serviceFlags
+	controllerName, metrics string
 	publishStatus           bool
 	scaler                  string
 }
@@ -72,7 +73,10 @@ Requests do not pass through it. You can run any number of replicas.
 	flags.StringVar(&s.namespace, "namespace", "meshgw", "`NAMESPACE` of the nodes, in which Gateways get their Services")
 	flags.StringVar(&s.nodes, "nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the nodes' pods, as NAME=VALUE,...")
 	flags.StringVar(&s.localDomain, "local-services", "", "`DOMAIN` of the cluster, such as cluster.local; if set, each Gateway also gets a Service in its own namespace, for pods to use")
+	flags.StringVar(&s.controllerName, "controller-name", derive.DefaultController, "serve the GatewayClasses with this controller `NAME`; each installation in a cluster needs its own")
+	flags.StringVar(&s.metrics, "metrics", "", "`ADDRESS` for /healthz, /readyz and the Prometheus metrics at /metrics, such as :9902 (default: none)")
 	s.ingresses.register(root, "")
+	s.services.register(root)
 	flags.BoolVar(&s.publishStatus, "publish-status", false, "write the load balancer's address into the status of these Ingresses; stop ingress-nginx first, or the two overwrite each other")
 	flags.StringVar(&s.scaler, "scaler", ":8090", "`ADDRESS` at which the mesh starts and stops Deployments on demand; an empty value turns this off")
 
@@ -83,15 +87,35 @@ Requests do not pass through it. You can run any number of replicas.
 	return cli.Program(root)
 }
 
-func (s *settings) runController(ctx context.Context) error {
+// newController returns a controller without its connections, or an error if a flag is not valid.
+func (s *settings) newController() (*controller.Controller, error) {
 	selector, err := labels.ConvertSelectorToLabelsMap(s.nodes)
 	if err != nil {
-		return cli.Usage(fmt.Errorf("--nodes: %w", err))
+		return nil, fmt.Errorf("--nodes: %w", err)
 	}
 	if s.localDomain != "" && len(validation.IsDNS1123Subdomain(s.localDomain)) > 0 {
-		return cli.Usage(fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", s.localDomain))
+		return nil, fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", s.localDomain)
 	}
-	ingresses, err := s.ingresses.read()
+	if len(validation.IsDomainPrefixedPath(field.NewPath("name"), s.controllerName)) > 0 {
+		return nil, fmt.Errorf("--controller-name: expected DOMAIN/PATH, such as example.com/internal, got %q", s.controllerName)
+	}
+	c := &controller.Controller{
+		Settings: derive.Settings{Controller: s.controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain},
+		Monitor:  monitor.New(), Ingresses: controller.Ingresses{PublishStatus: s.publishStatus},
+	}
+	if c.Settings.Service, err = s.services.readAll(); err != nil {
+		return nil, err
+	}
+	shared, err := s.ingresses.read()
+	if err != nil {
+		return nil, err
+	}
+	c.Groups, err = s.services.readGroups(shared, c.Settings)
+	return c, err
+}
+
+func (s *settings) runController(ctx context.Context) error {
+	c, err := s.newController()
 	if err != nil {
 		return cli.Usage(err)
 	}
@@ -109,12 +133,12 @@ func (s *settings) runController(ctx context.Context) error {
 	slog.SetDefault(slog.New(handler))
 	log.SetLogger(logr.FromSlogHandler(handler))
 	klog.SetSlogLogger(slog.Default())
-	c := &controller.Controller{
-		Cluster: cluster, Mesh: client, Settings: derive.Settings{Controller: controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain},
-		Ingresses: controller.Ingresses{Options: ingresses, PublishStatus: s.publishStatus},
-	}
+	c.Cluster, c.Mesh = cluster, client
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return controller.Lead(ctx, cluster, s.namespace, c.Run) })
+	group.Go(func() error { return controller.Lead(ctx, cluster, c.Settings, c.Run) })
+	if s.metrics != "" {
+		group.Go(func() error { return c.Monitor.Serve(ctx, s.metrics) })
+	}
 	if s.scaler != "" {
 		group.Go(func() error { return scale.Serve(ctx, cluster, s.scaler) })
 	}

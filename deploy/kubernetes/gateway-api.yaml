@@ -56,8 +56,12 @@ spec:
             - --admin=http://meshgw-gossip:9901
             - --namespace=meshgw
             - --nodes=app=meshgw
+            - --metrics=:9902
             # - --local-services=cluster.local # with local-services.yaml: Gateways get a Service in their namespace, too
             # - --ingress-class=nginx # with ingress.yaml: serves Ingresses, too
+          ports: [{name: metrics, containerPort: 9902}]
+          livenessProbe: {httpGet: {path: /healthz, port: metrics}, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 5, timeoutSeconds: 5}
           env:
             - {name: MESHGW_TOKEN, valueFrom: {secretKeyRef: {name: meshgw-kubernetes, key: token}}}
           resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}

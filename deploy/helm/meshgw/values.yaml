@@ -32,6 +32,10 @@ kubernetes:
   enabled: false
   replicas: 2 # one works, the others wait for its end
   image: "" # REPOSITORY; default is that of the nodes with -kubernetes at its end
+  controllerName: meshgw.github.io/gateway # of its GatewayClasses; each release in a cluster needs its own
+  installPolicyDefinition: true # false if another release has installed the definition of Policy
+  service: {} # type, externalTrafficPolicy and annotations of the Services that the controller generates
+  podAnnotations: {}
   localServices: "" # the cluster's domain, such as cluster.local: each Gateway gets a Service in its own namespace, too
   ingress:
     class: "" # NAME,... of the classes whose Ingresses are served as by ingress-nginx, such as nginx; empty = none
@@ -39,6 +43,8 @@ kubernetes:
     withoutClass: false # also serve Ingresses that name no class
     defaultCertificate: "" # NAMESPACE/NAME of the TLS Secret for hosts without a certificate
     defaultBackend: "" # NAMESPACE/NAME of the Service for custom-http-errors and for requests that no Ingress matches
+    service: {} # as kubernetes.service, and loadBalancerIP, for the Service of these classes
+    separate: [] # classes with a load balancer of their own: {class, config, defaultCertificate, defaultBackend, service}
     publishStatus: false # only after ingress-nginx has ended, or both write the address
 
 # More settings, by the variables that `meshgw agent --help` names, for example MESHGW_TENANT_HEADER: x-tenant.

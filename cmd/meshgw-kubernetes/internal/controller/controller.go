@@ -1,11 +1,12 @@
 // Package controller keeps a mesh, and the statuses of a cluster, as the objects of the cluster say.
 //
-// lease.go says which copy of the program does it, controller.go what it does again and again, objects.go what it
-// reads, statuses.go what the cluster is told, services.go the load balancers of Gateways, ingresses.go what is served and told of Ingresses.
+// lease.go says which copy of the program does it, controller.go what it does again and again, kinds.go which kinds
+// the cluster has, objects.go what it reads, statuses.go what the cluster is told, services.go the load balancers of Gateways, ingresses.go what is served and told of Ingresses.
 package controller
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -20,8 +21,8 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/mesh"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/monitor"
 )
 
 const (
@@ -39,6 +40,7 @@ type Controller struct {
 	Cluster  *rest.Config
 	Mesh     *api.Client // of any node of the region
 	Settings derive.Settings
+	Monitor  *monitor.Monitor
 	Ingresses
 }
 
@@ -46,8 +48,13 @@ type Controller struct {
 // an outage of the API server before it tries again.
 func (c *Controller) Run(ctx context.Context) {
 	slog.Info("this copy writes")
+	c.Monitor.SetLeader(true)
+	defer c.Monitor.SetLeader(false)
 	for ctx.Err() == nil {
-		if err := c.run(ctx); err != nil && ctx.Err() == nil {
+		if err := c.run(ctx); errors.Is(err, errNewDefinitions) {
+			slog.Info("the cluster has new definitions, reading it again")
+		} else if err != nil && ctx.Err() == nil {
+			c.Monitor.SyncFailed(err)
 			slog.Error("cannot write yet, will try again", "error", err.Error())
 			pause(ctx, retryAfter, nil)
 		}
@@ -69,22 +76,22 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := writer{settings: c.Settings, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1), written: map[types.UID]string{}}
+	w := writer{settings: c.Settings, monitor: c.Monitor, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1), written: map[types.UID]string{}}
 	if w.cluster, err = client.New(c.Cluster, client.Options{Scheme: scheme}); err != nil {
 		return err
 	}
-	kinds, isExperimental, err := findKinds(w.cluster)
+	defined, missing, err := findDefinitions(c.Cluster)
 	if err != nil {
 		return err
 	}
-	kinds.ingresses = len(c.Classes) > 0
-	if !kinds.gateways {
-		slog.Info("the cluster has no Gateway API, or had none at the start of this program")
+	kinds := kinds{definitions: defined, ingresses: len(c.Groups) > 0}
+	if len(missing) > 0 {
+		slog.Info("these kinds are not served until the cluster has their definitions", "kinds", missing)
 	}
 	if w.mesh, err = mesh.Open(ctx, c.Mesh); err != nil {
 		return err
 	}
-	w.settings.Region, w.settings.Experimental, w.settings.Checker = w.mesh.Region, isExperimental, new(certificates.Checker)
+	w.settings.Region, w.settings.Experimental, w.settings.Checker = w.mesh.Region, defined.isExperimental, new(certificates.Checker)
 	if kinds.ingresses {
 		if w.ingresses, err = newIngresses(ctx, w.cluster, c.Ingresses, w.settings); err != nil {
 			return err
@@ -100,6 +107,7 @@ func (c *Controller) run(ctx context.Context) error {
 	watching.Go(func() error { return objects.Start(ctx) })
 	watching.Go(func() error { return w.run(ctx, objects) })
 	watching.Go(func() error { return w.tellLatest(ctx) })
+	watching.Go(func() error { return awaitDefinitions(ctx, c.Cluster, missing) })
 	return watching.Wait()
 }
 
@@ -108,6 +116,7 @@ type writer struct {
 	settings derive.Settings
 	cluster  client.Client
 	mesh     *mesh.Mesh
+	monitor  *monitor.Monitor
 	services map[client.ObjectKey]*corev1.Service // as they were written
 	changed  chan struct{}                        // has a value if there is something to do
 	latest   chan verdict                         // that the cluster is to be told
@@ -142,27 +151,38 @@ func (w *writer) run(ctx context.Context, objects cache.Cache) error {
 func (w *writer) write(ctx context.Context, objects client.Reader) (isDone bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cluster, err := read(ctx, objects, w.kinds)
+	start := time.Now()
+	cluster, v, err := w.writeMesh(ctx, objects)
 	if err != nil {
-		return false, err
-	}
-	plan, answer := derive.From(cluster, w.settings), derive.Answer{}
-	var result *ingress.Result
-	if w.ingresses != nil {
-		if result, err = w.ingresses.add(ctx, objects, plan, cluster); err != nil {
-			return false, err
-		}
-	}
-	if answer.Refused, err = w.mesh.Write(ctx, time.Now(), plan); err != nil {
+		w.monitor.SyncFailed(err)
 		return false, err // no status says what is not so
 	}
-	if answer.Listening, err = w.mesh.Listening(ctx); err != nil {
-		return false, err
-	}
+	w.monitor.Synced(monitor.Sync{Took: time.Since(start), Routes: len(v.plan.Table.Routes), Refused: len(v.answer.Refused), Ingresses: countIngresses(&v)})
 	isDone = true
-	for _, l := range plan.Table.Listeners {
-		isDone = isDone && answer.Listening[l.Name]
+	for _, l := range v.plan.Table.Listeners {
+		isDone = isDone && v.answer.Listening[l.Name]
 	}
-	w.publish(verdict{plan, result, answer})
-	return isDone, w.writeServices(ctx, cluster.Services, plan.Services)
+	w.publish(v)
+	if err = w.writeServices(ctx, cluster.Services, v.plan); err != nil {
+		w.monitor.ServiceFailed()
+	}
+	return isDone, err
+}
+
+// writeMesh translates the objects and writes the result to the mesh.
+func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster *derive.Cluster, v verdict, err error) {
+	if cluster, err = read(ctx, objects, w.kinds); err != nil {
+		return nil, v, err
+	}
+	v.plan = derive.From(cluster, w.settings)
+	if w.ingresses != nil {
+		if v.ingress, err = w.ingresses.add(ctx, objects, v.plan, cluster); err != nil {
+			return nil, v, err
+		}
+	}
+	if v.answer.Refused, err = w.mesh.Write(ctx, time.Now(), v.plan); err != nil {
+		return nil, v, err
+	}
+	v.answer.Listening, err = w.mesh.Listening(ctx)
+	return cluster, v, err
 }

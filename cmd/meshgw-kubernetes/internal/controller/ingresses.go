@@ -19,27 +19,37 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/monitor"
 )
 
 // Ingresses says which Ingresses are served, if any.
 type Ingresses struct {
-	ingress.Options
+	Groups        []IngressGroup
 	PublishStatus bool // writes the address of the load balancer into their status
+}
+
+// IngressGroup is the Ingress classes that share a load balancer.
+type IngressGroup struct {
+	ingress.Options
+	Balancer ingress.Balancer
 }
 
 // ingresses is what the writer remembers of Ingresses.
 type ingresses struct {
 	Ingresses
-	translator ingress.Translator
-	told       map[string]time.Time // events, by their names
-	hasClasses bool                 // IngressClasses may be read
-	logged     []ingress.Note       // about the ConfigMap and the options
+	translators []*ingress.Translator // one for each group
+	told        map[string]time.Time  // events, by their names
+	hasClasses  bool                  // IngressClasses may be read
+	logged      []ingress.Note        // about the ConfigMap and the options
 }
 
 // newIngresses prepares to serve Ingresses. The role of an older installation may not allow reading IngressClasses,
 // which are needed only to find the default class.
 func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses, settings derive.Settings) (*ingresses, error) {
-	i := &ingresses{Ingresses: options, translator: ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: options.Options}}, told: map[string]time.Time{}}
+	i := &ingresses{Ingresses: options, told: map[string]time.Time{}}
+	for _, g := range options.Groups {
+		i.translators = append(i.translators, &ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: g.Options, Balancer: g.Balancer}})
+	}
 	switch err := cluster.List(ctx, new(networkingv1.IngressClassList), client.Limit(1)); {
 	case apierrors.IsForbidden(err), meta.IsNoMatchError(err):
 		slog.Warn("cannot list IngressClasses, so the default class is not known", "error", err.Error())
@@ -55,7 +65,7 @@ func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses,
 const eventsLast = time.Hour
 
 // add adds to a plan what Ingresses ask for.
-func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.Plan, c *derive.Cluster) (*ingress.Result, error) {
+func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.Plan, c *derive.Cluster) ([]*ingress.Result, error) {
 	var all networkingv1.IngressList
 	if err := objects.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list Ingresses: %w", err)
@@ -66,16 +76,38 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 			return nil, fmt.Errorf("list IngressClasses: %w", err)
 		}
 	}
-	result := i.translator.Add(to, &ingress.Cluster{
-		Ingresses: all.Items, IngressClasses: classes.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices,
-	})
-	for _, n := range result.ConfigNotes() {
-		if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {
-			slog.Warn("a setting for all Ingresses is not applied", "reason", n.String())
+	var results []*ingress.Result
+	var notes []ingress.Note
+	for _, t := range i.translators {
+		result := t.Add(to, &ingress.Cluster{
+			Ingresses: all.Items, IngressClasses: classes.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices,
+		})
+		for _, n := range result.ConfigNotes() {
+			if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {
+				slog.Warn("a setting for all Ingresses is not applied", "classes", t.Classes, "reason", n.String())
+			}
+		}
+		results, notes = append(results, result), append(notes, result.ConfigNotes()...)
+	}
+	i.logged = notes
+	return results, nil
+}
+
+// countIngresses counts the Ingresses by their most serious note.
+func countIngresses(v *verdict) (n monitor.IngressCounts) {
+	for _, result := range v.ingress {
+		for _, of := range result.Notes(v.answer.Refused) {
+			switch {
+			case len(of.Notes) == 0 || of.Notes[0].Impact < ingress.Different:
+				n.Same++
+			case of.Notes[0].Impact == ingress.Closed:
+				n.Closed++
+			default:
+				n.Different++
+			}
 		}
 	}
-	i.logged = result.ConfigNotes()
-	return result, nil
+	return n
 }
 
 // news returns events that say what is different and were not written yet, and the Ingresses whose address changes.

@@ -14,6 +14,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 const (
@@ -25,7 +27,7 @@ const (
 )
 
 // Lead runs work whenever this copy of the program holds the Lease, until ctx ends. Its context ends with the Lease.
-func Lead(ctx context.Context, config *rest.Config, namespace string, work func(context.Context)) error {
+func Lead(ctx context.Context, config *rest.Config, settings derive.Settings, work func(context.Context)) error {
 	host, err := os.Hostname()
 	if err != nil {
 		return err
@@ -36,12 +38,13 @@ func Lead(ctx context.Context, config *rest.Config, namespace string, work func(
 	if err != nil {
 		return err
 	}
-	endAbandoned(ctx, client.Leases(namespace))
+	namespace, name := settings.Namespace, settings.OwnName(leaseName)
+	endAbandoned(ctx, client.Leases(namespace), name)
 	for ctx.Err() == nil {
 		ended := make(chan struct{})
 		elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 			Lock: &resourcelock.LeaseLock{
-				LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: leaseName}, Client: client,
+				LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Client: client,
 				LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())},
 			},
 			LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: renewEvery, ReleaseOnCancel: true,
@@ -63,8 +66,8 @@ func Lead(ctx context.Context, config *rest.Config, namespace string, work func(
 
 // endAbandoned ends a Lease that its holder has not renewed in time. Otherwise this copy would wait for as long once
 // more: it does not know how old the Lease is. Clocks may differ, so both times are those of the API server.
-func endAbandoned(ctx context.Context, leases coordination.LeaseInterface) {
-	lease, err := leases.Get(ctx, leaseName, metav1.GetOptions{})
+func endAbandoned(ctx context.Context, leases coordination.LeaseInterface, name string) {
+	lease, err := leases.Get(ctx, name, metav1.GetOptions{})
 	if err != nil || lease.Spec.HolderIdentity == nil || *lease.Spec.HolderIdentity == "" {
 		return
 	}

@@ -9,10 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -33,50 +31,21 @@ func newScheme() (*runtime.Scheme, error) {
 
 // kinds says which objects are served.
 type kinds struct {
-	gateways, ingresses       bool
-	listenerSets, tlsPolicies bool // which older versions of the Gateway API have not
-	policies, ingressClasses  bool
-}
-
-// findKinds returns the kinds of the Gateway API that a cluster has, and whether it has the experimental ones.
-func findKinds(c client.Client) (found kinds, isExperimental bool, err error) {
-	for _, kind := range []struct {
-		group, version, name string
-		is                   *bool
-	}{
-		{gateway.GroupName, "v1", "GatewayClass", &found.gateways},
-		{gateway.GroupName, "v1", "ListenerSet", &found.listenerSets},
-		{gateway.GroupName, "v1", "BackendTLSPolicy", &found.tlsPolicies},
-		{policy.Group, policy.Version, policy.Kind, &found.policies},
-		{"gateway.networking.x-k8s.io", "v1alpha1", "XBackendTrafficPolicy", &isExperimental},
-	} {
-		_, missing := c.RESTMapper().RESTMapping(schema.GroupKind{Group: kind.group, Kind: kind.name}, kind.version)
-		if *kind.is = missing == nil; missing != nil && !meta.IsNoMatchError(missing) {
-			err = errors.Join(err, missing)
-		}
-	}
-	return found, isExperimental, err
+	definitions
+	ingresses, ingressClasses bool
 }
 
 // list returns the objects to watch, without those that all have.
 func (k kinds) list() (all []client.Object) {
-	if k.gateways {
-		all = append(all, new(gateway.GatewayClass), new(gateway.Gateway), new(gateway.HTTPRoute), new(gateway.GRPCRoute), new(gatewayv1beta1.ReferenceGrant))
-	}
-	if k.listenerSets {
-		all = append(all, new(gateway.ListenerSet))
-	}
-	if k.tlsPolicies {
-		all = append(all, new(gateway.BackendTLSPolicy))
-	}
-	if k.policies {
-		all = append(all, new(policy.Policy))
-	}
-	if k.ingresses {
-		all = append(all, new(networkingv1.Ingress))
-	}
-	if k.ingressClasses {
-		all = append(all, new(networkingv1.IngressClass))
+	for o, isServed := range map[client.Object]bool{
+		new(gateway.GatewayClass): k.gatewayClasses, new(gateway.Gateway): k.gateways, new(gateway.ListenerSet): k.listenerSets,
+		new(gateway.HTTPRoute): k.httpRoutes, new(gateway.GRPCRoute): k.grpcRoutes, new(gatewayv1beta1.ReferenceGrant): k.grants,
+		new(gateway.BackendTLSPolicy): k.tlsPolicies, new(policy.Policy): k.policies,
+		new(networkingv1.Ingress): k.ingresses, new(networkingv1.IngressClass): k.ingressClasses,
+	} {
+		if isServed {
+			all = append(all, o)
+		}
 	}
 	return all
 }
@@ -174,20 +143,14 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 		tlsPolicies  gateway.BackendTLSPolicyList
 		policies     policy.PolicyList
 	)
-	lists := []client.ObjectList{&services, &slices, &secrets, &configMaps, &namespaces}
-	if kinds.gateways {
-		lists = append(lists, &classes, &gateways, &httpRoutes, &grpcRoutes, &grants)
-	}
-	if kinds.listenerSets {
-		lists = append(lists, &listenerSets)
-	}
-	if kinds.tlsPolicies {
-		lists = append(lists, &tlsPolicies)
-	}
-	if kinds.policies {
-		lists = append(lists, &policies)
-	}
-	for _, list := range lists {
+	for list, isServed := range map[client.ObjectList]bool{
+		&services: true, &slices: true, &secrets: true, &configMaps: true, &namespaces: true,
+		&classes: kinds.gatewayClasses, &gateways: kinds.gateways, &listenerSets: kinds.listenerSets, &httpRoutes: kinds.httpRoutes, &grpcRoutes: kinds.grpcRoutes,
+		&grants: kinds.grants, &tlsPolicies: kinds.tlsPolicies, &policies: kinds.policies,
+	} {
+		if !isServed {
+			continue
+		}
 		if err := objects.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
 			return nil, fmt.Errorf("list %T: %w", list, err)
 		}

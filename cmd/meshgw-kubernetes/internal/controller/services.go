@@ -15,16 +15,16 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
-// writeServices makes the Services of Gateways those that are wanted. One that is refused holds up no other.
-func (w *writer) writeServices(ctx context.Context, all, wanted []corev1.Service) (err error) {
+// writeServices makes the Services of Gateways and Ingresses those of the plan. One that is refused holds up no other.
+func (w *writer) writeServices(ctx context.Context, all []corev1.Service, plan *derive.Plan) (err error) {
 	existing := map[client.ObjectKey]*corev1.Service{}
 	for i := range all {
 		if s := &all[i]; w.settings.Owns(s) {
 			existing[client.ObjectKeyFromObject(s)] = s
 		}
 	}
-	for i := range wanted {
-		s := &wanted[i]
+	for i := range plan.Services {
+		s := &plan.Services[i]
 		name := client.ObjectKeyFromObject(s)
 		is := existing[name]
 		delete(existing, name)
@@ -38,7 +38,10 @@ func (w *writer) writeServices(ctx context.Context, all, wanted []corev1.Service
 		w.services[name] = s
 	}
 	for name, s := range existing {
-		if refusal := w.cluster.Delete(ctx, s); refusal != nil && !apierrors.IsNotFound(refusal) {
+		if plan.Keeps(s) || !w.kinds.gateways && derive.IsOfGateway(s) { // without the definition, it is not known which Gateways exist
+			continue
+		}
+		if refusal := w.cluster.Delete(ctx, s, client.Preconditions{ResourceVersion: &s.ResourceVersion}); refusal != nil && !apierrors.IsNotFound(refusal) {
 			err = errors.Join(err, fmt.Errorf("delete Service %s: %w", name, refusal))
 		}
 		delete(w.services, name)

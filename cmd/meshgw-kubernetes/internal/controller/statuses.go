@@ -18,7 +18,7 @@ import (
 // verdict is what the mesh has said to a plan.
 type verdict struct {
 	plan    *derive.Plan
-	ingress *ingress.Result // nil = none are served
+	ingress []*ingress.Result // one for each load balancer of Ingresses
 	answer  derive.Answer
 }
 
@@ -40,6 +40,7 @@ func (w *writer) tellLatest(ctx context.Context) error {
 			return nil
 		case v := <-w.latest:
 			if err := w.tell(ctx, v); err != nil && ctx.Err() == nil {
+				w.monitor.StatusFailed()
 				slog.Error("not every status is written, will try again", "error", err.Error())
 				pause(ctx, retryAfter, nil)
 				wake(w.changed)
@@ -53,8 +54,8 @@ func (w *writer) tellLatest(ctx context.Context) error {
 // change all the time.
 func (w *writer) tell(ctx context.Context, v verdict) (err error) {
 	all, start := v.plan.Statuses(v.answer), time.Now()
-	if v.ingress != nil {
-		all = append(all, w.ingresses.news(v.ingress, v.answer.Refused, start)...)
+	for _, result := range v.ingress {
+		all = append(all, w.ingresses.news(result, v.answer.Refused, start)...)
 	}
 	isOutdated := false
 	for _, o := range all {

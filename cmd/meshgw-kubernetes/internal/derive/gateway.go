@@ -37,9 +37,11 @@ func (b *builder) addGateways() {
 	}
 	for i := range b.Gateways {
 		if g := &b.Gateways[i]; ours[string(g.Spec.GatewayClassName)] && g.DeletionTimestamp == nil {
-			b.plan.gateways = append(b.plan.gateways, &ourGateway{
-				Gateway: g, ports: map[gateway.PortNumber]port{}, service: b.services[b.Namespace+"/"+serviceName(g.Namespace, g.Name)],
-			})
+			service := b.services[b.Namespace+"/"+serviceName(g.Namespace, g.Name)]
+			if service != nil && !b.Owns(service) {
+				service = nil // its ports belong to the nodes of another installation
+			}
+			b.plan.gateways = append(b.plan.gateways, &ourGateway{Gateway: g, ports: map[gateway.PortNumber]port{}, service: service})
 		}
 	}
 	slices.SortFunc(b.plan.gateways, func(a, o *ourGateway) int { return compareAge(a, o) })

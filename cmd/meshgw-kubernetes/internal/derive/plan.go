@@ -20,6 +20,8 @@ type Settings struct {
 	Nodes       map[string]string // labels of their pods
 	LocalDomain string            // of the cluster, with which Gateways get a Service in their own namespace, too; empty = they don't
 
+	Service ServiceOptions // of all generated Services
+
 	Experimental bool // the cluster has the experimental channel of the Gateway API
 
 	Checker *certificates.Checker // of Secrets; may be nil
@@ -31,6 +33,8 @@ type Plan struct {
 	Sets     map[string][]string // addresses of endpoint sets, HOST:PORT
 	Secrets  map[string]string   // content of secrets of the mesh
 	Services []corev1.Service    // a load balancer for each Gateway, and perhaps a local name of it
+
+	kept map[string]bool // the Gateways whose Services must not be deleted, by NAMESPACE/NAME
 
 	controller  gateway.GatewayController
 	features    []gateway.SupportedFeature
@@ -64,6 +68,7 @@ func From(c *Cluster, s Settings) *Plan {
 		plan: &Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}, controller: gateway.GatewayController(s.Controller), features: supportedFeatures(s)},
 	}
 	b.addGateways()
+	b.keepServices()
 	b.addTLSPolicies()
 	b.addPolicies()
 	b.addRoutes()

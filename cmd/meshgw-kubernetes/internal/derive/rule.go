@@ -13,6 +13,7 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/meshgw/meshgw/routetable"
+	routematch "github.com/meshgw/meshgw/routetable/match"
 )
 
 // rule is a rule of a route.
@@ -111,18 +112,34 @@ func match(m *gateway.HTTPRouteMatch) (out routetable.Match, p *problem) {
 		out.Methods = []string{string(*m.Method)}
 	}
 	for i, h := range m.Headers {
-		if valueOr(h.Type, gateway.HeaderMatchExact) != gateway.HeaderMatchExact {
-			return out, unsupported(fmt.Sprintf("headers[%d].type: only Exact is supported", i))
+		c, why := condition(string(h.Name), h.Value, string(valueOr(h.Type, gateway.HeaderMatchExact)))
+		if why != nil {
+			return out, why.in(fmt.Sprintf("headers[%d]", i))
 		}
-		out.Headers = append(out.Headers, routetable.NameValue{Name: string(h.Name), Value: h.Value})
+		out.Headers = append(out.Headers, c)
 	}
 	for i, q := range m.QueryParams {
-		if valueOr(q.Type, gateway.QueryParamMatchExact) != gateway.QueryParamMatchExact {
-			return out, unsupported(fmt.Sprintf("queryParams[%d].type: only Exact is supported", i))
+		c, why := condition(string(q.Name), q.Value, string(valueOr(q.Type, gateway.QueryParamMatchExact)))
+		if why != nil {
+			return out, why.in(fmt.Sprintf("queryParams[%d]", i))
 		}
-		out.Query = append(out.Query, routetable.NameValue{Name: string(q.Name), Value: q.Value})
+		out.Query = append(out.Query, c)
 	}
 	return out, nil
+}
+
+// condition translates the match of a header or query parameter, whose types have the same names.
+func condition(name, value, kind string) (routetable.NameValue, *problem) {
+	switch kind {
+	case string(gateway.HeaderMatchExact):
+		return routetable.NameValue{Name: name, Value: value}, nil
+	case string(gateway.HeaderMatchRegularExpression):
+		if why := routematch.CheckRegex(value); why != "" {
+			return routetable.NameValue{}, unsupported("value: " + why)
+		}
+		return routetable.NameValue{Name: name, ValueRegex: value}, nil
+	}
+	return routetable.NameValue{}, unsupported("type: expected Exact or RegularExpression")
 }
 
 func unsupported(message string) *problem {

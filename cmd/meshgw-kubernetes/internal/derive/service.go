@@ -2,7 +2,6 @@ package derive
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -18,14 +17,30 @@ import (
 const (
 	firstPort = 20000 // of those that nodes open for Gateways: their pods may bind none below 1024
 
-	managedBy    = "app.kubernetes.io/managed-by" // a label
-	manager      = "meshgw-kubernetes"
 	gatewayOfKey = "meshgw.github.io/gateway" // an annotation
 )
 
-// Owns reports whether this program has made a Service, and may change it.
-func (s Settings) Owns(service *corev1.Service) bool {
-	return service.Labels[managedBy] == manager && (service.Namespace == s.Namespace || s.LocalDomain != "" && service.Spec.Type == corev1.ServiceTypeExternalName)
+// Keeps reports whether a Service belongs to a Gateway that still exists. Such a Service stays even if it is not in
+// Services, because a cloud gives a new load balancer another address.
+func (p *Plan) Keeps(s *corev1.Service) bool {
+	of := s.Annotations[gatewayOfKey]
+	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName && slices.ContainsFunc(p.Services, func(o corev1.Service) bool { return o.Annotations[gatewayOfKey] == of })
+	return p.kept[of] && !isRenamed
+}
+
+// IsOfGateway reports whether a Service was generated for a Gateway.
+func IsOfGateway(s *corev1.Service) bool { return s.Annotations[gatewayOfKey] != "" }
+
+// keepServices finds the Gateways that keep their Services: all but those that another controller serves now.
+func (b *builder) keepServices() {
+	isForeign := map[string]bool{}
+	for i := range b.Classes {
+		isForeign[b.Classes[i].Name] = b.Classes[i].Spec.ControllerName != b.plan.controller
+	}
+	b.plan.kept = map[string]bool{}
+	for i := range b.Gateways {
+		b.plan.kept[key(&b.Gateways[i])] = !isForeign[string(b.Gateways[i].Spec.GatewayClassName)]
+	}
 }
 
 // usedPorts returns the ports of the nodes that belong to Gateways.
@@ -45,15 +60,24 @@ func (b *builder) usedPorts() map[int32]bool {
 // remembers which port of the nodes is whose.
 func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 	var ports []corev1.ServicePort
+	addPort := func(port gateway.PortNumber, target int32) {
+		if !slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.Port == port }) {
+			ports = append(ports, corev1.ServicePort{Name: fmt.Sprintf("port-%d", port), Protocol: corev1.ProtocolTCP, Port: port, TargetPort: intstr.FromInt32(target)})
+		}
+	}
 	opened := map[gateway.PortNumber]int{} // index in Table.Listeners
 	for _, l := range g.listeners {
 		if !l.isServed() {
+			// A port that was open stays at the load balancer, with its node port, while the listener is broken.
+			if target := knownTarget(g.service, l.Port); target != 0 {
+				addPort(l.Port, target)
+			}
 			continue
 		}
 		i, isOpen := opened[l.Port]
 		if !isOpen {
 			target := targetOf(g.service, l.Port, used)
-			ports = append(ports, corev1.ServicePort{Name: fmt.Sprintf("port-%d", l.Port), Protocol: corev1.ProtocolTCP, Port: l.Port, TargetPort: intstr.FromInt32(target)})
+			addPort(l.Port, target)
 			i, opened[l.Port] = len(b.plan.Table.Listeners), len(b.plan.Table.Listeners)
 			b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
 				Name: TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))), Address: fmt.Sprintf(":%d", target), Region: b.Region,
@@ -69,8 +93,8 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 	for at, i := range opened {
 		g.ports[at].limitHosts(&b.plan.Table.Listeners[i])
 	}
-	if len(ports) == 0 {
-		return
+	if len(opened) == 0 {
+		return // an existing Service stays as it is; see Keeps
 	}
 	balancer := b.serviceOf(g, ports)
 	b.plan.Services = append(b.plan.Services, balancer)
@@ -81,8 +105,7 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 
 // serviceOf returns the load balancer of a Gateway.
 func (b *builder) serviceOf(g *ourGateway, ports []corev1.ServicePort) corev1.Service {
-	s := LoadBalancer(b.Settings, serviceName(g.Namespace, g.Name), ports)
-	s.Spec.LoadBalancerIP = wantedAddress(g.Gateway)
+	s := b.LoadBalancer(serviceName(g.Namespace, g.Name), ports, ServiceOptions{LoadBalancerIP: wantedAddress(g.Gateway)}, g.service)
 	if i := g.Spec.Infrastructure; i != nil { // such as what a cloud wants to know of its load balancer
 		for name, value := range i.Labels {
 			s.Labels[string(name)] = string(value)
@@ -91,7 +114,8 @@ func (b *builder) serviceOf(g *ourGateway, ports []corev1.ServicePort) corev1.Se
 			s.Annotations[string(name)] = string(value)
 		}
 	}
-	s.Labels[managedBy], s.Annotations[gatewayOfKey] = manager, key(g)
+	b.mark(s.Labels)
+	s.Annotations[gatewayOfKey] = key(g)
 	if len(validation.IsValidLabelValue(g.Name)) == 0 {
 		s.Labels[gateway.GatewayNameLabelKey] = g.Name
 	}
@@ -116,27 +140,10 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 	return s
 }
 
-// LoadBalancer returns a Service that leads to the nodes.
-func LoadBalancer(to Settings, name string, ports []corev1.ServicePort) corev1.Service {
-	family := corev1.IPFamilyPolicyPreferDualStack
-	return corev1.Service{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: to.Namespace, Labels: map[string]string{managedBy: manager}, Annotations: map[string]string{}},
-		Spec: corev1.ServiceSpec{
-			Type: corev1.ServiceTypeLoadBalancer, Selector: to.Nodes, Ports: ports, IPFamilyPolicy: &family,
-			ExternalTrafficPolicy: corev1.ServiceExternalTrafficPolicyLocal, // keeps the client's address
-		},
-	}
-}
-
 // targetOf returns the port of the nodes for a port of a Gateway: that of its Service, or a free one.
 func targetOf(service *corev1.Service, port gateway.PortNumber, used map[int32]bool) int32 {
-	if service != nil {
-		for _, p := range service.Spec.Ports {
-			if p.Port == port && p.TargetPort.IntVal >= firstPort {
-				return p.TargetPort.IntVal
-			}
-		}
+	if known := knownTarget(service, port); known != 0 {
+		return known
 	}
 	free := int32(firstPort)
 	for used[free] {
@@ -146,19 +153,14 @@ func targetOf(service *corev1.Service, port gateway.PortNumber, used map[int32]b
 	return free
 }
 
-// HasAll reports whether a Service has the ports, labels and annotations of another one.
-func HasAll(s, want *corev1.Service) bool {
-	contains := func(all, some map[string]string) bool {
-		for name, value := range some {
-			if all[name] != value {
-				return false
+// knownTarget returns the port of the nodes to which a port of a Gateway's Service leads, or 0. service may be nil.
+func knownTarget(service *corev1.Service, port gateway.PortNumber) int32 {
+	if service != nil {
+		for _, p := range service.Spec.Ports {
+			if p.Port == port && p.TargetPort.IntVal >= firstPort {
+				return p.TargetPort.IntVal
 			}
 		}
-		return true
 	}
-	return contains(s.Labels, want.Labels) && contains(s.Annotations, want.Annotations) && maps.Equal(s.Spec.Selector, want.Spec.Selector) &&
-		s.Spec.LoadBalancerIP == want.Spec.LoadBalancerIP && s.Spec.ExternalName == want.Spec.ExternalName &&
-		slices.EqualFunc(s.Spec.Ports, want.Spec.Ports, func(a, b corev1.ServicePort) bool {
-			return a.Name == b.Name && a.Port == b.Port && a.TargetPort == b.TargetPort
-		})
+	return 0
 }

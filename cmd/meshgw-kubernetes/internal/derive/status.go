@@ -265,10 +265,7 @@ func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncesto
 const maxAncestors = 16 // that the API takes
 
 func addressesOf(service *corev1.Service) (all []gateway.GatewayStatusAddress) {
-	if service == nil {
-		return nil
-	}
-	for _, ingress := range service.Status.LoadBalancer.Ingress {
+	for _, ingress := range AddressesOf(service) {
 		kind, value := gateway.IPAddressType, ingress.IP
 		if value == "" {
 			kind, value = gateway.HostnameAddressType, ingress.Hostname

@@ -73,8 +73,8 @@ func TestAWrongRouteIsTold(t *testing.T) {
 			"Accepted", "False NoMatchingParent: parentRefs: no listener has this name and port",
 		},
 		"a match that is not supported": {
-			mine + `{matches: [{headers: [{name: a, value: b}, {name: a, value: b, type: RegularExpression}]}]}]}}`,
-			"Accepted", "False UnsupportedValue: rules[0].matches[0].headers[1].type: only Exact is supported",
+			mine + `{matches: [{headers: [{name: a, value: b}, {name: a, value: "(?=b)", type: RegularExpression}]}]}]}}`,
+			"Accepted", "False UnsupportedValue: rules[0].matches[0].headers[1].value: not a valid RE2 pattern: error parsing regexp: invalid or unsupported Perl syntax: `(?=`",
 		},
 		"one of two rules": {
 			mine + toCart + `, {filters: [{type: ExternalAuth}]}]}}`,

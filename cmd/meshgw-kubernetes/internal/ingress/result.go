@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 // Note reports a setting that has no effect, or a different effect than in ingress-nginx.
@@ -81,7 +83,7 @@ func (r *Result) Statuses() (changed []*networkingv1.Ingress) {
 		return nil
 	}
 	var at []networkingv1.IngressLoadBalancerIngress
-	for _, a := range r.service.Status.LoadBalancer.Ingress {
+	for _, a := range derive.AddressesOf(r.service) {
 		at = append(at, networkingv1.IngressLoadBalancerIngress{IP: a.IP, Hostname: a.Hostname})
 	}
 	for _, o := range r.objects {

@@ -83,7 +83,11 @@ const encodedSlashes = "same_route"
 
 // name returns the name of an object of the table.
 func (b *builder) name(parts ...string) string {
-	return derive.TableName(append([]string{b.Region, "ingress"}, parts...)...)
+	kind := "ingress"
+	if b.Balancer.Separate != "" {
+		kind += "_" + b.Balancer.Separate // no namespace has an underscore
+	}
+	return derive.TableName(append([]string{b.Region, kind}, parts...)...)
 }
 
 func (b *builder) listeners() []string { return []string{b.listener(httpPort), b.listener(httpsPort)} }

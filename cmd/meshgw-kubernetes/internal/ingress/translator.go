@@ -21,7 +21,8 @@ import (
 type Settings struct {
 	derive.Settings
 	Options
-	IsPart bool // the cluster has more objects than are known: those that are missing are not noted
+	Balancer Balancer
+	IsPart   bool // the cluster has more objects than are known: those that are missing are not noted
 }
 
 // Cluster is what was read of a cluster. Nothing of it is changed.
@@ -84,7 +85,7 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	}
 	slices.SortFunc(to.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
 	slices.SortFunc(to.Table.Upstreams, func(a, o routetable.Upstream) int { return strings.Compare(a.Name, o.Name) })
-	return &Result{Skipped: b.skipped, objects: b.objects, config: b.config, service: b.services[t.Namespace+"/"+serviceName]}
+	return &Result{Skipped: b.skipped, objects: b.objects, config: b.config, service: b.existingService()}
 }
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {

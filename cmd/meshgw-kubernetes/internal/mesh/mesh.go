@@ -9,7 +9,10 @@ import (
 	"strings"
 	"time"
 
+	utilversion "k8s.io/apimachinery/pkg/util/version"
+
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/version"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
@@ -39,23 +42,22 @@ func Open(ctx context.Context, client *api.Client) (*Mesh, error) {
 	if caller.Role != api.RoleSource {
 		return nil, fmt.Errorf("the token has the role %s: it needs the role source, so that people's routes stay apart", caller.Role)
 	}
-	own, err := ownNode(ctx, client)
+	all, err := client.Mesh(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ask the mesh for its nodes: %w", err)
 	}
 	source, _, _ := strings.Cut(caller.Name, "@")
-	return &Mesh{Region: own.Node.Region, client: client, source: source, sets: endpointSets(client), secrets: secrets(client), table: table{client: client, source: source}}, nil
+	return &Mesh{Region: ownNode(&all).Node.Region, client: client, source: source, sets: endpointSets(client), secrets: secrets(client), table: table{client: client, source: source}}, nil
 }
 
 // ownNode returns the report of the node that answers. Its status has the same, but also every endpoint.
-func ownNode(ctx context.Context, client *api.Client) (api.MeshNode, error) {
-	all, err := client.Mesh(ctx)
+func ownNode(all *api.Mesh) api.MeshNode {
 	for _, member := range all.Members {
 		if member.Node.Name == all.Node {
-			return member, err
+			return member
 		}
 	}
-	return api.MeshNode{}, err
+	return api.MeshNode{}
 }
 
 // Write makes the mesh what plan says. What routes need is there before them, and goes after them. It returns why the
@@ -108,11 +110,26 @@ func (m *Mesh) compare(ctx context.Context) error {
 			m.secrets.known[s.Name] = s.SHA256
 		}
 	}
-	own, err := ownNode(ctx, m.client)
-	if err == nil && (own.Routes.Digest != m.table.digest || m.table.isInDoubt) {
+	all, err := m.client.Mesh(ctx)
+	if err != nil {
+		return err
+	}
+	if ownNode(&all).Routes.Digest != m.table.digest || m.table.isInDoubt {
 		m.table.applied = nil // it is written again, which makes no version unless something is missing
 	}
-	return err
+	m.table.olderNode = olderNode(&all)
+	return nil
+}
+
+// olderNode returns the name of a live node whose minor version is below that of this program, or "".
+func olderNode(all *api.Mesh) string {
+	own := utilversion.MustParseMajorMinor(version.Number)
+	for _, member := range all.Members {
+		if v, err := utilversion.ParseMajorMinor(member.Node.Version); err == nil && v.LessThan(own) && member.Status == api.MemberAlive {
+			return member.Node.Name
+		}
+	}
+	return ""
 }
 
 // Listening returns the listeners that all live nodes of the region have open.

@@ -24,6 +24,7 @@ type node struct {
 	changes []string // what it was asked to change
 	spec    *routetable.Spec
 	digest  string // of the table
+	version string // of meshgw
 }
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -36,7 +37,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "GET /v1/caller":
 		answer = api.Caller{Name: "kubernetes@127.0.0.1", Role: api.RoleSource}
 	case "GET /v1/mesh":
-		answer = api.Mesh{Members: []api.MeshNode{{Routes: api.RoutesVersion{Digest: n.digest}}}}
+		answer = api.Mesh{Node: "n", Members: []api.MeshNode{{Node: api.Node{Name: "n", Version: n.version}, Status: api.MemberAlive, Routes: api.RoutesVersion{Digest: n.digest}}}}
 	case "GET /v1/endpoint-sets", "GET /v1/secrets":
 		answer = []string{}
 	case "POST /v1/secrets":
@@ -188,5 +189,19 @@ func TestARefusedLimitClosesOnlyItsRoutes(t *testing.T) {
 	}
 	if routes := n.spec.Routes; len(n.spec.Limits) != 1 || len(routes) != 2 || routes[0].Respond.Status != 500 || routes[1].Respond.Status != 204 {
 		t.Errorf("the node has %+v", n.spec)
+	}
+}
+
+func TestTheTableStaysWhileANodeOfAnEarlierReleaseRefusesARoute(t *testing.T) {
+	t.Parallel()
+	n := &node{version: "0.3.0"}
+	m := open(t, n)
+	plan := &derive.Plan{Table: &routetable.Spec{Routes: []routetable.Route{{Name: "new", Upgrade: "unknown", Respond: &routetable.Respond{Status: 204}}}}}
+	if _, err := m.Write(t.Context(), time.Now(), plan); err == nil || !strings.Contains(err.Error(), "node n runs an earlier release") || n.spec != nil {
+		t.Fatalf("got %v, and the node has %+v", err, n.spec)
+	}
+	n.version = "99.0.0"
+	if _, err := m.Write(t.Context(), time.Now().Add(time.Minute), plan); err != nil || n.spec == nil {
+		t.Errorf("after the upgrade: got %v, and the node has %+v", err, n.spec)
 	}
 }

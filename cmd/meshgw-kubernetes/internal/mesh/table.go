@@ -25,6 +25,10 @@ type table struct {
 	refused map[string]string // of applied
 
 	isInDoubt bool // refused is new: a secret may just not have reached all nodes yet
+
+	// olderNode names a node of an earlier release, if there is one. Such a node may refuse routes that are valid. To leave
+	// them out would take their sites down during each upgrade, so the mesh keeps its table until the upgrade has ended.
+	olderNode string
 }
 
 // apply applies a table without the objects that the mesh refuses: one of them must not hold up the others. It adds to
@@ -32,7 +36,7 @@ type table struct {
 func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) (err error) {
 	if !reflect.DeepEqual(spec, t.applied) {
 		// To ask all nodes first doubles the work. What they may lack are ports and their certificates.
-		isRoutine := t.applied != nil && len(t.refused) == 0 && reflect.DeepEqual(spec.Listeners, t.applied.Listeners)
+		isRoutine := t.olderNode == "" && t.applied != nil && len(t.refused) == 0 && reflect.DeepEqual(spec.Listeners, t.applied.Listeners)
 		before := t.refused
 		t.applied = nil // a write that fails may have arrived
 		if t.refused, err = t.write(ctx, *spec, isRoutine); err != nil {
@@ -56,6 +60,9 @@ func (t *table) write(ctx context.Context, spec routetable.Spec, force bool) (re
 		if problem == nil {
 			t.digest = applied.Digest
 			return refused, err
+		}
+		if t.olderNode != "" {
+			return nil, fmt.Errorf("the old routes stay in service while node %s runs an earlier release: %w", t.olderNode, err)
 		}
 		bad := map[string]bool{}
 		for _, mistake := range problem.Errors {

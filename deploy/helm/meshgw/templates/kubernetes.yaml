@@ -2,6 +2,9 @@
 {{- if .Values.kubernetes.enabled }}
 {{- $name := printf "%s-kubernetes" (include "meshgw.name" .) }}
 {{- $clusterRole := printf "%s-%s" .Release.Namespace $name }}
+{{- $controller := .Values.kubernetes.controllerName | default "meshgw.github.io/gateway" }}
+{{- /* The controller derives the name of its Lease in the same way. */}}
+{{- $lease := eq $controller "meshgw.github.io/gateway" | ternary "meshgw-kubernetes" (printf "meshgw-kubernetes-%s" (sha256sum $controller | trunc 8)) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -32,7 +35,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $clusterRole | quote }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $name | quote }}, namespace: {{ .Release.Namespace | quote }}}
-{{- if .Values.kubernetes.ingress.class }}
+{{- if or .Values.kubernetes.ingress.class .Values.kubernetes.ingress.separate }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -65,7 +68,7 @@ metadata:
 rules:
   - {apiGroups: [""], resources: [services], verbs: [create, patch, delete]} # the load balancers of Gateways
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]} # of the copy that works
-  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [meshgw-kubernetes], verbs: [get, update]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $lease | quote }}], verbs: [get, update]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -88,6 +91,9 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: meshgw-kubernetes, app.kubernetes.io/instance: {{ .Release.Name | quote }}}
+      {{- with .Values.kubernetes.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       enableServiceLinks: false
       serviceAccountName: {{ $name }}
@@ -101,6 +107,11 @@ spec:
             - --admin=http://{{ include "meshgw.name" . }}-gossip:9901
             - --namespace={{ .Release.Namespace }}
             - --nodes=app.kubernetes.io/name=meshgw,app.kubernetes.io/instance={{ .Release.Name }}
+            - --metrics=:9902
+            - {{ printf "--controller-name=%s" $controller | quote }}
+            {{- with .Values.kubernetes.service }}
+            - {{ printf "--service=%s" (toJson .) | quote }}
+            {{- end }}
             {{- with .Values.kubernetes.localServices }}
             - {{ printf "--local-services=%s" . | quote }}
             {{- end }}
@@ -119,11 +130,20 @@ spec:
             {{- if .defaultBackend }}
             - {{ printf "--default-backend-service=%s" .defaultBackend | quote }}
             {{- end }}
-            {{- if .publishStatus }}
+            {{- with .service }}
+            - {{ printf "--ingress-service=%s" (toJson .) | quote }}
+            {{- end }}
+            {{- end }}
+            {{- range .separate }}
+            - {{ printf "--separate-ingress=%s" (toJson .) | quote }}
+            {{- end }}
+            {{- if and .publishStatus (or .class .separate) }}
             - --publish-status
             {{- end }}
             {{- end }}
-            {{- end }}
+          ports: [{name: metrics, containerPort: 9902}]
+          livenessProbe: {httpGet: {path: /healthz, port: metrics}, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 5, timeoutSeconds: 5}
           env:
             - {name: MESHGW_TOKEN, valueFrom: {secretKeyRef: {name: {{ $name | quote }}, key: token}}}
           resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}
