@@ -206,23 +206,24 @@ func TestA500IsTriedAgainOnlyWhereThatIsAskedFor(t *testing.T) {
 }
 
 func TestRetriesStayWithinTheBudget(t *testing.T) {
-	t.Parallel()
-	var hits atomic.Int64
-	busy := func(head string, c net.Conn, r *bufio.Reader) bool {
-		hits.Add(1)
-		return always("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n")(head, c, r)
-	}
-	spec := toUpstream(startRecorder(t, busy).addr, startRecorder(t, busy).addr)
-	spec.Upstreams[0].CircuitBreaker = &routetable.CircuitBreaker{Enabled: new(false)}
-	g := startGateway(t, dataplane.Config{}, spec)
-	c := g.dial(t)
-	const requests = 300
-	for range requests {
-		c.send(get).answer("GET")
-	}
-	if limit := int64(requests*12/10 + 1); hits.Load() > limit {
-		t.Errorf("%d tries for %d requests, want at most %d", hits.Load(), requests, limit)
-	}
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		var hits atomic.Int64
+		busy := func(head string, c net.Conn, r *bufio.Reader) bool {
+			hits.Add(1)
+			return always("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n")(head, c, r)
+		}
+		spec := toUpstream(n.startRecorder(busy).addr, n.startRecorder(busy).addr)
+		spec.Upstreams[0].CircuitBreaker = &routetable.CircuitBreaker{Enabled: new(false)}
+		g := n.startGateway(dataplane.Config{}, spec)
+		c := g.dial(t)
+		const requests = 300
+		for range requests {
+			c.send(get).answer("GET")
+		}
+		if limit := int64(requests*12/10 + 1); hits.Load() > limit {
+			t.Errorf("%d tries for %d requests, want at most %d", hits.Load(), requests, limit)
+		}
+	})
 }
 
 func TestSlowUpstreamIsGivenUp(t *testing.T) {
@@ -324,34 +325,35 @@ func dialsOnly(t *testing.T, allowed string) func(ctx context.Context, network, 
 // The first look-up takes longer than a request waits for a connection. It must not
 // begin anew with each.
 func TestASlowNameServerIsAskedOnce(t *testing.T) {
-	t.Parallel()
-	up := startRecorder(t, nil)
-	at := netip.MustParseAddrPort(up.addr)
-	var asked atomic.Int64
-	cfg := dataplane.Config{Resolve: func(ctx context.Context, _ string) ([]netip.Addr, error) {
-		asked.Add(1)
-		select {
-		case <-time.After(400 * time.Millisecond):
-			return []netip.Addr{at.Addr()}, nil
-		case <-ctx.Done():
-			return nil, ctx.Err()
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		up := n.startRecorder(nil)
+		at := netip.MustParseAddrPort(up.addr)
+		var asked atomic.Int64
+		cfg := dataplane.Config{Resolve: func(ctx context.Context, _ string) ([]netip.Addr, error) {
+			asked.Add(1)
+			select {
+			case <-time.After(400 * time.Millisecond):
+				return []netip.Addr{at.Addr()}, nil
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}}
+		spec := toUpstream(fmt.Sprintf("name.test:%d", at.Port()))
+		spec.Upstreams[0].Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(50 * time.Millisecond))}
+		g := n.startGateway(cfg, spec)
+		for began := time.Now(); ; {
+			resp, _, _ := g.dial(t).send(get).answer("GET")
+			if resp.StatusCode == 200 {
+				break
+			}
+			if time.Since(began) > patience {
+				t.Fatalf("still status %d, %s after %d look-ups", resp.StatusCode, resp.Header.Get("x-meshgw-error"), asked.Load())
+			}
 		}
-	}}
-	spec := toUpstream(fmt.Sprintf("name.test:%d", at.Port()))
-	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(50 * time.Millisecond))}
-	g := startGateway(t, cfg, spec)
-	for began := time.Now(); ; {
-		resp, _, _ := g.dial(t).send(get).answer("GET")
-		if resp.StatusCode == 200 {
-			break
+		if got := asked.Load(); got != 1 {
+			t.Errorf("asked %d times", got)
 		}
-		if time.Since(began) > patience {
-			t.Fatalf("still status %d, %s after %d look-ups", resp.StatusCode, resp.Header.Get("x-meshgw-error"), asked.Load())
-		}
-	}
-	if n := asked.Load(); n != 1 {
-		t.Errorf("asked %d times", n)
-	}
+	})
 }
 
 func TestAllAddressesOfANameAreUsed(t *testing.T) {

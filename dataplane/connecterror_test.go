@@ -100,7 +100,11 @@ func TestWhyAnEndpointCannotBeReachedIsSaidInTheWordsOfTheCause(t *testing.T) {
 			t.Parallel()
 			spec := toUpstream("")
 			spec.Upstreams[0].Endpoints[0].URL = tt.url
-			spec.Upstreams[0].Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(500 * time.Millisecond))}
+			connect := routetable.Duration(patience / 2) // a timeout would replace the reason
+			if tt.name == "silent" {
+				connect = routetable.Duration(500 * time.Millisecond)
+			}
+			spec.Upstreams[0].Timeouts = &routetable.Timeouts{Connect: &connect}
 			if tt.ca != "" {
 				spec.Upstreams[0].TLS = &routetable.UpstreamTLS{CA: tt.ca}
 			}
@@ -115,13 +119,29 @@ func TestWhyAnEndpointCannotBeReachedIsSaidInTheWordsOfTheCause(t *testing.T) {
 			}
 			told := func() int { return strings.Count(g.log.String(), `"reason":"`+tt.want) }
 			until(t, "it is in the log", func() bool { return told() > 0 })
+			// In TLS 1.3 the handshake of a probe succeeds without a client certificate. The probe closes
+			// the breaker, so only further requests keep it open, and they may be logged again.
+			closesAgain := tt.name == "wants a certificate"
+			times := told()
 			for range 4 { // opens the breaker
 				g.dial(t).send(get).answer("GET")
 			}
-			until(t, "it explains the breaker", func() bool { return strings.Contains(g.Upstreams()[0].Reason, ": "+tt.want) })
-			until(t, "the mesh is told", func() bool { v := g.Verdicts(); return len(v) == 1 && strings.Contains(v[0].Reason, tt.want) })
-			if told() != 1 {
-				t.Errorf("told %d times:\n%s", told(), g.log.String())
+			for what, ok := range map[string]func() bool{
+				"it explains the breaker": func() bool { return strings.Contains(g.Upstreams()[0].Reason, ": "+tt.want) },
+				"the mesh is told":        func() bool { v := g.Verdicts(); return len(v) == 1 && strings.Contains(v[0].Reason, tt.want) },
+			} {
+				until(t, what, func() bool {
+					if closesAgain {
+						g.dial(t).send(get).answer("GET")
+					}
+					return ok()
+				})
+			}
+			if !closesAgain {
+				times = told()
+			}
+			if times != 1 {
+				t.Errorf("told %d times:\n%s", times, g.log.String())
 			}
 		})
 	}

@@ -31,10 +31,24 @@ type service struct {
 
 func startService(t *testing.T, name string) *service {
 	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return startServiceOn(t, ln, name)
+}
+
+func (n *virtualNet) startService(name string) *service {
+	n.t.Helper()
+	return startServiceOn(n.t, n.listenAnywhere(), name)
+}
+
+func startServiceOn(t *testing.T, ln net.Listener, name string) *service {
+	t.Helper()
 	r, ended := &service{}, make(chan struct{})
 	r.status.Store(200)
 	r.checkStatus.Store(200)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		status := r.checkStatus.Load()
 		if req.URL.Path != "/healthz" {
 			r.requests.Add(1)
@@ -52,7 +66,8 @@ func startService(t *testing.T, name string) *service {
 		}
 		w.WriteHeader(int(status))
 		_, _ = io.WriteString(w, name)
-	}))
+	})
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: handler}}
 	server.Config.DisableGeneralOptionsHandler = true // so that "OPTIONS *" would be counted
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetHTTP1(true)
@@ -71,6 +86,16 @@ func forEachUpstreamProtocol(t *testing.T, test func(t *testing.T, protocol stri
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
 			test(t, protocol)
+		})
+	}
+}
+
+// forEachUpstreamProtocolInVirtualTime is forEachUpstreamProtocol for tests with short timeouts or long waits.
+func forEachUpstreamProtocolInVirtualTime(t *testing.T, test func(t *testing.T, n *virtualNet, protocol string)) {
+	t.Helper()
+	for _, protocol := range []string{"http1", "h2c"} {
+		t.Run(protocol, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *virtualNet) { test(t, n, protocol) })
 		})
 	}
 }
@@ -107,10 +132,10 @@ func (rec *recorder) count(begin string) (n int) {
 
 func TestWithoutACheckEndpointsGetOnlyTheRequestsOfClients(t *testing.T) {
 	t.Parallel()
-	forEachUpstreamProtocol(t, func(t *testing.T, protocol string) {
+	forEachUpstreamProtocolInVirtualTime(t, func(t *testing.T, n *virtualNet, protocol string) {
 		t.Helper()
-		a, b := startService(t, "a"), startService(t, "b")
-		g := startGateway(t, dataplane.Config{}, inTurn(protocol, a.addr, b.addr))
+		a, b := n.startService("a"), n.startService("b")
+		g := n.startGateway(dataplane.Config{}, inTurn(protocol, a.addr, b.addr))
 		for range 10 {
 			g.dial(t).send(get).answer("GET")
 		}
@@ -120,8 +145,8 @@ func TestWithoutACheckEndpointsGetOnlyTheRequestsOfClients(t *testing.T) {
 		}
 		until(t, "all requests have arrived", func() bool { return a.requests.Load()+b.requests.Load() >= 20 })
 		time.Sleep(1500 * time.Millisecond) // nothing must happen in this time
-		if n, state := a.requests.Load()+b.requests.Load(), g.Upstreams()[0].State; n != 20 || state != "closed" {
-			t.Errorf("the endpoints got %d requests for 20 of clients, and the slow one is %s", n, state)
+		if got, state := a.requests.Load()+b.requests.Load(), g.Upstreams()[0].State; got != 20 || state != "closed" {
+			t.Errorf("the endpoints got %d requests for 20 of clients, and the slow one is %s", got, state)
 		}
 	})
 }
@@ -129,12 +154,12 @@ func TestWithoutACheckEndpointsGetOnlyTheRequestsOfClients(t *testing.T) {
 // More requests wait than the retry budget allows, and some of them wait for a connection.
 func TestWaitingRequestsLeaveAnEndpointThatFailsItsCheck(t *testing.T) {
 	t.Parallel()
-	forEachUpstreamProtocol(t, func(t *testing.T, protocol string) {
+	forEachUpstreamProtocolInVirtualTime(t, func(t *testing.T, n *virtualNet, protocol string) {
 		t.Helper()
-		a, b := startService(t, "a"), startService(t, "b")
+		a, b := n.startService("a"), n.startService("b")
 		spec := inTurn(protocol, a.addr, b.addr)
 		spec.Upstreams[0].HealthCheck, spec.Upstreams[0].MaxConnections = quickCheck(), 20
-		g := startGateway(t, dataplane.Config{}, spec)
+		g := n.startGateway(dataplane.Config{}, spec)
 		g.awaitHealthy(t)
 		a.hangs.Store(true)
 		var all sync.WaitGroup
@@ -147,36 +172,37 @@ func TestWaitingRequestsLeaveAnEndpointThatFailsItsCheck(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if n := a.requests.Load(); n == 0 || n > 20 {
-			t.Errorf("the endpoint that hangs got %d requests, want up to its 20 connections", n)
+		if got := a.requests.Load(); got == 0 || got > 20 {
+			t.Errorf("the endpoint that hangs got %d requests, want up to its 20 connections", got)
 		}
 	})
 }
 
 func TestOnlySafeRequestsLeaveAnUnhealthyEndpoint(t *testing.T) {
-	t.Parallel()
-	a, b := startService(t, "a"), startService(t, "b")
-	b.checkStatus.Store(503)
-	spec := toUpstream(a.addr, b.addr)
-	spec.Upstreams[0].HealthCheck = quickCheck()
-	g := startGateway(t, dataplane.Config{}, spec)
-	until(t, "the first endpoint is healthy", func() bool { return g.Upstreams()[0].State == "closed" })
-	a.hangs.Store(true)
-	g.dial(t).send(postHi)
-	g.dial(t).send("DELETE / HTTP/1.1\r\nHost: a\r\n\r\n")
-	safe := g.dial(t).send(get)
-	until(t, "the endpoint is unhealthy", func() bool { return g.Upstreams()[0].State == "unhealthy" && a.requests.Load() == 3 })
-	time.Sleep(600 * time.Millisecond) // with no healthy endpoint, all three must keep waiting
-	if n := g.Load().Inflight; n != 3 {
-		t.Fatalf("%d requests still wait, want 3", n)
-	}
-	b.checkStatus.Store(200)
-	if resp, body, _ := safe.answer("GET"); resp.StatusCode != 200 || body != "b" {
-		t.Errorf("got %d %s", resp.StatusCode, body)
-	}
-	if n := b.requests.Load(); n != 1 {
-		t.Errorf("%d requests were sent again, want only the GET", n)
-	}
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		a, b := n.startService("a"), n.startService("b")
+		b.checkStatus.Store(503)
+		spec := toUpstream(a.addr, b.addr)
+		spec.Upstreams[0].HealthCheck = quickCheck()
+		g := n.startGateway(dataplane.Config{}, spec)
+		until(t, "the first endpoint is healthy", func() bool { return g.Upstreams()[0].State == "closed" })
+		a.hangs.Store(true)
+		g.dial(t).send(postHi)
+		g.dial(t).send("DELETE / HTTP/1.1\r\nHost: a\r\n\r\n")
+		safe := g.dial(t).send(get)
+		until(t, "the endpoint is unhealthy", func() bool { return g.Upstreams()[0].State == "unhealthy" && a.requests.Load() == 3 })
+		time.Sleep(600 * time.Millisecond) // with no healthy endpoint, all three must keep waiting
+		if got := g.Load().Inflight; got != 3 {
+			t.Fatalf("%d requests still wait, want 3", got)
+		}
+		b.checkStatus.Store(200)
+		if resp, body, _ := safe.answer("GET"); resp.StatusCode != 200 || body != "b" {
+			t.Errorf("got %d %s", resp.StatusCode, body)
+		}
+		if got := b.requests.Load(); got != 1 {
+			t.Errorf("%d requests were sent again, want only the GET", got)
+		}
+	})
 }
 
 func TestAnUnsentRequestKeepsItsRetry(t *testing.T) {
@@ -202,30 +228,31 @@ func TestAnUnsentRequestKeepsItsRetry(t *testing.T) {
 }
 
 func TestANewEndpointGetsRequestsAfterOnePassedCheck(t *testing.T) {
-	t.Parallel()
-	old, loading := startService(t, "old"), startService(t, "new")
-	loading.checkStatus.Store(503)
-	with := func(addrs ...string) *routetable.Spec {
-		spec := inTurn("http1", addrs...)
-		spec.Upstreams[0].HealthCheck = quickCheck()
-		spec.Upstreams[0].HealthCheck.HealthyAfter = 100
-		return spec
-	}
-	g := startGateway(t, dataplane.Config{}, with(old.addr))
-	g.awaitHealthy(t)
-	g.publish(t, with(old.addr, loading.addr))
-	c := g.dial(t)
-	until(t, "its check fails", func() bool {
-		c.send(postHi).answer("POST")
-		return strings.Contains(g.Upstreams()[1].Reason, "status 503")
-	})
-	if n := loading.requests.Load(); n != 0 {
-		t.Errorf("it got %d requests before it passed its check", n)
-	}
-	loading.checkStatus.Store(200)
-	until(t, "it gets a request", func() bool {
-		_, body, _ := c.send(postHi).answer("POST")
-		return body == "new"
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		old, loading := n.startService("old"), n.startService("new")
+		loading.checkStatus.Store(503)
+		with := func(addrs ...string) *routetable.Spec {
+			spec := inTurn("http1", addrs...)
+			spec.Upstreams[0].HealthCheck = quickCheck()
+			spec.Upstreams[0].HealthCheck.HealthyAfter = 100
+			return spec
+		}
+		g := n.startGateway(dataplane.Config{}, with(old.addr))
+		g.awaitHealthy(t)
+		g.publish(t, with(old.addr, loading.addr))
+		c := g.dial(t)
+		until(t, "its check fails", func() bool {
+			c.send(postHi).answer("POST")
+			return strings.Contains(g.Upstreams()[1].Reason, "status 503")
+		})
+		if got := loading.requests.Load(); got != 0 {
+			t.Errorf("it got %d requests before it passed its check", got)
+		}
+		loading.checkStatus.Store(200)
+		until(t, "it gets a request", func() bool {
+			_, body, _ := c.send(postHi).answer("POST")
+			return body == "new"
+		})
 	})
 }
 
@@ -255,9 +282,9 @@ func TestAnEndpointIsBackSoonAfterABurstOf503(t *testing.T) {
 
 func TestErrorsDoNotMoveAStickyClient(t *testing.T) {
 	t.Parallel()
-	forEachUpstreamProtocol(t, func(t *testing.T, protocol string) {
+	forEachUpstreamProtocolInVirtualTime(t, func(t *testing.T, n *virtualNet, protocol string) {
 		t.Helper()
-		all := map[string]*service{"a": startService(t, "a"), "b": startService(t, "b")}
+		all := map[string]*service{"a": n.startService("a"), "b": n.startService("b")}
 		spec := stickyTo(all["a"].addr, all["b"].addr)
 		spec.Upstreams[0].Protocol = protocol
 		spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(500 * time.Millisecond))}
@@ -265,7 +292,7 @@ func TestErrorsDoNotMoveAStickyClient(t *testing.T) {
 			503: func(r *service, on bool) { r.status.Store(map[bool]int64{true: 503, false: 200}[on]) },
 			504: func(r *service, on bool) { r.hangs.Store(on) },
 		} {
-			g := startGateway(t, dataplane.Config{}, spec)
+			g := n.startGateway(dataplane.Config{}, spec)
 			home, cookie, _ := g.visit(t, "")
 			fail(all[home], true)
 			var clients []*client
@@ -286,17 +313,18 @@ func TestErrorsDoNotMoveAStickyClient(t *testing.T) {
 }
 
 func TestAFailedCheckMovesAStickyClient(t *testing.T) {
-	t.Parallel()
-	all := map[string]*service{"a": startService(t, "a"), "b": startService(t, "b")}
-	spec := stickyTo(all["a"].addr, all["b"].addr)
-	spec.Upstreams[0].HealthCheck = quickCheck()
-	g := startGateway(t, dataplane.Config{}, spec)
-	g.awaitHealthy(t)
-	home, cookie, _ := g.visit(t, "")
-	all[home].hangs.Store(true)
-	if who, _, set := g.visit(t, cookie); who == home || set == "" {
-		t.Errorf("the client of %s got a response from %s with the cookie %q", home, who, set)
-	}
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		all := map[string]*service{"a": n.startService("a"), "b": n.startService("b")}
+		spec := stickyTo(all["a"].addr, all["b"].addr)
+		spec.Upstreams[0].HealthCheck = quickCheck()
+		g := n.startGateway(dataplane.Config{}, spec)
+		g.awaitHealthy(t)
+		home, cookie, _ := g.visit(t, "")
+		all[home].hangs.Store(true)
+		if who, _, set := g.visit(t, cookie); who == home || set == "" {
+			t.Errorf("the client of %s got a response from %s with the cookie %q", home, who, set)
+		}
+	})
 }
 
 func TestACanceledRequestCountsAsLoadUntilTheEndpointReacts(t *testing.T) {

@@ -163,8 +163,10 @@ type client struct {
 	r *bufio.Reader
 }
 
+// send also renews the deadline, which is for one exchange and not for a whole test.
 func (c *client) send(text string) *client {
 	c.t.Helper()
+	c.SetDeadline(time.Now().Add(patience))
 	if _, err := io.WriteString(c.Conn, text); err != nil {
 		c.t.Fatal(err)
 	}
@@ -216,6 +218,12 @@ func startRecorder(tb testing.TB, answer func(head string, c net.Conn, r *bufio.
 	if err != nil {
 		tb.Fatal(err)
 	}
+	return startRecorderOn(tb, ln, answer)
+}
+
+// startRecorderOn starts a recorder that serves the connections of ln.
+func startRecorderOn(tb testing.TB, ln net.Listener, answer func(head string, c net.Conn, r *bufio.Reader) bool) *recorder {
+	tb.Helper()
 	if answer == nil {
 		answer = okay
 	}

@@ -50,7 +50,6 @@ func (f logFields) add(name, kind, place string) {
 // Databases for logs take the type of a field from the first line that has it, and reject lines in which
 // it has another one.
 func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
-	t.Parallel()
 	fields := logFields{"time": {timeField: ""}, "level": {textField: ""}, "msg": {textField: ""}, "error": {textField: ""}}
 	fields.addRequestLine(t)
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

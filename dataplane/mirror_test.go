@@ -125,7 +125,6 @@ func TestMirrorsNeverDelay(t *testing.T) {
 }
 
 func TestMirrorsTakeAShareAndNothingTooLarge(t *testing.T) {
-	t.Parallel()
 	up, shadow := startRecorder(t, nil), startRecorder(t, nil)
 	g := startGateway(t, dataplane.Config{}, mirrored(up.addr, shadow.addr, 30))
 	c := g.dial(t)

@@ -38,17 +38,18 @@ func TestARouteIsTriedAgainAtItsOnlyEndpoint(t *testing.T) {
 }
 
 func TestRetriesOfARouteKeepTheBudgetOfTheUpstream(t *testing.T) {
-	t.Parallel()
-	up := startRecorder(t, always("HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n"))
-	spec := toUpstream(up.addr)
-	spec.Routes[0].Retries = &routetable.Retries{Attempts: 10}
-	g := startGateway(t, dataplane.Config{}, spec)
-	const requests = 200
-	c := g.dial(t)
-	for range requests {
-		c.send(get).answer("GET")
-	}
-	if n := len(up.seen()); n <= requests || n > requests*12/10 {
-		t.Errorf("%d requests reached the endpoint %d times", requests, n)
-	}
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		up := n.startRecorder(always("HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n"))
+		spec := toUpstream(up.addr)
+		spec.Routes[0].Retries = &routetable.Retries{Attempts: 10}
+		g := n.startGateway(dataplane.Config{}, spec)
+		const requests = 200
+		c := g.dial(t)
+		for range requests {
+			c.send(get).answer("GET")
+		}
+		if got := len(up.seen()); got <= requests || got > requests*12/10 {
+			t.Errorf("%d requests reached the endpoint %d times", requests, got)
+		}
+	})
 }

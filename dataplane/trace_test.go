@@ -111,7 +111,6 @@ func TestWhatIsNotSampledIsTracedOnlyIfItFails(t *testing.T) {
 }
 
 func TestTheRatioHoldsForTracesThatBeginHere(t *testing.T) {
-	t.Parallel()
 	up := startRecorder(t, nil)
 	var got traces
 	g := startGateway(t, dataplane.Config{Traced: got.add, TraceRatio: .25}, toUpstream(up.addr))

@@ -106,7 +106,6 @@ func TestThePreviewHeaderGetsTheTableOnTrial(t *testing.T) {
 }
 
 func TestTheSameClientsGetTheTableOnTrialEverywhere(t *testing.T) {
-	t.Parallel()
 	table, change := fixed("a", "old"), fixed("a", "new")
 	g, other := startGateway(t, dataplane.Config{}, table), startGateway(t, dataplane.Config{}, table)
 	tr := try(t, g, table, change, 2500)

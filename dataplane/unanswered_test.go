@@ -18,13 +18,17 @@ import (
 func hangingUpstream(t *testing.T) (rec *recorder, hangs *atomic.Bool) {
 	t.Helper()
 	hangs = &atomic.Bool{}
-	return startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
+	return startRecorder(t, hanging(hangs)), hangs
+}
+
+func hanging(hangs *atomic.Bool) func(string, net.Conn, *bufio.Reader) bool {
+	return func(head string, c net.Conn, r *bufio.Reader) bool {
 		if hangs.Load() && !strings.Contains(head, "/healthz") || strings.Contains(head, "/slow") {
 			_, _ = r.Peek(1)
 			return false
 		}
 		return okay(head, c, r)
-	}), hangs
+	}
 }
 
 // twoRegions is an upstream whose endpoints are in eu, the gateway's region, and in us.
@@ -70,30 +74,32 @@ func TestAServiceThatPassesItsCheckWhileClientsGiveUpIsOnlyReported(t *testing.T
 }
 
 func TestAServiceThatTimesOutFailsOverAndIsTestedByARequest(t *testing.T) {
-	t.Parallel()
-	eu, hangs := hangingUpstream(t)
-	spec := twoRegions(eu.addr, startRecorder(t, nil).addr)
-	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(300 * time.Millisecond))}
-	spec.Upstreams[0].Retries = &routetable.Retries{On: []string{"stalled"}}
-	g := startGateway(t, dataplane.Config{}, spec)
-	g.awaitHealthy(t)
-	c := g.dial(t)
-	askUntil := func(state string) {
-		until(t, "the endpoint is "+state, func() bool {
-			if resp, _, err := c.send(get).answer("GET"); err != nil || resp.StatusCode != 200 {
-				t.Fatalf("%v, status %d", err, resp.StatusCode)
-			}
-			return g.Upstreams()[0].State == state
-		})
-	}
-	hangs.Store(true)
-	askUntil("open")
-	hangs.Store(false)
-	before := eu.count("GET / ")
-	askUntil("closed")
-	if eu.count("GET / ") == before {
-		t.Error("the breaker has closed without a request")
-	}
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		var hangs atomic.Bool
+		eu := n.startRecorder(hanging(&hangs))
+		spec := twoRegions(eu.addr, n.startRecorder(nil).addr)
+		spec.Upstreams[0].Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(300 * time.Millisecond))}
+		spec.Upstreams[0].Retries = &routetable.Retries{On: []string{"stalled"}}
+		g := n.startGateway(dataplane.Config{}, spec)
+		g.awaitHealthy(t)
+		c := g.dial(t)
+		askUntil := func(state string) {
+			until(t, "the endpoint is "+state, func() bool {
+				if resp, _, err := c.send(get).answer("GET"); err != nil || resp.StatusCode != 200 {
+					t.Fatalf("%v, status %d", err, resp.StatusCode)
+				}
+				return g.Upstreams()[0].State == state
+			})
+		}
+		hangs.Store(true)
+		askUntil("open")
+		hangs.Store(false)
+		before := eu.count("GET / ")
+		askUntil("closed")
+		if eu.count("GET / ") == before {
+			t.Error("the breaker has closed without a request")
+		}
+	})
 }
 
 func TestImpatientClientsLeaveAGoodEndpointInUse(t *testing.T) {

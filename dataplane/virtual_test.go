@@ -1,6 +1,7 @@
 package dataplane_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net"
@@ -15,9 +16,9 @@ import (
 
 // A virtualNet is a network in memory. Unlike sockets, it lets a test run in virtual time.
 type virtualNet struct {
-	t        *testing.T
-	network  *meshtest.Network
-	gateways int
+	t       *testing.T
+	network *meshtest.Network
+	ports   int // in use so far
 }
 
 // inVirtualTime runs a parallel test in a synctest bubble.
@@ -40,6 +41,17 @@ func (n *virtualNet) listen(address, port string) net.Listener {
 	return ln
 }
 
+func (n *virtualNet) listenAnywhere() net.Listener {
+	n.t.Helper()
+	n.ports++
+	return n.listen("127.0.0.1", fmt.Sprint(8000+n.ports))
+}
+
+func (n *virtualNet) startRecorder(answer func(head string, c net.Conn, r *bufio.Reader) bool) *recorder {
+	n.t.Helper()
+	return startRecorderOn(n.t, n.listenAnywhere(), answer)
+}
+
 func (n *virtualNet) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return n.network.Host("127.0.0.1").Dial(ctx, address)
 }
@@ -50,8 +62,7 @@ func (n *virtualNet) startGateway(cfg dataplane.Config, spec *routetable.Spec) *
 	if cfg.Dial == nil {
 		cfg.Dial = n.dial
 	}
-	n.gateways++
-	g := startGatewayOn(n.t, n.listen("127.0.0.1", fmt.Sprint(8000+n.gateways)), cfg, spec, nil)
+	g := startGatewayOn(n.t, n.listenAnywhere(), cfg, spec, nil)
 	g.connect = n.dial
 	return g
 }

@@ -15,43 +15,45 @@ import (
 )
 
 func TestChecksTakeEndpointsOutAndBack(t *testing.T) {
-	t.Parallel()
-	var sick atomic.Bool
-	up := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
-		if sick.Load() && strings.HasPrefix(head, "GET /healthz ") {
-			return always("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")(head, c, r)
-		}
-		return okay(head, c, r)
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		var sick atomic.Bool
+		up := n.startRecorder(func(head string, c net.Conn, r *bufio.Reader) bool {
+			if sick.Load() && strings.HasPrefix(head, "GET /healthz ") {
+				return always("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")(head, c, r)
+			}
+			return okay(head, c, r)
+		})
+		other := n.startRecorder(nil)
+		spec := toUpstream(up.addr, other.addr)
+		spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}
+		g := n.startGateway(dataplane.Config{}, spec)
+		state := func() string { return g.Upstreams()[0].State }
+		waitFor(t, func() bool { return len(g.Verdicts()) == 2 })
+		sick.Store(true)
+		waitFor(t, func() bool { return state() == "unhealthy" })
+		waitFor(t, func() bool {
+			v := g.Verdicts()
+			return v[0].Check == failover.CheckDown && v[1].Check == failover.CheckUp
+		})
+		sick.Store(false)
+		waitFor(t, func() bool { return state() == "closed" })
+		waitFor(t, func() bool { return strings.Contains(g.log.String(), `"state":"unhealthy"`) })
 	})
-	other := startRecorder(t, nil)
-	spec := toUpstream(up.addr, other.addr)
-	spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}
-	g := startGateway(t, dataplane.Config{}, spec)
-	state := func() string { return g.Upstreams()[0].State }
-	waitFor(t, func() bool { return len(g.Verdicts()) == 2 })
-	sick.Store(true)
-	waitFor(t, func() bool { return state() == "unhealthy" })
-	waitFor(t, func() bool { // the other is down too for a while if its checks had no CPU
-		v := g.Verdicts()
-		return v[0].Check == failover.CheckDown && v[1].Check == failover.CheckUp
-	})
-	sick.Store(false)
-	waitFor(t, func() bool { return state() == "closed" })
-	waitFor(t, func() bool { return strings.Contains(g.log.String(), `"state":"unhealthy"`) })
 }
 
 // An upstream without requests is looked at only once a second, unless a check is due.
 func TestChecksOfAnIdleUpstreamKeepAShortInterval(t *testing.T) {
-	t.Parallel()
-	up := startRecorder(t, nil)
-	spec := toUpstream(up.addr)
-	spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}
-	g := startGateway(t, dataplane.Config{}, spec)
-	waitFor(t, func() bool { return len(g.Verdicts()) == 1 && len(up.seen()) >= 5 })
-	until(t, "there are five checks in two seconds", func() bool {
+	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+		up := n.startRecorder(nil)
+		spec := toUpstream(up.addr)
+		spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}
+		g := n.startGateway(dataplane.Config{}, spec)
+		waitFor(t, func() bool { return len(g.Verdicts()) == 1 && len(up.seen()) >= 5 })
 		before := len(up.seen())
 		time.Sleep(2 * time.Second)
-		return len(up.seen())-before >= 5
+		if got := len(up.seen()) - before; got < 5 {
+			t.Errorf("%d checks in two seconds, want at least 5", got)
+		}
 	})
 }
 
