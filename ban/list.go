@@ -69,7 +69,7 @@ func (l *List) PreparePut(now time.Time, b Ban) (change []byte, err error) {
 		return nil, ErrFull
 	}
 	change = l.bans.PreparePut(key, versionFloor(now), b.encode())
-	return appendRemaining(change, protowire.AppendVarint(nil, uint64(b.For.Milliseconds()))), nil //nolint:gosec // Check accepts only positive lengths
+	return appendRemaining(change, protowire.AppendVarint(nil, uint64(b.For.Milliseconds()))), nil
 }
 
 // versionFloor returns the lowest version of a change. It follows the clock, because a node that is cut off has

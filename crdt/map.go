@@ -127,7 +127,7 @@ type entry struct {
 }
 
 func newEntry(version uint64, value []byte) entry {
-	return entry{version: version, value: value, sum: uint32(xxhash.Sum64(value))} //nolint:gosec // the lower half will do
+	return entry{version: version, value: value, sum: uint32(xxhash.Sum64(value))} // the lower half will do
 }
 
 // supersedes reports whether e replaces o. This is a total order, so replicas agree in

@@ -86,7 +86,7 @@ func groupsFor(count int) int {
 
 // groupOf returns the group of a key. groups is a power of two.
 func groupOf(key string, groups int) int {
-	return int(xxhash.Sum64String(key) & uint64(groups-1)) //nolint:gosec // both are positive
+	return int(xxhash.Sum64String(key) & uint64(groups-1))
 }
 
 // groupHashes returns the hash of each group. It does not depend on the order of entries. The

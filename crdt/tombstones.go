@@ -26,7 +26,7 @@ func (m *Map) addGrave(key string, version uint64) {
 // dropTombstones drops the first tombstones if there are too many.
 func (m *Map) dropTombstones() {
 	for len(m.entries)-m.live > m.bounds.Graves {
-		first := heap.Pop(&m.graves).(grave) //nolint:forcetypeassert // it has nothing else
+		first := heap.Pop(&m.graves).(grave)
 		if m.isTombstone(first) {
 			m.remove(first.key, m.entries[first.key])
 		}
@@ -84,7 +84,7 @@ func (g graves) Less(i, j int) bool {
 func (g graves) Swap(i, j int) { g[i], g[j] = g[j], g[i] }
 
 // Push implements heap.Interface.
-func (g *graves) Push(x any) { *g = append(*g, x.(grave)) } //nolint:forcetypeassert // by addGrave
+func (g *graves) Push(x any) { *g = append(*g, x.(grave)) }
 
 // Pop implements heap.Interface.
 func (g *graves) Pop() any {

@@ -25,7 +25,7 @@ import (
 func NewTrackedMap(bounds Bounds, check func(key string, value []byte) error) *Map {
 	m := NewMap(bounds, check)
 	m.seen = seenWrites{}
-	m.lastID.writer = max(rand.Uint64(), 1) //nolint:gosec // it has to be unique and not zero, but is no secret
+	m.lastID.writer = max(rand.Uint64(), 1)
 	return m
 }
 

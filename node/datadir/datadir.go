@@ -37,10 +37,10 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("make data dir: %w", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600) //nolint:gosec // the operator names it
+	lock, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if errors.Is(err, syscall.EROFS) {
 		// Linux mounts a failing disk again as read-only. The node can serve what is on it.
-		if existing, missing := os.Open(filepath.Join(path, lockFile)); missing == nil { //nolint:gosec // as above
+		if existing, missing := os.Open(filepath.Join(path, lockFile)); missing == nil {
 			lock, err = existing, nil
 		}
 	}
@@ -220,7 +220,7 @@ func ReplaceAnywhere(path string, data []byte) error {
 
 // writeNow writes to the start of a file that exists. If it is a pipe, it fails if nobody reads.
 func writeNow(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0) //nolint:gosec // the path is the operator's
+	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}
@@ -230,7 +230,7 @@ func writeNow(path string, data []byte) error {
 }
 
 func writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|syscall.O_NONBLOCK, 0o600) //nolint:gosec // within the data dir; O_NONBLOCK: a pipe with this name must not make it wait
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|syscall.O_NONBLOCK, 0o600) // O_NONBLOCK: a pipe with this name must not make it wait
 	if err != nil {
 		return err
 	}

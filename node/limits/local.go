@@ -55,7 +55,7 @@ func (u *localUsage) records() []quota.Record {
 func (u *localUsage) digest() []byte {
 	var sum uint64
 	for _, r := range u.records() {
-		sum += uint64(r.Key|1) * uint64(r.Charged+1) //nolint:gosec // a hash, which may overflow
+		sum += uint64(r.Key|1) * uint64(r.Charged+1)
 	}
 	return binary.BigEndian.AppendUint64(nil, sum)
 }
