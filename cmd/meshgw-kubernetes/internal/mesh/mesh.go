@@ -80,7 +80,7 @@ func (m *Mesh) Write(ctx context.Context, now time.Time, plan *derive.Plan) (ref
 	if err := m.secrets.put(ctx, plan.Secrets, refused); err != nil {
 		return nil, err
 	}
-	if err := m.table.apply(ctx, plan.Table, refused); err != nil {
+	if err := m.table.apply(ctx, withoutRefusedSecrets(plan.Table, refused), refused); err != nil {
 		return nil, err
 	}
 	if err := m.sets.removeOthers(ctx, sets); err != nil {

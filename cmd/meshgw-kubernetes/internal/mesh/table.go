@@ -96,6 +96,13 @@ func leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool) {
 	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool { return isBad(&l) })
 	spec.Limits = slices.DeleteFunc(slices.Clone(spec.Limits), func(l routetable.Limit) bool { return isBad(&l) })
 	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool { return isBad(&r) && reflect.DeepEqual(r, derive.Failing(&r)) })
+	spec.Upstreams = slices.Clone(spec.Upstreams)
+	for i := range spec.Upstreams {
+		u := &spec.Upstreams[i]
+		if empty := (routetable.Upstream{Name: u.Name}); !reflect.DeepEqual(*u, empty) && isBad(u) {
+			*u = empty // its routes stay, and respond with 503
+		}
+	}
 	for i := range spec.Routes {
 		if r := &spec.Routes[i]; isBad(r) {
 			*r = derive.Failing(r)
