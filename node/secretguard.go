@@ -4,12 +4,16 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // PutSecret implements admin.Secrets. A program cannot create a secret that others already rely on to
 // authenticate clients, because it would then decide who can use their routes.
 func (n *Node) PutSecret(ask api.SecretRequest, source string) (api.Secret, error) {
+	if err := n.secrets.File.AwaitStart(); err != nil {
+		return api.Secret{}, saved.Problem("secret "+ask.Name, err)
+	}
 	if _, _, exists := n.secrets.Find(ask.Name); source != "" && !exists {
 		if id, found := n.routes.GuardedBy("secret:"+ask.Name, source); found {
 			return api.Secret{}, api.NewProblem(http.StatusForbidden,

@@ -29,6 +29,15 @@ type Mesh struct {
 // Connect sets how the File reaches the mesh. It must be called before the first Commit.
 func (f *File) Connect(mesh Mesh) { f.mesh = mesh }
 
+// AwaitStart waits until a starting node has asked the mesh for the state, or returns ErrBehind. Commit calls it.
+// A caller that checks the state before Commit has to call it before those checks.
+func (f *File) AwaitStart() error {
+	if f.mesh.AwaitStart != nil && !f.mesh.AwaitStart() {
+		return ErrBehind
+	}
+	return nil
+}
+
 // A commit is a call of Commit that waits for the disk.
 type commit struct {
 	key     string
@@ -47,8 +56,8 @@ type commit struct {
 // applying it. It returns nil if there is nothing to change. key names the entry that the change affects.
 // Concurrent changes of different keys share one write to disk.
 func (f *File) Commit(key string, prepare func() (change []byte, err error)) (changed bool, err error) {
-	if f.mesh.AwaitStart != nil && !f.mesh.AwaitStart() {
-		return false, ErrBehind
+	if err := f.AwaitStart(); err != nil {
+		return false, err
 	}
 	c := &commit{key: key, prepare: prepare}
 	f.queueMu.Lock()
