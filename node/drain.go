@@ -5,13 +5,14 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
-	"github.com/rs/zerolog"
 )
 
 // drainForStop takes the node out of rotation, so that the mesh and load balancers stop sending
