@@ -8,7 +8,10 @@ import (
 	"strings"
 )
 
-//go:generate go test -p 1 ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage" -update
+//go:generate go test -p 1 ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
+
+// The definition of the kind Policy is made from the schema, so it is written afterwards.
+//go:generate go test ../../../cmd/meshgw-kubernetes/internal/policy -run TheDefinitionIsThatOfTheRouteFile -update
 
 // Check returns an error if the named part of the page at path differs from content. If
 // update is set, it writes content there instead. The part lies between two HTML comments
