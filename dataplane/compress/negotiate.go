@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -65,6 +66,9 @@ func matchesType(media []byte, types []string) bool {
 	media, _ = message.CutByte(media, ';')
 	media = bytes.TrimRight(media, " \t")
 	if len(media) == 0 || message.EqualFold(media, "text/event-stream") {
+		return false
+	}
+	if grpc.IsContentType(media) { // gRPC compresses each message itself, and its clients ignore Content-Encoding
 		return false
 	}
 	for _, t := range types {
