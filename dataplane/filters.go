@@ -96,16 +96,33 @@ func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *filter.Re
 			return false, own
 		}
 	}
-	if ok = s.forwarder.Forward(x); ok && x.Attempt.Body == nil {
-		return true, nil // the route has a response of its own
+	switch ok = s.forwarder.Forward(x); {
+	case ok && x.Attempt.Body == nil: // the route has a response of its own
+		return true, nil
+	case !ok && x.Result.Problem.StatusCode() == exchange.StatusClientClosed:
+		return false, nil
 	}
+	return runResponseHooks(x, hooks)
+}
+
+// runResponseHooks shows the hooks the upstream's response, or the error of forwarding. Its results are
+// those of filterAndForward.
+func runResponseHooks(x *exchange.Exchange, hooks []filter.Hook) (ok bool, own *filter.Response) {
+	failure, body := x.Result.Problem, x.Attempt.Body
 	for _, h := range slices.Backward(hooks) {
-		if own := h.Response(x); own != nil {
+		own := h.Response(x)
+		if rejection := x.Result.Problem; rejection != nil && rejection != failure {
+			return false, nil
+		}
+		if own != nil {
 			x.Result.Problem = nil
 			return false, own
 		}
 	}
-	return ok && x.Result.Problem == nil, nil
+	if length := x.Attempt.Response.Length; failure == nil && length >= 0 && x.Attempt.Body != body {
+		x.Attempt.Body = filter.CheckLength(x.Attempt.Body, length)
+	}
+	return failure == nil, nil
 }
 
 func finishHooks(x *exchange.Exchange, err error) {

@@ -17,7 +17,11 @@ func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response
 	}
 	r := &x.Result.Response
 	*r = exchange.Response{Status: from.Status, Fields: fields, Length: from.Length, Close: rs.mustClose(x)}
-	if !x.IsHead() {
+	switch {
+	case x.IsHead():
+	case from.Length >= 0:
+		r.Stream = filter.CheckLength(from.Stream, from.Length)
+	default:
 		r.Stream = from.Stream
 	}
 	rs.compress(x, r)
