@@ -1,11 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -124,6 +128,7 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 		}
 		printf(t, "source\t%s owns %s, last wrote %s\n", source.Name, source.Owns(), when)
 	}
+	printFeatures(t, s.Features)
 	if s.Isolated {
 		printf(t, "ISOLATED\tthis node reaches less than half of the mesh; data about other nodes may be outdated\n")
 	}
@@ -148,6 +153,15 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	}
 	printUpstreams(t, s.Upstreams, time.Now())
 	return t.Flush()
+}
+
+// printFeatures prints what each feature reports as one line of JSON.
+func printFeatures(w io.Writer, features map[string]json.RawMessage) {
+	for _, name := range slices.Sorted(maps.Keys(features)) {
+		var line bytes.Buffer
+		_ = json.Compact(&line, features[name]) // the client has decoded it, so it is valid
+		printf(w, "%s\t%s\n", name, line.String())
+	}
 }
 
 // showDrift prints the nodes that drift. If there are any, the exit code is 1.
