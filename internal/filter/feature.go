@@ -12,6 +12,9 @@
 //
 // All of this happens at the gateway that the client is connected to. A request that arrives over a
 // mesh link meets no feature.
+//
+// A panic in a feature ends the process, like a panic in any other step of a request. A feature that runs
+// code from users has to contain the failures of that code itself.
 package filter
 
 import (
@@ -36,9 +39,10 @@ type Feature struct {
 	// Spec has the feature's configuration. If Build fails, the route responds with 503 and the
 	// error's text.
 	//
-	// Build runs during the first request to a rule, and again after every change of the table. It
-	// must not block, and its result may be discarded. Keep state in the feature, and do slow work in
-	// Prepare. During a trial, a route can have two rules with the same name.
+	// Build runs at the latest during the first request to a rule. Its result, even an error, is used
+	// until the table changes. Build must not block, and its result may be discarded. Keep state in the
+	// feature, and do slow work in Prepare.
+	// During a trial, a route can have two rules with the same name.
 	Build func(rule *routetable.Rule) (Filter, error)
 
 	// BuildAuth is like Build, for one element of the rule's auth. It returns nil if the element is
@@ -77,7 +81,7 @@ type Feature struct {
 	Metrics []prometheus.Collector
 
 	// Status returns the JSON value of features.NAME in /v1/status, or nil if there is nothing to show.
-	// Users with a read-only token can see it.
+	// meshgw status prints it on one line, so keep it short. Users with a read-only token can see it.
 	Status func() any
 
 	// API has the feature's endpoints in the admin API, by method and path below /v1/features/NAME:
