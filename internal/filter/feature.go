@@ -15,6 +15,18 @@
 //
 // A panic in a feature ends the process, like a panic in any other step of a request. A feature that runs
 // code from users has to contain the failures of that code itself.
+//
+// # Response hooks
+//
+// Hook.Response sees only the last attempt, and is not called if the client has left. It also sees responses
+// without a body: 101, 204, 304 and the response to HEAD. A hook may reject the request by x.Result.Reject,
+// which skips the remaining hooks.
+//
+// A wrapper of x.Attempt.Body must keep the length of the body, and a hook must not change
+// x.Attempt.Response.Length, because the upstream's response is read by it. To change the length, return a
+// Response whose Stream reads x.Attempt.Body. A body that does not have its declared length is cut off,
+// and Finish gets an error. A body of known length may not be read up to io.EOF, so use the error of Finish
+// to learn whether the body was complete.
 package filter
 
 import (
