@@ -145,12 +145,12 @@ func TestMemoryAtEachBoundAndAfterTheEnd(t *testing.T) {
 			before := heap()
 			l.fill(m)
 			full := heap() - before
-			began := time.Now()
+			began := cpuTime()
 			l.use(m)
-			took := time.Since(began)
+			took := cpuTime() - began
 			l.end(m)
 			left := heap() - before
-			t.Logf("%d KB at the bound, %d KB after the end, %v for one use", full>>10, left>>10, took)
+			t.Logf("%d KB at the bound, %d KB after the end, %v of CPU time for one use", full>>10, left>>10, took)
 			if full > l.most<<20 {
 				t.Errorf("%d MB at the bound, want %d at most", full>>20, l.most)
 			}
@@ -158,7 +158,7 @@ func TestMemoryAtEachBoundAndAfterTheEnd(t *testing.T) {
 				t.Errorf("%d KB are left of %d", left>>10, full>>10)
 			}
 			if took > time.Second { // about a millisecond
-				t.Errorf("one use takes %v", took)
+				t.Errorf("one use takes %v of CPU time", took)
 			}
 			runtime.KeepAlive(m)
 		})
