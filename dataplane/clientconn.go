@@ -28,8 +28,12 @@ type clientConn struct {
 	secureAtBalancer bool // TLS ends at the load balancer in front of this node
 	countedPerIP     bool // it is in clientConns.perIP
 	isLink           bool // from another gateway
+	isWatched        bool // see checkDelivery
 
 	unacked      atomic.Int32 // bytes that the client had not acknowledged at the end
+	resets       atomic.Bool  // see resetOnClose
+	isParkedNow  atomic.Bool  // the IdlePoller waits for the next request
+	allowedPause atomic.Int64 // see maxPause
 	private      exchange.PrivateConn
 	state        atomic.Int64 // connActive, connClosed, connLingering, or since when it has been idle, as a moment
 	waitingSince atomic.Int64 // since when the client has been slow to send a first request, the rest of a head or more of a body, as a moment; 0 = it is not awaited
@@ -53,6 +57,7 @@ func newClientConn(s *Server, ln *Listener, accepted net.Conn) *clientConn {
 	if c.secure {
 		c.Conn = tls.Server(&tlsSocket{Conn: c.Conn}, ln.TLS)
 	}
+	c.watchDelivery()
 	return c
 }
 

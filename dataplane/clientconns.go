@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
@@ -52,10 +53,13 @@ type clientConns struct {
 	idle          *socket.IdlePoller // set by Serve; nil = connections keep their goroutines
 	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
 
-	cooldown      cooldown     // for clients that abused HTTP/2
-	caChanges     atomic.Int64 // calls of Server.RecheckClientCertificates
-	crlWarnedAt   atomic.Int64 // Unix time of the last warning about a revocation list
-	proxyWarnedAt atomic.Int64 // when a missing PROXY header was last logged, as a moment
+	memory          *budget.Budget // may be nil
+	cost            int64          // what the connections count for in memory; guarded by mu
+	reportsProgress atomic.Bool    // the kernel is known to report what clients acknowledge
+	cooldown        cooldown       // for clients that abused HTTP/2
+	caChanges       atomic.Int64   // calls of Server.RecheckClientCertificates
+	crlWarnedAt     atomic.Int64   // Unix time of the last warning about a revocation list
+	proxyWarnedAt   atomic.Int64   // when a missing PROXY header was last logged, as a moment
 }
 
 func (c *clientConns) init() {
@@ -81,6 +85,7 @@ func (c *clientConns) add(conn *clientConn, counted bool) (refused string) {
 	}
 	if refused = c.countLocked(conn, counted); refused == "" {
 		c.open[conn] = struct{}{}
+		c.chargeLocked(conn.cost())
 	}
 	return refused
 }
@@ -125,11 +130,26 @@ func (c *clientConns) count() int {
 func (c *clientConns) setServed(conn *servedConn, served bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if served {
+	if conn.isParkedNow.Store(!served && conn.isParked); served {
 		c.served[conn] = struct{}{}
+		c.chargeLocked(servedCost)
 	} else {
 		delete(c.served, conn)
+		c.chargeLocked(-servedCost)
 	}
+}
+
+// chargeLocked counts n more bytes against the memory budget. c.mu is held.
+func (c *clientConns) chargeLocked(n int64) {
+	c.cost += n
+	c.memory.Add(n)
+}
+
+// held returns what the connections count for in the memory budget, and their number.
+func (c *clientConns) held() (bytes int64, count int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cost, len(c.open)
 }
 
 func (c *clientConns) remove(conn *clientConn) {
@@ -137,6 +157,7 @@ func (c *clientConns) remove(conn *clientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, conn)
+	c.chargeLocked(-conn.cost())
 	delete(c.certified, conn)
 	if conn.countedPerIP {
 		from := exchange.ClientNetwork(conn.peer)

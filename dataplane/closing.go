@@ -22,8 +22,10 @@ const (
 // sending side: a socket that is closed while the client still sends, be it WINDOW_UPDATE frames,
 // answers with a reset, and drops what has not arrived.
 func (c *clientConn) closeGracefully() {
-	if c.state.Swap(connLingering) != connClosed && socket.CloseWrite(c.Conn) == nil {
+	if c.state.Swap(connLingering) != connClosed && !c.resets.Load() && socket.CloseWrite(c.Conn) == nil {
+		c.server.load.Memory.Add(lingerCost)
 		c.linger()
+		c.server.load.Memory.Add(-lingerCost)
 	}
 	c.state.Store(connClosed)
 	_ = c.Close()
@@ -49,7 +51,10 @@ func (c *clientConn) linger() {
 		}
 		unacked = left
 		switch {
-		case lost, unacked > farewell && now.Sub(accepted) >= writeTimeout:
+		case lost:
+			return
+		case unacked > farewell && c.server.pauses.Running(accepted) >= c.maxPause():
+			c.resetOnClose(true)
 			return
 		case unacked > farewell && ended:
 			time.Sleep(lingerPoll)
@@ -82,7 +87,31 @@ func (c *clientConn) Close() error {
 	if n, _ := socket.Unacked(socket.Raw(socket.Unwrap(c.Conn))); n > 0 { // 0 if it was closed before
 		c.unacked.Store(int32(n)) //nolint:gosec // the kernel counts in 32 bits
 	}
+	if c.resets.Load() {
+		return socket.Unwrap(c.Conn).Close() // without close_notify, which would announce a regular end
+	}
 	return socket.Close(c.Conn)
+}
+
+// resetOnClose sets whether the connection ends with a reset, however it is closed. The client then sees an
+// error instead of a regular end, and the kernel drops what it has not sent.
+func (c *clientConn) resetOnClose(on bool) {
+	if c.resets.Store(on); c.tcp.TCPConn == nil {
+		return
+	}
+	seconds := -1
+	if on {
+		seconds = 0
+	}
+	_ = c.tcp.SetLinger(seconds) // fails only if the connection is closed already
+}
+
+// reset is abort for a slow client, whose unsent data the kernel would otherwise keep for minutes.
+func (c *clientConn) reset() {
+	if c.isReceiving() {
+		c.resetOnClose(true)
+	}
+	c.abort()
 }
 
 // requestEnded records the last request, whose response was sent unless err is set. Over HTTP/2 the caller holds c.lastMu.

@@ -32,6 +32,10 @@ type Config struct {
 	MaxConnsPerIP  int            // client connections from one address, in IPv6 from one /64; trusted proxies are exempt; 0 = no limit
 	AccessLog      AccessLog
 
+	// MemoryBudget is how many bytes connections and requests may hold together. Zero means half of
+	// the Go runtime's memory limit or, without that limit, a quarter of the machine's memory.
+	MemoryBudget int64
+
 	// IdleTimeout is how long connections of clients may be without a request, and ProxyIdleTimeout
 	// those of trusted proxies and other gateways: a proxy that reuses a connection just as it is closed
 	// loses a request, so it must be the first to close it. 0 = 60 s and 620 s.

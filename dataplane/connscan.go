@@ -15,10 +15,11 @@ const (
 	scanPause = time.Millisecond
 )
 
-// watchDisconnects checks clients that wait for an endpoint, until stop is closed.
+// watchDisconnects checks clients that wait for an endpoint or have stopped reading, until stop is closed.
 func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
 	scan(stop, exchange.DisconnectPoll, inSteps(&c.mu, c.served), func(conn *servedConn, now time.Time) {
 		conn.disconnect.Check(now, conn.peerState)
+		conn.checkDelivery(now)
 	})
 }
 
@@ -26,7 +27,11 @@ func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
 // notice it themselves.
 func (c *clientConns) closeExpired(stop <-chan struct{}) {
 	scan(stop, sweepEvery, inSteps(&c.mu, c.open), func(conn *clientConn, now time.Time) {
-		if since := conn.state.Load(); since > 0 && moment(now)-since >= int64(conn.idleTimeout) && !socket.HasUnread(socket.Raw(socket.Unwrap(conn.Conn))) {
+		since := conn.state.Load()
+		if since <= 0 || moment(now)-since < int64(conn.idleTimeout) {
+			return
+		}
+		if conn.server.pauses.Running(timeOf(since)) >= conn.idleTimeout && !socket.HasUnread(socket.Raw(socket.Unwrap(conn.Conn))) {
 			conn.closeIfIdle()
 		}
 	})

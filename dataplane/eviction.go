@@ -11,6 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 )
@@ -30,6 +31,7 @@ const (
 type evictor struct {
 	clients        *clientConns
 	sweepUpstreams func(now time.Time) // closes connections to endpoints that have been idle too long at now
+	pauses         *pause.Detector
 	metrics        *connMetrics
 	log            zerolog.Logger
 	spawn          func(func())
@@ -43,12 +45,12 @@ type evictor struct {
 // connections and those of slow clients. It returns false if stop is closed first.
 func (e *evictor) freeDescriptors(stop <-chan struct{}, spare func(limit int) int) bool {
 	for limit := socket.DescriptorLimit(); socket.DescriptorsScarce(limit, spare(limit)); limit = socket.DescriptorLimit() {
-		pause := descriptorPoll
+		wait := descriptorPoll
 		if e.evictConns(limit) > 0 {
-			pause = 0
+			wait = 0
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(wait):
 		case <-stop:
 			return false
 		}
@@ -122,11 +124,21 @@ func (e *evictor) evictConns(limit int) int {
 // closeSlow closes up to n connections of slow clients, and returns how many. It records the
 // progress of all connections for the next scan.
 func (e *evictor) closeSlow(n int, now time.Time) int {
-	slow := longestIn(n, e.clients.all(), now.Add(-slowAfter), func(c *clientConn) int64 { return c.slowSince(now) })
+	slow := longestIn(n, e.clients.all(), e.slowIfSince(now), func(c *clientConn) int64 { return c.slowSince(now) })
 	for _, conn := range slow {
-		e.spawn(conn.abort) // in the background, since it waits for a read callback
+		e.spawn(conn.reset) // in the background, since it waits for a read callback
 	}
 	return len(slow)
+}
+
+// slowIfSince returns the time since which the node must have waited for a client to call it slow. After a
+// long pause of the node, no client is slow until slowAfter has passed again.
+func (e *evictor) slowIfSince(now time.Time) time.Time {
+	then := now.Add(-slowAfter)
+	if e.pauses.LongWithin(now, slowAfter) {
+		return origin
+	}
+	return then.Add(-e.pauses.Excused(then))
 }
 
 // longestIn returns up to n of conns that have been in some state since then or longer, the longest
@@ -185,7 +197,7 @@ func (c *clientConn) closeUnused(now time.Time) bool {
 		if stalled == 0 || now.Sub(timeOf(stalled)) < slowAfter {
 			return false
 		}
-		c.server.spawn(c.abort)
+		c.server.spawn(c.reset)
 		return true
 	}
 	if h := c.h2.Load(); h != nil && h.idleSince() > 0 {
@@ -195,8 +207,8 @@ func (c *clientConn) closeUnused(now time.Time) bool {
 	return c.closeIfIdle()
 }
 
-// sendProgress is how much of the sent data a client has acknowledged, by the kernel's count. Only
-// evictConns uses it.
+// sendProgress is how much of the sent data a client has acknowledged, by the kernel's count. It is
+// not safe for concurrent use.
 type sendProgress struct {
 	acked uint64 // bytes acknowledged at since
 	since int64  // as a moment; 0 = everything is acknowledged

@@ -30,8 +30,7 @@ type downstreamH1 struct {
 	in         *bufio.Reader // reads from conn
 	header     fasthttp.RequestHeader
 	chunks     chunkReader // decodes a chunked body
-	bodyRead   int64       // bytes of the request body
-	bodyBegan  time.Time
+	pace       bodyPace
 	closeAfter bool // close the connection after this exchange
 	headRead   bool // the head was read, but not served yet: see serveParsed
 	body       h1Body
@@ -142,7 +141,7 @@ func (f *downstreamH1) serveParsed() {
 
 // reset prepares for another exchange.
 func (f *downstreamH1) reset() {
-	f.bodyRead, f.closeAfter = 0, false
+	f.pace, f.closeAfter = bodyPace{}, false
 	f.x.Reset()
 }
 
@@ -150,6 +149,7 @@ func (f *downstreamH1) reset() {
 func (f *downstreamH1) headFailed(err error) {
 	if err == io.EOF || errors.Is(err, net.ErrClosed) { //nolint:errorlint // bare: within a head it is wrapped
 		f.closeAfter = true
+		f.conn.releaseHead()
 		return
 	}
 	f.conn.endHead()

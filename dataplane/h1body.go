@@ -28,7 +28,6 @@ func (f *downstreamH1) prepareBody() *problem.Error {
 		f.chunks.reset(f.in)
 	}
 	f.conn.inMessage.Store(true)
-	f.bodyBegan = x.Start
 	x.Body = &f.body
 	return nil
 }
@@ -54,7 +53,7 @@ func (f *downstreamH1) readSmallBody() (whole bool, r *problem.Error) {
 func (b *h1Body) Read(p []byte) (int, error) {
 	f := b.h1
 	now, answering := time.Now(), f.x.Attempt.ResponseBegan()
-	if !answering && (f.server.isBodyTooSlow(now, f.bodyBegan, f.bodyRead) || !f.conn.extendRead(now.Add(exchange.BodyIdleTimeout))) {
+	if !answering && !f.awaitBody(now) {
 		return 0, os.ErrDeadlineExceeded
 	}
 	if (answering || f.x.Attempt.ResponseBegan()) && !f.conn.extendRead(time.Time{}) {
@@ -65,15 +64,29 @@ func (b *h1Body) Read(p []byte) (int, error) {
 		f.conn.inMessage.Store(false) // a tunnel may follow
 	}
 	f.conn.clearWaiting()
-	f.bodyRead += int64(n)
+	f.pace.add(n, f.server.pauses.Running(now))
 	return n, err
+}
+
+// awaitBody sets the deadline for the next read of the body. It returns false if the body is not to be read.
+func (f *downstreamH1) awaitBody(now time.Time) bool {
+	limit := f.x.ClientPause()
+	f.conn.allowPause(limit)
+	complete := f.pace.read == f.x.Length // only the end is left to report
+	if !complete && f.pace.isTooSlow(&f.x) || !f.conn.extendRead(now.Add(limit)) {
+		return false
+	}
+	if lag := f.pace.lag(); lag > slowAfter { // to the evictor, a trickle is as slow as a pause
+		f.conn.waitingSince.Store(moment(now.Add(-lag)))
+	}
+	return true
 }
 
 func (f *downstreamH1) readBody(p []byte) (int, error) {
 	if f.x.Length == message.Chunked {
 		return f.chunks.Read(p)
 	}
-	left := f.x.Length - f.bodyRead
+	left := f.x.Length - f.pace.read
 	if left == 0 {
 		return 0, io.EOF
 	}

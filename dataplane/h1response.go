@@ -33,6 +33,7 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 		f.finish(exchange.ErrClientClosed)
 		return
 	}
+	f.conn.allowPause(x.ClientPause())
 	closeAfter := r.Close || f.header.ConnectionClose()
 	if r.Tunnel {
 		f.tunnel(r)
@@ -41,14 +42,20 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 	if r.Stream != nil && x.Attempt.IsUploading() {
 		f.conn.extendRead(time.Time{}) // false = the body is not read any more
 	}
-	if r.Stream != nil && r.Length < 0 && x.Protocol == "HTTP/1.0" {
-		closeAfter = true // HTTP/1.0 has no chunks: the end of the connection ends the body
+	// HTTP/1.0 has no chunks. The end of the connection ends the body, so only a reset shows that it is incomplete.
+	untilClose := r.Stream != nil && r.Length < 0 && x.Protocol == "HTTP/1.0"
+	if untilClose {
+		closeAfter = true
+		f.conn.resetOnClose(true)
 	}
 	b := f.appendHead(x.Scratch.Output[:0], r, closeAfter)
 	var err error
 	switch {
 	case r.Stream != nil:
-		b, err = f.sendStream(b, r)
+		f.conn.limitUnsent()
+		if b, err = f.sendStream(b, r); untilClose && err == nil {
+			f.conn.resetOnClose(false)
+		}
 	case !x.IsHead() && message.HasBody(r.Status):
 		b, err = f.conn.sendParts(b, r.Body, nil)
 	default:
@@ -153,6 +160,7 @@ func (f *downstreamH1) nextPiece(body message.Stream) ([]byte, error) {
 func (f *downstreamH1) tunnel(r *exchange.Response) {
 	head := f.appendFields(message.AppendStatusLine(nil, r.Status), r)
 	f.closeAfter = true
+	f.conn.limitUnsent()
 	err := f.conn.send(append(head, "\r\n"...))
 	if err == nil {
 		err = f.server.forwarder.Tunnel(&f.x, f.tunnelConn(r))
@@ -182,4 +190,12 @@ func (t tunnelConn) Read(p []byte) (int, error) {
 		return t.in.Read(p)
 	}
 	return t.servedConn.Read(p)
+}
+
+// Write implements net.Conn. The client may pause for maxPause.
+func (t tunnelConn) Write(p []byte) (int, error) {
+	if err := t.extendWrite(); err != nil {
+		return 0, err
+	}
+	return t.servedConn.Write(p)
 }

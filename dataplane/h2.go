@@ -10,18 +10,22 @@ import (
 )
 
 const (
-	h2MaxStreams   = 1000             // concurrent requests of one connection: a waiting one costs some 25 KiB, and may have 64 KiB of unread input
-	h2PingAfter    = 30 * time.Second // send a PING to a client that has been silent this long
-	h2PingTimeout  = 10 * time.Second
-	h2WriteTimeout = 10 * time.Second // for the client to accept some bytes
+	h2MaxStreams  = 1000             // concurrent requests of one connection: a waiting one costs some 25 KiB, and may have 64 KiB of unread input
+	h2PingAfter   = 30 * time.Second // send a PING to a client that has been silent this long
+	h2PingTimeout = 10 * time.Second
 )
 
 // h2Config returns the settings for the connection, if it speaks HTTP/2.
 func (c *clientConn) h2Config() *http2.Config {
-	return &http2.Config{
+	cfg := &http2.Config{
 		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.server.clients.pacer.Wait, ReadsWhole: isRateLimitCall,
-		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout, Progress: h2WriteTimeout,
+		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout,
+		Pauses: &c.server.pauses, Memory: c.server.load.Memory,
 	}
+	if !c.isWatched {
+		cfg.Progress = exchange.DefaultClientPause
+	}
+	return cfg
 }
 
 // downstreamH2 is the Downstream of one HTTP/2 request.
@@ -30,9 +34,8 @@ type downstreamH2 struct {
 	conn            *h2Conn
 	stream          *http2.Stream
 	disconnect      exchange.DisconnectWatcher
-	setClosed       func()             // disconnect.SetClosed, made once
-	bodyBegan       time.Time          // when the body began
-	bodyRead        int64              // bytes of the body
+	setClosed       func() // disconnect.SetClosed, made once
+	pace            bodyPace
 	grpcMessages    grpc.MessageBuffer // in the response to a gRPC call
 	expectsContinue bool               // 100 Continue must be sent before the body is read
 	body            h2Body
@@ -55,11 +58,13 @@ func (h *h2Conn) Serve(stream *http2.Stream) {
 		return
 	}
 	f := s.h2Pool.Get().(*downstreamH2) // the pool holds nothing else
-	f.conn, f.stream, f.bodyRead, f.expectsContinue, f.grpcMessages = h, stream, 0, false, grpc.MessageBuffer{}
-	stream.Watch(f.setClosed, http2.Limits{Read: exchange.BodyIdleTimeout, Write: writeTimeout})
+	f.conn, f.stream, f.pace, f.expectsContinue, f.grpcMessages = h, stream, bodyPace{}, false, grpc.MessageBuffer{}
+	stream.Watch(f.setClosed, http2.Limits{Read: exchange.DefaultClientPause, Write: exchange.DefaultClientPause})
 	f.serve()
-	if f.x.Body != nil && !f.x.GRPC && !f.expectsContinue { // the service did not read all, and some clients read the response only once they have sent all
+	if f.x.Body != nil && !f.x.GRPC && !f.expectsContinue && !s.load.Memory.IsExhausted() { // the service did not read all, and some clients read the response only once they have sent all
+		s.load.Memory.Add(lingerCost)
 		stream.Drain(lingerBytes, lingerSilence, time.Now().Add(s.lingerLimit()))
+		s.load.Memory.Add(-lingerCost)
 	}
 	f.conn, f.stream = nil, nil
 	f.disconnect.Reset()
@@ -117,3 +122,14 @@ func (f *downstreamH2) Gone() bool { return f.disconnect.HasClosed() }
 
 // StopBody implements Downstream.
 func (f *downstreamH2) StopBody() { f.stream.StopReading() }
+
+// limitPauses sets how long the client may pause in the request's body and in the response.
+func (f *downstreamH2) limitPauses(inBody bool) {
+	limit := f.x.ClientPause()
+	limits := http2.Limits{Write: limit}
+	if inBody {
+		limits.Read = limit
+	}
+	f.stream.Limit(limits)
+	f.conn.client.allowLongerPause(limit)
+}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/http2"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -27,7 +28,6 @@ type h2Body struct{ h2 *downstreamH2 }
 // prepareBody reads a small body, and sets Exchange.Body for others.
 func (f *downstreamH2) prepareBody() *problem.Error {
 	x, s := &f.x, f.stream
-	f.bodyBegan = x.Start
 	if x.Length == 0 {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (f *downstreamH2) prepareBody() *problem.Error {
 		return x.ReadSmallBody(s)
 	}
 	if x.GRPC { // a call may be silent for long; PING detects dead clients
-		s.Limit(http2.Limits{Write: writeTimeout})
+		s.Limit(http2.Limits{Write: exchange.DefaultClientPause})
 	}
 	x.Body = &f.body
 	return nil
@@ -68,12 +68,22 @@ func (f *downstreamH2) prepareBody() *problem.Error {
 // begun to respond, there is no time limit.
 func (b *h2Body) Read(p []byte) (int, error) {
 	f := b.h2
-	_ = b.SendContinue() // an error shows below
-	if !f.x.GRPC && !f.x.Attempt.ResponseBegan() && f.server.isBodyTooSlow(time.Now(), f.bodyBegan, f.bodyRead) {
-		return 0, os.ErrDeadlineExceeded
+	_ = b.SendContinue()               // an error shows below
+	if f.pace.read == 0 && !f.x.GRPC { // the route is known only now
+		if u := f.x.Attempt.Upload; u != nil {
+			u.IfNoResponse(func() { f.limitPauses(true) })
+		} else {
+			f.limitPauses(true)
+		}
 	}
+	if !f.x.GRPC && f.pace.isTooSlow(&f.x) && !f.x.Attempt.ResponseBegan() {
+		if _, complete := f.stream.Waiting(); !complete {
+			return 0, os.ErrDeadlineExceeded
+		}
+	}
+	began := time.Now()
 	n, err := f.stream.Read(p)
-	f.bodyRead += int64(n)
+	f.pace.add(n, f.server.pauses.Running(began))
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) {
 		err = errors.Join(io.ErrUnexpectedEOF, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/http2"
 )
 
@@ -79,3 +80,11 @@ func (h *h2Conn) Full() { h.Violated("all_streams_open") }
 
 // Violated implements http2.Handler.
 func (h *h2Conn) Violated(what string) { h.client.server.metrics.h2Errors.WithLabelValues(what).Inc() }
+
+// Patience implements http2.PatientHandler. A gateway always reads, whatever its clients do.
+func (h *h2Conn) Patience() time.Duration {
+	if h.client.isLink {
+		return 0
+	}
+	return max(h.client.maxPause(), exchange.DefaultClientPause)
+}

@@ -33,8 +33,11 @@ func (f *downstreamH2) Send(x *exchange.Exchange, r *exchange.Response) {
 	if f.server.draining.Load() {
 		f.conn.conn.Leave()
 	}
-	if r.Stream != nil && x.Attempt.IsUploading() { // a response that begins early shows that the client may take its time
-		f.stream.Limit(http2.Limits{Write: writeTimeout})
+	// A response that begins early shows that the client may take its time with the body.
+	if early := r.Stream != nil && x.Attempt.IsUploading(); early || x.ClientPause() != exchange.DefaultClientPause {
+		f.limitPauses(!early && !x.GRPC)
+	} else {
+		f.conn.client.allowLongerPause(exchange.DefaultClientPause)
 	}
 	body := r.Body
 	if x.IsHead() || !message.HasBody(r.Status) {
@@ -44,6 +47,7 @@ func (f *downstreamH2) Send(x *exchange.Exchange, r *exchange.Response) {
 	switch {
 	case err != nil:
 	case r.Stream != nil:
+		f.conn.client.limitUnsent()
 		err = f.sendStream(r)
 	case len(body) > 0:
 		err = f.stream.WriteLast(body)

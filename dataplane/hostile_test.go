@@ -187,6 +187,8 @@ func (c *crowd) one(kind int, path string) (answered bool, err error) {
 		return true, nil
 	case code != "" && slices.Contains([]int{502, 503, 504}, resp.StatusCode):
 		return false, nil
+	case resp.StatusCode == 408 && body != nil: // the short idle timeout also applies to this client, which may have had no CPU
+		return false, nil
 	}
 	return false, fmt.Errorf("wrong answer: %d %q", resp.StatusCode, got)
 }

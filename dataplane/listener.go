@@ -72,6 +72,7 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	s.spawn(func() { s.watch(stopWatching) })
 	s.spawn(func() { s.clients.watchDisconnects(stopWatching) })
 	s.spawn(func() { s.clients.closeExpired(stopWatching) })
+	s.spawn(func() { s.reclaimMemory(stopWatching) })
 	var err error
 	select {
 	case <-ctx.Done():
@@ -104,7 +105,7 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 
 // accept accepts connections until ln is closed, which is not an error. stop is closed before that.
 func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
-	var told time.Time
+	var told, exhaustedAt time.Time
 	for pause := time.Duration(0); ; {
 		c, err := ln.Accept()
 		switch {
@@ -127,6 +128,11 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 			continue
 		default:
 			return err
+		}
+		if !s.awaitMemory(&exhaustedAt) {
+			s.metrics.connsClosed.WithLabelValues("full").Inc()
+			_ = c.Close()
+			continue
 		}
 		client := newClientConn(s, ln, c)
 		settings := s.settings.Load()

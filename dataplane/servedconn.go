@@ -33,11 +33,14 @@ type servedConn struct {
 	serverName string // TLS server name (SNI); empty = none
 	forwarded  []byte // see headers.ForwardedPeer
 
-	disconnect    exchange.DisconnectWatcher
-	inMessage     atomic.Bool // an EOF now means that the message is incomplete
-	readingHead   bool        // a head is being read; no deadline is set for it yet
-	readDeadline  time.Time   // read deadline that awaitRequest has set; zero = none, or another one was set since
-	writeDeadline time.Time
+	disconnect   exchange.DisconnectWatcher
+	inMessage    atomic.Bool  // an EOF now means that the message is incomplete
+	readingHead  bool         // a head is being read; no deadline is set for it yet
+	readDeadline time.Time    // read deadline that awaitRequest has set; zero = none, or another one was set since
+	delivery     sendProgress // see checkDelivery
+	checkedAt    time.Time    // when checkDelivery last asked the kernel
+	excusedUntil int64        // when retryAfterPause last made up for pauses, as a moment
+	chargedHead  bool         // the buffer of an incomplete head counts against the memory budget
 
 	callbackRead
 	awaitedSince time.Time       // since when the next request has been awaited
@@ -115,9 +118,11 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	below.retryRead = c.retryAfterPause  // crypto/tls would give up after the first error
 	defer func() { below.retryRead = nil }()
 	now, caChanges := time.Now(), c.server.clients.caChanges.Load()
-	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(writeTimeout))) != nil {
+	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause))) != nil {
 		return "", false
 	}
+	c.server.load.Memory.Add(handshakeCost)
+	defer c.server.load.Memory.Add(-handshakeCost)
 	if err := errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})); err != nil {
 		c.server.warnOfRevocationList(err)
 		return "", false

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	writeTimeout     = 60 * time.Second // for the client to accept some bytes
-	minVectoredWrite = 4 << 10          // from this size a vectored write is cheaper than a copy
+	minVectoredWrite = 4 << 10  // from this size a vectored write is cheaper than a copy
+	maxCopiedWrite   = 16 << 10 // without vectored writes, more is not copied: it is the size of a TLS record
 )
 
 // beginHead and endHead enclose the reading of a head.
@@ -30,6 +30,15 @@ func (c *servedConn) endMessage() {
 func (c *servedConn) endHead() {
 	c.readingHead = false
 	c.clearWaiting()
+	c.releaseHead()
+}
+
+// releaseHead gives back what Read has counted for a head that arrived in pieces.
+func (c *servedConn) releaseHead() {
+	if c.chargedHead {
+		c.chargedHead = false
+		c.server.load.Memory.Add(-c.server.basicCost())
+	}
 }
 
 // Read reads for the Downstream. If the connection ends in the middle of a message, the error is
@@ -45,6 +54,8 @@ func (c *servedConn) Read(p []byte) (int, error) {
 	}
 	if c.readingHead { // the head arrives in pieces
 		c.readingHead, c.readDeadline = false, time.Time{}
+		c.chargedHead = true
+		c.server.load.Memory.Add(c.server.basicCost())
 		now := time.Now()
 		c.waitingSince.Store(moment(now))
 		if err := c.SetReadDeadline(now.Add(headTimeout)); err != nil {
@@ -52,7 +63,7 @@ func (c *servedConn) Read(p []byte) (int, error) {
 		}
 	}
 	n, err := c.Conn.Read(p)
-	if err != nil && c.retryAfterPause(err) {
+	for err != nil && c.retryAfterPause(err) {
 		n, err = c.Conn.Read(p)
 	}
 	if err == io.EOF && c.inMessage.Load() { //nolint:errorlint // Read returns it bare
@@ -61,16 +72,20 @@ func (c *servedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// retryAfterPause reports whether to repeat a read that failed with err: this process was paused
-// when the deadline passed, so the data may have arrived. It sets a new deadline.
+// retryAfterPause reports whether to repeat a read that failed with err, because this process was paused
+// while it waited. It moves the deadline by the length of the pause.
 func (c *servedConn) retryAfterPause(err error) bool {
 	since := c.waitingSince.Load()
-	if since == 0 || !errors.Is(err, os.ErrDeadlineExceeded) || !c.server.pauses.Since(timeOf(since)) {
+	if since == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}
 	now := time.Now()
-	goesOn := c.extendRead(now.Add(headTimeout))
-	c.waitingSince.Store(moment(now)) // from now on: one retry is enough
+	paused := c.server.pauses.Excused(timeOf(max(since, c.excusedUntil)))
+	if c.excusedUntil = moment(now); paused == 0 {
+		return false
+	}
+	goesOn := c.extendRead(now.Add(min(paused, c.maxPause())))
+	c.waitingSince.Store(moment(now))
 	return goesOn
 }
 
@@ -92,7 +107,7 @@ func (c *servedConn) stopReading() {
 	_ = c.SetReadDeadline(time.Unix(1, 0)) // in the past
 }
 
-// send writes p. The client has writeTimeout to accept it.
+// send writes p. The client may pause for maxPause.
 func (c *servedConn) send(p []byte) error {
 	if c.fd >= 0 && c.rawConn != nil {
 		// The read callback holds the descriptor, and the socket has room for most responses. The
@@ -109,20 +124,22 @@ func (c *servedConn) send(p []byte) error {
 	return err
 }
 
-// extendWrite ensures that the next write has at least half of writeTimeout.
-func (c *servedConn) extendWrite() error {
-	now := c.server.pauses.Now()
-	if c.writeDeadline.Sub(now) >= writeTimeout/2 {
-		return nil
-	}
-	c.writeDeadline = now.Add(writeTimeout)
-	return c.SetWriteDeadline(c.writeDeadline)
-}
-
 // sendParts writes head, piece and tail, with one vectored write if that is cheaper than copying.
 // It returns head's memory for reuse.
 func (c *servedConn) sendParts(head, piece, tail []byte) ([]byte, error) {
 	plain, ok := c.Conn.(*socket.Conn)
+	if !ok && len(piece) > maxCopiedWrite {
+		first := max(0, maxCopiedWrite-len(head))
+		last := len(piece) - (len(piece)-first)%maxCopiedWrite
+		head = append(head, piece[:first]...)
+		if err := c.send(head); err != nil {
+			return head, err
+		}
+		if err := c.send(piece[first:last]); err != nil {
+			return head, err
+		}
+		head, piece = head[:0], piece[last:]
+	}
 	if !ok || len(piece) < minVectoredWrite {
 		head = append(append(head, piece...), tail...)
 		return head, c.send(head)

@@ -84,6 +84,8 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.cfg.Resolve = resolve
 	s.unroutedTraffic = cfg.Traffic.Series("")
 	s.pauses.Start(time.Now())
+	s.initMemory()
+	s.upstreamConns.Pauses = &s.pauses
 	s.metrics, s.requestMetrics = newConnMetrics(reg), metrics.New(cfg.Region, reg)
 	s.registerStatus(reg)
 	s.responseBuffers.New = func() any { return new(make([]byte, upstream.BufferSize)) }
@@ -92,7 +94,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.h2Pool.New = func() any { return newDownstreamH2(s) }
 	s.evictor = &evictor{
 		clients: &s.clients, sweepUpstreams: func(now time.Time) { s.table.Load().Sweep(now) },
-		metrics: s.metrics, log: log, spawn: s.spawn, dialTurn: make(chan struct{}, 1),
+		pauses: &s.pauses, metrics: s.metrics, log: log, spawn: s.spawn, dialTurn: make(chan struct{}, 1),
 	}
 	s.clients.cooldown.next = map[netip.Addr]time.Time{}
 	s.clients.init()
@@ -156,6 +158,7 @@ func (s *Server) SetDraining(on bool) { s.draining.Store(on) }
 // response of a feature. The response goes through Downstream.Send, which calls finish at the end.
 func (s *Server) handle(x *exchange.Exchange) {
 	s.load.Inflight.Add(1) // until finish
+	x.Memory.Open(s.load.Memory)
 	if s.answerChallenge(x) {
 		return
 	}
@@ -212,6 +215,9 @@ func (s *Server) SetShedding(share failover.Mix) { s.load.Shed.Store(&share) }
 
 // sendError sends the error response for x.Result.Problem. It delays it while the node sheds load.
 func (s *Server) sendError(x *exchange.Exchange) {
+	if x.Result.IsOutOfMemory() {
+		s.requestMetrics.Shed.WithLabelValues(x.Priority.String(), "memory").Inc()
+	}
 	s.load.Tarpit(x)
 	s.responder.SendError(x)
 }

@@ -22,6 +22,11 @@ func (s *Server) registerStatus(reg prometheus.Registerer) {
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meshgw_inflight_requests", Help: "Requests in flight.",
 	}, func() float64 { return float64(s.load.Inflight.Load()) }), &collector{server: s}, &limitCollector{server: s})
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "meshgw_memory_budget_bytes", Help: "Size of the memory budget for connections and requests.",
+	}, func() float64 { return float64(s.load.Memory.Limit()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "meshgw_memory_budget_used_bytes", Help: "Bytes of the memory budget that connections and requests hold.",
+	}, func() float64 { return float64(s.load.Memory.Used()) }))
 }
 
 // collector exports the state of upstreams.

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -38,12 +39,12 @@ func (t *tlsSocket) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write extends the deadline as long as the client accepts some bytes.
+// Write extends a deadline as long as the client accepts some bytes.
 func (t *tlsSocket) Write(p []byte) (written int, err error) {
 	for {
 		n, err := t.Conn.Write(p[written:])
 		written += n
-		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) || t.SetWriteDeadline(time.Now().Add(h2WriteTimeout)) != nil {
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) || t.SetWriteDeadline(time.Now().Add(exchange.DefaultClientPause)) != nil {
 			return written, err
 		}
 	}

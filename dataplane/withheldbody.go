@@ -26,7 +26,7 @@ func (b *h1WithheldBody) SendContinue() error {
 	if b.continueSent {
 		return nil
 	}
-	b.continueSent, b.h1.bodyBegan = true, time.Now()
+	b.continueSent = true
 	return b.h1.conn.send([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
 }
 
@@ -59,7 +59,7 @@ func (b *h2Body) SendContinue() error {
 	if !f.expectsContinue {
 		return nil
 	}
-	f.expectsContinue, f.bodyBegan = false, time.Now()
+	f.expectsContinue = false
 	return f.stream.SendHead(http2.AppendStatus(nil, 100), false, false)
 }
 

@@ -91,9 +91,10 @@ type Stray struct {
 
 // Values of Use.What.
 const (
-	CPU             = "cpu"    // share of the CPU that the process can use
-	Memory          = "memory" // bytes in the cgroup of the process
-	Heap            = "heap"   // bytes, against GOMEMLIMIT
+	CPU             = "cpu"           // share of the CPU that the process can use
+	Memory          = "memory"        // bytes in the cgroup of the process
+	Heap            = "heap"          // bytes, against GOMEMLIMIT
+	MemoryBudget    = "memory_budget" // bytes that connections and requests hold
 	Descriptors     = "file_descriptors"
 	Connections     = "connections" // client connections
 	Requests        = "requests"    // requests in flight

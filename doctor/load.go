@@ -13,6 +13,8 @@ func threshold(what string) float64 {
 	switch what {
 	case CPU:
 		return 0.8 // default of --shed-cpu, where nodes begin to reject requests
+	case MemoryBudget:
+		return 0.5 // where a node begins to do without compression and mirrors
 	case UpstreamPending:
 		return 0.5 // the queue should be empty
 	case UpstreamBusy, LimitUsers:
@@ -25,6 +27,7 @@ func threshold(what string) float64 {
 func (r Survey) load() api.Check {
 	c := api.Check{Name: api.CheckLoad}
 	var cpu float64
+	budget := -1.0 // the largest share; nodes of older versions report no budget
 	type resource struct{ what, of string }
 	var full groups[resource]
 	worst := map[resource]Use{}
@@ -34,8 +37,11 @@ func (r Survey) load() api.Check {
 				continue
 			}
 			share := u.Used / u.Limit
-			if u.What == CPU {
+			switch u.What {
+			case CPU:
 				cpu = max(cpu, share)
+			case MemoryBudget:
+				budget = max(budget, share)
 			}
 			if share < threshold(u.What) || u.What == CPU && a.Shedding {
 				continue
@@ -64,6 +70,9 @@ func (r Survey) load() api.Check {
 		}
 	}
 	c.Summary = fmt.Sprintf("all nodes are below their limits; the busiest one uses %.0f %% of its CPU", 100*cpu)
+	if budget >= 0 {
+		c.Summary += fmt.Sprintf(", and the fullest memory budget is at %.0f %%", 100*budget)
+	}
 	if len(c.Findings) > 0 {
 		c.Summary = "some nodes are at or close to a limit"
 	}
@@ -93,6 +102,8 @@ func describeUse(u Use) string {
 		return fmt.Sprintf("%s of the cgroup's memory limit of %s is in use", percent, mebibytes(u.Limit))
 	case Heap:
 		return fmt.Sprintf("%s of the Go memory limit of %s is in use", percent, mebibytes(u.Limit))
+	case MemoryBudget:
+		return fmt.Sprintf("%s of the memory budget of %s is in use; from 50 %% responses are not compressed, and from 65 %% requests are rejected by priority", percent, mebibytes(u.Limit))
 	case Descriptors:
 		return fmt.Sprintf("%.0f of %.0f file descriptors are open", u.Used, u.Limit)
 	case Connections:

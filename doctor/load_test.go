@@ -65,3 +65,15 @@ func TestANodeThatRespondsIsBusyNotDead(t *testing.T) {
 		t.Errorf("got %+v", members.Findings)
 	}
 }
+
+func TestTheMemoryBudgetIsShownAndReportedFromHalf(t *testing.T) {
+	r := well()
+	r.Answers[0].Uses = []doctor.Use{{What: doctor.MemoryBudget, Used: 20 << 20, Limit: 100 << 20}}
+	if load := doctor.Diagnose(r).Checks[3]; len(load.Findings) > 0 || !strings.HasSuffix(load.Summary, "memory budget is at 20 %") {
+		t.Errorf("at 20 %%: got %+v", load)
+	}
+	r.Answers[0].Uses[0].Used = 60 << 20
+	if load := doctor.Diagnose(r).Checks[3]; len(load.Findings) != 1 || !strings.Contains(load.Findings[0].What, "60 % of the memory budget of 100 MiB") {
+		t.Errorf("at 60 %%: got %+v", load)
+	}
+}

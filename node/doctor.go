@@ -204,11 +204,13 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 	open, files := machine.Descriptors()
 	memory, most := machine.CgroupMemory(os.DirFS("/"))
 	heap, bound := machine.HeapMemory()
+	held, budget := n.plane.Memory()
 	users, remembered := n.limiter.Remembered()
 	all := []doctor.Use{
 		{What: doctor.CPU, Used: n.report.load.Load().CPU, Limit: 1},
 		{What: doctor.Memory, Used: memory, Limit: most},
 		{What: doctor.Heap, Used: heap, Limit: bound},
+		{What: doctor.MemoryBudget, Used: float64(held), Limit: float64(budget)},
 		{What: doctor.Descriptors, Used: float64(open), Limit: float64(files)},
 		{What: doctor.Connections, Used: float64(load.Clients), Limit: float64(n.plane.MaxConns())},
 		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(n.live.Load().MaxInflight)},

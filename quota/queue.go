@@ -18,14 +18,35 @@ func (l *Limit) queues() bool { return l.Slots > 0 && l.Hold > maxWait }
 func (e *entry) isQueue() bool { return e.waitlist != nil && e.limit.queues() }
 
 // updateLead notes how far the holder of a lease is behind its part of the slots, or ahead of it, after it had some of them
-// for a while. Whoever is behind gets the next free slot, so that all requests wait about equally long.
-func (pool *keyPool) updateLead(holder *leaseholder, had float64, passed time.Duration, budget float64) {
-	if pool.demand <= budget {
+// for a while. The holder that is furthest behind gets the next free slot, so that all requests wait about equally long.
+//
+// A holder whose requests have only just begun to wait starts level with the holder that is furthest behind. Otherwise it would
+// have to pay for slots that the others missed before it came, for example while a new home held slots back.
+func (pool *keyPool) updateLead(holder *leaseholder, had float64, passed time.Duration, budget float64, wasIdle bool) {
+	switch {
+	case pool.demand <= budget:
 		holder.tokens = 0
-		return
+	case wasIdle:
+		holder.tokens = 0
+		for i := range pool.holders {
+			if other := &pool.holders[i]; other.leased && other.demand > 0 {
+				holder.tokens = max(holder.tokens, other.tokens)
+			}
+		}
+	default:
+		// Slots that no node had are not owed to any node.
+		part := min(budget, pool.leasedRate+had) * float64(holder.demand) / pool.demand
+		holder.tokens = max(holder.tokens+(part-had)*passed.Seconds(), -maxLead)
 	}
-	part := budget * float64(holder.demand) / pool.demand
-	holder.tokens = max(holder.tokens+(part-had)*passed.Seconds(), -maxLead)
+}
+
+// tolerance returns by how much a holder may be behind another holder before that one has to give up a slot. A holder whose part
+// is less than one slot falls behind slowly, so its tolerance is smaller in proportion.
+func (pool *keyPool) tolerance(holder *leaseholder, budget float64) float64 {
+	if pool.demand <= budget {
+		return maxLead
+	}
+	return maxLead * min(1, budget*float64(holder.demand)/pool.demand)
 }
 
 // partOf returns how many slots a holder should have: what it wants or, if there are too few for all, its part of them,
@@ -59,7 +80,7 @@ func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64
 		crowded = true
 		if other.tokens > holder.tokens {
 			ahead += missing
-			late = late || other.tokens > holder.tokens+maxLead
+			late = late || other.tokens > holder.tokens+pool.tolerance(other, budget)
 		}
 	}
 	if crowded {

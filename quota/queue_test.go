@@ -25,6 +25,7 @@ type crowd struct {
 	requests int           // of each client; 0 = no end
 	balanced bool          // each request goes to a random node
 	lastEnd  time.Duration
+	each     func() // runs after each step, if it is set
 
 	now, most int   // requests in progress
 	served    []int // by node
@@ -53,7 +54,9 @@ func (c *crowd) run(d time.Duration, clients ...int) {
 		c.next(cl)
 	}
 	for end := c.mesh.now + d; c.mesh.now < end; {
-		c.step()
+		if c.step(); c.each != nil {
+			c.each()
+		}
 		for _, cl := range all {
 			switch answer, ok := c.answer(cl.node, cl.ticket); {
 			case cl.nextAt != 0:
@@ -215,5 +218,33 @@ func TestAQueueEndsAfterTheWait(t *testing.T) {
 	}
 	if took := m.now - began; took < 2*time.Second || took > 2100*ms {
 		t.Errorf("refused after %v", took)
+	}
+}
+
+func TestAQuietNodeGetsItsTurnAtAQueue(t *testing.T) {
+	t.Parallel()
+	for _, quiet := range []int{0, 1, 2} { // one of the nodes is the home
+		l := queue(2)
+		c := crowd{mesh: newMesh(t, 3, l), ask: ask(l, "all"), task: 10 * ms, served: make([]int, 3)}
+		c.delay = func(*rand.Rand) time.Duration { return ms }
+		var ticket quota.Ticket
+		var asked time.Duration
+		served := 0
+		c.each = func() {
+			if ticket == 0 && c.mesh.now-asked > 1500*ms {
+				ticket, asked = c.take(quiet, c.ask).Ticket, c.mesh.now
+			} else if _, ok := c.answer(quiet, ticket); ticket != 0 && ok {
+				if waited := c.mesh.now - asked; waited > 600*ms {
+					t.Errorf("a request at node %d waited for %v; the others wait for 150 ms", quiet, waited)
+				}
+				c.release(quiet, c.ask)
+				ticket, served = 0, served+1
+			}
+		}
+		busy := make([]int, 3)
+		busy[(quiet+1)%3], asked = 30, c.mesh.now
+		if c.run(8*time.Second, busy...); served < 4 {
+			t.Errorf("node %d served %d requests, want at least 4", quiet, served)
+		}
 	}
 }

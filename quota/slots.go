@@ -110,7 +110,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	if holder.leased { // the node may already use what it wants of its lease
 		kept = max(kept, min(holder.rate, float64(r.Want)))
 	}
-	had, passed := holder.rate, now-holder.reportedAt
+	had, passed, wasIdle := holder.rate, now-holder.reportedAt, !holder.leased || holder.demand == 0
 	if !holder.leased {
 		holder.tokens, passed = 0, 0
 	}
@@ -129,7 +129,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	owed, crowded := 0.0, false
 	switch {
 	case pool.limit.queues():
-		pool.updateLead(holder, had, passed, budget)
+		pool.updateLead(holder, had, passed, budget, wasIdle)
 		holder.rate, owed, crowded = pool.divideQueue(holder, want, kept, budget)
 	case pool.demand > budget: // not enough for all: each gets its share at most
 		want = min(want, math.Ceil(max(budget, 0)*want/pool.demand))

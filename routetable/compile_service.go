@@ -35,7 +35,7 @@ func compileUpstream(u *Upstream) *Service {
 		ConsecutiveFailures: defaultFailures,
 		OpenFor:             defaultOpenFor,
 		MaxEjectedPercent:   defaultMaxEjected,
-		Timeouts:            mergeTimeouts(u.Timeouts, ServiceTimeouts{defaultConnect, defaultResponse, defaultRequest, defaultIdle}),
+		Timeouts:            mergeTimeouts(u.Timeouts, ServiceTimeouts{Connect: defaultConnect, Response: defaultResponse, Request: defaultRequest, Idle: defaultIdle}),
 		MaxConnections:      cmp.Or(u.MaxConnections, defaultMaxConnections),
 		MaxPending:          valueOr(u.MaxPending, defaultMaxPending),
 		Check:               compileHealthCheck(u.HealthCheck),
@@ -125,6 +125,9 @@ func mergeTimeouts(t *Timeouts, base ServiceTimeouts) ServiceTimeouts {
 		Response: time.Duration(valueOr(t.Response, Duration(base.Response))),
 		Request:  time.Duration(valueOr(t.Request, Duration(base.Request))),
 		Idle:     time.Duration(valueOr(t.Idle, Duration(base.Idle))),
+
+		HasRequest: base.HasRequest || t.Request != nil,
+		HasIdle:    base.HasIdle || t.Idle != nil,
 	}
 }
 

@@ -28,7 +28,7 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 		},
 		TLS:     routetable.UpstreamTLS{CA: "ca.pem", ServerName: "orders.internal"},
 		Breaker: true, ConsecutiveFailures: 4, OpenFor: 20 * time.Second,
-		Timeouts: routetable.ServiceTimeouts{Connect: 250 * time.Millisecond, Response: 15 * time.Second, Idle: 5 * time.Minute},
+		Timeouts: routetable.ServiceTimeouts{Connect: 250 * time.Millisecond, Response: 15 * time.Second, Idle: 5 * time.Minute, HasRequest: true},
 		Attempts: 3, RetryOn: routetable.RetryConnectFailure | routetable.Retry502, RetryBudget: 20,
 		MaxConnections: 512,
 	}
@@ -42,7 +42,7 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 	if r.Name != "orders-v1" || r.Index != 1 || r.Weight != 100 || len(r.Targets) != 2 || r.Targets[0].Weight != 90 {
 		t.Fatalf("got %+v", r)
 	}
-	if got, want := r.Targets[0].Timeouts, (routetable.ServiceTimeouts{Connect: 250 * time.Millisecond, Response: 15 * time.Second, Request: 5 * time.Second, Idle: 10 * time.Minute}); got != want {
+	if got, want := r.Targets[0].Timeouts, (routetable.ServiceTimeouts{Connect: 250 * time.Millisecond, Response: 15 * time.Second, Request: 5 * time.Second, Idle: 10 * time.Minute, HasRequest: true, HasIdle: true}); got != want {
 		t.Errorf("got timeouts %+v, want %+v", got, want)
 	}
 	edit := &routetable.HeaderEdit{

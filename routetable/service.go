@@ -56,6 +56,8 @@ type ServiceTimeouts struct {
 	Response time.Duration // of one attempt, until the response headers
 	Request  time.Duration // of all attempts, until the response headers
 	Idle     time.Duration // between two parts of a body or stream
+
+	HasRequest, HasIdle bool // Request and Idle are set in the route file, and are not the defaults
 }
 
 // Protocol is the protocol that endpoints are called with.

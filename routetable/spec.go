@@ -141,9 +141,9 @@ type Outlier struct {
 // Timeouts limits the stages of a request. 0s turns a timeout off.
 type Timeouts struct {
 	Connect  *Duration `json:"connect,omitempty"`  // upstreams only, default 5s
-	Response *Duration `json:"response,omitempty"` // of one attempt, until the response headers, default 60s
+	Response *Duration `json:"response,omitempty"` // of one attempt, until the response headers, default 60s; 102 Processing restarts it
 	Request  *Duration `json:"request,omitempty"`  // of all attempts together, until the response headers, default 60s
-	Idle     *Duration `json:"idle,omitempty"`     // between two parts of a body or stream, default 5m
+	Idle     *Duration `json:"idle,omitempty"`     // longest pause in an upload, a download or a tunnel. By default, endpoints may pause for 5m, clients for 60s and tunnels for 1h
 }
 
 // Retries limits how often a request is attempted.

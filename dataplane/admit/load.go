@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/failover"
@@ -22,6 +23,7 @@ type Load struct {
 	MaxInflight int64 // more are rejected; 0 = no limit. SetMaxInflight changes it while requests are served
 	Metrics     *metrics.Requests
 	Pauses      *pause.Detector
+	Memory      *budget.Budget
 
 	Shed     atomic.Pointer[failover.Mix] // share of requests to reject, by priority; nil = none
 	Inflight atomic.Int64
@@ -37,6 +39,8 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 	switch shed, limit := lc.Shed.Load(), atomic.LoadInt64(&lc.MaxInflight); {
 	case limit > 0 && lc.Inflight.Load()-lc.waiting.Load() > limit:
 		return x.RejectOverloaded(lc.Metrics, "inflight", "The gateway has too many requests in flight.")
+	case !lc.Memory.Admits(x.Priority):
+		return x.Result.Reject(exchange.OutOfMemory())
 	case shed != nil && shed[x.Priority] > 0 && rand.Float64() < shed[x.Priority]:
 		return x.RejectOverloaded(lc.Metrics, "cpu", "The gateway is out of CPU.")
 	}
@@ -48,7 +52,7 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 // can try elsewhere.
 func (lc *Load) Tarpit(x *exchange.Exchange) {
 	shed := lc.Shed.Load()
-	if shed == nil || shed[x.Priority] == 0 || x.Link || x.Target != nil {
+	if shed == nil || shed[x.Priority] == 0 || x.Link || x.Target != nil || lc.Memory.IsTight() { // a request that waits holds memory
 		return
 	}
 	lc.waiting.Add(1)

@@ -28,6 +28,14 @@ const (
 	zstdWindow      = 256 << 10 // memory that an encoder keeps; RFC 9659 allows 8 MiB
 )
 
+// Cost returns how many bytes a compressor for encoding holds, with the buffer for its output.
+func Cost(encoding string) int64 {
+	if encoding == "zstd" {
+		return 2304 << 10
+	}
+	return 1280 << 10
+}
+
 // Get returns an idle compressor for encoding, gzip or zstd.
 func (p *Pool) Get(encoding string) (*Compressor, error) {
 	pool := &p.gzip

@@ -16,6 +16,7 @@ type Attempt struct {
 	Count        int           // attempts so far
 	Unsent       int           // attempts that reached no endpoint, which don't count against retries.attempts
 	Timeout      time.Duration // from Exchange.Start to the response head; 0 = none
+	Paused       time.Duration // the part of Timeout that makes up for pauses of this process
 	Upload       *Upload
 	StartBy      time.Time     // until when the request waits for an upstream that is started on demand; zero = it has not had to
 	ContinueSent bool          // 100 Continue was sent for a body that the client had withheld

@@ -10,11 +10,14 @@ import (
 	"github.com/meshgw/meshgw/dataplane/problem"
 )
 
-// Limits against request bodies that are sent deliberately slowly (slowloris).
-const (
-	BodyIdleTimeout = 30 * time.Second // between bytes
-	MinBodyRate     = 240              // bytes/s, the minimum on average
-)
+// MinBodyRate is the lowest average rate of a request body in bytes per second, unless timeouts.idle is
+// set. It protects against bodies that are sent slowly on purpose (slowloris).
+const MinBodyRate = 240
+
+// BodyIdleTimeout was the longest pause in a request body.
+//
+// Deprecated: use Exchange.ClientPause.
+const BodyIdleTimeout = 30 * time.Second
 
 // ReadSmallBody reads a body of known length into memory.
 func (x *Exchange) ReadSmallBody(in io.Reader) *problem.Error {

@@ -12,7 +12,44 @@ func (x *Exchange) ResponseTimeout() time.Duration {
 	if x.MayStaySilent() {
 		return timeoutUntil(x.GRPCDeadline, x.Start)
 	}
-	return x.Target.Timeouts.Request
+	if x.Target.Timeouts.Request <= 0 {
+		return 0
+	}
+	return x.Target.Timeouts.Request + x.Queued
+}
+
+// DefaultClientPause is how long a client may pause in an upload or a download, unless timeouts.idle is set.
+const DefaultClientPause = 60 * time.Second
+
+// Forever stands in for a timeout that is turned off. Unlike the largest Duration, it can be added to.
+const Forever = 100 * 365 * 24 * time.Hour
+
+// IdleTimeout returns the value of timeouts.idle, and whether the route or its upstream sets it. A
+// timeout that is turned off is Forever.
+func (x *Exchange) IdleTimeout() (idle time.Duration, isSet bool) {
+	switch {
+	case x.Target != nil:
+		idle, isSet = x.Target.Timeouts.Idle, x.Target.Timeouts.HasIdle
+	case x.Rule != nil && x.Rule.Spec != nil && x.Rule.Spec.Timeouts != nil && x.Rule.Spec.Timeouts.Idle != nil:
+		idle, isSet = time.Duration(*x.Rule.Spec.Timeouts.Idle), true
+	}
+	if isSet && idle <= 0 {
+		idle = Forever
+	}
+	return idle, isSet
+}
+
+// ClientPause returns how long the client may pause while it sends the request's body or receives the response.
+func (x *Exchange) ClientPause() time.Duration {
+	idle, isSet := x.IdleTimeout()
+	switch {
+	case isSet:
+		return idle
+	case x.Link:
+		// The other gateway judges the client. Its buffers turn a slow but steady transfer into bursts.
+		return max(idle, DefaultClientPause)
+	}
+	return DefaultClientPause
 }
 
 // MayStaySilent reports whether the request is a gRPC call, of which the response may begin long after it was made.

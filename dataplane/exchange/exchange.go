@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/ids"
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/link"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -31,6 +32,16 @@ func (x *Exchange) RejectOverloaded(m *metrics.Requests, reason, detail string) 
 	m.Shed.WithLabelValues(x.Priority.String(), reason).Inc()
 	return x.Result.Reject(problem.Error{Code: problem.Overloaded, Detail: detail})
 }
+
+// OutOfMemory is the error for a request that does not fit into the memory budget.
+func OutOfMemory() problem.Error {
+	return problem.Error{Code: problem.Overloaded, Detail: outOfMemory}
+}
+
+const outOfMemory = "The gateway is out of memory."
+
+// IsOutOfMemory reports whether the request was rejected with OutOfMemory.
+func (r *Result) IsOutOfMemory() bool { return r.Problem != nil && r.Problem.Detail == outOfMemory }
 
 // Misdirected is the error for a request that must not use a connection that was opened for another host.
 func Misdirected() problem.Error {
@@ -84,7 +95,8 @@ type Exchange struct {
 	Attempt Attempt
 	Result  Result
 	Scratch *Scratch
-	Hooks   any // a []filter.Hook, or nil; that package imports this one
+	Memory  budget.Account // what the request holds beyond its basic cost; EndResponse gives it back
+	Hooks   any            // a []filter.Hook, or nil; that package imports this one
 }
 
 // Decision is the route of the request, and what its settings and the limits have decided.
@@ -110,6 +122,7 @@ type Decision struct {
 	LimitAsks      [quota.MaxAsks]quota.Ask
 	HeldLimits     []quota.Ask // concurrency slots that finish releases
 	WaitedForLimit bool
+	Queued         time.Duration // how long the request has waited for a limit
 }
 
 // Result is the response to the client, and what logs and metrics record about it.
@@ -174,6 +187,7 @@ func (x *Exchange) BeginResponse(pool *sync.Pool) {
 
 // EndResponse is called after finish.
 func (x *Exchange) EndResponse(pool *sync.Pool) {
+	x.Memory.Close()
 	r := x.Scratch.ResponseScratch
 	x.Scratch.ResponseScratch = nil
 	if cap(r.Output) > maxReusedBuffer {

@@ -21,6 +21,7 @@ type MirrorCopy struct {
 	Head     []byte // followed by a small body
 	Body     []byte // of a streamed body, so far
 	TooLarge bool
+	Cost     int64       // bytes of the memory budget that the copy holds, also after its request has ended
 	Next     *MirrorCopy // for another mirror, without a Body until that is complete; nil = none
 }
 

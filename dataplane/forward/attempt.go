@@ -31,6 +31,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		if f := fw.awaitSlot(x, e); f != nil {
 			return f
 		}
+		fw.excusePauses(x)
 		begun = time.Now()
 	}
 	if foreign {
@@ -50,6 +51,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	}
 	if f != nil {
 		fw.endFailed(x, kind, begun, now, answered)
+		fw.excusePauses(x)
 		return f
 	}
 	x.Target.Latency.Observe(x.Attempt.Duration)
@@ -108,6 +110,10 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) *atte
 	for {
 		if x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done); err == nil {
 			return nil
+		}
+		if fw.excusePauses(x); !by.IsZero() && !time.Now().Before(by) && x.Deadline().After(time.Now()) {
+			by = x.Deadline()
+			continue
 		}
 		if !errors.Is(err, upstream.ErrDismissed) || e.State.FailsChecks() && hasAlternative(x) {
 			break

@@ -93,7 +93,7 @@ func (fw *Forwarder) awaitContinue(x *exchange.Exchange, c upstreamExchange, tim
 		return false, err
 	}
 	r := &x.Attempt.Response
-	for range upstream.MaxInterimResponses {
+	for interim := 0; interim < upstream.MaxInterimResponses; {
 		err := c.readHead()
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded), err == nil && r.Status == 100:
@@ -108,6 +108,8 @@ func (fw *Forwarder) awaitContinue(x *exchange.Exchange, c upstreamExchange, tim
 			return false, errUnexpectedUpgrade
 		case r.Status >= 200:
 			return true, nil
+		case r.Status != 102:
+			interim++
 		}
 		x.Downstream.Inform(r.Status, r.Fields)
 	}
@@ -119,7 +121,7 @@ func (fw *Forwarder) awaitContinue(x *exchange.Exchange, c upstreamExchange, tim
 func (fw *Forwarder) awaitWithheldBody(x *exchange.Exchange) *attemptError {
 	fw.closeUpstream(x)
 	removeExpect(x.Scratch)
-	if body, ok := x.Body.(WithheldBody); ok && body.AwaitBody(exchange.BodyIdleTimeout) {
+	if body, ok := x.Body.(WithheldBody); ok && body.AwaitBody(x.ClientPause()) {
 		return nil
 	}
 	return &attemptError{Error: *problem.Invalid(408, "The request body did not arrive in time."), sent: true}

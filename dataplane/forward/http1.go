@@ -31,6 +31,7 @@ func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Dura
 		a.Conn = conn
 	}
 	a.Conn.Begin(fw.ResponseBuffers)
+	a.Conn.ChargeTo(&x.Memory)
 	x.Disconnect.CloseOnDisconnect(a.Conn.Canceler(a.Endpoint.Pool, begun, timeout))
 	return nil
 }

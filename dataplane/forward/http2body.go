@@ -16,6 +16,9 @@ import (
 // process the request, it is sent to another endpoint.
 const maxResend = 64 << 10
 
+// freeResend is the part of maxResend that the basic cost of a request covers.
+const freeResend = 4 << 10
+
 // http2Upload sends a streamed request body to an endpoint over HTTP/2.
 type http2Upload struct {
 	*exchange.Upload
@@ -27,6 +30,7 @@ type http2Upload struct {
 	upstream     *http2Exchange
 	stream       *http2.Stream // nil = the endpoint did not process the request: wait for resumeOn
 	resend       []byte        // what was sent so far
+	charged      int64         // bytes of the memory budget that resend holds
 	cannotResend bool          // resend is incomplete
 	ended        bool          // the whole body was sent
 	trailers     []byte
@@ -50,6 +54,7 @@ func (fw *Forwarder) sendBodyHTTP2(c *http2Exchange, responded bool) {
 	}
 	b.Resender = b
 	x.Attempt.Upload = b.Upload
+	chargeUpload(x)
 	x.Disconnect.WatchAfter(b.Upload)
 	fw.Spawn(b.run)
 }
@@ -102,9 +107,11 @@ func (b *http2Upload) send(piece []byte, final bool) error {
 	b.sendMu.Lock()
 	defer b.sendMu.Unlock()
 	switch {
-	case b.ResponseBegan(), len(b.resend)+len(piece) > maxResend:
-		b.resend, b.cannotResend = nil, true
-	case !b.cannotResend:
+	case b.cannotResend:
+	case b.ResponseBegan(), !b.makeRoom(len(b.resend) + len(piece)):
+		b.x.Memory.Add(-b.charged)
+		b.resend, b.cannotResend, b.charged = nil, true, 0
+	default:
 		b.resend = append(b.resend, piece...)
 	}
 	b.ended = final
@@ -115,6 +122,14 @@ func (b *http2Upload) send(piece []byte, final bool) error {
 		return nil // resumeOn sends it
 	}
 	return b.write(piece)
+}
+
+// makeRoom reports whether size bytes may be kept for resumeOn. b.sendMu is held.
+func (b *http2Upload) makeRoom(size int) bool {
+	if size > freeResend && size <= maxResend && b.charged == 0 && b.x.Memory.TakeOptional(maxResend) {
+		b.charged = maxResend
+	}
+	return size <= max(freeResend, int(b.charged))
 }
 
 // write sends a piece, and the end if it has come. b.sendMu is held.
@@ -135,7 +150,7 @@ func (b *http2Upload) write(piece []byte) (err error) {
 	case errors.Is(err, os.ErrDeadlineExceeded): // the endpoint accepts nothing
 		b.upstream.abort(err)
 	case err == nil && b.ended && b.responseTimeout > 0:
-		b.IfNoResponse(func() { b.stream.Limit(http2.Limits{ReadBy: time.Now().Add(b.responseTimeout)}) })
+		b.IfNoResponse(func() { b.stream.Limit(http2.Limits{Read: b.responseTimeout}) })
 	}
 	return err
 }

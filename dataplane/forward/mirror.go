@@ -49,9 +49,16 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 		fw.Metrics.Mirrored.WithLabelValues(u.Name, "dropped").Inc()
 		return
 	}
+	cost := costOfCopy(x)
+	if !fw.Conns.Memory.TakeOptional(cost) {
+		u.Shared.Mirrored.Add(-1)
+		fw.Metrics.Mirrored.WithLabelValues(u.Name, "dropped").Inc()
+		return
+	}
 	now := time.Now()
 	picked, err := u.LocalBalancer.Pick(now, fw.random(), nil)
 	if err != nil {
+		fw.Conns.Memory.Add(-cost)
 		u.Shared.Mirrored.Add(-1)
 		fw.Metrics.Mirrored.WithLabelValues(u.Name, "failed").Inc()
 		return
@@ -61,7 +68,7 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 	fw.Headers.BuildRequest(x, e)
 	x.Attempt.Mirror = &exchange.MirrorCopy{
 		Upstream: u, Endpoint: e, IsHead: x.IsHead(), Chunked: x.Length == message.Chunked,
-		Head: append([]byte(nil), x.Scratch.Request...), Next: x.Attempt.Mirror,
+		Head: append([]byte(nil), x.Scratch.Request...), Next: x.Attempt.Mirror, Cost: cost,
 	}
 }
 
@@ -93,6 +100,7 @@ func (fw *Forwarder) DropMirror(x *exchange.Exchange) {
 
 func (fw *Forwarder) endMirror(m *exchange.MirrorCopy, outcome failover.Outcome, how string) {
 	m.Endpoint.State.End(time.Now(), outcome)
+	fw.Conns.Memory.Add(-m.Cost)
 	m.Upstream.Shared.Mirrored.Add(-1)
 	fw.Metrics.Mirrored.WithLabelValues(m.Upstream.Name, how).Inc()
 }

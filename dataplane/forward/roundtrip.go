@@ -72,6 +72,8 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 		}
 		err := fw.exchangeHeads(x, c, begun, timeout)
 		switch {
+		case err == nil && !reserveForResponse(x, c):
+			return &attemptError{Error: exchange.OutOfMemory(), sent: true}, failover.Canceled
 		case err == nil:
 			return nil, fw.responseOutcome(x)
 		case errors.Is(err, errBodyWithheld):
@@ -95,6 +97,7 @@ func (fw *Forwarder) mayRedial(x *exchange.Exchange, err error, begun *time.Time
 	if !errors.Is(err, context.DeadlineExceeded) || !fw.Pauses.Since(*begun) {
 		return false
 	}
+	fw.excusePauses(x)
 	*begun = time.Now()
 	*timeout = x.HeadTimeout(*begun)
 	return x.Attempt.Timeout <= 0 || x.Attempt.Timeout > time.Since(x.Start)
@@ -140,6 +143,13 @@ func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, beg
 				x.Attempt.Upload.SetResponseBegan()
 			}
 			return nil
+		case r.Status == 102:
+			x.Downstream.Inform(r.Status, r.Fields)
+			fw.excusePauses(x)
+			begun, late = time.Now(), false
+			if timeout, err = restartTimeout(x, c, begun); err != nil {
+				return err
+			}
 		case interim == upstream.MaxInterimResponses:
 			return message.ErrResponse
 		default:
@@ -147,5 +157,27 @@ func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, beg
 				x.Downstream.Inform(r.Status, r.Fields)
 			}
 		}
+	}
+}
+
+// restartTimeout starts the response timeout again after 102 Processing, and returns it. Only a request
+// timeout that the route file sets keeps running.
+func restartTimeout(x *exchange.Exchange, c upstreamExchange, now time.Time) (time.Duration, error) {
+	timeouts := &x.Target.Timeouts
+	if x.Attempt.Timeout > 0 && !timeouts.HasRequest && !x.MayStaySilent() {
+		x.Attempt.Timeout = now.Sub(x.Start) + timeouts.Request
+	}
+	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsUploading() { // awaitHead leaves this timeout to the upload
+		return timeouts.Response, c.setReadTimeout(now, timeouts.Response)
+	}
+	return x.HeadTimeout(now), nil
+}
+
+// excusePauses extends the request timeout by the time for which this process has been paused during the
+// request. The deadline of a gRPC call belongs to the client, and stays.
+func (fw *Forwarder) excusePauses(x *exchange.Exchange) {
+	if a := &x.Attempt; a.Timeout > 0 && !x.MayStaySilent() {
+		paused := fw.Pauses.Excused(x.Start)
+		a.Timeout, a.Paused = a.Timeout+max(0, paused-a.Paused), max(paused, a.Paused)
 	}
 }

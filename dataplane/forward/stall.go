@@ -40,7 +40,11 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 			return err
 		}
 		err := c.readHead()
-		if err == nil || last || !errors.Is(err, os.ErrDeadlineExceeded) {
+		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		waited := fw.Pauses.Running(from)
+		if last && (waited >= timeout || !fw.Pauses.Since(from)) || x.IsPastGRPCDeadline(time.Now()) {
 			return err
 		}
 		if x.Attempt.Endpoint.State.HangsSince(begun) && mayRetryStall(x) && hasAlternative(x) {
@@ -53,7 +57,7 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 			}
 		}
 		if timeout > 0 {
-			timeout = max(1, timeout-now.Sub(from))
+			timeout = max(1, timeout-waited)
 		}
 		from = now
 	}

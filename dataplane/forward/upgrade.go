@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"bytes"
 	"errors"
 	"net"
 	"time"
@@ -38,7 +39,15 @@ func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
 	if err = x.Attempt.Conn.Conn.SetDeadline(time.Time{}); err != nil { // remove the deadline of the request
 		return err
 	}
-	up, down, err := tunnel.Join(client, x.Attempt.Conn.Conn, x.Attempt.Conn.Buffered(), shut, fw.Spawn)
+	received := bytes.Clone(conn.Buffered())
+	conn.End() // the tunnel has buffers of its own
+	timeouts := tunnel.Timeouts{Pauses: fw.Pauses, WatchesClient: true}
+	if idle, isSet := x.IdleTimeout(); isSet {
+		timeouts.Idle, timeouts.Write = idle, idle
+	} else if x.Attempt.Endpoint.Gateway != "" {
+		timeouts.Write = x.Target.Timeouts.Idle // the other gateway judges the endpoint
+	}
+	up, down, err := timeouts.Join(client, conn.Conn, received, shut, fw.Spawn)
 	x.Result.BytesIn, x.Result.BytesOut = x.Result.BytesIn+up, down
 	return err
 }

@@ -40,6 +40,7 @@ func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
 		u.SetResponseBegan()
 	}
 	x.Attempt.Upload = u
+	chargeUpload(x)
 	x.Disconnect.WatchAfter(u)
 	fw.Spawn(func() {
 		err := fw.copyBody(x, to)
@@ -49,7 +50,7 @@ func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
 			fw.sendMirrors(x)
 		}
 		if u.BodyErr == nil { // else no response is awaited
-			u.IfNoResponse(func() { _ = to.SetReadDeadline(exchange.DeadlineAfter(time.Now(), x.Target.Timeouts.Response)) })
+			u.IfNoResponse(func() { _ = to.SetReadTimeout(time.Now(), x.Target.Timeouts.Response) })
 		}
 		close(u.Done)
 		if u.BodyErr != nil {
@@ -122,7 +123,7 @@ func (fw *Forwarder) copyBody(x *exchange.Exchange, to *upstream.Conn) error {
 				return err
 			}
 			if x.Attempt.ResponseBegan() { // the response may pause while the client sends
-				_ = to.SetReadDeadline(exchange.DeadlineAfter(time.Now(), x.Target.Timeouts.Idle)) // an error shows in the next write
+				_ = to.SetReadTimeout(time.Now(), x.Target.Timeouts.Idle) // an error shows in the next write
 			}
 		}
 		if ended && x.Length == message.Chunked {
@@ -144,7 +145,7 @@ func writePiece(to *upstream.Conn, b []byte, n int, chunk bool, idle time.Durati
 		copy(b[start:], head)
 		piece = append(b[start:chunkHead+n], "\r\n"...)
 	}
-	if err := to.SetWriteDeadline(exchange.DeadlineAfter(time.Now(), idle)); err != nil {
+	if err := to.RenewWriteTimeout(idle); err != nil {
 		return err
 	}
 	_, err := to.Write(piece)
@@ -153,7 +154,7 @@ func writePiece(to *upstream.Conn, b []byte, n int, chunk bool, idle time.Durati
 
 // writeEnd writes the end of a chunked body.
 func writeEnd(to *upstream.Conn, trailers []message.Field, idle time.Duration) error {
-	if err := to.SetWriteDeadline(exchange.DeadlineAfter(time.Now(), idle)); err != nil {
+	if err := to.RenewWriteTimeout(idle); err != nil {
 		return err
 	}
 	end := message.AppendTrailers([]byte("0\r\n"), trailers)

@@ -317,7 +317,7 @@ func appendRelayed(fields []message.Field, x *exchange.Exchange, from []message.
 		if cors && message.HasPrefixFold(f.Name, "access-control-") {
 			continue
 		}
-		if older && message.HasPrefixFold(f.Name, "x-ratelimit-") {
+		if older && isXRateLimit(x, f.Name) {
 			continue // clients would mix up two sets of limits
 		}
 		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) {

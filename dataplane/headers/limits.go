@@ -47,6 +47,12 @@ func sendsXRateLimit(x *exchange.Exchange) bool {
 	return false
 }
 
+// isXRateLimit reports whether appendXRateLimit writes a header of that name.
+func isXRateLimit(x *exchange.Exchange, name []byte) bool {
+	return message.EqualFold(name, "x-ratelimit-limit") || message.EqualFold(name, "x-ratelimit-remaining") ||
+		message.EqualFold(name, "x-ratelimit-reset") && x.LimitDecision.Limit.Slots == 0
+}
+
 // appendXRateLimit appends the limit as X-RateLimit headers. There is no standard for them: as in
 // most implementations, the reset is in seconds from now.
 func (h *Writer) appendXRateLimit(x *exchange.Exchange, fields []message.Field) []message.Field {

@@ -84,6 +84,8 @@ func (c *Conn) handleResponseHead(s *Stream, f frame, h *Head) error {
 		return streamError{EnhanceYourCalm, "head_too_large"}
 	case c.decoder.malformed != "" || c.decoder.pseudoFields != seenStatus || h.Status < 100:
 		return streamError{ProtocolError, "pseudo-header"}
+	case h.Status == 102 && !f.has(flagEndStream) && len(s.responseHeads) >= maxInterimHeads/2:
+		return nil // the unread responses report the same progress
 	case h.Status < 200 && (f.has(flagEndStream) || h.Status == 101 || len(s.responseHeads) >= maxInterimHeads):
 		return streamError{ProtocolError, "interim"}
 	}

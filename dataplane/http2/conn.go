@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -20,7 +22,7 @@ type Config struct {
 	Silence   time.Duration // send a PING to a peer that has been silent this long
 	Idle      time.Duration // close a client's connection that has been unused this long; 0 = twice Silence
 	Reply     time.Duration // time for the peer to reply to the PING
-	Progress  time.Duration // time in which the peer must accept some bytes
+	Progress  time.Duration // time in which the peer must accept some bytes; 0 if the owner of the connection watches that
 
 	// Check inspects the first bytes from an endpoint, and returns an error if they are not HTTP/2.
 	// nil = no check.
@@ -35,6 +37,14 @@ type Config struct {
 	ReadsWhole func(path []byte) bool
 
 	Streams int // that a client may open concurrently; 0 for connections to endpoints
+
+	Pauses *pause.Detector // extends the timeouts; may be nil
+	Memory *budget.Budget  // counts unread data and queued output; may be nil
+}
+
+// PatientHandler is a Handler whose client may pause for longer than Config.Silence and Config.Reply allow.
+type PatientHandler interface {
+	Patience() time.Duration // returns how long the client may be silent and leave a PING unanswered
 }
 
 // Handler serves the requests of a client's connection.
@@ -50,6 +60,7 @@ const (
 	maxExtraWindow     = 16 << 20 // sum by which the windows of a connection's streams may grow
 	maxStreamWindow    = 1 << 20  // largest window of one stream
 	maxOutput          = 64 << 10 // queued output above which streams wait
+	tightOutput        = 8 << 10  // maxOutput while memory is tight; one more frame may exceed it
 	maxUnread          = 1 << 20  // queued output above which the peer is disconnected, since it sends and does not read
 	minFrameCost       = 64       // smallest number of bytes that a frame of a split header block counts for
 	closeTimeout       = time.Second
@@ -110,6 +121,7 @@ type readState struct {
 	pingWaitExtended bool          // the wait for the reply was extended once
 	interval         time.Duration // until the current read timeout, since the last one
 	unusedFor        time.Duration // for how long there was no stream, as of the last read timeout
+	silentFor        time.Duration // for how long nothing has arrived, as of the last read timeout
 	acked            uint64        // bytes that the peer had acknowledged at the last read timeout
 }
 
@@ -172,6 +184,11 @@ func (c *Conn) Run() error {
 		}
 	}
 	c.in.release()
+	c.mu.Lock()
+	for _, s := range c.starting { // no handler will close them
+		s.dropBody()
+	}
+	c.mu.Unlock()
 	violation, ok := errors.AsType[connError](err)
 	if ok {
 		c.reportViolation(violation.what)
@@ -221,6 +238,9 @@ func (c *Conn) handleSilence() error {
 	if c.unusedFor += c.interval; !unused {
 		c.unusedFor = 0
 	}
+	if c.silentFor += c.interval; heard || unused {
+		c.silentFor = 0
+	}
 	switch {
 	case c.goAwaySent: // the client has not replied to the PING
 		if c.sendLastGoAway(); len(c.streams) == 0 {
@@ -235,6 +255,8 @@ func (c *Conn) handleSilence() error {
 		c.draining, next = true, closeTimeout
 	case heard || unused:
 		c.pingSent, c.pingWaitExtended = false, false
+	case c.pingSent && c.silentFor < c.patience():
+		next = min(next, c.patience()-c.silentFor)
 	case c.pingSent && c.pingWaitExtended:
 		return errSilent
 	case c.pingSent: // the reply may have arrived while this process was paused
@@ -246,6 +268,14 @@ func (c *Conn) handleSilence() error {
 	c.interval = next
 	c.out.flushSoon()
 	return c.conn.SetReadDeadline(time.Now().Add(next))
+}
+
+// patience returns how long the peer may be silent, if that is longer than the time for a PING.
+func (c *Conn) patience() time.Duration {
+	if h, ok := c.handler.(PatientHandler); ok {
+		return h.Patience()
+	}
+	return 0
 }
 
 // takesData reports whether the peer has acknowledged some of the data sent, and has more to receive:

@@ -39,7 +39,7 @@ func (o *output) init(c *Conn) {
 
 // grow replaces a small buffer that has no space for n more bytes by a large one.
 func (o *output) grow(n int) {
-	if cap(o.buf)-len(o.buf) >= n || cap(o.buf) >= inputSize {
+	if cap(o.buf)-len(o.buf) >= n || cap(o.buf) >= inputSize || o.conn.cfg.Memory.IsTight() {
 		return
 	}
 	small := o.buf
@@ -161,14 +161,23 @@ func (o *output) drain(b []byte, n int) {
 // write writes b from its n-th byte on, as long as the peer accepts some bytes in time. It returns
 // how many were written.
 func (o *output) write(b []byte, n int) (taken int, err error) {
-	conn := o.conn.conn
-	for b = b[n:]; len(b) > 0; b = b[n:] {
-		if err = conn.SetWriteDeadline(time.Now().Add(o.conn.cfg.Progress)); err != nil {
+	conn, cfg := o.conn.conn, o.conn.cfg
+	if len(b) > maxKeptBuffer { // streams fill a second buffer while the peer holds this write up
+		held := 2 * int64(cap(b))
+		cfg.Memory.Add(held)
+		defer cfg.Memory.Add(-held)
+	}
+	if b = b[n:]; len(b) > 0 && cfg.Progress == 0 {
+		return conn.Write(b)
+	}
+	for ; len(b) > 0; b = b[n:] {
+		began := time.Now()
+		if err = conn.SetWriteDeadline(began.Add(cfg.Progress)); err != nil {
 			return taken, err
 		}
 		n, err = conn.Write(b)
 		taken += n
-		if err != nil && (n == 0 || o.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded)) {
+		if err != nil && (o.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || n == 0 && cfg.Pauses.Excused(began) == 0) {
 			return taken, err
 		}
 	}

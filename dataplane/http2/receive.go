@@ -39,6 +39,7 @@ func (c *Conn) handleData(f frame, p []byte) error {
 	}
 	if len(p) > 0 {
 		s.body.add(p)
+		s.settle()
 		s.progress++
 	}
 	if f.has(flagEndStream) {

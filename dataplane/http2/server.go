@@ -38,6 +38,13 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 	if len(c.streams) >= c.cfg.Streams || c.handlers+len(c.starting) >= 2*c.cfg.Streams {
 		return streamError{RefusedStream, "too_many_streams"}
 	}
+	if c.cfg.Memory.IsExhausted() { // even a 503 would hold memory until the client accepts it
+		c.out.buf = appendReset(c.out.buf, f.stream, RefusedStream)
+		if len(c.out.buf) > maxUnread {
+			return errUnread
+		}
+		return nil
+	}
 	s := c.newStream(f.stream)
 	fields := append(s.Head.Fields, h.Fields...) //nolint:gocritic // the memory of an earlier stream
 	s.Head = *h
@@ -88,7 +95,7 @@ func (c *Conn) startHandlers() {
 	}
 	c.mu.Unlock()
 	for _, s := range reset {
-		s.body.drop()
+		s.dropBody()
 		c.handler.Ended(s, true)
 	}
 	clear(c.starting)

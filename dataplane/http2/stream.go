@@ -70,6 +70,10 @@ type Stream struct {
 	onReset  func()
 	watching bool // onReset was not called
 
+	charged    int       // bytes of the memory budget that the stream holds
+	readWaits  time.Time // since when the reader has waited under Limits.Read; zero if it is not waiting
+	writeWaits time.Time // the same for the writer
+
 	readingStopped bool   // StopReading was called
 	readWhole      bool   // see Config.ReadsWhole
 	body           pieces // received, not read yet
@@ -129,16 +133,41 @@ func (s *Stream) wakeAll() {
 // waitFor waits until at is woken. It returns os.ErrDeadlineExceeded after idle without progress,
 // and at the time by. conn.mu is held.
 func (s *Stream) waitFor(at **waiter, idle time.Duration, by time.Time) error {
-	moved, until := s.progress, by
-	if idle > 0 {
-		if quiet := time.Now().Add(idle); until.IsZero() || quiet.Before(until) {
-			until = quiet
+	if idle <= 0 {
+		if s.conn.wait(at, by) {
+			return nil
+		}
+		return os.ErrDeadlineExceeded
+	}
+	since := &s.readWaits
+	if at == &s.writer {
+		since = &s.writeWaits
+	}
+	*since = time.Now()
+	defer func() { *since = time.Time{} }()
+	for moved, until := s.progress, since.Add(idle); ; {
+		isLast := !by.IsZero() && !until.Before(by)
+		if isLast {
+			until = by
+		}
+		switch {
+		case s.conn.wait(at, until):
+			return nil
+		case isLast:
+			return os.ErrDeadlineExceeded
+		case s.progress != moved, at == &s.writer && s.waitsForSocket():
+			return nil
+		}
+		if until = since.Add(idle + s.conn.cfg.Pauses.Excused(*since)); !until.After(time.Now()) {
+			return os.ErrDeadlineExceeded
 		}
 	}
-	if s.conn.wait(at, until) || s.progress != moved && !until.Equal(by) {
-		return nil
-	}
-	return os.ErrDeadlineExceeded
+}
+
+// waitsForSocket reports whether only a full socket holds the writer back, and the owner of the connection
+// watches the peer's progress. A socket reports free space long after a slow peer has read. conn.mu is held.
+func (s *Stream) waitsForSocket() bool {
+	return s.conn.cfg.Progress == 0 && s.queued && s.conn.window > 0
 }
 
 // fail ends the stream early. conn.mu is held.
@@ -204,6 +233,7 @@ func (s *Stream) next(n int) ([]byte, error) {
 	}
 	b := s.body.next(n)
 	s.returnWindow(len(b))
+	s.settle()
 	return b, nil
 }
 
@@ -225,7 +255,8 @@ func (s *Stream) returnWindow(n int) {
 // doubleWindow doubles the size of the receive window if the bounds allow it, and returns the
 // increase. conn.mu is held.
 func (s *Stream) doubleWindow() (more int) {
-	if 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow+s.windowSize <= maxExtraWindow {
+	if 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow+s.windowSize <= maxExtraWindow && s.conn.cfg.Memory.TakeOptional(int64(s.windowSize)) {
+		s.charged += s.windowSize
 		more = s.windowSize
 		s.conn.extraWindow += more
 		s.windowSize += more
@@ -329,6 +360,9 @@ func (s *Stream) SendHead(block []byte, final, end bool) error {
 	defer c.mu.Unlock()
 	if err := s.sendErr(); err != nil {
 		return err
+	}
+	if !final && len(c.out.buf) > maxUnread/4 {
+		return nil // an endless series of interim responses must not pile up for a client that does not read
 	}
 	c.out.queueHeaders(s.id, block, end)
 	if s.headSent = s.headSent || final; end {
@@ -440,7 +474,11 @@ func (c *Conn) sendData(s *Stream, p []byte, end bool) {
 
 // sendCapacity returns how many bytes of bodies the connection can accept. c.mu is held.
 func (c *Conn) sendCapacity() int {
-	return int(min(c.window, int64(maxOutput-len(c.out.buf))))
+	most := maxOutput
+	if c.server && len(c.out.buf) >= tightOutput && c.cfg.Memory.IsTight() {
+		most = len(c.out.buf)
+	}
+	return int(min(c.window, int64(most-len(c.out.buf))))
 }
 
 // wakeNextWriter wakes the stream that has waited longest, if the connection has capacity. c.mu is
@@ -503,6 +541,6 @@ func (s *Stream) close(code Code) {
 	default:
 		s.reset(code)
 	}
-	s.body.drop()
+	s.dropBody()
 	c.out.flush()
 }

@@ -51,16 +51,16 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		Retries:          counters("meshgw_retries_total", "Attempts after the first of a request.").WithLabelValues(),
 		Failovers:        counters("meshgw_failover_requests_total", "Requests sent to another region.", "upstream", "from", "to"),
 		Forwarded:        counters("meshgw_forwarded_requests_total", "Requests forwarded to this node by gateways of another region.", "upstream", "from"),
-		Shed:             counters("meshgw_shed_total", "Requests rejected because the node or an upstream is overloaded, by reason: cpu, inflight (--max-inflight), no_room (no region has capacity left), pending_full (max_pending), descriptors or ports, of which the machine has none left for a connection to the upstream.", "priority", "reason"),
+		Shed:             counters("meshgw_shed_total", "Requests rejected because the node or an upstream is overloaded, by reason: cpu, memory (the memory budget), inflight (--max-inflight), no_room (no region has capacity left), pending_full (max_pending), descriptors or ports, of which the machine has none left for a connection to the upstream.", "priority", "reason"),
 		Calls:            counters("meshgw_grpc_calls_total", "gRPC calls by status; empty if the response was incomplete or not gRPC.", "route", "upstream", "grpc_status"),
 		Unanswered:       counters("meshgw_unanswered_requests_total", "Requests whose clients disconnected without a response, after waiting far longer than the route usually takes.", "upstream"),
-		Mirrored:         counters("meshgw_mirrored_requests_total", "Copies of requests to mirrors: sent (any status), failed, or dropped (too many at the same time, or a body that is too large or incomplete).", "upstream", "outcome"),
+		Mirrored:         counters("meshgw_mirrored_requests_total", "Copies of requests to mirrors: sent (any status), failed, or dropped (too many at the same time, too little memory, or a body that is too large or incomplete).", "upstream", "outcome"),
 	}
 	m.byName = []*prometheus.CounterVec{m.requests, m.Failovers, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored}
 	denied := counters("meshgw_denied_total", "Requests rejected because of the client's address: by a ban, by access in the route file, or by allow and deny of the route.", "by")
 	m.Denied = AddressDenials{Ban: denied.WithLabelValues("ban"), Access: denied.WithLabelValues("access"), Route: denied.WithLabelValues("route")}
 	for p := range failover.Priority(failover.Priorities) { // start at 0, so that rate() sees the first one as an increase
-		for _, reason := range []string{"cpu", "inflight", "no_room", "pending_full", "descriptors", "ports"} {
+		for _, reason := range []string{"cpu", "memory", "inflight", "no_room", "pending_full", "descriptors", "ports"} {
 			m.Shed.WithLabelValues(p.String(), reason)
 		}
 	}

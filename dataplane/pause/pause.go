@@ -4,6 +4,7 @@
 package pause
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -23,7 +24,14 @@ type Detector struct {
 	ticked    atomic.Pointer[time.Time]
 	ended     atomic.Pointer[time.Time] // end of the last pause; nil = there was none
 	longEnded atomic.Pointer[time.Time] // end of the last long pause, likewise
+	recent    atomic.Pointer[[]span]    // the last pauses, oldest first; nil if there was none
 }
+
+// span is the time from one tick to the next tick, which came late.
+type span struct{ from, to time.Time }
+
+// maxRecent is how many pauses are remembered.
+const maxRecent = 64
 
 // Start sets the clock without looking for a pause.
 func (d *Detector) Start(now time.Time) { d.ticked.Store(&now) }
@@ -39,6 +47,9 @@ func (d *Detector) Tick(now time.Time) (paused bool) {
 	}
 	if late >= minPause {
 		d.ended.Store(&now)
+		recent := d.remembered()
+		recent = append(slices.Clip(recent[max(0, len(recent)+1-maxRecent):]), span{d.Now(), now})
+		d.recent.Store(&recent)
 	}
 	d.ticked.Store(&now)
 	return late >= minPause
@@ -55,4 +66,41 @@ func (d *Detector) Since(then time.Time) bool {
 func (d *Detector) LongWithin(now time.Time, last time.Duration) bool {
 	ended := d.longEnded.Load()
 	return now.Sub(d.Now()) >= longPause || ended != nil && now.Sub(*ended) < last
+}
+
+// Excused returns for how long the process has been paused since then, including a pause from which it
+// is just waking up. A timeout that began then is longer by that time. A nil Detector knows no pauses.
+func (d *Detector) Excused(then time.Time) (total time.Duration) {
+	if d == nil {
+		return 0
+	}
+	current := span{d.Now(), time.Now()} // read first: a concurrent Tick must not hide the pause
+	for _, s := range slices.Backward(d.remembered()) {
+		if s.to.Before(then) {
+			break
+		}
+		if s.to.After(current.from) {
+			current.from = s.to
+		}
+		total += s.after(then)
+	}
+	if current.to.Sub(current.from) >= minPause {
+		total += current.after(then)
+	}
+	return total
+}
+
+// Running returns for how long the process has been running since then, without its pauses.
+func (d *Detector) Running(then time.Time) time.Duration { return time.Since(then) - d.Excused(then) }
+
+func (d *Detector) remembered() []span {
+	if recent := d.recent.Load(); recent != nil {
+		return *recent
+	}
+	return nil
+}
+
+// after returns the length of the part of s that is after then.
+func (s span) after(then time.Time) time.Duration {
+	return max(0, min(s.to.Sub(s.from), s.to.Sub(then)))
 }

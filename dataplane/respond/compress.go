@@ -57,6 +57,9 @@ func editFields(x *exchange.Exchange, r *exchange.Response, change func([]messag
 
 // encode compresses the body of r, and reports whether it could.
 func (rs *Responder) encode(x *exchange.Exchange, r *exchange.Response, encoding string) bool {
+	if !x.Memory.TakeOptional(compress.Cost(encoding) + int64(len(r.Body))) {
+		return false
+	}
 	c, err := rs.compressors.Get(encoding)
 	if err != nil {
 		rs.Log.Error().Err(err).Str("encoding", encoding).Msg("response not compressed")

@@ -45,3 +45,22 @@ func SentBytes(raw syscall.RawConn) (acked uint64, unacked bool) {
 	})
 	return acked, unacked
 }
+
+// ReportsProgress reports whether SentBytes works for the socket. It does not in sandboxes such as gVisor.
+func ReportsProgress(raw syscall.RawConn) (reports bool) {
+	if raw == nil {
+		return false
+	}
+	_ = raw.Control(func(fd uintptr) {
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		reports = err == nil && info.Segs_in > 0
+	})
+	return reports
+}
+
+// LimitUnsent makes the kernel accept writes only while fewer than n bytes wait to be sent.
+func LimitUnsent(raw syscall.RawConn, n int) {
+	if raw != nil {
+		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) }) // only saves memory
+	}
+}

@@ -23,3 +23,9 @@ func Unacked(syscall.RawConn) (n int, lost bool) { return 0, false }
 
 // SentBytes returns zeros, because these values are unknown on this system.
 func SentBytes(syscall.RawConn) (acked uint64, unacked bool) { return 0, false }
+
+// ReportsProgress returns false, because SentBytes does not work on this system.
+func ReportsProgress(syscall.RawConn) bool { return false }
+
+// LimitUnsent does nothing on this system.
+func LimitUnsent(syscall.RawConn, int) {}

@@ -4,12 +4,15 @@ package tunnel
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 const (
@@ -18,12 +21,31 @@ const (
 	bufferSize   = 16 << 10
 )
 
-// Join copies both ways until both sides have closed theirs, one fails or accepts nothing, or both
-// are idle for idleTimeout. received was read from the endpoint before. If one side ends, the other
+// Timeouts are the timeouts of a tunnel. The zero value has the defaults.
+type Timeouts struct {
+	Idle   time.Duration   // while nothing is sent in either direction; the default is an hour
+	Write  time.Duration   // for either side to accept some bytes; the default is a minute
+	Pauses *pause.Detector // extends the timeouts; may be nil
+
+	// WatchesClient means that the caller disconnects a client that accepts nothing, so Write applies
+	// only to the endpoint.
+	WatchesClient bool
+}
+
+// Join is Timeouts.Join with the default timeouts.
+func Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(func())) (up, down int64, err error) {
+	return Timeouts{}.Join(client, endpoint, received, shut, spawn)
+}
+
+// Join copies both ways until both sides have closed theirs, one side fails or accepts nothing, or both
+// are idle for too long. received was read from the endpoint before. If one side ends, the other
 // is half-closed, so that it can finish. shut closes both connections, and may be called more than
 // once. spawn runs a goroutine that ends before Join returns. up and down are bytes.
-func Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(func())) (up, down int64, err error) {
-	quiet := &idleTimer{timeout: idleTimeout, begun: time.Now()}
+func (t Timeouts) Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(func())) (up, down int64, err error) {
+	quiet := &idleTimer{timeout: cmp.Or(t.Idle, idleTimeout), writeTimeout: cmp.Or(t.Write, writeTimeout), pauses: t.Pauses, begun: time.Now()}
+	if t.WatchesClient {
+		quiet.watched = client
+	}
 	var downErr error
 	ended := make(chan struct{})
 	spawn(func() {
@@ -44,22 +66,31 @@ type idleTimer struct {
 	timeout time.Duration
 	begun   time.Time
 	since   atomic.Int64 // when something was last sent, in ns after begun
+	writing atomic.Int32 // writes in progress, during which the tunnel is not idle
+
+	writeTimeout time.Duration
+	watched      net.Conn // needs no deadline for writes; may be nil
+	pauses       *pause.Detector
 }
 
 // endsAt returns when the tunnel will have been idle for too long.
-func (s *idleTimer) endsAt() time.Time { return s.begun.Add(time.Duration(s.since.Load()) + s.timeout) }
+func (s *idleTimer) endsAt() time.Time {
+	if s.writing.Load() > 0 {
+		return time.Now().Add(s.timeout)
+	}
+	last := s.begun.Add(time.Duration(s.since.Load()))
+	return last.Add(s.timeout + s.pauses.Excused(last))
+}
 
 // pump writes first, and then copies from src to dst. When src ends, it half-closes dst.
 func (s *idleTimer) pump(dst, src net.Conn, first []byte) (int64, error) {
-	s.since.Store(int64(time.Since(s.begun)))
-	total, err := writeWithTimeout(dst, first)
+	total, err := s.write(dst, first)
 	buf := make([]byte, bufferSize)
 	for err == nil {
 		var n int
 		n, err = s.read(src, buf)
 		if n > 0 {
-			s.since.Store(int64(time.Since(s.begun)))
-			written, writeErr := writeWithTimeout(dst, buf[:n])
+			written, writeErr := s.write(dst, buf[:n])
 			total += written
 			err = cmp.Or(writeErr, err) // the end of src must not hide it
 		}
@@ -87,11 +118,31 @@ func (s *idleTimer) read(src net.Conn, p []byte) (int, error) {
 	}
 }
 
-// writeWithTimeout writes p. dst has writeTimeout to accept it.
-func writeWithTimeout(dst net.Conn, p []byte) (int64, error) {
-	if err := dst.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return 0, err
+// write writes p, for as long as dst accepts some bytes within each writeTimeout.
+func (s *idleTimer) write(dst net.Conn, p []byte) (int64, error) {
+	s.writing.Add(1)
+	defer func() {
+		s.since.Store(int64(time.Since(s.begun)))
+		s.writing.Add(-1)
+	}()
+	if dst == s.watched {
+		n, err := dst.Write(p)
+		return int64(n), err
 	}
-	n, err := dst.Write(p)
-	return int64(n), err
+	_, isTLS := dst.(*tls.Conn) // which cannot write again after a deadline
+	for written, since, left := 0, time.Now(), cmp.Or(s.writeTimeout, writeTimeout); ; {
+		if err := dst.SetWriteDeadline(time.Now().Add(left)); err != nil {
+			return int64(written), err
+		}
+		n, err := dst.Write(p[written:])
+		if written += n; isTLS || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return int64(written), err
+		}
+		if n > 0 {
+			since = time.Now()
+		}
+		if left = s.writeTimeout - s.pauses.Running(since); left <= 0 {
+			return int64(written), err
+		}
+	}
 }

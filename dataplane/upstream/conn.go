@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/internal/tlsconn"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
@@ -40,10 +41,12 @@ type Conn struct {
 	noted            notedTimeout
 	request          pendingRequest // see Canceler
 
-	buffers  *sync.Pool // of *[]byte with BufferSize bytes
-	buf      *[]byte    // nil if nothing is buffered
-	r, w     int        // (*buf)[r:w] was read from the network, but not taken yet
-	received bool       // a byte has arrived in this exchange
+	account  *budget.Account // pays for a large buffer; if nil, all buffers are large
+	isBulk   bool            // account has paid
+	buffers  *sync.Pool      // of *[]byte with BufferSize bytes
+	buf      *[]byte         // nil if nothing is buffered
+	r, w     int             // (*buf)[r:w] was read from the network, but not taken yet
+	received bool            // a byte has arrived in this exchange
 
 	wrote         bool                  // a part of the request may have been written
 	outgoing      []byte                // request to be written by the first read
@@ -123,6 +126,14 @@ type notedTimeout struct {
 // SetWriteDeadline sets the deadline for writes, including one in progress.
 func (c *Conn) SetWriteDeadline(by time.Time) error { return c.setWriteDeadline(by, 0) }
 
+// RenewWriteTimeout lets writes take until after has passed from now. Zero means no deadline.
+func (c *Conn) RenewWriteTimeout(after time.Duration) error {
+	if after <= 0 {
+		return c.SetWriteDeadline(time.Time{})
+	}
+	return c.setWriteDeadline(time.Now(), after)
+}
+
 // SetWriteTimeout sets the deadline for writes that begin later, to a time after from; none if after is
 // 0.
 func (c *Conn) SetWriteTimeout(from time.Time, after time.Duration) error {
@@ -170,7 +181,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 // deadlineMoved reports whether err is due to a deadline that has been moved to a later
 // time since.
 func (c *Conn) deadlineMoved(err error) bool {
-	return errors.Is(err, os.ErrDeadlineExceeded) && c.reading.extend(time.Now(), c.Conn.SetReadDeadline)
+	return errors.Is(err, os.ErrDeadlineExceeded) && c.reading.extend(time.Now(), c.registry.pauses(), c.Conn.SetReadDeadline)
 }
 
 // Write writes until the deadline. The first one after the connection was idle writes nothing and
@@ -190,7 +201,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 		n, err := c.Conn.Write(p[written:])
 		written += n
 		c.wrote = c.wrote || n > 0
-		if err == nil || c.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !c.writing.extend(time.Now(), c.Conn.SetWriteDeadline) {
+		if err == nil || c.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !c.writing.extend(time.Now(), c.registry.pauses(), c.Conn.SetWriteDeadline) {
 			return written, err
 		}
 	}
@@ -245,21 +256,11 @@ func (c *Conn) Wrote() bool { return c.wrote }
 func (c *Conn) Begin(buffers *sync.Pool) {
 	c.buffers, c.outgoing, c.wrote = buffers, nil, false
 	c.r, c.w, c.received = 0, 0, false
+	c.account, c.isBulk = nil, false
 }
 
 // End gives the buffer back after an exchange.
 func (c *Conn) End() { c.giveBuffer() }
-
-func (c *Conn) takeBuffer() {
-	c.buf = c.buffers.Get().(*[]byte) // the pool holds nothing else
-}
-
-func (c *Conn) giveBuffer() {
-	if c.buf != nil {
-		c.buffers.Put(c.buf)
-	}
-	c.buf, c.r, c.w = nil, 0, 0
-}
 
 func (c *Conn) buffered() int { return c.w - c.r }
 
@@ -287,11 +288,15 @@ func (c *Conn) fill() error {
 	}
 	buf := *c.buf
 	if c.w == len(buf) {
-		if c.r == 0 {
+		switch {
+		case c.r > 0:
+			c.w = copy(buf, buf[c.r:c.w])
+			c.r = 0
+		case len(buf) == SmallBufferSize:
+			buf = c.enlargeBuffer()
+		default:
 			return errHeadTooLarge
 		}
-		c.w = copy(buf, buf[c.r:c.w])
-		c.r = 0
 	}
 	n, err := c.Read(buf[c.w:])
 	return c.filled(n, err)
@@ -325,7 +330,9 @@ func (c *Conn) filled(n int, err error) error {
 	if n == 0 {
 		return err
 	}
-	c.received = true
+	if c.received = true; n >= SmallBufferSize {
+		c.payForBulk()
+	}
 	return nil
 }
 

@@ -3,6 +3,8 @@ package upstream
 import (
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 // If a passed deadline is noticed much later, the process was paused in between. Data
@@ -35,13 +37,13 @@ func (d *deadline) move(from time.Time, after time.Duration, set func(time.Time)
 }
 
 // extend is called when the deadline set on the connection has passed. If it was moved
-// meanwhile, extend sets the new one and returns true.
-func (d *deadline) extend(now time.Time, set func(time.Time) error) bool {
+// meanwhile, or the process was paused, extend sets the new deadline and returns true.
+func (d *deadline) extend(now time.Time, pauses *pause.Detector, set func(time.Time) error) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	by := time.Time{} // none
 	if !d.from.IsZero() {
-		by = d.from.Add(d.after)
+		by = d.from.Add(d.after + pauses.Excused(d.from))
 		late := now.Sub(by)
 		if late >= 0 && late < pausedAfter {
 			return false

@@ -5,11 +5,17 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 // Registry has all open connections to endpoints, so that a shutdown can close them
 // when draining takes too long. The zero value is ready to use.
 type Registry struct {
+	Pauses *pause.Detector // extends the timeouts of the connections; may be nil
+	Memory *budget.Budget  // counts the unread data of HTTP/2; may be nil
+
 	mu     sync.Mutex // guards the rest
 	open   map[io.Closer]struct{}
 	closed bool
@@ -42,4 +48,12 @@ func (r *Registry) Abort() {
 	for _, c := range open {
 		_ = c.Close() // calls remove
 	}
+}
+
+// pauses returns r.Pauses, also if r is nil.
+func (r *Registry) pauses() *pause.Detector {
+	if r == nil {
+		return nil
+	}
+	return r.Pauses
 }

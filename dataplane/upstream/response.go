@@ -115,6 +115,15 @@ func (r *Response) Whole() ([]byte, bool) {
 	return nil, false
 }
 
+// HasArrived reports whether the end of the body seems to have arrived together with the head. The data
+// of a chunk can look like that end, so the result is only a hint.
+func (r *Response) HasArrived() bool {
+	if r.Length == message.Chunked {
+		return bytes.HasSuffix(r.conn.Buffered(), []byte("0\r\n\r\n"))
+	}
+	return r.Length >= 0 && int64(r.conn.buffered()) >= r.remaining
+}
+
 // Next implements message.Stream.
 func (r *Response) Next() ([]byte, error) {
 	if r.complete {
@@ -162,11 +171,7 @@ func (r *Response) Trailers() []message.Field { return r.memory.chunks.Trailers 
 
 // fill waits for more bytes, but no longer than r.idle.
 func (r *Response) fill() error {
-	var until time.Time
-	if r.idle > 0 {
-		until = time.Now().Add(r.idle)
-	}
-	if err := r.conn.SetReadDeadline(until); err != nil {
+	if err := r.conn.SetReadTimeout(time.Now(), r.idle); err != nil {
 		return err
 	}
 	return r.conn.fill()
@@ -255,9 +260,8 @@ func idleTimeout(keepAlive []byte) time.Duration {
 	return MaxIdle
 }
 
-// MaxInterimResponses is the largest number of interim responses before the final one.
-// It is enough for an endpoint that reports progress with status 102 every ten seconds
-// for a quarter of an hour.
+// MaxInterimResponses is the largest number of interim responses before the final response. Responses
+// with status 102 do not count, because an endpoint may report progress for as long as it works.
 const MaxInterimResponses = 100
 
 // RoundTrip writes a request and reads the head of the final response. Both must be
@@ -269,12 +273,15 @@ func (r *Response) RoundTrip(request []byte, head bool, deadline time.Time) erro
 	if _, err := r.conn.Write(request); err != nil {
 		return err
 	}
-	for range MaxInterimResponses {
+	for interim := 0; interim < MaxInterimResponses; {
 		if err := r.ReadHead(head); err != nil || r.Status >= 200 {
 			return err
 		}
 		if r.Status == 101 {
 			break // the request did not ask for another protocol
+		}
+		if r.Status != 102 {
+			interim++
 		}
 	}
 	return message.ErrResponse

@@ -233,6 +233,11 @@ spec:
                           - upstream
                           - any
                           type: string
+                        status:
+                          description: 'with body: the status that the client gets,
+                            from 400 to 599; default is the status of the error'
+                          minimum: 1
+                          type: integer
                       required:
                       - body
                       type: object
@@ -342,8 +347,9 @@ spec:
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: between two parts of a body or stream, default
-                          5m
+                        description: longest pause in an upload, a download or a tunnel.
+                          By default, endpoints may pause for 5m, clients for 60s
+                          and tunnels for 1h
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
@@ -353,7 +359,7 @@ spec:
                         type: string
                       response:
                         description: of one attempt, until the response headers, default
-                          60s
+                          60s; 102 Processing restarts it
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object
@@ -592,8 +598,9 @@ spec:
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: between two parts of a body or stream, default
-                          5m
+                        description: longest pause in an upload, a download or a tunnel.
+                          By default, endpoints may pause for 5m, clients for 60s
+                          and tunnels for 1h
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
@@ -603,7 +610,7 @@ spec:
                         type: string
                       response:
                         description: of one attempt, until the response headers, default
-                          60s
+                          60s; 102 Processing restarts it
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object

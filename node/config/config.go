@@ -35,7 +35,7 @@ type Config struct {
 	TrustedProxies  []netip.Prefix // networks whose forwarding headers are accepted
 	Forwarded       Forwarded      // further header fields accepted from trusted proxies
 	ProxyProtocol   []netip.Prefix // networks whose connections begin with a PROXY header
-	MaxInflight     int            // requests served at once; 0 = by memory
+	MaxInflight     int            // requests served at once; 0 leaves the limit to the memory budget
 	MaxConns        int            // client connections
 	MaxConnsPerIP   int            // client connections of one address; 0 = no limit
 	MaxRequestLine  int            // bytes of a request's path and query

@@ -5,6 +5,7 @@ package gather
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -36,7 +37,11 @@ func (g *gatherer) Request(x *exchange.Exchange) (*filter.Response, filter.Hook)
 	if !ok {
 		return nil, nil
 	}
-	return &filter.Response{Status: 200, Fields: fieldsOf(x, responses), Body: AppendObject(nil, responses)}, nil
+	body, ok := assemble(x, responses)
+	if !ok {
+		return nil, nil
+	}
+	return &filter.Response{Status: 200, Fields: fieldsOf(x, responses), Body: body}, nil
 }
 
 // fetch returns the responses of all parts. It returns false if it has rejected the request, as when a
@@ -52,10 +57,15 @@ func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 	responses, requests := make([]Response, len(g.parts)), make([]filter.Subrequest, len(g.parts))
 	for i, part := range g.parts {
 		responses[i].Name = part.Name
-		requests[i] = filter.Subrequest{Target: part.Path, Receive: responses[i].receive}
+		requests[i] = filter.Subrequest{Target: part.Path, Receive: func(sub *exchange.Exchange, r *exchange.Response) error {
+			return responses[i].receive(x, sub, r)
+		}}
 	}
 	if !g.proxy.Subrequests(x, requests) {
 		return nil, false
+	}
+	if slices.ContainsFunc(responses, func(r Response) bool { return r.outOfMemory }) {
+		return nil, filter.RejectOutOfMemory(x)
 	}
 	for i := range responses {
 		if r := &responses[i]; g.parts[i].Required && !r.IsSuccess() {

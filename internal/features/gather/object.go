@@ -14,6 +14,9 @@ type Response struct {
 	ContentType []byte
 	Header      http.Header // only what is about caching is used
 	Body        []byte
+
+	reserved    int  // bytes of the memory budget that Body holds
+	outOfMemory bool // the response did not fit into the memory budget
 }
 
 // IsText reports whether the body can be a part of JSON.

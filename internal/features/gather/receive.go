@@ -12,17 +12,19 @@ import (
 // maxPart is the largest body of a part in bytes. All parts are held in memory.
 const maxPart = 1 << 20
 
-// receive keeps the response to the subrequest x, or an error in its place.
-func (r *Response) receive(x *exchange.Exchange, from *exchange.Response) error {
+// receive keeps the response to the subrequest x of the request parent, or an error in its place.
+func (r *Response) receive(parent, x *exchange.Exchange, from *exchange.Response) error {
 	r.Status, r.Header = from.Status, make(http.Header, len(from.Fields))
 	for i := range from.Fields {
 		r.Header.Add(string(from.Fields[i].Name), string(from.Fields[i].Value))
 	}
 	r.ContentType = []byte(r.Header.Get("Content-Type"))
-	err := r.read(x, from)
+	err := r.read(parent, x, from)
 	switch {
 	case x.Downstream.Gone():
 		err = exchange.ErrClientClosed
+	case r.outOfMemory:
+		r.Body, err = nil, errOutOfMemory
 	case err != nil:
 		_ = r.fail(x, "The response is incomplete.")
 	case len(r.Body) > maxPart:
@@ -34,9 +36,9 @@ func (r *Response) receive(x *exchange.Exchange, from *exchange.Response) error 
 }
 
 // read keeps the body, up to a little more than maxPart.
-func (r *Response) read(x *exchange.Exchange, from *exchange.Response) error {
-	body := append([]byte(nil), from.Body...)
-	for from.Stream != nil && len(body) <= maxPart {
+func (r *Response) read(parent, x *exchange.Exchange, from *exchange.Response) error {
+	r.outOfMemory = x.Result.IsOutOfMemory() || !r.keep(parent, from.Body, from.Length)
+	for from.Stream != nil && len(r.Body) <= maxPart && !r.outOfMemory {
 		piece, err := from.Stream.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -44,9 +46,9 @@ func (r *Response) read(x *exchange.Exchange, from *exchange.Response) error {
 		if err != nil {
 			return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
 		}
-		body = append(body, piece...)
+		r.outOfMemory = !r.keep(parent, piece, from.Length)
 	}
-	r.Body, x.Result.BytesOut = body, int64(len(body))
+	x.Result.BytesOut = int64(len(r.Body))
 	return nil
 }
 

@@ -234,6 +234,11 @@ spec:
                           - upstream
                           - any
                           type: string
+                        status:
+                          description: 'with body: the status that the client gets,
+                            from 400 to 599; default is the status of the error'
+                          minimum: 1
+                          type: integer
                       required:
                       - body
                       type: object
@@ -343,8 +348,9 @@ spec:
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: between two parts of a body or stream, default
-                          5m
+                        description: longest pause in an upload, a download or a tunnel.
+                          By default, endpoints may pause for 5m, clients for 60s
+                          and tunnels for 1h
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
@@ -354,7 +360,7 @@ spec:
                         type: string
                       response:
                         description: of one attempt, until the response headers, default
-                          60s
+                          60s; 102 Processing restarts it
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object
@@ -593,8 +599,9 @@ spec:
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: between two parts of a body or stream, default
-                          5m
+                        description: longest pause in an upload, a download or a tunnel.
+                          By default, endpoints may pause for 5m, clients for 60s
+                          and tunnels for 1h
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
@@ -604,7 +611,7 @@ spec:
                         type: string
                       response:
                         description: of one attempt, until the response headers, default
-                          60s
+                          60s; 102 Processing restarts it
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object

@@ -1,0 +1,59 @@
+package http2
+
+import "time"
+
+// settle brings the stream's share of the memory budget up to date. That share is the unread data
+// beyond the first piece, and all that the window has grown by. conn.mu is held.
+func (s *Stream) settle() {
+	unread := min(s.body.size, defaultWindow) / largePiece * largePiece
+	if due := unread + s.windowSize - defaultWindow; due != s.charged {
+		s.conn.cfg.Memory.Add(int64(due - s.charged))
+		s.charged = due
+	}
+}
+
+// dropBody frees the unread data of a stream that has ended.
+func (s *Stream) dropBody() {
+	if s.body.drop(); s.charged != 0 {
+		s.conn.cfg.Memory.Add(-int64(s.charged))
+		s.charged = 0
+	}
+}
+
+// StalledSince returns since when the stream that has waited longest for the peer has done so, or zero
+// if no stream waits. A stream without a limit for the wait, such as a silent gRPC call, does not count.
+func (c *Conn) StalledSince() (oldest time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.streams {
+		if since := s.stalledSince(); !since.IsZero() && (oldest.IsZero() || since.Before(oldest)) {
+			oldest = since
+		}
+	}
+	return oldest
+}
+
+// ResetStalled resets the streams that have waited for the peer since then or longer. It returns how
+// many it has reset, and how many streams are left.
+func (c *Conn) ResetStalled(then time.Time) (reset, left int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, s := range c.streams {
+		if since := s.stalledSince(); !since.IsZero() && !since.After(then) {
+			c.out.buf = appendReset(c.out.buf, id, EnhanceYourCalm)
+			s.fail(&ResetError{Code: EnhanceYourCalm})
+			c.removeStream(s)
+			reset++
+		}
+	}
+	c.out.flushSoon()
+	return reset, len(c.streams)
+}
+
+// stalledSince returns since when s has waited for the peer, or zero. conn.mu is held.
+func (s *Stream) stalledSince() time.Time {
+	if !s.writeWaits.IsZero() && !s.waitsForSocket() {
+		return s.writeWaits
+	}
+	return s.readWaits
+}

@@ -1,0 +1,99 @@
+// Package budget counts the memory that connections and requests hold against one limit.
+//
+// As the budget fills, a node takes these steps in order:
+//
+//  1. It does without optional memory, such as compressors and large buffers.
+//  2. It disconnects slow clients.
+//  3. It rejects requests that need more than the basic cost, lowest priority first.
+//  4. It rejects all requests, lowest priority first.
+//  5. It accepts no connections and no HTTP/2 streams.
+//
+// The basic cost of a request is derived from the number of requests in flight, which the node counts
+// anyway. A small request therefore only reads the budget, and never writes to it.
+package budget
+
+import (
+	"sync/atomic"
+
+	"github.com/meshgw/meshgw/failover"
+)
+
+// The percentages of the budget at which the steps begin.
+const (
+	tightFrom = 50
+	shortFrom = 60
+
+	// headroom is how much earlier than new requests a reservation is refused. Downloads and tunnels
+	// therefore cannot crowd out small requests of the same priority.
+	headroom = 10
+)
+
+// rejectFrom is the percentage of the budget at which requests of each priority are rejected.
+var rejectFrom = [failover.Priorities]int64{failover.Critical: 95, failover.High: 90, failover.Normal: 85, failover.Low: 75} //nolint:gochecknoglobals // a table, never written
+
+// Budget is the memory budget of a node. It is safe for concurrent use. A nil Budget has no limit.
+type Budget struct {
+	limit       int64
+	inflight    *atomic.Int64
+	requestCost int64
+	held        atomic.Int64
+}
+
+// New returns a budget of limit bytes, in which each request in flight costs requestCost bytes.
+func New(limit int64, inflight *atomic.Int64, requestCost int64) *Budget {
+	return &Budget{limit: limit, inflight: inflight, requestCost: requestCost}
+}
+
+// Limit returns the size of the budget in bytes, or 0 if there is no limit.
+func (b *Budget) Limit() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.limit
+}
+
+// Used returns the bytes that are in use.
+func (b *Budget) Used() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.held.Load() + b.inflight.Load()*b.requestCost
+}
+
+func (b *Budget) exceeds(percent int64) bool { return b != nil && b.Used()*100 > b.limit*percent }
+
+// IsTight reports whether the node should do without optional memory.
+func (b *Budget) IsTight() bool { return b.exceeds(tightFrom) }
+
+// Excess returns how many bytes the node should free by disconnecting slow clients.
+func (b *Budget) Excess() int64 { return max(0, b.Used()-b.Limit()*shortFrom/100) }
+
+// Admits reports whether there is room for a request that is already counted as in flight.
+func (b *Budget) Admits(p failover.Priority) bool { return !b.exceeds(rejectFrom[p]) }
+
+// IsExhausted reports whether there is not even room to reject a request.
+func (b *Budget) IsExhausted() bool { return b.exceeds(100) }
+
+// Add counts n bytes that are in use whether or not they fit. A negative n gives bytes back.
+func (b *Budget) Add(n int64) {
+	if b != nil {
+		b.held.Add(n)
+	}
+}
+
+// TakeOptional counts n bytes that the caller can do without, unless that would make the budget tight.
+func (b *Budget) TakeOptional(n int64) bool { return b.take(n, tightFrom) }
+
+func (b *Budget) take(n, percent int64) bool {
+	if b == nil {
+		return true
+	}
+	if (b.Used()+n)*100 > b.limit*percent { // a hopeless attempt must not make others fail meanwhile
+		return false
+	}
+	if b.held.Add(n); b.exceeds(percent) {
+		b.held.Add(-n)
+		return false
+	}
+	return true
+}

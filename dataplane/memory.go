@@ -1,0 +1,150 @@
+package dataplane
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/socket"
+)
+
+// What connections and requests count for in the memory budget, in bytes. docs/memory.md lists all costs.
+const (
+	connCost      = 1536
+	tlsConnCost   = 8 << 10  // more for the state of TLS
+	servedCost    = 12 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
+	lingerCost    = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
+	handshakeCost = 32 << 10 // more during a TLS handshake
+	requestCost   = 24 << 10 // the stack, the exchange and the connection to the endpoint; the buffer for the head is extra
+)
+
+const (
+	reclaimEvery = 100 * time.Millisecond
+	tightUnsent  = 64 << 10 // bytes of a response that may wait in the kernel while memory is tight
+)
+
+// initMemory makes the memory budget, if there is one.
+func (s *Server) initMemory() {
+	if size := cmp.Or(s.cfg.MemoryBudget, budget.DefaultSize()); size > 0 {
+		b := budget.New(size, &s.load.Inflight, s.basicCost())
+		s.load.Memory, s.clients.memory, s.upstreamConns.Memory = b, b, b
+	}
+}
+
+// basicCost returns what every request in flight counts for.
+func (s *Server) basicCost() int64 { return requestCost + int64(s.cfg.MaxHeader) }
+
+// Memory returns how many bytes of the memory budget are in use, and its size. Both are 0 without a budget.
+func (s *Server) Memory() (used, limit int64) { return s.load.Memory.Used(), s.load.Memory.Limit() }
+
+// cost returns what the connection counts for while it is parked.
+func (c *clientConn) cost() int64 {
+	if c.secure {
+		return connCost + tlsConnCost
+	}
+	return connCost
+}
+
+// limitUnsent keeps the kernel from buffering megabytes of a large response while memory is tight. The
+// budget does not count socket buffers, but a cgroup does.
+func (c *clientConn) limitUnsent() {
+	if c.server.load.Memory.IsTight() {
+		socket.LimitUnsent(socket.Raw(socket.Unwrap(c.Conn)), tightUnsent)
+	}
+}
+
+// reclaimMemory disconnects slow and idle clients while memory is short, until stop is closed.
+func (s *Server) reclaimMemory(stop <-chan struct{}) {
+	if s.load.Memory == nil {
+		return
+	}
+	for wait := reclaimEvery; ; {
+		select {
+		case <-stop:
+			return
+		case <-time.After(wait):
+		}
+		began := time.Now()
+		if excess := s.load.Memory.Excess(); excess > 0 {
+			s.evictor.freeMemory(excess, s.basicCost())
+		}
+		wait = min(max(reclaimEvery, 4*time.Since(began)), slowAfter) // a scan of very many connections must not take all of the CPU
+	}
+}
+
+// freeMemory frees about excess bytes, if slow and idle clients hold that much. A request holds at least perRequest bytes.
+func (e *evictor) freeMemory(excess, perRequest int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now()
+	then, all := e.slowIfSince(now), e.clients.all()
+	idle, slow := 0, 0
+	for _, conn := range longestIn(len(all), all, then, func(c *clientConn) int64 { return c.holdsMemorySince(now) }) {
+		if excess <= 0 {
+			break
+		}
+		requests, closed := conn.dropSlow(now, then)
+		if excess -= int64(requests) * perRequest; closed {
+			excess -= conn.cost() + servedCost
+			slow++
+		}
+	}
+	// Idle connections are cheap, so closing them helps only if there are very many.
+	held, count := e.clients.held()
+	if excess = min(excess, held-e.clients.memory.Limit()/4); excess > 0 {
+		idle = e.clients.closeIdle(int(excess*int64(count)/held)+1, now, now)
+	}
+	e.metrics.countEvicted(idle, slow)
+	if idle+slow > 0 && now.Sub(e.warnedAt) >= warnEvery {
+		e.warnedAt = now
+		e.log.Warn().Int("idle", idle).Int("slow", slow).Int64("limit", e.clients.memory.Limit()).Msg("connections closed to free memory")
+	}
+}
+
+// holdsMemorySince is like slowSince, but also notices a client that stalls single HTTP/2 streams, or that
+// does not read a response which the kernel has accepted whole.
+func (c *clientConn) holdsMemorySince(now time.Time) int64 {
+	since, h := c.slowSince(now), c.h2.Load()
+	switch {
+	case since != 0:
+	case h != nil:
+		if stalled := h.conn.StalledSince(); !stalled.IsZero() {
+			return moment(stalled)
+		}
+	case c.state.Load() > 0 && c.waitingSince.Load() == 0 && !c.isParkedNow.Load():
+		return c.progress.stalledSince(socket.Unwrap(c.Conn), now)
+	}
+	return since
+}
+
+// dropSlow ends the requests that have waited for the client since then, and returns how many they were.
+// It closes the connection unless other HTTP/2 streams are making progress, or it is a mesh link.
+func (c *clientConn) dropSlow(now, then time.Time) (requests int, closed bool) {
+	if h := c.h2.Load(); h != nil {
+		reset, left := h.conn.ResetStalled(then)
+		if since := c.slowSince(now); (left > 0 || c.isLink) && (since == 0 || since > moment(then)) {
+			return reset, false
+		}
+		requests = reset + left
+	} else if c.state.Load() == connActive {
+		requests = 1
+	}
+	c.server.spawn(c.reset)
+	return requests, true
+}
+
+// awaitMemory delays a new connection while the budget is exhausted, so that slow clients can be closed
+// first. since is when the listener first had to wait. It reports whether there is room.
+func (s *Server) awaitMemory(since *time.Time) bool {
+	for s.load.Memory.IsExhausted() {
+		if since.IsZero() {
+			*since = time.Now()
+		}
+		if time.Since(*since) > 2*slowAfter {
+			return false
+		}
+		time.Sleep(descriptorPoll)
+	}
+	*since = time.Time{}
+	return true
+}

@@ -1,0 +1,58 @@
+package upstream
+
+import (
+	"sync"
+
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
+)
+
+// SmallBufferSize is how many bytes of a response are read at a time, unless the response arrives fast
+// and the memory budget has room for BufferSize. It is also the size of the largest TLS record.
+const SmallBufferSize = 16 << 10
+
+var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBufferSize)) }} //nolint:gochecknoglobals // shared by all connections
+
+// ChargeTo makes the exchange that has just begun use large buffers only if account can pay for them.
+func (c *Conn) ChargeTo(account *budget.Account) { c.account = account }
+
+func (c *Conn) takeBuffer() {
+	pool := c.buffers
+	// The first read is large, so that most responses take one system call. TLS returns one record at a time anyway.
+	if c.account != nil && !c.isBulk && (c.received || c.tls != nil || c.account.IsTight()) {
+		pool = &smallBuffers
+	}
+	c.buf = pool.Get().(*[]byte) // the pools hold nothing else
+}
+
+func (c *Conn) giveBuffer() {
+	switch {
+	case c.buf == nil:
+	case len(*c.buf) == SmallBufferSize:
+		smallBuffers.Put(c.buf)
+	default:
+		c.buffers.Put(c.buf)
+	}
+	c.buf, c.r, c.w = nil, 0, 0
+}
+
+// payForBulk is called after a read that has filled a small buffer, or would have.
+func (c *Conn) payForBulk() {
+	switch {
+	case c.account == nil || c.isBulk:
+	case len(*c.buf) > SmallBufferSize:
+		c.account.Add(BufferSize)
+		c.isBulk = true
+	case c.tls == nil:
+		c.isBulk = c.account.TakeOptional(BufferSize)
+	}
+}
+
+// enlargeBuffer replaces a small buffer that cannot hold the response head, and returns the new buffer.
+func (c *Conn) enlargeBuffer() []byte {
+	small := c.buf
+	c.buf = c.buffers.Get().(*[]byte) // the pool holds nothing else
+	copy(*c.buf, *small)
+	smallBuffers.Put(small)
+	c.payForBulk()
+	return *c.buf
+}

@@ -1,0 +1,229 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+// With 230 MiB, which is what a node allows itself in a container of 256 MiB.
+func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T) {
+	if os.Getenv("MESHGW_FULL") == "" || runtime.GOOS != "linux" {
+		t.Skip("takes minutes, and needs Linux; MESHGW_FULL=1 runs it")
+	}
+	get := func(path, fields string) []byte {
+		return []byte("GET " + path + " HTTP/1.1\r\nHost: app.example\r\n" + fields + "\r\n")
+	}
+	for _, kind := range []struct {
+		name    string
+		clients int
+		request []byte
+	}{
+		{"plain", 10_000, get("/large", "")},
+		{"gzip", 10_000, get("/large", "Accept-Encoding: gzip\r\n")},
+		{"zstd", 10_000, get("/large", "Accept-Encoding: zstd\r\n")},
+		{"gather", 10_000, get("/gathered", "")},
+		{"mirror", 10_000, []byte("POST /mirrored HTTP/1.1\r\nHost: app.example\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("x", 30_000))},
+		{"http2", 10_000, http2Requests("/large", 1)},
+		{"http2-streams", 100, http2Requests("/large", 100)},
+		{"websocket", 10_000, get("/socket", "Connection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")},
+	} {
+		t.Run(kind.name, func(t *testing.T) {
+			p := startFloodedNode(t)
+			endProbe := probeSmallRequests(p)
+			stopReading(t, p.listen.HTTP, kind.clients, kind.request)
+			// The clients are still there. The node has had to reject some, and disconnects others.
+			eventually(t, time.Minute, "the budget has room again", func() error {
+				if used, limit := memoryBudget(t, p); used > 0.6*limit {
+					return fmt.Errorf("%.0f of %.0f bytes are in use", used, limit)
+				}
+				return nil
+			})
+			during := endProbe()
+			endProbe = probeSmallRequests(p)
+			time.Sleep(5 * time.Second) // the period that is measured
+			after, peak := endProbe(), peakMebibytes(t, p)
+			t.Logf("peak %d MiB; small requests until the budget has room again: %+v; afterwards: %+v", peak, during, after)
+			if peak >= 256 {
+				t.Errorf("the node took %d MiB, want less than 256", peak)
+			}
+			if during.Served == 0 || after.Served == 0 || after.Failed > 0 {
+				t.Error("the well-behaved client was not served")
+			}
+		})
+	}
+}
+
+// startFloodedNode starts a node whose upstream has more to send than any client's socket holds.
+func startFloodedNode(t *testing.T) *process {
+	t.Helper()
+	noise := make([]byte, 400<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	text := []byte(`"` + hex.EncodeToString(noise) + `"`)
+	endless := func(w io.Writer, piece []byte) {
+		for err := error(nil); err == nil; {
+			_, err = w.Write(piece)
+		}
+	}
+	app := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		switch r.URL.Path {
+		case "/small":
+			_, _ = io.WriteString(w, "{}")
+		case "/part":
+			_, _ = w.Write(text)
+		case "/socket":
+			if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				defer c.Close()
+				_, _ = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+				endless(c, append([]byte("\x82\x7e\x80\x00"), text[:0x8000]...))
+			}
+		default:
+			endless(w, text)
+		}
+	}))
+	app.Config.ConnState = func(c net.Conn, state http.ConnState) {
+		if state == http.StateNew { // else the sockets of this server use up the machine's memory for TCP
+			_ = c.(*net.TCPConn).SetWriteBuffer(64 << 10)
+		}
+	}
+	app.Start()
+	t.Cleanup(app.Close)
+	w := newWorld(t)
+	routes := w.save("routes.yaml", fmt.Appendf(nil, `
+upstreams:
+  - {name: app, endpoints: [%[1]q], max_connections: 20000, max_pending: 20000}
+  - {name: copy, endpoints: [%[1]q]}
+routes:
+  - {name: app, upstream: app, compress: {}}
+  - {name: mirrored, match: [{path: /mirrored}], upstream: app, mirror: {upstream: copy, percent: 100}}
+  - name: gathered
+    match: [{path: /gathered}]
+    gather: [{name: a, path: /part}, {name: b, path: /part}, {name: c, path: /part}, {name: d, path: /part}]
+`, app.URL))
+	p := w.launchWith("a", func(p *process) { p.cmd.Env = append(os.Environ(), "GOMEMLIMIT=230MiB") }, "--routes", routes, "--shed-cpu", "0")
+	p.waitReady()
+	return p
+}
+
+// stopReading opens n connections that send request and read nothing until the test ends.
+func stopReading(t *testing.T, addr string, n int, request []byte) {
+	t.Helper()
+	dialer := net.Dialer{Timeout: time.Minute, Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4096) })
+	}}
+	const dialers = 20
+	var all sync.WaitGroup
+	for range dialers {
+		all.Go(func() {
+			for range n / dialers {
+				c, err := dialer.Dial("tcp", addr)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				t.Cleanup(func() { c.Close() })
+				_, _ = c.Write(request) // the node may have closed the connection already
+			}
+		})
+	}
+	all.Wait()
+}
+
+// http2Requests returns the beginning of an HTTP/2 connection with n requests and wide windows.
+func http2Requests(path string, n uint32) []byte {
+	var block bytes.Buffer
+	out := bytes.NewBufferString(http2.ClientPreface)
+	frames, fields := http2.NewFramer(out, nil), hpack.NewEncoder(&block)
+	_ = frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
+	_ = frames.WriteWindowUpdate(0, 1<<30)
+	for i := range n {
+		block.Reset()
+		for _, f := range [][2]string{{":method", "GET"}, {":scheme", "http"}, {":authority", "app.example"}, {":path", path}} {
+			_ = fields.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]})
+		}
+		_ = frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 2*i + 1, BlockFragment: block.Bytes(), EndStream: true, EndHeaders: true})
+	}
+	return out.Bytes()
+}
+
+type probeResult struct{ Served, Failed int }
+
+// probeSmallRequests sends small requests until the function that it returns is called.
+func probeSmallRequests(p *process) (end func() probeResult) {
+	stop, done := make(chan struct{}), make(chan probeResult)
+	go func() {
+		var r probeResult
+		for {
+			if a, err := p.get("/small"); err == nil && a.status == http.StatusOK {
+				r.Served++
+			} else {
+				r.Failed++
+			}
+			select {
+			case <-stop:
+				done <- r
+				return
+			case <-time.After(20 * time.Millisecond):
+			}
+		}
+	}()
+	return func() probeResult {
+		close(stop)
+		return <-done
+	}
+}
+
+func memoryBudget(t *testing.T, p *process) (used, limit float64) {
+	t.Helper()
+	a, err := http.Get("http://" + p.listen.Admin + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Body.Close()
+	text, err := io.ReadAll(a.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return numberAfter(t, text, "meshgw_memory_budget_used_bytes "), numberAfter(t, text, "meshgw_memory_budget_bytes ")
+}
+
+func peakMebibytes(t *testing.T, p *process) int {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return int(numberAfter(t, status, "VmHWM:")) >> 10
+}
+
+// numberAfter returns the number in the line of text that begins with prefix.
+func numberAfter(t *testing.T, text []byte, prefix string) float64 {
+	t.Helper()
+	_, rest, found := strings.Cut(string(text), "\n"+prefix)
+	if !found {
+		t.Fatalf("no line begins with %q", prefix)
+	}
+	n, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
