@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -110,7 +111,9 @@ func TestEachAddressOfANameGetsItsPartOfTheWeight(t *testing.T) {
 }
 
 func TestANameIsFollowedWhileItsConnectionsAreInUse(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		n.startEndpoints("127.0.0.2", "127.0.0.3")
 		names := &hosts{}
 		names.set("move.test", "127.0.0.2")
@@ -135,7 +138,9 @@ func TestANameIsFollowedWhileItsConnectionsAreInUse(t *testing.T) {
 }
 
 func TestANameThatCannotBeReachedIsLookedUpAtOnce(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		n.startEndpoints("127.0.0.2")
 		names := &hosts{}
 		names.set("move.test", "127.0.0.5")
@@ -185,7 +190,9 @@ func TestADeadAddressCostsNoRequest(t *testing.T) {
 	for _, protocol := range []string{"http1", "h2c"} {
 		for _, hangs := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, it hangs: %v", protocol, hangs), func(t *testing.T) {
-				inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					n := newVirtualNet(t)
 					n.startEndpoints("127.0.0.2")
 					names, network := &hosts{}, &partly{virtualNet: n}
 					names.set("pool.test", "127.0.0.2", "127.0.0.5", "127.0.0.6")
@@ -218,7 +225,9 @@ func TestADeadAddressCostsNoRequest(t *testing.T) {
 }
 
 func TestAnAddressThatDiesIsLeftOutUntilItIsBack(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		n.startEndpoints("127.0.0.2", "127.0.0.3")
 		names, network := &hosts{}, &partly{virtualNet: n}
 		names.set("pool.test", "127.0.0.2", "127.0.0.3")
@@ -261,7 +270,9 @@ func TestEachAddressHasHealthOfItsOwn(t *testing.T) {
 }
 
 func TestAClientStaysWithOneAddress(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		n.startEndpoints("127.0.0.2", "127.0.0.3")
 		names := &hosts{}
 		names.set("pool.test", "127.0.0.2")

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -206,7 +207,9 @@ func TestA500IsTriedAgainOnlyWhereThatIsAskedFor(t *testing.T) {
 }
 
 func TestRetriesStayWithinTheBudget(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		var hits atomic.Int64
 		busy := func(head string, c net.Conn, r *bufio.Reader) bool {
 			hits.Add(1)
@@ -325,7 +328,9 @@ func dialsOnly(t *testing.T, allowed string) func(ctx context.Context, network, 
 // The first look-up takes longer than a request waits for a connection. It must not
 // begin anew with each.
 func TestASlowNameServerIsAskedOnce(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		up := n.startRecorder(nil)
 		at := netip.MustParseAddrPort(up.addr)
 		var asked atomic.Int64

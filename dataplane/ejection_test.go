@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -95,7 +96,8 @@ func forEachUpstreamProtocolInVirtualTime(t *testing.T, test func(t *testing.T, 
 	t.Helper()
 	for _, protocol := range []string{"http1", "h2c"} {
 		t.Run(protocol, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, n *virtualNet) { test(t, n, protocol) })
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { test(t, newVirtualNet(t), protocol) })
 		})
 	}
 }
@@ -179,7 +181,9 @@ func TestWaitingRequestsLeaveAnEndpointThatFailsItsCheck(t *testing.T) {
 }
 
 func TestOnlySafeRequestsLeaveAnUnhealthyEndpoint(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		a, b := n.startService("a"), n.startService("b")
 		b.checkStatus.Store(503)
 		spec := toUpstream(a.addr, b.addr)
@@ -228,7 +232,9 @@ func TestAnUnsentRequestKeepsItsRetry(t *testing.T) {
 }
 
 func TestANewEndpointGetsRequestsAfterOnePassedCheck(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		old, loading := n.startService("old"), n.startService("new")
 		loading.checkStatus.Store(503)
 		with := func(addrs ...string) *routetable.Spec {
@@ -313,7 +319,9 @@ func TestErrorsDoNotMoveAStickyClient(t *testing.T) {
 }
 
 func TestAFailedCheckMovesAStickyClient(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		all := map[string]*service{"a": n.startService("a"), "b": n.startService("b")}
 		spec := stickyTo(all["a"].addr, all["b"].addr)
 		spec.Upstreams[0].HealthCheck = quickCheck()

@@ -3,6 +3,7 @@ package dataplane_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -14,7 +15,9 @@ import (
 )
 
 func TestChecksByGRPCTakeEndpointsOutAndBack(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		ln := n.listenAnywhere()
 		server, state := grpc.NewServer(), health.NewServer()
 		healthpb.RegisterHealthServer(server, state)

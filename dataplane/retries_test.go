@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/routetable"
@@ -38,7 +39,9 @@ func TestARouteIsTriedAgainAtItsOnlyEndpoint(t *testing.T) {
 }
 
 func TestRetriesOfARouteKeepTheBudgetOfTheUpstream(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		up := n.startRecorder(always("HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n"))
 		spec := toUpstream(up.addr)
 		spec.Routes[0].Retries = &routetable.Retries{Attempts: 10}

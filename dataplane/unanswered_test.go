@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -74,7 +75,9 @@ func TestAServiceThatPassesItsCheckWhileClientsGiveUpIsOnlyReported(t *testing.T
 }
 
 func TestAServiceThatTimesOutFailsOverAndIsTestedByARequest(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		var hangs atomic.Bool
 		eu := n.startRecorder(hanging(&hangs))
 		spec := twoRegions(eu.addr, n.startRecorder(nil).addr)

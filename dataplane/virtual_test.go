@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"testing/synctest"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/testing/meshtest"
@@ -21,15 +20,12 @@ type virtualNet struct {
 	ports   int // in use so far
 }
 
-// inVirtualTime runs a parallel test in a synctest bubble.
-func inVirtualTime(t *testing.T, test func(*testing.T, *virtualNet)) {
+// newVirtualNet returns a network for a test in a synctest bubble.
+func newVirtualNet(t *testing.T) *virtualNet {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		network := meshtest.NewNetwork(1)
-		network.Delay(0, 0) // time stands still while a goroutine waits for the lock of a writer
-		test(t, &virtualNet{t: t, network: network})
-	})
+	network := meshtest.NewNetwork(1)
+	network.Delay(0, 0) // time stands still while a goroutine waits for the lock of a writer
+	return &virtualNet{t: t, network: network}
 }
 
 func (n *virtualNet) listen(address, port string) net.Listener {

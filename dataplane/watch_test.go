@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -15,7 +16,9 @@ import (
 )
 
 func TestChecksTakeEndpointsOutAndBack(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		var sick atomic.Bool
 		up := n.startRecorder(func(head string, c net.Conn, r *bufio.Reader) bool {
 			if sick.Load() && strings.HasPrefix(head, "GET /healthz ") {
@@ -43,7 +46,9 @@ func TestChecksTakeEndpointsOutAndBack(t *testing.T) {
 
 // An upstream without requests is looked at only once a second, unless a check is due.
 func TestChecksOfAnIdleUpstreamKeepAShortInterval(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		up := n.startRecorder(nil)
 		spec := toUpstream(up.addr)
 		spec.Upstreams[0].HealthCheck = &routetable.HealthCheck{Path: "/healthz", Interval: routetable.Duration(200 * time.Millisecond), Timeout: routetable.Duration(200 * time.Millisecond)}

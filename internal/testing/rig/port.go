@@ -44,11 +44,11 @@ func isFree(port int) bool {
 	if err != nil {
 		return false
 	}
-	defer tcp.Close()
+	_ = tcp.Close()
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{Port: port})
 	if err != nil {
 		return false
 	}
-	defer udp.Close()
+	_ = udp.Close()
 	return true
 }
