@@ -85,7 +85,7 @@ func (c *clientConn) CloseWrite() error {
 // Close closes the connection immediately. It first looks at what the client has not acknowledged.
 func (c *clientConn) Close() error {
 	if n, _ := socket.Unacked(socket.Raw(socket.Unwrap(c.Conn))); n > 0 { // 0 if it was closed before
-		c.unacked.Store(int32(n)) //nolint:gosec // the kernel counts in 32 bits
+		c.unacked.Store(int32(n)) // the kernel counts in 32 bits
 	}
 	if c.resets.Load() {
 		return socket.Unwrap(c.Conn).Close() // without close_notify, which would announce a regular end

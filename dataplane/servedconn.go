@@ -113,9 +113,9 @@ func (c *servedConn) serveHTTP1(f *downstreamH1) {
 
 // handshake performs the TLS handshake, and returns the protocol that it has negotiated.
 func (c *servedConn) handshake() (protocol string, ok bool) {
-	conn := c.Conn.(*tls.Conn)           //nolint:forcetypeassert // see accept
-	below := conn.NetConn().(*tlsSocket) //nolint:forcetypeassert // the same
-	below.retryRead = c.retryAfterPause  // crypto/tls would give up after the first error
+	conn := c.Conn.(*tls.Conn)
+	below := conn.NetConn().(*tlsSocket)
+	below.retryRead = c.retryAfterPause // crypto/tls would give up after the first error
 	defer func() { below.retryRead = nil }()
 	now, caChanges := time.Now(), c.server.clients.caChanges.Load()
 	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause))) != nil {

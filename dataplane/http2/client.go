@@ -12,7 +12,7 @@ import (
 func Client(conn net.Conn, cfg *Config) *Conn {
 	c := newConn(conn, cfg, false, nil)
 	b := append([]byte(nil), clientPreface...)
-	b = appendSettings(b, setting{settingEnablePush, 0}, setting{settingHeadLimit, uint32(cfg.HeadLimit)}) //nolint:gosec // some KiB
+	b = appendSettings(b, setting{settingEnablePush, 0}, setting{settingHeadLimit, uint32(cfg.HeadLimit)})
 	c.out.buf = appendWindowUpdate(b, 0, connWindow-defaultWindow)
 	c.mu.Lock()
 	c.out.flushSoon()

@@ -45,7 +45,7 @@ func (q *pieces) grow(n int) {
 	if n <= smallPiece {
 		pool = &smallPieces
 	}
-	p := pool.Get().(*piece) //nolint:forcetypeassert // the pool holds nothing else
+	p := pool.Get().(*piece)
 	p.next, p.r, p.w = nil, 0, 0
 	if q.last == nil {
 		q.first = p

@@ -16,7 +16,7 @@ func (c *Conn) handleData(f frame, p []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.received += int64(f.length); c.received >= connWindow/2 {
-		c.out.buf = appendWindowUpdate(c.out.buf, 0, uint32(c.received)) //nolint:gosec // at most a frame more
+		c.out.buf = appendWindowUpdate(c.out.buf, 0, uint32(c.received)) // at most a frame more
 		c.received = 0
 	}
 	s := c.streams[f.stream]

@@ -46,7 +46,7 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 		return nil
 	}
 	s := c.newStream(f.stream)
-	fields := append(s.Head.Fields, h.Fields...) //nolint:gocritic // the memory of an earlier stream
+	fields := append(s.Head.Fields, h.Fields...) // the memory of an earlier stream
 	s.Head = *h
 	s.Head.Fields = fields
 	s.length = bodyLength(h.Fields)

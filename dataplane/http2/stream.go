@@ -270,7 +270,7 @@ func (s *Stream) grantWindow(more int) {
 		return
 	}
 	s.windowLeft += more
-	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) //nolint:gosec // at most maxStream
+	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) // at most maxStream
 }
 
 // AwaitReset waits until the stream has ended early, up to the given time.
