@@ -68,7 +68,7 @@ test-long: ## what make test leaves out: all tests with real processes, and the 
 
 # Not raced: packages that start no goroutine, even in their tests; the commands, which are clients. Of quota, failover and
 # the simulated meshes only what runs at once. See race-e2e for processes.
-UNRACED := /(cmd|internal/testing/(e2e|sim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
+UNRACED := /(cmd|internal/testing/(e2e|sim|scalesim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 .PHONY: race
 race race-e2e: CGO_ENABLED := 1
 race: ## most of it again under the race detector (needs a C compiler)

@@ -8,34 +8,66 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 )
 
-// AwaitWanted returns the upstreams that are started on demand and for which requests wait, by name: as soon as there are any,
-// and ten times a second at most. It returns nil if ctx ends first.
+// AwaitWanted returns the names of the on-demand upstreams that have to be started because requests wait for them. It
+// returns as soon as there is a new one, and then ten times a second. It returns nil if ctx ends first.
 func (s *Server) AwaitWanted(ctx context.Context) []string {
 	select {
 	case all := <-s.wanted:
 		return all
+	case <-s.regions.StartWanted():
+		return needingStart(time.Now(), s.table.Load())
 	case <-ctx.Done():
 		return nil
 	}
 }
 
-// lookAtOnDemand notes which upstreams that are started on demand are in use, and tells AwaitWanted of those that have to start.
+// lookAtOnDemand notes which on-demand upstreams are in use, probes the upstreams that are starting, and reports them
+// to AwaitWanted.
 func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
-	var wanted []string
 	for _, u := range table.Maintained() {
-		if u.OnDemand == nil {
-			continue
-		}
-		if u.LookAtUse(now); u.Standby(now).Wanted {
-			wanted = append(wanted, u.Name)
+		if u.OnDemand != nil {
+			u.LookAtUse(now)
+			s.regions.ProbeStart(now, u, s.draining.Load())
 		}
 	}
-	if wanted != nil {
+	if wanted := needingStart(now, table); wanted != nil {
 		select {
 		case s.wanted <- wanted:
-		default: // it is told the next time
+		default: // the next tick reports them
 		}
 	}
+}
+
+func needingStart(now time.Time, table *live.Table) (names []string) {
+	for _, u := range table.Maintained() {
+		if u.OnDemand != nil && u.Shared.Gate.NeedsStart(now) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// Hold makes all new requests for an on-demand upstream wait until Release, even if its endpoints still answer. It also
+// applies to an upstream that a later table adds.
+func (s *Server) Hold(upstream string) {
+	s.regions.Hold(upstream)
+	s.eachOnDemand(upstream, func(u *live.Upstream) { u.Suspend(time.Now()) })
+}
+
+// Release ends a Hold, because the upstream is starting. Requests go on as soon as an endpoint passes its probe.
+func (s *Server) Release(upstream string) {
+	s.regions.Release(upstream)
+	now := time.Now()
+	s.eachOnDemand(upstream, func(u *live.Upstream) {
+		u.Shared.Gate.Expect(now.Add(max(u.OnDemand.Wait, minLateStart)))
+		s.regions.ProbeStart(now, u, s.draining.Load())
+	})
+}
+
+// Runs reports whether an endpoint of an on-demand upstream passes its probe before ctx ends, even during a Hold.
+func (s *Server) Runs(ctx context.Context, upstream string) bool {
+	u := s.table.Load().UpstreamByName[upstream]
+	return u != nil && s.regions.Runs(ctx, u)
 }
 
 // SetCause notes why an upstream that is started on demand does not start; empty = nothing is wrong.
@@ -57,7 +89,11 @@ func (s *Server) Rest(upstream string, idle time.Duration) (used time.Duration, 
 
 // eachOnDemand calls do for the upstream of that name, and for the one on trial.
 func (s *Server) eachOnDemand(name string, do func(*live.Upstream)) {
-	for _, u := range s.table.Load().Maintained() {
+	table := s.table.Load()
+	if table == nil {
+		return // features are prepared before the first table is published
+	}
+	for _, u := range table.Maintained() {
 		if u.Name == name && u.OnDemand != nil {
 			do(u)
 		}

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"context"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
@@ -16,6 +18,10 @@ type Environment struct {
 	Listen func(addr string) (net.Listener, error) // for requests and the admin API, at host:port; nil = TCP
 	Lines  *telemetry.Lines                        // recent log lines; nil if they are not kept
 	Now    func() time.Time                        // wall clock, used only for dates; nil = time.Now
+
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // connects to endpoints; if nil, by TCP
+	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)         // looks up endpoints; if nil, in DNS
+	Post    func(ctx context.Context, url string) error                          // calls the URLs of on_demand; if nil, by HTTP
 
 	Settings *config.Sources // read again by Node.Reload; nil = the settings stay as they are
 

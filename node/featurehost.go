@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/node/credentials"
 )
 
 // Features are created before the mesh and the data plane, so these types look them up at each call.
@@ -36,6 +37,14 @@ func (m featureMesh) CallAll(ctx context.Context, service string, request []byte
 	return answers
 }
 
+// webhookCaller returns the function that calls the URLs of on_demand.
+func webhookCaller(g *gateway) func(ctx context.Context, url string) error {
+	if g.env.Post != nil {
+		return g.env.Post
+	}
+	return credentials.NewCaller(g.isForbiddenAddr).Post
+}
+
 // onDemandPlane implements ondemand.Plane.
 type onDemandPlane struct{ g *gateway }
 
@@ -45,6 +54,14 @@ func (p onDemandPlane) SetCause(upstream, cause string) { p.g.plane.SetCause(ups
 
 func (p onDemandPlane) Rest(upstream string, idle time.Duration) (used time.Duration, rests bool) {
 	return p.g.plane.Rest(upstream, idle)
+}
+
+func (p onDemandPlane) Hold(upstream string) { p.g.plane.Hold(upstream) }
+
+func (p onDemandPlane) Release(upstream string) { p.g.plane.Release(upstream) }
+
+func (p onDemandPlane) Runs(ctx context.Context, upstream string) bool {
+	return p.g.plane.Runs(ctx, upstream)
 }
 
 func (p onDemandPlane) States() map[string]string {

@@ -17,7 +17,6 @@ import (
 	"github.com/meshgw/meshgw/internal/features/ratelimits"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/states"
-	"github.com/meshgw/meshgw/node/credentials"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -26,7 +25,7 @@ import (
 func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 	return []filter.Feature{
 		errorpages.New(host), // first, so that its hook sees the final response
-		ondemand.New(host, onDemandPlane{g}, credentials.NewCaller(g.isForbiddenAddr).Post),
+		ondemand.New(host, onDemandPlane{g}, webhookCaller(g)),
 		ratelimits.New(host),
 		gather.New(host),
 	}

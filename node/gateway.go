@@ -403,6 +403,8 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Credentials:   g.credentials,
 		Features:      g.features.all,
 		Now:           g.env.now,
+		Dial:          g.env.Dial,
+		Resolve:       g.env.Resolve,
 
 		IdleTimeout: live.IdleTimeout, ProxyIdleTimeout: live.ProxyIdleTimeout,
 		MaxRequestLine: g.cfg.MaxRequestLine, MaxHeader: g.cfg.MaxHeader,

@@ -27,8 +27,12 @@ type requirements struct {
 
 // lacks returns what this node lacks for rules and upstreams that it does not serve yet.
 func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
+	lookup := r.env.Resolve
+	if lookup == nil {
+		lookup = discovery.SystemLookup
+	}
 	own := abilities.Node{
-		Region: r.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: discovery.SystemLookup, LookupSRV: net.DefaultResolver.LookupSRV,
+		Region: r.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: lookup, LookupSRV: net.DefaultResolver.LookupSRV,
 	}.Lacks(rules, upstreams)
 	return append(own, r.features.lacks(rules)...)
 }

@@ -49,19 +49,14 @@ func (h *Hosts) SetNames(names map[string]bool) { h.set(names) }
 
 // RefreshSoon makes the next lookup of a name come early, because its addresses seem to
 // be outdated.
-func (h *Hosts) RefreshSoon(name string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if n := h.known[name]; n != nil {
-		if soon := n.endedAt.Add(retryWait); soon.Before(n.due) {
-			n.due = soon
-		}
-	}
-}
+func (h *Hosts) RefreshSoon(name string) { h.refreshWithin(name, retryWait) }
 
 // Addresses returns the known addresses of a name, sorted. The caller must not modify
 // them.
 func (h *Hosts) Addresses(name string) []netip.Addr { return h.of(name).found }
+
+// IsAbsent reports whether the name servers say that the name does not exist. Its last addresses may still be in use.
+func (h *Hosts) IsAbsent(name string) bool { return !h.of(name).absence.since.IsZero() }
 
 // IsGone reports whether the name has not existed for 30 s.
 func (h *Hosts) IsGone(name string) bool { return h.of(name).gone }

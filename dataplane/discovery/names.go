@@ -10,6 +10,7 @@ import (
 const (
 	firstWait     = 500 * time.Millisecond // how long a new table waits for the first lookup of its names
 	retryWait     = 2 * time.Second        // pause after a failed lookup
+	hurriedWait   = 100 * time.Millisecond // pause between lookups while requests wait for a name
 	lookupsAtOnce = 64                     // a table with thousands of names must not flood the DNS servers
 )
 
@@ -72,6 +73,20 @@ func (n *names[T]) Refresh(now time.Time) {
 	for name, r := range n.known {
 		if r.pending == nil && !now.Before(r.due) {
 			n.start(name)
+		}
+	}
+}
+
+// Hurry makes the next lookup of a name due within 100 ms, because requests wait for its result to change.
+func (n *names[T]) Hurry(name string) { n.refreshWithin(name, hurriedWait) }
+
+// refreshWithin shortens the pause after the last lookup of a name.
+func (n *names[T]) refreshWithin(name string, pause time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if r := n.known[name]; r != nil {
+		if soon := r.endedAt.Add(pause); soon.Before(r.due) {
+			r.due = soon
 		}
 	}
 }

@@ -1,31 +1,57 @@
 package endpoint
 
 import (
+	"context"
+	"errors"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Renew reports whether an endpoint that is being started takes requests: whether it passes its health check or, if spec is
-// nil, accepts a connection. Then nothing that was known of it before counts any more.
+// Renew reports whether an endpoint that is being started takes requests, as IsStarted does. If it does, nothing
+// that was known of it before counts any more. An endpoint with a health check gets no requests until it passes.
 func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
-	if !e.isStarted(spec) {
-		return false
-	}
 	h := e.health
 	h.mu.Lock()
 	h.check, h.evaluation = failover.Check{}, Evaluation{}
 	h.mu.Unlock()
+	if spec != nil {
+		e.State.AwaitFirstCheck(time.Now()) // another endpoint may open the gate before this probe has failed
+	}
+	if !e.IsStarted(spec) {
+		return false
+	}
 	e.State.Renew(time.Now())
 	return true
 }
 
-func (e *Endpoint) isStarted(spec *routetable.HealthCheck) bool {
+// IsStarted reports whether the endpoint passes its health check. If spec is nil, it reports whether the endpoint
+// accepts a connection and keeps it open.
+func (e *Endpoint) IsStarted(spec *routetable.HealthCheck) bool {
 	if spec != nil {
 		status, err := e.sendCheck(spec)
 		return err == nil && spec.IsGood(status) && (spec.GRPC == nil || status == http.StatusOK)
 	}
-	return e.acceptsConn(time.Second)
+	return e.keepsConn()
+}
+
+// forwarderCloses is how long a port forwarder such as docker-proxy may need to close a connection for which it
+// has no service.
+const forwarderCloses = 50 * time.Millisecond
+
+func (e *Endpoint) keepsConn() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	c, err := e.Pool.Dial(ctx)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = c.Close() }()
+	if err = c.SetReadDeadline(time.Now().Add(forwarderCloses + e.health.connectivity.usualTime())); err == nil {
+		_, err = c.Read(make([]byte, 1)) // a server of HTTP/2 speaks first
+	}
+	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
 }

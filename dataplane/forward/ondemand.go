@@ -2,7 +2,7 @@ package forward
 
 import (
 	"errors"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
@@ -12,9 +12,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/routetable"
 )
-
-// lookInterval is how often an upstream that is being started is tried.
-const lookInterval = 100 * time.Millisecond
 
 // awaitFirst is awaitStart for a request that has found no endpoint to begin with. If it returns nil, it has rejected the
 // request.
@@ -30,39 +27,83 @@ func (fw *Forwarder) awaitFirst(x *exchange.Exchange) *endpoint.Endpoint {
 // awaitStart waits until an upstream that is started on demand takes requests, and returns an endpoint. f is why the request
 // has found none so far. It returns nil if it does not wait, or in vain: then f has the reason.
 func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
-	u := x.Target.Upstream
-	if u.OnDemand == nil || !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
+	if x.Target.Upstream.OnDemand == nil || !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
 		return nil
 	}
 	began := time.Now()
 	if x.Attempt.StartBy.IsZero() {
-		x.Attempt.StartBy = exchange.Earlier(began.Add(u.OnDemand.Wait), x.GRPCDeadline)
+		x.Attempt.StartBy = began.Add(x.Target.Upstream.OnDemand.Wait)
 	}
 	x.Disconnect.Start(fw.Pauses.Now())
 	defer x.Disconnect.Stop()
-	gate := u.Shared.Gate
-	for now, failed := began, began; ; now = time.Now() {
-		if gate.Close(now, failed) {
-			fw.Spawn(func() { fw.lookForEndpoint(u) })
-		}
-		if !now.Before(x.Attempt.StartBy) {
-			f.Error = notStarted(u)
+	failed := began
+	if x.Attempt.Count == 0 {
+		failed = x.Start // the gate may have opened since the request found it closed
+	}
+	for {
+		if f.Error = fw.awaitGate(x, failed); f.Code != problem.NoError {
 			return nil
 		}
-		if err := gate.Wait(u.MaxPending, x, x.Attempt.StartBy, x.Disconnect.Done); err != nil {
-			f.Error = fw.waitedInVain(x, err)
+		if !fw.followUpstream(x) {
+			f.Error = problem.Error{Code: problem.NoHealthyUpstream, Detail: "The upstream was removed from the route table while the request waited for it."}
 			return nil
 		}
-		now = time.Now()
+		failed = time.Now()
 		x.Scratch.Tried, x.Attempt.Count, x.Attempt.Unsent = x.Scratch.Tried[:0], 0, 0
-		if e, err := fw.pick(x, now); err == nil {
+		if e, err := fw.pick(x, failed); err == nil {
 			if x.Attempt.Timeout > 0 {
-				x.Attempt.Timeout += now.Sub(began) // the timeouts are for running services
+				x.Attempt.Timeout += failed.Sub(began) // the timeouts are for running services
 			}
 			return e
 		}
-		failed = now
+		if x.Target.Upstream.OnDemand == nil {
+			f.Error = noEndpoint(x.Target.Upstream)
+			return nil
+		}
 	}
+}
+
+// awaitGate waits at the gate of the request's upstream, where the request found no endpoint at failed. It returns the
+// zero Error once the gate is open.
+func (fw *Forwarder) awaitGate(x *exchange.Exchange, failed time.Time) problem.Error {
+	u, now := x.Target.Upstream, time.Now()
+	gate, by := u.Shared.Gate, x.Attempt.StartBy
+	if gate.Close(now, failed) {
+		if current := fw.Table.Load().Successor(u); current != nil {
+			fw.Regions.ProbeStart(now, current, false)
+		}
+	}
+	if grace := gate.GraceUntil(); grace.After(by) && x.Attempt.Count == 0 && now.Before(by.Add(maxOverdue)) {
+		by = grace // with a wait of 0s, a service that runs must still get the request
+	}
+	if by = exchange.Earlier(by, x.GRPCDeadline); !now.Before(by) && (gate.IsClosed() || now.After(by.Add(maxOverdue))) {
+		return notStarted(u)
+	}
+	if err := gate.Wait(u.MaxPending, x, by, x.Disconnect.Done); err != nil {
+		return fw.waitedInVain(x, err)
+	}
+	return problem.Error{}
+}
+
+// maxOverdue is how long after the end of its wait a request may still pass a gate that opens and closes repeatedly.
+const maxOverdue = 100 * time.Millisecond
+
+// followUpstream gives a request the current version of its upstream, whose endpoints or settings may have changed
+// while the request waited. It returns false if the upstream was removed.
+func (fw *Forwarder) followUpstream(x *exchange.Exchange) bool {
+	u := fw.Table.Load().Successor(x.Target.Upstream)
+	if u == nil || u == x.Target.Upstream {
+		return u != nil
+	}
+	target := *x.Target
+	target.Upstream, target.Series = u, slices.Clip(target.Series)
+	for _, e := range u.Endpoints {
+		if region := e.State.Region(); target.Series.ForRegion(region) == nil {
+			target.Series = append(target.Series, fw.Metrics.Series(x.Rule.Name, u.Name, region))
+		}
+	}
+	x.Target, x.StickyEndpoint = &target, fw.sessionEndpoint(x, u)
+	return true
 }
 
 // foundNone reports whether the request has reached no endpoint, because none takes connections.
@@ -91,32 +132,4 @@ func notStarted(u *live.Upstream) problem.Error {
 		detail += " The call that starts it failed: " + cause + "."
 	}
 	return problem.Error{Code: problem.NoHealthyUpstream, Detail: detail}
-}
-
-// lookForEndpoint tries the endpoints of an upstream until one takes requests, or nobody wants it any more.
-func (fw *Forwarder) lookForEndpoint(u *live.Upstream) {
-	gate, began := u.Shared.Gate, time.Now()
-	for gate.Watch(time.Now(), fw.Draining.Load()) {
-		for _, now := range fw.Table.Load().Maintained() {
-			if now.Shared == u.Shared {
-				u = now // its addresses may have changed
-			}
-		}
-		var all sync.WaitGroup
-		for _, e := range u.Endpoints {
-			if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 {
-				all.Go(func() {
-					if e.Renew(u.Check) {
-						gate.Open(time.Now())
-					}
-				})
-			}
-		}
-		all.Wait()
-		if !gate.Status(time.Now()).Closed {
-			fw.Log.Info().Str("upstream", u.Name).Dur("after_ms", time.Since(began)).Msg("upstream runs again")
-			continue
-		}
-		time.Sleep(lookInterval)
-	}
 }

@@ -16,10 +16,13 @@ import (
 // pick chooses an endpoint that was not tried yet, or a remote gateway. A request that a
 // remote gateway has forwarded stays in this region.
 func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoint, error) {
+	u := x.Target.Upstream
+	if u.OnDemand != nil && x.Forwarded == nil && u.Shared.Gate.IsClosed() {
+		return nil, failover.ErrNoEndpoint // even if something still accepts connections
+	}
 	if e := fw.pickSticky(x); e != nil {
 		return e, nil
 	}
-	u := x.Target.Upstream
 	key := fw.hashKey(x)
 	if x.Forwarded != nil {
 		picked, err := u.LocalBalancer.Pick(now, key, x.Scratch.Tried)

@@ -12,16 +12,28 @@ import (
 // gets an error page and tries again.
 const wantedFor = 15 * time.Second
 
-// Gate lets the requests for an upstream wait while none of its endpoints takes any. It is safe for concurrent use.
+// startGrace is how long the first request at a closed gate waits for a probe before the start is requested. The
+// service may be running already. A failed probe ends the grace period.
+const startGrace = 250 * time.Millisecond
+
+// probePause is the shortest time between two rounds of probes. It is less than the 100 ms between two ticks.
+const probePause = 50 * time.Millisecond
+
+// Gate lets the requests for an on-demand upstream wait while it is not known to run. It is safe for concurrent use.
 type Gate struct {
-	queue upstream.Pool // has free slots while the gate is open
+	queue  upstream.Pool // has free slots while the gate is open
+	closed atomic.Bool   // is written under mu
 
 	mu          sync.Mutex // guards the rest
-	closed      bool
-	since       time.Time // when it was last opened or closed
-	isWatched   bool      // somebody looks for an endpoint
-	wantedUntil time.Time // see wantedFor
-	cause       string    // why the upstream does not start, as far as is known
+	since       time.Time  // when it was last opened or closed
+	inUse       bool       // the upstream is started on demand; otherwise the gate stays open
+	wantedUntil time.Time  // see wantedFor
+	graceUntil  time.Time  // see startGrace
+	cause       string     // why the upstream does not start, as far as is known
+
+	probedAt   time.Time
+	probeOnce  bool      // the endpoints are probed even if no request waits
+	probeUntil time.Time // the same, repeatedly
 	usage
 }
 
@@ -34,26 +46,87 @@ func newGate(pending *atomic.Int64) *Gate {
 
 const unlimited = 1 << 30
 
-// Close is called for a request that found no endpoint at failed. If one was found since, it does nothing. watch is true if
-// the caller has to look for an endpoint until Watch returns false.
+// configure is called for each new version of the upstream. A gate that comes into use is closed until an endpoint
+// has passed a probe. A gate that goes out of use lets its requests go on.
+func (g *Gate) configure(now time.Time, onDemand bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	isNew := onDemand && !g.inUse
+	g.inUse, g.probeOnce = onDemand, onDemand
+	if isNew {
+		g.close(now)
+	} else if !onDemand {
+		g.open(now)
+	}
+}
+
+// IsClosed reports whether requests have to wait.
+func (g *Gate) IsClosed() bool { return g.closed.Load() }
+
+// Close is called for a request that found no endpoint at failed. If one was found since, it does nothing. watch is true
+// for the first such request, whose caller should have the endpoints probed at once.
 func (g *Gate) Close(now, failed time.Time) (watch bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.closed && g.since.After(failed) {
+	if !g.inUse || !g.IsClosed() && g.since.After(failed) {
 		return false
+	}
+	if watch = !g.isWanted(now); watch {
+		g.graceUntil = now.Add(startGrace)
 	}
 	g.wantedUntil = now.Add(wantedFor)
 	g.close(now)
-	watch = !g.isWatched
-	g.isWatched = true
 	return watch
 }
 
 func (g *Gate) close(now time.Time) {
-	if !g.closed {
-		g.closed, g.since, g.cause = true, now, ""
+	if g.inUse && !g.IsClosed() {
+		g.closed.Store(true)
+		g.since, g.cause = now, ""
 		g.queue.Resize(0)
 	}
+}
+
+// Suspend closes the gate because the mesh has stopped the upstream.
+func (g *Gate) Suspend(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.probeUntil = time.Time{}
+	g.close(now)
+}
+
+// Expect has the endpoints probed until the given time even if no request waits, because the upstream is starting.
+func (g *Gate) Expect(until time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.probeUntil = until
+}
+
+func (g *Gate) isWanted(now time.Time) bool {
+	return g.IsClosed() && (g.queue.Queued.Load() > 0 || now.Before(g.wantedUntil))
+}
+
+// NeedsStart reports whether requests wait, and no probe has found the upstream running.
+func (g *Gate) NeedsStart(now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.isWanted(now) && !now.Before(g.graceUntil)
+}
+
+// GraceUntil returns until when a first probe may still find the upstream running. The time is zero or in the past
+// if the upstream is known not to run.
+func (g *Gate) GraceUntil() time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.graceUntil
+}
+
+// endGrace notes that the upstream does not run, and reports whether that has ended a grace period.
+func (g *Gate) endGrace() (ended bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	ended, g.graceUntil = !g.graceUntil.IsZero(), time.Time{}
+	return ended
 }
 
 // Wait waits until the gate is open. Its arguments and errors are those of upstream.Pool.Acquire: if too many requests wait,
@@ -66,21 +139,40 @@ func (g *Gate) Wait(most int, as upstream.Ranked, deadline time.Time, left <-cha
 	return err
 }
 
-// Watch reports whether somebody still has to look for an endpoint. isStopping says that the node takes no requests any
-// more.
+// Watch reports whether the endpoints have to be probed. isStopping says that the node takes no requests any more.
 func (g *Gate) Watch(now time.Time, isStopping bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.isWatched = g.closed && (g.queue.Queued.Load() > 0 || !isStopping && now.Before(g.wantedUntil))
-	return g.isWatched
+	return g.needsProbe(now, isStopping)
+}
+
+func (g *Gate) needsProbe(now time.Time, isStopping bool) bool {
+	expected := g.probeOnce || now.Before(g.wantedUntil) || now.Before(g.probeUntil)
+	return g.IsClosed() && (g.queue.Queued.Load() > 0 || !isStopping && expected)
+}
+
+// claimProbe reports whether a round of probes is due, and if so notes that it takes place.
+func (g *Gate) claimProbe(now time.Time, isStopping bool) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.needsProbe(now, isStopping) || now.Sub(g.probedAt) < probePause {
+		return false
+	}
+	g.probedAt, g.probeOnce = now, false
+	return true
 }
 
 // Open lets all requests go on, the most important first.
 func (g *Gate) Open(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.closed {
-		g.closed, g.since, g.cause, g.wantedUntil = false, now, "", time.Time{}
+	g.open(now)
+}
+
+func (g *Gate) open(now time.Time) {
+	if g.IsClosed() {
+		g.closed.Store(false)
+		g.since, g.cause, g.wantedUntil, g.probeUntil = now, "", time.Time{}, time.Time{}
 		g.queue.Resize(unlimited)
 	}
 }
@@ -89,7 +181,7 @@ func (g *Gate) Open(now time.Time) {
 func (g *Gate) SetCause(cause string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.closed {
+	if g.IsClosed() {
 		g.cause = cause
 	}
 }
@@ -107,6 +199,5 @@ type GateStatus struct {
 func (g *Gate) Status(now time.Time) GateStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	waiting := int(g.queue.Queued.Load())
-	return GateStatus{Closed: g.closed, Since: g.since, Wanted: g.closed && (waiting > 0 || now.Before(g.wantedUntil)), Waiting: waiting, Cause: g.cause}
+	return GateStatus{Closed: g.IsClosed(), Since: g.since, Wanted: g.isWanted(now), Waiting: int(g.queue.Queued.Load()), Cause: g.cause}
 }

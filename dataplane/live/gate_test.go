@@ -11,9 +11,17 @@ import (
 	"github.com/meshgw/meshgw/failover"
 )
 
+// openGate returns the gate of an on-demand upstream that has been running for a while.
+func openGate() *Gate {
+	g, past := newGate(new(atomic.Int64)), time.Now().Add(-time.Hour)
+	g.configure(past, true)
+	g.Open(past)
+	return g
+}
+
 func TestRequestsWaitUntilTheGateOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate(new(atomic.Int64))
+		g := openGate()
 		began := time.Now()
 		if !g.Close(began, began) || g.Close(began, began) {
 			t.Error("one request has to look for an endpoint")
@@ -46,7 +54,7 @@ func TestRequestsWaitUntilTheGateOpens(t *testing.T) {
 }
 
 func TestAnUpstreamRestsOnceNobodyUsesIt(t *testing.T) {
-	g, now := newGate(new(atomic.Int64)), time.Now()
+	g, now := openGate(), time.Now()
 	g.Look(now, 1, false, true)
 	g.Look(now.Add(10*time.Second), 2, false, true)
 	if used, rests := g.Rest(now.Add(30*time.Second), time.Minute, 2, false); rests || used != 20*time.Second {

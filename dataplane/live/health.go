@@ -87,7 +87,7 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 		}
 	}
 	plan, mesh := p.refreshPlan(now, u), p.Mesh.Load()
-	if u.isAsleep(now) {
+	if u.isAsleep() {
 		return
 	}
 	wantsRequest := false

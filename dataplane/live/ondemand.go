@@ -20,11 +20,17 @@ func (u *Upstream) requests() (all uint64, busy bool) {
 func (u *Upstream) Rest(now time.Time, idle time.Duration) (used time.Duration, rests bool) {
 	requests, busy := u.requests()
 	if used, rests = u.Shared.Gate.Rest(now, idle, requests, busy); rests {
-		for _, e := range u.Endpoints {
-			e.Sweep(now.Add(time.Hour)) // closes idle connections
-		}
+		u.Suspend(now)
 	}
 	return used, rests
+}
+
+// Suspend makes the requests for an on-demand upstream wait, and closes its idle connections.
+func (u *Upstream) Suspend(now time.Time) {
+	u.Shared.Gate.Suspend(now)
+	for _, e := range u.Endpoints {
+		e.Sweep(now.Add(time.Hour))
+	}
 }
 
 // LookAtUse notes whether u, which is started on demand, is in use, and whether its endpoints have ended. It is called ten
@@ -35,13 +41,18 @@ func (u *Upstream) LookAtUse(now time.Time) {
 	u.Shared.Gate.Look(now, requests, busy, health > 0 || u.Direct)
 }
 
-// isAsleep reports whether there is nothing to check: u is started on demand, does not run, and nobody needs it.
-func (u *Upstream) isAsleep(now time.Time) bool {
-	if u.OnDemand == nil {
-		return false
+// isAsleep reports whether u is started on demand and not known to run. Planner.ProbeStart then takes the place of its
+// health checks.
+func (u *Upstream) isAsleep() bool { return u.OnDemand != nil && u.Shared.Gate.IsClosed() }
+
+// Successor returns the upstream of p that has taken the place of u, or nil if u was removed.
+func (p *Table) Successor(u *Upstream) *Upstream {
+	if p.Trial != nil && u.Trial != "" {
+		if next := p.Trial.Live.UpstreamByName[u.Name]; next != nil {
+			return next
+		}
 	}
-	s := u.Shared.Gate.Status(now)
-	return s.Closed && !s.Wanted
+	return p.UpstreamByName[u.Name]
 }
 
 // Standby returns the state of an upstream that is started on demand.

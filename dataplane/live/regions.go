@@ -29,11 +29,13 @@ type Planner struct {
 	addresses *AddressBook
 	link      func(node string) *tls.Config // see dataplane.Config.Link
 	log       zerolog.Logger
+	standby   standby
 }
 
 // NewPlanner returns the planner of a node that knows no other.
 func NewPlanner(name string, node *endpoint.Node, addresses *AddressBook, link func(node string) *tls.Config, log zerolog.Logger) *Planner {
 	p := &Planner{region: node.Region, node: node, addresses: addresses, link: link, log: log}
+	p.standby = standby{wanted: make(chan struct{}, 1), held: map[string]bool{}, probing: map[*failover.Endpoint]bool{}}
 	p.alone = failover.NewView(failover.Peer{ID: name, Region: node.Region, Ready: true}, nil)
 	p.Mesh.Store(&Mesh{View: p.alone})
 	return p

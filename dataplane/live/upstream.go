@@ -73,6 +73,7 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 	} else {
 		u.Shared = newUpstreamState(new(atomic.Int64))
 	}
+	u.Shared.Gate.configure(time.Now(), service.OnDemand != nil)
 	p.addEndpoints(u, previous)
 	return u
 }

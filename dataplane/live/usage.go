@@ -20,8 +20,9 @@ func (u *usage) look(now time.Time, requests uint64, busy bool) {
 func (g *Gate) Look(now time.Time, requests uint64, busy, runs bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.look(now, requests, busy)
-	if !runs {
+	g.look(now, requests, busy || g.isWanted(now))
+	if !runs && !g.IsClosed() {
+		g.probeOnce = true // the endpoints may only be new
 		g.close(now)
 	}
 }
@@ -31,7 +32,7 @@ func (g *Gate) Look(now time.Time, requests uint64, busy, runs bool) {
 func (g *Gate) Rest(now time.Time, idle time.Duration, requests uint64, busy bool) (used time.Duration, rests bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.look(now, requests, busy || g.isWatched)
+	g.look(now, requests, busy || g.isWanted(now))
 	if used = now.Sub(g.usedAt); used < idle {
 		return used, false
 	}

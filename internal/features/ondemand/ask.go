@@ -5,19 +5,29 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// mayAsk reports whether it is time to ask for the start of an upstream.
+// asking is the state of this node's questions for the start of one upstream.
+type asking struct {
+	at   time.Time // of the latest question
+	open int       // questions without an answer yet
+}
+
+// mayAsk reports whether it is time to ask for the start of an upstream. If so, ask has to follow. While requests are
+// held, the node asks as often as it gets answers, because only an answer ends the hold.
 func (s *Starter) mayAsk(now time.Time, upstream string) bool {
+	held := s.holds.of(upstream).active
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.askedAt[upstream]) < askInterval {
+	a := s.asked[upstream]
+	if now.Sub(a.at) < askInterval && (!held || a.open > 0) {
 		return false
 	}
-	s.askedAt[upstream] = now
+	s.asked[upstream] = asking{at: now, open: a.open + 1}
 	return true
 }
 
@@ -30,14 +40,36 @@ type question struct {
 // answer is that of StartService.
 type answer struct {
 	Cause string `json:"cause,omitempty"` // why the last call failed
+	Hold  bool   `json:"hold,omitempty"`  // an endpoint that passes its probe may not be the started service yet
 }
 
 // ask asks for the start: the first responsible node that answers.
 func (s *Starter) ask(ctx context.Context, upstream string) {
-	a, err := s.askFirst(ctx, question{Upstream: upstream})
-	if err == nil {
+	stopID := s.holds.of(upstream).id
+	if a, err := s.askFirst(ctx, question{Upstream: upstream}); err == nil {
 		s.cfg.Upstreams.SetCause(upstream, a.Cause)
+		if !a.Hold {
+			s.holds.end(upstream, stopID)
+		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.asked[upstream]
+	a.open--
+	s.asked[upstream] = a
+}
+
+// responsible returns the nodes in the order in which they are asked for a start. The node that has stopped the upstream
+// comes first, even if another has joined since, because only that node knows when the stop is over.
+func (s *Starter) responsible(upstream string) []string {
+	nodes, by := order(s.aliveNodes(), upstream), s.holds.of(upstream).by
+	if by == "" {
+		by = s.records.find(upstream).By
+	}
+	if i := slices.Index(nodes, by); i > 0 {
+		nodes = slices.Insert(slices.Delete(nodes, i, i+1), 0, by)
+	}
+	return nodes
 }
 
 // askFirst asks the responsible nodes that come before this one, and then this one.
@@ -48,7 +80,7 @@ func (s *Starter) askFirst(ctx context.Context, q question) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	for _, node := range order(s.aliveNodes(), q.Upstream) {
+	for _, node := range s.responsible(q.Upstream) {
 		if node == s.cfg.Self {
 			break
 		}
@@ -96,6 +128,10 @@ func (s *Starter) want(upstream string) (answer, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if st := s.stops[upstream]; st != nil && st.isStopping {
+		st.isWanted = true
+		return answer{Hold: true}, nil
+	}
 	st := s.starts[upstream]
 	if st == nil {
 		st = &start{}
@@ -108,7 +144,9 @@ func (s *Starter) want(upstream string) (answer, error) {
 			st.called(now, errors.New("too many upstreams are being started"))
 		}
 	}
-	return answer{Cause: st.cause}, nil
+	// If the endpoints passed their probes all through the stop, the end of the call is the only sign of the start.
+	r := s.records.find(upstream)
+	return answer{Cause: st.cause, Hold: st.isCalling && st.failures == 0 && r.isStopped() && !r.Down}, nil
 }
 
 func (s *Starter) find(upstream string) *routetable.OnDemandRule {
@@ -120,7 +158,7 @@ func (s *Starter) find(upstream string) *routetable.OnDemandRule {
 
 // start makes the call that starts an upstream.
 func (s *Starter) start(ctx context.Context, upstream string) {
-	d := s.find(upstream)
+	d, stopped := s.find(upstream), s.records.find(upstream)
 	err := errors.New("it is not in the route table any more")
 	if d != nil {
 		s.cfg.Log.Info().Str("upstream", upstream).Msg("starting an upstream on demand")
@@ -130,6 +168,11 @@ func (s *Starter) start(ctx context.Context, upstream string) {
 		s.cfg.Log.Warn().Err(err).Str("upstream", upstream).Msg("could not start the upstream; trying again while requests wait")
 	}
 	s.cfg.Called(upstream, "start", err)
+	if r := s.records.find(upstream); err == nil && r.isStopped() && r.ID == stopped.ID {
+		r.Started = true
+		s.records.write(upstream, r)
+		s.holds.follow(upstream, r)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.starts[upstream].called(time.Now(), err)

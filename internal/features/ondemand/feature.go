@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -36,7 +37,8 @@ func New(host *filter.Host, plane Plane, post func(ctx context.Context, url stri
 	})
 	return filter.Feature{
 		Name:     "on_demand",
-		Prepare:  func(table, _ *routetable.Table) { current.Store(table) },
+		Prepare:  func(table, _ *routetable.Table) { starter.tableChanged(current.Swap(table)) },
+		States:   []states.Row{starter.records.row()},
 		Run:      starter.Run,
 		Services: map[string]filter.Service{StartService: starter.ServeStart, UseService: starter.ServeUse},
 		Metrics:  []prometheus.Collector{calls, stateCollector{plane}},

@@ -25,6 +25,7 @@ type mesh struct {
 	nodes  map[string]*Starter
 	dead   map[string]bool
 	wanted bool
+	runs   bool
 	usedAt time.Time
 	calls  []string // NODE URL
 	takes  time.Duration
@@ -93,6 +94,7 @@ func (m *mesh) callAll(ctx context.Context, service string, request []byte) map[
 func (m *mesh) post(node, url string) error {
 	m.mu.Lock()
 	m.calls = append(m.calls, node+" "+path.Base(url))
+	m.runs = path.Base(url) == "up"
 	m.mu.Unlock()
 	time.Sleep(m.takes)
 	return m.fail
@@ -121,6 +123,15 @@ func (m *mesh) Rest(_ string, idle time.Duration) (time.Duration, bool) {
 	defer m.mu.Unlock()
 	used := time.Since(m.usedAt)
 	return used, used >= idle
+}
+
+func (m *mesh) Hold(string)    {}
+func (m *mesh) Release(string) {}
+
+func (m *mesh) Runs(context.Context, string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.runs
 }
 
 func (m *mesh) set(do func()) {
@@ -262,8 +273,9 @@ func TestAnIdleUpstreamIsStoppedOnce(t *testing.T) {
 			stops(55*time.Second, 0)
 			stops(10*time.Second, 1)
 			stops(10*time.Minute, 1)
-			m.set(func() { m.usedAt = time.Now() })
-			stops(3*time.Minute, 2)
+			m.set(func() { m.runs = true }) // by other means, and no request follows
+			stops(55*time.Second, 1)
+			stops(20*time.Second, 2)
 		})
 	})
 }

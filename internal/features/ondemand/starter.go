@@ -45,31 +45,65 @@ type Config struct {
 
 // Upstreams is what the data plane knows of upstreams that are started on demand.
 type Upstreams interface {
-	// AwaitWanted returns those for which requests wait, by name: as soon as there are any, and ten times a second at most.
+	// AwaitWanted returns those for which requests wait, by name: as soon as there are any, and then ten times a second.
 	AwaitWanted(ctx context.Context) []string
 	// SetCause notes why an upstream does not start; empty = nothing is wrong.
 	SetCause(upstream, cause string)
+	// Hold makes new requests for an upstream wait until Release, even if its endpoints still answer.
+	Hold(upstream string)
+	// Release lets requests go on as soon as an endpoint passes its probe.
+	Release(upstream string)
+	// Runs reports whether an endpoint passes its probe before ctx ends.
+	Runs(ctx context.Context, upstream string) bool
 	// Rest notes that an upstream may be stopped, if it was not used for idle. It returns how long ago it was used.
 	Rest(upstream string, idle time.Duration) (used time.Duration, rests bool)
 }
 
 // Starter starts and stops upstreams, together with those of the other nodes.
 type Starter struct {
-	cfg   Config
-	calls chan string // upstreams to start
+	cfg     Config
+	calls   chan string // upstreams to start
+	records *records
+	holds   holds
 
 	mu       sync.Mutex // guards the rest
 	starts   map[string]*start
 	stops    map[string]*stop
-	askedAt  map[string]time.Time // when this node last asked for a start
+	asked    map[string]asking
 	failedAt map[string]time.Time // since when nodes have failed
 }
 
 // NewStarter returns a Starter. Run has to run.
 func NewStarter(cfg Config) *Starter {
-	return &Starter{
-		cfg: cfg, calls: make(chan string, 256), starts: map[string]*start{}, stops: map[string]*stop{},
-		askedAt: map[string]time.Time{}, failedAt: map[string]time.Time{},
+	s := &Starter{
+		cfg: cfg, calls: make(chan string, 256), holds: holds{upstreams: cfg.Upstreams, latest: map[string]hold{}},
+		starts: map[string]*start{}, stops: map[string]*stop{}, asked: map[string]asking{}, failedAt: map[string]time.Time{},
+	}
+	s.records = newRecords(func(upstream string) {
+		if cfg.Table() != nil && s.find(upstream) != nil { // otherwise tableChanged follows
+			s.holds.follow(upstream, s.records.find(upstream))
+		}
+	})
+	return s
+}
+
+// tableChanged applies the records to the on-demand upstreams of a new table, and forgets the upstreams that only
+// the previous table had. previous may be nil.
+func (s *Starter) tableChanged(previous *routetable.Table) {
+	for _, service := range s.cfg.Table().Services() {
+		if service.OnDemand != nil {
+			s.holds.follow(service.Name, s.records.find(service.Name))
+		}
+	}
+	if previous == nil {
+		return
+	}
+	for _, service := range previous.Services() {
+		if service.OnDemand != nil && s.find(service.Name) == nil {
+			s.records.Delete(service.Name)
+			s.records.file.Touch()
+			s.holds.forget(service.Name)
+		}
 	}
 }
 

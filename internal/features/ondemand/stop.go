@@ -8,23 +8,34 @@ const (
 	mayReturn = 10 * time.Minute
 
 	askUseAgain = time.Minute // if a node has not answered, at the latest
+
+	// lookAgain is the longest time between two probes of a stopped upstream, which find out whether it was started by
+	// other means.
+	lookAgain = 10 * time.Second
 )
 
 // stop decides when the responsible node makes the call that stops an upstream.
 type stop struct {
-	askAt     time.Time // when to ask all nodes whether they use it; zero = not known yet
-	stoppedAt time.Time // zero = this node has not stopped it
-	isAsking  bool
+	dueAt      time.Time // of the next round; zero before the first call of isDue
+	inRound    bool
+	isStopping bool // nodes hold their requests for this round, and no start may be called
+	isWanted   bool // a node has asked for the start meanwhile
+	runsAgain  bool // the upstream may be running although its record says that it is stopped
 }
 
-// isDue reports whether to ask all nodes now; then answered has to follow.
+// isDue reports whether to begin a round now. If so, endRound has to follow.
 func (s *stop) isDue(now time.Time, idle time.Duration) bool {
-	if s.askAt.IsZero() {
-		s.askAt = now.Add(idle)
+	if s.dueAt.IsZero() {
+		s.dueAt = now.Add(idle)
 	}
-	due := !s.isAsking && !now.Before(s.askAt)
-	s.isAsking = s.isAsking || due
+	due := !s.inRound && !now.Before(s.dueAt)
+	s.inRound = s.inRound || due
 	return due
+}
+
+// endRound sets the time of the next round.
+func (s *stop) endRound(next time.Time) {
+	s.dueAt, s.inRound, s.isStopping, s.isWanted = next, false, false, false
 }
 
 // use is what a node says about its use of an upstream.
@@ -33,35 +44,13 @@ type use struct {
 	Rests  bool  `json:"rests"`   // it sends no more requests there before it has asked for the start
 }
 
-// answered takes the answers of all nodes; missing is set if one that may use the upstream gave none. It reports whether to
-// make the call.
-func (s *stop) answered(now time.Time, idle time.Duration, all []use, missing bool) (call bool) {
-	s.isAsking = false
-	if missing {
-		s.askAt = now.Add(min(idle, askUseAgain))
-		return false
-	}
-	last := time.Time{} // when it was last used
-	rests := true
+// untilIdle returns how long it takes at least until no node has used the upstream for idle. It is zero if that is
+// so now.
+func untilIdle(all []use, idle time.Duration) (left time.Duration) {
 	for _, u := range all {
-		if at := now.Add(-time.Duration(u.UsedMS) * time.Millisecond); at.After(last) {
-			last = at
+		if ms := idle.Milliseconds() - u.UsedMS; ms > 0 {
+			left = max(left, time.Duration(ms)*time.Millisecond)
 		}
-		rests = rests && u.Rests
 	}
-	if !rests {
-		s.askAt = last.Add(idle)
-		return false
-	}
-	s.askAt = now.Add(idle)
-	if last.Before(s.stoppedAt) {
-		return false // it has not been started since
-	}
-	s.stoppedAt = now
-	return true
-}
-
-// failed is called if the call has failed.
-func (s *stop) failed(now time.Time, idle time.Duration) {
-	s.askAt, s.stoppedAt = now.Add(min(idle, askUseAgain)), time.Time{}
+	return left
 }

@@ -36,15 +36,20 @@ func (s *Starter) mayStop(now time.Time, upstream string, idle time.Duration) bo
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st.answered(now, idle, nil, true) // another node asks
+	st.endRound(now.Add(min(idle, askUseAgain))) // another node asks
 	return false
 }
 
 // useQuestion is the request of UseService.
 type useQuestion struct {
 	Upstream string `json:"upstream"`
-	IdleMS   int64  `json:"idle_ms"`
+	IdleMS   int64  `json:"idle_ms"`        // a node that has been idle for so long holds its requests; see never
+	Stop     uint64 `json:"stop,omitempty"` // the ID of the stop
+	By       string `json:"by,omitempty"`   // the node that asks
 }
+
+// never is the idle time of a question that only asks for the last use. Nodes of version 0.3.0 understand it too.
+const never = 100 * 365 * 24 * time.Hour
 
 // ServeUse answers another node that wants to stop an upstream.
 func (s *Starter) ServeUse(request []byte) ([]byte, error) {
@@ -52,41 +57,31 @@ func (s *Starter) ServeUse(request []byte) ([]byte, error) {
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, fmt.Errorf("decode the question for use: %w", err)
 	}
-	used, rests := s.cfg.Upstreams.Rest(q.Upstream, time.Duration(q.IdleMS)*time.Millisecond)
+	idle := time.Duration(q.IdleMS) * time.Millisecond
+	if idle == never {
+		used, _ := s.cfg.Upstreams.Rest(q.Upstream, never)
+		return json.Marshal(use{UsedMS: used.Milliseconds()})
+	}
+	used, rests := s.holds.beginIfIdle(q.Upstream, idle, q.Stop, q.By)
 	return json.Marshal(use{UsedMS: used.Milliseconds(), Rests: rests})
 }
 
-// stop asks all nodes whether they use an upstream, and stops it if none does.
-func (s *Starter) stop(ctx context.Context, upstream string, d *routetable.OnDemandRule) {
-	request, err := json.Marshal(useQuestion{upstream, d.Idle.Milliseconds()})
+// askUse asks all nodes about their use of an upstream. complete is false if a node that may use it gave no answer.
+func (s *Starter) askUse(ctx context.Context, q useQuestion) (all []use, complete bool) {
+	request, err := json.Marshal(q)
 	if err != nil {
-		return
+		return nil, false
 	}
-	answers, all, missing := s.cfg.CallAll(ctx, UseService, request), []use(nil), false
+	answers, complete := s.cfg.CallAll(ctx, UseService, request), true
 	for _, n := range s.cfg.Nodes() {
 		var u use
 		if data, ok := answers[n.Name]; ok && json.Unmarshal(data, &u) == nil {
 			all = append(all, u)
-		} else {
-			missing = missing || n.Alive || !s.isLost(n.Name)
+		} else if n.Alive || !s.isLost(n.Name) {
+			complete = false
 		}
 	}
-	s.mu.Lock()
-	st := s.stops[upstream]
-	call := st.answered(time.Now(), d.Idle, all, missing)
-	s.mu.Unlock()
-	if !call || ctx.Err() != nil {
-		return
-	}
-	s.cfg.Log.Info().Str("upstream", upstream).Dur("for_ms", d.Idle).Msg("stopping an upstream that nobody uses")
-	err = s.post(ctx, d.Stop)
-	s.cfg.Called(upstream, "stop", err)
-	if err != nil {
-		s.cfg.Log.Warn().Err(err).Str("upstream", upstream).Msg("could not stop the upstream; trying again later")
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		st.failed(time.Now(), d.Idle)
-	}
+	return all, complete
 }
 
 // isLost reports whether a node has failed so long ago that it does not use anything any more.

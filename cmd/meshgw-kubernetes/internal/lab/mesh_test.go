@@ -24,9 +24,10 @@ import (
 )
 
 const (
-	nodes        = 2
-	programToken = "token-of-the-controller"
-	className    = "meshgw"
+	nodes         = 2
+	programToken  = "token-of-the-controller"
+	operatorToken = "token-of-the-operator"
+	className     = "meshgw"
 )
 
 // nodeAt is the address of node i, from 1.
@@ -35,7 +36,7 @@ func nodeAt(i int) string { return fmt.Sprintf("10.245.0.%d", i) }
 // startMesh starts the nodes.
 func (l *lab) startMesh(ctx context.Context) error {
 	tokens := l.path("tokens")
-	if err := os.WriteFile(tokens, []byte("kubernetes source "+programToken+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(tokens, []byte("kubernetes source "+programToken+"\noperator write "+operatorToken+"\n"), 0o600); err != nil {
 		return err
 	}
 	if err := runAll(filepath.Join(l.bin, "meshgw") + " keygen --keyring " + l.path("keyring.json")); err != nil {

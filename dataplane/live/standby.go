@@ -1,0 +1,120 @@
+package live
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/loop"
+)
+
+// standby is what a node keeps about on-demand upstreams besides their gates.
+type standby struct {
+	wanted chan struct{} // signals that an upstream has to be started
+
+	mu      sync.Mutex                  // guards the rest
+	held    map[string]bool             // by name, so that a hold also applies to upstreams of later tables
+	probing map[*failover.Endpoint]bool // endpoints with a probe in progress
+}
+
+// Hold prevents the gates of an on-demand upstream from opening until Release. A service that is being stopped
+// may still pass its probes.
+func (p *Planner) Hold(upstream string) {
+	p.standby.mu.Lock()
+	defer p.standby.mu.Unlock()
+	p.standby.held[upstream] = true
+}
+
+// Release ends a Hold. The gates open when an endpoint passes its probe.
+func (p *Planner) Release(upstream string) {
+	p.standby.mu.Lock()
+	defer p.standby.mu.Unlock()
+	delete(p.standby.held, upstream)
+}
+
+// StartWanted receives a value when Gate.NeedsStart has become true for an upstream.
+func (p *Planner) StartWanted() <-chan struct{} { return p.standby.wanted }
+
+// ProbeStart probes the endpoints of an on-demand upstream in the background, if its gate is waiting for that.
+// The first endpoint that passes opens the gate. isStopping says that the node takes no new requests.
+func (p *Planner) ProbeStart(now time.Time, u *Upstream, isStopping bool) {
+	if !u.Shared.Gate.claimProbe(now, isStopping) {
+		return
+	}
+	candidates := p.startCandidates(u)
+	s := &p.standby
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held[u.Name] || len(candidates) == 0 {
+		p.noteNotRunning(u)
+		return
+	}
+	for _, e := range candidates {
+		if !s.probing[e.State] { // an address that does not answer must not delay the others
+			s.probing[e.State] = true
+			p.node.Spawn(func() { p.endProbe(u, e, e.Renew(u.Check)) })
+		}
+	}
+}
+
+func (p *Planner) endProbe(u *Upstream, e *endpoint.Endpoint, passed bool) {
+	s, now := &p.standby, time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.probing, e.State)
+	if !passed || s.held[u.Name] {
+		p.noteNotRunning(u)
+		return
+	}
+	if status := u.Standby(now); status.Wanted {
+		p.log.Info().Str("upstream", u.label()).Int("waiting", status.Waiting).Msg("upstream runs again")
+	}
+	u.Shared.Gate.Open(now)
+}
+
+func (p *Planner) noteNotRunning(u *Upstream) {
+	if u.Shared.Gate.endGrace() {
+		loop.Wake(p.standby.wanted)
+	}
+}
+
+// Runs reports whether an endpoint of an on-demand upstream passes its probe before ctx ends. It does not change
+// the state of the upstream.
+func (p *Planner) Runs(ctx context.Context, u *Upstream) bool {
+	candidates := p.startCandidates(u)
+	results := make(chan bool, len(candidates))
+	for _, e := range candidates {
+		p.node.Spawn(func() { results <- e.IsStarted(u.Check) })
+	}
+	for range candidates {
+		select {
+		case passed := <-results:
+			if passed {
+				return true
+			}
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return false
+}
+
+// startCandidates returns the endpoints at which a started service may be found, and has their names looked up
+// again soon. It leaves out the last addresses of a name that no longer exists, because the scheduler may have
+// given them to another service.
+func (p *Planner) startCandidates(u *Upstream) (all []*endpoint.Endpoint) {
+	for _, address := range u.Service.Endpoints {
+		if address.SRV {
+			p.addresses.srv.Hurry(address.Host)
+		}
+	}
+	for _, e := range u.Endpoints {
+		p.addresses.hosts.Hurry(e.Address.Host)
+		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && !p.addresses.hosts.IsAbsent(e.Address.Host) {
+			all = append(all, e)
+		}
+	}
+	return all
+}
