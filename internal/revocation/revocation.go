@@ -24,7 +24,7 @@ type Lists struct {
 }
 
 type list struct {
-	signed  *pkix.CertificateList //nolint:staticcheck // see parse
+	signed  *pkix.CertificateList
 	serials map[string]struct{}
 	signer  atomic.Pointer[x509.Certificate] // the CA whose signature was verified, so that a long list is hashed only once
 }

@@ -22,9 +22,9 @@ type Identity struct {
 }
 
 // NewCA returns a self-signed identity.
-func NewCA(t testing.TB, name string) *Identity {
-	t.Helper()
-	return (&Identity{t: t}).Issue(name, 1)
+func NewCA(tb testing.TB, name string) *Identity {
+	tb.Helper()
+	return (&Identity{t: tb}).Issue(name, 1)
 }
 
 // Issue returns an identity that ca has signed. It is valid for a day.
