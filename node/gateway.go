@@ -120,7 +120,7 @@ func (g *gateway) init(cfg config.Config, build string, log *logs.Log) {
 	g.tallies = newTallies()
 	g.log = namedLog(log.Events, cfg.Node)
 	g.tableListeners = tableListeners{node: &g.base, changed: g.report.publish, open: map[string]*tableListener{}, failed: map[string]listenerFailure{}}
-	g.addresses.node, g.addresses.ports, g.addresses.added = &g.base, &g.ports, &g.tableListeners
+	g.addresses = addresses{node: &g.base, ports: &g.ports, added: &g.tableListeners}
 	g.report.phase.Store(new(roster.Starting))
 	g.report.load.Store(&roster.Load{})
 	g.report.weight.Store(int64(cfg.Node.Weight))
@@ -361,7 +361,7 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 		TLS: secure, Queries: queries, Services: services,
 		Datagrams: g.states.Datagrams(),
 		OnChange:  g.memberChanged,
-		OnMove:    func() { g.report.publish(); g.addresses.moved() },
+		OnMove:    func() { g.report.publish(); g.moved() },
 		Network:   g.env.Gossip,
 	}
 }
