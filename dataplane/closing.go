@@ -38,7 +38,7 @@ func (c *clientConn) linger() {
 	raw, start := socket.Raw(conn), time.Now()
 	c.waitingSince.Store(moment(start)) // the evictor may close it
 	unacked, accepted := 0, start       // as of the last look, and when that was less than before
-	for now, budget := start, int64(lingerBytes); conn.SetReadDeadline(now.Add(lingerSilence)) == nil; {
+	for now, budget := start, int64(lingerBytes); conn.SetReadDeadline(now.Add(c.server.lingerSilence())) == nil; {
 		n, err := io.CopyN(io.Discard, conn, budget)
 		ended, silent := errors.Is(err, io.EOF), n == 0
 		if !ended && !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -63,6 +63,15 @@ func (c *clientConn) linger() {
 			return
 		}
 	}
+}
+
+// lingerSilence returns how long a silent client that has everything is waited for. While memory is
+// short, thousands of rejected uploads would otherwise hold what other requests need.
+func (s *Server) lingerSilence() time.Duration {
+	if s.load.Memory.Excess() > 0 {
+		return 2 * lingerPoll
+	}
+	return lingerSilence
 }
 
 // lingerLimit returns how long a client may take to finish an upload that was answered early. A

@@ -187,11 +187,12 @@ func TestTimeInAQueueIsNotTakenFromAStickySession(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		cookie := first.Cookies()[0]
 		first.Body.Close()
 		for range 2 {
 			go func() {
 				r, _ := http.NewRequest(http.MethodGet, "http://app/", http.NoBody)
-				r.AddCookie(first.Cookies()[0])
+				r.AddCookie(cookie)
 				a, err := c.Do(r)
 				if err != nil {
 					statuses <- 0
@@ -233,7 +234,10 @@ func TestAClientThatNeverReadsIsDisconnectedAlthoughTheResponseFitsTheSocket(t *
 	for name, ask := range map[string]func(*testing.T, net.Conn){
 		"HTTP/1.1": func(_ *testing.T, c net.Conn) { io.WriteString(c, get) },
 		"closing":  func(_ *testing.T, c net.Conn) { io.WriteString(c, "GET / HTTP/1.0\r\n\r\n") },
-		"HTTP/2":   func(t *testing.T, c net.Conn) { rawHTTP2Over(t, c).get(1, "/") },
+		"HTTP/2": func(t *testing.T, c net.Conn) {
+			t.Helper()
+			rawHTTP2Over(t, c).get(1, "/")
+		},
 		"TLS": func(_ *testing.T, c net.Conn) {
 			io.WriteString(tls.Client(c, &tls.Config{InsecureSkipVerify: true}), get)
 		},

@@ -39,7 +39,7 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 	switch shed, limit := lc.Shed.Load(), atomic.LoadInt64(&lc.MaxInflight); {
 	case limit > 0 && lc.Inflight.Load()-lc.waiting.Load() > limit:
 		return x.RejectOverloaded(lc.Metrics, "inflight", "The gateway has too many requests in flight.")
-	case !lc.Memory.Admits(x.Priority):
+	case !lc.Memory.Admits(x.Priority), x.Body != nil && !x.GRPC && !x.Memory.Take(0, x.Priority): // uploads leave room for small requests
 		return x.Result.Reject(exchange.OutOfMemory())
 	case shed != nil && shed[x.Priority] > 0 && rand.Float64() < shed[x.Priority]:
 		return x.RejectOverloaded(lc.Metrics, "cpu", "The gateway is out of CPU.")

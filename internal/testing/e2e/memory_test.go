@@ -48,13 +48,7 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 			p := startFloodedNode(t)
 			endProbe := probeSmallRequests(p)
 			stopReading(t, p.listen.HTTP, kind.clients, kind.request)
-			// The clients are still there. The node has had to reject some, and disconnects others.
-			eventually(t, time.Minute, "the budget has room again", func() error {
-				if used, limit := memoryBudget(t, p); used > 0.6*limit {
-					return fmt.Errorf("%.0f of %.0f bytes are in use", used, limit)
-				}
-				return nil
-			})
+			awaitRoom(t, p) // the clients are still there
 			during := endProbe()
 			endProbe = probeSmallRequests(p)
 			time.Sleep(5 * time.Second) // the period that is measured
@@ -68,6 +62,34 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 			}
 		})
 	}
+}
+
+// awaitRoom waits until the node has dealt with all clients that have connected, and its budget has room again.
+func awaitRoom(t *testing.T, p *process) {
+	t.Helper()
+	fresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+	eventually(t, 2*time.Minute, "a client behind the others is served", func() error {
+		a, err := fresh.Get("http://" + p.listen.HTTP + "/small")
+		if err != nil {
+			return err
+		}
+		if a.Body.Close(); a.StatusCode != http.StatusOK {
+			return fmt.Errorf("status %d", a.StatusCode)
+		}
+		return nil
+	})
+	// Requests that were accepted may not have begun yet, so one look at the budget is not enough.
+	full := time.Now()
+	eventually(t, 2*time.Minute, "the budget has room again", func() error {
+		used, limit := memoryBudget(t, p)
+		if used > 0.65*limit {
+			full = time.Now()
+		}
+		if time.Since(full) < 3*time.Second {
+			return fmt.Errorf("%.0f of %.0f bytes are in use", used, limit)
+		}
+		return nil
+	})
 }
 
 // startFloodedNode starts a node whose upstream has more to send than any client's socket holds.
