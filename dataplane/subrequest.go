@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/admit"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/live"
@@ -18,12 +19,16 @@ import (
 // Subrequests implements filter.Proxy.
 func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) bool {
 	subs := make([]subrequest, len(requests))
-	done := make(chan struct{})
+	done, loan := make(chan struct{}), admit.NewLoan(x)
 	var all sync.WaitGroup
 	for i := range subs {
 		sub := &subs[i]
 		sub.prepare(p.server, x, requests[i])
-		all.Go(func() { p.server.handle(&sub.x) })
+		sub.Loan = loan
+		all.Go(func() {
+			defer sub.ReturnLoan()
+			p.server.handle(&sub.x)
+		})
 	}
 	go func() {
 		defer close(done)
@@ -55,6 +60,7 @@ func (proxy) IsSubrequest(x *exchange.Exchange) bool {
 
 // subrequest is the Downstream of a request that the node sends to itself.
 type subrequest struct {
+	admit.Borrower
 	server     *Server
 	x          exchange.Exchange
 	disconnect exchange.DisconnectWatcher

@@ -40,3 +40,23 @@ func TestMistakesInFunctionsAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAGroupThatIsNotReplacedInAPartIsReported(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ match, path, want string }{
+		{"{path_regex: '/u/(.+)'}", "/a/$1?b=$1", ""},
+		{"{path_regex: '/u/(.+)'}", "/a?b=$2", "$2 refers to group 2 of path_regex, which has 1"},
+		{"{path: /u}", "/a/$1", "$1 is not replaced"},
+		{"{path_regex: '/u/(.+)'}, {path_regex: '/v/(.+)'}", "/a/$1", "the same path_regex in every match"},
+	} {
+		text := "routes: [{name: r, match: [" + c.match + "], gather: [{name: a, path: '" + c.path + "'}]}]"
+		file, err := routefile.Decode(nil, routefile.Source{Name: "f.yaml", Data: []byte(text)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		problems := file.Validate()
+		if len(problems.Errors()) > 0 || (len(problems) == 0) != (c.want == "") || c.want != "" && !strings.Contains(problems.Error(), c.want) {
+			t.Errorf("%s\ngot  %v\nwant %s", text, problems, c.want)
+		}
+	}
+}

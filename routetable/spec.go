@@ -205,7 +205,7 @@ type Match struct {
 // GatheredPart is one of the responses that a route gathers.
 type GatheredPart struct {
 	Name     string `json:"name"`               // its key in the JSON object
-	Path     string `json:"path"`               // the route of this path decides on everything else. Without a query it gets that of the request
+	Path     string `json:"path"`               // the route of this path decides on everything else. Without a query it gets that of the request. $1 to $9 are replaced by the groups of path_regex
 	Required bool   `json:"required,omitempty"` // unless its status is 2xx, the whole response is 502
 }
 

@@ -43,12 +43,9 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 		return true
 	}
 	asks := checker.asks(x)
-	d := checker.Limiter.Take(asks)
-	if d.Verdict == quota.Wait {
-		d, x.WaitedForLimit = checker.wait(x, d.Ticket), true
-		if d.Verdict == quota.Deny && isGone(x) {
-			return x.Result.Reject(exchange.ClientClosed())
-		}
+	d, taken := checker.take(x, asks)
+	if d.Verdict == quota.Deny && x.WaitedForLimit && isGone(x) {
+		return x.Result.Reject(exchange.ClientClosed())
 	}
 	x.LimitDecision = d
 	countDecision(x)
@@ -57,7 +54,7 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 	}
 	switch {
 	case d.Verdict == quota.Allow:
-		x.HeldLimits = asks
+		x.HeldLimits = taken
 		checker.countShadows(x)
 		return true
 	case d.Limit != nil && d.Limit.Slots > 0:

@@ -21,14 +21,15 @@ func New(host *filter.Host) filter.Feature {
 		if rule.Gather == nil {
 			return nil, nil
 		}
-		return &gatherer{proxy: host.Proxy, parts: rule.Gather}, nil
+		return &gatherer{proxy: host.Proxy, parts: rule.Gather, targets: rule.GatherTargets()}, nil
 	}}
 }
 
 // gatherer is the filter of one route.
 type gatherer struct {
-	proxy filter.Proxy
-	parts []routetable.GatheredPart
+	proxy   filter.Proxy
+	parts   []routetable.GatheredPart
+	targets func(path []byte) ([]string, bool)
 }
 
 // Request implements filter.Filter.
@@ -54,10 +55,14 @@ func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 		allowed := message.Append(nil, "allow", []byte("GET, HEAD"))
 		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
 	}
+	targets, ok := g.targets(x.Path)
+	if !ok {
+		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The path does not lead to valid paths for the parts of the response."})
+	}
 	responses, requests := make([]Response, len(g.parts)), make([]filter.Subrequest, len(g.parts))
 	for i, part := range g.parts {
 		responses[i].Name = part.Name
-		requests[i] = filter.Subrequest{Target: part.Path, Receive: func(sub *exchange.Exchange, r *exchange.Response) error {
+		requests[i] = filter.Subrequest{Target: targets[i], Receive: func(sub *exchange.Exchange, r *exchange.Response) error {
 			return responses[i].receive(x, sub, r)
 		}}
 	}

@@ -1,0 +1,109 @@
+package admit
+
+import (
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/quota"
+)
+
+// Loan lends the concurrency slots of a request to its subrequests, to one subrequest at a time. The request does no
+// work of its own while it waits for them. Without the loan, requests could hold all slots that their subrequests need.
+type Loan struct {
+	slots []quota.Ask
+	taken chan struct{} // has a value while a subrequest uses the slots
+}
+
+// NewLoan returns the loan of the slots that x holds, or nil if it holds none.
+func NewLoan(x *exchange.Exchange) *Loan {
+	slots := slices.DeleteFunc(slices.Clone(x.HeldLimits), func(a quota.Ask) bool { return a.Limit.Slots == 0 })
+	if len(slots) == 0 {
+		return nil
+	}
+	return &Loan{slots: slots, taken: make(chan struct{}, 1)}
+}
+
+func (l *Loan) covers(ask quota.Ask) bool {
+	return slices.ContainsFunc(l.slots, func(held quota.Ask) bool { return held.Key == ask.Key && held.Limit.Name == ask.Limit.Name })
+}
+
+// Borrower is embedded in the Downstream of a subrequest.
+type Borrower struct {
+	Loan     *Loan // nil if the parent request holds no slots
+	borrowed bool
+}
+
+// ReturnLoan passes the slots on to the next subrequest, if this subrequest has borrowed them.
+func (b *Borrower) ReturnLoan() {
+	if b.borrowed {
+		b.borrowed = false
+		<-b.Loan.taken
+	}
+}
+
+func (b *Borrower) borrower() *Borrower { return b }
+
+func (b *Borrower) tryBorrow() bool {
+	if !b.borrowed {
+		select {
+		case b.Loan.taken <- struct{}{}:
+			b.borrowed = true
+		default:
+		}
+	}
+	return b.borrowed
+}
+
+// take decides on a request, waiting if necessary. It returns the asks that were counted, which leave out borrowed slots.
+func (checker *Limits) take(x *exchange.Exchange, asks []quota.Ask) (quota.Decision, []quota.Ask) {
+	if sub, ok := x.Downstream.(interface{ borrower() *Borrower }); ok {
+		if b := sub.borrower(); b.Loan != nil && slices.ContainsFunc(asks, b.Loan.covers) {
+			return checker.takeOrBorrow(x, asks, b)
+		}
+	}
+	return checker.takeOwn(x, asks), asks
+}
+
+func (checker *Limits) takeOwn(x *exchange.Exchange, asks []quota.Ask) quota.Decision {
+	d := checker.Limiter.Take(asks)
+	if d.Verdict == quota.Wait {
+		d, x.WaitedForLimit = checker.wait(x, d.Ticket), true
+	}
+	return d
+}
+
+// takeOrBorrow is take for a subrequest that needs slots which its parent holds. If a sibling is using those, the
+// subrequest gets slots of its own or waits for the sibling, whichever is sooner.
+func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (quota.Decision, []quota.Ask) {
+	if !b.tryBorrow() {
+		began := time.Now()
+		d, own := checker.takeUnlessLent(x, asks, b)
+		x.Queued += time.Since(began)
+		if own {
+			b.ReturnLoan() // both may have become free at once
+			return d, asks
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(asks), b.Loan.covers)
+	if len(rest) == 0 {
+		return quota.Decision{Verdict: quota.Allow}, nil
+	}
+	return checker.takeOwn(x, rest), rest
+}
+
+// takeUnlessLent returns true with the decision on all asks, or false after it has borrowed the parent's slots.
+func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (d quota.Decision, own bool) {
+	if d = checker.Limiter.Take(asks); d.Verdict == quota.Wait {
+		d = checker.Limiter.Wait(d.Ticket, func() bool { return isGone(x) || b.tryBorrow() })
+	}
+	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, func(held quota.Ask) bool { return held.Limit == d.Limit })
+	if d.Verdict == quota.Allow || isGone(x) || !b.borrowed && !lacksLentSlot {
+		return d, true
+	}
+	if !b.borrowed {
+		b.Loan.taken <- struct{}{} // the sibling ends by its timeouts, or when the client leaves
+		b.borrowed = true
+	}
+	return d, false
+}
