@@ -12,7 +12,7 @@ import (
 func Compile(spec *Spec) (*Table, Problems) {
 	problems := Validate(spec)
 	sound := spec.sorted(invalidObjects(problems))
-	return new(Table).Recompile(sound, crdt.Stamp{}, Digest(canonicalJSON(sound))), problems
+	return new(Table).Recompile(sound, crdt.Stamp{}, Digest(storedForms(sound))), problems
 }
 
 // compiler builds one Table. It reuses the compiled objects of the old table.

@@ -4,12 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"iter"
 )
 
 // Digest returns the digest of objects, as Table.Digest does. objects yields each object
-// with its canonical JSON, in the order of Kinds and then by name.
+// with its StoredJSON, in the order of Kinds and then by name.
 func Digest(objects iter.Seq2[ID, []byte]) string {
 	h := sha256.New()
 	var content []byte
@@ -20,10 +19,10 @@ func Digest(objects iter.Seq2[ID, []byte]) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-func canonicalJSON(objects Objects) iter.Seq2[ID, []byte] {
+func storedForms(objects Objects) iter.Seq2[ID, []byte] {
 	return func(yield func(ID, []byte) bool) {
 		for o := range objects.All {
-			data, err := json.Marshal(o)
+			data, err := StoredJSON(o)
 			if err != nil {
 				panic("routetable: " + err.Error()) // plain data can always be encoded
 			}

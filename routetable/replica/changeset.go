@@ -73,7 +73,7 @@ func (w *write) change() Change {
 }
 
 func change(k routetable.ID, before, after []byte, replaced crdt.Stamp) Change {
-	c := Change{Kind: k.Kind, Name: k.Name, Action: "changed", Before: before, After: after, Replaced: replaced}
+	c := Change{Kind: k.Kind, Name: k.Name, Action: "changed", Before: routetable.PlainJSON(k.Kind, before), After: routetable.PlainJSON(k.Kind, after), Replaced: replaced}
 	switch {
 	case after == nil:
 		c.Action = "deleted"

@@ -62,7 +62,7 @@ func (s *state) findConflicts() []Conflict {
 			}
 			out = append(out, Conflict{
 				Kind: f.Kind, Name: f.Name, Winner: winner.stamp, Loser: loser.stamp,
-				WinnerData: winner.data, LoserData: loser.data,
+				WinnerData: routetable.PlainJSON(winner.Kind, winner.data), LoserData: routetable.PlainJSON(loser.Kind, loser.data),
 				Resolved: versions[winner.stamp.Node] >= winner.stamp.Version && versions[loser.stamp.Node] >= loser.stamp.Version,
 			})
 		}

@@ -15,7 +15,7 @@ type entry struct {
 	stamp    crdt.Stamp // the changeset that wrote it
 	replaced crdt.Stamp // the entry that the author replaced; zero if there was none
 	source   string     // the file that owns the object; empty if none does
-	data     []byte     // canonical JSON; nil for a tombstone
+	data     []byte     // see routetable.StoredJSON; nil for a tombstone
 	unknown  []byte     // fields that version 0.3.0 does not know, forwarded unchanged; see writtenAt
 
 	object routetable.Object // nil if this version cannot parse data

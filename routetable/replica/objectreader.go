@@ -16,13 +16,13 @@ type objectReader struct {
 	decoder *json.Decoder // nil before the first object and after an error
 }
 
-// read parses an object. An unknown key is an error.
+// read parses an object in its stored form. An unknown key is an error.
 func (r *objectReader) read(kind string, data []byte) (routetable.Object, error) {
 	o := routetable.NewObject(kind)
 	if o == nil {
 		return nil, errUnknownKind
 	}
-	r.data.Reset(data)
+	r.data.Reset(routetable.PlainJSON(kind, data))
 	if r.decoder == nil {
 		r.decoder = json.NewDecoder(&r.data)
 		r.decoder.DisallowUnknownFields()

@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -87,7 +86,7 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 	writes := make([]write, 0, len(named.written))
 	all := e.Spec.Objects()
 	for o := range all.All {
-		data, err := json.Marshal(o)
+		data, err := routetable.StoredJSON(o)
 		id := o.ID()
 		if err != nil {
 			return nil, fmt.Errorf("write %s %s: %w", id.Kind, id.Name, err)

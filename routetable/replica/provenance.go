@@ -23,8 +23,11 @@ func (s *Store) Trace(id routetable.ID, content []byte) (t Trace) {
 	if e == nil {
 		return Trace{Whole: true}
 	}
+	isContent := func(stored []byte) bool {
+		return stored != nil && bytes.Equal(routetable.PlainJSON(id.Kind, stored), content)
+	}
 	t.There, t.Deleted = !e.deleted(), e.deleted()
-	t.Holds = t.There && bytes.Equal(e.data, content)
+	t.Holds = isContent(e.data)
 	for _, c := range st.history {
 		i, wrote := slices.BinarySearchFunc(c.writes, id, func(w write, id routetable.ID) int { return w.Compare(id) })
 		if !wrote {
@@ -32,7 +35,7 @@ func (s *Store) Trace(id routetable.ID, content []byte) (t Trace) {
 		}
 		w := c.writes[i]
 		t.Whole = t.Whole || w.before == nil
-		t.Held = t.Held || !w.deleted() && bytes.Equal(w.data, content) || w.before != nil && bytes.Equal(w.before, content)
+		t.Held = t.Held || isContent(w.data) || isContent(w.before)
 	}
 	return t
 }
@@ -60,6 +63,7 @@ func (s *Store) Owned(source, author string) (all []Owned) {
 				break
 			}
 		}
+		o.Content = routetable.PlainJSON(e.Kind, o.Content)
 		all = append(all, o)
 	}
 	return all

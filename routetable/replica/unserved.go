@@ -61,7 +61,7 @@ func (s *Store) TakeDropped() []Dropped {
 	defer s.mu.Unlock()
 	var out []Dropped
 	for _, e := range s.dropped {
-		out = append(out, Dropped{e.Kind, e.Name, e.stamp, e.data})
+		out = append(out, Dropped{e.Kind, e.Name, e.stamp, routetable.PlainJSON(e.Kind, e.data)})
 	}
 	s.dropped = nil
 	return out

@@ -1,0 +1,85 @@
+package routetable
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+// wrappedRoute is the stored form of a route with conditions that version 0.3.0 does not know. That version would drop
+// the route itself, and a wider route would get its requests. Here it finds an unknown key beside conditions that it
+// knows, so it serves a RefusingRoute.
+type wrappedRoute struct {
+	Name           string          `json:"name"`
+	Hosts          []string        `json:"hosts,omitempty"`
+	Match          []Match         `json:"match,omitempty"`
+	EncodedSlashes string          `json:"encoded_slashes,omitempty"`
+	Listeners      []string        `json:"listeners,omitempty"`
+	Created        string          `json:"created,omitempty"`
+	Route          json.RawMessage `json:"wrapped_route"`
+}
+
+// beforeAllRoutes is a value of Route.Created that also wins against routes without that key.
+const beforeAllRoutes = "0000-01-01T00:00:00Z"
+
+// StoredJSON returns the form in which nodes store and replicate an object. For most objects it is their canonical JSON.
+func StoredJSON(o Object) ([]byte, error) {
+	data, err := json.Marshal(o)
+	r, isRoute := o.(*Route)
+	if err != nil || !isRoute {
+		return data, err
+	}
+	hasRegex := slices.ContainsFunc(r.Match, Match.hasValueRegex)
+	if !hasRegex && r.EncodedSlashes != sameRoute {
+		return data, nil
+	}
+	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Route: data}
+	if r.EncodedSlashes != sameRoute {
+		wrapped.EncodedSlashes = r.EncodedSlashes
+	}
+	if hasRegex {
+		wrapped.Match, wrapped.Created = withoutValueRegexes(r.Match), beforeAllRoutes
+	}
+	return json.Marshal(wrapped)
+}
+
+// PlainJSON returns the canonical JSON of an object from its stored form. It returns nil for nil.
+func PlainJSON(kind string, stored []byte) []byte {
+	if kind != KindRoute || !bytes.Contains(stored, []byte(`"wrapped_route":`)) {
+		return stored
+	}
+	var wrapped struct {
+		Route json.RawMessage `json:"wrapped_route"`
+	}
+	if json.Unmarshal(stored, &wrapped) != nil || wrapped.Route == nil {
+		return stored
+	}
+	return wrapped.Route
+}
+
+func (nv NameValue) isRegex() bool { return nv.ValueRegex != "" }
+
+func (m Match) hasValueRegex() bool {
+	return slices.ContainsFunc(slices.Concat(m.Headers, m.Query, m.Cookies), NameValue.isRegex)
+}
+
+// withoutValueRegexes returns matches that cover all requests of the given matches. A match that loses a condition also
+// loses precedence. To make up for that, it gets a copy that lists methods, which count more than any number of headers.
+func withoutValueRegexes(matches []Match) []Match {
+	exact := func(list []NameValue) []NameValue { return slices.DeleteFunc(slices.Clone(list), NameValue.isRegex) }
+	wider := slices.Clone(matches)
+	for i, m := range matches {
+		if !m.hasValueRegex() {
+			continue
+		}
+		m.Headers, m.Query, m.Cookies = exact(m.Headers), exact(m.Query), exact(m.Cookies)
+		wider[i] = m
+		if len(m.Methods) == 0 && len(wider) < check.MaxList {
+			m.Methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
+			wider = append(wider, m)
+		}
+	}
+	return wider
+}
