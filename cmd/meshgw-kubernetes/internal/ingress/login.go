@@ -88,37 +88,6 @@ func (t *translation) serviceURL(text string) (string, error) {
 	return u.String(), nil
 }
 
-// loginLocation returns the location to call directly for a path of a host, or nil to resolve the host by DNS. isOurs says
-// that the host is known to lead to this gateway.
-//
-// A namespace must not take over logins by adding a longer path. So the namespace that has served the path first keeps
-// it. If that namespace serves only /, either namespace could be the login service, and the result is an error.
-func (t *translation) loginLocation(s *server, path string, isOurs bool) (*location, error) {
-	var first, longest *location
-	for _, l := range s.locations {
-		if l.of.own("auth-url") != "" && l.of.Namespace == t.of.Namespace || !l.takes(path) {
-			continue // a path behind a login is not the login service
-		}
-		if first == nil || l.share == first.share && len(l.path) > len(first.path) {
-			first = l
-		}
-		if longest == nil || len(l.path) > len(longest.path) {
-			longest = l
-		}
-	}
-	switch {
-	case first == nil:
-	case first.share == longest.share || longest.of.Namespace == t.of.Namespace:
-		first = longest
-	case !isOurs || first.path == "/" || t.clusterAddress(first) == "":
-		return nil, fmt.Errorf("both %s and %s serve %s%s: use the name of the login Service in the URL", first.of.key(), longest.of.key(), s.host, path)
-	}
-	if !isOurs {
-		first = nil
-	}
-	return first, nil
-}
-
 // takes reports whether the location matches a path.
 func (l *location) takes(path string) bool {
 	switch {

@@ -42,6 +42,7 @@ type Translator struct {
 	selfSigned *certificates.Pair // for hosts without a certificate
 	arrivals   map[types.UID]int  // the round in which each Ingress was first seen
 	round      int
+	lastLogins map[loginPath]string // the namespace that serves each login URL, as of the last round
 }
 
 // object is an Ingress that is served.
@@ -68,6 +69,7 @@ type builder struct {
 	servers    map[string]*server      // by host
 	otherNames map[string]*object      // the Ingresses that use a name as an alias or redirect
 	skipped    []*networkingv1.Ingress // of other classes
+	logins     map[loginPath]string    // becomes lastLogins
 	added      map[string]bool         // limits and upstreams of the table
 }
 
@@ -75,10 +77,12 @@ type builder struct {
 func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	b := newBuilder(t, to, c)
 	b.addServers()
+	b.keepLoginPaths()
 	b.addCanaries()
 	for _, s := range b.sortedServers() {
 		b.addRoutes(s)
 	}
+	t.lastLogins = b.logins
 	b.openPorts()
 	for _, o := range b.objects {
 		o.noteAnnotations()
@@ -90,7 +94,7 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 	b := &builder{
-		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{},
+		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{}, logins: map[loginPath]string{},
 		services: byKey(c.Services), secrets: byKey(c.Secrets), configMaps: byKey(c.ConfigMaps), slices: map[string][]*discoveryv1.EndpointSlice{},
 	}
 	for i := range c.Slices {
