@@ -203,9 +203,11 @@ func (l *tableListeners) listenerTLS(spec *routetable.Listener) (*edgetls.Certif
 	for i, c := range spec.TLS.Certificates {
 		pairs[i] = edgetls.File(c)
 	}
-	byHost := make(map[string]edgetls.File, len(spec.TLS.HostCertificates))
-	for host, c := range spec.TLS.HostCertificates {
-		byHost[host] = edgetls.File(c)
+	byHost := make(map[string][]edgetls.File, len(spec.TLS.HostCertificates))
+	for host, all := range spec.TLS.HostCertificates {
+		for _, c := range all {
+			byHost[host] = append(byHost[host], edgetls.File(c))
+		}
 	}
 	certificates, err := edgetls.LoadForHosts(l.readFileOrSecret, pairs, byHost, spec.TLS.CAs())
 	if err != nil {

@@ -96,7 +96,8 @@ func valueOf(t reflect.Type) (text string, inner reflect.Type) {
 		text, inner = valueOf(t.Elem())
 		return "list of " + text, inner
 	case reflect.Map:
-		return "mapping of names to text", nil
+		text, inner = valueOf(t.Elem())
+		return "mapping of names to " + text, inner
 	case reflect.Struct:
 		if t.Name() == "" {
 			return "`{}`", nil

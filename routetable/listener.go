@@ -118,22 +118,28 @@ func (v *validator) listener(l *Listener) {
 	if len(l.TLS.Certificates)+len(l.TLS.HostCertificates) == 0 {
 		v.errorf("tls.certificates", "expected at least one certificate, with cert and key")
 	}
-	for i, c := range l.TLS.Certificates {
+	v.certificateFiles("tls.certificates", l.TLS.Certificates)
+}
+
+func (v *validator) certificateFiles(field string, all []CertificateFiles) {
+	for i, c := range all {
 		if c.Cert == "" || c.Key == "" {
-			v.errorf(fmt.Sprintf("tls.certificates[%d]", i), "expected cert and key")
+			v.errorf(fmt.Sprintf("%s[%d]", field, i), "expected cert and key")
 		}
 	}
 }
 
-func (v *validator) hostCertificates(all map[string]CertificateFiles) {
+func (v *validator) hostCertificates(all map[string][]CertificateFiles) {
 	for _, host := range slices.Sorted(maps.Keys(all)) {
 		switch field := "tls.host_certificates." + host; {
 		case host == "*":
 			v.errorf(field, "the certificates for all other hosts are in certificates")
 		case !IsHostPattern(host) || host != strings.ToLower(host):
 			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
-		case all[host].Cert == "" || all[host].Key == "":
-			v.errorf(field, "expected cert and key")
+		case len(all[host]) == 0:
+			v.errorf(field, "expected at least one certificate, with cert and key")
+		default:
+			v.certificateFiles(field, all[host])
 		}
 	}
 }

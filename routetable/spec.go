@@ -419,9 +419,9 @@ type ListenerTLS struct {
 	AnyClientCert      bool     `json:"any_client_cert,omitempty"`      // without CAs: clients are asked for a certificate, and connect with any or none. It authenticates nobody
 	SeparateHosts      []string `json:"separate_hosts,omitempty"`       // hosts or patterns with connections of their own: an HTTP/2 request for another host than these were opened for gets 421
 
-	ClientCRL        string                      `json:"client_crl,omitempty"`        // file or secret with the revocation lists of the CAs in client_ca. Every CA in a client's chain needs a current list
-	HostClientCRLs   map[string]string           `json:"host_client_crls,omitempty"`  // revocation lists for the hosts or patterns in host_client_cas
-	HostCertificates map[string]CertificateFiles `json:"host_certificates,omitempty"` // certificates that are used only for these hosts or patterns, instead of certificates. An exact name wins over a wildcard
+	ClientCRL        string                        `json:"client_crl,omitempty"`        // file or secret with the revocation lists of the CAs in client_ca. Every CA in a client's chain needs a current list
+	HostClientCRLs   map[string]string             `json:"host_client_crls,omitempty"`  // revocation lists for the hosts or patterns in host_client_cas
+	HostCertificates map[string][]CertificateFiles `json:"host_certificates,omitempty"` // certificates that are used only for these hosts or patterns, instead of certificates. An exact name wins over a wildcard. A client gets the first certificate of the list that it supports
 }
 
 // CertificateFiles names a certificate with its chain, and its key: PEM files, or secrets as secret:NAME.

@@ -161,7 +161,7 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{"tenants: [{name: t, identify: {jwt_claim: {name: a, value: b, value_regex: c}}}]", "a claim is compared with an exact value"},
 		{"listeners: [{name: l, address: ':1', tls: {certificates: [{cert: c, key: k}], client_crl: crl}}]", "tls.client_crl (listener/l): needs client_ca"},
 		{"listeners: [{name: l, address: ':1', tls: {certificates: [{cert: c, key: k}], client_ca: ca, host_client_crls: {a.io: crl}}}]", "needs CAs for \"a.io\" in host_client_cas"},
-		{"listeners: [{name: l, address: ':1', tls: {host_certificates: {'*': {cert: c, key: k}}}}]", "the certificates for all other hosts are in certificates"},
+		{"listeners: [{name: l, address: ':1', tls: {host_certificates: {'*': [{cert: c, key: k}]}}}]", "the certificates for all other hosts are in certificates"},
 		{answer("error_pages: [{on: [404], body: b}]"), "for the responses of upstreams, set source to upstream or any"},
 		{answer("error_pages: [{source: upstream, on: [denied], body: b}]"), "expected a status from 400 to 599"},
 		{answer("error_pages: [{source: service, body: b}]"), "expected gateway, upstream or any"},

@@ -61,13 +61,13 @@ const ChallengeProtocol = "acme-tls/1"
 type Certificates struct {
 	read      func(path string) ([]byte, error)
 	files     []File
-	hostFiles map[string]File // see LoadForHosts
+	hostFiles map[string][]File // see LoadForHosts
 	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
 	pairs     atomic.Pointer[[]tls.Certificate]
-	hostPairs atomic.Pointer[map[string]*tls.Certificate]  // by the keys of hostFiles
-	pools     atomic.Pointer[map[string]*x509.CertPool]    // by file
-	revoked   atomic.Pointer[map[string]*revocation.Lists] // by file
+	hostPairs atomic.Pointer[map[string][]*tls.Certificate] // by the keys of hostFiles
+	pools     atomic.Pointer[map[string]*x509.CertPool]     // by file
+	revoked   atomic.Pointer[map[string]*revocation.Lists]  // by file
 }
 
 // Load reads the files of pairs. Clients that ask for a name without a certificate get the first one. clientCA
@@ -132,8 +132,10 @@ func (c *Certificates) Leaves() (all []*x509.Certificate) {
 	for _, pair := range *c.pairs.Load() {
 		all = append(all, pair.Leaf)
 	}
-	for _, pair := range *c.hostPairs.Load() {
-		all = append(all, pair.Leaf)
+	for _, pairs := range *c.hostPairs.Load() {
+		for _, pair := range pairs {
+			all = append(all, pair.Leaf)
+		}
 	}
 	return all
 }
@@ -237,7 +239,7 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 			return found, nil
 		}
 	}
-	if found := c.ofHost(hello.ServerName); found != nil {
+	if found := c.ofHost(hello); found != nil {
 		return found, nil
 	}
 	pairs := *c.pairs.Load()

@@ -11,41 +11,53 @@ import (
 )
 
 // LoadForHosts is LoadFrom with certificates that are bound to hosts. The keys of hostFiles are names or
-// patterns such as *.example.com, in lower case. A client gets the certificate of the narrowest key that covers
+// patterns such as *.example.com, in lower case. A client gets a certificate of the narrowest key that covers
 // its server name, whatever names the certificate has. Other clients get a certificate from files.
-func LoadForHosts(read func(path string) ([]byte, error), pairs []File, hostFiles map[string]File, clientCAs ClientCAs) (*Certificates, error) {
+func LoadForHosts(read func(path string) ([]byte, error), pairs []File, hostFiles map[string][]File, clientCAs ClientCAs) (*Certificates, error) {
 	c := &Certificates{read: read, files: pairs, hostFiles: hostFiles, clientCAs: clientCAs}
 	return c, c.Reload()
 }
 
-func (c *Certificates) readHostPairs() (map[string]*tls.Certificate, error) {
-	byHost, byFile := map[string]*tls.Certificate{}, map[File]*tls.Certificate{}
+func (c *Certificates) readHostPairs() (map[string][]*tls.Certificate, error) {
+	byHost, byFile := map[string][]*tls.Certificate{}, map[File]*tls.Certificate{}
 	for _, host := range slices.Sorted(maps.Keys(c.hostFiles)) {
-		f := c.hostFiles[host]
-		if byFile[f] == nil {
-			pair, err := files.LastValidPair(f.Cert, f.Key, c.read)
-			if err != nil {
-				return nil, fmt.Errorf("read certificate of %s: %w", host, err)
+		for _, f := range c.hostFiles[host] {
+			if byFile[f] == nil {
+				pair, err := files.LastValidPair(f.Cert, f.Key, c.read)
+				if err != nil {
+					return nil, fmt.Errorf("read certificate of %s: %w", host, err)
+				}
+				byFile[f] = &pair.Certificate
 			}
-			byFile[f] = &pair.Certificate
+			byHost[host] = append(byHost[host], byFile[f])
 		}
-		byHost[host] = byFile[f]
 	}
 	return byHost, nil
 }
 
-// ofHost returns the certificate that is bound to a server name, or nil.
-func (c *Certificates) ofHost(serverName string) *tls.Certificate {
+// ofHost returns the certificate that is bound to the server name of a client, or nil. Of several certificates, it
+// returns the first that the client supports.
+func (c *Certificates) ofHost(hello *tls.ClientHelloInfo) *tls.Certificate {
 	byHost := *c.hostPairs.Load()
 	if len(byHost) == 0 {
 		return nil
 	}
-	rest := strings.ToLower(serverName)
+	rest := strings.ToLower(hello.ServerName)
 	found := byHost[rest]
 	for more := true; found == nil && more; {
 		if _, rest, more = strings.Cut(rest, "."); more {
 			found = byHost["*."+rest]
 		}
 	}
-	return found
+	if len(found) == 0 {
+		return nil
+	}
+	if len(found) > 1 {
+		for _, pair := range found {
+			if hello.SupportsCertificate(pair) == nil {
+				return pair
+			}
+		}
+	}
+	return found[0]
 }

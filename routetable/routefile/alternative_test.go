@@ -16,7 +16,7 @@ func TestKeysThatReplaceRequiredKeysSurviveAnExport(t *testing.T) {
 			Match: []routetable.Match{{Headers: []routetable.NameValue{{Name: "a", ValueRegex: `^\d{2}$`}}}},
 		}},
 		Listeners: []routetable.Listener{{Name: "l", Address: ":1", TLS: &routetable.ListenerTLS{
-			HostCertificates: map[string]routetable.CertificateFiles{"*.a.test": {Cert: "c", Key: "k"}},
+			HostCertificates: map[string][]routetable.CertificateFiles{"*.a.test": {{Cert: "c", Key: "k"}}},
 		}}},
 	}
 	for _, encode := range []func(*routetable.Spec) ([]byte, error){routefile.EncodeJSON, routefile.EncodeYAML} {

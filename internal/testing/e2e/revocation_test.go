@@ -94,7 +94,7 @@ func TestACertificateThatIsBoundToAHostIsShownOnlyForThatHost(t *testing.T) {
 	address := ownAddress(endpointPort)
 	for others, certificates := range map[string]string{"refused": "", "default": "certificates: [" + files("default") + "], "} {
 		w.run("meshgw", "routes", "apply", w.save("routes.yaml", fmt.Appendf(nil,
-			`listeners: [{name: shared, address: %q, tls: {%shost_certificates: {"*.shop.test": %s, pay.shop.test: %s}}}]`,
+			`listeners: [{name: shared, address: %q, tls: {%shost_certificates: {"*.shop.test": [%s], pay.shop.test: [%s]}}}]`,
 			address, certificates, files("wildcard"), files("exact"))), "--admin", a.listen.Admin)
 		for host, want := range map[string]string{"PAY.shop.test": "exact", "www.shop.test": "wildcard", "shop.test": others, "": others} {
 			eventually(t, 10*time.Second, "the certificate of "+host, func() error {

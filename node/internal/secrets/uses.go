@@ -79,8 +79,9 @@ func usesIn(t *routetable.Table) map[string][]use {
 			add(l.ID(), need{certificateAndKey, c.Cert, c.Key})
 		}
 		for _, host := range slices.Sorted(maps.Keys(l.TLS.HostCertificates)) {
-			c := l.TLS.HostCertificates[host]
-			add(l.ID(), need{certificateAndKey, c.Cert, c.Key})
+			for _, c := range l.TLS.HostCertificates[host] {
+				add(l.ID(), need{certificateAndKey, c.Cert, c.Key})
+			}
 		}
 		for _, lists := range l.TLS.CAs().RevocationFiles() {
 			add(l.ID(), need{content: revocationLists, path: lists})

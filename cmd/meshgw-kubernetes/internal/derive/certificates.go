@@ -89,29 +89,23 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	}
 }
 
-// bindCertificates has the hosts of a listener use its certificates, whatever other listeners of the port have. If a
-// wildcard listener has several certificates, each name gets the first certificate that lists it.
+// bindCertificates has the hosts of a listener use its certificates, whatever other listeners of the port have. If there
+// are several certificates, the nodes choose by the name and the algorithms of the client.
 func (b *builder) bindCertificates(l *listener, secrets []*corev1.Secret, to *routetable.ListenerTLS) {
 	if to.HostCertificates == nil {
-		to.HostCertificates = map[string]routetable.CertificateFiles{}
-	}
-	bind := func(host string, s *corev1.Secret) {
-		if _, isBound := to.HostCertificates[host]; !isBound {
-			to.HostCertificates[host], _ = b.addSecret(s)
-		}
+		to.HostCertificates = map[string][]routetable.CertificateFiles{}
 	}
 	for _, s := range secrets {
-		leaf, _ := b.Checker.Leaf(s) // it was checked
-		if leaf.VerifyHostname(l.host) == nil {
-			bind(l.host, s)
-		}
-		for _, name := range leaf.DNSNames {
-			if name = strings.ToLower(name); len(secrets) > 1 && routetable.IsHostPattern(name) && l.gateway.ports[l.Port].owner(name) == l {
-				bind(name, s)
+		files, _ := b.addSecret(s)
+		to.HostCertificates[l.host] = append(to.HostCertificates[l.host], files)
+		leaf, _ := b.Checker.Leaf(s)         // it was checked
+		for _, name := range leaf.DNSNames { // an exact name wins over a wildcard
+			name = strings.ToLower(name)
+			if len(secrets) > 1 && name != l.host && routetable.IsHostPattern(name) && l.gateway.ports[l.Port].owner(name) == l {
+				to.HostCertificates[name] = append(to.HostCertificates[name], files)
 			}
 		}
 	}
-	bind(l.host, secrets[0])
 }
 
 // validation says how a Gateway checks the certificates of clients at a port; nil = not at all.

@@ -18,15 +18,17 @@ func TestEachListenerKeepsItsOwnCertificate(t *testing.T) {
 	wildcard := certificate(t, "shop")
 	wildcard.Name = "wildcard"
 	c.Secrets = []corev1.Secret{wildcard, certificate(t, "shop"), certificate(t, "team")}
-	c.Gateways[0].Spec.Listeners = parse[[]gateway.Listener](t, "["+https("all", "*.example.com", "wildcard")+","+https("shop", "shop.example.com", "tls")+"]")
+	c.Gateways[0].Spec.Listeners = parse[[]gateway.Listener](t, "["+https("all", "*.example.com", "wildcard")+","+https("shop", "shop.example.com", "tls}, {name: wildcard")+"]")
 	c.ListenerSets[0].Spec.Listeners = parse[[]gateway.ListenerEntry](t, "["+strings.Join([]string{
 		https("own", "team.example.com", "tls"), https("taken", "shop.example.com", "tls"), https("invalid", strings.Repeat("a", 64)+".example.com", "tls"),
 	}, ",")+"]")
 	tls, got := from(t, c).Table.Listeners[0].TLS, map[string]string{}
-	for host, files := range tls.HostCertificates {
-		got[host] = files.Cert
+	for host, all := range tls.HostCertificates {
+		for _, files := range all {
+			got[host] = strings.TrimSpace(got[host] + " " + files.Cert)
+		}
 	}
-	want := map[string]string{"*.example.com": "secret:eu.shop.wildcard.cert", "shop.example.com": "secret:eu.shop.tls.cert", "team.example.com": "secret:eu.team.tls.cert"}
+	want := map[string]string{"*.example.com": "secret:eu.shop.wildcard.cert", "shop.example.com": "secret:eu.shop.tls.cert secret:eu.shop.wildcard.cert", "team.example.com": "secret:eu.team.tls.cert"}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

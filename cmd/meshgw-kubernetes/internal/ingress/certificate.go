@@ -40,7 +40,7 @@ type chooser struct {
 func (b *builder) certificates() *routetable.ListenerTLS {
 	c := b.newChooser()
 	fallback := c.files(c.fallback)
-	out := &routetable.ListenerTLS{Certificates: []routetable.CertificateFiles{fallback}, HostCertificates: map[string]routetable.CertificateFiles{}}
+	out := &routetable.ListenerTLS{Certificates: []routetable.CertificateFiles{fallback}, HostCertificates: map[string][]routetable.CertificateFiles{}}
 	var unbound []string
 	for _, s := range b.sortedServers() {
 		if s.host == anyHost {
@@ -53,7 +53,7 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 				continue
 			}
 			if found := c.choose(s, host); found != nil {
-				out.HostCertificates[host] = c.files(found)
+				out.HostCertificates[host] = []routetable.CertificateFiles{c.files(found)}
 			} else {
 				unbound = append(unbound, host)
 			}
@@ -61,7 +61,7 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 	}
 	for _, host := range unbound { // must not get the certificate of a wildcard or of the rules without a host
 		if len(out.Certificates) > 1 || hasWider(out.HostCertificates, host) {
-			out.HostCertificates[host] = fallback
+			out.HostCertificates[host] = []routetable.CertificateFiles{fallback}
 		}
 	}
 	b.addClientCAs(out)

@@ -1,7 +1,6 @@
 package ingress_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -100,11 +99,12 @@ func observeShop(t *testing.T, c *ingress.Cluster) map[string]string {
 		"shop.test": {"/", "/cart", "/cart/a", "/staff"}, "alias.test": {"/", "/cart"}, "www.shop.test": {"/"}, "admin.test": {"/", "/cart"},
 		"bank.test": {"/", "/cart/a", "/staff"}, "plain.test": {"/", "/cart"}, "no.certificate.test": {"/"},
 	} {
-		var wildcard string
+		shown := slices.Clone(tls.HostCertificates[host])
 		for _, rest, _ := strings.Cut(host, "."); rest != ""; _, rest, _ = strings.Cut(rest, ".") {
-			wildcard = cmp.Or(wildcard, tls.HostCertificates["*."+rest].Cert)
+			shown = append(shown, tls.HostCertificates["*."+rest]...)
 		}
-		seen[host] = fmt.Sprint(cmp.Or(tls.HostCertificates[host].Cert, wildcard, tls.Certificates[len(tls.Certificates)-1].Cert), " ", tls.CAs().For(host), " ", tls.CAs().RevocationFileFor(host))
+		shown = append(shown, tls.Certificates[len(tls.Certificates)-1])
+		seen[host] = fmt.Sprint(shown[0].Cert, " ", tls.CAs().For(host), " ", tls.CAs().RevocationFileFor(host))
 		for _, l := range spec.Listeners {
 			for _, path := range paths {
 				for _, agent := range []userAgent{"browser", "bot"} {
@@ -174,6 +174,48 @@ func TestAnAmbiguousLoginServiceClosesThePath(t *testing.T) {
 	c.Ingresses = append(c.Ingresses, newIngress(t, "b", "a.test", "", "/ web Prefix"))
 	if _, notes = translate(t, c, ingress.Settings{}); len(notes) != 1 || notes[0].Impact != ingress.Closed {
 		t.Errorf("with two candidates: got %v", notes)
+	}
+}
+
+func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ url, user, served, added string }{
+		{"https://$host/auth", "shop", "/ login Prefix", "/auth web Prefix"},
+		{"https://a.test/auth", "staff", "/ login Prefix", "/auth web Prefix"},
+		{"https://a.test/auth", "staff", "/auth login Prefix", "/auth web Exact"},
+	} {
+		c := twoTenants(t)
+		protected, guest := newIngress(t, "a", "a.test", `auth-url: "`+tc.url+`"`, "/admin web Prefix"), newIngress(t, "guest", "a.test", "", tc.added)
+		guest.Namespace, guest.CreationTimestamp = "dev", metav1.Unix(1, 0)
+		if protected.Namespace = tc.user; tc.user != "shop" {
+			protected.Spec.Rules[0].Host = "staff.test"
+		}
+		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
+		observe := func(all ...networkingv1.Ingress) string {
+			plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+			c.Ingresses = all
+			translator.Add(plan, c)
+			table, _ := routetable.Compile(plan.Table)
+			find := func(host, path string) *routetable.Rule {
+				hit, _ := table.Match(&routetable.Request{Listener: plan.Table.Listeners[0].Name, Method: []byte("GET"), Host: []byte(host), Path: []byte(path), Fields: userAgent("browser")})
+				return hit.Rule
+			}
+			if auth := find(protected.Spec.Rules[0].Host, "/admin").Spec.Auth; len(auth) > 0 {
+				return auth[0].Forward.URL + " " + find("a.test", "/auth").Name
+			}
+			return "closed"
+		}
+		login := newIngress(t, "login", "a.test", "", tc.served)
+		before := observe(protected, login)
+		for range 2 {
+			if now := observe(protected, login, guest); now != before || now == "closed" {
+				t.Errorf("%+v: the login was %s, and is %s", tc, before, now)
+			}
+		}
+		translator = ingress.Translator{Settings: translator.Settings}
+		if now := observe(protected, login, guest); now != "closed" {
+			t.Errorf("%+v: a controller that finds both paths uses %s", tc, now)
+		}
 	}
 }
 

@@ -25,7 +25,11 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 		tls := *l.TLS
 		tls.Certificates = slices.DeleteFunc(slices.Clone(tls.Certificates), isUnusable)
 		tls.HostCertificates, tls.HostClientCAs, tls.HostClientCRLs = maps.Clone(tls.HostCertificates), maps.Clone(tls.HostClientCAs), maps.Clone(tls.HostClientCRLs)
-		maps.DeleteFunc(tls.HostCertificates, func(_ string, c routetable.CertificateFiles) bool { return isUnusable(c) })
+		for host, all := range tls.HostCertificates {
+			if tls.HostCertificates[host] = slices.DeleteFunc(slices.Clone(all), isUnusable); len(tls.HostCertificates[host]) == 0 {
+				delete(tls.HostCertificates, host)
+			}
+		}
 		for host, ca := range tls.HostClientCAs {
 			if isRefused(ca) || isRefused(tls.HostClientCRLs[host]) { // routes that need a client certificate then reject every client
 				tls.HostClientCAs[host] = routetable.NoClientCA

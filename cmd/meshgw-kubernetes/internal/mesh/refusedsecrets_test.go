@@ -17,7 +17,7 @@ func TestARefusedSecretOrUpstreamAffectsOnlyItsOwnHost(t *testing.T) {
 	reasons, err := open(t, n).Write(t.Context(), time.Now(), &derive.Plan{Secrets: map[string]string{"new": "text"}, Table: &routetable.Spec{
 		Upstreams: []routetable.Upstream{{Name: "dev", Protocol: "unknown"}},
 		Listeners: []routetable.Listener{{Name: "shared", Address: ":19443", TLS: &routetable.ListenerTLS{
-			HostCertificates: map[string]routetable.CertificateFiles{"shop.test": stored, "dev.test": refused},
+			HostCertificates: map[string][]routetable.CertificateFiles{"shop.test": {refused, stored}, "dev.test": {refused}},
 			HostClientCAs:    map[string]string{"shop.test": "secret:ca", "dev.test": "secret:ca"}, HostClientCRLs: map[string]string{"dev.test": "secret:new"},
 		}}},
 	}})
@@ -25,7 +25,7 @@ func TestARefusedSecretOrUpstreamAffectsOnlyItsOwnHost(t *testing.T) {
 		t.Fatalf("got %v, %v and %+v", err, reasons, n.spec)
 	}
 	got := n.spec.Listeners[0].TLS
-	if !reflect.DeepEqual(got.HostCertificates, map[string]routetable.CertificateFiles{"shop.test": stored}) ||
+	if !reflect.DeepEqual(got.HostCertificates, map[string][]routetable.CertificateFiles{"shop.test": {stored}}) ||
 		!reflect.DeepEqual(got.HostClientCAs, map[string]string{"shop.test": "secret:ca", "dev.test": routetable.NoClientCA}) {
 		t.Errorf("got %+v", got)
 	}
