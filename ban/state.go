@@ -30,6 +30,9 @@ const (
 // Digest implements gossip.State.
 func (l *List) Digest() []byte { return l.bans.ShortDigest() }
 
+// BaseDigest implements gossip.ExtendedState.
+func (l *List) BaseDigest() []byte { return l.bans.UntrackedDigest() }
+
 // Delta implements gossip.State with the current time as an argument.
 func (l *List) Delta(now time.Time, digest []byte) ([]byte, error) {
 	data, err := l.bans.Delta(digest)

@@ -52,6 +52,14 @@ func (m *Map) ShortDigest() []byte {
 	return m.shortDigest
 }
 
+// UntrackedDigest returns the ShortDigest without the part that a tracked Map adds. It equals the ShortDigest of an
+// untracked Map with the same entries.
+func (m *Map) UntrackedDigest() []byte {
+	digest := m.ShortDigest()
+	_, _, n := protowire.ConsumeField(digest) // the summary comes first
+	return digest[:n:n]
+}
+
 // IsShort reports whether digest is a ShortDigest.
 func IsShort(digest []byte) bool {
 	_, ok := summaryIn(digest)

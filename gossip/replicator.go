@@ -71,7 +71,11 @@ func newReplica(name string, state State, members *membership) *replica {
 func (r *replica) markSynced() { r.syncOnce.Do(func() { close(r.synced) }) }
 
 func (r *replica) hash() wire.StateHash {
-	return wire.StateHash{State: r.name, Sum: xxhash.Sum64(r.state.Digest())}
+	sum := xxhash.Sum64(r.state.Digest())
+	if extended, ok := r.state.(ExtendedState); ok {
+		return wire.StateHash{State: r.name, Sum: xxhash.Sum64(extended.BaseDigest()), Extended: sum}
+	}
+	return wire.StateHash{State: r.name, Sum: sum}
 }
 
 func (r *replica) pushSoon() {

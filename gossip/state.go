@@ -32,3 +32,12 @@ type State interface {
 	// "malformed".
 	Merge(data []byte) error
 }
+
+// An ExtendedState is a State whose digest has more parts than in version 0.3.0. Nodes of that version compare
+// only the base digest. They would otherwise take equal replicas for different, and exchange them without end.
+type ExtendedState interface {
+	State
+
+	// BaseDigest returns the digest that version 0.3.0 computes for the same content.
+	BaseDigest() []byte
+}

@@ -58,7 +58,7 @@ func (rep *replicator) compareHashes(msg wire.Message) {
 				rep.onListMismatch(msg.Sender)
 			}
 		} else if r, ok := rep.replicas[h.State]; ok {
-			if h == r.hash() {
+			if h.Matches(r.hash()) {
 				r.markSynced()
 			} else {
 				rep.tryEnqueue(r.outOfSync, wire.Message{Sender: msg.Sender, Hashes: []wire.StateHash{h}})
@@ -74,7 +74,7 @@ func (rep *replicator) syncLoop(ctx context.Context, r *replica) {
 		case <-ctx.Done():
 			return
 		case msg := <-r.outOfSync:
-			if msg.Hashes[0] == r.hash() {
+			if msg.Hashes[0].Matches(r.hash()) {
 				continue // in sync meanwhile
 			}
 			if err := rep.syncWith(ctx, r, msg.Sender); err != nil {
@@ -103,7 +103,7 @@ func (rep *replicator) syncWith(ctx context.Context, r *replica, addr string) er
 		if err == nil && delta != nil {
 			_, err = s.Call("deliver", wire.Sync{State: r.name, Delta: delta}.Encode())
 		}
-		now := [...]uint64{r.hash().Sum, xxhash.Sum64(digest)}
+		now := [...]uint64{xxhash.Sum64(r.state.Digest()), xxhash.Sum64(digest)}
 		same := now == last
 		last = now
 		return same || !part && len(delta) < PartSize, err

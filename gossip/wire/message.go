@@ -45,6 +45,14 @@ type Message struct {
 type StateHash struct {
 	State string
 	Sum   uint64
+
+	// Extended is the hash of the whole digest if Sum covers only the part that version 0.3.0 knows. Otherwise it is zero.
+	Extended uint64
+}
+
+// Matches reports whether two replicas are equal in everything that both nodes know.
+func (h StateHash) Matches(other StateHash) bool {
+	return h.Sum == other.Sum && (h.Extended == other.Extended || h.Extended == 0 || other.Extended == 0)
 }
 
 const (
@@ -55,8 +63,9 @@ const (
 	fieldHash     = 5
 	fieldDatagram = 6 // the service of a datagram
 
-	fieldHashState = 1
-	fieldHashSum   = 2
+	fieldHashState    = 1
+	fieldHashSum      = 2
+	fieldHashExtended = 3
 )
 
 // Encode returns the packet, MessageType included.
@@ -84,6 +93,9 @@ func (msg Message) appendHashes(b []byte) []byte {
 	for _, h := range msg.Hashes {
 		m := protowire.AppendString(protowire.AppendTag(nil, fieldHashState, protowire.BytesType), h.State)
 		m = protowire.AppendFixed64(protowire.AppendTag(m, fieldHashSum, protowire.Fixed64Type), h.Sum)
+		if h.Extended != 0 {
+			m = protowire.AppendFixed64(protowire.AppendTag(m, fieldHashExtended, protowire.Fixed64Type), h.Extended)
+		}
 		b = protowire.AppendBytes(protowire.AppendTag(b, fieldHash, protowire.BytesType), m)
 	}
 	return b
@@ -135,6 +147,8 @@ func decodeHash(b []byte) (h StateHash, err error) {
 			h.State = string(field.Bytes)
 		case fieldHashSum:
 			h.Sum = field.Number
+		case fieldHashExtended:
+			h.Extended = field.Number
 		}
 	}
 	return h, nil

@@ -23,7 +23,7 @@ func TestMessagesDecodeAsEncoded(t *testing.T) {
 		default:
 			f.Sender = "10.0.0.1:7946"
 			for range rapid.IntRange(1, 4).Draw(t, "hashes") {
-				f.Hashes = append(f.Hashes, StateHash{rapid.StringN(1, 10, 20).Draw(t, "of"), rapid.Uint64().Draw(t, "sum")})
+				f.Hashes = append(f.Hashes, StateHash{rapid.StringN(1, 10, 20).Draw(t, "of"), rapid.Uint64().Draw(t, "sum"), rapid.Uint64().Draw(t, "extended")})
 			}
 		}
 		b := f.Encode()
@@ -39,7 +39,7 @@ func TestMessagesDecodeAsEncoded(t *testing.T) {
 
 // A change of these bytes is a change of the protocol.
 func TestMessageEncoding(t *testing.T) {
-	got := Message{Forward: true, State: "routes", Data: []byte{1, 2}, Sender: "h:1", Hashes: []StateHash{{"routes", 5}}}.Encode()
+	got := Message{Forward: true, State: "routes", Data: []byte{1, 2}, Sender: "h:1", Hashes: []StateHash{{State: "routes", Sum: 5}}}.Encode()
 	want := []byte("\xf0\x01\x08\x01\x12\x06routes\x1a\x02\x01\x02\x22\x03h:1\x2a\x11\x0a\x06routes\x11\x05\x00\x00\x00\x00\x00\x00\x00")
 	if !bytes.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
@@ -52,7 +52,7 @@ func TestMessageEncoding(t *testing.T) {
 
 func TestTheTrailerFollowsSerfsState(t *testing.T) {
 	serfPart := []byte("serf's own")
-	f := Message{Sender: "10.0.0.1:7946", Hashes: []StateHash{{"routes", 1}, {"nodes", 2}}}
+	f := Message{Sender: "10.0.0.1:7946", Hashes: []StateHash{{State: "routes", Sum: 1}, {State: "nodes", Sum: 2}}}
 	blob := AppendTrailer(serfPart, f)
 	first, second := SplitTrailer(blob)
 	if !bytes.Equal(first, serfPart) {
@@ -69,7 +69,7 @@ func TestTheTrailerFollowsSerfsState(t *testing.T) {
 func FuzzDecodeMessage(f *testing.F) {
 	f.Add(Message{Forward: true, State: "routes", Data: []byte{1}}.Encode()[1:])
 	f.Add(Message{Service: "limits", Data: []byte{1}}.Encode()[1:])
-	f.Add(Message{Sender: "10.0.0.1:7946", Hashes: []StateHash{{"routes", 1}}}.Encode()[1:])
+	f.Add(Message{Sender: "10.0.0.1:7946", Hashes: []StateHash{{State: "routes", Sum: 1}}}.Encode()[1:])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		got, err := DecodeMessage(b)
 		if err != nil {
@@ -92,7 +92,7 @@ func FuzzDecodeMessage(f *testing.F) {
 }
 
 func FuzzTrailer(f *testing.F) {
-	f.Add(AppendTrailer([]byte("x"), Message{Sender: "h", Hashes: []StateHash{{"routes", 1}}}))
+	f.Add(AppendTrailer([]byte("x"), Message{Sender: "h", Hashes: []StateHash{{State: "routes", Sum: 1}}}))
 	f.Fuzz(func(t *testing.T, blob []byte) {
 		first, second := SplitTrailer(blob)
 		if second == nil && !bytes.Equal(first, blob) || len(first)+len(second) > len(blob) {

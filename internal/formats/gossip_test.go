@@ -23,10 +23,10 @@ func readsBack[T any](t *testing.T, want T, decode func([]byte) (T, error), data
 }
 
 func (s *schema) packets(t *testing.T) {
-	changes := wire.Message{Forward: true, State: "bans", Data: []byte("x"), Sender: "10.0.0.1:7946", Hashes: []wire.StateHash{{State: "routes", Sum: 7}}}
+	changes := wire.Message{Forward: true, State: "bans", Data: []byte("x"), Sender: "10.0.0.1:7946", Hashes: []wire.StateHash{{State: "routes", Sum: 7, Extended: 8}}}
 	datagram := wire.Message{Service: "limits", Data: []byte("y")}
 	for text, m := range map[string]wire.Message{
-		`forward: true state: "bans" data: "x" sender: "10.0.0.1:7946" hashes {state: "routes" sum: 7}`: changes,
+		`forward: true state: "bans" data: "x" sender: "10.0.0.1:7946" hashes {state: "routes" sum: 7 extended: 8}`: changes,
 		`service: "limits" data: "y"`: datagram,
 	} {
 		body, ok := bytes.CutPrefix(m.Encode(), []byte{0xF0, 1})
@@ -36,7 +36,7 @@ func (s *schema) packets(t *testing.T) {
 		readsBack(t, m, wire.DecodeMessage, append([]byte{1}, s.expect(t, "Packet", body, text)...))
 	}
 	_, trailer := wire.SplitTrailer(wire.AppendTrailer([]byte("serf"), changes))
-	s.expect(t, "Packet", trailer, `sender: "10.0.0.1:7946" hashes {state: "routes" sum: 7}`)
+	s.expect(t, "Packet", trailer, `sender: "10.0.0.1:7946" hashes {state: "routes" sum: 7 extended: 8}`)
 }
 
 func (s *schema) syncs(t *testing.T) {

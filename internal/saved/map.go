@@ -49,6 +49,9 @@ func (r mapReplica) Merge(data []byte) error {
 	return err
 }
 
+// BaseDigest implements gossip.ExtendedState.
+func (m *Map) BaseDigest() []byte { return m.values.UntrackedDigest() }
+
 // Values returns the entries, for reading.
 func (m *Map) Values() *owned.Map { return m.values }
 

@@ -121,6 +121,9 @@ func (b *Bans) untilNext(next time.Time) time.Duration {
 // Digest implements gossip.State.
 func (b *Bans) Digest() []byte { return b.list.Digest() }
 
+// BaseDigest implements gossip.ExtendedState.
+func (b *Bans) BaseDigest() []byte { return b.list.BaseDigest() }
+
 // Delta implements gossip.State.
 func (b *Bans) Delta(digest []byte) ([]byte, error) { return b.list.Delta(time.Now(), digest) }
 
