@@ -31,11 +31,27 @@ var ErrTooMany = errors.New("there are too many certificates to remember the old
 // Replace has all valid certificates ordered anew, and new orders placed with another account. The old
 // certificates stay in use until the new ones are there.
 func (s *Store) Replace(now time.Time, account string) error {
+	change, err := s.PrepareReplace(now, account)
+	if err != nil {
+		return err
+	}
+	return s.Merge(change)
+}
+
+// PrepareReplace returns a message for Merge that has the effect of Replace, and changes nothing itself. The
+// caller can therefore save the change first.
+func (s *Store) PrepareReplace(now time.Time, account string) (change []byte, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	const room = 2 << 10 // for a certificate without its chain, and its key
-	if entries, bytes := s.records.Size(); entries+len(s.certificates) > 3*MaxNames-maxDeleted || bytes+len(s.certificates)*room > maxBytes/10*9 {
-		return ErrTooMany
+	const (
+		room  = 2 << 10 // bytes for a certificate without its chain, and its key
+		spare = 4096    // records that other nodes may write at the same time
+	)
+	if entries, bytes := s.records.Size(); entries+len(s.certificates) > 3*MaxNames-spare || bytes+len(s.certificates)*room > maxBytes/10*9 {
+		return nil, ErrTooMany
+	}
+	put := func(kind, name string, value []byte) {
+		change = append(change, s.records.PreparePut(s.prefix+kind+"/"+name, 0, value)...)
 	}
 	now = now.UTC().Round(0)
 	for name := range s.certificates {
@@ -47,13 +63,13 @@ func (s *Store) Replace(now time.Time, account string) error {
 		if leaf, _ := pem.Decode([]byte(c.Chain)); leaf != nil {
 			old.Leaf = leaf.Bytes
 		}
-		s.put(replacedKind, name, encode(old))
+		put(replacedKind, name, encode(old))
 		c.Renew = now
-		s.put(certificateKind, name, encode(c))
+		put(certificateKind, name, encode(c))
 	}
-	s.put(replacedKind, "", encode(Replaced{At: now, Key: s.Account()}))
-	s.put(accountKind, "", []byte(account))
-	return nil
+	put(replacedKind, "", encode(Replaced{At: now, Key: s.Account()}))
+	put(accountKind, "", []byte(account))
+	return change, nil
 }
 
 // ReplacedAccount returns the account before the last Replace; false if there was none.

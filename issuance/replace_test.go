@@ -1,6 +1,7 @@
 package issuance_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -46,5 +47,16 @@ func TestReplacedCertificatesAreDueAndServedUntilThen(t *testing.T) {
 	}
 	if is, _ := due(s, now.Add(time.Hour), issuance.View{Self: "a", Nodes: []string{"a"}}, "shop.example"); is {
 		t.Error("it is ordered again and again")
+	}
+}
+
+func TestTheCertificatesOfManyNamesCanBeReplaced(t *testing.T) {
+	t.Parallel()
+	s, c := newStore(), issuance.Certificate{Life: issuance.Life{Until: noon}}
+	for i := range issuance.MaxNames/3 + 1 {
+		s.Succeed("a", strconv.Itoa(i), c)
+	}
+	if _, err := s.PrepareReplace(noon.Add(time.Hour), "new account"); err != nil {
+		t.Error(err)
 	}
 }

@@ -101,7 +101,7 @@ func New(cfg *config.Config, build string, now func() time.Time, files func() []
 		loop.Wake(a.wake)
 		a.file.Touch()
 	})
-	a.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: a.store.Snapshot, Restore: a.store.Restore, Digest: a.store.Digest})
+	a.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: a.store.Snapshot, Restore: a.store.Restore, Merge: a.store.Merge, Digest: a.store.Digest})
 	a.publish()
 	solvers, err := a.solvers()
 	if err == nil {

@@ -46,14 +46,17 @@ func NewReplacer(a *Automatic) *Replacer {
 }
 
 // Replace has all certificates of the mesh ordered anew with another account. If that is still in
-// progress, it changes nothing. Errors are *api.Problem.
+// progress, it changes nothing. The replacement is on disk before it begins. Errors are *api.Problem.
 func (r *Replacer) Replace(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	a := r.automatic
+	if err := a.file.AwaitStart(); err != nil {
+		return api.NewProblem(http.StatusServiceUnavailable, "nothing was replaced: %v", err)
+	}
 	if !r.Status().Done() {
 		return nil
 	}
-	a := r.automatic
 	scopes := a.store.Scopes()
 	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
@@ -68,17 +71,13 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	if _, err := a.authority.register(ctx, client.Client, key); err != nil {
 		return api.NewProblem(http.StatusBadGateway, "nothing was replaced: the authority opens no new account: %s", oneLine(err.Error()))
 	}
-	if err := a.store.Replace(a.now(), key); err != nil {
+	if _, err := a.file.Commit("replace", func() ([]byte, error) { return a.store.PrepareReplace(a.now(), key) }); err != nil {
 		return api.NewProblem(http.StatusInsufficientStorage, "nothing was replaced: %v", err)
 	}
 	a.store.RetryNow()
 	a.push()
 	loop.Wake(a.wake)
 	a.log.Warn().Int("names", len(a.store.ReplacedCertificates())).Msg("all certificates are ordered anew with another account")
-	if err := a.file.Save(); err != nil {
-		a.file.Touch()
-		return api.NewProblem(http.StatusInsufficientStorage, "the replacement has begun, but this node would forget it if it restarted now: %v", err)
-	}
 	return nil
 }
 
