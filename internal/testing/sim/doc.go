@@ -14,9 +14,11 @@
 // edit may be missing only if all its copies on disk were destroyed. And all nodes
 // together admit as many requests as a limit allows.
 //
-// Other scenarios (states_test.go) write every row of the node's state table, with partitions, long
+// Other scenarios (states_test.go) write each row of the state table that users write, with partitions, long
 // absences, failing disks and more deletions than there are tombstones. At the end each node has exactly
 // the acknowledged entries, in memory and on disk. They find new rows by themselves (rows_test.go).
+// One more check needs no knowledge of a row, and so covers all rows (copies_test.go): merging an
+// earlier copy of a row into a node that has recovered must change nothing.
 //
 // A seed does not determine the order in which goroutines run, so a failure may need
 // several runs to appear again.

@@ -25,6 +25,7 @@ const (
 	gossipPort = "7946"
 	adminPort  = "9901"
 	httpPort   = "8080"
+	httpsPort  = "8443"
 	linkPort   = "7443"
 )
 
@@ -107,6 +108,10 @@ func (m *machine) config() config.Config {
 	c.Gossip = config.Gossip{Bind: net.JoinHostPort(m.ip, gossipPort), KeyringFile: m.world.keys, Profile: "lan"}
 	for _, seed := range m.world.machines[:m.world.seeds()] {
 		c.Gossip.Join = append(c.Gossip.Join, net.JoinHostPort(seed.ip, gossipPort))
+	}
+	if m.world.scenario.certificates {
+		c.Listen.HTTPS, c.Listen.Automatic = net.JoinHostPort(m.ip, httpsPort), []string{"routes"}
+		c.ACME.Directory = "none:" // no request can be sent there
 	}
 	c.Drain = config.Drain{AcceptFor: 100 * time.Millisecond, FinishIn: time.Second}
 	return c

@@ -6,8 +6,10 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"testing"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/endpointset"
 	"github.com/meshgw/meshgw/internal/owned"
 	"github.com/meshgw/meshgw/internal/saved"
@@ -23,24 +25,20 @@ type entries interface {
 	count() int
 }
 
-// entriesOf returns how to write the state of a row, or nil if users do not write it. A new row that is a
-// saved.Map needs nothing here, unless it accepts only certain keys or contents.
-func entriesOf(row states.Row) (entries, error) {
+// entriesOf returns how to write the state of a row, or nil if the row is not one that users write. A new row that
+// is a saved.Map needs nothing here, unless it accepts only certain keys or contents. The routes have the ledger,
+// and copies_test.go checks all rows.
+func entriesOf(row states.Row) entries {
 	switch state := row.State.(type) {
 	case *bans.Bans:
-		return banEntries{state}, nil
+		return banEntries{state}
 	case savedMap:
 		if row.Name == "endpoint-sets" {
-			return mapEntries{state, endpointSetEntry}, nil
+			return mapEntries{state, endpointSetEntry}
 		}
-		return mapEntries{state, anyEntry}, nil
+		return mapEntries{state, anyEntry}
 	}
-	// A row without a file promises nothing about restarts; the routes have the ledger. Nodes write the usage of
-	// limits and the certificates by themselves.
-	if row.File == nil || slices.Contains([]string{"limits", "certificates"}, row.Name) {
-		return nil, nil
-	}
-	return nil, fmt.Errorf("the state %s is saved but is no saved.Map: add it to entriesOf", row.Name)
+	return nil
 }
 
 // savedMap has the methods of a state that embeds saved.Map.
@@ -115,4 +113,16 @@ func isUnavailable(err error) bool {
 		p = saved.Problem("entry", err)
 	}
 	return p.Status == http.StatusInsufficientStorage || p.Status == http.StatusServiceUnavailable
+}
+
+// Nodes of version 0.3.0 would exchange a row without end if its hash covered the seen writes.
+func TestOnlyRowsThatTrackWritesHaveABaseDigest(t *testing.T) {
+	bubble(t, scenario{nodes: 2, certificates: true}, func(w *world) {
+		for _, row := range w.machines[0].process.node.States().Replicated() {
+			_, extended := row.State.(gossip.ExtendedState)
+			if tracked := entriesOf(row) != nil; extended != tracked {
+				w.log.fail("%s: it has a base digest: %v, it tracks writes: %v", row.Name, extended, tracked)
+			}
+		}
+	})
 }

@@ -12,7 +12,8 @@ type scenario struct {
 	regions []string // of the nodes in turn; none = all are in eu
 	steps   []step
 
-	intactDisks bool // a crash never damages files
+	intactDisks  bool // a crash never damages files
+	certificates bool // nodes share automatic certificates, but order none
 }
 
 // step is one action on the mesh. It has its own random generator, so that other steps do

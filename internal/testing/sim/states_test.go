@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -26,6 +25,7 @@ func TestStatesLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 			s.play(r)
 			w.settle()
 			if w.within(20*time.Second, "all have the acknowledged entries", s.allAgree) {
+				s.copies.replay(w, everyRow)
 				s.checkDisks(r)
 			}
 		})
@@ -37,6 +37,8 @@ type stateLedger struct {
 	*world
 	want map[string]map[int]int // values by row and key; 0 if the key must be absent
 	last int                    // the last number that was used as a key or value
+
+	copies rowCopies
 }
 
 func (s *stateLedger) play(r *rand.Rand) {
@@ -56,10 +58,7 @@ func (s *stateLedger) play(r *rand.Rand) {
 // eachRow calls do for each state that users write, with the replica of m.
 func (s *stateLedger) eachRow(m *machine, do func(row string, e entries)) {
 	for _, row := range m.process.node.States().Replicated() {
-		e, err := entriesOf(row)
-		if err != nil {
-			s.log.fail("%v", err)
-		}
+		e := entriesOf(row)
 		if e == nil {
 			continue
 		}
@@ -120,6 +119,7 @@ func (s *stateLedger) longAbsence(r *rand.Rand) {
 	if !s.within(20*time.Second, "all have the acknowledged entries", s.allAgree) {
 		return
 	}
+	s.copies.take(away)
 	s.isolate(away)
 	s.applyCuts()
 	known := s.last
@@ -177,18 +177,12 @@ func (s *stateLedger) check(m *machine) (err error) {
 
 // allAgree also compares the digests of the saved rows, so that nodes stop exchanging them.
 func (s *stateLedger) allAgree() error {
-	first := s.machines[0].process.node.States().Replicated()
 	for _, m := range s.machines {
 		if err := s.check(m); err != nil {
 			return err
 		}
-		for i, row := range m.process.node.States().Replicated() {
-			if row.File != nil && !bytes.Equal(row.State.Digest(), first[i].State.Digest()) {
-				return fmt.Errorf("%s at %s has another digest than at %s", row.Name, m.name, s.machines[0].name)
-			}
-		}
 	}
-	return nil
+	return s.equalDigests()
 }
 
 // checkDisks kills all nodes, and checks what each node loads from its disk while it reaches no other node.
