@@ -65,6 +65,13 @@ routes:
 	serves(two, "wiki")
 	w.says(a, 1, []string{"doctor"}, "address already in use", "still open at "+one)
 
+	// The node has to close its port before it can find out that the service at busy has that port too.
+	w.says(a, 0, w.applying(table("shop", one, two)))
+	w.says(a, 0, w.applying(table("shop", fmt.Sprint(":", endpointPort), ownAddress(endpointPort+1)), "--force"))
+	serves(one, "shop")
+	w.says(a, 1, []string{"doctor"}, "address already in use", "still open at "+one)
+	w.says(a, 0, w.applying(table("shop", one, two)))
+
 	w.says(a, 0, w.applying(table("shop", two, one))) // a swap
 	serves(two, "shop")
 	serves(one, "wiki")

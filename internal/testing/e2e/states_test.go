@@ -15,11 +15,12 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// Each release wrote its directory with this keyring. It has two routes and the usage of a limit and a ban. The last two end
-// by the clock, so their packages test them. The directory of 0.3.0 also has an endpoint set, a secret and a removed secret.
+// Each release wrote its directory with this keyring. It has routes, the usage of a limit, and a ban. The last two end
+// by the clock, so their packages test them. Since 0.3.0 it also has an endpoint set, a secret and a removed secret.
+// The directory of 0.4.0 adds the IDs of writes, and an upstream of a controller with the time of its write.
 func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0"} {
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -36,12 +37,15 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			if strings.Contains(a.log.String(), `"level":"error"`) {
 				t.Error("the node logged an error")
 			}
-			if release != "0.3.0" {
+			if release == "0.1.0" || release == "0.2.0" {
 				return
 			}
 			secrets, sets := w.run("meshgw", "secret", "list", "--admin", a.listen.Admin), w.run("meshgw", "endpoint-set", "list", "--admin", a.listen.Admin)
 			if !strings.Contains(secrets, "kept") || strings.Contains(secrets, "removed") || !strings.Contains(sets, "127.0.0.1:3000") {
 				t.Errorf("got\n%s%s", secrets, sets)
+			}
+			if release == "0.4.0" {
+				w.says(a, 0, []string{"status"}, "nomad owns 1 object, last wrote at")
 			}
 		})
 	}
