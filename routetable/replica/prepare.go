@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,6 +82,17 @@ func namedBy(e Edit) namedObjects {
 	return n
 }
 
+// tooLarge returns the error for an object that exceeds maxObject. For a route it is a problem that names the object, so
+// that a controller can apply its other routes without this route.
+func tooLarge(spec *routetable.Spec, id routetable.ID, size int) error {
+	message := fmt.Sprintf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, size, maxObject)
+	if id.Kind != routetable.KindRoute {
+		return errors.New(message)
+	}
+	i := slices.IndexFunc(spec.Routes, func(r routetable.Route) bool { return r.Name == id.Name })
+	return routetable.Problems{{Path: fmt.Sprintf("routes[%d]", i), Object: id.String(), Message: message}}
+}
+
 // writes returns the writes that e consists of.
 func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 	writes := make([]write, 0, len(named.written))
@@ -92,7 +104,7 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 			return nil, fmt.Errorf("write %s %s: %w", id.Kind, id.Name, err)
 		}
 		if len(data) > maxObject {
-			return nil, fmt.Errorf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, len(data), maxObject)
+			return nil, tooLarge(e.Spec, id, len(data))
 		}
 		writes = s.appendWrite(writes, id, data, s.ownerAfter(e, id))
 	}

@@ -3,7 +3,10 @@ package replica_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -49,5 +52,15 @@ func TestANodeThatDoesNotKnowAConditionRefusesTheRequestsOfItsRoute(t *testing.T
 		if !reflect.DeepEqual(s.Spec().Routes, spec.Routes) || !s.Trace(guard.ID(), plain).Holds || !bytes.Equal(s.Owned("file", "file f")[0].Content, plain) {
 			t.Errorf("%s: the store returns %+v", guard.Name, s.Spec().Routes)
 		}
+	}
+}
+
+func TestARouteThatIsTooLargeIsNamed(t *testing.T) {
+	t.Parallel()
+	spec := body("large", "text")
+	spec.Routes[0].Match = slices.Repeat([]routetable.Match{{Path: "/" + strings.Repeat("a", 1000)}}, 300)
+	_, err := replica.NewStore("a").Prepare(replica.Edit{Spec: spec})
+	if problems, _ := errors.AsType[routetable.Problems](err); len(problems.Errors()) != 1 || problems[0].Object != "route/large" {
+		t.Errorf("got %v", err)
 	}
 }

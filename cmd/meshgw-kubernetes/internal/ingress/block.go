@@ -78,6 +78,9 @@ func valuePattern(operator, operand string) (string, error) {
 	return pattern, nil
 }
 
+// blocksPerRoute keeps a route below the 256 KiB of an object, even if each match has several long patterns.
+const blocksPerRoute = 32
+
 // addBlocks adds the routes that reject blocked clients at a host. The table compares paths before headers, so these
 // routes repeat every match of the host with one more condition.
 func (b *builder) addBlocks(s *server) {
@@ -96,7 +99,7 @@ func (b *builder) addBlocks(s *server) {
 	for _, header := range b.config.blocked {
 		blocked = append(blocked, with(served, requireHeader(header))...)
 	}
-	for i, matches := range slices.Collect(slices.Chunk(blocked, check.MaxList)) {
+	for i, matches := range slices.Collect(slices.Chunk(blocked, blocksPerRoute)) {
 		r := b.hostRoute(s, "blocked-"+strconv.Itoa(i))
 		r.Match, r.Created, r.Respond = matches, beforeIngresses(0), &routetable.Respond{Status: http.StatusForbidden}
 		b.plan.Table.Routes = append(b.plan.Table.Routes, r)
