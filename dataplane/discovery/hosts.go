@@ -55,9 +55,6 @@ func (h *Hosts) RefreshSoon(name string) { h.refreshWithin(name, retryWait) }
 // them.
 func (h *Hosts) Addresses(name string) []netip.Addr { return h.of(name).found }
 
-// IsAbsent reports whether the name servers say that the name does not exist. Its last addresses may still be in use.
-func (h *Hosts) IsAbsent(name string) bool { return !h.of(name).absence.since.IsZero() }
-
 // IsGone reports whether the name has not existed for 30 s.
 func (h *Hosts) IsGone(name string) bool { return h.of(name).gone }
 

@@ -80,6 +80,9 @@ func (n *names[T]) Refresh(now time.Time) {
 // Hurry makes the next lookup of a name due within 100 ms, because requests wait for its result to change.
 func (n *names[T]) Hurry(name string) { n.refreshWithin(name, hurriedWait) }
 
+// IsAbsent reports whether the name servers say that the name does not exist. Its last results may still be in use.
+func (n *names[T]) IsAbsent(name string) bool { return !n.of(name).absence.since.IsZero() }
+
 // refreshWithin shortens the pause after the last lookup of a name.
 func (n *names[T]) refreshWithin(name string, pause time.Duration) {
 	n.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // standby is what a node keeps about on-demand upstreams besides their gates.
@@ -105,14 +106,22 @@ func (p *Planner) Runs(ctx context.Context, u *Upstream) bool {
 // again soon. It leaves out the last addresses of a name that no longer exists, because the scheduler may have
 // given them to another service.
 func (p *Planner) startCandidates(u *Upstream) (all []*endpoint.Endpoint) {
+	var present []routetable.Address
 	for _, address := range u.Service.Endpoints {
 		if address.SRV {
 			p.addresses.srv.Hurry(address.Host)
 		}
+		if !address.SRV || !p.addresses.srv.IsAbsent(address.Host) {
+			present = append(present, address)
+		}
+	}
+	listed := map[string]bool{}
+	for _, address := range p.addresses.expand(present) {
+		listed[address.HostPort] = !p.addresses.hosts.IsAbsent(address.Host)
 	}
 	for _, e := range u.Endpoints {
 		p.addresses.hosts.Hurry(e.Address.Host)
-		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && !p.addresses.hosts.IsAbsent(e.Address.Host) {
+		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && listed[e.Address.HostPort] {
 			all = append(all, e)
 		}
 	}
