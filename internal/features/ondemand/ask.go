@@ -1,6 +1,7 @@
 package ondemand
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -149,11 +150,10 @@ func (s *Starter) want(upstream string) (answer, error) {
 	return answer{Cause: st.cause, Hold: st.isCalling && st.failures == 0 && r.isStopped() && !r.Down}, nil
 }
 
+// find returns how an upstream is started, or nil. An upstream that has on_demand only in the table on trial is started
+// too. It is not stopped before the trial is promoted, since the current table may rely on the same service.
 func (s *Starter) find(upstream string) *routetable.OnDemandRule {
-	if service := s.cfg.Table().Service(upstream); service != nil {
-		return service.OnDemand
-	}
-	return nil
+	return cmp.Or(ruleOf(s.cfg.Table(), upstream), ruleOf(s.cfg.OnTrial(), upstream))
 }
 
 // start makes the call that starts an upstream.

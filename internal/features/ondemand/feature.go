@@ -23,10 +23,10 @@ func New(host *filter.Host, plane Plane, post func(ctx context.Context, url stri
 	calls := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "meshgw_on_demand_calls_total", Help: "Calls of this node that start or stop an upstream on demand. The label result is ok or failed.",
 	}, []string{"upstream", "call", "result"})
-	var current atomic.Pointer[routetable.Table]
+	var current, onTrial atomic.Pointer[routetable.Table]
 	starter := NewStarter(Config{
 		Self: host.Node, Nodes: host.Mesh.Nodes, Call: host.Mesh.Call, CallAll: host.Mesh.CallAll,
-		Table: current.Load, Upstreams: plane, Post: post, Log: host.Log,
+		Table: current.Load, OnTrial: onTrial.Load, Upstreams: plane, Post: post, Log: host.Log,
 		Called: func(upstream, call string, err error) {
 			result := "ok"
 			if err != nil {
@@ -36,8 +36,11 @@ func New(host *filter.Host, plane Plane, post func(ctx context.Context, url stri
 		},
 	})
 	return filter.Feature{
-		Name:     "on_demand",
-		Prepare:  func(table, _ *routetable.Table) { starter.tableChanged(current.Swap(table)) },
+		Name: "on_demand",
+		Prepare: func(table, tried *routetable.Table) {
+			onTrial.Store(tried)
+			starter.tableChanged(current.Swap(table))
+		},
 		States:   []states.Row{starter.records.row()},
 		Run:      starter.Run,
 		Services: map[string]filter.Service{StartService: starter.ServeStart, UseService: starter.ServeUse},

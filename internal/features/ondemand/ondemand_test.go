@@ -48,6 +48,7 @@ func newMesh(t *testing.T, size int) *mesh {
 		name := fmt.Sprintf("n%d", i)
 		m.nodes[name] = NewStarter(Config{
 			Self: name, Nodes: m.all, Call: m.call, CallAll: m.callAll, Table: func() *routetable.Table { return m.table },
+			OnTrial:   func() *routetable.Table { return nil },
 			Upstreams: m, Called: func(string, string, error) {}, Log: zerolog.Nop(),
 			Post: func(_ context.Context, url string) error { return m.post(name, url) },
 		})

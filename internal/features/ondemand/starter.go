@@ -37,6 +37,7 @@ type Config struct {
 	Call      func(ctx context.Context, node, service string, request []byte) ([]byte, error)
 	CallAll   func(ctx context.Context, service string, request []byte) map[string][]byte // answers by node; of some there may be none
 	Table     func() *routetable.Table
+	OnTrial   func() *routetable.Table // nil unless a trial is running
 	Upstreams Upstreams
 	Post      func(ctx context.Context, url string) error
 	Called    func(upstream, call string, err error) // counts
@@ -80,7 +81,7 @@ func NewStarter(cfg Config) *Starter {
 		starts: map[string]*start{}, stops: map[string]*stop{}, asked: map[string]asking{}, failedAt: map[string]time.Time{},
 	}
 	s.records = newRecords(func(upstream string) {
-		if cfg.Table() != nil && s.find(upstream) != nil { // otherwise tableChanged follows
+		if ruleOf(cfg.Table(), upstream) != nil { // otherwise tableChanged follows
 			s.holds.follow(upstream, s.records.find(upstream))
 		}
 	})
@@ -99,7 +100,7 @@ func (s *Starter) tableChanged(previous *routetable.Table) {
 		return
 	}
 	for _, service := range previous.Services() {
-		if service.OnDemand != nil && s.find(service.Name) == nil {
+		if service.OnDemand != nil && ruleOf(s.cfg.Table(), service.Name) == nil {
 			s.records.Delete(service.Name)
 			s.records.file.Touch()
 			s.holds.forget(service.Name)
@@ -139,6 +140,17 @@ func (s *Starter) Run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// ruleOf returns the on_demand of an upstream in a table, or nil. table may be nil.
+func ruleOf(table *routetable.Table, upstream string) *routetable.OnDemandRule {
+	if table == nil {
+		return nil
+	}
+	if service := table.Service(upstream); service != nil {
+		return service.OnDemand
+	}
+	return nil
 }
 
 func (s *Starter) aliveNodes() []string {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/api"
 )
 
 func platforms() []platform {
@@ -195,6 +197,23 @@ func TestTheWaitForAStartIsNoIdleTime(t *testing.T) {
 		m.awaitStopCall(2)
 		if ran := time.Since(<-started); ran < idle-100*time.Millisecond {
 			m.t.Errorf("stopped %v after its start, want %v", ran, idle)
+		}
+	})
+}
+
+func TestAnUpstreamOnTrialIsStartedButNotStopped(t *testing.T) {
+	t.Parallel()
+	simulate(t, 2, platform{}, func(m *mesh) {
+		m.awaitStopped(1)
+		m.apply("routes: [{name: thumbs, respond: {status: 404}}]")
+		options := api.ApplyOptions{Prune: true, Trial: &api.TrialOptions{Steps: "50%", By: "request"}}
+		if _, err := m.nodes[0].admin.Apply(m.t.Context(), []byte(platform{}.routes()), options); err != nil {
+			m.t.Fatal(err)
+		}
+		m.await("a request is served by the table on trial", func() bool { return m.post(1, false, 10) == nil })
+		time.Sleep(5 * idle)
+		if starts, stops := m.service.starts.Load(), m.service.stops.Load(); starts != 1 || stops != 1 {
+			m.t.Errorf("%d starts and %d stops, want 1 start and only the stop before the trial", starts, stops)
 		}
 	})
 }
