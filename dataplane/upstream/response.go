@@ -267,7 +267,11 @@ const MaxInterimResponses = 100
 // RoundTrip writes a request and reads the head of the final response. Both must be
 // done by deadline.
 func (r *Response) RoundTrip(request []byte, head bool, deadline time.Time) error {
-	if err := r.conn.SetDeadline(deadline); err != nil {
+	from, after := deadline, time.Duration(0)
+	if now := time.Now(); deadline.After(now) { // as a timeout from now, pauses of the process extend it
+		from, after = now, deadline.Sub(now)
+	}
+	if err := errors.Join(r.conn.reading.move(from, after, r.conn.Conn.SetReadDeadline), r.conn.setWriteDeadline(from, after)); err != nil {
 		return err
 	}
 	if _, err := r.conn.Write(request); err != nil {
