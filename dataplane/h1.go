@@ -27,7 +27,8 @@ const maxBufferedBody = 8 << 10 // bodies up to this size are read before the re
 type downstreamH1 struct {
 	server     *Server
 	conn       *servedConn
-	in         *bufio.Reader // reads from conn
+	in         *bufio.Reader // reads from conn; see takeBuffer
+	noInput    bufio.Reader  // stands in for a buffer that was given back, and is always empty
 	header     fasthttp.RequestHeader
 	chunks     chunkReader // decodes a chunked body
 	pace       bodyPace
@@ -38,7 +39,7 @@ type downstreamH1 struct {
 }
 
 func newDownstreamH1(s *Server) *downstreamH1 {
-	f := &downstreamH1{server: s, in: bufio.NewReaderSize(nil, s.cfg.MaxHeader)}
+	f := &downstreamH1{server: s, in: s.headBuffers.Get().(*bufio.Reader)} // the pool holds nothing else
 	f.header.DisableNormalizing()
 	f.header.SetNoDefaultContentType(true)
 	f.body.h1 = f
@@ -125,7 +126,7 @@ func (f *downstreamH1) serveParsed() {
 	}
 	if r == nil && f.expectsContinue() && x.Length != 0 {
 		f.deferBody()
-		s.handle(x)
+		f.handle()
 		return
 	}
 	if r == nil {
@@ -136,7 +137,29 @@ func (f *downstreamH1) serveParsed() {
 		s.sendParseError(x)
 		return
 	}
+	f.handle()
+}
+
+// handle serves a valid request. The buffer has room for the largest head, which is more than all else that
+// a request holds. It is therefore given back before the request waits, unless more is to be read from it.
+func (f *downstreamH1) handle() {
+	s, x := f.server, &f.x
+	s.chargeHead(x, len(f.header.RequestURI())+len(f.header.RawHeaders()))
+	if x.Body == nil && f.in.Buffered() == 0 {
+		s.headBuffers.Put(f.in)
+		f.in = &f.noInput
+	} else {
+		x.Memory.Add(int64(f.in.Size()))
+	}
 	s.handle(x)
+}
+
+// takeBuffer prepares for reading from f.conn.
+func (f *downstreamH1) takeBuffer() {
+	if f.in == &f.noInput {
+		f.in = f.server.headBuffers.Get().(*bufio.Reader) // the pool holds nothing else
+	}
+	f.in.Reset(f.conn)
 }
 
 // reset prepares for another exchange.

@@ -88,6 +88,11 @@ func (f *downstreamH2) serve() {
 		s.sendParseError(x)
 		return
 	}
+	size := len(f.stream.Head.Path)
+	for i := range x.Fields {
+		size += len(x.Fields[i].Name) + len(x.Fields[i].Value)
+	}
+	s.chargeHead(x, size)
 	s.handle(x)
 }
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/upstream"
 )
 
 // What connections and requests count for in the memory budget, in bytes. docs/memory.md lists all costs.
@@ -15,7 +17,10 @@ const (
 	servedCost    = 12 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
 	lingerCost    = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
 	handshakeCost = 32 << 10 // more during a TLS handshake
-	requestCost   = 24 << 10 // the stack, the exchange and the connection to the endpoint; the buffer for the head is extra
+	requestCost   = 16 << 10 // the stack, the exchange and the connection to the endpoint
+
+	smallHead  = 2 << 10 // bytes of a head and a buffered body that requestCost includes
+	headCopies = 3       // as received, as parsed, and as sent to the endpoint
 )
 
 const (
@@ -26,13 +31,21 @@ const (
 // initMemory makes the memory budget, if there is one.
 func (s *Server) initMemory() {
 	if size := cmp.Or(s.cfg.MemoryBudget, budget.DefaultSize()); size > 0 {
-		b := budget.New(size, &s.load.Inflight, s.basicCost())
+		b := budget.New(size, &s.load.Inflight, requestCost)
 		s.load.Memory, s.clients.memory, s.upstreamConns.Memory = b, b, b
 	}
 }
 
-// basicCost returns what every request in flight counts for.
-func (s *Server) basicCost() int64 { return requestCost + int64(s.cfg.MaxHeader) }
+// partialHeadCost returns what a request counts for while its head arrives in pieces.
+func (s *Server) partialHeadCost() int64 { return requestCost + int64(s.cfg.MaxHeader) }
+
+// chargeHead opens the account of x, and counts its head of size bytes and its buffered body, unless they are small.
+func (s *Server) chargeHead(x *exchange.Exchange, size int) {
+	x.Memory.Open(s.load.Memory)
+	if extra := size + len(x.Buffered) - smallHead; extra > 0 {
+		x.Memory.Add(headCopies * int64(extra))
+	}
+}
 
 // Memory returns how many bytes of the memory budget are in use, and its size. Both are 0 without a budget.
 func (s *Server) Memory() (used, limit int64) { return s.load.Memory.Used(), s.load.Memory.Limit() }
@@ -66,13 +79,13 @@ func (s *Server) reclaimMemory(stop <-chan struct{}) {
 		}
 		began := time.Now()
 		if excess := s.load.Memory.Excess(); excess > 0 {
-			s.evictor.freeMemory(excess, s.basicCost())
+			s.evictor.freeMemory(excess, requestCost+upstream.SmallBufferSize)
 		}
 		wait = min(max(reclaimEvery, 4*time.Since(began)), slowAfter) // a scan of very many connections must not take all of the CPU
 	}
 }
 
-// freeMemory frees about excess bytes, if slow and idle clients hold that much. A request holds at least perRequest bytes.
+// freeMemory frees about excess bytes, if slow and idle clients hold that much. A slow request holds at least perRequest bytes.
 func (e *evictor) freeMemory(excess, perRequest int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -112,6 +112,47 @@ func TestEveryKindOfRequestGivesItsMemoryBack(t *testing.T) {
 	}
 }
 
+// A silent request holds no buffers, also if it has carried much before.
+func TestSilentRequestsCountForLittle(t *testing.T) {
+	t.Parallel()
+	burst := strings.Repeat("x", 100_000)
+	for name, test := range map[string]struct {
+		fields, response string
+		least, most      int64 // KiB
+	}{
+		"long poll":    {"", "", 16, 30},
+		"large header": {"Cookie: " + burst[:30_000] + "\r\n", "", 100, 120},
+		"event stream": {"", "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n", 16, 30},
+		"tunnel":       {"Connection: upgrade\r\nUpgrade: echo\r\n", "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n", 24, 38},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			end := make(chan struct{})
+			defer close(end)
+			g := startVirtual(t, dataplane.Config{MemoryBudget: 100 << 20}, toUpstream(nobodyListens), func(w http.ResponseWriter, _ *http.Request) {
+				c, _, err := http.NewResponseController(w).Hijack()
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				defer c.Close()
+				if test.response != "" {
+					io.WriteString(c, test.response+burst)
+					io.WriteString(c, "the last event")
+				}
+				<-end
+			})
+			conn := g.ln.connect()
+			defer conn.Close()
+			go io.Copy(io.Discard, conn)
+			io.WriteString(conn, "GET / HTTP/1.1\r\nHost: a\r\n"+test.fields+"\r\n")
+			time.Sleep(2 * time.Second)
+			if used, _ := g.Memory(); used < test.least<<10 || used > test.most<<10 {
+				t.Errorf("%s: %d KiB are in use, want %d to %d", name, used>>10, test.least, test.most)
+			}
+		})
+	}
+}
+
 func TestGatheredPartsThatDoNotFitAreRejected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

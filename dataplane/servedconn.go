@@ -255,7 +255,7 @@ func (c *servedConn) acquireH1() (*downstreamH1, error) {
 	c.server.clients.pacer.Wait(1)
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
 	f.conn, f.closeAfter, f.headRead = c, false, false
-	f.in.Reset(c)
+	f.takeBuffer()
 	if _, err := f.in.Peek(1); err != nil {
 		c.server.h1Pool.Put(f)
 		return nil, err

@@ -37,7 +37,7 @@ func (c *servedConn) endHead() {
 func (c *servedConn) releaseHead() {
 	if c.chargedHead {
 		c.chargedHead = false
-		c.server.load.Memory.Add(-c.server.basicCost())
+		c.server.load.Memory.Add(-c.server.partialHeadCost())
 	}
 }
 
@@ -55,7 +55,7 @@ func (c *servedConn) Read(p []byte) (int, error) {
 	if c.readingHead { // the head arrives in pieces
 		c.readingHead, c.readDeadline = false, time.Time{}
 		c.chargedHead = true
-		c.server.load.Memory.Add(c.server.basicCost())
+		c.server.load.Memory.Add(c.server.partialHeadCost())
 		now := time.Now()
 		c.waitingSince.Store(moment(now))
 		if err := c.SetReadDeadline(now.Add(headTimeout)); err != nil {

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"bufio"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,7 @@ type Server struct {
 
 	responseBuffers sync.Pool // *[]byte of BufferSize
 	responsePool    sync.Pool // *ResponseScratch
+	headBuffers     sync.Pool // *bufio.Reader of MaxHeader
 	h1Pool          sync.Pool // *h1
 	h2Pool          sync.Pool // *h2
 	draining        atomic.Bool
@@ -90,6 +92,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.registerStatus(reg)
 	s.responseBuffers.New = func() any { return new(make([]byte, upstream.BufferSize)) }
 	s.responsePool.New = func() any { return new(exchange.ResponseScratch) }
+	s.headBuffers.New = func() any { return bufio.NewReaderSize(nil, s.cfg.MaxHeader) }
 	s.h1Pool.New = func() any { return newDownstreamH1(s) }
 	s.h2Pool.New = func() any { return newDownstreamH2(s) }
 	s.evictor = &evictor{

@@ -9,9 +9,9 @@ import (
 const (
 	goroutineCost = 8 << 10
 	uploadCost    = goroutineCost + ReadBuffer
-	tunnelCost    = goroutineCost + 2*ReadBuffer
+	tunnelCost    = goroutineCost // with the small buffers; the tunnel pays for large buffers itself
 	streamCost    = upstream.SmallBufferSize
-	tlsCost       = 32 << 10 // a record before and after its encryption
+	tlsRecordCost = 16 << 10
 	mirrorCost    = 2*goroutineCost + upstream.BufferSize
 )
 
@@ -19,31 +19,26 @@ const (
 // hold for long. If it does not fit, a request that has changed nothing at the endpoint is rejected.
 func reserveForResponse(x *exchange.Exchange, c upstreamExchange) bool {
 	r := &x.Attempt.Response
-	cost := int64(streamCost)
+	cost, perPiece := int64(0), int64(streamCost) // perPiece is held only while a piece is sent to the client
 	switch {
 	case r.Status == 101:
-		cost = tunnelCost
+		cost, perPiece = tunnelCost, 0
 	case r.Length >= 0 && r.Length < upstream.SmallBufferSize, x.GRPC:
 		return true
 	case x.Attempt.HTTP2 == nil && r.HasArrived(), x.Attempt.HTTP2 != nil && c.hasEnded():
 		return true
 	}
-	if x.Secure {
-		cost += tlsCost
+	if x.Secure { // a record before its encryption, and a piece once more after it
+		cost, perPiece = cost+tlsRecordCost, 2*perPiece
+	}
+	if cost += perPiece; x.Attempt.HTTP2 == nil {
+		x.Attempt.Conn.RefundWhileWaiting(perPiece)
 	}
 	if string(x.Method) == "GET" && x.Body == nil {
 		return x.Memory.Take(cost, x.Priority)
 	}
 	x.Memory.Add(cost)
 	return true
-}
-
-// chargeUpload counts the memory for sending a streamed body. The basic cost of a request includes a
-// buffer for the head, which HTTP/2 does not need and spends on the upload instead.
-func chargeUpload(x *exchange.Exchange) {
-	if x.Protocol != "HTTP/2" {
-		x.Memory.Add(uploadCost)
-	}
 }
 
 // costOfCopy returns the memory that a copy of x for a mirror holds. Its body is copied once more when it is sent.

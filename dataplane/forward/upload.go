@@ -40,7 +40,7 @@ func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
 		u.SetResponseBegan()
 	}
 	x.Attempt.Upload = u
-	chargeUpload(x)
+	x.Memory.Add(uploadCost)
 	x.Disconnect.WatchAfter(u)
 	fw.Spawn(func() {
 		err := fw.copyBody(x, to)

@@ -12,13 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 const (
 	idleTimeout  = time.Hour        // closes a tunnel that is idle in both directions
 	writeTimeout = 60 * time.Second // for either side to accept some bytes
-	bufferSize   = 16 << 10
 )
 
 // Timeouts are the timeouts of a tunnel. The zero value has the defaults.
@@ -26,6 +26,7 @@ type Timeouts struct {
 	Idle   time.Duration   // while nothing is sent in either direction; the default is an hour
 	Write  time.Duration   // for either side to accept some bytes; the default is a minute
 	Pauses *pause.Detector // extends the timeouts; may be nil
+	Memory *budget.Account // pays for large buffers; may be nil
 
 	// WatchesClient means that the caller disconnects a client that accepts nothing, so Write applies
 	// only to the endpoint.
@@ -43,6 +44,7 @@ func Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(fu
 // once. spawn runs a goroutine that ends before Join returns. up and down are bytes.
 func (t Timeouts) Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(func())) (up, down int64, err error) {
 	quiet := &idleTimer{timeout: cmp.Or(t.Idle, idleTimeout), writeTimeout: cmp.Or(t.Write, writeTimeout), pauses: t.Pauses, begun: time.Now()}
+	memory := cmp.Or(t.Memory, new(budget.Account))
 	if t.WatchesClient {
 		quiet.watched = client
 	}
@@ -50,11 +52,11 @@ func (t Timeouts) Join(client, endpoint net.Conn, received []byte, shut func(), 
 	ended := make(chan struct{})
 	spawn(func() {
 		defer close(ended)
-		if down, downErr = quiet.pump(client, endpoint, received); downErr != nil {
+		if down, downErr = quiet.pump(client, endpoint, received, memory); downErr != nil {
 			shut()
 		}
 	})
-	if up, err = quiet.pump(endpoint, client, nil); err != nil {
+	if up, err = quiet.pump(endpoint, client, nil, memory); err != nil {
 		shut()
 	}
 	<-ended
@@ -83,14 +85,15 @@ func (s *idleTimer) endsAt() time.Time {
 }
 
 // pump writes first, and then copies from src to dst. When src ends, it half-closes dst.
-func (s *idleTimer) pump(dst, src net.Conn, first []byte) (int64, error) {
+func (s *idleTimer) pump(dst, src net.Conn, first []byte, memory *budget.Account) (int64, error) {
 	total, err := s.write(dst, first)
-	buf := make([]byte, bufferSize)
+	buf := &buffer{small: make([]byte, smallSize), memory: memory}
+	defer buf.shrink()
 	for err == nil {
-		var n int
-		n, err = s.read(src, buf)
-		if n > 0 {
-			written, writeErr := s.write(dst, buf[:n])
+		var piece []byte
+		piece, err = s.readPiece(src, buf)
+		if len(piece) > 0 {
+			written, writeErr := s.write(dst, piece)
 			total += written
 			err = cmp.Or(writeErr, err) // the end of src must not hide it
 		}
@@ -102,6 +105,24 @@ func (s *idleTimer) pump(dst, src net.Conn, first []byte) (int64, error) {
 		return total, half.CloseWrite()
 	}
 	return total, dst.Close()
+}
+
+// readPiece reads from src into buf, which grows when src sends much and shrinks when src falls silent.
+func (s *idleTimer) readPiece(src net.Conn, buf *buffer) ([]byte, error) {
+	if buf.large != nil {
+		if err := src.SetReadDeadline(time.Now().Add(min(shrinkAfter, s.timeout))); err != nil {
+			return nil, err
+		}
+		if n, err := src.Read(buf.large[:]); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return buf.large[:n], err
+		}
+		buf.shrink()
+	}
+	n, err := s.read(src, buf.small)
+	if n == len(buf.small) {
+		buf.grow()
+	}
+	return buf.small[:n], err
 }
 
 // read reads from src until the tunnel has been idle for too long.

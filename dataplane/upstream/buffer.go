@@ -10,10 +10,34 @@ import (
 // and the memory budget has room for BufferSize. It is also the size of the largest TLS record.
 const SmallBufferSize = 16 << 10
 
+// tlsCost is what a connection with TLS adds to a request: its state, and a buffer that it holds while it waits.
+const tlsCost = 8<<10 + SmallBufferSize
+
 var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBufferSize)) }} //nolint:gochecknoglobals // shared by all connections
 
 // ChargeTo makes the exchange that has just begun use large buffers only if account can pay for them.
-func (c *Conn) ChargeTo(account *budget.Account) { c.account = account }
+func (c *Conn) ChargeTo(account *budget.Account) {
+	if c.account = account; c.tls != nil {
+		account.Add(tlsCost)
+	}
+}
+
+// RefundWhileWaiting gives n bytes back to the account of ChargeTo whenever the response waits for the
+// endpoint. An event stream that is silent holds no buffer.
+func (c *Conn) RefundWhileWaiting(n int64) { c.refund = n }
+
+// awaitPiece gives the empty buffer back, and waits for data.
+func (c *Conn) awaitPiece() error {
+	if c.w < SmallBufferSize { // the response no longer arrives fast
+		c.endBulk()
+	}
+	c.giveBuffer()
+	if c.refund != 0 {
+		c.account.Add(-c.refund)
+		defer c.account.Add(c.refund)
+	}
+	return c.refill()
+}
 
 func (c *Conn) takeBuffer() {
 	pool := c.buffers
@@ -44,6 +68,14 @@ func (c *Conn) payForBulk() {
 		c.isBulk = true
 	case c.tls == nil:
 		c.isBulk = c.account.TakeOptional(BufferSize)
+	}
+}
+
+// endBulk gives back what payForBulk has paid.
+func (c *Conn) endBulk() {
+	if c.isBulk {
+		c.account.Add(-BufferSize)
+		c.isBulk = false
 	}
 }
 

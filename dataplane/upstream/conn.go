@@ -43,6 +43,7 @@ type Conn struct {
 
 	account  *budget.Account // pays for a large buffer; if nil, all buffers are large
 	isBulk   bool            // account has paid
+	refund   int64           // see RefundWhileWaiting
 	buffers  *sync.Pool      // of *[]byte with BufferSize bytes
 	buf      *[]byte         // nil if nothing is buffered
 	r, w     int             // (*buf)[r:w] was read from the network, but not taken yet
@@ -256,11 +257,14 @@ func (c *Conn) Wrote() bool { return c.wrote }
 func (c *Conn) Begin(buffers *sync.Pool) {
 	c.buffers, c.outgoing, c.wrote = buffers, nil, false
 	c.r, c.w, c.received = 0, 0, false
-	c.account, c.isBulk = nil, false
+	c.account, c.isBulk, c.refund = nil, false, 0
 }
 
 // End gives the buffer back after an exchange.
-func (c *Conn) End() { c.giveBuffer() }
+func (c *Conn) End() {
+	c.giveBuffer()
+	c.endBulk()
+}
 
 func (c *Conn) buffered() int { return c.w - c.r }
 
@@ -283,8 +287,7 @@ func (c *Conn) take(n int) []byte {
 // fill waits for data and adds it to the buffer.
 func (c *Conn) fill() error {
 	if c.r == c.w {
-		c.giveBuffer()
-		return c.refill()
+		return c.awaitPiece()
 	}
 	buf := *c.buf
 	if c.w == len(buf) {

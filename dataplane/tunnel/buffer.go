@@ -1,0 +1,38 @@
+package tunnel
+
+import (
+	"sync"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
+)
+
+const (
+	smallSize   = 2 << 10
+	largeSize   = 16 << 10
+	shrinkAfter = time.Second // of silence
+)
+
+var largeBuffers = sync.Pool{New: func() any { return new([largeSize]byte) }} //nolint:gochecknoglobals // shared by all tunnels
+
+// buffer is the buffer for one direction of a tunnel. Most tunnels are silent most of the time, so the
+// buffer is large only while much is sent and the memory budget has room.
+type buffer struct {
+	small  []byte
+	large  *[largeSize]byte // nil while the buffer is small
+	memory *budget.Account
+}
+
+func (b *buffer) grow() {
+	if b.memory.TakeOptional(largeSize) {
+		b.large = largeBuffers.Get().(*[largeSize]byte) // the pool holds nothing else
+	}
+}
+
+func (b *buffer) shrink() {
+	if b.large != nil {
+		largeBuffers.Put(b.large)
+		b.large = nil
+		b.memory.Add(-largeSize)
+	}
+}
