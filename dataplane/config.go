@@ -58,6 +58,10 @@ type Config struct {
 	// which routes must not reach. nil = there are none.
 	Control func(netip.AddrPort) bool
 
+	// SocketDirs are the absolute paths of the directories with the unix sockets that routes may reach.
+	// If it is empty, routes can reach no unix socket.
+	SocketDirs []string
+
 	// Banned reports whether a client is banned. It is called for every request, so it must neither
 	// block nor allocate. nil = no client is banned.
 	Banned func(netip.Addr) bool

@@ -102,7 +102,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.clients.cooldown.next = map[netip.Addr]time.Time{}
 	s.clients.init()
 	s.dialer = &dial.Dialer{
-		Connect: cfg.Dial, Resolve: s.cfg.Resolve, Forbidden: cfg.Control,
+		Connect: cfg.Dial, Resolve: s.cfg.Resolve, Forbidden: cfg.Control, SocketDirs: cfg.SocketDirs,
 		Spawn: s.spawn, Pauses: &s.pauses, AwaitDescriptor: s.evictor.awaitDescriptor,
 	}
 	s.endpoints = &endpoint.Node{

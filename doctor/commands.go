@@ -51,6 +51,9 @@ func removeSet(name, region string) string {
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not
 // verified, because curl does not know the CA of the upstream.
 func testEndpoint(url string) string {
+	if socket, ok := strings.CutPrefix(url, "unix:"); ok {
+		return "curl -i --max-time 5 --unix-socket " + shellQuote(strings.TrimPrefix(socket, "//")) + " http://localhost/"
+	}
 	if strings.HasPrefix(url, "https:") {
 		return "curl -ik --max-time 5 " + shellQuote(url)
 	}

@@ -405,6 +405,7 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Now:           g.env.now,
 		Dial:          g.env.Dial,
 		Resolve:       g.env.Resolve,
+		SocketDirs:    g.cfg.SocketDirs,
 
 		IdleTimeout: live.IdleTimeout, ProxyIdleTimeout: live.ProxyIdleTimeout,
 		MaxRequestLine: g.cfg.MaxRequestLine, MaxHeader: g.cfg.MaxHeader,

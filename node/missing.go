@@ -33,6 +33,7 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 	}
 	own := abilities.Node{
 		Region: r.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: lookup, LookupSRV: net.DefaultResolver.LookupSRV,
+		SocketDirs: r.cfg.SocketDirs,
 	}.Lacks(rules, upstreams)
 	return append(own, r.features.lacks(rules)...)
 }

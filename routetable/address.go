@@ -2,12 +2,16 @@ package routetable
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/meshgw/meshgw/routetable/canonical"
+	"github.com/meshgw/meshgw/routetable/check"
 )
 
 // Address is a parsed endpoint URL.
@@ -25,6 +29,10 @@ type Address struct {
 	Priority int    // endpoints with a higher number are used only if all with a lower one are unavailable
 
 	KeepSessions bool // sticky clients stay although Weight is 0
+
+	// Socket is the path of a unix socket, or empty for a TCP address. A socket has no Host or Port,
+	// and its HostPort is only used as the Host header of requests that have no other host.
+	Socket string
 }
 
 // IsDrained reports whether the endpoint gets no requests at all, not even those of sticky clients.
@@ -41,11 +49,17 @@ func namesSeveral(url string) bool {
 	return strings.HasPrefix(url, srvPrefix) || strings.HasPrefix(url, setPrefix)
 }
 
-var errAddress = errors.New("expected a URL such as http://10.0.1.10:8080 or https://shop.internal/base, dnssrv+http://NAME for a name with SRV records, or set+http://NAME for an endpoint set")
+var errAddress = errors.New("expected a URL such as http://10.0.1.10:8080 or https://shop.internal/base, unix:/PATH for a unix socket, dnssrv+http://NAME for a name with SRV records, or set+http://NAME for an endpoint set")
 
 // parseAddress parses the URL of an endpoint: http or https, a host, an optional port and
-// an optional base path.
+// an optional base path. It may also be the path of a unix socket.
 func parseAddress(text string) (Address, error) {
+	if len(text) > check.MaxText {
+		return Address{}, errAddress
+	}
+	if strings.HasPrefix(text, socketPrefix) {
+		return parseSocket(text)
+	}
 	plain, srv := strings.CutPrefix(text, srvPrefix)
 	plain, set := strings.CutPrefix(plain, setPrefix)
 	u, err := url.Parse(plain)
@@ -75,6 +89,23 @@ func parseAddress(text string) (Address, error) {
 		Port:     port,
 		BasePath: strings.TrimRight(u.EscapedPath(), "/"),
 	}, nil
+}
+
+const (
+	socketPrefix  = "unix:"
+	maxSocketPath = 107 // the limit of Linux
+)
+
+// parseSocket parses unix:/PATH, or unix:///PATH as Docker and gRPC write it.
+func parseSocket(text string) (Address, error) {
+	file := strings.TrimPrefix(strings.TrimPrefix(text, socketPrefix), "//")
+	switch {
+	case !path.IsAbs(file) || path.Clean(file) != file || file == "/" || strings.Contains(file, ":/") || strings.ContainsFunc(file, unicode.IsControl):
+		return Address{}, errors.New("expected unix: and the absolute path of a socket, such as unix:/run/app/app.sock")
+	case len(file) > maxSocketPath:
+		return Address{}, fmt.Errorf("the path of a unix socket can have at most %d bytes", maxSocketPath)
+	}
+	return Address{URL: text, Socket: file, HostPort: "localhost"}, nil
 }
 
 // At returns the endpoint at one of the places that the name in a stands for.

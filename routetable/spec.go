@@ -51,7 +51,7 @@ type OnDemand struct {
 
 // Endpoint is one address of an upstream.
 type Endpoint struct {
-	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME
+	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME. unix:/PATH is a unix socket on each node
 	Region string `json:"region,omitempty"` // empty = local in every region
 	Weight *int   `json:"weight,omitempty"` // default 100; 0 = drained
 

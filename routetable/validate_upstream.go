@@ -52,8 +52,12 @@ func (v *validator) endpoints(u *Upstream) {
 		field := func(name string) string { return fmt.Sprintf("endpoints[%d].%s", i, name) }
 		a, err := parseAddress(e.URL)
 		switch protocol, _ := upstreamProtocol(u.Protocol); {
-		case err != nil || len(e.URL) > check.MaxText:
-			v.errorf(field("url"), "%v, got %q", errAddress, e.URL)
+		case err != nil:
+			v.errorf(field("url"), "%v, got %q", err, e.URL)
+		case a.Socket != "" && protocol == H2:
+			v.errorf(field("url"), "protocol h2 needs TLS, which is not used on unix sockets: use protocol h2c")
+		case a.Socket != "" && e.Region != "" && u.Failover != nil && u.Failover.Via == "direct":
+			v.errorf(field("region"), "a unix socket cannot be reached directly from another region: remove region, or set failover.via to mesh")
 		case protocol == H2C && a.TLS:
 			v.errorf(field("url"), "protocol h2c needs an http:// URL, got %q: use protocol h2 for https://", e.URL)
 		case protocol == H2 && !a.TLS:

@@ -17,7 +17,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/upstream"
 )
 
-// Dialer connects to endpoints. All fields are required but Forbidden.
+// Dialer connects to endpoints. All fields are required but Forbidden and SocketDirs.
 type Dialer struct {
 	Connect   func(ctx context.Context, network, address string) (net.Conn, error)
 	Resolve   discovery.Lookup
@@ -27,6 +27,9 @@ type Dialer struct {
 
 	// AwaitDescriptor waits until a file descriptor is free for a connection.
 	AwaitDescriptor func(ctx context.Context) error
+
+	// SocketDirs are the directories with the unix sockets that routes may reach.
+	SocketDirs []string
 }
 
 var errHandshake = errors.New("TLS handshake")

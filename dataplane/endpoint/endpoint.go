@@ -63,6 +63,10 @@ type Endpoint struct {
 func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) *Endpoint {
 	e := n.newEndpoint(p, cmp.Or(p.Address.Region, n.Region), service, pending)
 	e.Local, e.tls, e.secrets = n.IsLocal(p.Address), service.TLS, versionsOf(service.TLS, n.Secrets)
+	if socket := p.Address.Socket; socket != "" && e.Local && !files.Dirs(n.Dialer.SocketDirs).Contain(socket) {
+		e.Unusable = dial.ErrSocketNotAllowed.Error()
+		n.Log.Error().Err(dial.ErrSocketNotAllowed).Str("upstream", service.Name).Str("endpoint", p.Address.URL).Msg("endpoint disabled")
+	}
 	var secure *tls.Config
 	if p.Address.TLS {
 		var err error
@@ -122,6 +126,9 @@ func (e *Endpoint) connect(dial func(routetable.Protocol) upstream.Dialer) {
 // dialer returns a function that connects to p. If the address of its host name is not
 // known yet, it waits for the lookup.
 func (n *Node) dialer(p Place, secure *tls.Config) upstream.Dialer {
+	if p.Address.Socket != "" {
+		return n.Dialer.Socket(p.Address.Socket)
+	}
 	if p.IP.IsValid() {
 		return n.Dialer.Address(netip.AddrPortFrom(p.IP, uint16(p.Address.Port)), secure)
 	}

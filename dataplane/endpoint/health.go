@@ -251,6 +251,9 @@ func (e *Endpoint) LogState(now time.Time, upstream string) {
 // Verdict returns what this node reports on the endpoint to others, or false if that is
 // nothing.
 func (e *Endpoint) Verdict(upstream string) (failover.Verdict, bool) {
+	if e.Address.Socket != "" {
+		return failover.Verdict{}, false // the same path is another process on every machine
+	}
 	e.health.mu.Lock()
 	check := e.health.check
 	e.health.mu.Unlock()

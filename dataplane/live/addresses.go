@@ -118,7 +118,7 @@ func (a *AddressBook) whyEmpty(address routetable.Address) string {
 
 // resolves reports whether an endpoint has a host name whose addresses are looked up.
 func (a *AddressBook) resolves(service *routetable.Service, address routetable.Address) bool {
-	if address.SRV || address.Set || !a.node.IsLocal(address) && !service.Direct {
+	if address.SRV || address.Set || address.Socket != "" || !a.node.IsLocal(address) && !service.Direct {
 		return false
 	}
 	_, err := netip.ParseAddr(address.Host)

@@ -114,9 +114,11 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 	if e.IP.IsValid() && e.CannotConnect() {
 		p.addresses.hosts.RefreshSoon(e.Address.Host) // it may have moved
 	}
-	if u.checkedAlone {
+	switch isSocket := e.Address.Socket != ""; {
+	case isSocket && !e.Local: // only the nodes of its region can reach it
+	case isSocket || u.checkedAlone:
 		e.UpdateHealth(now, u.Service, p.alone, 0)
-	} else {
+	default:
 		e.UpdateHealth(now, u.Service, mesh.View, mesh.Words)
 	}
 	e.State.EndPause(now)

@@ -28,12 +28,14 @@ type Node struct {
 	Secrets   files.Secrets // of the mesh
 	Lookup    discovery.Lookup
 	LookupSRV func(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
+
+	SocketDirs []string // directories with the unix sockets that routes may reach
 }
 
 // Lacks returns what the node lacks for rules and upstreams that it does not serve yet: files,
 // listeners, and addresses of host names. It connects to none of them.
 func (n Node) Lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
-	return slices.Concat(n.forRules(rules), n.tlsFiles(upstreams), n.addresses(upstreams))
+	return slices.Concat(n.forRules(rules), n.tlsFiles(upstreams), n.sockets(upstreams), n.addresses(upstreams))
 }
 
 func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
@@ -103,7 +105,7 @@ func (n Node) addresses(upstreams []*routetable.Service) (problems []api.Mistake
 	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
 			_, err := netip.ParseAddr(e.Host)
-			if e.Set {
+			if e.Set || e.Socket != "" {
 				continue
 			}
 			isLocal := e.Region == "" || e.Region == n.Region

@@ -41,6 +41,8 @@ type Config struct {
 	MaxRequestLine  int            // bytes of a request's path and query
 	MaxHeader       int            // bytes of a request's header
 
+	SocketDirs []string // absolute paths of the directories with the unix sockets that routes may reach
+
 	IdleTimeout, ProxyIdleTimeout time.Duration // of connections of clients, and of trusted proxies
 
 	ShedCPU    float64 // CPU share above which requests are rejected; 0 = never

@@ -96,6 +96,7 @@ func TestLoadReadsEveryKeyOfTheFile(t *testing.T) {
 		DataDir:        "/var/lib/meshgw",
 		RoutesFile:     "/etc/meshgw/routes.yaml",
 		ReadyFile:      "/run/meshgw/ready.json",
+		SocketDirs:     []string{"/run/shop", "/run/blog"},
 		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("192.0.2.7/32")},
 		ProxyProtocol:  []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
 		Forwarded:      Forwarded{Host: "x-forwarded-host", Prefix: "x-forwarded-prefix", Cert: "client-cert"},

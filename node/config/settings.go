@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,6 +80,7 @@ func (d *draft) nodeSettings() []Setting {
 		{Flag: "data-dir", Key: "data_dir", Value: "DIR", Default: "./meshgw-data", Help: "directory for data that must survive a restart", set: text(&d.DataDir)},
 		{Flag: "routes", Key: "routes_file", Value: "FILE", Absent: "none", Help: "route file, applied at start and whenever it changes", set: text(&d.RoutesFile)},
 		{Flag: "upstream", Key: "upstream", Value: "URL", Absent: "none", Many: true, Help: "service that gets all requests, instead of a route file", set: d.upstreamURLs},
+		{Flag: "socket-dir", Key: "socket_dir", Value: "DIR", Absent: "routes cannot use unix sockets", Many: true, Help: "directory with unix sockets that upstreams may use as endpoints", set: directories(&d.SocketDirs)},
 		{Flag: "ready-file", Key: "ready_file", Value: "FILE", Absent: "none", Help: "file that holds the addresses, as JSON, once the node serves", set: text(&d.ReadyFile)},
 	}
 }
@@ -187,6 +189,23 @@ func text(field *string) func([]string) error {
 		}
 		return nil
 	})
+}
+
+// directories returns a setter that makes each path absolute. The directories may be created later.
+func directories(field *[]string) func([]string) error {
+	return func(values []string) (err error) {
+		dirs := make([]string, len(values))
+		for i, value := range values {
+			if value == "" {
+				return errors.New("empty")
+			}
+			if dirs[i], err = filepath.Abs(value); err != nil {
+				return err
+			}
+		}
+		*field = dirs
+		return nil
+	}
 }
 
 func secret(field *Secret) func([]string) error {
@@ -346,6 +365,9 @@ func checkEmail(value string) error {
 
 func (d *draft) upstreamURLs(values []string) error {
 	for _, value := range values {
+		if strings.HasPrefix(value, "unix:/") {
+			continue
+		}
 		if u, err := url.Parse(value); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			if strings.Contains(value, "@") { // don't quote a password
 				return errors.New("must be a URL like http://127.0.0.1:3000, without user:password@")

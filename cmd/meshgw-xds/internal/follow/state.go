@@ -75,7 +75,11 @@ func (f *Follower) noteLeftOut(status *api.Status) {
 	for i := range status.Upstreams {
 		u := &status.Upstreams[i]
 		for _, e := range u.Endpoints {
-			if at, err := url.Parse(e.URL); err == nil && at.Path != "" && slices.Contains(f.names, u.Name) {
+			switch at, err := url.Parse(e.URL); {
+			case err != nil || !slices.Contains(f.names, u.Name):
+			case at.Scheme == "unix":
+				f.log.Warn().Str("upstream", u.Name).Str("endpoint", e.URL).Msg("clients don't get an endpoint: only the node can reach its unix socket")
+			case at.Path != "":
 				f.log.Warn().Str("upstream", u.Name).Str("endpoint", e.URL).Msg("clients don't get an endpoint: gRPC can't put a path before that of a call")
 			}
 		}
