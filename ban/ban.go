@@ -85,6 +85,14 @@ func (b *Ban) encode() []byte {
 	return r.fields().Append(nil, maxText)
 }
 
+// endOf returns when an encoded ban ends, in milliseconds since 1970. Its version is the time at which it was set,
+// or later.
+func endOf(version uint64, value []byte) uint64 {
+	var r replicated
+	_ = r.fields().Read(value, maxText) // decode has accepted the value
+	return version + uint64(r.millis)
+}
+
 func decode(key string, value []byte) (Ban, error) {
 	var r replicated
 	prefix, err := ParsePrefix(key)

@@ -40,10 +40,12 @@ type List struct {
 // NewList returns an empty List.
 func NewList() *List {
 	bounds := crdt.Bounds{Entries: 2 * MaxBans, Graves: maxTombstones, Key: 64, Value: 4 * maxText}
-	return &List{expiry: map[string]time.Time{}, lifted: map[string]time.Time{}, bans: crdt.NewTrackedMap(bounds, func(key string, value []byte) error {
+	check := func(key string, value []byte) error {
 		_, err := decode(key, value)
 		return err
-	})}
+	}
+	bans := crdt.NewExpiringMap(bounds, check, crdt.Expiry{End: endOf, Slack: uint64(keepEnded.Milliseconds())})
+	return &List{expiry: map[string]time.Time{}, lifted: map[string]time.Time{}, bans: bans}
 }
 
 // Put bans b.Prefix for b.For, starting now. It replaces an earlier ban of the same prefix.
@@ -100,6 +102,7 @@ func (l *List) Expire(now time.Time) (next time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ended.forget(now)
+	l.forgetEnded(now)
 	for key, end := range l.expiry {
 		switch {
 		case !end.After(now):
@@ -119,6 +122,14 @@ func (l *List) Expire(now time.Time) (next time.Time) {
 		l.expiry = map[string]time.Time{}
 	}
 	return next
+}
+
+// forgetEnded forgets the writers whose bans have ended long ago. A node that was suspended can still have such
+// bans, and drops them here.
+func (l *List) forgetEnded(now time.Time) {
+	for _, key := range l.bans.ForgetEnded(versionFloor(now)) {
+		delete(l.expiry, key)
+	}
 }
 
 func (l *List) end(now time.Time, key string) {

@@ -122,6 +122,7 @@ func (l *List) merge(now time.Time, m message, keep func(remaining time.Duration
 			l.expiry[e.Key] = end
 		}
 	}
+	l.forgetEnded(now)
 	return err
 }
 

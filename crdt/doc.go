@@ -6,7 +6,8 @@
 //     merging replicas is commutative, associative and idempotent, so all become equal
 //     in whatever order updates arrive.
 //   - A tracked Map (tracked.go) remembers which writes it has seen (seen.go), so that a deleted
-//     key stays deleted after its tombstone is gone.
+//     key stays deleted after its tombstone is gone. An expiring Map (expiring.go) forgets the
+//     writes whose values have ended.
 //   - Summary and Missing (summary.go) replace Digest and Delta for a Map with much in it.
 //   - Entry (message.go) reads and writes the messages of a Map.
 //

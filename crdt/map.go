@@ -115,6 +115,11 @@ type Map struct {
 	buried uint64     // counts the tombstones that were ever added
 	seen   seenWrites // nil unless the Map is tracked
 	lastID writeID    // of the last write that was made here
+
+	// These fields are zero unless the Map is expiring.
+	expiry  Expiry
+	horizon uint64 // the latest end of a forgotten writer
+	cutoff  uint64 // the horizon, as far as it has passed by the clock of this replica
 }
 
 type entry struct {
@@ -187,7 +192,7 @@ func (m *Map) Delete(key string) {
 func (m *Map) write(key string, e entry) {
 	e.id = m.nextID()
 	m.set(key, e)
-	m.markSeen(e.id, e.version)
+	m.markSeen(e, e.version)
 }
 
 // Get returns the value of key. It must not be modified.
@@ -310,7 +315,7 @@ func (m *Map) remove(key string, e entry) {
 
 func (m *Map) discount(key string, e entry) {
 	m.flip(key, e)
-	m.markSeen(e.id, m.newest) // in case the bounds of the set have pushed it out
+	m.markSeen(e, m.newest) // in case the bounds of the set have pushed it out
 	if !e.deleted {
 		m.live--
 		m.bytes -= len(e.value)

@@ -24,6 +24,7 @@ func (m *Map) MergeIf(data []byte, keep func(Entry) bool) (changed []string, err
 	defer m.mu.Unlock()
 	limit := m.versionLimit()
 	in.skipAbove(limit)
+	m.skipEnded(in)
 	obsolete := m.obsolete(in)
 	maps.DeleteFunc(in.entries, func(_ string, e entry) bool { return m.seen.has(e.id) })
 	if err := m.checkBounds(in.entries); err != nil {

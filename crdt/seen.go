@@ -26,8 +26,12 @@ type seenWrites map[uint64]writerLog
 
 type writerLog struct {
 	newest uint64 // the version of the writer's newest write
+	until  uint64 // when the writer's last value ends; zero unless the Map is expiring
 	spans  []span // sorted; they neither overlap nor touch
 }
+
+// end returns the time after which the writes of an expiring Map no longer matter.
+func (l writerLog) end() uint64 { return max(l.newest, l.until) }
 
 // A span is the numbers from first to last, inclusive.
 type span struct{ first, last uint64 }
@@ -50,22 +54,23 @@ func (s seenWrites) has(id writeID) bool {
 	return i < len(log.spans) && log.spans[i].first <= id.number
 }
 
-// add adds the numbers of a writer whose newest write has at least the given version.
-func (s seenWrites) add(writer, version uint64, add span) {
+// add adds the numbers of a writer whose newest write has at least the given version, and whose last value ends
+// no earlier than until.
+func (s seenWrites) add(writer, version, until uint64, add span) {
 	log := s[writer]
 	from := log.find(add.first - 1)
 	to := from
 	for ; to < len(log.spans) && log.spans[to].first <= add.last+1; to++ {
 		add = span{min(add.first, log.spans[to].first), max(add.last, log.spans[to].last)}
 	}
-	s[writer] = writerLog{newest: max(log.newest, version), spans: slices.Replace(log.spans, from, to, add)}
+	s[writer] = writerLog{newest: max(log.newest, version), until: max(log.until, until), spans: slices.Replace(log.spans, from, to, add)}
 }
 
 // addAll adds the writes of other.
 func (s seenWrites) addAll(other seenWrites) {
 	for writer, log := range other {
 		for _, numbers := range log.spans {
-			s.add(writer, log.newest, numbers)
+			s.add(writer, log.newest, log.until, numbers)
 		}
 	}
 }
@@ -78,7 +83,19 @@ func (s seenWrites) remove(id writeID) {
 	i := log.find(id.number)
 	rest := []span{{log.spans[i].first, id.number - 1}, {id.number + 1, log.spans[i].last}}
 	log.spans = slices.Replace(log.spans, i, i+1, slices.DeleteFunc(rest, func(r span) bool { return r.first > r.last })...)
-	s[id.writer] = log
+	if s[id.writer] = log; len(log.spans) == 0 {
+		delete(s, id.writer)
+	}
+}
+
+// latestEnd returns the latest end of a writer that is not after limit, or zero if there is no such writer.
+func (s seenWrites) latestEnd(limit uint64) (latest uint64) {
+	for _, log := range s {
+		if log.end() <= limit {
+			latest = max(latest, log.end())
+		}
+	}
+	return latest
 }
 
 // trim enforces the bounds. The result depends only on the content, so that replicas forget the same writes.
@@ -106,6 +123,7 @@ const (
 	fieldLogWriter = 1
 	fieldLogNewest = 2
 	fieldLogSpans  = 3 // packed varints: the first and last number of each span
+	fieldLogLasts  = 4 // how long after the newest write the last value ends
 )
 
 // append appends a message for each writer for which include returns true.
@@ -127,6 +145,9 @@ func (s seenWrites) appendWriter(b []byte, writer uint64) []byte {
 	}
 	b = protowire.AppendVarint(protowire.AppendTag(b, fieldLogWriter, protowire.VarintType), writer)
 	b = protowire.AppendVarint(protowire.AppendTag(b, fieldLogNewest, protowire.VarintType), s[writer].newest)
+	if lasts := s[writer].end() - s[writer].newest; lasts > 0 {
+		b = protowire.AppendVarint(protowire.AppendTag(b, fieldLogLasts, protowire.VarintType), lasts)
+	}
 	return protowire.AppendBytes(protowire.AppendTag(b, fieldLogSpans, protowire.BytesType), spans)
 }
 
@@ -166,7 +187,7 @@ func (h seenHashes) agree(other seenHashes, writer uint64) bool {
 
 // read adds the message for one writer.
 func (s seenWrites) read(message []byte) error {
-	var writer, newest uint64
+	var writer, newest, lasts uint64
 	var spans []byte
 	for f, err := range protofields.All(message) {
 		switch {
@@ -176,6 +197,8 @@ func (s seenWrites) read(message []byte) error {
 			writer = f.Number
 		case f.Num == fieldLogNewest && f.Type == protowire.VarintType:
 			newest = f.Number
+		case f.Num == fieldLogLasts && f.Type == protowire.VarintType:
+			lasts = f.Number
 		case f.Num == fieldLogSpans && f.Type == protowire.BytesType:
 			spans = f.Bytes
 		}
@@ -186,7 +209,7 @@ func (s seenWrites) read(message []byte) error {
 		if n < 0 || m < 0 || writer == 0 || first == 0 || first > last || last > maxNumber {
 			return ErrMalformed
 		}
-		s.add(writer, newest, span{first, last})
+		s.add(writer, newest, newest+lasts, span{first, last})
 		if len(s) > 4*maxWriters || len(s[writer].spans) > 4*maxSpans { // a newer release may have higher bounds
 			return ErrTooMany
 		}

@@ -2,7 +2,8 @@ package crdt
 
 import (
 	"bytes"
-	"math/rand/v2"
+	"crypto/rand"
+	"encoding/binary"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -25,7 +26,9 @@ import (
 func NewTrackedMap(bounds Bounds, check func(key string, value []byte) error) *Map {
 	m := NewMap(bounds, check)
 	m.seen = seenWrites{}
-	m.lastID.writer = max(rand.Uint64(), 1)
+	var writer [8]byte
+	rand.Read(writer[:]) // it never fails, and simulations can seed it with testing/cryptotest
+	m.lastID.writer = max(binary.BigEndian.Uint64(writer[:]), 1)
 	return m
 }
 
@@ -63,9 +66,9 @@ func (m *Map) nextID() writeID {
 }
 
 // markSeen adds the ID of a write to the set. The write must be in the Map already, or be replaced or deleted.
-func (m *Map) markSeen(id writeID, version uint64) {
-	if m.seen != nil && id != (writeID{}) && !m.seen.has(id) {
-		m.seen.add(id.writer, version, span{id.number, id.number})
+func (m *Map) markSeen(e entry, version uint64) {
+	if id := e.id; m.seen != nil && id != (writeID{}) && !m.seen.has(id) {
+		m.seen.add(id.writer, version, m.endOf(e), span{id.number, id.number})
 		m.shortDigest = nil
 	}
 }
@@ -76,6 +79,7 @@ const (
 	fieldSeen       = 5
 	fieldGroups     = 6
 	fieldPartial    = 7 // the message ends before the last group that differs
+	fieldHorizon    = 8 // see NewExpiringMap
 )
 
 // appendSeenHashes appends the hashes of the seen writes to a digest, so that peers notice when their sets differ.
@@ -109,6 +113,9 @@ func (m *Map) encodeSeen(theirs seenHashes) (data []byte, same bool) {
 		own = m.seen.hashes(len(theirs) / 8)
 		data = protowire.AppendBytes(protowire.AppendTag(nil, fieldSeenHashes, protowire.BytesType), own)
 	}
+	if m.horizon != 0 {
+		data = protowire.AppendVarint(protowire.AppendTag(data, fieldHorizon, protowire.VarintType), m.horizon)
+	}
 	return m.seen.append(data, func(writer uint64) bool { return !own.agree(theirs, writer) }), bytes.Equal(own, theirs)
 }
 
@@ -122,6 +129,8 @@ type peerKnowledge struct {
 	seen   seenWrites // without the groups of writers that were equal in the receiver's digest
 	hashes seenHashes // of all groups; nil if none is left out
 	groups []byte     // see appendGroups; nil if the message has only some changes
+
+	horizon uint64 // see NewExpiringMap
 
 	// complete means that the receiver has all the sender's entries after the merge, and can therefore count the
 	// sender's seen writes as its own.
@@ -145,6 +154,8 @@ func readPeerKnowledge(data []byte) (p peerKnowledge, err error) {
 			}
 		case f.Num == fieldPartial && f.Type == protowire.VarintType:
 			partial = f.Number != 0
+		case f.Num == fieldHorizon && f.Type == protowire.VarintType:
+			p.horizon = f.Number
 		}
 	}
 	p.complete = p.groups != nil && !partial
@@ -191,7 +202,8 @@ func (m *Map) learn(in *incoming, versionLimit uint64) {
 		m.shortDigest = nil
 	}
 	for key, e := range in.entries {
-		m.markSeen(e.id, e.version)
-		m.markSeen(m.entries[key].id, m.entries[key].version)
+		m.markSeen(e, e.version)
+		m.markSeen(m.entries[key], m.entries[key].version)
 	}
+	m.horizon = max(m.horizon, min(in.peer.horizon, m.newest)) // new writes have to stay ahead of it
 }

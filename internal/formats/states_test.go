@@ -94,6 +94,15 @@ func (s *schema) bans(t *testing.T) {
 		t.Errorf("got the snapshot %v", snapshot)
 	}
 	s.expect(t, "Ban", at(snapshot, "records", "value").Bytes(), `duration_ms: 60000 reason: "scrapes" by: "ann" node: "a" at: 5000`)
+
+	later, restarted := now.Add(24*time.Hour), ban.NewList()
+	list.Expire(later)
+	must(t, restarted.Restore(later, list.Snapshot(later)))
+	must(t, restarted.Put(later, ban.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Hour}))
+	snapshot = s.decode(t, "Bans", restarted.Snapshot(later))
+	if at(snapshot, "horizon").Uint() != 65001 || at(snapshot, "seen", "lasts_ms").Uint() != 3_600_000 {
+		t.Errorf("got %v", snapshot)
+	}
 }
 
 func (s *schema) endpointSets(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/cryptotest"
 	"time"
 
 	"github.com/meshgw/meshgw/ban"
@@ -30,6 +31,7 @@ func TestAYearLeavesNothingBehind(t *testing.T) {
 	if os.Getenv("MESHGW_FULL") != "" {
 		days, users, flood = 365, 100_000, 300_000
 	}
+	cryptotest.SetGlobalRandom(t, 1) // for the IDs of writers
 	m := newMesh(t)
 	m.fillHistory()
 	var second, last cost
