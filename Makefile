@@ -2,7 +2,7 @@ GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
 # gotestsum names the tests that failed at the end. Tests wait more than they compute, so more of them run at once than
 # there are cores. make lint runs go vet, which would otherwise analyse all dependencies again for each set of build flags.
 GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -vet=off -p 4 -parallel 8 -timeout 30m
-COMMIT := $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
+COMMIT = $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
 # The compiler optimises what users get by cmd/meshgw/default.pgo. Tests do without: to compile all
 # for it once more takes minutes.
 PGO := auto
@@ -13,7 +13,7 @@ export CGO_ENABLED := 0
 MODULES := scripts
 PROGRAMS := ./cmd/meshgw ./cmd/meshgw-events ./cmd/meshgw-kubernetes ./cmd/meshgw-xds
 # Without what only debuggers read, which is a quarter of the program.
-BUILD := go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
+BUILD = go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
 
 .PHONY: help
 help: ## show this list

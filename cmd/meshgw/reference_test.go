@@ -3,10 +3,6 @@ package main
 import (
 	"flag"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -103,48 +99,3 @@ func flagText(f *pflag.Flag) (name, usage string) {
 }
 
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
-
-// Users filter the log by these names.
-func TestTheReferenceListsEventsThatTheCodeLogs(t *testing.T) {
-	page, err := os.ReadFile(reference)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(page), "| `msg` | fields |\n| --- | --- |\n")
-	table, _, _ = strings.Cut(table, "\n\n")
-	literals := literalsOfTheCode(t)
-	names := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(table, -1)
-	if len(names) < 50 {
-		t.Fatalf("found only %d names", len(names))
-	}
-	for _, name := range names {
-		first, last := "", name[1] // "member joined" is put together from two parts
-		if i := strings.LastIndexByte(last, ' '); i >= 0 {
-			first, last = last[:i+1], last[i+1:]
-		}
-		if !literals[name[1]] && (!literals[first] || !literals[last]) {
-			t.Errorf("the code never logs %q", name[1])
-		}
-	}
-}
-
-// literalsOfTheCode returns all string literals without escapes outside of tests.
-func literalsOfTheCode(t *testing.T) map[string]bool {
-	t.Helper()
-	all := map[string]bool{}
-	literal := regexp.MustCompile(`"([^"\\\n]*)"`)
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		for _, found := range literal.FindAllSubmatch(text, -1) {
-			all[string(found[1])] = true
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return all
-}

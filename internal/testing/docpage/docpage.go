@@ -1,5 +1,8 @@
 // Package docpage reads the Markdown pages of the docs and keeps their generated parts up to
-// date. It is for tests. Its own tests check every link and every route file of the docs.
+// date. It is for tests. Its own tests check every link, route file and log field of the docs.
+//
+// Tests that read the whole repository belong here. Go's test cache runs a package again
+// whenever a directory that its tests have listed changes, and this package is fast.
 package docpage
 
 import (
@@ -8,7 +11,7 @@ import (
 	"strings"
 )
 
-//go:generate go test -p 1 ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
+//go:generate go test -p 1 . ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
 
 // The definition of the kind Policy is made from the schema, so it is written afterwards.
 //go:generate go test ../../../cmd/meshgw-kubernetes/internal/policy -run TheDefinitionIsThatOfTheRouteFile -update

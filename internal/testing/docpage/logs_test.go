@@ -1,21 +1,47 @@
-package dataplane_test
+package docpage_test
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/testing/docpage"
+	"github.com/meshgw/meshgw/routetable"
 )
+
+var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
+
+const logReference = root + "/docs/reference.md"
+
+// productSources returns the Go files of the programs, without tests and development tools.
+func productSources(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(projectFiles(t, ".go"), func(path string) bool {
+		path = filepath.ToSlash(path)
+		return strings.HasSuffix(path, "_test.go") ||
+			strings.HasPrefix(path, root+"/internal/testing/") || strings.HasPrefix(path, root+"/scripts/")
+	})
+}
 
 // Types of log fields, as the reference names them.
 const (
@@ -52,17 +78,8 @@ func (f logFields) add(name, kind, place string) {
 func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 	fields := logFields{"time": {timeField: ""}, "level": {textField: ""}, "msg": {textField: ""}, "error": {textField: ""}}
 	fields.addRequestLine(t)
-	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
-		if d != nil && d.IsDir() && slices.Contains([]string{"../internal/testing", "../scripts"}, filepath.ToSlash(path)) {
-			return fs.SkipDir // tools and tests
-		}
-		if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			fields.addFile(t, path)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+	for _, path := range productSources(t) {
+		fields.addFile(t, path)
 	}
 	names := map[string][]string{} // by type
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -78,7 +95,7 @@ func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 	for _, kind := range slices.Sorted(maps.Keys(names)) {
 		fmt.Fprintf(&b, "| %s | %s |\n", kind, strings.Join(names[kind], ", "))
 	}
-	if err := docpage.Check("../docs/reference.md", "log fields", b.String(), *update); err != nil {
+	if err := docpage.Check(logReference, "log fields", b.String(), *update); err != nil {
 		t.Error(err)
 	}
 }
@@ -86,11 +103,7 @@ func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 // addRequestLine adds the fields of the access log, which are not written by methods of zerolog.
 func (f logFields) addRequestLine(t *testing.T) {
 	t.Helper()
-	up := startRecorder(t, nil)
-	g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
-	g.dial(t).send(get).answer("GET")
-	g.stop()
-	for name, value := range lines(t, g.log.String())[0] {
+	for name, value := range accessLine(t) {
 		switch value.(type) {
 		case string:
 			if name != "message" && name != "time" { // the program itself calls it msg
@@ -104,6 +117,47 @@ func (f logFields) addRequestLine(t *testing.T) {
 	}
 	f.add("via", textField, "the access log") // only of requests that another gateway forwarded
 	f.add("grpc_status", textField, "the access log")
+}
+
+// accessLine sends one request through a gateway and returns the fields of its line in the access log.
+func accessLine(t *testing.T) (fields map[string]any) {
+	t.Helper()
+	endpoint := httptest.NewServer(http.NotFoundHandler())
+	defer endpoint.Close()
+	table, problems := routetable.Compile(&routetable.Spec{
+		Upstreams: []routetable.Upstream{{Name: "up", Endpoints: []routetable.Endpoint{{URL: endpoint.URL}}}},
+		Routes:    []routetable.Route{{Name: "all", Upstream: "up"}},
+	})
+	if errs := problems.Errors(); len(errs) > 0 {
+		t.Fatal(errs)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text bytes.Buffer
+	log := zerolog.New(&text)
+	config := dataplane.Config{Node: "n1", Region: "eu", AccessLog: dataplane.AccessLog{Log: &log}}
+	server := dataplane.New(config, zerolog.Nop(), prometheus.NewRegistry())
+	server.Publish(table)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	stopped := make(chan error, 1)
+	go func() { stopped <- server.Serve(ctx, dataplane.Listener{Name: "http", Listener: listener}) }()
+
+	response, err := http.Get("http://" + listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = response.Body.Close()
+	stop()
+	if err := <-stopped; err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text.Bytes(), &fields); err != nil {
+		t.Fatalf("the access log is %q: %v", &text, err)
+	}
+	return fields
 }
 
 // addFile adds the fields that the code of a file gives to log lines.
@@ -135,4 +189,45 @@ func (f logFields) addFile(t *testing.T, path string) {
 		}
 		return true
 	})
+}
+
+// Users filter the log by these names.
+func TestTheReferenceListsEventsThatTheCodeLogs(t *testing.T) {
+	page, err := os.ReadFile(logReference)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "| `msg` | fields |\n| --- | --- |\n")
+	table, _, _ = strings.Cut(table, "\n\n")
+	literals := literalsOfTheCode(t)
+	names := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(table, -1)
+	if len(names) < 50 {
+		t.Fatalf("found only %d names", len(names))
+	}
+	for _, name := range names {
+		first, last := "", name[1] // "member joined" is put together from two parts
+		if i := strings.LastIndexByte(last, ' '); i >= 0 {
+			first, last = last[:i+1], last[i+1:]
+		}
+		if !literals[name[1]] && (!literals[first] || !literals[last]) {
+			t.Errorf("the code never logs %q", name[1])
+		}
+	}
+}
+
+// literalsOfTheCode returns all string literals without escapes outside of tests.
+func literalsOfTheCode(t *testing.T) map[string]bool {
+	t.Helper()
+	all := map[string]bool{}
+	literal := regexp.MustCompile(`"([^"\\\n]*)"`)
+	for _, path := range productSources(t) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range literal.FindAllSubmatch(text, -1) {
+			all[string(found[1])] = true
+		}
+	}
+	return all
 }
