@@ -229,8 +229,8 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 		}
 		return
 	case reflect.Bool:
-		if !n.quoted && (n.text == "true" || n.text == "false") {
-			v.SetBool(n.text == "true")
+		if x, ok := parseBool(n.text); ok && !n.quoted {
+			v.SetBool(x)
 			return
 		}
 	case reflect.Int, reflect.Int64:
@@ -251,12 +251,24 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 	d.report(n, at, "expected %s, got %q", expected(v.Type()), n.text)
 }
 
+// parseBool accepts the booleans of YAML 1.2. Ansible and Python write True.
+func parseBool(text string) (value, ok bool) {
+	switch text {
+	case "true", "True", "TRUE":
+		return true, true
+	case "false", "False", "FALSE":
+		return false, true
+	}
+	return false, false
+}
+
 // parsesAs reports whether text without its quotes would be valid for a field of this kind.
 func parsesAs(text string, kind reflect.Kind) bool {
 	var err error
 	switch kind {
 	case reflect.Bool:
-		return text == "true" || text == "false"
+		_, ok := parseBool(text)
+		return ok
 	case reflect.Float64:
 		_, err = strconv.ParseFloat(text, 64)
 	default:
