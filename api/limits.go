@@ -24,7 +24,8 @@ type LimitKey struct {
 	Why      string      `json:"why,omitempty"`   // reason, if the mode is not normal
 	Lease    float64     `json:"lease"`           // requests/s, or concurrent requests
 	Leased   bool        `json:"leased"`          // false = the node only uses what it may allow without a lease
-	Demand   float64     `json:"demand"`          // requests/s
+	Rate     float64     `json:"rate"`            // measured requests/s in the last ten seconds, allowed or not; nodes of 0.3.0 report no rate
+	Demand   float64     `json:"demand"`          // the estimate from which leases are sized, in requests/s
 	Admitted int64       `json:"admitted"`        // requests since the key became active; for concurrency, requests in flight
 	Waiting  int         `json:"waiting"`         // requests that wait for a lease
 	Pool     *float64    `json:"pool,omitempty"`  // only on the home: requests that are not leased; negative = debt
@@ -34,6 +35,7 @@ type LimitKey struct {
 // LimitUser is a node that uses a key, as the home of the key knows it.
 type LimitUser struct {
 	Node   string  `json:"node"`
+	Rate   float64 `json:"rate"`   // measured requests/s at this node; only for the mesh
 	Demand float64 `json:"demand"` // requests/s, or concurrent requests
 	Lease  float64 `json:"lease"`
 	AgeMS  float64 `json:"age_ms"` // since its last report

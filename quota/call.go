@@ -62,6 +62,7 @@ func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (e
 
 // decideCall decides on the calls that need neither the home nor a lease.
 func (e *entry) decideCall(now time.Duration, ask *Ask) (d Decision, decided bool) {
+	e.requests.add(now)
 	switch l := e.limit; {
 	case l.Local:
 		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls.overdraft, ask.Cost, ask.isPlainCall())

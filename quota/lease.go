@@ -23,6 +23,7 @@ type entry struct {
 
 	tokenLease
 	demand      demand
+	requests    meter
 	lastRequest time.Duration
 	reportState
 

@@ -13,6 +13,7 @@ type KeyStatus struct {
 	Leased   bool    // if false, the node admits only what it may without a lease
 	Rate     float64 // leased, tokens/s or slots
 	Demand   float64 // requested here, tokens/s
+	Measured float64 // requests/s here in the last ten seconds, admitted or not
 	Admitted int64   // tokens since the key came into use; for a concurrency limit, requests in flight
 	Waiting  int     // requests
 	Mode     string  // normal, waiting, partitioned or isolated
@@ -39,7 +40,7 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	e.fill(now, members)
 	s := KeyStatus{
 		Key: e.key, Limit: e.limit, Leased: e.isLeased, Rate: float64(e.rate), Demand: float64(e.demand.rate),
-		Admitted: e.admitted, Waiting: len(e.waiters()), Mode: "normal",
+		Measured: e.requests.rate(now), Admitted: e.admitted, Waiting: len(e.waiters()), Mode: "normal",
 	}
 	if e.homeNode != nil {
 		s.Home = e.homeNode.id

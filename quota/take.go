@@ -40,6 +40,9 @@ func (e *Engine) take(now time.Duration, asks []Ask) Decision {
 	}
 	for i := range locked {
 		a := &locked[i]
+		if asks[0].Charge == ChargeIfLeft { // a call was counted by decideCall
+			a.entry.requests.add(now)
+		}
 		a.verdict = a.entry.decide(now, a.cost, members)
 		if a.verdict == Deny || a.verdict == Wait && verdict == Allow {
 			verdict = a.verdict

@@ -36,10 +36,12 @@ function change(row, l) {
 
 const nameOf = (k) => k.of || (k.kind === "concurrency" ? "concurrent requests" : "all requests");
 
+const useOf = (k, user) => (k.kind === "concurrency" ? user.demand : user.rate);
+
 function line(k) {
   const unit = k.kind === "concurrency" ? "in flight" : "requests/s";
-  const users = (k.users ?? []).filter((u) => u.demand > 0).map((u) => `${u.node || "?"} ${rate(u.demand)}`);
-  const parts = [`${rate(k.kind === "concurrency" ? k.admitted : k.demand)} ${unit}`];
+  const users = (k.users ?? []).filter((u) => useOf(k, u) > 0).map((u) => `${u.node || "?"} ${rate(useOf(k, u))}`);
+  const parts = [`${rate(k.kind === "concurrency" ? k.admitted : k.rate)} ${unit}`];
   if (users.length > 0) parts.push(`by node: ${users.join(", ")}`);
   return ` ${parts.join(" · ")}`;
 }

@@ -51,7 +51,7 @@ func (l *Limiter) describe(s quota.KeyStatus) api.LimitKey {
 	defer l.mu.Unlock()
 	k := api.LimitKey{
 		Key: hexKey(s.Key), Of: l.names[s.Key], Kind: "rate", Home: l.nodes[s.Home],
-		Mode: s.Mode, Why: modeReason(s.Mode), Lease: s.Rate, Leased: s.Leased, Demand: s.Demand, Admitted: s.Admitted, Waiting: s.Waiting,
+		Mode: s.Mode, Why: modeReason(s.Mode), Lease: s.Rate, Leased: s.Leased, Demand: s.Demand, Rate: s.Measured, Admitted: s.Admitted, Waiting: s.Waiting,
 	}
 	if s.Limit.Slots > 0 {
 		k.Kind = "concurrency"

@@ -47,6 +47,7 @@ func (s *Sum) Add(node string, limits []api.LimitUse) {
 func addKey(sum *api.LimitKey, node string, k api.LimitKey) {
 	sum.Of = cmp.Or(sum.Of, k.Of)
 	sum.Lease, sum.Demand, sum.Admitted, sum.Waiting = sum.Lease+k.Lease, sum.Demand+k.Demand, sum.Admitted+k.Admitted, sum.Waiting+k.Waiting
+	sum.Rate += k.Rate
 	sum.Leased = sum.Leased || k.Leased
 	if severity(k.Mode) > severity(sum.Mode) {
 		sum.Mode, sum.Why = k.Mode, k.Why+", at "+node
@@ -54,14 +55,17 @@ func addKey(sum *api.LimitKey, node string, k api.LimitKey) {
 	if k.Pool != nil {
 		sum.Home, sum.Pool = k.Home, k.Pool
 		for _, u := range k.Users {
-			*findUser(sum, u.Node) = u
+			user := findUser(sum, u.Node)
+			u.Rate = user.Rate // only the node itself measures its rate
+			*user = u
 		}
 	}
 	sum.Home = cmp.Or(sum.Home, k.Home)
-	if k.Demand == 0 && !k.Leased {
+	if k.Demand == 0 && k.Rate == 0 && !k.Leased {
 		return
 	}
-	if u := findUser(sum, node); u.Demand == 0 && u.Lease == 0 {
+	u := findUser(sum, node)
+	if u.Rate = k.Rate; u.Demand == 0 && u.Lease == 0 {
 		u.Demand, u.Lease = k.Demand, k.Lease
 	}
 }
@@ -80,7 +84,7 @@ func severity(mode string) int {
 	return slices.Index([]string{"normal", "waiting", "partitioned", "isolated"}, mode)
 }
 
-// Limits returns the sum, with the keys and users of the most demand first.
+// Limits returns the sum, with the busiest keys and users first.
 func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 	for i := range s.all {
 		l := &s.all[i]
@@ -89,7 +93,7 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 		l.Keys = busiest(l.Keys)
 		for _, k := range l.Keys {
 			slices.SortFunc(k.Users, func(a, b api.LimitUser) int {
-				return cmp.Or(cmp.Compare(b.Demand, a.Demand), cmp.Compare(a.Node, b.Node))
+				return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Demand, a.Demand), cmp.Compare(a.Node, b.Node))
 			})
 		}
 	}

@@ -75,10 +75,10 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 	return all
 }
 
-// busiest returns the keys to show, those with the most demand first.
+// busiest returns the keys to show, ordered by their measured rate. The demand orders the keys of older nodes.
 func busiest(keys []api.LimitKey) []api.LimitKey {
 	slices.SortFunc(keys, func(a, b api.LimitKey) int {
-		return cmp.Or(cmp.Compare(demandOf(b), demandOf(a)), cmp.Compare(a.Key, b.Key))
+		return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(demandOf(b), demandOf(a)), cmp.Compare(a.Key, b.Key))
 	})
 	return append([]api.LimitKey{}, keys[:min(len(keys), maxShownKeys)]...)
 }
