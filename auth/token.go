@@ -3,6 +3,7 @@ package auth
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ type Token struct {
 
 // Claim returns the values of a claim: one for a string, number or boolean (the last two as
 // written in JSON), and all such elements of an array. It returns nil for an absent claim
-// and for other types.
+// and for other types. A member of an object is named with dots, as in realm_access.roles.
 func (t *Token) Claim(name string) []string { return t.claims[name] }
 
 // unverifiedToken is a parsed token before verification: nothing in it can be trusted yet.
@@ -103,9 +104,7 @@ func parseClaims(a Algorithm, data []byte) (*Token, error) {
 		return nil, err
 	}
 	t := &Token{algorithm: a, claims: make(map[string][]string, len(all))}
-	for name, value := range all {
-		t.claims[name] = claimValues(value)
-	}
+	t.addClaims("", all)
 	if t.issuer, err = parseString(all["iss"]); err != nil {
 		return nil, err
 	}
@@ -119,6 +118,26 @@ func parseClaims(a Algorithm, data []byte) (*Token, error) {
 		t.notBefore, err = parseNumericDate(value)
 	}
 	return t, err
+}
+
+// Bounds of nested claims, which keep the memory of a token proportional to its size.
+const (
+	maxClaimDepth  = 4
+	maxClaimPrefix = 128 // bytes
+)
+
+// addClaims adds the members of a JSON object with a prefix. A name that itself has dots replaces a nested claim.
+func (t *Token) addClaims(prefix string, members map[string]json.RawMessage) {
+	for _, name := range slices.Sorted(maps.Keys(members)) { // so that "a.b" comes after "a"
+		path, value := prefix+name, members[name]
+		t.claims[path] = claimValues(value)
+		if value[0] != '{' || len(path) >= maxClaimPrefix || strings.Count(prefix, ".") >= maxClaimDepth {
+			continue
+		}
+		if nested, err := parseObject(value); err == nil {
+			t.addClaims(path+".", nested)
+		}
+	}
 }
 
 // claimValues returns the values of a claim as strings.

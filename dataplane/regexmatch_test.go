@@ -30,6 +30,8 @@ func TestARegularExpressionMustMatchTheWholeValue(t *testing.T) {
 		{"/?q=%0Aadmin%FF", "A: b", 403},
 		{"/?q=Admin", "A: b", 200},
 		{"/", "Cookie: a=b; id=12", 403},
+		{"/", "Cookie: a=b\r\nCookie: c=d\r\nCookie: id=12", 403},
+		{"/", "Cookie: id=a\r\nCookie: id=12", 200},
 		{"/", "Cookie: id=12a", 200},
 	} {
 		a, _, _ := g.dial(t).send("GET " + test.target + " HTTP/1.1\r\nHost: a.test\r\n" + test.header + "\r\n\r\n").answer("GET")

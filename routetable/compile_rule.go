@@ -15,7 +15,7 @@ import (
 func (c *compiler) compileRoute(route *Route) *Rule {
 	r := &Rule{
 		Name: route.Name, Spec: route,
-		RequestHeaders:  compileHeaderOps(route.RequestHeaders),
+		RequestHeaders:  compileHeaderOps(route.RequestHeaders).protectClaims(),
 		ResponseHeaders: compileHeaderOps(route.ResponseHeaders),
 		Allow:           parseCIDRs(route.Allow),
 		Deny:            parseCIDRs(route.Deny),
@@ -69,7 +69,7 @@ func (r *Rule) addTargetRules() {
 			continue
 		}
 		own := *r
-		own.RequestHeaders = r.RequestHeaders.then(compileHeaderOps(s.RequestHeaders))
+		own.RequestHeaders = r.RequestHeaders.then(compileHeaderOps(s.RequestHeaders)).protectClaims()
 		own.ResponseHeaders = r.ResponseHeaders.then(compileHeaderOps(s.ResponseHeaders))
 		if own.ResponseHeaders.names("content-encoding") {
 			own.Compress = nil
@@ -156,7 +156,7 @@ func (e *HeaderEdit) names(name string) bool {
 // parseValues parses the placeholders in the values of headers.
 func parseValues(all []Field) []Field {
 	for i := range all {
-		all[i].Parts, all[i].Value, _ = parseTemplate(all[i].Value, headerVariables())
+		all[i].Parts, all[i].Value, _ = parseTemplate(all[i].Value, requestHeaderVariables())
 	}
 	return all
 }

@@ -102,7 +102,7 @@ func compilePageHeaders(ops *HeaderOps) *HeaderEdit {
 			fields[i].Parts, fields[i].Value, _ = parseTemplate(fields[i].Value, pageRequestVariables())
 		}
 	}
-	return edit
+	return edit.protectClaims()
 }
 
 func (v *validator) errorPages(pages []ErrorPage) {

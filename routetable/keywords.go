@@ -16,7 +16,8 @@ const (
 	balanceKeywords  = "least_request, round_robin, random, consistent_hash or ewma"
 	retryKeywords    = "connect_failure, reset, stalled, 500, 502, 503 or 504"
 	priorityKeywords = "critical, high, normal or low"
-	limitKeyKeywords = "tenant, client_ip, header:NAME, route or none"
+	limitKeyKeywords = "tenant, client_ip, header:NAME, claim:NAME, route or none"
+	claimKey         = "claim:"
 	maxLimitWait     = 500 * time.Millisecond
 	maxQueueWait     = time.Minute // for limits of concurrency alone
 )
@@ -53,7 +54,10 @@ func retryOn(keyword string) (RetryOn, bool) {
 // keyPart parses one element of a limit's key, except none.
 func keyPart(keyword string) (KeyPart, bool) {
 	if name, ok := strings.CutPrefix(keyword, "header:"); ok {
-		return KeyPart{KeyHeader, strings.ToLower(name)}, check.IsToken(name)
+		return KeyPart{Kind: KeyHeader, Header: strings.ToLower(name)}, check.IsToken(name)
+	}
+	if name, ok := strings.CutPrefix(keyword, claimKey); ok {
+		return KeyPart{Kind: KeyClaim, Claim: name}, isClaimName(name)
 	}
 	switch keyword {
 	case "tenant":

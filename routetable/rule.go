@@ -168,6 +168,7 @@ type LimitRule struct {
 type KeyPart struct {
 	Kind   KeyKind
 	Header string // lower-case header name, for KeyHeader
+	Claim  string // name of the claim, for KeyClaim
 }
 
 // KeyKind is the source of a KeyPart.
@@ -179,6 +180,7 @@ const (
 	KeyClientIP
 	KeyHeader
 	KeyRoute
+	KeyClaim
 )
 
 // TenantRule is a compiled Tenant.

@@ -10,7 +10,7 @@ import (
 
 // wrappedRoute is the stored form of a route with conditions that version 0.3.0 does not know. That version would drop
 // the route itself, and a wider route would get its requests. Here it finds an unknown key beside conditions that it
-// knows, so it serves a RefusingRoute.
+// knows, so it serves a RefusingRoute. A route with a placeholder that this version would misread is wrapped too.
 type wrappedRoute struct {
 	Name           string          `json:"name"`
 	Hosts          []string        `json:"hosts,omitempty"`
@@ -32,7 +32,7 @@ func StoredJSON(o Object) ([]byte, error) {
 		return data, err
 	}
 	hasRegex := slices.ContainsFunc(r.Match, Match.hasValueRegex)
-	if !hasRegex && r.EncodedSlashes != sameRoute {
+	if !hasRegex && r.EncodedSlashes != sameRoute && !r.hasClaimThatLooksLikeText() {
 		return data, nil
 	}
 	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Route: data}

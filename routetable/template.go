@@ -38,21 +38,32 @@ const (
 	ClientCertIssuer  // as in RFC 4514
 	ClientCertSerial  // in hex
 	ClientCertPEM     // percent-encoded
+
+	Claim // the named claim that authentication has verified; for request headers only
 )
 
-const headerPlaceholder = "request.header."
+const (
+	headerPlaceholder = "request.header."
+	claimPlaceholder  = "claim."
+)
 
 func variables() []string {
 	return []string{
 		"", "request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query", "request.attempt", "request.timeout_ms",
 		"client.ip", "tenant.name", "route.name", "node.name", "node.region", "error.status", "error.reason", headerPlaceholder + "NAME",
 		"request.port", "request.uri", "client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
+		claimPlaceholder + "NAME",
 	}
 }
 
-// headerVariables returns the variables that are allowed in header values.
-func headerVariables() []string {
+// requestHeaderVariables returns the variables that are allowed in the values of request headers.
+func requestHeaderVariables() []string {
 	return slices.Delete(variables(), int(ErrorStatus), int(ErrorReason)+1)[1:]
+}
+
+// responseHeaderVariables returns the variables that are allowed in the values of response headers.
+func responseHeaderVariables() []string {
+	return slices.DeleteFunc(requestHeaderVariables(), func(name string) bool { return strings.HasPrefix(name, claimPlaceholder) })
 }
 
 // pageVariables returns the variables that are allowed in error pages: none that the client
@@ -67,12 +78,15 @@ const maxParts = 64 // per template
 // Part is a constant text or a placeholder of a template.
 type Part struct {
 	Variable Variable
-	Text     string // the text of NoVariable, or the lower-case header name of RequestHeader
+	Text     string // the text of NoVariable, the lower-case header name of RequestHeader, or the name of Claim
 }
 
 // IsPlaceholder reports whether ${name} is a placeholder. It has a dot in its name,
 // environment variables have none.
-func IsPlaceholder(name string) bool { return strings.Contains(name, ".") && check.IsToken(name) }
+func IsPlaceholder(name string) bool {
+	claim, isClaim := strings.CutPrefix(name, claimPlaceholder)
+	return strings.Contains(name, ".") && check.IsToken(name) || isClaim && isClaimName(claim)
+}
 
 // parseTemplate splits a template into texts and placeholders: ${NAME} with a dot in the name.
 // $${NAME} is an escaped ${NAME}. Without placeholders all is nil, and plain is the
@@ -124,6 +138,9 @@ func appendText(all []Part, b *strings.Builder) []Part {
 func readVariable(name string, allowed []string) (Part, bool) {
 	if header, ok := strings.CutPrefix(name, headerPlaceholder); ok {
 		return Part{RequestHeader, strings.ToLower(header)}, slices.Contains(allowed, headerPlaceholder+"NAME") && header != ""
+	}
+	if claim, ok := strings.CutPrefix(name, claimPlaceholder); ok {
+		return Part{Claim, claim}, slices.Contains(allowed, claimPlaceholder+"NAME") && isClaimName(claim)
 	}
 	return Part{Variable: Variable(max(0, slices.Index(variables(), name)))}, slices.Contains(allowed, name)
 }

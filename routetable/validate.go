@@ -69,6 +69,7 @@ func (v *validator) table(all Objects) {
 	v.identities(all.Tenants)
 	v.routeTimeouts(all)
 	v.queues(all)
+	v.claimLimits(all)
 }
 
 // ValidateObject returns the problems of one object alone.

@@ -56,6 +56,7 @@ func (v *validator) route(r *Route) {
 	} else if r.Satisfy != "" && len(r.Auth) == 0 {
 		v.errorf("satisfy", "needs auth")
 	}
+	v.claimHeaders(r)
 	v.cors(r.CORS)
 	v.compress(r.Compress)
 	v.respond("respond", r.Respond)
@@ -154,6 +155,8 @@ func (v *validator) match(at string, m *Match) {
 			v.errorf(at+".path_regex", "%s", why)
 		} else if match.MatchesNoPath(m.PathRegex) {
 			v.warnf(at+".path_regex", "matches no request: paths begin with / and have no query")
+		} else if match.LooksLikePrefix(m.PathRegex) {
+			v.warnf(at+".path_regex", "must match the whole path, not only its beginning: end the pattern with .* to match longer paths too, or with $ if you mean the whole path")
 		}
 	}
 	v.atMostOne(at, choice{"path", m.Path != ""}, choice{"path_prefix", m.PathPrefix != ""}, choice{"path_regex", m.PathRegex != ""})
@@ -238,8 +241,12 @@ func (v *validator) exactCase(field string, nv NameValue) {
 }
 
 func (v *validator) headerOps(at string, ops *HeaderOps) {
-	if ops != nil {
-		v.headerOpsWith(at, ops, headerVariables())
+	switch {
+	case ops == nil:
+	case strings.HasSuffix(at, "request_headers"):
+		v.headerOpsWith(at, ops, requestHeaderVariables())
+	default:
+		v.headerOpsWith(at, ops, responseHeaderVariables())
 	}
 }
 

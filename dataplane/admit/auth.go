@@ -86,8 +86,13 @@ func (an *Authentication) check(x *exchange.Exchange, m *live.AuthMethod, load *
 
 // checkWithFeature asks a method that is a feature. The methods after it read the headers that it has set.
 func checkWithFeature(x *exchange.Exchange, m filter.AuthMethod) *authError {
+	earlier, tenant := x.Claims, x.Tenant
 	if e := m.Authenticate(x); e != nil {
+		x.Claims = earlier // another method may accept the request
 		return &authError{e.Error, e.Rank}
+	}
+	if earlier == nil && x.Tenant == tenant {
+		tenantFromClaims(x)
 	}
 	x.AuthHeaders = slices.Concat(x.AuthHeaders, m.Headers())
 	for i := range x.AuthUpstreamFields {
@@ -159,7 +164,8 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	}
 	switch {
 	case err == nil:
-		tenantFromJWT(x, t)
+		x.Claims = t
+		tenantFromClaims(x)
 		return nil
 	case errors.Is(err, auth.ErrNoKeys):
 		return authUnavailable("The keys that verify tokens are not loaded yet. Try again in a few seconds.")

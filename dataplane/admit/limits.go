@@ -1,7 +1,9 @@
 package admit
 
 import (
+	"encoding/binary"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -98,7 +100,7 @@ func countDecision(x *exchange.Exchange) {
 }
 
 // subjectOf appends the value of key for the request. Different subjects never have the same bytes:
-// addresses have 16 bytes, and other parts contain no 0.
+// addresses have 16 bytes, claims are length-prefixed, and other parts contain no 0.
 func subjectOf(x *exchange.Exchange, dst []byte, key []routetable.KeyPart) []byte {
 	for i, part := range key {
 		if i > 0 {
@@ -117,6 +119,12 @@ func subjectOf(x *exchange.Exchange, dst []byte, key []routetable.KeyPart) []byt
 			dst = append(dst, value...)
 		case routetable.KeyRoute:
 			dst = append(dst, x.Rule.Name...)
+		case routetable.KeyClaim:
+			values := x.Claim(part.Claim)
+			dst = binary.AppendUvarint(dst, uint64(len(values)))
+			for _, value := range values {
+				dst = append(binary.AppendUvarint(dst, uint64(len(value))), value...)
+			}
 		}
 	}
 	return dst
@@ -136,8 +144,8 @@ func (checker *Limits) labelKeys(x *exchange.Exchange, asks []quota.Ask) {
 	}
 }
 
-// subjectName returns the value of key for the request in readable form. The values of headers are quoted, and may
-// be credentials.
+// subjectName returns the value of key for the request in readable form. The values of headers and claims are
+// quoted, because they may be credentials or personal data.
 func subjectName(x *exchange.Exchange, key []routetable.KeyPart) string {
 	var b []byte
 	for i, part := range key {
@@ -159,6 +167,9 @@ func subjectName(x *exchange.Exchange, key []routetable.KeyPart) string {
 			b = strconv.AppendQuoteToASCII(b, string(value))
 		case routetable.KeyRoute:
 			b = append(append(b, "route="...), x.Rule.Name...)
+		case routetable.KeyClaim:
+			b = append(append(append(b, "claim:"...), part.Claim...), '=')
+			b = strconv.AppendQuoteToASCII(b, strings.Join(x.Claim(part.Claim), ","))
 		}
 	}
 	return string(b)

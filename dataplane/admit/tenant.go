@@ -3,7 +3,6 @@ package admit
 import (
 	"slices"
 
-	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/routetable"
@@ -59,10 +58,10 @@ func (an *Authentication) tenantFromCert(x *exchange.Exchange) {
 	}
 }
 
-// tenantFromJWT sets the tenant from the claims of the token.
-func tenantFromJWT(x *exchange.Exchange, t *auth.Token) {
+// tenantFromClaims sets the tenant from the verified claims of the request.
+func tenantFromClaims(x *exchange.Exchange) {
 	for _, name := range x.Rule.Table.Compiled.TenantClaims() {
-		for _, value := range t.Claim(name) {
+		for _, value := range x.Claim(name) {
 			if owner := tenantsOf(x).ByClaim(name, value); owner != nil {
 				x.SetTenant(owner)
 				return

@@ -114,6 +114,7 @@ type Decision struct {
 	SessionHeader      string                 // the request header that has a wrapped session id, if any
 	ReplacedHeaders    live.GatewayHeaders    // gateway headers that the route's request_headers replace
 	ForwarderEdits     *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
+	Claims             Claims                 // verified by authentication; nil if no method has supplied claims
 	AuthHeaders        []string               // names of the headers that Header reads from AuthUpstreamFields, and not from the client
 	AuthUpstreamFields []message.Field        // headers for the upstream from the auth service
 	AuthClientFields   []message.Field        // headers for the client from the auth service
@@ -159,9 +160,9 @@ type Scratch struct {
 	Attempts          []telemetry.Attempt
 	Match             routetable.Request
 	View              MatchFields // for matching by header and query
-	query             []byte
-	EditValues        []byte // values of response headers that the route sets
-	LimitSubject      []byte // value of a limit's key
+	query             []byte      // a decoded query parameter, or the joined Cookie lines
+	EditValues        []byte      // values of response headers that the route sets
+	LimitSubject      []byte      // value of a limit's key
 	Credentials       []byte
 	Link              link.Header
 }
@@ -258,8 +259,13 @@ func (x *Exchange) queryValue(name string) ([]byte, bool) {
 // MatchFields gives the route table access to header and query of an Exchange.
 type MatchFields struct{ x *Exchange }
 
-// Header implements routetable.Fields.
-func (f *MatchFields) Header(name string) ([]byte, bool) { return f.x.Header(name) }
+// Header implements routetable.Fields. Several Cookie lines count as one header, as they do in HTTP/2.
+func (f *MatchFields) Header(name string) ([]byte, bool) {
+	if name == "cookie" {
+		return f.x.allCookies()
+	}
+	return f.x.Header(name)
+}
 
 // Query implements routetable.Fields.
 func (f *MatchFields) Query(name string) ([]byte, bool) { return f.x.queryValue(name) }

@@ -41,6 +41,27 @@ func (x *Exchange) Cookie(name string) []byte { return cookieIn(x.FieldsFor("coo
 // the client, so an auth service does not replace it.
 func (x *Exchange) StickyCookie(name string) []byte { return cookieIn(x.Fields, name) }
 
+// allCookies returns the values of all Cookie lines, joined. The result is valid until the next call of MatchFields.
+func (x *Exchange) allCookies() (all []byte, found bool) {
+	lines := 0
+	for i := range x.Fields {
+		f := &x.Fields[i]
+		if !message.EqualFold(f.Name, "cookie") {
+			continue
+		}
+		if lines++; lines == 1 {
+			all = f.Value
+			continue
+		}
+		if lines == 2 {
+			all = append(x.Scratch.query[:0], all...)
+		}
+		all = append(append(all, "; "...), f.Value...)
+		x.Scratch.query = all
+	}
+	return all, lines > 0
+}
+
 func cookieIn(fields []message.Field, name string) []byte {
 	for i := range fields {
 		if !message.EqualFold(fields[i].Name, "cookie") {

@@ -5,10 +5,12 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
@@ -98,6 +100,10 @@ func (fw *Forwarder) readPiece(x *exchange.Exchange, p []byte) (n int, trailers 
 		if trailers, err = x.Downstream.Trailers(nil); err != nil {
 			return n, nil, errors.Join(errReadBody, err)
 		}
+		// Some servers merge trailers into the headers, where they would pass for values that the gateway has set.
+		trailers = slices.DeleteFunc(trailers, func(f message.Field) bool {
+			return live.IsEdited(x.Rule.RequestHeaders, f.Name) || x.IsReplacedByAuth(f.Name)
+		})
 		err = io.EOF
 	}
 	if ended || x.Result.BytesIn == x.Length {

@@ -2,7 +2,9 @@ package headers
 
 import (
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -28,8 +30,8 @@ func (h *Writer) editedField(x *exchange.Exchange, f *routetable.Field) message.
 	return message.Field{Name: name, Value: value, ID: message.Identify(name)}
 }
 
-// AppendParts appends a text with its placeholders replaced. The values are parts of a parsed head,
-// so they contain no control characters.
+// AppendParts appends a text with its placeholders replaced. The values contain no control characters:
+// they are parts of a parsed head, or claims that appendClaim has checked.
 func (h *Writer) AppendParts(b []byte, x *exchange.Exchange, parts []routetable.Part) []byte {
 	for i := range parts {
 		b = h.appendPart(b, x, &parts[i])
@@ -81,6 +83,8 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.RequestHeader:
 		value, _ := x.Header(p.Text)
 		return append(b, value...)
+	case routetable.Claim:
+		return appendClaim(b, x.Claim(p.Text))
 	case routetable.ClientIP:
 		return x.Client.AppendTo(b)
 	case routetable.RouteName:
@@ -101,6 +105,23 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 			return append(b, "upstream_error"...)
 		}
 		return append(b, x.Result.Problem.Code.String()...)
+	}
+	return b
+}
+
+// appendClaim appends the values of a claim, separated by commas. It leaves out a value that a header cannot carry
+// unchanged. Users often choose these values, so a line break must not start another header, and "admin " must
+// not arrive as "admin".
+func appendClaim(b []byte, values []string) []byte {
+	begin := len(b)
+	for _, value := range values {
+		if value == "" || strings.TrimSpace(value) != value || strings.ContainsFunc(value, unicode.IsControl) {
+			continue
+		}
+		if len(b) > begin {
+			b = append(b, ',')
+		}
+		b = append(b, value...)
 	}
 	return b
 }

@@ -54,8 +54,9 @@ type Response struct {
 // AuthMethod is a method of authentication. It runs before tenants and limits are checked, and the
 // route's satisfy combines it with the other methods. It is called concurrently, and may block.
 type AuthMethod interface {
-	// Authenticate returns nil if it accepts the request. It may then call x.SetTenant, and append to
-	// x.AuthUpstreamFields and x.AuthClientFields.
+	// Authenticate returns nil if it accepts the request. It may then call x.SetTenant, set x.Claims, and append to
+	// x.AuthUpstreamFields and x.AuthClientFields. Limits, request headers and tenants use the claims. Name a method
+	// that sets claims in suppliesClaims of package routetable.
 	Authenticate(x *exchange.Exchange) *AuthError
 
 	// Headers returns the lower-case names of the headers that the method sets for the upstream. The

@@ -97,7 +97,7 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 		if !ok {
 			return nil, api.NewProblem(http.StatusBadRequest, "header %q: want NAME: VALUE", line)
 		}
-		fields.header[textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))] = strings.TrimSpace(value)
+		fields.add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
 	request := &routetable.Request{Listener: "http", Method: []byte(strings.ToUpper(cmp.Or(q.Method, http.MethodGet))), Fields: fields}
 	if u.Scheme == "https" {
@@ -123,6 +123,17 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 type requestFields struct {
 	header map[string]string
 	query  url.Values
+}
+
+// add adds a header line. As in the data plane, Cookie lines are joined, and of other headers the first line counts.
+func (e requestFields) add(name, value string) {
+	name = textproto.CanonicalMIMEHeaderKey(name)
+	switch earlier, isRepeated := e.header[name]; {
+	case !isRepeated:
+		e.header[name] = value
+	case name == "Cookie":
+		e.header[name] = earlier + "; " + value
+	}
 }
 
 // Header implements routetable.Fields.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 )
 
@@ -43,6 +44,28 @@ func MatchesNoPath(pattern string) bool {
 	}
 	start, _ := re.LiteralPrefix()
 	return start != "" && start[0] != '/' || strings.ContainsAny(start, "?#")
+}
+
+// LooksLikePrefix reports whether a valid pattern seems to be meant for the beginning of a path, as in nginx: it
+// begins with ^, and has neither $ nor an end that matches the rest of the path.
+func LooksLikePrefix(pattern string) bool {
+	parsed, err := syntax.Parse(pattern, syntax.Perl)
+	return err == nil && strings.HasPrefix(strings.TrimPrefix(pattern, "(?i)"), "^") && !reachesEnd(parsed)
+}
+
+// reachesEnd reports whether each branch of a pattern ends with $, .* or .+.
+func reachesEnd(re *syntax.Regexp) bool {
+	switch re.Op { //nolint:exhaustive // no other operator can match the rest of a path
+	case syntax.OpEndText, syntax.OpEndLine:
+		return true
+	case syntax.OpStar, syntax.OpPlus:
+		return re.Sub[0].Op == syntax.OpAnyChar || re.Sub[0].Op == syntax.OpAnyCharNotNL
+	case syntax.OpConcat, syntax.OpCapture, syntax.OpQuest:
+		return reachesEnd(re.Sub[len(re.Sub)-1])
+	case syntax.OpAlternate:
+		return !slices.ContainsFunc(re.Sub, func(branch *syntax.Regexp) bool { return !reachesEnd(branch) })
+	}
+	return false
 }
 
 // ValueRegex compiles a valid pattern that must match the whole value of a header, query parameter or cookie.

@@ -1,0 +1,108 @@
+package routetable
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+// maxClaimName is the maximum length of a claim's name in bytes.
+const maxClaimName = 128
+
+// isClaimName reports whether a route file can refer to a claim by this name. Identity providers also use names
+// such as cognito:groups and https://example.com/org. ":-" is rejected, because it looks like a default value.
+func isClaimName(name string) bool {
+	return name != "" && len(name) <= maxClaimName && !strings.Contains(name, ":-") &&
+		!strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"{}=\`, r) })
+}
+
+// suppliesClaims reports whether the method sets the claims of the requests that it accepts.
+func (a *Auth) suppliesClaims() bool { return a.JWT != nil }
+
+func (r *Route) suppliesClaims() bool {
+	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.suppliesClaims() })
+}
+
+// claimsInHeaders yields the field and the claim's name for each claim in the request headers of a route.
+func (r *Route) claimsInHeaders(yield func(field, claim string) bool) {
+	in := func(at string, values map[string]string) bool {
+		for _, name := range slices.Sorted(maps.Keys(values)) {
+			parts, _, _ := parseTemplate(values[name], pageRequestVariables())
+			for _, p := range parts {
+				if p.Variable == Claim && !yield(at+"."+name, p.Text) {
+					return false
+				}
+			}
+		}
+		return true
+	}
+	inOps := func(at string, ops *HeaderOps) bool {
+		return ops == nil || in(at+"request_headers.set", ops.Set) && in(at+"request_headers.add", ops.Add)
+	}
+	if !inOps("", r.RequestHeaders) {
+		return
+	}
+	for i := range r.Split {
+		if !inOps(check.Element("split", i)+".", r.Split[i].RequestHeaders) {
+			return
+		}
+	}
+	for i := range r.ErrorPages {
+		if !inOps(check.Element("error_pages", i)+".", r.ErrorPages[i].RequestHeaders) {
+			return
+		}
+	}
+}
+
+// hasClaimThatLooksLikeText reports whether version 0.3.0 would take a claim's placeholder for literal text. That
+// version rejects all other claims as unknown placeholders.
+func (r *Route) hasClaimThatLooksLikeText() bool {
+	for _, claim := range r.claimsInHeaders {
+		if !check.IsToken(claim) {
+			return true
+		}
+	}
+	return false
+}
+
+// claimHeaders warns about claims in the headers of a route whose requests never have claims.
+func (v *validator) claimHeaders(r *Route) {
+	if r.suppliesClaims() {
+		return
+	}
+	for field, claim := range r.claimsInHeaders {
+		v.warnf(field, "${claim.%s} is always empty, because the route verifies no claims: add auth with jwt", claim)
+	}
+}
+
+// claimLimits warns about limits that count by a claim on routes whose requests never have claims.
+func (v *validator) claimLimits(all Objects) {
+	byClaim := map[string]bool{}
+	for _, l := range all.Limits {
+		byClaim[l.Name] = slices.ContainsFunc(l.Key, func(key string) bool { return strings.HasPrefix(key, claimKey) })
+	}
+	for i, r := range all.Routes {
+		for j, name := range r.Limits {
+			if byClaim[name] && !r.suppliesClaims() {
+				v.at("routes", i, r)
+				v.warnf(check.Element("limits", j), "limit %q counts by a claim, but the route verifies no claims, so its users share one count: add auth with jwt", name)
+			}
+		}
+	}
+}
+
+// protectClaims removes the client's values of the headers to which e adds a claim. An upstream could not tell
+// these values from the verified value. It returns e, which may be nil.
+func (e *HeaderEdit) protectClaims() *HeaderEdit {
+	if e == nil {
+		return nil
+	}
+	for _, f := range e.Add {
+		if slices.ContainsFunc(f.Parts, func(p Part) bool { return p.Variable == Claim }) && !e.names(f.Name) {
+			e.Remove = append(e.Remove, f.Name)
+		}
+	}
+	return e
+}
