@@ -222,7 +222,7 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 			o.Message = value
 		case "source":
 			if o.Source = value; !routetable.IsName(value) {
-				err = errors.New("must be the name of a program: letters, digits, dots, dashes and underscores")
+				err = errors.New("must be the name of a controller: letters, digits, dots, dashes and underscores")
 			}
 		case "wait":
 			o.Wait, err = value, api.CheckWait(value)

@@ -11,11 +11,11 @@ func checkSource(r *http.Request, o *api.ApplyOptions) error {
 	own := sourceOf(r)
 	switch {
 	case own != "" && o.Source != own:
-		return api.NewProblem(http.StatusForbidden, "token %s has the role source: add ?source=%s, which changes what this program has written", own, own)
+		return api.NewProblem(http.StatusForbidden, "token %s has the role source: add ?source=%s, which changes only the objects of this controller", own, own)
 	case o.Source == "":
 		return nil
 	case o.Prune:
-		return api.NewProblem(http.StatusBadRequest, "?prune: a change with ?source deletes what the program has written before and leaves out now, and nothing else")
+		return api.NewProblem(http.StatusBadRequest, "?prune: a change with ?source already deletes the controller's objects that it leaves out, and cannot delete other objects")
 	case o.Trial != nil:
 		return api.NewProblem(http.StatusBadRequest, "?trial: a change with ?source is for all clients")
 	}

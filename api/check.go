@@ -33,7 +33,7 @@ func (c RoutesCheck) Refusal() *Problem { return c.refusal(true) }
 func (c RoutesCheck) Obstacle() *Problem {
 	p := c.refusal(false)
 	if p != nil {
-		p.Detail += ". To apply it all the same, add --force, or ?strict=false in the API"
+		p.Detail += ". To apply it anyway, add --force, or ?strict=false in the API"
 	}
 	return p
 }

@@ -100,10 +100,10 @@ func renewCommand(use string) string {
 	case "mesh_ca":
 		return helpMeshCA
 	case ByACME:
-		return reloadFiles + " # orders it at once"
+		return reloadFiles + " # requests it immediately"
 	}
 	if _, ok := strings.CutPrefix(use, ForUpstream); ok {
-		return showTable + " # tls.cert names the file to renew"
+		return showTable + " # tls.cert is the file to renew"
 	}
 	if name, ok := strings.CutPrefix(use, OfUpstream); ok {
 		return showUpstream(name) + " # lists the endpoints: renew it there"
@@ -122,8 +122,8 @@ func (r Survey) hasFailedOrder(c Certificate) bool {
 func (r Survey) unverified() []api.Finding {
 	upstreams := grouped(r, func(a NodeReport) []string { return a.Unverified })
 	return upstreams.findings(func(name string, _ []string) (what, next string) {
-		return "upstream " + name + " accepts every certificate (insecure_skip_verify): whoever is on the way to its endpoints can read and change the requests",
-			showTable + " # tls.ca names the CA to verify them by"
+		return "upstream " + name + " accepts every certificate (insecure_skip_verify): an attacker on the network can read and change the requests",
+			showTable + " # set tls.ca to the CA that verifies the endpoints"
 	})
 }
 
@@ -136,7 +136,7 @@ func (r Survey) unissued() []api.Finding {
 		}
 	}
 	return problems.findings(func(problem string, _ []string) (what, next string) {
-		return problem, reloadFiles + " # after you have solved it: orders the certificate at once, unless a limit is reached"
+		return problem, reloadFiles + " # after you have fixed the cause; requests the certificate immediately, unless the CA's rate limit is reached"
 	})
 }
 

@@ -339,7 +339,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 				}
 			},
 			"members",
-			[]string{"UDP packets of us-1 and all other nodes do not reach each other, though it responds over TCP"},
+			[]string{"UDP packets between us-1 and all other nodes do not arrive, though it responds over TCP"},
 			"us-1", "ip route get 10.0.0.9 # on eu-1",
 		},
 		"a node that loses all packets, and has just restarted": {
@@ -351,7 +351,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 				r.Answers[2].Members = nil
 			},
 			"members",
-			[]string{"UDP packets of us-1 and all other nodes do not reach each other, though it responds over TCP"},
+			[]string{"UDP packets between us-1 and all other nodes do not arrive, though it responds over TCP"},
 			"us-1", "ip route get 10.0.0.9 # on eu-1",
 		},
 		"a node without a network, asked itself": {
@@ -375,7 +375,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 				}
 			},
 			"members",
-			[]string{"packets of eu-1 and us-1 do not reach each other"},
+			[]string{"eu-1 and us-1 cannot reach each other by UDP"},
 			"eu-1 us-1", "ip route get 10.0.0.9 # on eu-1",
 		},
 		"a link cut one way": {
@@ -386,7 +386,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 				member(*r, "us-1", "eu-1").Heard = 100
 			},
 			"members",
-			[]string{"packets of eu-1 do not reach us-1, those of us-1 reach eu-1: the link works one way"},
+			[]string{"packets from eu-1 do not reach us-1, but packets from us-1 reach eu-1: the link works only one way"},
 			"eu-1 us-1", "ip route get",
 		},
 		"a clock that is ahead": {
@@ -459,7 +459,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			func(r *doctor.Survey) { r.Answers[0].Unverified = []string{"legacy"} },
 			"certificates",
 			[]string{"upstream legacy accepts every certificate"},
-			"eu-1", "meshgw routes get # tls.ca names the CA to verify them by",
+			"eu-1", "meshgw routes get # set tls.ca to the CA that verifies the endpoints",
 		},
 		"a certificate to expire on all nodes": {
 			func(r *doctor.Survey) {
@@ -480,7 +480,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			},
 			"certificates",
 			[]string{"the ACME certificate for day.example expires in 6h0m0s, 2026-03-01 18:00:00; it was to be renewed at 2026-03-01 10:00:00"},
-			"eu-1 eu-2 us-1", "meshgw reload # orders it at once",
+			"eu-1 eu-2 us-1", "meshgw reload # requests it immediately",
 		},
 		"unlike certificates, CAs and keys": {
 			func(r *doctor.Survey) {

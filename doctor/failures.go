@@ -60,7 +60,7 @@ func (r Survey) failures() api.Check {
 		what += lastOne + since(r.Now, f.Last) + " ago"
 		found := api.Finding{What: what, Nodes: nodes[key], Last: f.Last, RequestID: f.RequestID, Next: trace(f.RequestID)}
 		if f.Error == "redirect_loop" {
-			found.What += ". If a proxy ends TLS in front of the node, --trusted-proxies lacks it"
+			found.What += ". If a proxy terminates TLS in front of the node, add it to --trusted-proxies"
 			found.Next += " # shows the address of the proxy"
 		}
 		if key.onTrial || upstreams.isGone(f.Upstream) || f.Error == "overloaded" && r.areShedding(nodes[key]) {

@@ -115,7 +115,7 @@ func describeUse(u Use) string {
 	case UpstreamBusy:
 		return fmt.Sprintf("all %.0f connections to %s are in use", u.Limit, u.Of)
 	case LimitUsers:
-		return fmt.Sprintf("more than %.0f users of limits per hour or day at a time: those who used the least start anew after a restart", u.Limit)
+		return fmt.Sprintf("hourly and daily rate limits have more than %.0f active keys: a restart resets the counts of the least used keys", u.Limit)
 	}
 	return fmt.Sprintf("%s of %s", percent, u.What)
 }

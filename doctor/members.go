@@ -294,7 +294,7 @@ func (r Survey) links(lost groups[string], strays groups[Stray]) (all []api.Find
 			}
 			reported[pair] = true
 			there, back := hears[[2]string{m.Name, a.Node}], hears[[2]string{a.Node, m.Name}]
-			what := fmt.Sprintf("packets of %s and %s do not reach each other", pair[0], pair[1])
+			what := fmt.Sprintf("%s and %s cannot reach each other by UDP", pair[0], pair[1])
 			switch {
 			case there.silent && back.known && !back.silent:
 				what = oneWayText(a.Node, m.Name)
@@ -317,7 +317,7 @@ func (r Survey) mergeLinks(links []api.Finding) []api.Finding {
 		})
 		if len(links) > 1 && len(links) == len(r.Answers)-1 && !others {
 			return []api.Finding{{
-				What:  fmt.Sprintf("UDP packets of %s and all other nodes do not reach each other, though it responds over TCP", a.Node),
+				What:  fmt.Sprintf("UDP packets between %s and all other nodes do not arrive, though it responds over TCP", a.Node),
 				Nodes: []string{a.Node}, Next: links[0].Next,
 			}}
 		}
@@ -332,7 +332,7 @@ func (r Survey) isUnreachable(name string) bool {
 }
 
 func oneWayText(from, to string) string {
-	return fmt.Sprintf("packets of %s do not reach %s, those of %s reach %s: the link works one way", from, to, to, from)
+	return fmt.Sprintf("packets from %s do not reach %s, but packets from %s reach %s: the link works only one way", from, to, to, from)
 }
 
 // clocks reports clocks that differ from that of r.Node by more than maxSkew, even if the

@@ -97,7 +97,7 @@ func (r Survey) unsavedRoutes() (all []api.Finding) {
 		if u := a.Unfinished.Unsaved; u != nil {
 			what := "serves the newest routes, but cannot save them"
 			if u.ButRoutes {
-				what = "cannot save usage of limits, bans or other files"
+				what = "cannot save rate limit counts, bans or other files"
 			}
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s %s: %s", a.Node, what, u.Reason),

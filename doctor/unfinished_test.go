@@ -76,7 +76,7 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 			func(r *doctor.Survey) {
 				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device", ButRoutes: true}
 			},
-			"load", "us-1 cannot save usage of limits, bans or other files: no space left on device", "df -h /var/lib/meshgw # on us-1",
+			"load", "us-1 cannot save rate limit counts, bans or other files: no space left on device", "df -h /var/lib/meshgw # on us-1",
 		},
 		"a seed where nobody is": {
 			func(r *doctor.Survey) {

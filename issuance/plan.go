@@ -200,7 +200,7 @@ func (s *Store) Status(now time.Time, view View, names []string) []Status {
 		if has {
 			one.Until, one.Renew = c.Until, c.Renew
 		} else if until := s.heldUntil(now, limits, name); o.Problem == "" && until.After(now) {
-			one.Problem, one.Retry = "a limit of the authority is reached", until
+			one.Problem, one.Retry = "the CA's rate limit is reached", until
 			if _, known := s.certificates[name]; limits.full && !known {
 				one.Problem, one.Retry = noRoom, time.Time{}
 			}

@@ -182,7 +182,7 @@ func checkAllReachable(keys api.GossipKeys) error {
 	if len(away) == 0 {
 		return nil
 	}
-	return api.NewProblem(http.StatusConflict, "keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; one that was stopped counts for a minute. To remove one that failed and will not come back, run the command that `meshgw doctor` prints", strings.Join(away, ", "))
+	return api.NewProblem(http.StatusConflict, "keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; a stopped node counts as unreachable for a minute. To remove a node that failed and will not come back, run the command that `meshgw doctor` prints", strings.Join(away, ", "))
 }
 
 func keyProblem(err error) error {

@@ -27,5 +27,5 @@ func (n *Node) Replacement() (api.Replacement, error) {
 }
 
 func errNoACME() error {
-	return api.NewProblem(http.StatusConflict, "this node gets no certificates by ACME: ask one with --tls")
+	return api.NewProblem(http.StatusConflict, "this node does not use ACME: run the command against a node that was started with --tls")
 }

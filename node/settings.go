@@ -23,7 +23,7 @@ func (n *Node) reloadSettings() error {
 	n.unfinishedWork.badSettings.Store(errorLines(err))
 	if err != nil {
 		n.log.Error().Err(err).Msg("the settings have a mistake, with which this node would not start again; none has changed")
-		return fmt.Errorf("the settings have a mistake, with which this node would not start again; none has changed:\n%w", err)
+		return fmt.Errorf("the settings are invalid, and this node would not start again with them; none has changed:\n%w", err)
 	}
 	if len(change.Taken) > 0 {
 		n.useSettings(&cfg, change.Taken)

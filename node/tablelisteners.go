@@ -51,7 +51,7 @@ const listenerRetry = 5 * time.Second
 
 // errListenerOfSettings is why a node does not open the listener of a program. The routes that are meant for the listener
 // in the settings would be served at the program's port, too.
-var errListenerOfSettings = errors.New("a program has written this listener, but the settings of this node have a listener of the same name")
+var errListenerOfSettings = errors.New("a controller created this listener, but the settings of this node have a listener of the same name")
 
 // sync opens and closes listeners so that they are those of the route table for this region. What
 // could not be opened is tried again with the next call.

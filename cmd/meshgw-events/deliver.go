@@ -30,7 +30,7 @@ func (t *targets) String() string { return "" }
 func (t *targets) Set(value string) error {
 	topic, to, ok := strings.Cut(value, "=")
 	if !ok {
-		return errors.New("is not like TOPIC=URL")
+		return errors.New("expected TOPIC=URL")
 	}
 	if err := publish.CheckTopic(topic); err != nil {
 		return err
@@ -39,11 +39,11 @@ func (t *targets) Set(value string) error {
 		return fmt.Errorf("topic %s is for dead letters; meshgw-events letters retry publishes them again", topic)
 	}
 	if u, err := url.Parse(to); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("%q is not like http://HOST:PORT/PATH", to)
+		return fmt.Errorf("%q is not of the form http://HOST:PORT/PATH", to)
 	}
 	for _, other := range *t {
 		if other.topic == topic {
-			return fmt.Errorf("topic %s comes twice; with Kafka, a copy with another --group gets all its events, too", topic)
+			return fmt.Errorf("topic %s is given twice; with Kafka, a replica with a different --group also gets all its events", topic)
 		}
 	}
 	*t = append(*t, target{topic, to})

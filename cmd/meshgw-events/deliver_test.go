@@ -156,7 +156,7 @@ func TestLettersSayThatTheBrokerIsAway(t *testing.T) {
 	nats := startNATS(t, server.Options{})
 	nats.stop()
 	err := lettersAsTyped(t.Context(), []string{"--broker", nats.url(), "show", "orders"}, io.Discard)
-	if want := "the broker is away: no connection to " + nats.url(); err == nil || err.Error() != want {
+	if want := "the broker is unavailable: no connection to " + nats.url(); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -16,9 +16,9 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"--deliver orders=shipping:8080":                    "http://HOST:PORT/PATH",
 		"--deliver a/b=http://127.0.0.1":                    "can't be a topic",
 		"--deliver orders-dead=http://127.0.0.1":            "dead letters",
-		"--deliver a=http://127.0.0.1 --deliver a=http://x": "comes twice",
+		"--deliver a=http://127.0.0.1 --deliver a=http://x": "is given twice",
 		"--attempts 0":                                      "--attempts",
-		"-attempts=0":                                       "--attempts: is less than 1",
+		"-attempts=0":                                       "--attempts: must be at least 1",
 		"letters -all drop orders 7":                        "--all",
 		"--group a.b":                                       "--group",
 		"--broker amqp://127.0.0.1 --group mine":            "RabbitMQ has no groups",
@@ -44,9 +44,9 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 	}
 	for url, want := range map[string]string{
 		"":                       "--broker is missing",
-		"redis://127.0.0.1":      "is not like",
+		"redis://127.0.0.1":      "expected kafka://",
 		"nats://":                "HOST:PORT",
-		"kafka://127.0.0.1/path": "nothing after HOST:PORT",
+		"kafka://127.0.0.1/path": "must not have a path",
 		"kafka://127.0.0.1:9o92": "is not HOST:PORT",
 	} {
 		if err := run(t.Context(), []string{"--broker", url}); !errors.Is(err, cli.ErrUsage) || !strings.Contains(err.Error(), want) {

@@ -75,21 +75,21 @@ run any number of replicas.
 
 func (s *settings) addFlags(flags *pflag.FlagSet) {
 	s.broker.add(flags)
-	flags.StringVar(&s.listen, "listen", "127.0.0.1:8090", "`ADDRESS` for HTTP")
+	flags.StringVar(&s.listen, "listen", "127.0.0.1:8090", "listen `ADDRESS` for HTTP")
 	flags.StringVar(&s.access.Tokens, "tokens", "", "`FILE` with the tokens that clients may send (Authorization: Bearer TOKEN), one per line")
 	flags.StringVar(&s.access.Cert, "tls-cert", "", "`FILE` with the PEM certificate chain of the HTTP port")
 	flags.StringVar(&s.access.Key, "tls-key", "", "`FILE` with the PEM key of --tls-cert")
-	flags.StringVar(&s.access.ClientCA, "tls-client-ca", "", "`FILE` with the PEM certificates of the CAs that sign client certificates, which replace tokens")
+	flags.StringVar(&s.access.ClientCA, "tls-client-ca", "", "`FILE` with the PEM certificates of the CAs that sign client certificates; a client can present such a certificate instead of a token")
 	flags.StringVar(&s.topics, "topics", "", "`LIST` of the topics that clients may publish to, separated by commas; default: any")
-	flags.IntVar(&s.maxSize, "max-size", 1<<20, "largest body in `BYTES`; the broker has a limit of its own")
+	flags.IntVar(&s.maxSize, "max-size", 1<<20, "maximum body size in `BYTES`; the broker has its own limit")
 	flags.Var(&s.deliver, "deliver", "`TOPIC=URL`: post the events of a topic to a URL; may be repeated")
 	flags.Var(&s.broker.readFrom, "read-from", "`TOPIC=SOURCE`: deliver a topic's events from an existing Kafka topic, RabbitMQ QUEUE, or NATS STREAM[/FILTER]; may be repeated")
 	flags.Var(&s.broker.publishTo, "publish-to", "`TOPIC=TARGET`: publish a topic's events to an existing Kafka topic, RabbitMQ EXCHANGE[/ROUTING_KEY], or NATS subject; may be repeated")
 	flags.StringSliceVar(&s.passHeaders, "pass-header", nil, "`NAMES` of further headers to pass from clients to the broker and on to services, separated by commas; may be repeated")
-	flags.StringVar(&s.group, "group", defaultGroup, "`NAME`: copies with the same one share the events; with Kafka, each group gets all")
-	flags.IntVar(&s.attempts, "attempts", 8, "`NUMBER` of times that an event is posted before it becomes a dead letter")
-	flags.IntVar(&s.atOnce, "at-once", 64, "`NUMBER` of events of a topic that this replica posts at once")
-	flags.DurationVar(&s.timeout, "timeout", 30*time.Second, "`TIME` for the response to an event")
+	flags.StringVar(&s.group, "group", defaultGroup, "consumer group `NAME`; replicas in the same group share the events, and with Kafka each group gets all events")
+	flags.IntVar(&s.attempts, "attempts", 8, "`NUMBER` of delivery attempts before an event becomes a dead letter")
+	flags.IntVar(&s.atOnce, "at-once", 64, "maximum `NUMBER` of concurrent deliveries per topic in this replica")
+	flags.DurationVar(&s.timeout, "timeout", 30*time.Second, "`TIME` to wait for the service's response to an event")
 }
 
 // wrongFlag marks an error about the value of a flag as wrong usage. A missing file is not
@@ -112,18 +112,18 @@ func (s *settings) check() error {
 	case !isAddress(s.listen):
 		return fmt.Errorf("--listen: %q is not HOST:PORT", s.listen)
 	case s.maxSize < 1 || s.maxSize > largest:
-		return errors.New("--max-size: is not between 1 and 67108864")
+		return errors.New("--max-size: must be between 1 and 67108864")
 	case s.attempts < 1:
-		return errors.New("--attempts: is less than 1")
+		return errors.New("--attempts: must be at least 1")
 	case s.atOnce < 1 || s.atOnce > 10000:
-		return errors.New("--at-once: is not between 1 and 10000")
+		return errors.New("--at-once: must be between 1 and 10000")
 	case s.timeout < time.Millisecond:
-		return errors.New("--timeout: is less than 1ms")
+		return errors.New("--timeout: must be at least 1ms")
 	case s.group != defaultGroup && strings.HasPrefix(s.broker.url, "amqp"):
-		return errors.New("--group: RabbitMQ has no groups: all copies share the events")
+		return errors.New("--group: RabbitMQ has no groups: all replicas share the events")
 	}
 	if err := publish.CheckTopic(s.group); err != nil || strings.Contains(s.group, ".") {
-		return fmt.Errorf("--group: %q has other characters than letters, digits, underscores and hyphens", s.group)
+		return fmt.Errorf("--group: %q may only contain letters, digits, underscores and hyphens", s.group)
 	}
 	return s.checkTopology()
 }

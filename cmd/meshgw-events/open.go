@@ -39,13 +39,13 @@ type brokerFlags struct {
 func (f *brokerFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.url, "broker", "", "`URL` of the broker: kafka://HOST:PORT, amqp://HOST:PORT/VHOST for RabbitMQ, or nats://HOST:PORT; several HOST:PORT are separated by commas")
 	flags.StringVar(&f.login, "broker-login", "", "`FILE` with USER:PASSWORD, or a token or credentials for NATS")
-	flags.StringVar(&f.sasl, "broker-sasl", "PLAIN", "how Kafka checks the login: `PLAIN|SCRAM-SHA-256|SCRAM-SHA-512`")
-	flags.BoolVar(&f.tls, "broker-tls", false, "connect to the broker by TLS")
-	flags.StringVar(&f.ca, "broker-ca", "", "`FILE` with the PEM certificates of the CAs that sign the broker's certificate; default: those of the system")
-	flags.StringVar(&f.cert, "broker-cert", "", "`FILE` with a PEM certificate to show to the broker")
+	flags.StringVar(&f.sasl, "broker-sasl", "PLAIN", "SASL mechanism for Kafka: `PLAIN|SCRAM-SHA-256|SCRAM-SHA-512`")
+	flags.BoolVar(&f.tls, "broker-tls", false, "connect to the broker over TLS")
+	flags.StringVar(&f.ca, "broker-ca", "", "`FILE` with the PEM certificates of the CAs that sign the broker's certificate; default: the system's CAs")
+	flags.StringVar(&f.cert, "broker-cert", "", "`FILE` with a PEM client certificate for the broker")
 	flags.StringVar(&f.key, "broker-key", "", "`FILE` with the PEM key of --broker-cert")
-	flags.BoolVar(&f.allowLoss, "allow-loss", false, "work even if settings of the broker can delete events before they are delivered")
-	flags.StringVar(&f.compression, "kafka-compression", "none", "how Kafka records are compressed: `none|gzip|snappy|lz4|zstd`")
+	flags.BoolVar(&f.allowLoss, "allow-loss", false, "run even if the broker's settings can delete events before they are delivered")
+	flags.StringVar(&f.compression, "kafka-compression", "none", "compression of Kafka records: `none|gzip|snappy|lz4|zstd`")
 	flags.StringVar(&f.nats.Domain, "nats-domain", "", "`NAME` of the JetStream domain to use, such as that of a leaf node's hub")
 	flags.Int64Var(&f.nats.MaxBytes, "nats-max-bytes", 0, "size limit in `BYTES` of new NATS streams; default: no limit, unless the account requires one")
 }
@@ -59,7 +59,7 @@ func (f *brokerFlags) open(log *slog.Logger) (broker.Broker, error) {
 	scheme, rest, _ := strings.Cut(f.url, "://")
 	port := map[string]string{"kafka": "9092", "amqp": "5672", "amqps": "5671", "nats": "4222"}[scheme]
 	if port == "" {
-		return nil, errors.New("--broker: is not like " + form)
+		return nil, errors.New("--broker: expected " + form)
 	}
 	switch {
 	case scheme != "kafka" && f.compression != "none":
@@ -67,13 +67,13 @@ func (f *brokerFlags) open(log *slog.Logger) (broker.Broker, error) {
 	case scheme != "nats" && f.nats != jetstream.Options{}:
 		return nil, errors.New("--nats-domain, --nats-max-bytes: the broker is not NATS")
 	case f.nats.MaxBytes < 0:
-		return nil, errors.New("--nats-max-bytes: is negative")
+		return nil, errors.New("--nats-max-bytes: must not be negative")
 	}
 	s := &broker.Settings{LoginFile: f.login, Mechanism: f.sasl, Log: log, ReadFrom: f.readFrom, PublishTo: f.publishTo, AllowLoss: f.allowLoss}
 	if i := strings.LastIndex(rest, "@"); i >= 0 {
 		login, err := url.Parse("login://" + rest[:i] + "@host")
 		if err != nil {
-			return nil, errors.New("--broker: the login before @ is not like USER:PASSWORD, with %XX for what has a meaning in URLs")
+			return nil, errors.New("--broker: the login before @ must be USER:PASSWORD, with special characters percent-encoded as %XX")
 		}
 		s.User = login.User.Username()
 		s.Password, _ = login.User.Password()
@@ -82,7 +82,7 @@ func (f *brokerFlags) open(log *slog.Logger) (broker.Broker, error) {
 	}
 	hosts, path, _ := strings.Cut(rest, "/")
 	if path != "" && !strings.HasPrefix(scheme, "amqp") {
-		return nil, fmt.Errorf("--broker: %s:// has nothing after HOST:PORT", scheme)
+		return nil, fmt.Errorf("--broker: %s:// must not have a path after HOST:PORT", scheme)
 	}
 	for address := range strings.SplitSeq(hosts, ",") {
 		if _, _, err := net.SplitHostPort(address); err != nil {

@@ -57,7 +57,7 @@ func TestPublishedOnceTheBrokerHasIt(t *testing.T) {
 
 	nats.stop()
 	r := p.post("/publish/orders.v1", "lost?")
-	r.want(t, 503, "the broker is away")
+	r.want(t, 503, "the broker is unavailable")
 	if r.header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
@@ -90,7 +90,7 @@ func TestBatchSaysWhatWasTaken(t *testing.T) {
 	}
 	const batch = "Content-Type: application/cloudevents-batch+json"
 	p.post("/publish/orders", "["+event("1", "a", 1)+","+event("2", "b", 5000)+","+event("3", "b", 1)+","+event("4", "a", 1)+"]", batch).
-		want(t, 413, `"taken":[0,3],"refused":[{"event":1,"id":"2","error":"the event is larger than the broker takes"},{"event":2,"id":"3","error":"an earlier event of its key was not taken"}]`)
+		want(t, 413, `"taken":[0,3],"refused":[{"event":1,"id":"2","error":"the event is larger than the broker accepts"},{"event":2,"id":"3","error":"an earlier event of its key was not taken"}]`)
 	if got := stored(t, nats, "orders"); len(got) != 2 || got[0].Header.Get("Content-Type") != "application/cloudevents+json" {
 		t.Errorf("stored %v", got)
 	}
@@ -155,7 +155,7 @@ func TestLoginToNATS(t *testing.T) {
 	write("shop:old\n")
 	nats := startNATS(t, server.Options{Username: "shop", Password: "new"})
 	p := start(t, "--broker", nats.url(), "--broker-login", login)
-	p.post("/publish/orders", "").want(t, 503, "away")
+	p.post("/publish/orders", "").want(t, 503, "unavailable")
 	write("shop:new\n")
 	eventually(t, "the new password is used", func() error {
 		if r := p.post("/publish/orders", ""); r.status != 202 {

@@ -127,7 +127,7 @@ func (m *mux) serve(c *fasthttp.RequestCtx) {
 // ready answers 200 if the broker answers and every subscription is running.
 func (m *mux) ready(c *fasthttp.RequestCtx) {
 	if !m.watch.Up() {
-		c.Error("the broker is away\n", fasthttp.StatusServiceUnavailable)
+		c.Error("the broker is unavailable\n", fasthttp.StatusServiceUnavailable)
 		return
 	}
 	for _, t := range m.topics {

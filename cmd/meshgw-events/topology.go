@@ -23,7 +23,7 @@ func (n *existingNames) Type() string { return "TOPIC=NAME" }
 func (n *existingNames) Set(value string) error {
 	topic, name, _ := strings.Cut(value, "=")
 	if name == "" {
-		return errors.New("is not like TOPIC=NAME")
+		return errors.New("expected TOPIC=NAME")
 	}
 	if err := publish.CheckTopic(topic); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (n *existingNames) Set(value string) error {
 		return fmt.Errorf("topic %s is for dead letters", topic)
 	}
 	if _, ok := (*n)[topic]; ok {
-		return fmt.Errorf("topic %s comes twice", topic)
+		return fmt.Errorf("topic %s is given twice", topic)
 	}
 	if *n == nil {
 		*n = existingNames{}

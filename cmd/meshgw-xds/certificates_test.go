@@ -35,7 +35,7 @@ func TestClientsNeedACertificateThatIsNotOfTheMesh(t *testing.T) {
 	options := []string{"--upstreams", "orders", "--cert", file("127.0.0.1.pem"), "--key", file("127.0.0.1-key.pem"), "--client-ca"}
 
 	out, err := program(n, append(options, file("mesh-ca.pem"))...).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "has the CA of the mesh") {
+	if err == nil || !strings.Contains(string(out), "contains the mesh CA") {
 		t.Errorf("with the CA of the mesh: %v: %s", err, out)
 	}
 

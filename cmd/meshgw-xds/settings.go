@@ -32,10 +32,10 @@ type settings struct {
 func (s *settings) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.nodeURL, "node", api.DefaultURL, "admin `URL` of the node; set MESHGW_TOKEN if the node requires a token")
 	flags.StringVar(&s.upstreamList, "upstreams", "", "`NAMES` of the upstreams to serve to clients, separated by commas (required)")
-	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "`ADDRESS` for clients; other machines need certificates, or --insecure")
-	flags.StringVar(&s.cert, "cert", "", "PEM `FILE` with the certificate for the name that clients use")
+	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "listen `ADDRESS` for gRPC clients; an address that other machines can reach requires certificates or --insecure")
+	flags.StringVar(&s.cert, "cert", "", "PEM `FILE` with the server certificate, issued for the name that clients connect to")
 	flags.StringVar(&s.key, "key", "", "PEM `FILE` with the key of --cert")
-	flags.StringVar(&s.clientCA, "client-ca", "", "PEM `FILE` with the CA of client certificates, which must not be that of the mesh")
+	flags.StringVar(&s.clientCA, "client-ca", "", "PEM `FILE` with the CA of client certificates, which must differ from the mesh CA")
 	flags.BoolVar(&s.insecure, "insecure", false, "serve clients on other machines in plaintext, without authentication")
 	flags.StringVar(&s.metrics, "metrics", "127.0.0.1:18001", "`ADDRESS` for /metrics, /healthz and /readyz")
 }
@@ -57,15 +57,15 @@ func (s *settings) complete() error {
 func (s *settings) mistake() string {
 	switch bad := slices.IndexFunc(s.upstreams, func(name string) bool { return !routetable.IsName(name) }); {
 	case len(s.upstreams) == 0:
-		return "--upstreams is missing: name the upstreams whose endpoints clients may have, as in --upstreams orders,cart"
+		return "--upstreams is missing: list the upstreams to serve to clients, as in --upstreams orders,cart"
 	case bad >= 0:
-		return fmt.Sprintf("--upstreams: %q is no name of an upstream", s.upstreams[bad])
+		return fmt.Sprintf("--upstreams: %q is not a valid upstream name", s.upstreams[bad])
 	case !isAddress(s.listen):
 		return fmt.Sprintf("--listen: %q is not HOST:PORT", s.listen)
 	case !isAddress(s.metrics):
 		return fmt.Sprintf("--metrics: %q is not HOST:PORT", s.metrics)
 	case (s.cert == "") != (s.key == ""):
-		return "--cert and --key belong together"
+		return "--cert and --key must be set together"
 	case s.clientCA != "" && s.cert == "":
 		return "--client-ca needs --cert and --key"
 	case s.insecure && s.cert != "":

@@ -12,11 +12,11 @@ func TestMistakesInOptionsAreNamedInOneLine(t *testing.T) {
 		"":                               "--upstreams is missing",
 		"--upstream orders":              `did you mean "--upstreams"`,
 		"--upstreams orders cart":        `unknown command "cart"`,
-		"--upstreams a/b":                "no name of an upstream",
+		"--upstreams a/b":                "not a valid upstream name",
 		"-upstreams a -listen=18000":     `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --listen 18000":   `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --metrics host:x": `--metrics: "host:x" is not HOST:PORT`,
-		"--upstreams a --cert a.pem":     "belong together",
+		"--upstreams a --cert a.pem":     "must be set together",
 		"--upstreams a --listen :18000":  "set --cert, --key and --client-ca, or allow plaintext with --insecure",
 		"--upstreams a --insecure --cert a.pem --key a-key.pem": "cannot be combined with --cert",
 	} {

@@ -29,16 +29,16 @@ func agentCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent [ROUTES.yaml]",
 		Short: "Run one node of a mesh",
-		Long: `agent runs one node. SIGTERM and SIGINT drain and stop it; SIGHUP does the
-same as meshgw reload.
+		Long: `agent runs one node. SIGTERM and SIGINT drain the node and stop it. SIGHUP has the same
+effect as 'meshgw reload'.
 
-A setting is taken from its flag, else from the environment (MESHGW_ and the name of
-the flag, such as MESHGW_DATA_DIR), else from --config FILE. The help of each flag
-ends with its [key] in the file.
+A flag overrides the environment, and the environment overrides the --config file. The
+environment variable of a setting is MESHGW_ followed by the name of its flag, such as
+MESHGW_DATA_DIR. The help of each flag ends with its [key] in the file.
 
-With --check, agent prints every mistake in the settings, the route file, certificates,
-keys and tokens, and exits with 1 or 2 if there is one. It opens no ports and leaves the
-data directory alone, so it may run beside the node.`,
+With --check, agent prints every error in the settings, the route file, the certificates,
+the keys and the tokens, and exits with 1 or 2 if it finds any. It opens no ports and does
+not change the data directory, so you can run it beside a running node.`,
 		Example: `  meshgw agent routes.yaml
   meshgw agent --upstream http://127.0.0.1:3000
   meshgw agent --routes routes.yaml --keyring keyring.json --join 10.0.0.1
@@ -46,8 +46,8 @@ data directory alone, so it may run beside the node.`,
   meshgw agent --config /etc/meshgw/meshgw.yaml --check`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	file := cmd.Flags().String("config", "", "`FILE` with settings in YAML (or MESHGW_CONFIG)")
-	only := cmd.Flags().Bool("check", false, "only check the settings and the files that they name, without starting")
+	file := cmd.Flags().String("config", "", "YAML `FILE` with settings (or set MESHGW_CONFIG)")
+	only := cmd.Flags().Bool("check", false, "check the settings and the files that they refer to, but do not start the node")
 	given := map[string][]string{}
 	for _, s := range config.Settings() {
 		addSetting(cmd, s, given)

@@ -12,7 +12,7 @@ import (
 
 func banCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "ban", Short: "Ban clients for a time, on all nodes",
+		Use: "ban", Short: "Temporarily ban clients on all nodes",
 		Example: "  meshgw ban add 192.0.2.7 --for 10m -m scraping\n  meshgw ban list\n  meshgw ban remove 192.0.2.7",
 	}, banAddCommand(), banListCommand(), banRemoveCommand())
 }
@@ -20,7 +20,7 @@ func banCommand() *cobra.Command {
 func banAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ADDRESS|CIDR",
-		Short: "Reject all requests of a client or network for a time",
+		Short: "Temporarily reject all requests from an address or network",
 		Long: `Within a second, all nodes reject requests from the address or network with status
 403 until the ban ends. Nodes that start later apply it, too. To block clients
 permanently, use access.deny in the route file.`,
@@ -28,8 +28,8 @@ permanently, use access.deny in the route file.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	ask := api.BanRequest{}
-	lasts := cmd.Flags().Duration("for", time.Hour, "length of the ban, up to 720h")
-	cmd.Flags().StringVarP(&ask.Reason, "message", "m", "", "reason, shown by ban list")
+	lasts := cmd.Flags().Duration("for", time.Hour, "duration of the ban, up to 720h")
+	cmd.Flags().StringVarP(&ask.Reason, "message", "m", "", "reason for the ban, which 'ban list' shows")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		ask.CIDR, ask.For = args[0], lasts.String()
 		b, err := client.Ban(cmd.Context(), ask)

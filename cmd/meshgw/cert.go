@@ -31,14 +31,15 @@ const (
 func certCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:   "cert",
-		Short: "Create certificates for the mesh link, and replace stolen ones of ACME",
-		Long: `cert creates a private CA for a mesh, and a certificate for each node, which is valid
-for the name of that node only. With them, gateways of different regions forward
-requests to each other over mutual TLS.
+		Short: "Create mesh certificates, and replace compromised ACME certificates",
+		Long: `cert creates a private CA for a mesh, and a certificate for each node. A certificate is
+valid only for the name of its node. With these certificates, nodes in different regions
+forward requests to each other over mutual TLS.
 
-Do not copy the key of the CA to the nodes. Existing files are never overwritten.
+Do not copy the CA's key to the nodes. Existing files are never overwritten.
 
-'cert replace' is for certificates that the nodes get by ACME.`,
+'cert replace' is unrelated to the mesh CA. It replaces the HTTPS certificates that the
+nodes obtained by ACME.`,
 		Example: "  meshgw cert ca\n  meshgw cert node eu-1\n  meshgw cert replace",
 	}, certCACommand(), certNodeCommand(), certReplaceCommand())
 }
@@ -50,8 +51,8 @@ func certCACommand() *cobra.Command {
 		Example: `  meshgw cert ca`,
 		Args:    cli.NoArgs,
 	}
-	out := cmd.Flags().String("out", "mesh-ca.pem", "`FILE` for the certificate of the CA, which every node needs")
-	outKey := cmd.Flags().String("out-key", "mesh-ca-key.pem", "`FILE` for the key of the CA; keep it secret")
+	out := cmd.Flags().String("out", "mesh-ca.pem", "output `FILE` for the CA certificate, which every node needs")
+	outKey := cmd.Flags().String("out-key", "mesh-ca-key.pem", "output `FILE` for the CA's private key; keep it secret")
 	lifetime := cmd.Flags().Duration("for", caLifetime, "how long the certificate is valid")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := makeCA(*lifetime, *out, *outKey); err != nil {
@@ -71,10 +72,10 @@ func certNodeCommand() *cobra.Command {
   meshgw agent --node eu-1 --mesh-ca mesh-ca.pem --mesh-cert eu-1.pem --mesh-key eu-1-key.pem`,
 		Args: cobra.ExactArgs(1),
 	}
-	ca := cmd.Flags().String("ca", "mesh-ca.pem", "`FILE` with the certificate of the CA")
-	caKey := cmd.Flags().String("ca-key", "mesh-ca-key.pem", "`FILE` with the key of the CA")
-	out := cmd.Flags().String("out", "", "`FILE` for the certificate (default: NAME.pem)")
-	outKey := cmd.Flags().String("out-key", "", "`FILE` for the key (default: NAME-key.pem)")
+	ca := cmd.Flags().String("ca", "mesh-ca.pem", "`FILE` with the CA certificate")
+	caKey := cmd.Flags().String("ca-key", "mesh-ca-key.pem", "`FILE` with the CA's private key")
+	out := cmd.Flags().String("out", "", "output `FILE` for the certificate (default: NAME.pem)")
+	outKey := cmd.Flags().String("out-key", "", "output `FILE` for the private key (default: NAME-key.pem)")
 	lifetime := cmd.Flags().Duration("for", nodeLifetime, "how long the certificate is valid")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]

@@ -17,18 +17,19 @@ import (
 func certReplaceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replace",
-		Short: "Order all ACME certificates anew, after a theft of their keys",
-		Long: `replace is for when somebody else may have the keys of the certificates that the mesh
-gets by ACME, as after the theft of a node or its disk. It opens a new account at the
-authority, has the mesh order every certificate anew, then has the old ones revoked
-(key compromise) and the old account closed. Old certificates are served until the new
-ones are there.
+		Short: "Replace and revoke all ACME certificates after a key compromise",
+		Long: `Use replace if the private keys of the mesh's ACME certificates may be compromised, for
+example because a node or its disk was stolen. It creates a new account at the CA and
+requests every certificate again. It then revokes the old certificates with the reason
+"key compromise", and closes the old account. Each old certificate is served until its
+replacement arrives.
 
-First take the node out of the mesh and run 'meshgw keys rotate': who has the gossip key
-gets the new certificates, too.
+First take the compromised node out of the mesh and run 'meshgw keys rotate', because
+anyone who has the gossip key would also receive the new certificates.
 
-It prints what happened for each name, and exits with 1 if something is left to do after
---timeout. The mesh goes on by itself; run it again to see how far it is.`,
+replace prints the result for each host name, and exits with 1 if it has not finished
+after --timeout. The mesh continues in the background; run the command again to see the
+progress.`,
 		Example: "  meshgw cert replace",
 		Args:    cli.NoArgs,
 	}
@@ -55,7 +56,7 @@ It prints what happened for each name, and exits with 1 if something is left to 
 
 // followReplacement prints each name when it is done, until all are or ctx ends.
 func followReplacement(ctx context.Context, w io.Writer, client *api.Client, now api.Replacement) (api.Replacement, error) {
-	printf(w, "%s to order anew\n", count(len(now.Certificates), "certificate"))
+	printf(w, "%s to replace\n", count(len(now.Certificates), "certificate"))
 	printed := map[string]bool{}
 	for {
 		left := 0
@@ -77,7 +78,7 @@ func followReplacement(ctx context.Context, w io.Writer, client *api.Client, now
 					printf(w, "%s\n", c.Text())
 				}
 			}
-			return now, fmt.Errorf("%s of %d not replaced and revoked yet; the mesh goes on, run this again to see how far it is", count(left, "certificate"), len(now.Certificates))
+			return now, fmt.Errorf("%s of %d not replaced and revoked yet; the mesh continues in the background; run this command again to see the progress", count(left, "certificate"), len(now.Certificates))
 		}
 		if next, err := client.Replacement(ctx); err == nil { // else the node is asked again
 			now = next
@@ -100,7 +101,7 @@ func finishReplacement(w io.Writer, r api.Replacement) error {
 		printf(w, "the old account could not be closed: %s\n", r.Account)
 	}
 	if left > 0 {
-		return fmt.Errorf("%s not revoked: who has the key can use it until it expires", count(left, "old certificate"))
+		return fmt.Errorf("%s not revoked: anyone who has the key can use it until it expires", count(left, "old certificate"))
 	}
 	return nil
 }

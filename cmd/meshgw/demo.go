@@ -16,21 +16,22 @@ import (
 func demoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Run a whole mesh on this machine, and show what clients notice when parts of it fail",
-		Long: `demo starts three regions with two nodes and two endpoints each, and sends them
-requests as a load balancer would. Then an endpoint dies, a node is killed, a region
-goes dark and comes back, and a tenant floods. After each it says what clients noticed.
-That takes about two minutes; with --for, what does not fit is left out.
+		Short: "Run a mesh on this machine and show how failures affect clients",
+		Long: `demo starts three regions, each with two nodes and two endpoints, and sends them requests
+as a load balancer would. It then stops an endpoint, kills a node, takes a region down and
+brings it back, and lets a tenant flood the mesh. After each event it reports what the
+clients noticed. This takes about two minutes. With a shorter --for, it skips the events
+that do not fit.
 
-The mesh runs until --for ends or you press Ctrl-C. Then everything is stopped and
-deleted. All ports are free ones of 127.0.0.1. demo exits with 1 if the mesh does not
-form or a request fails, except for those under way at the node that is killed.`,
+The mesh runs until --for has passed or you press Ctrl-C. demo then stops everything and
+deletes its files. It only uses free ports on 127.0.0.1. It exits with 1 if the mesh does
+not form or a request fails, except for requests in progress on the node that it kills.`,
 		Example: "  meshgw demo\n  meshgw demo --for 30s --rate 500",
 		Args:    cli.NoArgs,
 	}
 	c := demo.Config{Command: os.Args[0]}
-	cmd.Flags().DurationVar(&c.For, "for", 0, "stop after `D`; 0 = run until Ctrl-C")
-	cmd.Flags().DurationVar(&c.Every, "every", 0, "print the state of all nodes every `D`; 0 = never")
+	cmd.Flags().DurationVar(&c.For, "for", 0, "stop after the duration `D` (default: run until Ctrl-C)")
+	cmd.Flags().DurationVar(&c.Every, "every", 0, "print the state of all nodes at the interval `D`; 0 turns this off")
 	cmd.Flags().IntVar(&c.Rate, "rate", 120, "requests per second to the whole mesh")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if c.Rate < 1 || c.Every < 0 || c.For < 0 {

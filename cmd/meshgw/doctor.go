@@ -15,10 +15,10 @@ func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find problems in the whole mesh and suggest what to run next",
-		Long: `doctor collects reports from all nodes and checks, in this order: the same routes
-everywhere; upstreams and circuit breakers; members, network and clocks; CPU, memory,
-file descriptors and connections; recent errors; certificates and keys; unusual
-traffic.
+		Long: `doctor collects reports from all nodes and checks the following, in this order: whether
+all nodes serve the same routes; upstreams and circuit breakers; members, the network and
+clocks; CPU, memory, file descriptors and connections; recent errors; certificates and
+keys; and unusual traffic.
 
 Exit codes: 0 no problem found; 1 problems found; 2 the node could not be reached or
 rejected the request.`,

@@ -30,22 +30,22 @@ func endpointDrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain URL",
 		Short: "Drain an endpoint and wait until it can be stopped",
-		Long: `drain sets the weight of the endpoint to 0 in every upstream that has it. Then it
-waits until all nodes have this change and no open requests or tunnels to the endpoint.
-It warns if an upstream has no other endpoint in service.
+		Long: `drain sets the endpoint's weight to 0 in every upstream that lists it. It then waits until
+all nodes have applied this change and have no open requests or tunnels to the endpoint.
+It prints a warning if an upstream has no other healthy endpoint.
 
-With --keep-sessions, only new clients are kept away: clients with a sticky session stay
-with the endpoint. The command then waits only until all nodes have the change. Run drain
-again without the option before you stop the endpoint.
+With --keep-sessions, the endpoint gets no new clients, but clients with a sticky session
+keep using it. The command then only waits until all nodes have applied the change. Run
+drain again without the flag before you stop the endpoint.
 
-Exit codes: 0 the endpoint can be stopped without losing a request or, with --keep-sessions,
-gets no new clients; 1 this was not reached within --timeout, and the output names the
-nodes that still send requests, or may do so because they do not respond.`,
+The exit code is 0 if you can stop the endpoint without losing a request or, with
+--keep-sessions, if it gets no new clients. The exit code is 1 if --timeout passes first.
+The output then lists the nodes that still send requests or do not respond.`,
 		Example: "  meshgw endpoint drain http://10.0.1.10:8080 && ssh 10.0.1.10 systemctl restart orders\n  meshgw endpoint drain http://10.0.1.10:8080 --timeout 10m\n  meshgw endpoint drain http://10.0.1.10:8080 --keep-sessions",
 		Args:    cobra.ExactArgs(1),
 	}
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait")
-	keepSessions := cmd.Flags().Bool("keep-sessions", false, "stop new clients only; clients with a sticky session stay")
+	keepSessions := cmd.Flags().Bool("keep-sessions", false, "send the endpoint no new clients, but let clients with a sticky session keep using it")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		if all, err := client.Upstreams(cmd.Context()); err == nil {
 			for _, upstream := range servedOnlyBy(all, args[0]) {
@@ -66,11 +66,11 @@ nodes that still send requests, or may do so because they do not respond.`,
 func endpointUndrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "undrain URL",
-		Short:   "Send requests to a drained endpoint again, with the weight that it had",
+		Short:   "Put a drained endpoint back into rotation with its previous weight",
 		Example: "  meshgw endpoint undrain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080 --weight 50",
 		Args:    cobra.ExactArgs(1),
 	}
-	weight := cmd.Flags().Int("weight", 0, "weight `N` relative to the other endpoints (default that before the drain)")
+	weight := cmd.Flags().Int("weight", 0, "weight `N` relative to the other endpoints (default: the weight before the drain)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		weightIn := func(string) *int { return weight }
 		if !cmd.Flags().Changed("weight") {

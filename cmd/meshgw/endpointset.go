@@ -12,10 +12,12 @@ import (
 
 func endpointSetCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "endpoint-set", Short: "Tell the mesh where the endpoints of a service are",
-		Long: `An upstream with the endpoint set+http://NAME sends its requests to the addresses that
-the set NAME has at the moment. A change of a set is no change of the route table.
-Each region has its own part of a set: that of the node that was asked.`,
+		Use: "endpoint-set", Short: "Manage endpoint sets, for service discovery through the API",
+		Long: `An upstream with the endpoint set+http://NAME sends its requests to the current addresses
+of the set NAME. Changing a set does not create a new version of the route table.
+
+Endpoint sets are kept per region. When you send a set to a node, you replace only the
+addresses of that node's region.`,
 		Example: "  meshgw endpoint-set put cart.shop 10.0.0.7:8080 10.0.0.8:8080\n  meshgw endpoint-set list\n  meshgw endpoint-set remove cart.shop",
 	}, endpointSetPutCommand(), endpointSetListCommand(), endpointSetRemoveCommand())
 }
@@ -24,8 +26,9 @@ func endpointSetPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put NAME [HOST:PORT...]",
 		Short: "Replace the addresses of a set",
-		Long: `All nodes send requests to the new addresses within a second. Addresses that are gone get
-no new ones; requests in progress go on. Without addresses the service has no endpoints.`,
+		Long: `All nodes send requests to the new addresses within a second. Removed addresses get no new
+requests, but their requests in progress continue. If you give no addresses, the service
+has no endpoints.`,
 		Example: "  meshgw endpoint-set put cart.shop 10.0.0.7:8080 10.0.0.8:8080",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -41,7 +44,7 @@ no new ones; requests in progress go on. Without addresses the service has no en
 }
 
 func endpointSetListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List all sets", Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json", Args: cli.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List all endpoint sets", Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json", Args: cli.NoArgs}
 	return withResult(cmd, (*api.Client).EndpointSets, printEndpointSets)
 }
 
@@ -63,7 +66,7 @@ func endpointSetRemoveCommand() *cobra.Command {
 		Use: "remove NAME", Short: "Remove a set from one region",
 		Example: "  meshgw endpoint-set remove cart.shop\n  meshgw endpoint-set remove cart.shop --region us", Args: cobra.ExactArgs(1),
 	}
-	region := cmd.Flags().String("region", "", "remove the set from `REGION`, which may have no nodes any more (default the node's region)")
+	region := cmd.Flags().String("region", "", "remove the set from `REGION`, even if that region has no nodes left (default: the node's region)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		set, err := client.RemoveEndpointSetIn(cmd.Context(), args[0], *region)
 		if err != nil {

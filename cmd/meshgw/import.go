@@ -27,16 +27,18 @@ func importCommand() *cobra.Command {
 func importKongCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kong FILE",
-		Short: "Convert a declarative file of Kong to a route file",
-		Long: `kong converts a declarative file of Kong, as written by "deck gateway dump" and "kong
+		Short: "Convert a Kong declarative configuration to a route file",
+		Long: `kong converts a Kong declarative configuration, as written by "deck gateway dump" or "kong
 config db_export", and prints a route file. It converts services, routes, upstreams with
 their targets, consumers with their keys and groups, and the plugins acl, cors,
 ip-restriction, key-auth, rate-limiting, redirect, request-size-limiting,
-request-termination, request-transformer and response-transformer. FILE may be -.
+request-termination, request-transformer and response-transformer. FILE may be - for
+standard input.
 
-Differences to Kong, and parts that you have to write by hand, are listed on standard
-error and in comments of the route file. If an access rule cannot be converted, for
-example one of an unsupported auth plugin, its routes respond with 503 until you add it.`,
+Everything that will behave differently, or that you have to write by hand, is listed on
+standard error and in comments in the route file. If an access rule cannot be converted,
+for example because its auth plugin is unsupported, the routes that it protects respond
+with 503 until you add the rule.`,
 		Example: "  meshgw import kong kong.yaml > routes.yaml\n  deck gateway dump -o - | meshgw import kong - | meshgw routes apply - --dry-run",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -53,7 +55,7 @@ example one of an unsupported auth plugin, its routes respond with 503 until you
 		}
 		if len(spec.Routes)+len(spec.Tenants) == 0 {
 			tellNotes(cmd, notes, output.value)
-			return errors.New("nothing was imported: the file has no HTTP route and no consumer with a key. If it belongs to other files, import what `deck file merge` makes of them")
+			return errors.New("nothing was imported: the file has no HTTP route and no consumer with a key. If it belongs to other files, combine them with `deck file merge` and import the result")
 		}
 		return printImported(cmd, spec, notes, output.value)
 	}
@@ -63,13 +65,13 @@ example one of an unsupported auth plugin, its routes respond with 503 until you
 func importEnvoyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "envoy-ratelimit FILE...",
-		Short: "Convert the files of Envoy's rate limit service to limits",
-		Long: `envoy-ratelimit converts the files in which envoyproxy/ratelimit has its limits, and
-prints a route file with these limits and a route that answers your Envoys. FILE may
-be -.
+		Short: "Convert the configuration of Envoy's rate limit service to a route file",
+		Long: `envoy-ratelimit converts the configuration files of envoyproxy/ratelimit. It prints a route
+file with the same rate limits, and with a route that serves Envoy's rate limit requests.
+FILE may be - for standard input.
 
-Limits that cannot be converted, and differences of others, are listed on standard
-error and in comments of the route file.`,
+Limits that cannot be converted, or that will behave differently, are listed on standard
+error and in comments in the route file.`,
 		Example: "  meshgw import envoy-ratelimit config/*.yaml > limits.yaml",
 		Args:    cobra.MinimumNArgs(1),
 	}

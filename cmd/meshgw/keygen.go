@@ -16,15 +16,17 @@ const gossipKeySize = 32 // AES-256
 func keygenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keygen",
-		Short: "Create a gossip key, or a keyring file or Kubernetes secret with one",
-		Long: `keygen never replaces a key: without it a node cannot join its mesh. So it fails if the keyring
-file exists, and leaves a Kubernetes secret that exists as it is.`,
+		Short: "Generate a gossip key, keyring file or Kubernetes Secret",
+		Long: `keygen prints a new gossip key, or stores it in a keyring file or a Kubernetes Secret.
+
+It never replaces an existing key, because a node that loses its key cannot join its mesh.
+It fails if the keyring file exists, and it leaves an existing Secret unchanged.`,
 		Example: `  meshgw keygen
   meshgw keygen --keyring keyring.json && meshgw agent --keyring keyring.json`,
 		Args: cli.NoArgs,
 	}
 	keyring := cmd.Flags().String("keyring", "", "write the key to a new keyring `FILE` instead of printing it")
-	secret := cmd.Flags().String("kubernetes-secret", "", "in a pod: make the secret `NAME` with keyring.json and an admin token, as the Helm chart needs it")
+	secret := cmd.Flags().String("kubernetes-secret", "", "when run in a pod, create the Kubernetes Secret `NAME` with the keyring.json and admin token that the Helm chart needs")
 	cmd.MarkFlagsMutuallyExclusive("keyring", "kubernetes-secret")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {

@@ -24,9 +24,9 @@ func keysCommand() *cobra.Command {
 change updates the keyring file of every node. 'serf keys' can change single keys, too.`,
 		Example: "  meshgw keys list\n  meshgw keys rotate",
 	}, keysListCommand(), keysRotateCommand(),
-		keyChangeCommand("install [FINGERPRINT]", "Install a new key on all members, or one that this node has", cobra.MaximumNArgs(1), (*api.Client).InstallKey),
+		keyChangeCommand("install [FINGERPRINT]", "Install a new key, or a key from this node's keyring, on all members", cobra.MaximumNArgs(1), (*api.Client).InstallKey),
 		keyChangeCommand("use FINGERPRINT", "Make a key the primary key: all members encrypt with it", cobra.ExactArgs(1), (*api.Client).UseKey),
-		keyChangeCommand("remove FINGERPRINT", "Remove a key from all members, if none encrypts with it", cobra.ExactArgs(1), (*api.Client).RemoveKey))
+		keyChangeCommand("remove FINGERPRINT", "Remove a key from all members, unless a member still encrypts with it", cobra.ExactArgs(1), (*api.Client).RemoveKey))
 }
 
 func keysListCommand() *cobra.Command {
@@ -41,7 +41,7 @@ func printKeys(w io.Writer, keys api.GossipKeys) error {
 		printf(t, "%s\t%d\t%d\t%d\n", k.Fingerprint, len(k.Nodes), len(k.Primary), k.Sealed)
 	}
 	for _, name := range keys.Failed {
-		printf(t, "%s is away: it may still have old keys\n", name)
+		printf(t, "%s is unreachable: it may still have old keys\n", name)
 	}
 	printUnanswered(t, keys.Unanswered)
 	return t.Flush()
@@ -70,7 +70,7 @@ func keysRotateCommand() *cobra.Command {
 		Use:   "rotate",
 		Short: "Rotate the gossip key: install a new one and remove the old ones",
 		Long: `rotate installs a new key on all members, makes it the primary key and removes the old
-keys. Each step waits until all nodes have done it, so no message is lost.
+keys. It waits for all nodes to finish each step, so no message is lost.
 
 If a node is unreachable, the old keys stay installed, and rotate exits with 1 after
 --timeout. Run it again when the node is back, or when you have removed it with

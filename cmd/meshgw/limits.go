@@ -13,22 +13,40 @@ import (
 )
 
 func limitsCommand() *cobra.Command {
-	return cli.Group(&cobra.Command{Use: "limits", Short: "Show rate and concurrency limits and their use", Example: "  meshgw limits show"}, limitsShowCommand())
+	return cli.Group(&cobra.Command{Use: "limits", Short: "Show the usage of rate limits and concurrency limits", Example: "  meshgw limits show"}, limitsShowCommand())
 }
 
 func limitsShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show [KEY]",
-		Short: "Show each limit with the keys that use it most",
-		Long: `show prints the limits of the whole mesh, the busiest keys first. KEY selects a limit by
-its name, or keys by their hash or by part of their subject, such as tenant=acme.
+		Short: "Show each limit with its busiest keys",
+		Long: `show prints the limits of the whole mesh, with the busiest keys first. A key is what a limit
+counts separately, such as one client address or one tenant. KEY selects a limit by its
+name, or selects keys by their hash or by a part of their subject, such as tenant=acme.
+
+The table of keys has these columns:
+
+  KEY       The hash that identifies the key.
+  SUBJECT   What the key counts, such as tenant=acme. It is - if the limit counts all
+            requests together, or if the subject is unknown.
+  KIND      rate or concurrency.
+  HOME      The node that keeps the count for the key, and lends parts of the limit to
+            the other nodes.
+  MODE      normal, waiting, partitioned or isolated. If the mode is not normal, the next
+            line gives the reason.
+  LEASE     How much of the limit is lent to nodes, in requests per second or concurrent
+            requests. It is - if no node has a lease.
+  DEMAND    An estimate of how much clients ask for, including rejected requests, in the
+            same unit.
+  ADMITTED  The number of requests allowed since the key became active. For a concurrency
+            limit, it is the number of requests in progress.
+  WAITING   The number of requests that are waiting for a lease.
+
+The lines below a key show the demand and the lease of each node that uses the key.
 
 A value from a header or an Envoy descriptor may be a credential, so it is shown as a
-short hash, such as x-api-key=(hidden:1f2e3d4c). Client addresses are shown as they are.
-To find the key of a value that you know, give the whole value as KEY.
-
-The home of a key is the node that counts its requests and gives leases to the other
-nodes. If the mode of a key is not normal, the next line gives the reason.`,
+short hash, such as x-api-key=(hidden:1f2e3d4c). Client addresses are shown in full.
+To find the key for a value that you know, give the whole value as KEY.`,
 		Example: "  meshgw limits show\n  meshgw limits show orders-per-tenant\n  meshgw limits show tenant=acme\n  meshgw limits show \"$API_KEY\"",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -86,7 +104,7 @@ func limitText(l api.Limit) string {
 
 func refusedText(l api.Limit) string {
 	if l.Shadow {
-		return fmt.Sprintf("%d would be rejected: it is a shadow", l.WouldRefuse)
+		return fmt.Sprintf("%d would be rejected (shadow mode)", l.WouldRefuse)
 	}
 	return fmt.Sprintf("%d rejected", l.Refused)
 }

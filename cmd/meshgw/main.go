@@ -85,16 +85,16 @@ func printError(stderr io.Writer, err error) {
 	cli.PrintUsageHint(stderr, err)
 	switch {
 	case errors.Is(err, api.ErrUnreachable) && errors.Is(err, syscall.ECONNREFUSED):
-		printf(stderr, "Is a node running there? Start one with 'meshgw agent', or name another one with --admin or MESHGW_ADMIN.\n")
+		printf(stderr, "Is a node running there? Start one with 'meshgw agent', or give another address with --admin or MESHGW_ADMIN.\n")
 	case errors.Is(err, syscall.EADDRINUSE):
-		printf(stderr, "Another process uses this port, maybe another node. Choose another one with --http, --https, --mesh, --bind,\n--rpc or --admin; port 0 selects a free port.\n")
+		printf(stderr, "Another process uses this port, maybe another node. Choose a different port with --http, --https, --mesh, --bind,\n--rpc or --admin; port 0 selects a free port.\n")
 	}
 }
 
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "meshgw",
-		Short: "A decentralized API gateway",
+		Short: "An API gateway and load balancer without a control plane",
 		Long: `meshgw is an API gateway without a central control plane. 'meshgw agent' runs a node;
 the other commands show and change running nodes. Nodes find each other by gossip and
 share one route table, which you can change on any node.
@@ -105,7 +105,12 @@ or the node could not be reached.`,
   meshgw agent --routes routes.yaml
   meshgw status --watch`,
 	}
-	cli.Group(root, agentCommand(), demoCommand(), statusCommand(), membersCommand(), removeCommand(), routesCommand(), importCommand(), limitsCommand(), banCommand(), drainCommand(), undrainCommand(), endpointCommand(), endpointSetCommand(), secretCommand(), reloadCommand(), weightCommand(), doctorCommand(), traceCommand(), topCommand(), keygenCommand(), keysCommand(), certCommand())
+	cli.Group(root)
+	addSection(root, "Run a gateway", agentCommand(), demoCommand())
+	addSection(root, "Configure routes and traffic", routesCommand(), endpointCommand(), endpointSetCommand(), banCommand(), importCommand())
+	addSection(root, "Monitor and troubleshoot", statusCommand(), doctorCommand(), topCommand(), traceCommand(), limitsCommand())
+	addSection(root, "Manage nodes", membersCommand(), drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand())
+	addSection(root, "Manage keys, certificates and secrets", keygenCommand(), keysCommand(), certCommand(), secretCommand())
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)
 	}
@@ -113,4 +118,13 @@ or the node could not be reached.`,
 		cli.Protocol{Name: "serf", Version: int(serf.ProtocolVersionMax)},
 		cli.Protocol{Name: "memberlist", Version: int(memberlist.ProtocolVersionMax)},
 		cli.Protocol{Name: "admin", Prefix: "v", Version: 1})
+}
+
+// addSection adds commands to root, and lists them under a heading in its help.
+func addSection(root *cobra.Command, heading string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: heading, Title: heading + ":"})
+	for _, cmd := range commands {
+		cmd.GroupID = heading
+	}
+	root.AddCommand(commands...)
 }

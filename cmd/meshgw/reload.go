@@ -20,16 +20,16 @@ import (
 func reloadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reload",
-		Short: "Make a node read its settings, certificates, keys, admin tokens and route file again",
-		Long: `reload does the same as SIGHUP, and waits until it is done. If a file has a mistake or cannot
-be read, the node keeps using the old content, and reload prints the error and exits with 1. It
-lists changed settings that wait for a restart. Open connections are not closed.`,
+		Short: "Reload a node's settings, certificates, keys, admin tokens and route file",
+		Long: `reload has the same effect as SIGHUP, but waits for the result. If a file is invalid or cannot
+be read, the node keeps using the previous content, and reload prints the error and exits
+with 1. reload also lists the changed settings that need a restart. Open connections stay open.`,
 		Example: "  meshgw reload\n  kubectl exec meshgw-0 -- meshgw reload",
 		Args:    cli.NoArgs,
 	}
 	t := addClientFlags(cmd)
-	settings := cmd.Flags().String("config", "", "settings `FILE` of a node on this machine, to find its admin address")
-	pid := cmd.Flags().Int("pid", 0, "process of the node, which gets SIGHUP if its admin address can't be reached")
+	settings := cmd.Flags().String("config", "", "settings `FILE` of a node on this machine, from which its admin address is read")
+	pid := cmd.Flags().Int("pid", 0, "process ID of the node; the process gets SIGHUP if its admin address cannot be reached")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *settings != "" {
 			t.admin = cmp.Or(t.admin, adminURL(*settings))

@@ -48,7 +48,7 @@ func documentCommand(use, short, example string, args cobra.PositionalArgs) *cob
 			return err
 		}
 		if routetable.HasHidden(doc) {
-			printf(cmd.ErrOrStderr(), "warning: values that may be secret are hidden, because your token has the role read. An edit brings them back, a new mesh does not know them\n")
+			printf(cmd.ErrOrStderr(), "warning: values that may be secret are hidden, because your token has the role read. Applying this file to the same mesh keeps the real values, but another mesh cannot restore them\n")
 		}
 		_, err = printable.Writer{Out: cmd.OutOrStdout(), YAML: output.value != "json"}.Write(doc)
 		return err
@@ -58,7 +58,7 @@ func documentCommand(use, short, example string, args cobra.PositionalArgs) *cob
 func historyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "history",
-		Short:   "List the last changes of the route table, newest first",
+		Short:   "List recent changes to the route table, newest first",
 		Example: "  meshgw routes history",
 		Args:    cli.NoArgs,
 	}

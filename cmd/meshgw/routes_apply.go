@@ -23,7 +23,7 @@ func addApplyFlags(cmd *cobra.Command) *applyFlags {
 	f := cmd.Flags()
 	f.StringVar(&c.options.Wait, "wait", "", "wait until `all|region|N` nodes serve the new version, and show the progress")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Second, "how long --wait waits")
-	f.StringVar(&c.options.IfMatch, "if-version", "", "change nothing unless the route table has version `V` (a version or an ETag)")
+	f.StringVar(&c.options.IfMatch, "if-version", "", "apply the change only if the route table is at version `V` (a version number or an ETag)")
 	f.StringVarP(&c.options.Message, "message", "m", "", "reason for the change, shown by routes history")
 	f.BoolVar(&c.options.DryRun, "dry-run", false, "print what would change, but change nothing")
 	return c
@@ -33,24 +33,25 @@ func applyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Apply route files to the whole mesh",
-		Long: `apply sends route files to one node, which distributes the change to all others. It
-reads several files as one, and replaces ${NAME} by the environment variable NAME of
-this command. FILE may be - for standard input.
+		Long: `apply sends route files to one node, which distributes the change to all other nodes. It
+combines several files into one change, and replaces ${NAME} with the environment variable
+NAME of this command. FILE may be - for standard input.
 
-It first asks all nodes whether they could serve the change, and prints their answers
-to standard error. If a node lacks a file, or its version does not know a setting,
-nothing is changed, unless --force is given. Names without an address, and listeners
-that no node has, are warnings, which only --strict refuses. A node that does not answer
-delays the change by 3 s at most.
+apply first checks whether every node could serve the change, and prints the results to
+standard error. By default, errors block the change and warnings do not. Use --strict to
+block on warnings too, or --force to apply the change despite errors. It is an error if a
+node lacks a file or does not support a key. A host name that does not resolve, or a
+listener that no node has, is a warning. A node that does not respond delays the change by
+at most 3 s.
 
-With --trial, a share of the clients tries the change first: see meshgw routes trial.
-The trial begins only if no node says that it could not serve the change. If the route
-table has trial, each change begins as a trial, unless --now is given.
+With --trial, the change starts as a canary rollout to a share of the clients; see 'meshgw
+routes trial'. A trial starts only if no node reports an error. If the route table has a
+trial block, every change starts as a trial unless you give --now.
 
-It exits with 1 if a file is not valid, if --if-version does not match, if a node could
-not serve the change, or if not enough nodes serve the new version within --timeout.
-With a trial and --wait it shows the trial until it ends, and exits with 1 unless the
-change was applied.`,
+apply exits with 1 if a file is invalid, if --if-version does not match, if a node could
+not serve the change, or if too few nodes serve the new version within --timeout. With a
+trial and --wait, it shows the trial until it ends, and exits with 1 unless the change was
+applied.`,
 		Example: `  meshgw routes apply routes.yaml -m "orders move to eu"
   meshgw routes apply routes.yaml --wait all --timeout 10s
   meshgw routes apply routes.yaml --trial 5% --for 10m
@@ -59,11 +60,11 @@ change was applied.`,
 	}
 	c := addApplyFlags(cmd)
 	cmd.Flags().BoolVar(&c.options.Prune, "prune", false, "delete objects that are not in the files")
-	strict := cmd.Flags().Bool("strict", false, "change nothing if a node has a warning, either")
+	strict := cmd.Flags().Bool("strict", false, "reject the change if a node reports a warning")
 	force := cmd.Flags().Bool("force", false, "apply the change even if a node could not serve it")
 	cmd.MarkFlagsMutuallyExclusive("strict", "force")
-	cmd.Flags().BoolVar(&c.options.Now, "now", false, "all clients get the change at once, even if the route table has trial")
-	cmd.Flags().StringVar(&c.options.Source, "source", "", "the files are all that the program `NAME` writes: what it wrote before and leaves out is deleted, and nothing else")
+	cmd.Flags().BoolVar(&c.options.Now, "now", false, "apply the change for all clients at once, even if the route table has a trial block")
+	cmd.Flags().StringVar(&c.options.Source, "source", "", "apply the files as the complete configuration of the controller `NAME`; its earlier objects that are not in the files are deleted, and other objects stay")
 	trial := addTrialFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("now", "trial")
 	cmd.MarkFlagsMutuallyExclusive("now", "steps")
@@ -97,9 +98,10 @@ change was applied.`,
 func undoCommand() *cobra.Command {
 	return takeBackCommand(&cobra.Command{
 		Use:   "undo VERSION",
-		Short: "Take back what one version changed, and keep all other edits",
-		Long: `undo restores the objects that a version changed to what they were before, as a new version.
-If one of them was changed again since, it names it, changes nothing and exits with 1.`,
+		Short: "Revert the changes of one version, and keep all other changes",
+		Long: `undo restores the objects that a version changed to their previous state, as a new version.
+If a later version has changed any of these objects, undo lists them, changes nothing and
+exits with 1.`,
 		Example: "  meshgw routes history\n  meshgw routes undo 12",
 	}, (*api.Client).Undo)
 }
@@ -193,7 +195,7 @@ func diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "diff FILE...",
 		Short:   "Show what applying route files would change",
-		Long:    "diff reads the files and asks the nodes like apply, but changes nothing. It exits with 1 if\nthere are differences. FILE may be - for standard input.",
+		Long:    "diff runs the same checks as apply and prints the differences, but changes nothing. It exits\nwith 1 if there are differences. FILE may be - for standard input.",
 		Example: "  meshgw routes diff routes.yaml\n  meshgw routes diff upstreams.yaml routes.yaml --prune",
 		Args:    cobra.MinimumNArgs(1),
 	}

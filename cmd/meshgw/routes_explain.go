@@ -24,8 +24,8 @@ does not respond.`,
 		Args: cobra.ExactArgs(2),
 	}
 	output := addOutputFlag(cmd, "text", "json")
-	headers := cmd.Flags().StringArrayP("header", "H", nil, "header field of the request, as `\"NAME: VALUE\"`; repeatable")
-	from := cmd.Flags().String("client", "", "`ADDRESS` of the client: during a trial it decides which route table serves the request")
+	headers := cmd.Flags().StringArrayP("header", "H", nil, "request header, as `\"NAME: VALUE\"`; may be repeated")
+	from := cmd.Flags().String("client", "", "client `ADDRESS`, which decides during a trial which route table serves the request")
 	mesh := cmd.Flags().Bool("mesh", false, "query all nodes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		q := api.ExplainRequest{Method: args[0], URL: args[1], Headers: *headers, Client: *from}

@@ -10,11 +10,13 @@ import (
 func retryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retry",
-		Short: "Serve changes again that a node set aside after a crash",
-		Long: `If a change of the routes crashes a node, the node restarts with the table that it served
-before, and sets the change aside. So do nodes that get the change later. meshgw status shows
-the reason. retry makes a node serve the newest table. If it crashes, it sets the change aside
-again.`,
+		Short: "Retry route changes that a node set aside after a crash",
+		Long: `If a route change crashes a node, the node restarts with its previous route table and sets the
+change aside. Nodes that receive the change later also set it aside. 'meshgw status' shows the
+reason.
+
+retry makes a node serve the newest route table. If the node crashes again, it sets the
+change aside again.`,
 		Example: "  meshgw routes retry\n  meshgw routes retry --admin http://10.0.0.2:9901",
 		Args:    cli.NoArgs,
 	}

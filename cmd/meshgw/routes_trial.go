@@ -21,12 +21,12 @@ import (
 func trialCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:   "trial",
-		Short: "Show, grow, apply or stop a trial of new routes (canary)",
-		Long: `A trial is a canary release: a share of the clients gets a new route table, all others keep
-the old one. If more requests of these clients fail, are refused or take longer, all clients
-get the old table again.
+		Short: "Show, grow, promote or stop a canary rollout (trial)",
+		Long: `A trial is a canary rollout. A share of the clients gets the new route table, and all other
+clients keep the old table. If requests with the new table fail more often, are rejected more
+often or take longer, the change is rolled back automatically.
 
-Begin one with 'meshgw routes apply FILE --trial 5%'.`,
+Start a trial with 'meshgw routes apply FILE --trial 5%'.`,
 		Example: `  meshgw routes trial show
   meshgw routes trial grow 25%
   meshgw routes trial promote`,
@@ -36,7 +36,7 @@ Begin one with 'meshgw routes apply FILE --trial 5%'.`,
 func trialShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "show",
-		Short:   "Show the running trial, and those that ended in the last hour",
+		Short:   "Show the running trial, and the trials that ended in the last hour",
 		Example: "  meshgw routes trial show",
 		Args:    cli.NoArgs,
 	}
@@ -57,7 +57,7 @@ func trialShowCommand() *cobra.Command {
 func trialGrowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "grow [SHARE]",
-		Short:   "Give the new route table to more clients; without SHARE begin the next step",
+		Short:   "Give the new route table to more clients; without SHARE, start the next step",
 		Example: "  meshgw routes trial grow\n  meshgw routes trial grow 25%",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -102,11 +102,11 @@ type trialFlags struct {
 
 func addTrialFlags(cmd *cobra.Command) *trialFlags {
 	f := &trialFlags{}
-	cmd.Flags().StringVar(&f.share, "trial", "", "begin a trial: a `SHARE` of the clients, such as 5%, gets the new table; 0% = only requests with the preview header, which apply prints")
-	cmd.Flags().StringVar(&f.steps, "steps", "", "begin a trial whose share grows: the `SHARES` of its steps, such as 5%,25%")
-	cmd.Flags().DurationVar(&f.trial.For, "for", 0, "length of a step of the trial; after the last one the change is applied for all (default: the share grows only by hand)")
-	cmd.Flags().StringVar(&f.trial.By, "by", "", "`KEY` by which a trial knows a client: client_ip, tenant, header:NAME, or request to decide about each request (default client_ip)")
-	cmd.Flags().StringVar(&f.trial.Expect, "expect", "", "`OUTCOME` that the change is meant to have more of, and that does not end the trial: failed, refused or slow")
+	cmd.Flags().StringVar(&f.share, "trial", "", "start a canary rollout in which this `SHARE` of the clients, such as 5%, gets the new table; with 0%, only requests with the preview header get it, and apply prints that header")
+	cmd.Flags().StringVar(&f.steps, "steps", "", "start a canary rollout that grows in steps, with these `SHARES` of the clients, such as 5%,25%")
+	cmd.Flags().DurationVar(&f.trial.For, "for", 0, "duration of each step of the trial; after the last step, the change is applied for all clients (default: you advance the trial by hand)")
+	cmd.Flags().StringVar(&f.trial.By, "by", "", "`KEY` that identifies a client during the trial: client_ip, tenant, header:NAME, or request to decide for each request separately (default client_ip)")
+	cmd.Flags().StringVar(&f.trial.Expect, "expect", "", "`OUTCOME` that the change is expected to increase, and that therefore does not end the trial; one of failed, refused or slow")
 	return f
 }
 
@@ -211,12 +211,12 @@ func nextSteps(t *api.Trial) []string {
 		}
 	}
 	length := routetable.Duration(t.ForMillis) * routetable.Duration(time.Millisecond)
-	const sooner = "for all at once: meshgw routes trial promote; to take it back: meshgw routes trial stop"
+	const sooner = "to apply it for all clients: meshgw routes trial promote; to roll it back: meshgw routes trial stop"
 	switch {
 	case length > 0 && len(later) > 0:
 		return []string{fmt.Sprintf("each step takes %v: then %s, and after that the change is applied for all", length, strings.Join(later, ", ")), sooner}
 	case length > 0:
-		return []string{fmt.Sprintf("after %v the change is applied for all, unless the clients meet more errors with it", length), sooner}
+		return []string{fmt.Sprintf("after %v the change is applied for all, unless it causes more errors", length), sooner}
 	}
 	return []string{"next: meshgw routes trial grow SHARE, promote or stop"}
 }
@@ -253,7 +253,7 @@ func explainedTrialText(t *api.ExplainedTrial) string {
 	case !t.Unknown:
 		return text + "this client gets the old table"
 	case t.Key == "request":
-		return text + "chance decides about each request; this is the old table"
+		return text + "each request is assigned at random; this is the old table"
 	case t.Key == "tenant":
 		return text + "the client's tenant decides; this is the old table"
 	}
@@ -290,7 +290,7 @@ func followTrial(cmd *cobra.Command, w io.Writer, client *api.Client, id string,
 			return errPrinted
 		}
 		if !loop.Pause(ctx, trialPollInterval) {
-			return fmt.Errorf("trial %s goes on after %v: meshgw routes trial show", id, timeout)
+			return fmt.Errorf("trial %s is still running after %v: meshgw routes trial show", id, timeout)
 		}
 	}
 }

@@ -14,9 +14,10 @@ import (
 
 func secretCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "secret", Short: "Give all nodes a certificate, key or password file",
-		Long: `A route file can name a secret wherever it names a file: ca: secret:NAME. All nodes have
-it, encrypted between them and on their disks. Nobody can read it back.`,
+		Use: "secret", Short: "Distribute certificates, keys and password files to all nodes",
+		Long: `A route file can refer to a secret wherever it expects a file, as in ca: secret:NAME. Every
+node has a copy of the secret, which is encrypted in transit and on disk. No command or API
+call returns the content of a secret.`,
 		Example: "  meshgw secret put orders-ca ca.pem\n  meshgw secret list\n  meshgw secret remove orders-ca",
 	}, secretPutCommand(), secretListCommand(), secretRemoveCommand())
 }
@@ -25,8 +26,8 @@ const maxSecret = 4 << 20 // bytes, as nodes accept
 
 func secretPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "put NAME FILE", Short: "Write a secret, or replace it", Example: "  meshgw secret put orders-ca ca.pem\n  vault read -field=pem pki/ca | meshgw secret put orders-ca -",
-		Long: "All nodes use the new content within seconds. FILE - is the standard input.",
+		Use: "put NAME FILE", Short: "Create or replace a secret", Example: "  meshgw secret put orders-ca ca.pem\n  vault read -field=pem pki/ca | meshgw secret put orders-ca -",
+		Long: "All nodes use the new content within seconds. FILE may be - for standard input.",
 		Args: cobra.ExactArgs(2),
 	}
 	return withClient(cmd, func(client *api.Client, args []string) error {
@@ -45,7 +46,7 @@ func secretPutCommand() *cobra.Command {
 			return asUsageError(err)
 		}
 		printWarnings(cmd.ErrOrStderr(), secret.Warning)
-		printf(cmd.OutOrStdout(), "route files can name it: secret:%s\n", secret.Name)
+		printf(cmd.OutOrStdout(), "route files can refer to it as secret:%s\n", secret.Name)
 		return nil
 	})
 }

@@ -24,16 +24,20 @@ func statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show a node, the mesh, route versions, upstreams and load",
-		Long: `status shows the data of one node. With --drift it lists only the nodes that do not serve
-the newest routes, with the reason, and exits with 1 if there are any. With --upstream
-it shows only the endpoints of one upstream, with the report of each node. Of a mesh with more
-than 64 members it shows the regions, and the members that do not serve; --find lists any.`,
+		Long: `status shows the mesh as one node sees it.
+
+With --drift, it lists only the nodes that do not serve the newest routes, with the reason,
+and exits with 1 if there are any. With --upstream, it shows only the endpoints of one
+upstream, with each node's report on them.
+
+In a mesh of more than 64 members, status shows a summary of each region and lists only the
+members that are not serving. Use --find to look up any other member.`,
 		Example: "  meshgw status\n  meshgw status --watch\n  meshgw status --drift\n  meshgw status --upstream orders\n  meshgw status --find eu-1\n  meshgw status -o json --admin http://127.0.0.1:9902",
 		Args:    cli.NoArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	watch := cmd.Flags().Bool("watch", false, "refresh every --interval until interrupted")
-	interval := cmd.Flags().Duration("interval", time.Second, "time between two refreshes of --watch")
+	interval := cmd.Flags().Duration("interval", time.Second, "refresh interval of --watch")
 	drift := cmd.Flags().Bool("drift", false, "show only nodes that do not serve the newest routes")
 	upstream := cmd.Flags().String("upstream", "", "show only the upstream `NAME`")
 	find := cmd.Flags().String("find", "", "show only members with `TEXT` in their name, region, zone or address")

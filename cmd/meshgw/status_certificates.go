@@ -25,7 +25,7 @@ func printCertificates(w io.Writer, c *api.Certificates, others bool) {
 		if one.Problem != "" {
 			printf(w, "PROBLEM\t%s\n", one.Text())
 		} else {
-			printf(w, "\t%s has no certificate yet: %s orders it\n", one.Name, one.Node)
+			printf(w, "\t%s has no certificate yet: %s is requesting it\n", one.Name, one.Node)
 		}
 	}
 	if more := c.Missing + c.Failing - len(c.Lacking); more > 0 {

@@ -28,7 +28,7 @@ once.`,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	once := cmd.Flags().Bool("once", false, "print once and exit")
-	interval := cmd.Flags().Duration("interval", 2*time.Second, "time between two refreshes")
+	interval := cmd.Flags().Duration("interval", 2*time.Second, "refresh interval")
 	rows := cmd.Flags().Int("rows", 20, "maximum number of routes to show")
 	order := &enumFlag{value: "rps", options: []string{"rps", "errors", "p50", "p99"}}
 	cmd.Flags().Var(order, "sort", "column to sort the routes by")

@@ -15,8 +15,8 @@ func traceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trace REQUEST_ID",
 		Short: "Show what happened to a request, on all nodes",
-		Long: `REQUEST_ID is the x-request-id of the response, and request_id in the log. Every node
-remembers its last requests; those that failed or were slow are kept longer.
+		Long: `REQUEST_ID is the x-request-id header of the response, which the log calls request_id. Every
+node remembers its most recent requests, and keeps failed and slow requests for longer.
 
 trace exits with 1 if no node remembers the request.`,
 		Example: "  meshgw trace 0190a5f0-5c1e-7b3a-9d2e-8f60a1b2c3d4",

@@ -13,9 +13,9 @@ func weightCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "weight N",
 		Short: "Set the relative capacity of a node",
-		Long: `Other regions forward requests to the nodes of this region in proportion to their
-weights, 1 to 65535. The change lasts until the node restarts; then its setting --weight
-applies again. To send a node no requests, drain it.`,
+		Long: `Other regions forward requests to the nodes of a region in proportion to the nodes' weights.
+A weight is a number from 1 to 65535. The change lasts until the node restarts, when its
+--weight setting applies again. To send a node no requests, drain it.`,
 		Example: "  meshgw weight 50\n  meshgw weight 200 --admin http://127.0.0.1:9902",
 		Args:    cobra.ExactArgs(1),
 	}

@@ -14,7 +14,7 @@ const (
 	maxAnswerHeader = 64 << 10
 )
 
-var errLongAnswers = errors.New("the authority sends too much")
+var errLongAnswers = errors.New("the CA's response is too large")
 
 // boundedAnswers limits what all responses have together.
 type boundedAnswers struct {

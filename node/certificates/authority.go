@@ -122,7 +122,7 @@ func (a *authority) order(ctx context.Context, key, name string, previous *x509.
 		return c, retry, err
 	}
 	if len(chains) == 0 {
-		return c, retry, errors.New("the authority sent no certificate")
+		return c, retry, errors.New("the CA sent no certificate")
 	}
 	c, err = certificateOf(&chains[0], own)
 	return c, retry, err
@@ -145,9 +145,9 @@ func profileOf(directory acme.Directory, wanted, name string) (string, error) {
 	case wanted == "" || ok:
 		return wanted, nil
 	case len(offered) == 0:
-		return "", fmt.Errorf("the authority has no profiles, so not %q either: remove --acme-profile", wanted)
+		return "", fmt.Errorf("the CA offers no profiles, so %q is not available: remove --acme-profile", wanted)
 	}
-	return "", fmt.Errorf("the authority has no profile %q, only %s: change --acme-profile", wanted, strings.Join(slices.Sorted(maps.Keys(offered)), ", "))
+	return "", fmt.Errorf("the CA has no profile %q, only %s: change --acme-profile", wanted, strings.Join(slices.Sorted(maps.Keys(offered)), ", "))
 }
 
 // awaitAccount waits until the authority knows the account, but not for long.

@@ -183,7 +183,7 @@ func TestTheProfileOfAnOrder(t *testing.T) {
 		{all, "classic", "203.0.113.7", `"profile":"classic"`},
 		{nil, "", "203.0.113.7", ""},
 		{all, "tlsserver", "shop.example", `no profile "tlsserver", only classic, shortlived`},
-		{nil, "classic", "shop.example", "has no profiles"},
+		{nil, "classic", "shop.example", "offers no profiles"},
 	} {
 		a := startBindingAuthority(t)
 		a.profiles = tt.offered

@@ -416,7 +416,7 @@ func TestFailuresAreSaidInWords(t *testing.T) {
 	t.Parallel()
 	until := time.Now().Add(time.Hour)
 	limited := failureOf(fmt.Errorf("order: %w", acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: "too many\x1b[2J"}), "shop.example", until)
-	if limited.Limit != issuance.AccountLimit || !limited.Refused || !limited.Retry.Equal(until) || limited.Problem != `a limit of the authority is reached (too many\x1b[2J)` {
+	if limited.Limit != issuance.AccountLimit || !limited.Refused || !limited.Retry.Equal(until) || limited.Problem != `the CA's rate limit is reached (too many\x1b[2J)` {
 		t.Errorf("got %+v", limited)
 	}
 	unpause := "https://portal.letsencrypt.example/sfe/v1/unpause?jwt=" + strings.Repeat("a", 500)
@@ -425,13 +425,13 @@ func TestFailuresAreSaidInWords(t *testing.T) {
 		t.Errorf("got %+v", f)
 	}
 	away := fmt.Errorf("ask: %w", &url.Error{Op: "Get", URL: "https://127.0.0.1:1/dir?key=secret", Err: errors.New("refused")})
-	if f := failureOf(away, "shop.example", time.Time{}); f.Refused || f.Problem != `the order failed: ask: Get "https://127.0.0.1:1/dir": refused` {
+	if f := failureOf(away, "shop.example", time.Time{}); f.Refused || f.Problem != `the certificate request failed: ask: Get "https://127.0.0.1:1/dir": refused` {
 		t.Errorf("got %+v", f)
 	}
 	for _, tt := range []struct {
 		resource any
 		want     string
-	}{{acme.Authorization{}, "another server answers"}, {nil, "the authority refused the order (deactivated)"}} {
+	}{{acme.Authorization{}, "another server answers"}, {nil, "the CA rejected the certificate request (deactivated)"}} {
 		if f := failureOf(acme.Problem{Type: acme.ProblemTypeUnauthorized, Detail: "deactivated", Resource: tt.resource}, "shop.example", time.Time{}); !strings.HasPrefix(f.Problem, tt.want) {
 			t.Errorf("got %q, want %q", f.Problem, tt.want)
 		}

@@ -33,7 +33,7 @@ func failureOf(err error, name string, retry time.Time) issuance.Failure {
 			reason = strings.ReplaceAll(reason, at.URL, bare)
 		}
 		f.Refused = !unreachable && !errors.Is(err, errOutage) // else the authority may have counted the order
-		f.Problem = oneLine("the order failed: " + reason)
+		f.Problem = oneLine("the certificate request failed: " + reason)
 		return f
 	}
 	f.Refused = problem.Status < http.StatusInternalServerError && problem.Type != acme.ProblemTypeBadNonce // else it is out of order, which soon passes
@@ -41,27 +41,27 @@ func failureOf(err error, name string, retry time.Time) issuance.Failure {
 	if problem.Type == acme.ProblemTypeRateLimited && !paused {
 		f.Limit = limitOf(problem.Detail, name)
 	}
-	why := "the authority refused the order"
+	why := "the CA rejected the certificate request"
 	switch problem.Type {
 	case acme.ProblemTypeRateLimited:
 		if paused {
-			why = "the authority has paused the account for " + name + " after many failures: open the address that it names, then run meshgw reload"
+			why = "the CA has paused the account for " + name + " after many failures: open the URL in its message, then run meshgw reload"
 			break
 		}
-		why = "a limit of the authority is reached"
+		why = "the CA's rate limit is reached"
 	case acme.ProblemTypeDNS:
-		why = "the authority finds no address for " + name + " in DNS"
+		why = "the CA finds no address for " + name + " in DNS"
 	case acme.ProblemTypeConnection, acme.ProblemTypeTLS:
-		why = "the authority cannot connect to " + name + ": ports 80 and 443 must lead from the internet to this mesh"
+		why = "the CA cannot connect to " + name + ": ports 80 and 443 of this mesh must be reachable from the internet"
 	case acme.ProblemTypeUnauthorized, acme.ProblemTypeIncorrectResponse:
 		if _, validated := problem.Resource.(acme.Authorization); !validated {
 			break // the authority refuses the account
 		}
-		why = "another server answers for " + name + ": its DNS record must lead to this mesh"
+		why = "another server answers for " + name + ": its DNS record must point to this mesh"
 	case acme.ProblemTypeCAA:
-		why = "a CAA record in DNS forbids this authority to issue for " + name
+		why = "a CAA record in DNS forbids this CA to issue for " + name
 	case acme.ProblemTypeRejectedIdentifier:
-		why = "the authority issues no certificates for " + name
+		why = "the CA issues no certificates for " + name
 	}
 	f.Problem = oneLine(why + " (" + problem.Detail + ")")
 	return f
@@ -110,7 +110,7 @@ const (
 
 // errOutage marks the failures of orders after an answer that says that the authority, or what is in
 // front of it, is out of service.
-var errOutage = errors.New("the authority is out of service")
+var errOutage = errors.New("the CA is unavailable")
 
 // retryAfter remembers until when the authority has asked a client to wait, which acmez does not
 // report, and bounds how long acmez waits between two questions about an order.

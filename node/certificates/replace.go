@@ -60,7 +60,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	scopes := a.store.Scopes()
 	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
-			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would go on with the old account, because it is older than meshgw 0.3.0. Upgrade it first", node)
+			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would keep using the old account, because it is older than meshgw 0.3.0. Upgrade it first", node)
 		}
 	}
 	key, err := newAccountKey()
@@ -69,7 +69,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	}
 	client, _ := a.authority.client()
 	if _, err := a.authority.register(ctx, client.Client, key); err != nil {
-		return api.NewProblem(http.StatusBadGateway, "nothing was replaced: the authority opens no new account: %s", oneLine(err.Error()))
+		return api.NewProblem(http.StatusBadGateway, "nothing was replaced: the CA did not create a new account: %s", oneLine(err.Error()))
 	}
 	if _, err := a.file.Commit("replace", func() ([]byte, error) { return a.store.PrepareReplace(a.now(), key) }); err != nil {
 		return api.NewProblem(http.StatusInsufficientStorage, "nothing was replaced: %v", err)

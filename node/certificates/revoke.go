@@ -9,7 +9,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-var errNoRevocation = errors.New("the authority revokes no certificates")
+var errNoRevocation = errors.New("the CA does not support revocation")
 
 // revoke has the authority revoke a certificate, because its key may be known. It signs with that key,
 // which every account may do.

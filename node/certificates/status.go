@@ -20,7 +20,7 @@ func (a *Automatic) Status() *api.Certificates {
 			continue
 		}
 		if isWildcard(s.Name) && view.Nodes != nil && s.Node == "" {
-			s.Problem = "certificates for wildcards need DNS records: set --acme-dns"
+			s.Problem = "wildcard certificates need the DNS-01 challenge: set --acme-dns"
 		}
 		switch {
 		case s.Until.IsZero():

@@ -24,7 +24,7 @@ func (d *draft) checkACME() {
 		d.refuse(d.place("acme-dns-key"), "the key is for updates of a name server: set --acme-dns rfc2136:ADDR")
 	}
 	if d.ACME.DNSWait > maxDNSWait {
-		d.refuse(d.place("acme-dns-wait"), "an order cannot wait longer than %v", maxDNSWait)
+		d.refuse(d.place("acme-dns-wait"), "a certificate request cannot wait longer than %v", maxDNSWait)
 	}
 	if len(d.Listen.Automatic) > 0 && d.Gossip.KeyringFile != "" && d.Gossip.RPCAuth == "" {
 		d.refuse(d.place("tls"), "nodes share the keys of certificates by gossip, and every local user could read the gossip keys over Serf's RPC: set --rpc-auth")

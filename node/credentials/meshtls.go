@@ -67,7 +67,7 @@ func (m *MeshTLS) Reload() error {
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		options := x509.VerifyOptions{DNSName: m.node, Roots: roots, Intermediates: pool(chain), KeyUsages: []x509.ExtKeyUsage{usage}}
 		if _, err := pair.Leaf.Verify(options); err != nil {
-			return fmt.Errorf("mesh certificate %s is not good for node %s: %w", m.files.Cert, m.node, err)
+			return fmt.Errorf("mesh certificate %s is not valid for node %s: %w", m.files.Cert, m.node, err)
 		}
 	}
 	m.loaded.Store(&meshCertificates{

@@ -136,7 +136,7 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 	for _, file := range slices.Sorted(maps.Keys(changed)) {
 		if program, ok := replica.ProgramOf(file); ok && file != p.Author() {
 			warnings = append(warnings, api.Mistake{Object: changed[file][0].ID, Detail: fmt.Sprintf(
-				"the program %s has written %s, and undoes this edit with its next one", program, summaryOfNames(changed[file]))})
+				"the controller %s owns %s, and will overwrite this edit with its next update", program, summaryOfNames(changed[file]))})
 		}
 		if node, ok := watched[truncate(file)]; ok {
 			warnings = append(warnings, api.Mistake{Object: changed[file][0].ID, Detail: fmt.Sprintf(

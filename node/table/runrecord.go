@@ -42,7 +42,7 @@ type asideTable struct {
 	Since  time.Time `json:"since"`
 	Reason string    `json:"reason"`
 
-	// Elsewhere means that it ended the process of another node. Here it waits only while it is
+	// Elsewhere means that it crashed another node. Here it waits only while it is
 	// the newest, because this node may well be able to serve it.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 
@@ -52,7 +52,7 @@ type asideTable struct {
 // setAsideElsewhere returns t as a table that another node has set aside.
 func setAsideElsewhere(t replica.NewTable) *asideTable {
 	writes := t.WritesSince(t.Served().Changesets())
-	return &asideTable{New: writes.String(), Since: time.Now().UTC(), Reason: "it ended the process of another node", Elsewhere: true, writes: writes}
+	return &asideTable{New: writes.String(), Since: time.Now().UTC(), Reason: "it crashed another node", Elsewhere: true, writes: writes}
 }
 
 // holds reports whether t has to wait. a may be nil.
@@ -82,9 +82,9 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 	var reason string
 	switch {
 	case last.Phase == phaseTaking && crash != "":
-		reason = "this node crashed while taking it up: " + crash
+		reason = "this node crashed while loading it: " + crash
 	case next.Deaths > 1:
-		reason = fmt.Sprintf("this node died %d times within a minute of taking it up: %s", next.Deaths, cmp.Or(crash, "killed from outside"))
+		reason = fmt.Sprintf("this node died %d times within a minute of loading it: %s", next.Deaths, cmp.Or(crash, "killed from outside"))
 	}
 	if reason != "" {
 		next.Aside, next.Deaths = &asideTable{New: last.New, Since: now.UTC(), Reason: reason}, 0

@@ -99,7 +99,7 @@ func TestANodeThatDiesOfATableStartsWithTheLastOneThatServed(t *testing.T) {
 	bad := n.apply("r=bad", "s=new")
 	n.start("panic: of the table")
 	n.serves("r=good")
-	want := "version " + bad + " is not served: this node crashed while taking it up: panic: of the table"
+	want := "version " + bad + " is not served: this node crashed while loading it: panic: of the table"
 	if aside := n.setAside(); aside == nil || aside.Text() != want {
 		t.Fatalf("got %+v", aside)
 	}
@@ -236,7 +236,7 @@ func TestATableThatEndedAnotherNodeWaits(t *testing.T) {
 	away.serves("r=good")
 	second.fetch(away)
 	second.serves("r=good")
-	want := "version " + bad + " is not served: it ended the process of another node"
+	want := "version " + bad + " is not served: it crashed another node"
 	if aside := away.setAside(); aside == nil || aside.Text() != want {
 		t.Errorf("got %+v, want %s", aside, want)
 	}

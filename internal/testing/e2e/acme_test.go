@@ -504,7 +504,7 @@ func TestWhyACertificateIsMissing(t *testing.T) {
 	a := w.startAuthority(1, time.Hour)
 	p := w.start("a", append(a.flags(0), "--routes", w.hostsFile([]string{unresolved, unserved, "shop.example"}, upstream(t, "shop").URL))...)
 	eventually(t, 5*time.Second, "the third name is served", func() error { return a.served([]string{"shop.example"}, p) })
-	for _, says := range []string{unresolved + ` has no certificate: the authority refused the order (Could not resolve`, unserved + " has no certificate"} {
+	for _, says := range []string{unresolved + ` has no certificate: the CA rejected the certificate request (Could not resolve`, unserved + " has no certificate"} {
 		p.finds(t, 10*time.Second, "certificates", []string{"a"}, says, "next try at")
 	}
 	status := w.run("meshgw", "status", "--admin", "http://"+p.listen.Admin)

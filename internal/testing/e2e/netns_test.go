@@ -145,8 +145,8 @@ func TestNamespaceOfALinkThatIsCut(t *testing.T) {
 		})
 	}
 	l.cut(a, b)
-	finds(fmt.Sprintf("packets of %s do not reach %s, those of %s reach %s: the link works one way", a[0].name, b[0].name, b[0].name, a[0].name))
+	finds(fmt.Sprintf("packets from %s do not reach %s, but packets from %s reach %s: the link works only one way", a[0].name, b[0].name, b[0].name, a[0].name))
 	l.cut(b, a)
-	finds(fmt.Sprintf("packets of %s and %s do not reach each other", a[0].name, b[0].name))
+	finds(fmt.Sprintf("%s and %s cannot reach each other by UDP", a[0].name, b[0].name))
 	seeAlive(t, 15*time.Second, 3, l.hosts...) // who reaches a third is alive
 }

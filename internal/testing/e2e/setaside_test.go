@@ -64,7 +64,7 @@ func TestANodeThatDiesOfATableServesTheLastOneAndSaysSo(t *testing.T) {
 
 	away = w.start("c", "--join", a.listen.Gossip)
 	eventually(t, 10*time.Second, "a node that was away waits with the table", func() error {
-		if status := w.run("meshgw", "status", "--admin", away.listen.Admin); !strings.Contains(status, "version 2@a is not served: it ended the process of another node") {
+		if status := w.run("meshgw", "status", "--admin", away.listen.Admin); !strings.Contains(status, "version 2@a is not served: it crashed another node") {
 			return errors.New(status)
 		}
 		return away.answers("/r", "one")

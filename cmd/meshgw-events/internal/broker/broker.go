@@ -64,9 +64,9 @@ type Broker interface {
 
 // Errors of Publish. After ErrAway and ErrFull it helps to publish the event again.
 var (
-	ErrAway     = errors.New("the broker is away")
+	ErrAway     = errors.New("the broker is unavailable")
 	ErrFull     = errors.New("too many events wait for the broker")
-	ErrTooLarge = errors.New("the event is larger than the broker takes")
+	ErrTooLarge = errors.New("the event is larger than the broker accepts")
 	ErrNoTopic  = errors.New("the broker has no such topic")
 	ErrRejected = errors.New("the broker rejects the event")
 	ErrDenied   = errors.New("the broker denies access to the topic")
