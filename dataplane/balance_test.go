@@ -524,17 +524,21 @@ func TestDrainFinishesWhatIsInFlight(t *testing.T) {
 }
 
 func TestDrainEndsInTime(t *testing.T) {
-	release := make(chan struct{})
-	up := startRecorder(t, func(string, net.Conn, *bufio.Reader) bool { <-release; return false })
-	defer close(release)
-	g := startGateway(t, dataplane.Config{DrainFinish: 50 * time.Millisecond}, toUpstream(up.addr))
-	g.dial(t).send(get)
-	waitFor(t, func() bool { return len(up.seen()) == 1 })
-	begun := time.Now()
-	g.stop()
-	if took := time.Since(begun); took > 10*time.Second { // half a minute without a bound
-		t.Errorf("took %v", took)
-	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		release := make(chan struct{})
+		up := n.startRecorder(func(string, net.Conn, *bufio.Reader) bool { <-release; return false })
+		defer close(release)
+		g := n.startGateway(dataplane.Config{DrainFinish: 50 * time.Millisecond}, toUpstream(up.addr))
+		g.dial(t).send(get)
+		waitFor(t, func() bool { return len(up.seen()) == 1 })
+		begun := time.Now()
+		g.stop()
+		if took := time.Since(begun); took > time.Second {
+			t.Errorf("took %v", took)
+		}
+	})
 }
 
 // Endpoints of other regions are used only where the upstream says so, and only

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -129,36 +130,40 @@ func TestUnavailableBehindAHeadOpensTheBreaker(t *testing.T) {
 // A client chooses the deadline of its calls. One too short for any answer says
 // nothing of the service, whether there was a connection already or not.
 func TestHastyCallsDoNotOpenTheBreaker(t *testing.T) {
-	var hasty atomic.Bool
-	spec := startHTTP2Upstream(t, func(w http.ResponseWriter, r *http.Request) {
-		if hasty.Load() {
-			<-r.Context().Done() // no answer is soon enough
-			return
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		var hasty atomic.Bool
+		spec := n.startHTTP2Upstream(func(w http.ResponseWriter, r *http.Request) {
+			if hasty.Load() {
+				<-r.Context().Done() // no answer is soon enough
+				return
+			}
+			time.Sleep(300 * time.Millisecond)
+			w.Header().Set("Content-Type", "application/grpc")
+			w.Header().Set("Grpc-Status", "0")
+		})
+		g := n.startGateway(dataplane.Config{}, spec)
+		client := n.connect(overHTTP2(t))
+		call := func(timeout, want string) {
+			t.Helper()
+			req, _ := http.NewRequest("POST", "http://"+g.addr+"/a/b", strings.NewReader("\x00\x00\x00\x00\x00"))
+			req.Header.Set("Content-Type", "application/grpc")
+			req.Header.Set("Grpc-Timeout", timeout)
+			a, _ := client.do(req)
+			if got := a.Header.Get("Grpc-Status") + " " + a.Header.Get("X-Meshgw-Error"); got != want {
+				t.Fatalf("got %q, want %q", got, want)
+			}
 		}
-		time.Sleep(300 * time.Millisecond)
-		w.Header().Set("Content-Type", "application/grpc")
-		w.Header().Set("Grpc-Status", "0")
+		for _, timeout := range []string{"1n", "2m"} {
+			hasty.Store(true)
+			for range 10 {
+				call(timeout, "4 upstream_timeout")
+			}
+			hasty.Store(false)
+			call("20S", "0 ")
+		}
 	})
-	g := startGateway(t, dataplane.Config{}, spec)
-	client := overHTTP2(t)
-	call := func(timeout, want string) {
-		t.Helper()
-		req, _ := http.NewRequest("POST", "http://"+g.addr+"/a/b", strings.NewReader("\x00\x00\x00\x00\x00"))
-		req.Header.Set("Content-Type", "application/grpc")
-		req.Header.Set("Grpc-Timeout", timeout)
-		a, _ := client.do(req)
-		if got := a.Header.Get("Grpc-Status") + " " + a.Header.Get("X-Meshgw-Error"); got != want {
-			t.Fatalf("got %q, want %q", got, want)
-		}
-	}
-	for _, timeout := range []string{"1n", "2m"} {
-		hasty.Store(true)
-		for range 10 {
-			call(timeout, "4 upstream_timeout")
-		}
-		hasty.Store(false)
-		call("20S", "0 ")
-	}
 }
 
 func TestGRPCGoesThroughTheMeshLink(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
@@ -211,40 +212,44 @@ func TestClientThatResetsItsStreamEndsTheExchange(t *testing.T) {
 }
 
 func TestDrainLetsStreamsEndAndSendsGoAway(t *testing.T) {
-	begun, end := make(chan struct{}), make(chan struct{})
-	up := startRecorder(t, func(_ string, c net.Conn, _ *bufio.Reader) bool {
-		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nbeg")
-		close(begun)
-		<-end
-		io.WriteString(c, "in")
-		return true
-	})
-	g := startGateway(t, dataplane.Config{DrainFinish: 2 * patience}, toUpstream(up.addr))
-	result := make(chan string, 1)
-	client := overHTTP2(t)
-	go func() {
-		resp, err := client.Get("http://" + g.addr + "/")
-		if err != nil {
-			result <- err.Error()
-			return
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		begun, end := make(chan struct{}), make(chan struct{})
+		up := n.startRecorder(func(_ string, c net.Conn, _ *bufio.Reader) bool {
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nbeg")
+			close(begun)
+			<-end
+			io.WriteString(c, "in")
+			return true
+		})
+		g := n.startGateway(dataplane.Config{DrainFinish: 2 * patience}, toUpstream(up.addr))
+		result := make(chan string, 1)
+		client := n.connect(overHTTP2(t))
+		go func() {
+			resp, err := client.Get("http://" + g.addr + "/")
+			if err != nil {
+				result <- err.Error()
+				return
+			}
+			defer resp.Body.Close()
+			body, err := io.ReadAll(resp.Body)
+			result <- fmt.Sprint(string(body), err)
+		}()
+		<-begun
+		stopped := make(chan struct{})
+		go func() { g.stop(); close(stopped) }()
+		synctest.Wait()
+		close(end)
+		if got := <-result; got != "begin<nil>" {
+			t.Errorf("the stream in flight got %s", got)
 		}
-		defer resp.Body.Close()
-		body, err := io.ReadAll(resp.Body)
-		result <- fmt.Sprint(string(body), err)
-	}()
-	<-begun
-	stopped := make(chan struct{})
-	go func() { g.stop(); close(stopped) }()
-	time.Sleep(50 * time.Millisecond)
-	close(end)
-	if got := <-result; got != "begin<nil>" {
-		t.Errorf("the stream in flight got %s", got)
-	}
-	select {
-	case <-stopped:
-	case <-time.After(patience):
-		t.Error("Serve does not end")
-	}
+		select {
+		case <-stopped:
+		case <-time.After(patience):
+			t.Error("Serve does not end")
+		}
+	})
 }
 
 // A certificate that was shown for one host admits nobody to another, over the

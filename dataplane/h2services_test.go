@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -242,36 +243,40 @@ func TestCallsThatAreCancelledAreNoAttack(t *testing.T) {
 // Idle is a stream on which neither side says anything.
 func TestAStreamIsInUseWhileEitherSideSends(t *testing.T) {
 	t.Parallel()
-	_, addr := grpctest.ServePlain(t, func(method string, s grpc.ServerStream) error {
-		if err := s.SendHeader(nil); err != nil {
-			return err
-		}
-		var b []byte
-		for n := byte(0); ; n++ {
-			if err := s.RecvMsg(&b); errors.Is(err, io.EOF) {
-				return s.SendMsg(&[]byte{n})
-			} else if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		ln := n.listenAnywhere()
+		grpctest.ServePlainOn(t, ln, func(method string, s grpc.ServerStream) error {
+			if err := s.SendHeader(nil); err != nil {
 				return err
 			}
+			var b []byte
+			for count := byte(0); ; count++ {
+				if err := s.RecvMsg(&b); errors.Is(err, io.EOF) {
+					return s.SendMsg(&[]byte{count})
+				} else if err != nil {
+					return err
+				}
+			}
+		})
+		spec := overProtocol("h2c", "http://"+ln.Addr().String())
+		idle := routetable.Duration(time.Second)
+		spec.Upstreams[0].Timeouts = &routetable.Timeouts{Idle: &idle}
+		g := n.startGateway(dataplane.Config{}, spec)
+		s := openCall(t, n.callsTo(g.addr), "/t.T/Log")
+		for range 30 {
+			_ = s.SendMsg(&[]byte{'a'})
+			time.Sleep(100 * time.Millisecond)
+		}
+		var b []byte
+		if err := errors.Join(s.CloseSend(), s.RecvMsg(&b)); err != nil || b[0] != 31 {
+			t.Errorf("%v %v", b, err)
+		}
+		begun := time.Now()
+		if err := openCall(t, n.callsTo(g.addr), "/t.T/Log").RecvMsg(&b); err == nil || time.Since(begun) > 2*time.Duration(idle) {
+			t.Errorf("a silent stream ended after %v with %v", time.Since(begun), err)
 		}
 	})
-	spec := overProtocol("h2c", "http://"+addr)
-	idle := routetable.Duration(time.Second)
-	spec.Upstreams[0].Timeouts = &routetable.Timeouts{Idle: &idle}
-	g := startGateway(t, dataplane.Config{}, spec)
-	s := openCall(t, callsTo(t, g.addr), "/t.T/Log")
-	for range 30 {
-		_ = s.SendMsg(&[]byte{'a'})
-		time.Sleep(100 * time.Millisecond)
-	}
-	var b []byte
-	if err := errors.Join(s.CloseSend(), s.RecvMsg(&b)); err != nil || b[0] != 31 {
-		t.Errorf("%v %v", b, err)
-	}
-	begun := time.Now()
-	if err := openCall(t, callsTo(t, g.addr), "/t.T/Log").RecvMsg(&b); err == nil || time.Since(begun) > patience/2 {
-		t.Errorf("a silent stream ended after %v with %v", time.Since(begun), err)
-	}
 }
 
 // What is read slowly, or not at all, holds up nothing else on the same connection,

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -105,23 +106,31 @@ func TestMirrorsGetTheWholeRequest(t *testing.T) {
 }
 
 func TestMirrorsNeverDelay(t *testing.T) {
-	up := startRecorder(t, nil)
-	silent := startRecorder(t, func(string, net.Conn, *bufio.Reader) bool { time.Sleep(50 * time.Millisecond); return true })
-	g := startGateway(t, dataplane.Config{}, mirrored(up.addr, silent.addr, 100))
-	c := g.dial(t)
-	for range 200 {
-		if got, _, err := c.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n").answer("GET"); err != nil || got.StatusCode != 200 {
-			t.Fatal(err, got.StatusCode)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		up := n.startRecorder(nil)
+		silent := n.startRecorder(func(string, net.Conn, *bufio.Reader) bool { time.Sleep(50 * time.Millisecond); return true })
+		g := n.startGateway(dataplane.Config{}, mirrored(up.addr, silent.addr, 100))
+		c := g.dial(t)
+		began := time.Now()
+		for range 200 {
+			if got, _, err := c.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n").answer("GET"); err != nil || got.StatusCode != 200 {
+				t.Fatal(err, got.StatusCode)
+			}
 		}
-	}
-	if dropped := g.tally(t, "meshgw_mirrored_requests_total", "dropped"); dropped != 200-64 {
-		t.Errorf("%v copies dropped, want all but 64 that wait", dropped)
-	}
-	began := time.Now()
-	g.stop() // nobody waits for copies
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("stopped after %v", took)
-	}
+		if took := time.Since(began); took >= 50*time.Millisecond {
+			t.Errorf("the requests waited %v for their copies", took)
+		}
+		if dropped := g.tally(t, "meshgw_mirrored_requests_total", "dropped"); dropped != 200-64 {
+			t.Errorf("%v copies dropped, want all but 64 that wait", dropped)
+		}
+		began = time.Now()
+		g.stop() // nobody waits for copies
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("stopped after %v", took)
+		}
+	})
 }
 
 func TestMirrorsTakeAShareAndNothingTooLarge(t *testing.T) {

@@ -8,7 +8,10 @@ import (
 	"net/http"
 	"testing"
 
+	"google.golang.org/grpc"
+
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -74,4 +77,29 @@ func (n *virtualNet) startEndpoints(addresses ...string) {
 		go func() { _ = server.Serve(ln) }()
 		n.t.Cleanup(func() { _ = server.Close() })
 	}
+}
+
+// startHTTP2Upstream starts an endpoint that speaks only unencrypted HTTP/2, and returns a table with a route to it.
+func (n *virtualNet) startHTTP2Upstream(handler http.HandlerFunc) *routetable.Spec {
+	n.t.Helper()
+	ln := n.listenAnywhere()
+	server := &http.Server{Protocols: new(http.Protocols), Handler: handler}
+	server.Protocols.SetUnencryptedHTTP2(true)
+	go func() { _ = server.Serve(ln) }()
+	n.t.Cleanup(func() { _ = server.Close() })
+	return overProtocol("h2c", "http://"+ln.Addr().String())
+}
+
+// connect makes an HTTP client use the network.
+func (n *virtualNet) connect(c httpClient) httpClient {
+	c.Transport.(*http.Transport).DialContext = n.dial
+	return c
+}
+
+// callsTo returns a gRPC client on the network.
+func (n *virtualNet) callsTo(addr string) *grpc.ClientConn {
+	n.t.Helper()
+	return grpctest.DialPlain(n.t, "passthrough:///"+addr, grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+		return n.dial(ctx, "tcp", addr)
+	}))
 }

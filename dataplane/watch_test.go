@@ -83,45 +83,48 @@ func TestLastEndpointIsTriedInTheBackground(t *testing.T) {
 
 func TestALongPollIsNotRepeatedWhileOtherRequestsAreAnswered(t *testing.T) {
 	t.Parallel()
-	var polls atomic.Int32
-	service := func() string {
-		return startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
-			if strings.HasPrefix(head, "GET /poll") {
-				polls.Add(1)
-				time.Sleep(2 * time.Second)
-			}
-			return okay(head, c, r)
-		}).addr
-	}
-	spec := toUpstream(service(), service())
-	poll := spec.Routes[0]
-	poll.Name, poll.Match = "poll", []routetable.Match{{Path: "/poll"}}
-	spec.Routes = append(spec.Routes, poll)
-	g := startGateway(t, dataplane.Config{}, spec)
-	polled := make(chan int)
-	go func() {
-		c := g.dial(t)
-		for range 2 {
-			resp, _, _ := c.send(strings.Replace(get, "GET /", "GET /poll", 1)).answer("GET")
-			polled <- resp.StatusCode
-		}
-		close(polled)
-	}()
-	c := g.dial(t)
-	for {
-		select {
-		case status, more := <-polled:
-			if !more {
-				if n := polls.Load(); n != 2 {
-					t.Errorf("2 long polls were sent %d times", n)
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		var polls atomic.Int32
+		service := func() string {
+			return n.startRecorder(func(head string, c net.Conn, r *bufio.Reader) bool {
+				if strings.HasPrefix(head, "GET /poll") {
+					polls.Add(1)
+					time.Sleep(2 * time.Second)
 				}
-				return
-			}
-			if status != http.StatusOK {
-				t.Errorf("status %d", status)
-			}
-		case <-time.After(20 * time.Millisecond):
-			c.send(get).answer("GET")
+				return okay(head, c, r)
+			}).addr
 		}
-	}
+		spec := toUpstream(service(), service())
+		poll := spec.Routes[0]
+		poll.Name, poll.Match = "poll", []routetable.Match{{Path: "/poll"}}
+		spec.Routes = append(spec.Routes, poll)
+		g := n.startGateway(dataplane.Config{}, spec)
+		polled := make(chan int)
+		go func() {
+			c := g.dial(t)
+			for range 2 {
+				resp, _, _ := c.send(strings.Replace(get, "GET /", "GET /poll", 1)).answer("GET")
+				polled <- resp.StatusCode
+			}
+			close(polled)
+		}()
+		c := g.dial(t)
+		for {
+			select {
+			case status, more := <-polled:
+				if !more {
+					if n := polls.Load(); n != 2 {
+						t.Errorf("2 long polls were sent %d times", n)
+					}
+					return
+				}
+				if status != http.StatusOK {
+					t.Errorf("status %d", status)
+				}
+			case <-time.After(20 * time.Millisecond):
+				c.send(get).answer("GET")
+			}
+		}
+	})
 }

@@ -31,13 +31,19 @@ func ServePlain(t *testing.T, h func(method string, s grpc.ServerStream) error, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	server = grpc.NewServer(append(options, grpc.ForceServerCodec(Plain{}), grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
+	return ServePlainOn(t, ln, h, options...), ln.Addr().String()
+}
+
+// ServePlainOn is like [ServePlain], but accepts the connections of ln.
+func ServePlainOn(t *testing.T, ln net.Listener, h func(method string, s grpc.ServerStream) error, options ...grpc.ServerOption) *grpc.Server {
+	t.Helper()
+	server := grpc.NewServer(append(options, grpc.ForceServerCodec(Plain{}), grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(s)
 		return h(method, s)
 	}))...)
 	go func() { _ = server.Serve(ln) }()
 	t.Cleanup(server.Stop)
-	return server, ln.Addr().String()
+	return server
 }
 
 // DialPlain returns a client for messages of Plain. Its connection is in clear.
