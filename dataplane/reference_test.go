@@ -35,14 +35,14 @@ func TestTheReferenceHasEveryErrorCode(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| code | status | of gRPC | |\n| --- | --- | --- | --- |\n")
+	b.WriteString("| Code | Status | gRPC status | Meaning |\n| --- | --- | --- | --- |\n")
 	for c := problem.NoRoute; c.String() != ""; c++ {
 		if int(c) > len(names) {
 			t.Fatalf("%v has no comment that describes it", c)
 		}
 		fmt.Fprintf(&b, "| `%v` | %d | %v | %s |\n", c, c.Status(), c.GRPCStatus(), comments[names[c-1]])
 	}
-	if err := docpage.Check("../docs/reference.md", "errors", b.String(), *update); err != nil {
+	if err := docpage.Check("../docs/reference/errors.md", "errors", b.String(), *update); err != nil {
 		t.Error(err)
 	}
 }

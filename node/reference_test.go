@@ -50,7 +50,7 @@ func TestTheReferenceHasEveryMetric(t *testing.T) {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", found[1], labels, help))
 	}
 	slices.Sort(rows)
-	if err := docpage.Check("../docs/reference.md", "metrics", "| metric | labels | |\n| --- | --- | --- |\n"+strings.Join(rows, ""), *update); err != nil {
+	if err := docpage.Check("../docs/reference/metrics.md", "metrics", "| Metric | Labels | Description |\n| --- | --- | --- |\n"+strings.Join(rows, ""), *update); err != nil {
 		t.Error(err)
 	}
 }

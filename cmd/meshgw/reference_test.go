@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
 
-const reference = "../../docs/reference.md"
+const reference = "../../docs/reference/commands.md"
 
 func TestTheReferenceHasEveryCommandWithItsFlags(t *testing.T) {
 	if err := docpage.Check(reference, "commands", commandTables(), *update); err != nil {
@@ -47,7 +47,7 @@ func commandTables() string {
 	var common cobra.Command
 	addClientFlags(&common)
 	var b strings.Builder
-	b.WriteString("Commands that connect to a node:\n\n| command | flag | |\n| --- | --- | --- |\n")
+	b.WriteString("Commands that connect to a node:\n\n| Command | Flag | Description |\n| --- | --- | --- |\n")
 	for _, cmd := range online {
 		writeCommand(&b, cmd, common.Flags())
 	}
@@ -56,7 +56,7 @@ func commandTables() string {
 		name, usage := flagText(f)
 		fmt.Fprintf(&b, "| %s | %s |\n", name, usage)
 	})
-	b.WriteString("\nOther commands:\n\n| command | flag | |\n| --- | --- | --- |\n")
+	b.WriteString("\nOther commands:\n\n| Command | Flag | Description |\n| --- | --- | --- |\n")
 	for _, cmd := range offline {
 		writeCommand(&b, cmd, common.Flags())
 	}
@@ -71,7 +71,7 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, common *pflag.FlagSet)
 	}
 	fmt.Fprintf(b, "| `%s` | | %s |\n", cell(name), cell(cmd.Short))
 	if cmd.Name() == "agent" {
-		b.WriteString("| | | all [settings](settings.md) have a flag |\n")
+		b.WriteString("| | | all [settings](../settings.md) have a flag |\n")
 		return
 	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {

@@ -118,7 +118,7 @@ func TestEveryRelativeLinkResolves(t *testing.T) {
 
 func TestEveryPageThatCodeRefersToExists(t *testing.T) {
 	t.Parallel()
-	mention := regexp.MustCompile(`(?:[^/\w]|\.\./|meshgw/blob/main/)(docs/[a-z0-9-]+\.md)(?:#([a-z0-9-]+))?`)
+	mention := regexp.MustCompile(`(?:[^/\w]|\.\./|meshgw/blob/main/)(docs/[a-z0-9/-]+\.md)(?:#([a-z0-9_-]+))?`)
 	for _, path := range projectFiles(t, ".go", ".yaml", ".yml", ".js", ".html") {
 		text, err := os.ReadFile(path)
 		if err != nil {

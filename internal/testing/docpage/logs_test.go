@@ -31,7 +31,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
 
-const logReference = root + "/docs/reference.md"
+const logReference = root + "/docs/reference/logs.md"
 
 // productSources returns the Go files of the programs, without tests and development tools.
 func productSources(t *testing.T) []string {
@@ -45,11 +45,11 @@ func productSources(t *testing.T) []string {
 
 // Types of log fields, as the reference names them.
 const (
-	textField   = "text"
+	textField   = "string"
 	numberField = "number"
-	switchField = "true or false"
+	switchField = "boolean"
 	timeField   = "time (RFC 3339)"
-	listField   = "list of texts"
+	listField   = "list of strings"
 )
 
 // fieldMethods are the methods of zerolog that add a field, with the type that it gets. The program may
@@ -91,7 +91,7 @@ func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| type | fields |\n| --- | --- |\n")
+	b.WriteString("| Type | Fields |\n| --- | --- |\n")
 	for _, kind := range slices.Sorted(maps.Keys(names)) {
 		fmt.Fprintf(&b, "| %s | %s |\n", kind, strings.Join(names[kind], ", "))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheReferenceNamesEveryMetricOfANode(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference.md")
+	page, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestTheReferenceNamesEveryMetricOfANode(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(string(page), "| `meshgw_"+name[1]+"` |") {
-			t.Errorf("meshgw_%s is not in docs/reference.md", name[1])
+			t.Errorf("meshgw_%s is not in docs/reference/metrics.md", name[1])
 		}
 	}
 }

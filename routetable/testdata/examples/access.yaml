@@ -1,0 +1,3 @@
+access:
+  - name: blocked
+    deny: {cidrs: [203.0.113.0/24]}

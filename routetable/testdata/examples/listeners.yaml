@@ -1,0 +1,4 @@
+listeners:
+  - {name: internal, address: ":8081", region: eu}
+routes:
+  - {name: ping, listeners: [internal], respond: {status: 204}}

@@ -1,0 +1,8 @@
+upstreams:
+  - {name: orders, endpoints: ["http://10.0.1.10:8080"]}
+routes:
+  - name: orders
+    auth:
+      - api_key: {}
+      - mtls: {}
+    upstream: orders

@@ -1,0 +1,4 @@
+routes:
+  - name: www
+    hosts: [www.example.com]
+    redirect: {host: example.com, status: 301}

@@ -1,0 +1,8 @@
+upstreams:
+  - {name: orders, endpoints: ["http://10.0.1.10:8080"]}
+  - {name: orders-next, endpoints: ["http://10.0.1.20:8080"]}
+routes:
+  - name: orders
+    split:
+      - {upstream: orders, weight: 90}
+      - {upstream: orders-next, weight: 10}

@@ -1,0 +1,4 @@
+tenants:
+  - name: acme
+    identify:
+      jwt_claim: {name: org, value: acme}

@@ -1,0 +1,4 @@
+tenants:
+  - name: acme
+    identify:
+      api_key_sha256: [0a1f74b494633159582654a139516e7a2374e2648043fb203412680cf85d1e32]

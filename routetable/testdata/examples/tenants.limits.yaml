@@ -1,0 +1,4 @@
+tenants:
+  - name: acme
+    identify: {mtls_san: acme.example.com}
+    limits: {rate: 1000/s, concurrency: 200}

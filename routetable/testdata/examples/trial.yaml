@@ -1,0 +1,1 @@
+trial: {share: 5%, for: 15m}

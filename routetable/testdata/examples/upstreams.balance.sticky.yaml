@@ -1,0 +1,5 @@
+upstreams:
+  - name: orders
+    endpoints: ["http://10.0.1.10:8080", "http://10.0.1.11:8080"]
+    balance:
+      sticky: {cookie: orders-session, max_age: 12h}

@@ -1,0 +1,4 @@
+upstreams:
+  - name: orders
+    endpoints: ["http://10.0.1.10:8080", "http://10.0.1.11:8080"]
+    circuit_breaker: {consecutive_failures: 10, open_for: 1m}

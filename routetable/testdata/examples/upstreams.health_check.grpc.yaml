@@ -1,0 +1,6 @@
+upstreams:
+  - name: orders
+    endpoints: ["http://10.0.1.10:8080", "http://10.0.1.11:8080"]
+    protocol: h2c
+    health_check:
+      grpc: {service: shop.Orders}
