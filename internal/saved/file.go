@@ -8,6 +8,7 @@ package saved
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -107,8 +108,8 @@ func (f *File) Open(node Node) error {
 		return fmt.Errorf("read %s: %w", f.content.Name, err)
 	case data == nil:
 		f.key = f.primaryKey() // there is nothing to encrypt again
-	case node.Keys != nil:
-		if data, err = node.Keys.Unseal(data); f.content.Irreplaceable && isMissingKey(err) {
+	default:
+		if data, err = f.decode(data); f.content.Irreplaceable && isMissingKey(err) {
 			f.keepLocked(err)
 			f.key, err = f.primaryKey(), nil
 		}
@@ -177,15 +178,39 @@ func (f *File) Save() error {
 // write replaces the file. digest is that of data, or nil. The caller holds f.mu.
 func (f *File) write(data, digest []byte) error {
 	key := f.primaryKey()
-	if f.node.Keys != nil {
-		data = f.node.Keys.Seal(data)
-	}
-	if err := f.node.Dir.Write(f.content.Name, data); err != nil {
+	if err := f.node.Dir.Write(f.content.Name, f.encode(data)); err != nil {
 		f.saved, f.failed = nil, true
 		return fmt.Errorf("save %s: %w", f.content.Name, err)
 	}
 	f.saved, f.key, f.failed = digest, key, false
 	return nil
+}
+
+// emptyState is written instead of a snapshot of no bytes. A file of no bytes is then always damaged.
+const emptyState = "meshgw empty state\n"
+
+// encode returns the content of the file for a snapshot.
+func (f *File) encode(snapshot []byte) []byte {
+	if f.node.Keys != nil {
+		snapshot = f.node.Keys.Seal(snapshot)
+	}
+	if len(snapshot) == 0 {
+		return []byte(emptyState)
+	}
+	return snapshot
+}
+
+// decode returns the snapshot in the content of a file. It returns nil for an empty state.
+func (f *File) decode(file []byte) (snapshot []byte, err error) {
+	switch {
+	case len(file) == 0:
+		return nil, errors.New("the file is empty")
+	case string(file) == emptyState:
+		return nil, nil
+	case f.node.Keys != nil:
+		return f.node.Keys.Unseal(file)
+	}
+	return file, nil
 }
 
 // Reseal saves the file if it may be encrypted with another key than the primary key. If Reseal returns nil,

@@ -38,7 +38,7 @@ func (f *File) unlock() (merged bool) {
 	if f.locked.Store(data != nil); err != nil || data == nil {
 		return false
 	}
-	if data, err = f.node.Keys.Unseal(data); err == nil {
+	if data, err = f.decode(data); err == nil {
 		merged, err = true, f.content.Restore(data)
 	}
 	if err == nil {

@@ -174,3 +174,32 @@ func TestEntriesReturnWithTheirGossipKey(t *testing.T) {
 		t.Errorf("a is %q, b is %q, and there are %d files", content(again, "a"), content(again, "b"), len(d.files))
 	}
 }
+
+func TestAFileWithoutContentIsDamaged(t *testing.T) {
+	t.Parallel()
+	for _, keys := range []saved.Keyring{nil, &keyring{[]string{"key"}}} {
+		d := newDir()
+		d.files["file"] = []byte{}
+		if open(t, d, keys, time.Now); d.Exists("file") || !d.Exists("file.damaged") {
+			t.Errorf("with the keyring %v, the directory has %v", keys, d.files)
+		}
+	}
+}
+
+func TestAnEmptyStateIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	d := newDir()
+	for range 2 {
+		f := saved.NewFile(saved.Content{Name: "file", Snapshot: func() []byte { return []byte{} }, Restore: func(data []byte) error {
+			if len(data) > 0 {
+				t.Errorf("the state got %q", data)
+			}
+			return nil
+		}})
+		must(t, f.Open(saved.Node{Dir: d, Log: zerolog.Nop()}))
+		must(t, f.Save())
+	}
+	if d.Exists("file.damaged") {
+		t.Error("the file was set aside")
+	}
+}
