@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
+	"net/netip"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -129,7 +133,28 @@ func (l *tableListeners) tryPort(spec *routetable.Listener) error {
 		return ln.Close()
 	}
 	if l.isOwnConflict(spec, err) {
-		return nil
+		return l.otherHolder(spec)
 	}
 	return err
+}
+
+// otherHolder returns an error if a socket besides this node's table listeners keeps spec from being opened. That
+// happens when a listener widens from one address to all addresses. Its own port hides the conflict from a test.
+func (l *tableListeners) otherHolder(spec *routetable.Listener) error {
+	if l.node.env.Listen != nil { // the sockets are not those of this machine
+		return nil
+	}
+	own, port := map[netip.Addr]bool{}, 0
+	for _, holder := range l.holdersOf(spec) {
+		if at, ok := holder.served.Addr().(*net.TCPAddr); ok {
+			own[at.AddrPort().Addr().Unmap().WithZone("")], port = true, at.Port
+		}
+	}
+	for _, ip := range machine.ListeningOn(port) {
+		at := net.JoinHostPort(ip.String(), strconv.Itoa(port))
+		if !own[ip] && spec.SharesPort(&routetable.Listener{Address: at}) {
+			return fmt.Errorf("another socket listens at %s: %w", at, syscall.EADDRINUSE)
+		}
+	}
+	return nil
 }

@@ -65,9 +65,12 @@ routes:
 	serves(two, "wiki")
 	w.says(a, 1, []string{"doctor"}, "address already in use", "still open at "+one)
 
-	// The node has to close its port before it can find out that the service at busy has that port too.
+	// The service at busy has the same port as the listener that widens. If forced, the node closes its port, fails to
+	// open the wider address, and opens its port again.
 	w.says(a, 0, w.applying(table("shop", one, two)))
-	w.says(a, 0, w.applying(table("shop", fmt.Sprint(":", endpointPort), ownAddress(endpointPort+1)), "--force"))
+	widened := table("shop", fmt.Sprint(":", endpointPort), ownAddress(endpointPort+1))
+	w.says(a, 1, w.applying(widened), "another socket listens at")
+	w.says(a, 0, w.applying(widened, "--force"))
 	serves(one, "shop")
 	w.says(a, 1, []string{"doctor"}, "address already in use", "still open at "+one)
 	w.says(a, 0, w.applying(table("shop", one, two)))
