@@ -29,8 +29,8 @@ type records struct {
 }
 
 func newRecords(changed func(upstream string)) *records {
-	bounds := crdt.Bounds{Entries: 100_000, Graves: 1024, OldestGraveFirst: true, Key: 1024, Value: 2048} // far more than tables have
-	r := &records{changed: changed, Map: crdt.NewMap(bounds, func(_ string, value []byte) error { return json.Unmarshal(value, new(record)) })}
+	bounds := crdt.Bounds{Entries: 100_000, Graves: 1024, Key: 1024, Value: 2048} // far more than tables have
+	r := &records{changed: changed, Map: crdt.NewTrackedMap(bounds, func(_ string, value []byte) error { return json.Unmarshal(value, new(record)) })}
 	r.file = saved.NewFile(saved.Content{Name: "on-demand.snapshot", Snapshot: r.Snapshot, Restore: r.Merge, Digest: r.Digest, Interval: time.Second})
 	return r
 }
@@ -39,13 +39,16 @@ func (r *records) row() states.Row {
 	return states.Row{Name: "on-demand", State: r, File: r.file, BeforeReady: true}
 }
 
+// Digest implements gossip.State.
+func (r *records) Digest() []byte { return r.ShortDigest() }
+
 // Merge implements gossip.State.
 func (r *records) Merge(data []byte) error {
 	upstreams, err := r.Map.Merge(data)
 	for _, upstream := range upstreams {
 		r.changed(upstream)
-		r.file.Touch()
 	}
+	r.file.Touch()
 	return err
 }
 
@@ -57,10 +60,12 @@ func (r *records) find(upstream string) (found record) {
 	return found
 }
 
-// write changes a record. Its ID is the floor of its version, so a late change to an earlier stop loses.
+// write changes a record. Its ID is the floor of its version, so a late change to an earlier stop loses. Put would
+// choose a version above those of all upstreams.
 func (r *records) write(upstream string, to record) {
 	if value, err := json.Marshal(to); err == nil {
-		r.Put(upstream, to.ID, value)
+		change := crdt.Entry{Key: upstream, Version: max(to.ID, r.Version(upstream)) + 1, Value: value}
+		_, _ = r.Map.Merge(change.Append(nil)) // it fails only beyond the bounds, and nodes then rely on their probes
 		r.file.Touch()
 	}
 }

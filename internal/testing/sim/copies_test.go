@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/owned"
 	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/issuance"
 )
@@ -102,6 +103,7 @@ func TestRowsThatNodesWriteLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 			away.writeOwnRows("new")
 			busy.writeOwnRows("new")
 			busy.deleteOwnRows("old")
+			busy.churnOwnRows()
 			time.Sleep(untilSaved)
 			for _, m := range w.machines {
 				m.mendDisk()
@@ -114,6 +116,9 @@ func TestRowsThatNodesWriteLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 				return
 			}
 			copies.replay(w, everyRow)
+			for _, m := range w.machines {
+				m.checkDeleted("old")
+			}
 			time.Sleep(untilSaved)
 			for _, m := range w.machines {
 				m.kill(r)
@@ -132,6 +137,7 @@ func TestRowsThatNodesWriteLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 type plainMap interface {
 	Put(key string, floor uint64, value []byte) bool
 	Delete(key string)
+	Get(key string) ([]byte, bool)
 }
 
 // writeOwnRows writes what the node would write after a request, an order of a certificate and a stop of an upstream.
@@ -154,6 +160,29 @@ func (m *machine) deleteOwnRows(prefix string) {
 		m.changeRow("on-demand", func(s states.State) { s.(plainMap).Delete(prefix + "-" + writer.name) })
 	}
 	m.changeRow("certificates", func(s states.State) { s.(*issuance.Store).ForgetReplaced() })
+}
+
+// checkDeleted fails if m has a record of an on-demand upstream that deleteOwnRows has deleted. A replay would not
+// notice a record that has come back on all nodes.
+func (m *machine) checkDeleted(prefix string) {
+	m.changeRow("on-demand", func(s states.State) {
+		for _, writer := range m.world.machines {
+			if _, ok := s.(plainMap).Get(prefix + "-" + writer.name); ok {
+				m.world.log.fail("on-demand at %s: the deleted record of %s has come back", m.name, writer.name)
+			}
+		}
+	})
+}
+
+// churnOwnRows creates and deletes more records of on-demand upstreams than that row keeps tombstones for. The row
+// limits has no deletions, and the row certificates has room for two deletions of each name that it can hold.
+func (m *machine) churnOwnRows() {
+	m.changeRow("on-demand", func(s states.State) {
+		for i := range owned.MaxTombstones {
+			s.(plainMap).Put(fmt.Sprint("churn-", i), 0, []byte(`{"id":1}`))
+			s.(plainMap).Delete(fmt.Sprint("churn-", i))
+		}
+	})
 }
 
 func (m *machine) changeRow(name string, change func(states.State)) {
