@@ -156,6 +156,31 @@ func TestNATSSubscriptionReturnsAfterDataLoss(t *testing.T) {
 	s.waitFor(3)
 }
 
+func TestNATSPausedConsumerIsReported(t *testing.T) {
+	t.Parallel()
+	n, s := startNATS(t, server.Options{}), startService(t, nil)
+	js, args := n.client(), []string{"--broker", n.url(), "--group", "shipping", "--deliver", "orders=http://" + s.address}
+	p := startLogged(t, args...)
+	p.waitForReadyz(200)
+	must(js.PauseConsumer(t.Context(), "orders", "shipping-any", time.Now().Add(time.Hour)))
+	p.waitForReadyz(503)
+	eventually(t, "the metric shows it", p.metric(`meshgw_events_subscription_up{topic="orders"} 0`))
+	p.waitForLog("WARN", "paused", "shipping-any")
+
+	later := startLogged(t, args...)
+	later.waitForLog("WARN", "paused", "shipping-any")
+	later.do(http.MethodGet, "/readyz", nil).want(t, 503, "orders")
+
+	p.publish("orders", "waits")
+	p.publish("orders", "has another consumer", "Event-Key: ann")
+	if got := s.waitFor(1)[0]; got.body != "has another consumer" {
+		t.Errorf("got %+v", got)
+	}
+	must(js.ResumeConsumer(t.Context(), "orders", "shipping-any"))
+	s.waitFor(2)
+	p.waitForReadyz(200)
+}
+
 // roundTrip checks that an event is published and delivered.
 func roundTrip(t *testing.T, args ...string) {
 	t.Helper()

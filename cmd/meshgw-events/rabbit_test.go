@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,7 +37,8 @@ func TestRabbitMQ(t *testing.T) {
 	if *rabbitDir == "" {
 		t.Skip("needs RabbitMQ: run scripts/test-events")
 	}
-	_, url := startBroker(t, "rabbit", "max_message_size = 500000", "load_definitions = "+writeFile(t, rabbitDefinitions))
+	server, url := startBroker(t, "rabbit", "max_message_size = 500000", "load_definitions = "+writeFile(t, rabbitDefinitions))
+	t.Run("LaterMessageTTL", func(t *testing.T) { testLaterMessageTTL(t, url, server) })
 	for name, test := range map[string]func(*testing.T, string, *amqp.Channel){
 		"DeliveryLimit":          testDeliveryLimit,
 		"UnprotectedQueue":       testUnprotectedQueue,
@@ -241,6 +244,19 @@ func testMessageTTL(t *testing.T, url string, ch *amqp.Channel) {
 	eventually(t, "the event has stayed in its queue", atLeast(1, func() int {
 		return must(ch.QueueDeclarePassive("lasting", true, false, false, false, nil)).Messages
 	}))
+}
+
+func testLaterMessageTTL(t *testing.T, url string, server *process) {
+	t.Helper()
+	p := start(t, "--broker", url)
+	p.publish("later", "event")
+	rabbit := server.command() // for its directory and environment
+	control := exec.CommandContext(t.Context(), filepath.Join(rabbit.Args[len(rabbit.Args)-1], "rabbitmqctl"), "set_policy", "later", "^later", `{"message-ttl": 500}`)
+	control.Dir, control.Env = rabbit.Dir, rabbit.Env
+	if out, err := control.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	p.waitForRefusal("later", "message-ttl")
 }
 
 func testExpires(t *testing.T, url string, _ *amqp.Channel) {

@@ -27,7 +27,7 @@ const (
 	progressEvery = ackWait / 4
 	// watchEvery is how often the connection is checked.
 	watchEvery = 200 * time.Millisecond
-	// surveyEvery is how often the stream is searched for messages that no consumer reads.
+	// surveyEvery is how often the stream is searched for messages that no consumer reads, and for paused consumers.
 	surveyEvery = 5 * time.Second
 	// mostPulled is how many messages a replica asks for at a time. It is small so that the replicas share the work.
 	mostPulled = 64
@@ -81,11 +81,12 @@ func (r *reader) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	consumers := make([]jetstream.Consumer, len(parts))
+	consumers, states := make([]jetstream.Consumer, len(parts)), make([]*jetstream.ConsumerInfo, len(parts))
 	for i, p := range parts {
 		if consumers[i], err = r.consumer(ctx, stream, p); err != nil {
 			return fmt.Errorf("consumer %s of stream %s: %w", p.consumer, name, err)
 		}
+		states[i] = consumers[i].CachedInfo()
 	}
 	if _, err := stream.Info(ctx); err != nil { // it has consumers now
 		return err
@@ -113,7 +114,7 @@ func (r *reader) run(ctx context.Context) error {
 		}
 		return nil
 	})
-	s.SetRunning(true)
+	r.watchPauses(ctx, stream, states)
 	return running.Wait()
 }
 

@@ -23,6 +23,9 @@ type expiryProbe struct {
 	queue   string
 	message bool // the test is about a message in the queue, not about the queue itself
 
+	// renewAfter is the age at which a test that has found nothing begins again. Zero means never.
+	renewAfter time.Duration
+
 	conn   *amqp.Connection // which owns the queue; nil while no test runs
 	born   time.Time        // when the test began
 	due    time.Time        // of the next look
@@ -32,10 +35,17 @@ type expiryProbe struct {
 
 // expiryProbes returns the tests for the guard's topic. Only dead letters are lost to message-ttl, because other expired
 // events become dead letters.
+//
+// A message-ttl policy applies only to messages that arrive after it was added, so two of its tests are renewed. The
+// test of a minute finds a short limit soon, and the test of an hour finds every limit that is a severe risk.
 func (g *guard) expiryProbes() []*expiryProbe {
 	probes := []*expiryProbe{{guard: g, setting: "the expires limit of a policy", queue: g.probeName("expires")}}
 	if g.letters == nil {
-		probes = append(probes, &expiryProbe{guard: g, setting: "the message-ttl limit of a policy", queue: g.probeName("ttl"), message: true})
+		for name, renewAfter := range map[string]time.Duration{"ttl": 0, "ttl-minute": time.Minute, "ttl-hour": time.Hour} {
+			probes = append(probes, &expiryProbe{
+				guard: g, setting: "the message-ttl limit of a policy", queue: g.probeName(name), message: true, renewAfter: renewAfter,
+			})
+		}
 	}
 	return probes
 }
@@ -65,7 +75,9 @@ func (p *expiryProbe) look(ctx context.Context, conn *amqp.Connection) (err erro
 		if err != nil {
 			return err
 		}
-		if p.observe(gone, time.Since(p.born)); !gone {
+		age := time.Since(p.born)
+		p.observe(gone, age)
+		if renew := p.renewAfter > 0 && age > p.renewAfter && p.limit == 0; !gone && !renew {
 			return nil
 		}
 	}
@@ -88,10 +100,13 @@ func (p *expiryProbe) begin(ctx context.Context, conn *amqp.Connection) error {
 		return err
 	}
 	p.conn, p.born = conn, born
-	if p.message {
-		return ch.send(ctx, destination{key: p.queue}, amqp.Publishing{})
+	if !p.message {
+		return nil
 	}
-	return nil
+	if _, err := ch.QueuePurge(p.queue, false); err != nil { // it may have the message of the previous test
+		return err
+	}
+	return ch.send(ctx, destination{key: p.queue}, amqp.Publishing{})
 }
 
 // gone reports whether the test message or the test queue has expired.
