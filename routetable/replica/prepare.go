@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,15 +81,20 @@ func namedBy(e Edit) namedObjects {
 	return n
 }
 
-// tooLarge returns the error for an object that exceeds maxObject. For a route it is a problem that names the object, so
-// that a controller can apply its other routes without this route.
+// tooLarge returns the error for an object that exceeds maxObject. It is a problem that names the object, so that a
+// controller can apply its other objects without this object.
 func tooLarge(spec *routetable.Spec, id routetable.ID, size int) error {
-	message := fmt.Sprintf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, size, maxObject)
-	if id.Kind != routetable.KindRoute {
-		return errors.New(message)
+	place := 0
+	objects := spec.Objects()
+	for o := range objects.All {
+		if o.ID() == id {
+			break
+		} else if o.ID().Kind == id.Kind {
+			place++
+		}
 	}
-	i := slices.IndexFunc(spec.Routes, func(r routetable.Route) bool { return r.Name == id.Name })
-	return routetable.Problems{{Path: fmt.Sprintf("routes[%d]", i), Object: id.String(), Message: message}}
+	message := fmt.Sprintf("%s %s is too large: %d bytes, at most %d are allowed", id.Kind, id.Name, size, maxObject)
+	return routetable.Problems{{Path: fmt.Sprintf("%ss[%d]", id.Kind, place), Object: id.String(), Message: message}}
 }
 
 // writes returns the writes that e consists of.

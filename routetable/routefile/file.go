@@ -230,7 +230,7 @@ func withDefaults(n, under *node) *node {
 		return n
 	}
 	out := *n
-	out.children = &children{slices.Clone(n.keys), slices.Clone(n.items)}
+	out.children = &children{keys: slices.Clone(n.keys), items: slices.Clone(n.items)}
 	for i, k := range out.keys {
 		out.items[i] = withDefaults(out.items[i], under.get(k.text))
 	}

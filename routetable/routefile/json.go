@@ -110,25 +110,29 @@ func (r *jsonReader) more(end byte) bool {
 
 // object parses the keys and values of a mapping.
 func (r *jsonReader) object(n *node, depth int) {
-	keys, values := len(r.keys), len(r.values)
+	keys, values, limit := len(r.keys), len(r.values), keyLimit(r.lastKey)
 	for r.at++; r.more('}'); {
 		_, column := r.next()
 		k := r.nodeAt(r.line, column, scalar)
 		r.string(k)
 		r.next()
 		r.at++ // the colon
+		r.lastKey = k.text
 		value := r.value(depth + 1)
 		switch count := len(r.keys) - keys; {
-		case count == maxKeys:
-			r.reportNode(k, "more than %d keys", maxKeys)
+		case count == limit:
+			r.reportNode(k, "more than %d keys", limit)
 		case len(k.text) > maxKey:
 			r.reportNode(k, "expected a key of at most %d bytes, got %d", maxKey, len(k.text))
 		default:
-			if i := slices.IndexFunc(r.keys[keys:], func(o *node) bool { return o.text == k.text }); i >= 0 {
+			n.keys = r.keys[keys:] // values in between may have moved the stack
+			if i := n.position(k.text); i >= 0 {
 				r.reportNode(k, "duplicate key %q: already set in line %d", k.text, r.keys[keys+i].line)
 				continue
 			}
 			r.keys, r.values = append(r.keys, k), append(r.values, value)
+			n.keys = r.keys[keys:]
+			n.indexLastKey()
 		}
 	}
 	n.keys, n.items = slices.Clone(r.keys[keys:]), slices.Clone(r.values[values:])

@@ -21,6 +21,7 @@ const (
 	maxSeparators = 4 * maxNodes  // separators in a file; checked before parsing
 	maxValues     = maxSeparators // values in JSON, which needs a tenth of the memory
 	maxKeys       = 256           // in one mapping, because keys are compared pairwise
+	maxHostKeys   = 16_384        // in a mapping by host, which has an index; more hosts do not fit in an object
 	maxObjects    = 100_000       // the same as in a table
 	maxKey        = 8 << 10       // bytes; each error inside a value repeats the keys
 	maxProblems   = 1000          // errors that are reported
@@ -41,6 +42,40 @@ type node struct {
 type children struct {
 	keys  []*node
 	items []*node // elements of a list, or the values of a mapping in the order of keys
+
+	index map[string]int // the positions of the keys, if there are more than maxKeys
+}
+
+// keyLimit returns how many keys the mapping under a key may have.
+func keyLimit(under string) int {
+	if under == "host_certificates" || under == "host_client_cas" || under == "host_client_crls" {
+		return maxHostKeys
+	}
+	return maxKeys
+}
+
+// position returns the position of a key, or -1.
+func (c *children) position(name string) int {
+	if c.index == nil {
+		return slices.IndexFunc(c.keys, func(k *node) bool { return k.text == name })
+	}
+	if i, found := c.index[name]; found {
+		return i
+	}
+	return -1
+}
+
+// indexLastKey keeps the index up to date after a key was appended.
+func (c *children) indexLastKey() {
+	if len(c.keys) <= maxKeys {
+		return
+	}
+	if c.index == nil {
+		c.index = map[string]int{}
+	}
+	for i := len(c.index); i < len(c.keys); i++ {
+		c.index[c.keys[i].text] = i
+	}
 }
 
 type shape uint8
@@ -58,20 +93,16 @@ func (s shape) String() string {
 
 // get returns the value of a key, or nil.
 func (n *node) get(name string) *node {
-	for i, k := range n.keys {
-		if k.text == name {
-			return n.items[i]
-		}
+	if i := n.position(name); i >= 0 {
+		return n.items[i]
 	}
 	return nil
 }
 
 // key returns the node of a key, or nil.
 func (n *node) key(name string) *node {
-	for _, k := range n.keys {
-		if k.text == name {
-			return k
-		}
+	if i := n.position(name); i >= 0 {
+		return n.keys[i]
 	}
 	return nil
 }
@@ -82,6 +113,7 @@ type treeBuilder struct {
 	env         func(name string) (string, bool)
 	openAliases []*yaml.Node // aliases that are being followed, to find loops
 	nodes       int
+	lastKey     string // the key whose value is read next
 	problems    routetable.Problems
 
 	noChildren *children // shared by all nodes without children
@@ -228,8 +260,8 @@ func (g *treeBuilder) follow(at *yaml.Node, depth int) *node {
 func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 	n := g.node(at, mapping)
 	count := len(at.Content) / 2
-	if count > maxKeys {
-		g.report(at, "more than %d keys", maxKeys)
+	if limit := keyLimit(g.lastKey); count > limit {
+		g.report(at, "more than %d keys", limit)
 		return n
 	}
 	n.keys, n.items = make([]*node, 0, count), make([]*node, 0, count)
@@ -253,7 +285,9 @@ func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 			g.report(key, "duplicate key %q: already set in line %d", k.text, first.line)
 			continue
 		}
+		g.lastKey = k.text
 		n.keys, n.items = append(n.keys, k), append(n.items, g.build(value, depth+1))
+		n.indexLastKey()
 	}
 	if len(n.keys) > 0 {
 		n.line, n.column = n.keys[0].line, n.keys[0].column
