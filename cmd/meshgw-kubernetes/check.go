@@ -75,11 +75,12 @@ type report struct {
 
 // printCheck translates the objects as the controller does, and prints what is different from ingress-nginx.
 func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error {
-	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+	plan := derive.NewPlan()
 	translator := ingress.Translator{Settings: settings}
 	result := translator.Add(plan, &in.Cluster)
+	plan.Fit()
 	_, problems := routetable.Compile(plan.Table)
-	refused, general := map[string]string{}, slices.Concat(result.ConfigNotes(), unusedConfigMaps(in.ConfigMaps, settings.Config))
+	refused, general := plan.LeftOut, slices.Concat(result.ConfigNotes(), unusedConfigMaps(in.ConfigMaps, settings.Config))
 	for _, p := range problems.Errors() {
 		refused[p.Object] = p.Message
 		general = append(general, ingress.Note{Subject: p.Object, Message: "the mesh would refuse it: " + p.Message, Impact: ingress.Unserved})

@@ -122,6 +122,7 @@ type writer struct {
 	latest   chan verdict                         // that the cluster is to be told
 	written  map[types.UID]string                 // the versions of objects that have got a new status, until no status is left to write
 
+	leftOut   int // objects that did not fit in the last plan
 	kinds     kinds
 	ingresses *ingresses // nil = none are served
 }
@@ -179,6 +180,11 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 		if v.ingress, err = w.ingresses.add(ctx, objects, v.plan, cluster); err != nil {
 			return nil, v, err
 		}
+	}
+	v.plan.Fit()
+	if n := len(v.plan.LeftOut); n != w.leftOut {
+		slog.Warn("the number of objects that do not fit in the mesh has changed; statuses and events name them", "objects", n)
+		w.leftOut = n
 	}
 	if v.answer.Refused, err = w.mesh.Write(ctx, time.Now(), v.plan); err != nil {
 		return nil, v, err

@@ -102,12 +102,12 @@ func (b *builder) addUpstreams() {
 		}
 		added[name] = true
 		to := b.backends[name]
-		b.plan.Sets[to.set] = Addresses(to.service, b.slices[key(to.service)], to.port.Name)
+		b.plan.AddSet(to.service.Namespace, to.set, Addresses(to.service, b.slices[key(to.service)], to.port.Name))
 		u := routetable.Upstream{Name: name, Protocol: strings.TrimSuffix(to.protocol, "tls"), TLS: to.tls, Endpoints: []routetable.Endpoint{{URL: "set+http://" + to.set}}}
 		if to.tls != nil {
 			u.Endpoints[0].URL = "set+https://" + to.set
 			if to.policy.ca != "" {
-				b.plan.Secrets[to.policy.ca] = to.policy.authorities
+				b.plan.AddSecret(to.service.Namespace, to.policy.ca, to.policy.authorities)
 			}
 		}
 		if to.settings != nil {

@@ -54,7 +54,8 @@ func (b *builder) certificate(kind, from string, ref gateway.SecretObjectReferen
 // addSecret gives the mesh the certificate of a Secret, and returns where the table finds it.
 func (b *builder) addSecret(s *corev1.Secret) (files routetable.CertificateFiles, needs []string) {
 	cert, private := TableName(b.Region, s.Namespace, s.Name, "cert"), TableName(b.Region, s.Namespace, s.Name, "key")
-	b.plan.Secrets[cert], b.plan.Secrets[private] = string(s.Data[corev1.TLSCertKey]), string(s.Data[corev1.TLSPrivateKeyKey])
+	b.plan.AddSecret(s.Namespace, cert, string(s.Data[corev1.TLSCertKey]))
+	b.plan.AddSecret(s.Namespace, private, string(s.Data[corev1.TLSPrivateKeyKey]))
 	return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + private}, []string{"secret/" + cert, "secret/" + private}
 }
 
@@ -66,7 +67,8 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 			at.TLS.AnyClientCert = true
 		} else if v != nil {
 			name := TableName(b.Region, l.gateway.Namespace, l.gateway.Name, strconv.Itoa(int(l.Port)), "client-ca")
-			b.plan.Secrets[name], _ = b.authorities(l.gateway, v)
+			cas, _ := b.authorities(l.gateway, v)
+			b.plan.AddSecret(l.gateway.Namespace, name, cas)
 			at.TLS.ClientCA, at.TLS.ClientCertRequired = "secret:"+name, true
 		}
 	}
@@ -102,7 +104,7 @@ func (b *builder) bindCertificates(l *listener, secrets []*corev1.Secret, to *ro
 		for _, name := range leaf.DNSNames { // an exact name wins over a wildcard
 			name = strings.ToLower(name)
 			if len(secrets) > 1 && name != l.host && routetable.IsHostPattern(name) && l.gateway.ports[l.Port].owner(name) == l {
-				to.HostCertificates[name] = append(to.HostCertificates[name], files)
+				to.HostCertificates[name], l.names = append(to.HostCertificates[name], files), append(l.names, name)
 			}
 		}
 	}

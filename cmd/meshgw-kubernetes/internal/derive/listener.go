@@ -23,6 +23,7 @@ type listener struct {
 	of       client.Object            // that has it
 	kind     string                   // of that
 	host     string                   // empty = all
+	names    []string                 // further hosts that have its certificates
 	kinds    []gateway.RouteGroupKind // of routes that may attach
 	conflict *problem                 // with another listener of the Gateway
 	refs     *problem                 // a reference that cannot be resolved

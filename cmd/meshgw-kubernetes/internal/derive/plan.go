@@ -34,6 +34,12 @@ type Plan struct {
 	Secrets  map[string]string   // content of secrets of the mesh
 	Services []corev1.Service    // a load balancer for each Gateway, and perhaps a local name of it
 
+	// LeftOut says why Fit has left objects out, by KIND/NAME.
+	LeftOut map[string]string
+
+	owners map[string]string  // the namespace that an object counts against, by KIND/NAME
+	claims map[string][]Claim // by listener of the table
+
 	kept map[string]bool // the Gateways whose Services must not be deleted, by NAMESPACE/NAME
 
 	controller  gateway.GatewayController
@@ -43,6 +49,29 @@ type Plan struct {
 	routes      []*route // that refer to our Gateways, or did
 	policies    []*ourPolicy
 	tlsPolicies []*tlsPolicy
+}
+
+// NewPlan returns an empty plan.
+func NewPlan() *Plan {
+	return &Plan{
+		Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{},
+		LeftOut: map[string]string{}, owners: map[string]string{}, claims: map[string][]Claim{},
+	}
+}
+
+// AddRoute adds a route that counts against a namespace. If namespace is empty, the route belongs to the installation.
+func (p *Plan) AddRoute(namespace string, r routetable.Route) {
+	p.Table.Routes, p.owners["route/"+r.Name] = append(p.Table.Routes, r), namespace
+}
+
+// AddSecret adds a secret that counts against a namespace.
+func (p *Plan) AddSecret(namespace, name, content string) {
+	p.Secrets[name], p.owners["secret/"+name] = content, namespace
+}
+
+// AddSet adds an endpoint set that counts against a namespace.
+func (p *Plan) AddSet(namespace, name string, addresses []string) {
+	p.Sets[name], p.owners["endpoint-set/"+name] = addresses, namespace
 }
 
 // builder builds a Plan.
@@ -65,8 +94,9 @@ func From(c *Cluster, s Settings) *Plan {
 	b := &builder{
 		index: newIndex(c), Settings: s, backends: map[string]backend{}, gateways: map[string]*ourGateway{}, sets: map[string]*listenerSet{}, serviceTLS: map[string]*serviceTLS{},
 		byPort: map[string]*ourGateway{}, policies: map[string]*ourPolicy{}, conflicting: map[string][]*ourPolicy{},
-		plan: &Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}, controller: gateway.GatewayController(s.Controller), features: supportedFeatures(s)},
+		plan: NewPlan(),
 	}
+	b.plan.controller, b.plan.features = gateway.GatewayController(s.Controller), supportedFeatures(s)
 	b.addGateways()
 	b.keepServices()
 	b.addTLSPolicies()

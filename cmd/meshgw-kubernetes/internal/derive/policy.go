@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -243,7 +242,9 @@ func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 			plan.Table.Limits = append(plan.Table.Limits, l)
 		}
 	}
-	maps.Copy(plan.Secrets, p.secrets)
+	for name, content := range p.secrets {
+		plan.AddSecret(p.Namespace, name, content)
+	}
 }
 
 // configure gives an upstream the settings of the policy.

@@ -146,7 +146,7 @@ func (b *builder) isolateListeners() {
 	for _, g := range b.plan.gateways {
 		for _, l := range g.listeners {
 			if l.isServed() && l.host != "" && !isTaken[place{l.port, l.host}] {
-				b.plan.Table.Routes = append(b.plan.Table.Routes, routetable.Route{
+				b.plan.AddRoute(l.of.GetNamespace(), routetable.Route{
 					Name: TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1)), Hosts: []string{l.host}, Listeners: []string{l.port}, TLS: "off",
 					Respond: &routetable.Respond{Status: 404},
 				})

@@ -68,7 +68,7 @@ func (b *builder) addRule(r *route, index int, hosts map[string][]string) {
 		}
 		own.Name = b.routeName(r, index, i)
 		own.Hosts, own.Listeners = strings.Fields(of), names
-		b.plan.Table.Routes = append(b.plan.Table.Routes, own)
+		b.plan.AddRoute(r.GetNamespace(), own)
 		rule.needs = append(rule.needs, "route/"+own.Name)
 	}
 }

@@ -84,10 +84,13 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 			})
 		}
 		l.port = b.plan.Table.Listeners[i].Name
-		b.byPort[l.port] = g
+		b.byPort[l.port], b.plan.owners["listener/"+l.port] = g, g.Namespace
 		l.needs = []string{"listener/" + l.port}
 		if l.Protocol == gateway.HTTPSProtocolType {
 			b.addCertificates(l, &b.plan.Table.Listeners[i])
+		}
+		if l.host != "" {
+			l.needs = append(l.needs, b.plan.AddClaim(l.port, Claim{Namespace: l.of.GetNamespace(), Host: l.host, Others: l.names}))
 		}
 	}
 	for at, i := range opened {

@@ -87,22 +87,29 @@ func (b *builder) addBlocks(s *server) {
 	if len(b.config.blocked) == 0 {
 		return
 	}
-	served, seen := []routetable.Match{{PathPrefix: "/"}}, map[string]bool{}
+	everything := routetable.Match{PathPrefix: "/"}
+	served, seen := map[string][]routetable.Match{s.owner().namespace: {everything}}, map[string]bool{fmt.Sprint(everything): true} // served is by namespace
 	for _, r := range s.routes {
 		for _, m := range r.Match {
-			if key := fmt.Sprint(m); !seen[key] && key != fmt.Sprint(served[0]) {
-				served, seen[key] = append(served, m), true
+			if key := fmt.Sprint(m); !seen[key] {
+				served[r.share.namespace], seen[key] = append(served[r.share.namespace], m), true
 			}
 		}
 	}
-	var blocked []routetable.Match
-	for _, header := range b.config.blocked {
-		blocked = append(blocked, with(served, requireHeader(header))...)
-	}
-	for i, matches := range slices.Collect(slices.Chunk(blocked, blocksPerRoute)) {
-		r := b.hostRoute(s, "blocked-"+strconv.Itoa(i))
-		r.Match, r.Created, r.Respond = matches, beforeIngresses(0), &routetable.Respond{Status: http.StatusForbidden}
-		b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+	for namespace, all := range served {
+		var blocked []routetable.Match
+		for _, header := range b.config.blocked {
+			blocked = append(blocked, with(all, requireHeader(header))...)
+		}
+		for i, matches := range slices.Collect(slices.Chunk(blocked, blocksPerRoute)) {
+			kind := "blocked-" + strconv.Itoa(i)
+			if namespace != s.owner().namespace {
+				kind += "-" + namespace
+			}
+			r := b.hostRoute(s, kind)
+			r.Match, r.Created, r.Respond = matches, beforeIngresses(0), &routetable.Respond{Status: http.StatusForbidden}
+			b.plan.AddRoute(namespace, r)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 // certificate is a valid certificate in a Secret.
@@ -65,7 +66,39 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 		}
 	}
 	b.addClientCAs(out)
+	b.addClaims(out, unbound)
 	return out
+}
+
+// addClaims tells the plan for which hosts the entries of the listener exist, the oldest host first. An entry that only
+// keeps a host from the certificate or CA of a wildcard counts against the wildcard.
+func (b *builder) addClaims(tls *routetable.ListenerTLS, unbound []string) {
+	hasOwn, narrower := map[string]bool{anyHost: len(tls.Certificates) > 1 || tls.ClientCA != ""}, map[string][]string{}
+	for host := range tls.HostCertificates {
+		hasOwn[host] = true
+	}
+	for _, host := range unbound {
+		hasOwn[host] = false
+	}
+	for host, ca := range tls.HostClientCAs {
+		hasOwn[host] = hasOwn[host] || ca != routetable.NoClientCA
+	}
+	for host, isOwn := range hasOwn {
+		for _, wider := range widerHosts(host) {
+			if !isOwn && hasOwn[wider] {
+				narrower[wider] = append(narrower[wider], host)
+			}
+		}
+	}
+	servers := slices.DeleteFunc(b.sortedServers(), func(s *server) bool { return len(s.shares) == 0 })
+	slices.SortStableFunc(servers, func(s, o *server) int { return s.owner().objects[0].place - o.owner().objects[0].place })
+	for _, s := range servers {
+		for _, host := range append(s.hosts(), s.www) {
+			if hasOwn[host] {
+				b.plan.AddClaim(b.listener(httpsPort), derive.Claim{Namespace: s.owner().namespace, Host: host, Others: narrower[host]})
+			}
+		}
+	}
 }
 
 func hasWider[V any](byHost map[string]V, host string) bool {

@@ -36,7 +36,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/programs"
 	"github.com/meshgw/meshgw/internal/testing/rig"
-	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"
@@ -234,15 +233,17 @@ type site struct {
 	ports      map[string]string // addresses of http and https
 	clientCert tls.Certificate
 	result     *ingress.Result
+	plan       *derive.Plan
 }
 
 // serve has a new node serve a cluster.
 func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate, options ingress.Options) *site {
 	t.Helper()
 	options.Classes, options.Config = []string{"nginx"}, "nginx/config"
-	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+	plan := derive.NewPlan()
 	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu", Namespace: "meshgw"}, Options: options}}
-	s := &site{ports: map[string]string{}, clientCert: certificate, result: translator.Add(plan, c)}
+	s := &site{ports: map[string]string{}, clientCert: certificate, result: translator.Add(plan, c), plan: plan}
+	plan.Fit()
 	for i := range plan.Table.Listeners { // the usual ports may be taken on this machine
 		l := &plan.Table.Listeners[i]
 		l.Address = fmt.Sprint("127.0.0.1:", rig.FreePort(t))
@@ -253,7 +254,7 @@ func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate, option
 		t.Fatal(err)
 	}
 	refused, err := m.Write(t.Context(), time.Now(), plan)
-	if err != nil || len(refused) > 0 {
+	if err != nil || len(refused) > len(plan.LeftOut) {
 		t.Fatalf("the mesh refuses %v: %v", refused, err)
 	}
 	eventually(t, "the node listens", func() error {

@@ -19,16 +19,23 @@ func (t *translation) usesGlobalLogin() bool {
 	return t.of.own("auth-url") == "" && t.config.value("global-auth-url", "") != "" && t.of.isOn("enable-global-auth", true)
 }
 
+// loginSetting returns an annotation about the login service, or the key of the ConfigMap that replaces it. It returns ""
+// if the location has no login.
+func (t *translation) loginSetting(name string) string {
+	switch {
+	case t.config.isExempt("no-auth-locations", t.path):
+	case t.of.own("auth-url") != "":
+		return t.of.own(name)
+	case t.usesGlobalLogin():
+		return t.config.value("global-"+name, "")
+	}
+	return ""
+}
+
 // loginService asks a login service.
 func (t *translation) loginService() *routetable.Auth {
-	text := func(name string) string { return t.of.own(name) }
+	text := t.loginSetting
 	if text("auth-url") == "" {
-		if !t.usesGlobalLogin() {
-			return nil
-		}
-		text = func(name string) string { return t.config.value("global-"+name, "") }
-	}
-	if t.config.isExempt("no-auth-locations", t.path) {
 		return nil
 	}
 	if method := text("auth-method"); method != "" && method != "GET" {
@@ -58,16 +65,11 @@ func (t *translation) loginService() *routetable.Auth {
 // the URL is called directly, because the load balancer may not be reachable from inside the cluster. Any other host is
 // resolved by DNS: another namespace can list any name in an Ingress, wherever that name really leads.
 func (t *translation) serviceURL(text string) (string, error) {
-	host := t.server.host
-	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host").Replace(text)
-	u, err := url.Parse(strings.Replace(text, "$host", "host.invalid", 1))
+	u, host, err := t.parseLoginURL(text)
 	if err != nil {
-		return "", fmt.Errorf("expected a URL, got %q", text)
+		return "", err
 	}
-	if u.Host != "host.invalid" {
-		host = strings.ToLower(u.Hostname())
-	}
-	if s := t.servers[host]; s != nil && (u.Port() == "" || u.Port() == "80" || u.Port() == "443") {
+	if s := t.loginServer(u, host); s != nil {
 		l, err := t.loginLocation(s, cmp.Or(u.Path, "/"), s == t.server || s.owner().namespace == t.of.Namespace)
 		if err != nil {
 			return "", err
@@ -86,6 +88,26 @@ func (t *translation) serviceURL(text string) (string, error) {
 		return "", fmt.Errorf("only $host is replaced there: %s", text)
 	}
 	return u.String(), nil
+}
+
+// parseLoginURL returns a URL that has host.invalid in place of $host, and the host that the URL means.
+func (t *translation) parseLoginURL(text string) (u *url.URL, host string, err error) {
+	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host").Replace(text)
+	if u, err = url.Parse(strings.Replace(text, "$host", "host.invalid", 1)); err != nil {
+		return nil, "", fmt.Errorf("expected a URL, got %q", text)
+	}
+	if u.Host == "host.invalid" {
+		return u, t.server.host, nil
+	}
+	return u, strings.ToLower(u.Hostname()), nil
+}
+
+// loginServer returns the server that has the host and port of a login URL, or nil.
+func (b *builder) loginServer(u *url.URL, host string) *server {
+	if port := u.Port(); port != "" && port != "80" && port != "443" {
+		return nil
+	}
+	return b.servers[host]
 }
 
 // takes reports whether the location matches a path.

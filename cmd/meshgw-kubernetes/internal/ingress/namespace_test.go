@@ -1,9 +1,7 @@
 package ingress_test
 
 import (
-	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -48,101 +46,11 @@ func twoTenants(t *testing.T) *ingress.Cluster {
 	return c
 }
 
-func pick(r *rand.Rand, choices ...string) string { return choices[r.IntN(len(choices))] }
-
-// randomIngress returns a valid or invalid Ingress of namespace dev.
-func randomIngress(t *testing.T, r *rand.Rand, name string) networkingv1.Ingress {
-	t.Helper()
-	host := pick(r, "shop.test", "shop.test", "admin.test", "bank.test", "plain.test", "alias.test", "www.shop.test", "login.elsewhere.test", "dev.test", "*.test", "", strings.Repeat("a", 64)+".test")
-	path := pick(r, "/", "/dev", "/cart", "/cart/", "/c", "/oauth2/auth", "/auth", "/(.*)", "/.*.*.*.*.*.*.*.*", "/(?!a)", "/a b", "/dev/"+strings.Repeat("a", 1005), "/"+strings.Repeat(".?", 500))
-	ing := newIngress(t, name, host, "", "/ web Prefix")
-	first := &ing.Spec.Rules[0].HTTP.Paths[0]
-	first.Path, first.Backend.Service.Name = path, pick(r, "web", "web", "missing")
-	*first.PathType = networkingv1.PathType(pick(r, "Prefix", "ImplementationSpecific"))
-	ing.Namespace, ing.CreationTimestamp = "dev", metav1.Unix(1, 0)
-	for range r.IntN(4) {
-		annotations := parse[map[string]string](t, "{"+pick(r,
-			`use-regex: "true"`, `rewrite-target: /$1`, `app-root: /dev`, `from-to-www-redirect: "true"`, `server-alias: "shop.test,alias.test,*.test,bad:name"`,
-			`canary: "true", canary-weight: "100"`, `canary: "true", canary-by-header: "a b"`, `auth-tls-secret: other-ca`, `auth-tls-secret: damaged`, `auth-tls-secret: damaged-list`,
-			`auth-tls-secret: shop/ca`, `auth-url: "https://shop.test/cart"`, `auth-type: digest`, `whitelist-source-range: office`, `limit-rps: "99999999999999"`,
-			`server-snippet: 'return 200;'`, `server-snippet: 'location ~ . { return 200; }'`, `server-snippet: 'rewrite ^ https://dev.test permanent;'`, `server-snippet: '{'`,
-			`configuration-snippet: 'location ~ . { return 200; }'`, `configuration-snippet: 'rewrite ^/(.*)$ /x/$1 break;'`, `configuration-snippet: 'more_set_headers "A: b";'`,
-			`affinity: cookie, session-cookie-name: "a;b"`, `custom-http-errors: "404,99", default-backend: web`, `force-ssl-redirect: "true"`,
-		)+"}")
-		for key, value := range annotations {
-			ing.Annotations["nginx.ingress.kubernetes.io/"+key] = value
-		}
-	}
-	if r.IntN(2) == 0 {
-		ing.Spec.TLS = []networkingv1.IngressTLS{{Hosts: []string{pick(r, host, "shop.test", "*.test")}, SecretName: pick(r, "greedy", "greedy", "damaged", "missing", "")}}
-	}
-	if r.IntN(8) == 0 {
-		ing.Spec.DefaultBackend = &first.Backend
-	}
-	return ing
-}
-
 // userAgent is a request that has only the header User-Agent.
 type userAgent string
 
 func (u userAgent) Header(name string) ([]byte, bool) { return []byte(u), name == "user-agent" }
 func (userAgent) Query(string) ([]byte, bool)         { return nil, false }
-
-// observeShop describes what the hosts of namespace shop do: their certificates, their client CAs, and the routes of
-// requests to the paths that the namespace serves. The routes include the login services.
-func observeShop(t *testing.T, c *ingress.Cluster) map[string]string {
-	t.Helper()
-	spec, _ := translate(t, c, ingress.Settings{Options: ingress.Options{Config: "nginx/config"}})
-	table, _ := routetable.Compile(spec)
-	tls, seen := spec.Listeners[1].TLS, map[string]string{}
-	for host, paths := range map[string][]string{
-		"shop.test": {"/", "/cart", "/cart/a", "/staff"}, "alias.test": {"/", "/cart"}, "www.shop.test": {"/"}, "admin.test": {"/", "/cart"},
-		"bank.test": {"/", "/cart/a", "/staff"}, "plain.test": {"/", "/cart"}, "no.certificate.test": {"/"},
-	} {
-		shown := slices.Clone(tls.HostCertificates[host])
-		for _, rest, _ := strings.Cut(host, "."); rest != ""; _, rest, _ = strings.Cut(rest, ".") {
-			shown = append(shown, tls.HostCertificates["*."+rest]...)
-		}
-		shown = append(shown, tls.Certificates[len(tls.Certificates)-1])
-		seen[host] = fmt.Sprint(shown[0].Cert, " ", tls.CAs().For(host), " ", tls.CAs().RevocationFileFor(host))
-		for _, l := range spec.Listeners {
-			for _, path := range paths {
-				for _, agent := range []userAgent{"browser", "bot"} {
-					var route routetable.Route
-					if hit, ok := table.Match(&routetable.Request{Listener: l.Name, Method: []byte("GET"), Host: []byte(host), Path: []byte(path), Fields: agent}); ok {
-						route = *hit.Rule.Spec
-					}
-					route.Match, route.Created = nil, "" // these only say how the route is found
-					text, err := json.Marshal(route)
-					if err != nil {
-						t.Fatal(err)
-					}
-					seen[fmt.Sprint(l.Name, " ", host, path, " ", agent)] = string(text)
-				}
-			}
-		}
-	}
-	return seen
-}
-
-func TestObjectsOfOneNamespaceDoNotChangeAnother(t *testing.T) {
-	t.Parallel()
-	c := twoTenants(t)
-	before, own := observeShop(t, c), slices.Clip(c.Ingresses)
-	for seed := range uint64(200) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		c.Ingresses = own
-		for i := range 1 + r.IntN(3) {
-			c.Ingresses = append(c.Ingresses, randomIngress(t, r, fmt.Sprint("random-", i)))
-		}
-		for what, now := range observeShop(t, c) {
-			if now != before[what] {
-				added, _ := json.Marshal(c.Ingresses[len(own):])
-				t.Fatalf("seed %d: %s was\n%s\nand is\n%s\nafter adding %s", seed, what, before[what], now, added)
-			}
-		}
-	}
-}
 
 func TestNamespacesShareAHostByPath(t *testing.T) {
 	t.Parallel()
@@ -160,7 +68,7 @@ func TestNamespacesShareAHostByPath(t *testing.T) {
 	}
 }
 
-// If one namespace has / and another has the path of the login service, either could be meant.
+// The path / of the protected Service must not answer the login checks that are meant for another namespace.
 func TestAnAmbiguousLoginServiceClosesThePath(t *testing.T) {
 	t.Parallel()
 	c := twoTenants(t)
@@ -192,7 +100,7 @@ func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
 		}
 		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
 		observe := func(all ...networkingv1.Ingress) string {
-			plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+			plan := derive.NewPlan()
 			c.Ingresses = all
 			translator.Add(plan, c)
 			table, _ := routetable.Compile(plan.Table)
@@ -207,27 +115,29 @@ func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
 		}
 		login := newIngress(t, "login", "a.test", "", tc.served)
 		before := observe(protected, login)
-		for range 2 {
+		for _, when := range []string{"before", "after"} {
 			if now := observe(protected, login, guest); now != before || now == "closed" {
-				t.Errorf("%+v: the login was %s, and is %s", tc, before, now)
+				t.Errorf("%+v, %s a restart: the login was %s, and is %s", tc, when, before, now)
 			}
+			translator = ingress.Translator{Settings: translator.Settings}
 		}
-		translator = ingress.Translator{Settings: translator.Settings}
+		protected.CreationTimestamp = metav1.Unix(2, 0)
 		if now := observe(protected, login, guest); now != "closed" {
-			t.Errorf("%+v: a controller that finds both paths uses %s", tc, now)
+			t.Errorf("%+v: a login that is younger than both paths uses %s", tc, now)
 		}
 	}
 }
 
-func TestAServedIngressKeepsItsHostAgainstOneOfTheSameSecond(t *testing.T) {
+func TestTheOrderOfArrivalDoesNotDecideWhoOwnsAHost(t *testing.T) {
 	t.Parallel()
 	first, second := newIngress(t, "a", "a.test", "", "/ web Prefix"), newIngress(t, "a", "a.test", "", "/ web Prefix")
 	first.UID, second.UID, second.Namespace = "1", "2", "dev"
-	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
-	for _, all := range [][]networkingv1.Ingress{{first}, {second, first}} {
-		plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
-		translator.Add(plan, &ingress.Cluster{Ingresses: all})
-		if routes := plan.Table.Routes; len(routes) != 1 || routes[0].Name != "eu.ingress.shop.a.00" {
+	for _, earlier := range [][]networkingv1.Ingress{nil, {first}, {second}} {
+		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
+		translator.Add(derive.NewPlan(), &ingress.Cluster{Ingresses: earlier})
+		plan := derive.NewPlan()
+		translator.Add(plan, &ingress.Cluster{Ingresses: []networkingv1.Ingress{first, second}})
+		if routes := plan.Table.Routes; len(routes) != 1 || routes[0].Name != "eu.ingress.dev.a.00" {
 			t.Errorf("got %+v", routes)
 		}
 	}

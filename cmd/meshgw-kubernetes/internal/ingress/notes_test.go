@@ -20,7 +20,7 @@ import (
 func translate(t *testing.T, c *ingress.Cluster, settings ingress.Settings) (*routetable.Spec, []ingress.Note) {
 	t.Helper()
 	settings.Region, settings.Classes = "eu", []string{"nginx"}
-	plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+	plan := derive.NewPlan()
 	translator := ingress.Translator{Settings: settings}
 	result := translator.Add(plan, c)
 	if _, problems := routetable.Compile(plan.Table); len(problems.Errors()) > 0 {
@@ -122,7 +122,7 @@ func TestTheConfigMapStaysInUse(t *testing.T) {
 	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, IsPart: true, Options: ingress.Options{Config: "nginx/config", Classes: []string{"nginx"}}}}
 	c.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"proxy-body-size": "2m"}}}
 	for range 2 {
-		plan := &derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}
+		plan := derive.NewPlan()
 		notes := translator.Add(plan, c).Notes(nil)[0].Notes
 		if size := plan.Table.Routes[0].MaxBody; len(notes) > 0 || size == nil || *size != 2<<20 {
 			t.Errorf("got %v and %+v", notes, plan.Table.Routes[0])
@@ -196,6 +196,6 @@ func BenchmarkManyIngresses(b *testing.B) {
 	translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}, IsPart: true}}
 	b.ReportAllocs()
 	for b.Loop() {
-		translator.Add(&derive.Plan{Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{}}, c).Notes(nil)
+		translator.Add(derive.NewPlan(), c).Notes(nil)
 	}
 }

@@ -34,7 +34,8 @@ func (r rank) compare(o rank) int {
 // rankedRoute is a route of a host.
 type rankedRoute struct {
 	routetable.Route
-	rank rank
+	rank  rank
+	share *share
 }
 
 // orderByRank has the table try routes by their ranks. It prefers patterns to prefixes, and of these the one with the

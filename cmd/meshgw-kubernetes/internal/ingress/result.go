@@ -2,6 +2,7 @@ package ingress
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -45,6 +46,7 @@ func (n Note) String() string {
 type Result struct {
 	Skipped []*networkingv1.Ingress // the Ingresses whose class is not served
 
+	region  string
 	objects []*object
 	config  *config
 	service *corev1.Service // the load balancer; nil = not yet there
@@ -63,7 +65,12 @@ func (r *Result) Notes(refused map[string]string) (all []Noted) {
 		notes := slices.Clone(o.notes)
 		for _, route := range o.routes {
 			if why := refused["route/"+route]; why != "" {
-				notes = append(notes, Note{Subject: "route " + route, Message: "the mesh refuses it, so its requests get 500: " + why, Impact: Unserved})
+				notes = append(notes, Note{Subject: "route " + route, Message: "the mesh does not serve it: " + why, Impact: Unserved})
+			}
+		}
+		for i, entry := range o.Spec.TLS {
+			if why := refused["secret/"+derive.TableName(r.region, o.Namespace, entry.SecretName, "cert")]; why != "" {
+				notes = append(notes, Note{Subject: fmt.Sprintf("spec.tls[%d]", i), Message: "the mesh does not use the certificate: " + why, Impact: Unserved})
 			}
 		}
 		slices.SortStableFunc(notes, func(a, b Note) int {

@@ -21,7 +21,7 @@ func (b *builder) addRoutes(s *server) {
 		s.dropYoungestGuest()
 	}
 	for _, r := range s.routes {
-		b.plan.Table.Routes = append(b.plan.Table.Routes, r.Route)
+		b.plan.AddRoute(r.share.namespace, r.Route)
 	}
 	b.addBlocks(s)
 	if !slices.ContainsFunc(s.locations, (*location).takesAll) && (b.DefaultBackend != "" || slices.ContainsFunc(s.hosts(), b.hasWiderServer)) {
@@ -30,7 +30,7 @@ func (b *builder) addRoutes(s *server) {
 	if s.www != "" {
 		r := b.hostRoute(s, "www")
 		r.Hosts, r.Redirect = []string{s.www}, &routetable.Redirect{Host: s.host, Status: b.redirectCode()}
-		b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+		b.plan.AddRoute(s.owner().namespace, r)
 	}
 }
 
@@ -56,7 +56,7 @@ func (b *builder) closeHost(s *server) {
 	}
 	r := b.hostRoute(s, "closed")
 	r.Created, r.Respond = beforeIngresses(0), closedResponse()
-	s.routes = []rankedRoute{{Route: r}}
+	s.routes = []rankedRoute{{Route: r, share: s.owner()}}
 }
 
 // addNotFound adds the route for requests that match no path of a host.
@@ -67,7 +67,7 @@ func (b *builder) addNotFound(s *server) {
 	} else {
 		r.Respond = &routetable.Respond{Status: http.StatusNotFound}
 	}
-	b.plan.Table.Routes = append(b.plan.Table.Routes, r)
+	b.plan.AddRoute(s.owner().namespace, r)
 }
 
 // hostRoute returns a route for all requests to a host. Its name has an underscore where the routes of an Ingress have

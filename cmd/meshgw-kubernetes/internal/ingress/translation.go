@@ -149,7 +149,7 @@ func (t *translation) addValid(kind string, r routetable.Route) bool {
 		}
 		t.of.report(Closed, "path "+t.path, "the route is not valid (%s)", why)
 	}
-	t.server.routes = append(t.server.routes, rankedRoute{r, t.rank})
+	t.server.routes = append(t.server.routes, rankedRoute{r, t.rank, t.share})
 	t.of.routes = append(t.of.routes, r.Name)
 	return true
 }

@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/meshgw/meshgw/routetable"
 
@@ -40,9 +39,6 @@ type Translator struct {
 	Settings
 	lastConfig *corev1.ConfigMap  // as last seen
 	selfSigned *certificates.Pair // for hosts without a certificate
-	arrivals   map[types.UID]int  // the round in which each Ingress was first seen
-	round      int
-	lastLogins map[loginPath]string // the namespace that serves each login URL, as of the last round
 }
 
 // object is an Ingress that is served.
@@ -50,6 +46,7 @@ type object struct {
 	*networkingv1.Ingress
 	config *config
 	values map[string]string // annotations without their prefix
+	place  int               // among the Ingresses, of which the oldest comes first
 	paths  int               // so far
 	parts  int               // routes for parts of a path, so far
 	routes []string          // names in the table
@@ -69,7 +66,6 @@ type builder struct {
 	servers    map[string]*server      // by host
 	otherNames map[string]*object      // the Ingresses that use a name as an alias or redirect
 	skipped    []*networkingv1.Ingress // of other classes
-	logins     map[loginPath]string    // becomes lastLogins
 	added      map[string]bool         // limits and upstreams of the table
 }
 
@@ -82,19 +78,18 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	for _, s := range b.sortedServers() {
 		b.addRoutes(s)
 	}
-	t.lastLogins = b.logins
 	b.openPorts()
 	for _, o := range b.objects {
 		o.noteAnnotations()
 	}
 	slices.SortFunc(to.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
 	slices.SortFunc(to.Table.Upstreams, func(a, o routetable.Upstream) int { return strings.Compare(a.Name, o.Name) })
-	return &Result{Skipped: b.skipped, objects: b.objects, config: b.config, service: b.existingService()}
+	return &Result{Skipped: b.skipped, region: t.Region, objects: b.objects, config: b.config, service: b.existingService()}
 }
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 	b := &builder{
-		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{}, logins: map[loginPath]string{},
+		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{},
 		services: byKey(c.Services), secrets: byKey(c.Secrets), configMaps: byKey(c.ConfigMaps), slices: map[string][]*discoveryv1.EndpointSlice{},
 	}
 	for i := range c.Slices {
@@ -110,25 +105,25 @@ func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 }
 
 // selectIngresses finds the Ingresses that are served, and sorts them so that the oldest comes first. Creation times have
-// whole seconds, so within one second the Ingress that is already served keeps its hosts and paths.
+// whole seconds, so within one second the namespace and name decide.
 func (b *builder) selectIngresses(c *Cluster) {
-	withoutClass, arrivals := b.servesWithoutClass(c.IngressClasses), make(map[types.UID]int, len(c.Ingresses))
-	b.round++
+	withoutClass := b.servesWithoutClass(c.IngressClasses)
 	for i := range c.Ingresses {
 		ing := &c.Ingresses[i]
 		switch class := ClassOf(ing); {
 		case ing.DeletionTimestamp != nil:
 		case slices.Contains(b.Classes, class), class == "" && withoutClass:
 			b.objects = append(b.objects, &object{Ingress: ing, config: b.config, values: annotationsOf(ing)})
-			arrivals[ing.UID] = cmp.Or(b.arrivals[ing.UID], b.round)
 		default:
 			b.skipped = append(b.skipped, ing)
 		}
 	}
-	b.arrivals = arrivals
 	slices.SortFunc(b.objects, func(a, o *object) int {
-		return cmp.Or(a.CreationTimestamp.Compare(o.CreationTimestamp.Time), cmp.Compare(arrivals[a.UID], arrivals[o.UID]), strings.Compare(a.key(), o.key()))
+		return cmp.Or(a.CreationTimestamp.Compare(o.CreationTimestamp.Time), strings.Compare(a.key(), o.key()))
 	})
+	for i, o := range b.objects {
+		o.place = i
+	}
 }
 
 func byKey[T any, P interface {

@@ -132,7 +132,7 @@ func portOf(service *corev1.Service, l *location) *corev1.ServicePort {
 // addSet adds the endpoint set for a port of a Service, and returns its name.
 func (b *builder) addSet(service *corev1.Service, port *corev1.ServicePort) string {
 	set := derive.TableName(b.Region, service.Namespace, service.Name, strconv.Itoa(int(port.Port)))
-	b.plan.Sets[set] = derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name)
+	b.plan.AddSet(service.Namespace, set, derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name))
 	return set
 }
 
@@ -230,7 +230,7 @@ func (t *translation) upstreamTLS(l *location) *routetable.UpstreamTLS {
 // addSecret adds a secret of the mesh, and returns how the table refers to it.
 func (b *builder) addSecret(of *corev1.Secret, part, content string) string {
 	name := derive.TableName(b.Region, of.Namespace, of.Name, part)
-	b.plan.Secrets[name] = content
+	b.plan.AddSecret(of.Namespace, name, content)
 	return "secret:" + name
 }
 

@@ -6,6 +6,7 @@ package mesh
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -74,6 +75,7 @@ func (m *Mesh) Write(ctx context.Context, now time.Time, plan *derive.Plan) (ref
 		sets[name] = strings.Join(addresses, " ")
 	}
 	refused = map[string]string{}
+	maps.Copy(refused, plan.LeftOut)
 	if err := m.sets.put(ctx, sets, refused); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package mesh
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -55,7 +57,11 @@ func (t *table) write(ctx context.Context, spec routetable.Spec, force bool) (re
 		if err != nil {
 			return nil, err
 		}
-		applied, err := t.client.Apply(ctx, file, api.ApplyOptions{Source: t.source, Force: force, Message: "changed in Kubernetes"})
+		var compact bytes.Buffer // with its indentation, a table that fits in the mesh could be too large as a file
+		if err := json.Compact(&compact, file); err != nil {
+			return nil, err
+		}
+		applied, err := t.client.Apply(ctx, compact.Bytes(), api.ApplyOptions{Source: t.source, Force: force, Message: "changed in Kubernetes"})
 		problem, _ := errors.AsType[*api.Problem](err)
 		if problem == nil {
 			t.digest = applied.Digest
