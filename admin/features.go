@@ -15,7 +15,7 @@ type Features interface {
 // and decode reads the request's JSON into a value. Errors are *api.Problem.
 type FeatureHandler = func(r *http.Request, caller string, decode func(into any) error) (any, error)
 
-func addFeatures(node Features, m *http.ServeMux) {
+func addFeatures(node Features, m *router) {
 	for pattern, serve := range node.FeatureAPI() {
 		h := handler(func(w http.ResponseWriter, r *http.Request) (any, error) {
 			return serve(r, caller(r), func(into any) error {

@@ -120,6 +120,7 @@ type Server struct {
 	pageEvents *broadcaster // for the status page
 	access     access
 	handler    http.Handler
+	patterns   []string
 	log        zerolog.Logger
 }
 
@@ -129,7 +130,8 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s := &Server{node: node, routes: routes, liveEvents: newBroadcaster(allTopics(node)), pageEvents: newBroadcaster(pageTopics(node)), log: log}
 	s.access.open = open
 	s.SetTokens(tokens)
-	s.handler = harden(requireAuth(&s.access, log, audit(log, s.mux(metrics))))
+	m := s.mux(metrics)
+	s.handler, s.patterns = harden(requireAuth(&s.access, log, audit(log, m))), m.patterns
 	return s
 }
 
@@ -202,8 +204,8 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	return nil
 }
 
-func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
-	m := http.NewServeMux()
+func (s *Server) mux(metrics prometheus.Gatherer) *router {
+	m := &router{ServeMux: http.NewServeMux()}
 	get := func(path string, h handler) { m.Handle("GET "+path, h) }
 	post := func(path string, h handler) { m.Handle("POST "+path, requireContentType(h)) }
 
@@ -212,6 +214,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	m.HandleFunc("GET /healthz", s.healthz)
 	m.HandleFunc("GET /readyz", s.readyz)
 	m.Handle("GET /metrics", metricsHandler(metrics))
+	m.HandleFunc("GET /v1/openapi.json", describeAPI)
 	get("/v1/status", show(s.node.Status))
 	get("/v1/mesh", show(s.node.Mesh))
 	get("/v1/upstreams", show(func() []api.Upstream { return s.node.Status().Upstreams }))
@@ -287,7 +290,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *http.ServeMux {
 	m.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	m.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	m.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	m.HandleFunc("/", notFound(m))
+	m.HandleFunc("/", notFound(m.ServeMux))
 	return m
 }
 

@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// Ban is a network whose requests are rejected for a time: GET /v1/bans.
+// Ban is a network whose requests are rejected for a time.
 type Ban struct {
 	CIDR       string    `json:"cidr"`
-	ForMillis  int64     `json:"for_ms"`  // whole duration
-	LeftMillis int64     `json:"left_ms"` // remaining time, measured by the node that responded
+	ForMillis  int64     `json:"for_ms"`  // The whole duration of the ban in milliseconds.
+	LeftMillis int64     `json:"left_ms"` // The remaining milliseconds, as measured by the node that responded.
 	Reason     string    `json:"reason"`
 	By         string    `json:"by"`
-	Node       string    `json:"node"` // where the ban was added
-	At         time.Time `json:"at"`   // by the clock of Node
+	Node       string    `json:"node"` // The node at which the ban was added.
+	At         time.Time `json:"at"`   // When the ban was added, by the clock of that node.
 }
 
 // BanRequest is the body of POST /v1/bans.
 type BanRequest struct {
-	CIDR   string `json:"cidr"` // or a single address
-	For    string `json:"for"`  // such as 10m
+	CIDR   string `json:"cidr"` // A network in CIDR notation, or a single address.
+	For    string `json:"for"`  // The duration of the ban, such as `10m`.
 	Reason string `json:"reason,omitempty"`
 }
 

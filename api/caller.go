@@ -14,10 +14,10 @@ const (
 // the address of the admin API and a token for it, with a space between them.
 const TokenFileHeader = "X-Meshgw-Token-File"
 
-// Caller is the sender of a request, as the node knows it: GET /v1/caller.
+// Caller is the sender of a request to the admin API.
 type Caller struct {
-	Name string `json:"name"` // NAME@ADDRESS
-	Role string `json:"role"` // a Role constant
+	Name string `json:"name"` // The token's name and the caller's address, as NAME@ADDRESS.
+	Role string `json:"role"` // One of `read`, `write` and `source`.
 }
 
 // Caller returns who this client is for the node, and whether it may make changes.

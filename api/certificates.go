@@ -7,24 +7,24 @@ import (
 	"time"
 )
 
-// Certificates sums up the certificates that the nodes get by ACME.
+// Certificates summarizes the certificates that the nodes get by ACME.
 type Certificates struct {
-	Valid   int           `json:"valid"`             // names that have one
-	Failing int           `json:"failing"`           // of those, the ones that could not be renewed
-	Missing int           `json:"missing"`           // names that have none
-	Until   time.Time     `json:"until,omitzero"`    // when the first one expires
-	Local   bool          `json:"local,omitempty"`   // nodes do not share them, because gossip is not encrypted
-	Lacking []Certificate `json:"lacking,omitempty"` // the first of those that are missing or failing
+	Valid   int           `json:"valid"`             // The number of names that have a valid certificate.
+	Failing int           `json:"failing"`           // The number of valid certificates that could not be renewed.
+	Missing int           `json:"missing"`           // The number of names without a certificate.
+	Until   time.Time     `json:"until,omitzero"`    // When the first certificate expires.
+	Local   bool          `json:"local,omitempty"`   // True if the nodes do not share certificates because gossip is not encrypted.
+	Lacking []Certificate `json:"lacking,omitempty"` // The first few certificates that are missing or failing.
 }
 
 // Certificate is the state of the certificate of one name.
 type Certificate struct {
-	Name    string    `json:"name"`              // host name
-	Until   time.Time `json:"until,omitzero"`    // when it expires; zero = there is no valid one
-	Renew   time.Time `json:"renew,omitzero"`    // when it is renewed
-	Node    string    `json:"node,omitempty"`    // the node that orders it
-	Problem string    `json:"problem,omitempty"` // why the last order failed
-	Retry   time.Time `json:"retry,omitzero"`    // when it is ordered again
+	Name    string    `json:"name"`              // The host name.
+	Until   time.Time `json:"until,omitzero"`    // When the certificate expires. It is absent if there is no valid certificate.
+	Renew   time.Time `json:"renew,omitzero"`    // When the certificate will be renewed.
+	Node    string    `json:"node,omitempty"`    // The node that requests the certificate.
+	Problem string    `json:"problem,omitempty"` // Why the last request for the certificate failed.
+	Retry   time.Time `json:"retry,omitzero"`    // When the certificate will be requested again.
 }
 
 // Text describes in a sentence why c is missing or could not be renewed.
@@ -39,12 +39,11 @@ func (c Certificate) Text() string {
 	return text
 }
 
-// Replacement is how far the certificates are that are ordered anew with another account, because
-// somebody else may have their keys: GET /v1/certificates/replacement.
+// Replacement is the progress of replacing all ACME certificates and the ACME account after a compromise.
 type Replacement struct {
-	At           time.Time             `json:"at,omitzero"`       // when it began; zero = there is none
-	Account      string                `json:"account,omitempty"` // what became of the old account: an Account constant, or why it could not be closed
-	Certificates []ReplacedCertificate `json:"certificates"`      // ordered by name
+	At           time.Time             `json:"at,omitzero"`       // When the replacement began. It is absent if there has been no replacement.
+	Account      string                `json:"account,omitempty"` // The state of the old account: `open`, `closed`, or the reason why it could not be closed.
+	Certificates []ReplacedCertificate `json:"certificates"`      // The certificates, ordered by name.
 }
 
 // Values of Replacement.Account, unless the authority has refused to close it.
@@ -61,14 +60,14 @@ const (
 	CertificateLeft     = "left"     // the new one is served; the authority has not revoked the old one
 )
 
-// ReplacedCertificate is the state of one name.
+// ReplacedCertificate is the progress of replacing the certificate of one name.
 type ReplacedCertificate struct {
 	Name    string    `json:"name"`
-	State   string    `json:"state"`             // a Certificate constant
-	Until   time.Time `json:"until,omitzero"`    // when the new certificate expires; zero = there is none
-	Node    string    `json:"node,omitempty"`    // the node that orders it; empty = the name is not used any more
-	Problem string    `json:"problem,omitempty"` // why there is no new certificate, or the old one was not revoked
-	Retry   time.Time `json:"retry,omitzero"`    // when it is ordered again
+	State   string    `json:"state"`             // One of `waiting` (the old certificate is still served), `replaced`, `revoked` and `left` (the CA did not revoke the old certificate).
+	Until   time.Time `json:"until,omitzero"`    // When the new certificate expires. It is absent if there is no new certificate yet.
+	Node    string    `json:"node,omitempty"`    // The node that requests the certificate. It is absent if the name is no longer used.
+	Problem string    `json:"problem,omitempty"` // Why there is no new certificate, or why the old certificate was not revoked.
+	Retry   time.Time `json:"retry,omitzero"`    // When the certificate will be requested again.
 }
 
 // Done reports whether nothing more will happen.

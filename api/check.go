@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// RoutesCheck says for each node whether it could serve a change of the route table:
-// POST /v1/routes/check.
+// RoutesCheck says for each node whether it could serve a change of the route table.
 type RoutesCheck struct {
-	Nodes []NodeCheck `json:"nodes"` // ordered by name; empty = the change writes nothing
+	Nodes []NodeCheck `json:"nodes"` // The answers, ordered by node. The list is empty if the change writes nothing.
 }
 
 // NodeCheck is the answer of one node.
@@ -20,9 +19,7 @@ type NodeCheck struct {
 	// Unanswered is the reason why the node did not answer. It is empty if it did.
 	Unanswered string `json:"unanswered,omitempty"`
 
-	// Problems lists what the node could not serve, at most 50. Fields are relative to the
-	// object, such as tls.ca.
-	Problems []Mistake `json:"problems"`
+	Problems []Mistake `json:"problems"` // Up to 50 things that the node could not serve. Each `field` is relative to its object, such as `tls.ca`.
 }
 
 // Refusal returns a problem that lists what nodes could not serve, warnings included, or nil if

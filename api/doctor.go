@@ -16,32 +16,32 @@ const (
 	CheckTraffic      = "traffic"
 )
 
-// Diagnosis has the problems of the whole mesh: GET /v1/doctor.
+// Diagnosis has the problems of the whole mesh.
 type Diagnosis struct {
-	Node       string       `json:"node"` // that collected the reports
+	Node       string       `json:"node"` // The node that collected the reports.
 	Time       time.Time    `json:"time"`
-	OK         bool         `json:"ok"`         // no check has findings
-	Nodes      []string     `json:"nodes"`      // that responded, ordered by name
-	Checks     []Check      `json:"checks"`     // one for each Check constant, in their order
-	Unanswered []Unanswered `json:"unanswered"` // nodes that did not respond
+	OK         bool         `json:"ok"`         // True if no check has findings.
+	Nodes      []string     `json:"nodes"`      // The nodes that responded, ordered by name.
+	Checks     []Check      `json:"checks"`     // The result of each check.
+	Unanswered []Unanswered `json:"unanswered"` // The nodes that did not respond.
 }
 
 // Check is the result of one check.
 type Check struct {
-	Name     string    `json:"name"`
-	OK       bool      `json:"ok"`      // there are no findings
-	Summary  string    `json:"summary"` // one sentence
-	Findings []Finding `json:"findings"`
-	Notes    []Finding `json:"notes"` // worth knowing, but not a problem
+	Name     string    `json:"name"`     // One of `routes`, `upstreams`, `members`, `load`, `errors`, `certificates` and `traffic`.
+	OK       bool      `json:"ok"`       // True if the check has no findings.
+	Summary  string    `json:"summary"`  // The result in one sentence.
+	Findings []Finding `json:"findings"` // The problems that the check found.
+	Notes    []Finding `json:"notes"`    // Facts that are worth knowing, but are not problems.
 }
 
 // Finding is a problem or a note.
 type Finding struct {
 	What      string    `json:"what"`
-	Nodes     []string  `json:"nodes"` // that are affected or report it
+	Nodes     []string  `json:"nodes"` // The nodes that are affected, or that report the finding.
 	Since     time.Time `json:"since,omitzero"`
-	Last      time.Time `json:"last,omitzero"`        // when it last happened; zero = it goes on
-	RequestID string    `json:"request_id,omitempty"` // an example
+	Last      time.Time `json:"last,omitzero"`        // When the problem last occurred. It is absent while the problem continues.
+	RequestID string    `json:"request_id,omitempty"` // The ID of an affected request.
 	Next      string    `json:"next"`                 // the command to run next
 }
 

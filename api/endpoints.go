@@ -9,19 +9,19 @@ import (
 // EndpointUse has the use of one endpoint by all nodes.
 type EndpointUse struct {
 	URL        string       `json:"url"`
-	Nodes      []NodeUse    `json:"nodes"`      // ordered by name
-	Unanswered []Unanswered `json:"unanswered"` // ordered by node
+	Nodes      []NodeUse    `json:"nodes"`      // The use by each node, ordered by name.
+	Unanswered []Unanswered `json:"unanswered"` // The nodes that did not respond, and may still use the endpoint.
 }
 
 // NodeUse is the use of an endpoint by one node.
 type NodeUse struct {
 	Node          string `json:"node"`
 	RoutesVersion uint64 `json:"routes_version"`
-	Known         bool   `json:"known"`    // the route table of the node has the endpoint
-	Weight        int    `json:"weight"`   // the highest weight in all upstreams
-	Inflight      int    `json:"inflight"` // open requests and tunnels from this node
+	Known         bool   `json:"known"`    // Whether the node's route table has the endpoint.
+	Weight        int    `json:"weight"`   // The endpoint's highest weight in any upstream.
+	Inflight      int    `json:"inflight"` // The number of open requests and tunnels from this node.
 
-	KeepsSessions bool `json:"keeps_sessions,omitempty"` // sticky clients use the endpoint even if its weight is 0
+	KeepsSessions bool `json:"keeps_sessions,omitempty"` // Whether sticky clients use the endpoint even if its weight is 0.
 }
 
 // Blockers lists the nodes that use the endpoint or may do so, each with the reason. version

@@ -2,24 +2,24 @@ package api
 
 import "context"
 
-// EndpointSet is what a named set of endpoints has in one region: GET /v1/endpoint-sets. An upstream
-// uses it by an endpoint such as set+http://NAME.
+// EndpointSet has the addresses of a named set of endpoints in one region. An upstream refers to the set with an
+// endpoint such as `set+http://NAME`.
 type EndpointSet struct {
 	Name      string   `json:"name"`
-	Region    string   `json:"region"`           // of the node that took the addresses
-	Addresses []string `json:"addresses"`        // each HOST:PORT
-	Source    string   `json:"source,omitempty"` // the program that wrote it: the name of its token, if that has the role source
+	Region    string   `json:"region"`           // The region of the node that received the addresses.
+	Addresses []string `json:"addresses"`        // The addresses, each as HOST:PORT.
+	Source    string   `json:"source,omitempty"` // The controller that wrote the set, which is the name of its token with the role `source`.
 
 	// Warning is set only in the response to a write that the owner of the set will undo.
 	Warning string `json:"warning,omitempty"`
 }
 
-// EndpointSetRequest is the body of POST /v1/endpoint-sets and of POST /v1/endpoint-sets/remove, which
-// needs the name only.
+// EndpointSetRequest is the body of POST /v1/endpoint-sets and POST /v1/endpoint-sets/remove. A removal has no
+// addresses.
 type EndpointSetRequest struct {
 	Name      string   `json:"name"`
-	Addresses []string `json:"addresses,omitempty"` // each HOST:PORT; none = the service has no endpoints now
-	Region    string   `json:"region,omitempty"`    // the region to remove the set from; if empty, the node's region
+	Addresses []string `json:"addresses,omitempty"` // The addresses, each as HOST:PORT. If they are absent, the service has no endpoints.
+	Region    string   `json:"region,omitempty"`    // The region to remove the set from. The default is the node's region.
 }
 
 // EndpointSets returns all endpoint sets, ordered by name and region.

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// Events are recent log lines, without those of requests: GET /v1/events.
+// Events are recent log lines, without the access log.
 type Events struct {
-	Events     []Event      `json:"events"` // newest first
+	Events     []Event      `json:"events"` // The log lines, newest first.
 	Unanswered []Unanswered `json:"unanswered"`
 }
 
 // Event is one line of a node's log.
 type Event struct {
-	Time    time.Time                  `json:"time"` // by the clock of the node
+	Time    time.Time                  `json:"time"` // The time of the line, by the node's clock.
 	Node    string                     `json:"node"`
 	Region  string                     `json:"region"`
-	Level   string                     `json:"level"` // info, warn or error
+	Level   string                     `json:"level"` // One of `info`, `warn` and `error`.
 	Message string                     `json:"message"`
-	Fields  map[string]json.RawMessage `json:"fields"` // other fields of the line
+	Fields  map[string]json.RawMessage `json:"fields"` // The other fields of the line.
 }
 
 // Events returns recent log lines of the node or, if mesh is set, of all nodes.

@@ -5,23 +5,21 @@ import (
 	"slices"
 )
 
-// GossipKeys lists the gossip keys of the mesh: GET /v1/keys. Keys are identified by
-// their fingerprints.
+// GossipKeys lists the gossip keys of the mesh by their fingerprints.
 type GossipKeys struct {
-	Keys       []GossipKey  `json:"keys"`       // the most used primary key first
-	Unanswered []Unanswered `json:"unanswered"` // nodes that did not respond
-	Failed     []string     `json:"failed"`     // members that failed, or were stopped in the last minute: they may come back with the keys that they had
+	Keys       []GossipKey  `json:"keys"`       // The keys, with the most used primary key first.
+	Unanswered []Unanswered `json:"unanswered"` // The nodes that did not respond.
+	Failed     []string     `json:"failed"`     // The members that have failed, or were stopped in the last minute. They may come back with their old keys.
 }
 
 // GossipKey is a gossip key and the nodes that have it.
 type GossipKey struct {
 	Fingerprint string   `json:"fingerprint"`
-	Nodes       []string `json:"nodes"`   // nodes that have the key
-	Primary     []string `json:"primary"` // nodes that encrypt with it
-	Sealed      uint64   `json:"sealed"`  // packets that these nodes have encrypted; rotate the key at 2^31
+	Nodes       []string `json:"nodes"`   // The nodes that have the key.
+	Primary     []string `json:"primary"` // The nodes that encrypt with the key.
+	Sealed      uint64   `json:"sealed"`  // The number of packets that were encrypted with the key. Rotate the key before it reaches 2^31.
 
-	// Needed says which nodes must not lose the key though they encrypt with another one, and why.
-	Needed []Unanswered `json:"needed,omitempty"`
+	Needed []Unanswered `json:"needed,omitempty"` // The nodes that still need the key although they encrypt with another key, each with the reason.
 }
 
 // MissingOn returns the nodes that still lack a key, and the nodes that did not respond.
@@ -42,17 +40,17 @@ func (g *GossipKeys) MissingOn(fingerprint string, holders func(GossipKey) []str
 	return slices.DeleteFunc(slices.Compact(late), func(node string) bool { return slices.Contains(have, node) })
 }
 
-// KeyRequest is the body of POST /v1/keys/install, use and remove.
+// KeyRequest is the body of POST /v1/keys/install, /v1/keys/use and /v1/keys/remove.
 type KeyRequest struct {
-	Fingerprint string `json:"fingerprint,omitempty"` // empty = install a new key
+	Fingerprint string `json:"fingerprint,omitempty"` // The key's fingerprint. To install a new key, leave it out.
 }
 
 // KeyChange is the result of a key change on all members.
 type KeyChange struct {
 	Fingerprint string            `json:"fingerprint"`
-	Members     int               `json:"members"` // all members that were asked, including plain Serf agents
-	Done        int               `json:"done"`    // members that succeeded
-	Failed      map[string]string `json:"failed"`  // errors by member
+	Members     int               `json:"members"` // The number of members that were asked, including stock Serf agents.
+	Done        int               `json:"done"`    // The number of members that succeeded.
+	Failed      map[string]string `json:"failed"`  // The error of each member that failed.
 }
 
 // GossipKeys returns the gossip keys of all nodes.

@@ -5,41 +5,41 @@ import (
 	"net/url"
 )
 
-// LimitUse is a limit with the keys that use it: GET /v1/limits.
+// LimitUse is a limit with the keys that use it.
 type LimitUse struct {
 	Limit
-	Tracked    int          `json:"tracked"`              // active keys on this node, including those whose home it is; for the mesh, the highest number of any node
-	Keys       []LimitKey   `json:"keys"`                 // the 20 busiest keys, or those that were asked for
-	Unanswered []Unanswered `json:"unanswered,omitempty"` // nodes that are missing in a result for the mesh
+	Tracked    int          `json:"tracked"`              // The number of active keys on this node, including the keys whose home it is. For the mesh, it is the highest number of any node.
+	Keys       []LimitKey   `json:"keys"`                 // The 20 busiest keys, or the keys that the query selects.
+	Unanswered []Unanswered `json:"unanswered,omitempty"` // The nodes that did not respond.
 }
 
-// LimitKey is the use of one key of a limit, as one node knows it. For the mesh, the
-// values of all nodes are added, and Mode is the worst of them.
+// LimitKey is the use of one key of a limit. For the mesh, the values of all nodes are added up, and the mode is the
+// worst mode of any node.
 type LimitKey struct {
-	Key      string      `json:"key"`             // hash in hex
-	Of       string      `json:"of,omitempty"`    // subject, such as tenant=acme or x-api-key=(hidden:1f2e3d4c); empty = unknown, or all requests together
-	Kind     string      `json:"kind"`            // rate or concurrency
-	Home     string      `json:"home"`            // node that gives out the leases; empty before the first lease
-	Mode     string      `json:"mode"`            // normal, waiting, partitioned or isolated
-	Why      string      `json:"why,omitempty"`   // reason, if the mode is not normal
-	Lease    float64     `json:"lease"`           // requests/s, or concurrent requests
-	Leased   bool        `json:"leased"`          // false = the node only uses what it may allow without a lease
+	Key      string      `json:"key"`             // The hash of the key, in hexadecimal.
+	Of       string      `json:"of,omitempty"`    // Who is counted, such as `tenant=acme`. It is absent if that is unknown, or if the limit counts all requests together.
+	Kind     string      `json:"kind"`            // Either `rate` or `concurrency`.
+	Home     string      `json:"home"`            // The node that keeps the count and lends out shares of the limit (leases). It is empty before the first lease.
+	Mode     string      `json:"mode"`            // One of `normal`, `waiting`, `partitioned` and `isolated`.
+	Why      string      `json:"why,omitempty"`   // The reason, if the mode is not `normal`.
+	Lease    float64     `json:"lease"`           // The share that was lent out, in requests per second or in concurrent requests.
+	Leased   bool        `json:"leased"`          // False if the node uses only what it may allow without a lease.
 	Rate     float64     `json:"rate"`            // measured requests/s in the last ten seconds, allowed or not; nodes of 0.3.0 report no rate
-	Demand   float64     `json:"demand"`          // the estimate from which leases are sized, in requests/s
-	Admitted int64       `json:"admitted"`        // requests since the key became active; for concurrency, requests in flight
-	Waiting  int         `json:"waiting"`         // requests that wait for a lease
-	Pool     *float64    `json:"pool,omitempty"`  // only on the home: requests that are not leased; negative = debt
-	Users    []LimitUser `json:"users,omitempty"` // only on the home, or for the mesh
+	Demand   float64     `json:"demand"`          // The estimated demand in requests per second.
+	Admitted int64       `json:"admitted"`        // The requests allowed since the key became active. For concurrency, the requests in progress.
+	Waiting  int         `json:"waiting"`         // The number of requests that wait for a lease.
+	Pool     *float64    `json:"pool,omitempty"`  // The requests that are not lent out. A negative number is a debt. Only the home node reports it.
+	Users    []LimitUser `json:"users,omitempty"` // The nodes that use the key. They are listed only by the home node, or for the mesh.
 }
 
-// LimitUser is a node that uses a key, as the home of the key knows it.
+// LimitUser is a node that uses a key, as the key's home node knows it.
 type LimitUser struct {
 	Node   string  `json:"node"`
 	Rate   float64 `json:"rate"`   // measured requests/s at this node; only for the mesh
-	Demand float64 `json:"demand"` // requests/s, or concurrent requests
+	Demand float64 `json:"demand"` // The demand in requests per second or in concurrent requests.
 	Lease  float64 `json:"lease"`
-	AgeMS  float64 `json:"age_ms"` // since its last report
-	Silent bool    `json:"silent"` // its lease expired without a new report
+	AgeMS  float64 `json:"age_ms"` // The milliseconds since the node's last report.
+	Silent bool    `json:"silent"` // Whether the node's lease expired without a new report.
 }
 
 // Limits returns the limits with their use on this node or, if mesh is set, on all nodes.

@@ -11,22 +11,22 @@ const ProblemType = "application/problem+json"
 
 // Problem is an error response of a node, in the form of RFC 9457.
 type Problem struct {
-	Type   string    `json:"type,omitempty"` // a URI; empty = about:blank
+	Type   string    `json:"type,omitempty"` // A URI for the type of problem. If it is absent, the type is `about:blank`.
 	Title  string    `json:"title"`
-	Status int       `json:"status"` // the HTTP status
-	Detail string    `json:"detail,omitempty"`
-	Errors []Mistake `json:"errors,omitempty"` // all errors of a document that is not valid
+	Status int       `json:"status"`           // the HTTP status
+	Detail string    `json:"detail,omitempty"` // What went wrong, and often what to do about it.
+	Errors []Mistake `json:"errors,omitempty"` // All errors of an invalid route file.
 }
 
-// Mistake is one error in a route file.
+// Mistake is one error or warning in a route file.
 type Mistake struct {
-	Field  string `json:"field,omitempty"`  // such as routes[2].hosts[0]
-	Object string `json:"object,omitempty"` // such as route/orders
-	Line   int    `json:"line,omitempty"`   // from 1; 0 = unknown
-	Column int    `json:"column,omitempty"` // from 1
+	Field  string `json:"field,omitempty"`  // The path of the key, such as `routes[2].hosts[0]`.
+	Object string `json:"object,omitempty"` // The object, such as `route/orders`.
+	Line   int    `json:"line,omitempty"`   // The line, counted from 1. It is absent if it is unknown.
+	Column int    `json:"column,omitempty"` // The column, counted from 1.
 	Detail string `json:"detail"`
 
-	Warning bool `json:"warning,omitempty"` // no reason to refuse a change
+	Warning bool `json:"warning,omitempty"` // Whether this is only a warning, which does not prevent a change.
 }
 
 // NewProblem returns a Problem with the standard title of the HTTP status.

@@ -8,39 +8,39 @@ import (
 	"time"
 )
 
-// RequestTrace has the records of one request on several nodes: GET /v1/requests/{id}.
+// RequestTrace has the records of one request on several nodes.
 type RequestTrace struct {
 	RequestID  string          `json:"request_id"`
-	Seen       []RequestRecord `json:"seen"`       // the node that received the request from the client first, then the gateways that it was forwarded to
-	Unanswered []Unanswered    `json:"unanswered"` // nodes that did not respond
+	Seen       []RequestRecord `json:"seen"`       // The records. The node that received the request from the client comes first, followed by the nodes that it was forwarded to.
+	Unanswered []Unanswered    `json:"unanswered"` // The nodes that did not respond.
 }
 
 // RequestRecord is the record of a request on one node.
 type RequestRecord struct {
 	Node          string           `json:"node"`
 	Region        string           `json:"region"`
-	Time          time.Time        `json:"time"` // by the clock of the node
+	Time          time.Time        `json:"time"` // The time of the request, by the node's clock.
 	TraceID       string           `json:"trace_id"`
 	ClientIP      string           `json:"client_ip"`
 	Protocol      string           `json:"protocol"`
 	Listener      string           `json:"listener"`
 	Method        string           `json:"method"`
 	Host          string           `json:"host"`
-	Path          string           `json:"path"`          // without the query
-	Via           string           `json:"via,omitempty"` // gateway that forwarded the request to this node; empty = it came from a client
+	Path          string           `json:"path"`          // The path, without the query.
+	Via           string           `json:"via,omitempty"` // The node that forwarded the request to this node. It is absent if the request came from a client.
 	ViaRegion     string           `json:"via_region,omitempty"`
 	Route         string           `json:"route,omitempty"`
 	RoutesVersion uint64           `json:"routes_version"`
-	OnTrial       bool             `json:"on_trial,omitempty"` // served by the table on trial, not by that version
+	OnTrial       bool             `json:"on_trial,omitempty"` // Whether the request was served by the route table on trial instead of `routes_version`.
 	Tenant        string           `json:"tenant,omitempty"`
 	Priority      string           `json:"priority"`
-	Limit         string           `json:"limit,omitempty"` // the limit that rejected it
+	Limit         string           `json:"limit,omitempty"` // The limit that rejected the request.
 	Upstream      string           `json:"upstream,omitempty"`
 	Attempts      []RequestAttempt `json:"attempts"`
-	Status        int              `json:"status"` // 0 = no response was sent
+	Status        int              `json:"status"` // The status of the response, or 0 if no response was sent.
 	Error         string           `json:"error,omitempty"`
 	Detail        string           `json:"detail,omitempty"`
-	GRPCStatus    string           `json:"grpc_status,omitempty"` // for gRPC calls, such as UNAVAILABLE
+	GRPCStatus    string           `json:"grpc_status,omitempty"` // The status of a gRPC call, such as `UNAVAILABLE`.
 	BytesIn       int64            `json:"bytes_in"`
 	BytesOut      int64            `json:"bytes_out"`
 	DurationMS    float64          `json:"duration_ms"`
@@ -48,11 +48,11 @@ type RequestRecord struct {
 
 // RequestAttempt is one attempt to send a request to an endpoint.
 type RequestAttempt struct {
-	Endpoint   string  `json:"endpoint"` // URL; mesh://NODE is a gateway of another region
+	Endpoint   string  `json:"endpoint"` // The endpoint's URL. `mesh://NODE` is a node of another region.
 	Region     string  `json:"region"`
-	Outcome    string  `json:"outcome"`          // ok, connect_failure, reset, timeout, unavailable, stalled, canceled, pending_full
-	Status     int     `json:"status,omitempty"` // of the response
-	AfterMS    float64 `json:"after_ms"`         // since the start of the request
+	Outcome    string  `json:"outcome"`          // One of `ok`, `connect_failure`, `reset`, `timeout`, `unavailable`, `stalled`, `canceled` and `pending_full`.
+	Status     int     `json:"status,omitempty"` // The status of the endpoint's response.
+	AfterMS    float64 `json:"after_ms"`         // The milliseconds from the start of the request to this attempt.
 	DurationMS float64 `json:"duration_ms"`
 }
 

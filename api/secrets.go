@@ -2,21 +2,21 @@ package api
 
 import "context"
 
-// Secret is what a node tells of a secret: GET /v1/secrets. Nobody can read the content back.
+// Secret describes a secret of the mesh. The content cannot be read back.
 type Secret struct {
-	Name   string `json:"name"`             // a route table names it instead of a file: secret:NAME
-	SHA256 string `json:"sha256"`           // of the content, in hex
-	Source string `json:"source,omitempty"` // the program that wrote it: the name of its token, if that has the role source
+	Name   string `json:"name"`             // The name. A route file refers to the secret as `secret:NAME`.
+	SHA256 string `json:"sha256"`           // The SHA-256 hash of the content, in hexadecimal.
+	Source string `json:"source,omitempty"` // The controller that wrote the secret, which is the name of its token with the role `source`.
 
 	// Warning is set only in the response to a write. It has one line for each problem with the new content.
 	Warning string `json:"warning,omitempty"`
 }
 
-// SecretRequest is the body of POST /v1/secrets and of POST /v1/secrets/remove, which needs the name only.
+// SecretRequest is the body of POST /v1/secrets and POST /v1/secrets/remove. A removal has no content.
 type SecretRequest struct {
 	Name    string `json:"name"`
-	Content string `json:"content,omitempty"` // certificates, keys or passwords, as in a file
-	Force   bool   `json:"force,omitempty"`   // remove the secret even if the route table uses it
+	Content string `json:"content,omitempty"` // The certificates, keys or passwords, as they would be in a file.
+	Force   bool   `json:"force,omitempty"`   // Removes the secret even if the route table uses it.
 }
 
 // Secrets returns the secrets of the mesh, ordered by name.

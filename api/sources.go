@@ -6,16 +6,14 @@ import (
 	"time"
 )
 
-// Source is a controller with what it owns. Its name is that of its token, or the value of ?source.
+// Source is a controller with what it owns. Its name is the name of its token, or the value of the parameter `source`.
 type Source struct {
 	Name         string `json:"name"`
-	Objects      int    `json:"objects"`       // routes, upstreams and other objects of the route table
-	EndpointSets int    `json:"endpoint_sets"` // a set counts once for each region
+	Objects      int    `json:"objects"`       // The number of routes, upstreams and other objects of the route table.
+	EndpointSets int    `json:"endpoint_sets"` // The number of endpoint sets. A set counts once for each region.
 	Secrets      int    `json:"secrets"`
 
-	// LastWrite is when the controller last changed anything that it still owns, by the clock of the node that
-	// took the change. Writing the same content again does not count. LastWrite is zero if the time is unknown.
-	LastWrite time.Time `json:"last_write,omitzero"`
+	LastWrite time.Time `json:"last_write,omitzero"` // When the controller last changed anything that it still owns. Writing the same content again does not count. It is absent if the time is unknown.
 }
 
 // Owns describes what the controller owns, such as "2 objects, 1 secret".

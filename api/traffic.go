@@ -5,39 +5,36 @@ import (
 	"time"
 )
 
-// Traffic has the rates of recent client requests: GET /v1/traffic.
+// Traffic has the rates of recent client requests.
 type Traffic struct {
-	Seconds    float64        `json:"seconds"` // period that the rates cover, at most
+	Seconds    float64        `json:"seconds"` // The longest period that the rates cover.
 	Total      TrafficRates   `json:"total"`
-	Routes     []RouteTraffic `json:"routes"` // of all nodes together, busiest first
-	Nodes      []NodeTraffic  `json:"nodes"`  // ordered by name
+	Routes     []RouteTraffic `json:"routes"` // The traffic of each route on all nodes together, busiest first.
+	Nodes      []NodeTraffic  `json:"nodes"`  // The traffic of each node, ordered by name.
 	Unanswered []Unanswered   `json:"unanswered"`
 
-	Regions []RegionTraffic `json:"regions"` // ordered by name
+	Regions []RegionTraffic `json:"regions"` // The traffic of each region, ordered by name.
 
-	// OtherRoutes is the number of routes that Routes leaves out. The rates of the others are then
-	// only complete if they are among the busiest routes of every node.
-	OtherRoutes int `json:"other_routes,omitzero"`
+	OtherRoutes int `json:"other_routes,omitzero"` // The number of routes that the list leaves out. If routes are left out, a listed route's rates are complete only if it is among the busiest routes of every node.
 }
 
 // TrafficRates has rates and percentiles. Percentiles of several nodes are computed from
 // all requests, not averaged.
 type TrafficRates struct {
-	RPS    float64 `json:"rps"`
-	Errors float64 `json:"errors"` // responses with status 500 or above and incomplete responses, per second
+	RPS    float64 `json:"rps"`    // The requests per second.
+	Errors float64 `json:"errors"` // The responses per second that are incomplete or have a status of 500 or above.
 	P50    float64 `json:"p50_ms"`
 	P90    float64 `json:"p90_ms"`
 	P99    float64 `json:"p99_ms"`
 
-	Status   StatusCounts `json:"status"`    // responses per second by status
-	BytesIn  float64      `json:"bytes_in"`  // of request bodies, per second
-	BytesOut float64      `json:"bytes_out"` // of response bodies, per second
+	Status   StatusCounts `json:"status"`    // The responses per second, by status.
+	BytesIn  float64      `json:"bytes_in"`  // The bytes of request bodies per second.
+	BytesOut float64      `json:"bytes_out"` // The bytes of response bodies per second.
 }
 
-// StatusCounts has requests by the first digit of their status. It is all zeros for nodes of
-// older releases.
+// StatusCounts counts requests by the first digit of their status. Nodes that are too old to count them report zeros.
 type StatusCounts struct {
-	None          float64 `json:"none"` // no response was sent
+	None          float64 `json:"none"` // The requests that got no response.
 	Informational float64 `json:"1xx"`
 	Success       float64 `json:"2xx"`
 	Redirect      float64 `json:"3xx"`
@@ -55,7 +52,7 @@ func (c *StatusCounts) Add(o StatusCounts) {
 	c.ServerError += o.ServerError
 }
 
-// RouteTraffic is the traffic of a route. Route is empty for requests that match none.
+// RouteTraffic is the traffic of a route. The route's name is empty for the requests that match no route.
 type RouteTraffic struct {
 	Route string `json:"route"`
 	TrafficRates
@@ -66,14 +63,14 @@ type NodeTraffic struct {
 	Node   string `json:"node"`
 	Region string `json:"region"`
 	TrafficRates
-	Routes []RouteTraffic `json:"routes"` // busiest first
+	Routes []RouteTraffic `json:"routes"` // The traffic of each route, busiest first.
 }
 
 // RegionTraffic is the traffic that the nodes of one region get from clients.
 type RegionTraffic struct {
 	Region string `json:"region"`
 	TrafficRates
-	To []RegionFlow `json:"to"` // requests that endpoints of other regions serve, ordered by region
+	To []RegionFlow `json:"to"` // The requests that are served in other regions, ordered by region.
 }
 
 // RegionFlow is the rate of requests that one region sends to another.
@@ -87,25 +84,25 @@ func (c *Client) Traffic(ctx context.Context, mesh bool) (Traffic, error) {
 	return get[Traffic](ctx, c, "/v1/traffic", ofMesh(mesh))
 }
 
-// TrafficHistory has the client requests of the last hour: GET /v1/traffic/history. Every node
-// keeps its own in memory, so it begins with the start of the node.
+// TrafficHistory has the client requests of the last hour. Each node keeps its history in memory, so the history
+// begins when the node starts.
 type TrafficHistory struct {
-	Start       time.Time      `json:"start"` // of the first step
+	Start       time.Time      `json:"start"` // When the first step began.
 	StepSeconds float64        `json:"step_seconds"`
-	Points      []TrafficPoint `json:"points"` // one for each step, oldest first; the last one is not complete
+	Points      []TrafficPoint `json:"points"` // One point for each step, oldest first. The last step is not complete yet.
 	Unanswered  []Unanswered   `json:"unanswered"`
 }
 
 // TrafficPoint has the requests of one step.
 type TrafficPoint struct {
-	Seconds  float64      `json:"seconds"` // that the counts cover; 0 = nothing was counted
+	Seconds  float64      `json:"seconds"` // The period that the counts cover, or 0 if nothing was counted.
 	Requests uint64       `json:"requests"`
-	Errors   uint64       `json:"errors"` // as in TrafficRates
+	Errors   uint64       `json:"errors"` // The responses that were incomplete or had a status of 500 or above.
 	Status   StatusCounts `json:"status"`
 	BytesIn  uint64       `json:"bytes_in"`
 	BytesOut uint64       `json:"bytes_out"`
-	P99      float64      `json:"p99_ms"` // the highest of any node within 10 s
-	CPU      float64      `json:"cpu"`    // the highest share that any node used, 0..1; 0 for single routes
+	P99      float64      `json:"p99_ms"` // The highest p99 latency of any node within 10 seconds.
+	CPU      float64      `json:"cpu"`    // The highest share of CPU that any node used, from 0 to 1. It is 0 in the history of a single route.
 }
 
 // Merge adds the requests of another node.

@@ -14,46 +14,46 @@ type TrialOptions struct {
 	Expect string        // expect: failed, refused or slow: a difference that ends no trial; empty = none
 }
 
-// Trials has the running trial, and those that ended in the last hour: GET /v1/routes/trial.
+// Trials has the running trial and the trials that ended in the last hour.
 type Trials struct {
-	Running *Trial  `json:"running"` // null = none
-	Ended   []Trial `json:"ended"`   // newest first
+	Running *Trial  `json:"running"` // The running trial, or null.
+	Ended   []Trial `json:"ended"`   // The trials that have ended, newest first.
 }
 
-// Trial is a change of the route table that a share of the clients tries.
+// Trial is a canary rollout: a change of the route table that a share of the clients gets first.
 type Trial struct {
-	ID        string    `json:"id"` // NUMBER@NODE
-	At        time.Time `json:"at"` // by the clock of the node where it began
+	ID        string    `json:"id"` // The trial's ID, as NUMBER@NODE.
+	At        time.Time `json:"at"` // When the trial began, by the clock of the node where it began.
 	By        string    `json:"by,omitempty"`
 	Message   string    `json:"message,omitempty"`
-	Share     float64   `json:"share"`            // of the clients that get the new table, 0..1
-	Steps     []float64 `json:"steps"`            // 0..1
-	ForMillis int64     `json:"for_ms,omitempty"` // length of a step; 0 = the share grows only by hand
-	Key       string    `json:"key"`              // what a client is known by
-	Usual     bool      `json:"usual,omitempty"`  // it began because the route table has trial
-	Changes   []Change  `json:"changes"`          // without a Diff
+	Share     float64   `json:"share"`            // The share of the clients that get the new route table, from 0 to 1.
+	Steps     []float64 `json:"steps"`            // The share of each step, from 0 to 1.
+	ForMillis int64     `json:"for_ms,omitempty"` // The length of a step in milliseconds. It is absent if the share grows only on request.
+	Key       string    `json:"key"`              // What identifies a client.
+	Usual     bool      `json:"usual,omitempty"`  // Whether the trial began because the route table has a `trial` block.
+	Changes   []Change  `json:"changes"`          // The changed objects, without diffs.
 
-	Nodes     []TrialNode  `json:"nodes"`             // all live nodes, ordered by name; empty after the end
-	Candidate TrialFigures `json:"candidate"`         // what clients met with the new table in the current step
-	Current   TrialFigures `json:"current"`           // the same of those that are compared with them
-	End       *TrialEnd    `json:"end,omitempty"`     // absent = the trial is running
-	Preview   string       `json:"preview,omitempty"` // value of the request header x-meshgw-preview that gets the new table; only in the response that began the trial
+	Nodes     []TrialNode  `json:"nodes"`             // All live nodes, ordered by name. The list is empty after the trial has ended.
+	Candidate TrialFigures `json:"candidate"`         // The results of the new route table in the current step.
+	Current   TrialFigures `json:"current"`           // The results of the old route table in the current step.
+	End       *TrialEnd    `json:"end,omitempty"`     // How the trial ended. It is absent while the trial is running.
+	Preview   string       `json:"preview,omitempty"` // The value of the request header `x-meshgw-preview` that selects the new route table. Only the response that began the trial has it.
 }
 
-// TrialNode says whether a node has the table on trial.
+// TrialNode says whether a node serves the route table that is on trial.
 type TrialNode struct {
 	Node   string `json:"node"`
-	Holds  bool   `json:"holds"`            // it serves the new table to its share of the clients
-	Reason string `json:"reason,omitempty"` // why it serves the old table alone
+	Holds  bool   `json:"holds"`            // Whether the node serves the new route table to its share of the clients.
+	Reason string `json:"reason,omitempty"` // Why the node serves only the old route table.
 }
 
-// TrialFigures are what clients met with one of the tables. Only requests count that the two
-// tables serve in different ways.
+// TrialFigures are the results of one route table during a trial. They count only the requests that the two route
+// tables serve differently.
 type TrialFigures struct {
 	Requests      uint64  `json:"requests"`
-	Failed        uint64  `json:"failed"`
-	Refused       uint64  `json:"refused"`    // with status 4xx
-	TypicalMillis float64 `json:"typical_ms"` // geometric mean of the times to the response head
+	Failed        uint64  `json:"failed"`     // The requests with a 5xx status or an incomplete response.
+	Refused       uint64  `json:"refused"`    // The requests with a 4xx status.
+	TypicalMillis float64 `json:"typical_ms"` // The geometric mean of the times to the response headers, in milliseconds.
 }
 
 // Values of TrialEnd.Kind.
@@ -68,26 +68,26 @@ const (
 
 // TrialEnd says how a trial ended.
 type TrialEnd struct {
-	Kind        string         `json:"kind"` // a Trial constant
+	Kind        string         `json:"kind"` // One of `applied`, `taken_back` (rolled back automatically), `stopped`, `overtaken` (by another edit), `undecided` and `unservable`.
 	Reason      string         `json:"reason"`
-	Node        string         `json:"node"` // that decided
+	Node        string         `json:"node"` // The node that made the decision.
 	At          time.Time      `json:"at"`
-	AfterMillis int64          `json:"after_ms"`           // since the beginning
-	Version     string         `json:"version,omitempty"`  // of the table with the change in it, VERSION@NODE
-	Examples    []TrialExample `json:"examples,omitempty"` // requests that did worse
+	AfterMillis int64          `json:"after_ms"`           // The duration of the trial in milliseconds.
+	Version     string         `json:"version,omitempty"`  // The version that contains the change, as VERSION@NODE.
+	Examples    []TrialExample `json:"examples,omitempty"` // Requests that did worse with the new route table.
 }
 
-// TrialExample is a request with the new table that did worse, and the number of requests like it.
+// TrialExample is a request that did worse with the new route table, with the number of similar requests.
 type TrialExample struct {
 	Route     string `json:"route"`
-	Error     string `json:"error,omitempty"` // error code of the gateway, or the status
+	Error     string `json:"error,omitempty"` // The gateway's error code, or the status.
 	RequestID string `json:"request_id"`
 	Count     uint64 `json:"count"`
 }
 
 // GrowRequest is the body of POST /v1/routes/trial/grow.
 type GrowRequest struct {
-	Share string `json:"share,omitempty"` // such as 25%; empty = the next step
+	Share string `json:"share,omitempty"` // The new share, such as `25%`. If it is absent, the next step begins.
 }
 
 // Trials returns the running trial and those that have ended. Nodes of older releases return a

@@ -7,9 +7,9 @@ import (
 
 // Wait counts the nodes that serve a version of the route table.
 type Wait struct {
-	Wanted int         `json:"wanted"` // nodes that must serve it
-	Held   int         `json:"held"`
-	Late   []DriftNode `json:"late"` // members that serve an older version or cannot be reached
+	Wanted int         `json:"wanted"` // The number of nodes that must serve the version.
+	Held   int         `json:"held"`   // The number of nodes that serve the version.
+	Late   []DriftNode `json:"late"`   // The members that serve an older version or are unreachable.
 }
 
 // Done reports whether enough nodes serve the version.

@@ -13,7 +13,8 @@ import (
 
 //go:generate go test -p 1 . ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
 
-// The definition of the kind Policy is made from the schema, so it is written afterwards.
+// The OpenAPI description and the definition of the kind Policy are made from the schema, so they are written afterwards.
+//go:generate go test ../../openapi -update
 //go:generate go test ../../../cmd/meshgw-kubernetes/internal/policy -run TheDefinitionIsThatOfTheRouteFile -update
 
 // Check returns an error if the named part of the page at path differs from content. If

@@ -1,0 +1,285 @@
+package openapi_test
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// A group is a tag in the description, and a section on the page of the admin API.
+type group struct {
+	name  string
+	calls []call
+}
+
+// A call is one operation of the admin API.
+type call struct {
+	pattern      string // the method and the path, as the admin server registers them
+	id           string // names the method in generated clients, so it cannot change after a release
+	about        string // its first sentence is the summary
+	params       []param
+	body         any // a value of the request body's type, or nil
+	optionalBody bool
+	result       any    // a value of the response's type; a string for text
+	media        string // of the response, unless it is JSON
+	etag         bool   // the response has the ETag of the route table
+	statuses     statuses
+}
+
+// statuses explains the statuses other than 200 that are specific to a call.
+type statuses map[int]string
+
+// A param is a parameter of a call. It is in the path if the pattern has its name.
+type param struct {
+	name, kind, about string // kind is string, boolean, array or header
+	required          bool
+}
+
+func text(name, about string) param     { return param{name: name, kind: "string", about: about} }
+func required(name, about string) param { return param{name, "string", about, true} }
+func boolean(name, about string) param  { return param{name: name, kind: "boolean", about: about} }
+
+// Validation is the result for a valid route file.
+type Validation struct {
+	Valid bool `json:"valid"` // Always true, because an invalid file gets status 422.
+}
+
+// VersionRequest names a version of the route table.
+type VersionRequest struct {
+	Version string `json:"version"` // The version, as `VERSION` or `VERSION@NODE`.
+}
+
+const diskFull = "The change could not be written to disk, and nothing was changed."
+
+func groups() []group {
+	return []group{
+		{"Status", statusCalls()},
+		{"Routes", routeCalls()},
+		{"Canary rollouts", trialCalls()},
+		{"Nodes", nodeCalls()},
+		{"Bans", banCalls()},
+		{"Endpoint sets and secrets", controllerCalls()},
+		{"Keys and certificates", keyCalls()},
+		{"Probes and descriptions", probeCalls()},
+	}
+}
+
+func meshParam() param { return boolean("mesh", "Asks all nodes instead of only this node.") }
+
+func statusCalls() []call {
+	mesh := meshParam()
+	return []call{
+		{pattern: "GET /v1/status", id: "getStatus", result: api.Status{}, about: "Get the status of this node. It includes the members, the version of the route table, the upstreams and the load."},
+		{pattern: "GET /v1/mesh", id: "getMesh", result: api.Mesh{}, about: "List the members of the mesh, as this node knows them."},
+		{pattern: "GET /v1/upstreams", id: "listUpstreams", result: []api.Upstream{}, about: "List the upstreams with the health of their endpoints."},
+		{
+			pattern: "GET /v1/endpoints", id: "getEndpointUse", result: api.EndpointUse{},
+			about:  "Get the use of one endpoint by every node. Use it to find out whether a drained endpoint can be stopped.",
+			params: []param{required("url", "The endpoint's URL, as in the route file.")},
+		},
+		{
+			pattern: "GET /v1/limits", id: "listLimits", result: []api.LimitUse{}, about: "List the limits with the keys that use them most.",
+			params: []param{text("key", "Selects a limit by its name, or keys by their hash or by a part of their subject, such as `tenant=acme`."), mesh},
+		},
+		{pattern: "GET /v1/traffic", id: "getTraffic", result: api.Traffic{}, params: []param{mesh}, about: "Get the request rates and latencies of the last 10 seconds, by route, node and region."},
+		{
+			pattern: "GET /v1/traffic/history", id: "getTrafficHistory", result: api.TrafficHistory{}, about: "Get the requests of the last hour in steps of 30 seconds.",
+			params: []param{mesh, text("node", "Asks the node with this name. It cannot be combined with `mesh`."), text("route", "Counts only this route. An empty value selects the requests that matched no route.")},
+		},
+		{
+			pattern: "GET /v1/requests/{id}", id: "getRequest", result: api.RequestTrace{}, about: "Get the records of a recent request.",
+			params:   []param{required("id", "The request ID, as in the header `x-request-id`."), mesh},
+			statuses: statuses{404: "No node that was asked has a record of the request."},
+		},
+		{pattern: "GET /v1/doctor", id: "getDiagnosis", result: api.Diagnosis{}, about: "Diagnose the whole mesh, as `meshgw doctor` does."},
+		{pattern: "GET /v1/events", id: "listEvents", result: api.Events{}, params: []param{mesh}, about: "List recent log lines, newest first. The access log is not included."},
+		{
+			pattern: "GET /v1/live", id: "streamEvents", result: "", media: "text/event-stream",
+			about: "Follow the mesh as server-sent events. The events are `status`, `mesh`, `limits`, `traffic`, `events` and `doctor`. " +
+				"Each event carries the response of `GET /v1/NAME` for the whole mesh, and is sent when that response changes. The event `traffic` omits the routes of each node.",
+			statuses: statuses{503: "Too many streams are open."},
+		},
+		{pattern: "GET /v1/caller", id: "getCaller", result: api.Caller{}, about: "Get the name and role of the caller."},
+	}
+}
+
+func routeCalls() []call {
+	const changed, invalid = "The route table does not match `If-Match`.", "The route file is invalid. `errors` lists every error with its line and column."
+	ifMatch := param{name: "If-Match", kind: "header", about: "Makes the change only if the route table still has this ETag or version."}
+	scope := []param{
+		boolean("prune", "Deletes the objects that are not in the file."),
+		text("source", "The name of the controller that owns the file's objects. The objects that this controller wrote earlier and now leaves out are deleted. A token with the role `source` must set it to the token's name."),
+	}
+	change := []param{
+		ifMatch,
+		boolean("dry_run", "Returns the changes without making them."),
+		text("message", "The reason for the change, which the history shows."),
+		text("wait", "Waits until `all` nodes, the nodes of this `region`, or a number of nodes serve the change. After a timeout the status is still 200, and `wait.held` is less than `wait.wanted`."),
+		text("timeout", "How long to wait, up to `10m`. The default is `30s`."),
+	}
+	canary := []param{
+		boolean("strict", "With `true`, a warning of any node also blocks the change. With `false`, the change is made even if a node could not serve it. By default, only errors block the change."),
+		boolean("now", "Gives all clients the change at once, even if the route table has a `trial` block."),
+		text("trial", "Starts a canary rollout with these shares of the clients in percent, such as `5,25`. The response then has `trial`, with the `preview` secret."),
+		text("for", "The length of each step of the trial, such as `10m`. By default, the share grows only on request."),
+		text("by", "What identifies a client in the trial: `client_ip` (the default), `tenant`, `header:NAME` or `request`."),
+		text("expect", "An outcome that is expected to grow and does not end the trial: `failed`, `refused` or `slow`."),
+	}
+	version := slices.Concat([]param{text("version", "The version, as `VERSION` or `VERSION@NODE`. You can send it in the body instead.")}, change)
+	const unknown, ambiguous = "The history has no such version.", "Several nodes wrote a version with this number. Use `VERSION@NODE`."
+	return []call{
+		{
+			pattern: "GET /v1/routes", id: "getRoutes", result: routetable.Spec{}, etag: true,
+			about: "Get the route table as a route file. The response is JSON, or YAML if you send `Accept: application/yaml`. Only the role `write` sees values that may be secret.",
+			params: []param{
+				text("version", "An earlier version, as `VERSION` or `VERSION@NODE`."),
+				{name: "If-None-Match", kind: "header", about: "The ETag of the route table that the caller already has."},
+			},
+			statuses: statuses{304: "The route table matches `If-None-Match`.", 404: unknown, 409: ambiguous},
+		},
+		{
+			pattern: "POST /v1/routes", id: "applyRoutes", body: routetable.Spec{}, result: api.Applied{}, etag: true, params: slices.Concat(scope, change, canary),
+			about:    "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and other objects stay.",
+			statuses: statuses{409: "A node could not serve the change, or a running trial prevents it.", 412: changed, 422: invalid, 507: diskFull},
+		},
+		{pattern: "POST /v1/routes/validate", id: "validateRoutes", body: routetable.Spec{}, result: Validation{}, about: "Validate a route file without applying it.", statuses: statuses{422: invalid}},
+		{
+			pattern: "POST /v1/routes/check", id: "checkRoutes", body: routetable.Spec{}, result: api.RoutesCheck{}, params: append(scope, ifMatch),
+			about: "Ask all nodes whether they could serve a route file. Nothing is changed.", statuses: statuses{412: changed, 422: invalid},
+		},
+		{pattern: "GET /v1/routes/history", id: "listRouteChanges", result: []api.Changeset{}, about: "List the last 50 changes of the route table, newest first."},
+		{
+			pattern: "POST /v1/routes/rollback", id: "rollBackRoutes", body: VersionRequest{}, optionalBody: true, result: api.Applied{}, etag: true, params: version,
+			about:    "Restore the route table of an earlier version, as a new version.",
+			statuses: statuses{404: unknown, 409: ambiguous, 412: changed, 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/routes/undo", id: "undoRouteChange", body: VersionRequest{}, optionalBody: true, result: api.Applied{}, etag: true, params: version,
+			about:    "Revert what one version changed, and keep all other edits.",
+			statuses: statuses{404: unknown, 409: "Later versions changed the same objects, or several nodes wrote a version with this number.", 412: changed, 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/routes/retry", id: "retryRoutes", result: api.RoutesStatus{}, about: "Serve the changes that this node quarantined after a crash.",
+			statuses: statuses{409: "The node has no such changes."},
+		},
+		{
+			pattern: "GET /v1/routes/explain", id: "explainRoute", result: oneOf{api.Explanation{}, api.MeshExplanation{}},
+			about: "Find the route that matches a request. With `mesh`, the response has the explanation of every node.",
+			params: []param{
+				required("method", "The request's method."), required("url", "The request's URL."),
+				{name: "header", kind: "array", about: "A header of the request, as `NAME: VALUE`. You can repeat the parameter."},
+				text("client", "The client's IP address, which selects the route table during a trial."), meshParam(),
+			},
+		},
+	}
+}
+
+func trialCalls() []call {
+	const none = "No trial is running."
+	return []call{
+		{pattern: "GET /v1/routes/trial", id: "listTrials", result: api.Trials{}, about: "Get the running trial and the trials that ended in the last hour. To start a trial, use `POST /v1/routes` with `trial`."},
+		{
+			pattern: "POST /v1/routes/trial/grow", id: "growTrial", body: api.GrowRequest{}, optionalBody: true, result: api.Trial{},
+			about:    "Give the change to more clients. Without a share, the next step begins.",
+			statuses: statuses{404: none, 409: "The share would not grow, or there is no next step.", 422: "The share is invalid or above 50%."},
+		},
+		{pattern: "POST /v1/routes/trial/promote", id: "promoteTrial", result: api.Applied{}, about: "End the trial and give the change to all clients.", statuses: statuses{404: none}},
+		{pattern: "POST /v1/routes/trial/stop", id: "stopTrial", result: api.Trial{}, about: "End the trial and return all clients to the old route table.", statuses: statuses{404: none}},
+	}
+}
+
+func nodeCalls() []call {
+	const unknown = "The mesh has no such node."
+	name := []param{required("name", "The name of the node.")}
+	remote := statuses{404: unknown, 409: "The node is unreachable.", 504: "The node did not react within 10 seconds. Nodes of version 0.1.0 never react."}
+	return []call{
+		{pattern: "POST /v1/drain", id: "drain", result: api.Node{}, about: "Take this node out of rotation."},
+		{pattern: "POST /v1/undrain", id: "undrain", result: api.Node{}, about: "Put this node back into rotation."},
+		{pattern: "POST /v1/nodes/{name}/drain", id: "drainNode", result: api.Node{}, params: name, statuses: remote, about: "Take any node out of rotation."},
+		{pattern: "POST /v1/nodes/{name}/undrain", id: "undrainNode", result: api.Node{}, params: name, statuses: remote, about: "Put any node back into rotation."},
+		{
+			pattern: "POST /v1/nodes/{name}/remove", id: "removeNode", result: api.Member{}, params: name, about: "Remove a node that has failed or left from the mesh.",
+			statuses: statuses{404: unknown, 409: "The node is alive.", 503: "The removal may not have reached the other nodes."},
+		},
+		{
+			pattern: "POST /v1/reload", id: "reload", result: api.Node{},
+			about:    "Make this node read its settings, certificates, keys, admin tokens and route file again. `restart_for` in the status lists the changed settings that need a restart.",
+			statuses: statuses{422: "A file is unreadable or invalid. Its previous content stays in use."},
+		},
+		{pattern: "POST /v1/weight", id: "setWeight", body: api.Weight{}, result: api.Node{}, about: "Set the relative capacity of this node until it restarts.", statuses: statuses{422: "The weight is out of range."}},
+		{
+			pattern: "POST /v1/chaos/clock", id: "shiftClock", body: api.Clock{}, result: api.Node{}, about: "Shift the clock of this node, for tests.",
+			statuses: statuses{403: "The node was not started with `--allow-chaos`.", 422: "The offset is not a duration."},
+		},
+	}
+}
+
+func banCalls() []call {
+	return []call{
+		{pattern: "GET /v1/bans", id: "listBans", result: []api.Ban{}, about: "List the active bans."},
+		{
+			pattern: "POST /v1/bans", id: "addBan", body: api.BanRequest{}, result: api.Ban{}, about: "Ban an address or network on all nodes. The ban replaces an earlier ban of the same network.",
+			statuses: statuses{409: "The mesh has the maximum number of bans.", 422: "The network or the duration is invalid.", 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/bans/remove", id: "removeBan", body: api.UnbanRequest{}, result: api.Ban{}, about: "Lift a ban before it ends.",
+			statuses: statuses{404: "The network is not banned.", 422: "The network is invalid.", 507: diskFull},
+		},
+	}
+}
+
+func controllerCalls() []call {
+	return []call{
+		{pattern: "GET /v1/endpoint-sets", id: "listEndpointSets", result: []api.EndpointSet{}, about: "List the endpoint sets of all regions."},
+		{
+			pattern: "POST /v1/endpoint-sets", id: "putEndpointSet", body: api.EndpointSetRequest{}, result: api.EndpointSet{},
+			about: "Replace the addresses of an endpoint set in this node's region.", statuses: statuses{422: "The name, an address or the region is invalid.", 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/endpoint-sets/remove", id: "removeEndpointSet", body: api.EndpointSetRequest{}, result: api.EndpointSet{},
+			about: "Remove an endpoint set from one region.", statuses: statuses{404: "The region has no such set.", 507: diskFull},
+		},
+		{pattern: "GET /v1/secrets", id: "listSecrets", result: []api.Secret{}, about: "List the secrets. No call returns the content of a secret."},
+		{
+			pattern: "POST /v1/secrets", id: "putSecret", body: api.SecretRequest{}, result: api.Secret{}, about: "Create or replace a secret.",
+			statuses: statuses{409: "Gossip is not encrypted, or an object that uses the secret could not use the new content.", 422: "The name or the size is invalid.", 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/secrets/remove", id: "removeSecret", body: api.SecretRequest{}, result: api.Secret{}, about: "Remove a secret from all nodes.",
+			statuses: statuses{404: "There is no such secret.", 409: "The route table uses the secret, and `force` is not set.", 507: diskFull},
+		},
+	}
+}
+
+func keyCalls() []call {
+	const unknown, noACME = "There is no key with this fingerprint.", "This node gets no certificates by ACME."
+	change := func(action, id, about, conflict string) call {
+		return call{pattern: "POST /v1/keys/" + action, id: id, about: about, body: api.KeyRequest{}, result: api.KeyChange{}, statuses: statuses{404: unknown, 409: conflict}}
+	}
+	return []call{
+		{pattern: "GET /v1/keys", id: "listKeys", result: api.GossipKeys{}, about: "List the gossip keys by fingerprint, with the nodes that have each key.", statuses: statuses{409: "Gossip is not encrypted."}},
+		change("install", "installKey", "Install a gossip key on all members. Without a fingerprint, the node creates a new key.", "Gossip is not encrypted, or a node is unreachable."),
+		change("use", "useKey", "Make all members encrypt with a key.", "A node lacks the key or is unreachable."),
+		change("remove", "removeKey", "Remove a gossip key from all members.", "A node still needs the key or is unreachable."),
+		{
+			pattern: "POST /v1/certificates/replacement", id: "replaceCertificates", result: api.Replacement{},
+			about:    "Replace all ACME certificates and the ACME account after a compromise. If a replacement is in progress, nothing changes.",
+			statuses: statuses{409: "This node gets no certificates by ACME, or a node is older than version 0.3.0.", 502: "The CA did not create a new account.", 507: diskFull},
+		},
+		{pattern: "GET /v1/certificates/replacement", id: "getCertificateReplacement", result: api.Replacement{}, about: "Get the progress of the last replacement of certificates.", statuses: statuses{409: noACME}},
+	}
+}
+
+func probeCalls() []call {
+	return []call{
+		{pattern: "GET /healthz", id: "checkLiveness", result: "", media: "text/plain", about: "Check that the process is running. This liveness probe needs no token."},
+		{
+			pattern: "GET /readyz", id: "checkReadiness", result: "", media: "text/plain", about: "Check that the node should get traffic. This readiness probe needs no token.",
+			statuses: statuses{503: "The node is draining, or cannot serve the routes of the mesh yet. `detail` has the reason."},
+		},
+		{pattern: "GET /metrics", id: "getMetrics", result: "", media: "text/plain", about: "Get the metrics in the Prometheus text format. A client can request OpenMetrics with the Accept header."},
+		{pattern: "GET /v1/routes/schema", id: "getRouteSchema", result: map[string]any{}, media: "application/schema+json", about: "Get the JSON Schema of route files, for editors."},
+		{pattern: "GET /v1/openapi.json", id: "getOpenAPI", result: map[string]any{}, about: "Get the OpenAPI description of this API."},
+	}
+}

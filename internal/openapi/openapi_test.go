@@ -1,0 +1,148 @@
+package openapi_test
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"flag"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/openapi"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+var update = flag.Bool("update", false, "rewrite the description and the generated parts of the docs")
+
+const introduction = "The HTTP API on the admin port of every meshgw node. A change to the routes at any node reaches the whole mesh.\n\n" +
+	"A node without admin tokens accepts requests from its own machine without credentials. Otherwise, send a bearer token or a client certificate. " +
+	"GET needs the role `read`, and POST needs the role `write`. The role `source` can also change the routes, endpoint sets and secrets that it owns.\n\n" +
+	"Later releases may add fields and calls, so ignore the fields that you do not know."
+
+func (c *call) location(p param) string {
+	switch {
+	case strings.Contains(c.pattern, "{"+p.name+"}"):
+		return "path"
+	case p.kind == "header":
+		return "header"
+	}
+	return "query"
+}
+
+func (c *call) parameters() (all []any) {
+	for _, p := range c.params {
+		schema := object{"type": p.kind}
+		switch p.kind {
+		case "header":
+			schema["type"] = "string"
+		case "array":
+			schema["items"] = object{"type": "string"}
+		}
+		parameter := object{"name": p.name, "in": c.location(p), "description": p.about, "schema": schema}
+		if p.required {
+			parameter["required"] = true
+		}
+		all = append(all, parameter)
+	}
+	return all
+}
+
+// content returns the media types of a body with their schemas. A route file can also be YAML.
+func (s *schemas) content(value any, media string) object {
+	all := object{cmp.Or(media, "application/json"): object{"schema": s.ofValue(value)}}
+	if _, isRouteFile := value.(routetable.Spec); isRouteFile {
+		all["application/yaml"] = all["application/json"]
+	}
+	return all
+}
+
+func (s *schemas) responses(c *call) object {
+	success := object{"description": "Success.", "content": s.content(c.result, c.media)}
+	if c.etag {
+		success["headers"] = object{"ETag": object{"description": "Identifies the route table, for `If-Match`. A dry run has no ETag.", "schema": object{"type": "string"}}}
+	}
+	all := object{"200": success, "default": object{"$ref": "#/components/responses/Error"}}
+	for status, about := range c.statuses {
+		response := object{"$ref": "#/components/responses/Error", "description": about}
+		if status < http.StatusBadRequest {
+			delete(response, "$ref")
+		}
+		all[strconv.Itoa(status)] = response
+	}
+	return all
+}
+
+func (s *schemas) operation(c *call, tag string) object {
+	summary, rest, _ := strings.Cut(c.about, ". ")
+	operation := object{"operationId": c.id, "tags": []string{tag}, "summary": strings.TrimSuffix(summary, "."), "responses": s.responses(c)}
+	if rest != "" {
+		operation["description"] = rest
+	}
+	if len(c.params) > 0 {
+		operation["parameters"] = c.parameters()
+	}
+	if c.body != nil {
+		operation["requestBody"] = object{"required": !c.optionalBody, "content": s.content(c.body, "")}
+	}
+	return operation
+}
+
+// document returns the whole description, and fills s with the schemas that it uses.
+func (s *schemas) document() object {
+	paths, tags := map[string]object{}, []any{}
+	for _, g := range groups() {
+		tags = append(tags, object{"name": g.name})
+		for _, c := range g.calls {
+			method, path, _ := strings.Cut(c.pattern, " ")
+			if paths[path] == nil {
+				paths[path] = object{}
+			}
+			paths[path][strings.ToLower(method)] = s.operation(&c, g.name)
+		}
+	}
+	return object{
+		"openapi":  "3.1.0",
+		"info":     object{"title": "meshgw admin API", "version": "v1", "description": introduction},
+		"servers":  []any{object{"url": "/", "description": "The node that serves this description. Its default address is http://127.0.0.1:9901."}},
+		"security": []any{object{"token": []any{}}, object{}},
+		"tags":     tags,
+		"paths":    paths,
+		"components": object{
+			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer", "description": "A token from the node's `--admin-tokens` file."}},
+			"responses":       object{"Error": object{"description": "An error, in the format of RFC 9457.", "content": s.content(api.Problem{}, api.ProblemType)}},
+			"schemas":         s.all,
+		},
+	}
+}
+
+func TestTheReferenceHasTheCurrentOpenAPIDescription(t *testing.T) {
+	t.Parallel()
+	var want bytes.Buffer
+	encoder := json.NewEncoder(&want)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", "  ")
+	if err := encoder.Encode(newSchemas(t).document()); err != nil {
+		t.Fatal(err)
+	}
+	const published = "../../docs/reference/openapi.json"
+	inDocs, docsErr := os.ReadFile(published)
+	embedded, embeddedErr := openapi.Document()
+	if bytes.Equal(inDocs, want.Bytes()) && bytes.Equal(embedded, want.Bytes()) {
+		return
+	}
+	if !*update {
+		t.Fatalf("the OpenAPI description is outdated. Run: go test ./internal/openapi -update (%v)", errors.Join(docsErr, embeddedErr))
+	}
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err := w.Write(want.Bytes())
+	if err := errors.Join(err, w.Close(), os.WriteFile("openapi.json.gz", compressed.Bytes(), 0o644), os.WriteFile(published, want.Bytes(), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}

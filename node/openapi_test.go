@@ -1,0 +1,236 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/logs"
+	"github.com/meshgw/meshgw/routetable/routefile"
+)
+
+// startForOpenAPI starts a node that has all features, a gossip key and the chaos calls.
+func startForOpenAPI(t *testing.T, name string, join ...string) (n *Node, stop func()) {
+	t.Helper()
+	cfg := testNodeConfig(t, "127.0.0.1")
+	cfg.Node.Name, cfg.Gossip.Join, cfg.AllowChaos = name, join, true
+	cfg.Gossip.KeyringFile = filepath.Join(t.TempDir(), "keyring.json")
+	if err := os.WriteFile(cfg.Gossip.KeyringFile, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n = New(cfg, "test", logs.Plain(zerolog.Nop()))
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+	if <-n.opened; n.plane == nil {
+		t.FailNow()
+	}
+	awaitBody(t, n.listenAddrs().Admin+"/readyz", "ready\n")
+	return n, stop
+}
+
+func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
+	t.Parallel()
+	n, _ := startForOpenAPI(t, "a")
+	described := readDescription(t, n.listenAddrs().Admin).described()
+	n.reloadMu.Lock()
+	served := n.admin.Patterns()
+	n.reloadMu.Unlock()
+	for _, pattern := range served {
+		isForPeople := slices.Contains([]string{"/", "GET /{$}", "GET /ui/"}, pattern) || strings.HasPrefix(pattern, "GET /debug/pprof/")
+		if !isForPeople && !slices.Contains(described, pattern) {
+			t.Errorf("%s is not described. Add it to internal/openapi/calls_test.go, and run: go test ./internal/openapi -update", pattern)
+		}
+	}
+	for _, pattern := range described {
+		if !slices.Contains(served, pattern) {
+			t.Errorf("%s is described, but the node does not serve it", pattern)
+		}
+	}
+}
+
+func TestOpenAPIMatchesTheResponseOfEveryCall(t *testing.T) {
+	t.Parallel()
+	a, _ := startForOpenAPI(t, "a")
+	d := readDescription(t, a.listenAddrs().Admin)
+	d.readEverything() // many lists are still empty
+	b, stopB := startForOpenAPI(t, "b", a.listenAddrs().Gossip)
+	awaitBody(t, d.node+"/v1/mesh", b.listenAddrs().Admin)
+	d.changeRoutes(a.listenAddrs().HTTP)
+	d.runTrials()
+	d.changeStates()
+	d.rotateKey()
+	d.operateNodes(stopB)
+	d.readEverything()
+
+	// These calls succeed only after a crash or with an ACME server.
+	needMore := []string{"POST /v1/routes/retry", "GET /v1/certificates/replacement", "POST /v1/certificates/replacement"}
+	for _, pattern := range d.described() {
+		if slices.Contains(needMore, pattern) {
+			d.call(pattern, "", http.StatusConflict)
+		} else if !d.succeeded[pattern] {
+			t.Errorf("%s was never called with success. Add a call to this test, so that its response is checked.", pattern)
+		}
+	}
+}
+
+// readEverything makes every GET call that needs no argument.
+func (d *description) readEverything() {
+	for _, pattern := range d.described() {
+		if strings.HasPrefix(pattern, "GET ") && !d.operations[pattern].needsArguments() && pattern != "GET /v1/certificates/replacement" {
+			d.call(pattern, "", http.StatusOK)
+			if d.operations[pattern].hasQuery("mesh") {
+				d.call(pattern+"?mesh=true", "", http.StatusOK)
+			}
+		}
+	}
+}
+
+func (d *description) changeRoutes(gateway string) {
+	service := httptest.NewServer(http.NotFoundHandler())
+	d.t.Cleanup(service.Close)
+	file := fmt.Sprintf(`{
+		"upstreams": [{"name": "orders", "endpoints": [{"url": %q}], "health_check": {"path": "/", "statuses": ["404"]}}],
+		"limits": [{"name": "all", "rate": "1000/s", "key": ["client_ip"]}],
+		"routes": [{"name": "orders", "match": [{"path_prefix": "/orders"}], "upstream": "orders", "limits": ["all"]}]}`, service.URL)
+	d.call("POST /v1/routes/validate", file, http.StatusOK)
+	d.call("POST /v1/routes/check", file, http.StatusOK)
+	d.call("POST /v1/routes?dry_run=true&prune=true", file, http.StatusOK)
+	d.call("POST /v1/routes?wait=all&timeout=1m&message=first&now=true", file, http.StatusOK)
+	d.call("POST /v1/routes?source=controller&strict=false", fixedResponse("owned"), http.StatusOK)
+	d.call("POST /v1/routes", `{"routes": [{"name": "broken", "upstream": "missing"}]}`, http.StatusUnprocessableEntity)
+	d.call("POST /v1/routes?dryrun=true", file, http.StatusBadRequest)
+
+	var missed struct {
+		RequestID string `json:"request_id"`
+	}
+	askNode(d.t, gateway+"/orders", "")
+	d.decode(askNode(d.t, gateway+"/missing", ""), &missed)
+	awaitBody(d.t, d.node+"/v1/requests/"+missed.RequestID, `"seen"`)
+	d.call("GET /v1/requests/"+missed.RequestID+"?mesh=true", "", http.StatusOK)
+	d.call("GET /v1/requests/unknown", "", http.StatusNotFound)
+	d.call("GET /v1/endpoints?url="+service.URL, "", http.StatusOK)
+	d.call("GET /v1/routes/explain?method=GET&url=/orders&header=a:b&client=192.0.2.1", "", http.StatusOK)
+	d.call("GET /v1/routes/explain?method=GET&url=/order&mesh=true", "", http.StatusOK)
+	d.call("GET /v1/traffic/history?node=b&route=orders", "", http.StatusOK)
+	d.call("GET /v1/limits?key=all", "", http.StatusOK)
+
+	d.call("POST /v1/routes", fixedResponse("mistake"), http.StatusOK)
+	d.call("POST /v1/routes/undo?version=3", "", http.StatusOK)
+	d.call("POST /v1/routes/rollback?wait=all", `{"version": "3@a"}`, http.StatusOK)
+	d.call("POST /v1/routes/rollback?version=99", "", http.StatusNotFound)
+	d.call("GET /v1/routes?version=1", "", http.StatusOK)
+}
+
+// fixedResponse returns a route file with one route.
+func fixedResponse(name string) string {
+	return fmt.Sprintf(`{"routes": [{"name": %q, "match": [{"path": "/%[1]s"}], "respond": {"status": 204}}]}`, name)
+}
+
+func (d *description) runTrials() {
+	d.call("POST /v1/routes/trial/stop", "", http.StatusNotFound)
+	d.call("POST /v1/routes?trial=5,25&for=1h&by=request&expect=slow", fixedResponse("stopped"), http.StatusOK)
+	d.call("POST /v1/routes/trial/grow", `{"share": "10%"}`, http.StatusOK)
+	d.call("GET /v1/routes/explain?method=GET&url=/stopped", "", http.StatusOK)
+	d.call("GET /v1/routes/trial", "", http.StatusOK)
+	d.call("GET /v1/status", "", http.StatusOK)
+	d.call("POST /v1/routes/trial/stop", "", http.StatusOK)
+	d.call("POST /v1/routes?trial=5", fixedResponse("promoted"), http.StatusOK)
+	d.call("POST /v1/routes/trial/promote", "", http.StatusOK)
+}
+
+// changeStates leaves one entry in each list.
+func (d *description) changeStates() {
+	for i := range 2 {
+		d.call("POST /v1/bans", fmt.Sprintf(`{"cidr": "192.0.2.%d", "for": "1h", "reason": "test"}`, i), http.StatusOK)
+		d.call("POST /v1/endpoint-sets", fmt.Sprintf(`{"name": "set%d", "addresses": ["127.0.0.1:1"]}`, i), http.StatusOK)
+		d.call("POST /v1/secrets", fmt.Sprintf(`{"name": "secret%d", "content": "text"}`, i), http.StatusOK)
+	}
+	d.call("POST /v1/bans", `{"cidr": "everyone", "for": "1h"}`, http.StatusUnprocessableEntity)
+	for _, status := range []int{http.StatusOK, http.StatusNotFound} {
+		d.call("POST /v1/bans/remove", `{"cidr": "192.0.2.0"}`, status)
+		d.call("POST /v1/endpoint-sets/remove", `{"name": "set0", "region": "eu"}`, status)
+		d.call("POST /v1/secrets/remove", `{"name": "secret0", "force": true}`, status)
+	}
+}
+
+func (d *description) rotateKey() {
+	var old api.GossipKeys
+	var installed api.KeyChange
+	d.decode(d.call("GET /v1/keys", "", http.StatusOK), &old)
+	d.decode(d.call("POST /v1/keys/install", "{}", http.StatusOK), &installed)
+	primary := fmt.Sprintf(`{"fingerprint": %q}`, old.Keys[0].Fingerprint)
+	d.call("POST /v1/keys/use", primary, http.StatusOK)
+	d.call("POST /v1/keys/remove", primary, http.StatusConflict)
+	d.call("POST /v1/keys/remove", fmt.Sprintf(`{"fingerprint": %q}`, installed.Fingerprint), http.StatusOK)
+}
+
+func (d *description) operateNodes(stopB func()) {
+	d.call("POST /v1/reload", "", http.StatusOK)
+	d.call("POST /v1/weight", `{"weight": 50}`, http.StatusOK)
+	d.call("POST /v1/chaos/clock", `{"offset": "0s"}`, http.StatusOK)
+	d.call("POST /v1/drain", "", http.StatusOK)
+	d.call("GET /readyz", "", http.StatusServiceUnavailable)
+	d.call("POST /v1/undrain", "", http.StatusOK)
+	d.call("POST /v1/nodes/b/drain", "", http.StatusOK)
+	d.call("POST /v1/nodes/b/undrain", "", http.StatusOK)
+	d.call("POST /v1/nodes/c/drain", "", http.StatusNotFound)
+	d.call("POST /v1/nodes/b/remove", "", http.StatusConflict)
+	d.readEverything()
+	stopB()
+	awaitBody(d.t, d.node+"/v1/mesh", `"status": "left"`)
+	d.call("POST /v1/nodes/b/remove", "", http.StatusOK)
+}
+
+func (d *description) decode(body string, into any) {
+	d.t.Helper()
+	if err := json.Unmarshal([]byte(body), into); err != nil {
+		d.t.Fatalf("%v in %s", err, body)
+	}
+}
+
+// The examples of the reference use every block of a route file.
+func TestOpenAPIMatchesEveryBlockOfAnExportedRouteFile(t *testing.T) {
+	t.Parallel()
+	n, _ := startForOpenAPI(t, "a")
+	d := readDescription(t, n.listenAddrs().Admin)
+	examples, err := filepath.Glob("../routetable/testdata/examples/*.yaml")
+	if err != nil || len(examples) == 0 {
+		t.Fatalf("found no examples: %v", err)
+	}
+	for _, name := range examples {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file, err := routefile.Decode(func(string) (string, bool) { return "", false }, routefile.Source{Name: name, Data: text})
+		if err != nil {
+			t.Fatal(err)
+		}
+		exported, err := routefile.EncodeJSON(file.Spec)
+		if err == nil {
+			err = d.checkResponse("GET /v1/routes", http.StatusOK, "application/json", exported)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
