@@ -167,7 +167,7 @@ func routeCalls() []call {
 			pattern: "GET /v1/routes/explain", id: "explainRoute", result: oneOf{api.Explanation{}, api.MeshExplanation{}},
 			about: "Find the route that matches a request. With `mesh`, the response has the explanation of every node.",
 			params: []param{
-				required("method", "The request's method."), required("url", "The request's URL."),
+				text("method", "The request's method. The default is GET."), required("url", "The request's URL."),
 				{name: "header", kind: "array", about: "A header of the request, as `NAME: VALUE`. You can repeat the parameter."},
 				text("client", "The client's IP address, which selects the route table during a trial."), meshParam(),
 			},
