@@ -40,12 +40,12 @@ func undrain(node string) string      { return "meshgw undrain " + shellQuote(no
 
 // removeMember is for machines that are gone for good, so its comment names the alternative.
 func removeMember(node string) string {
-	return "meshgw remove " + shellQuote(node) + " # only if it will not come back, else start it again"
+	return "meshgw remove " + shellQuote(node) + " # only if it will not come back; otherwise start it again"
 }
 
 // removeSet is for a region that was closed, so its comment names the alternative.
 func removeSet(name, region string) string {
-	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) + " # only if the region will get no nodes again"
+	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) + " # only if the region will never have nodes again"
 }
 
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not
@@ -62,7 +62,7 @@ func testEndpoint(url string) string {
 
 // replaceTable is for a table that has ended the process of a node.
 func replaceTable(node string) string {
-	return showHistory + " # take it back with meshgw routes rollback, or try it again on " + node + " with meshgw routes retry"
+	return showHistory + " # revert it with meshgw routes rollback, or try it again on " + node + " with meshgw routes retry"
 }
 
 // restart returns the command that restarts a node; how is empty for nodes of older releases.

@@ -75,7 +75,7 @@ func TestTheCommandForPendingRoutesMendsThem(t *testing.T) {
 		{api.Pending{Kind: "file", Name: "r.yaml", Reason: "the change was tried and taken back: trial 3@a: more requests fail"}, "meshgw routes trial show"},
 		{api.Pending{Kind: "route", Name: "a", Reason: "no node has a listener htps"}, "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"},
 		{api.Pending{Kind: "route", Name: "a", Reason: "no upstream b"}, "meshgw routes history"},
-		{api.Pending{Kind: "version", Name: "3@a", Reason: "this node crashed"}, "meshgw routes history # take it back with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry"},
+		{api.Pending{Kind: "version", Name: "3@a", Reason: "this node crashed"}, "meshgw routes history # revert it with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry"},
 	} {
 		r := well()
 		r.Answers[1].Routes.Pending = []api.Pending{test.pending}
@@ -133,7 +133,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			},
 			"routes",
 			[]string{"version 12@eu-1 is not served: it crashed"},
-			"eu-2", "meshgw routes history # take it back with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry",
+			"eu-2", "meshgw routes history # revert it with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry",
 		},
 		"two versions behind": {
 			drift(api.DriftNode{Name: "eu-2", RoutesVersion: 10, RoutesDigest: "ff", VersionsBehind: 2, Reason: "not received yet", Since: ago(time.Second)}),
