@@ -1,9 +1,9 @@
-// Package admin serves the admin API of a node on net/http: status, routes, probes,
-// metrics and the status page.
+// Package admin serves a node's admin port with net/http: the admin API, the health probes, the metrics
+// and the status page.
 //
-// server.go has the list of paths. requireAuth (auth.go) checks every request: if the node has
-// tokens, everybody needs one; else only programs on its own machine are let in.
-// broadcaster.go streams changes to status pages, whose files are in ui.
+// server.go lists the paths. requireAuth in auth.go checks every request. If the node has admin tokens,
+// every client needs a token. Otherwise only programs on the node's own machine are allowed.
+// broadcaster.go streams changes to open status pages, whose files are in the directory ui.
 //
-// The package knows the node only through small interfaces: Node, Routes, Bans and Keys.
+// The package reaches the node only through small interfaces, such as Node, Routes, Bans and Keys.
 package admin

@@ -1,7 +1,6 @@
-// Package api has the types of the admin API of a node, and a client for it.
+// Package api defines the types of a node's admin API, and provides a client for it.
 //
-// client.go has the client; every other file has the types and calls of one subject. The
-// JSON names are part of the public API: within /v1, fields are added, but never renamed
-// or removed. The package imports no other package of meshgw, so that programs that use
-// it stay small.
+// client.go contains the client, and most other files contain the types and calls for one subject. The
+// JSON names are part of the public API: within /v1, fields are added but never renamed or removed. The
+// package imports no other meshgw package, so that programs that use it stay small.
 package api

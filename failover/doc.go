@@ -1,22 +1,24 @@
-// Package failover decides which endpoint, and which region, gets a request.
+// Package failover decides which region and which endpoint gets a request.
 //
-// An Endpoint holds what this node knows of one address: requests in flight, latency,
-// circuit breaker, and the reasons not to use it. A Balancer picks among the endpoints of an
-// upstream in one region. SplitByRegion says what share of the requests goes to which
-// region. Health checks are spread over the nodes by Checkers. Nodes exchange their
-// Verdicts and Loads, a View holds all of them, and Decide turns the reports on an
-// endpoint into one decision. RetryBudget and Shedding limit load.
+// An Endpoint holds what this node knows about one address: its requests in flight, its latency, its
+// circuit breaker, and any reasons not to use it. A Balancer picks among the endpoints of an upstream
+// in one region. SplitByRegion computes the share of the requests that goes to each region. RetryBudget
+// and Shedding limit the load.
 //
-// An endpoint is judged only by its health check and by the outcomes of requests. A slow
-// request counts against the endpoint only when it exceeds a configured timeout.
+// Checkers assigns the health checks to nodes. Nodes exchange their Verdicts and Loads, and a View
+// holds the reports of all nodes. Decide combines the reports about an endpoint into one decision.
 //
-// Callers do the following regularly:
+// An endpoint is judged only by its health check and by the outcomes of requests. A slow request counts
+// against the endpoint only when it exceeds a configured timeout.
 //
-//   - every 100 ms: SplitByRegion for each upstream; EndPause, ProbeDue and Check.Due for each endpoint
-//   - when a report has changed: Decide and ApplyDecision
-//   - every second: send Loads
-//   - every OutlierInterval: EjectOutliers
+// The caller has to do the following:
 //
-// Nothing here reads a clock, starts a goroutine, logs or sends: time and random
-// numbers are arguments, decisions are results.
+//   - Every 100 ms, call SplitByRegion for each upstream, and EndPause, ProbeDue and Check.Due for each
+//     endpoint.
+//   - When a report has changed, call Decide and ApplyDecision.
+//   - Every second, send Loads.
+//   - Every OutlierInterval, call EjectOutliers.
+//
+// The package does not read the clock, start goroutines, log or send anything. It takes the time and
+// random numbers as arguments, and returns decisions.
 package failover

@@ -1,6 +1,6 @@
 // Package gossip makes a node a member of the mesh, replicates state among the nodes,
-// and lets nodes call each other. It moves keys and bytes and does not know what they
-// mean. Serf runs inside it for membership and failure detection, so that the stock serf
+// and lets nodes call each other. It treats the content of a state as opaque
+// bytes. Serf runs inside it for membership and failure detection, so that the stock serf
 // command works. DESIGN.md describes the protocol.
 //
 //   - Mesh (mesh.go, serf.go) starts and stops everything and has the exported methods.
@@ -14,8 +14,7 @@
 //   - Hooks into memberlist (delegate.go) add our messages to Serf's and reject forged ones
 //     (lamportguard.go).
 //
-// What can be understood without Serf and the member list is in packages below this one:
-// wire encodes messages, stream encrypts connections between nodes, transport lets Serf and
-// this package share a port, seeds finds the addresses of a seed, and hostaddr that of this
-// machine.
+// Code that does not depend on Serf or the member list is in subpackages: wire encodes
+// messages, stream encrypts connections between nodes, transport lets Serf and this package
+// share a port, seeds resolves seeds to addresses, and hostaddr finds this machine's address.
 package gossip

@@ -1,15 +1,16 @@
-// Package issuance decides which node of a mesh orders the certificate of a name from an
-// ACME authority, and when, so that the whole mesh places one order for each name.
+// Package issuance decides which node requests the certificate for a host name from an ACME CA, and
+// when. The whole mesh therefore places only one order for each name.
 //
-// Store (store.go) is the replicated state: certificates with their keys, the account, and
-// how each order went. Plan (plan.go) says what a node has to order now. record.go has the
-// records and their encoding, retry.go how long to wait after a failure, clean.go when records end.
+// Store (store.go) is the replicated state. It holds the certificates with their keys, the ACME
+// account, and the result of each order. Plan (plan.go) returns the certificates that a node has to
+// request now. record.go defines the records and their encoding, retry.go computes the backoff after a
+// failure, and clean.go removes old records.
 //
-// Each name belongs to one of the live nodes, by rendezvous hashing. A node records an order before it
-// places it, so that a node that takes the name over waits for the result; that happens when the
-// first has been gone for two minutes. Records travel over encrypted gossip only. The copy on disk is
-// encrypted with the gossip key, and written anew before a key is removed.
+// Rendezvous hashing assigns each name to one live node. Another node takes over the name when that
+// node has been gone for two minutes. A node records an order before it places it, so that a node that
+// takes over waits for the result. Records are replicated only over encrypted gossip. The copy on disk
+// is encrypted with the gossip key, and is encrypted again before a key is removed.
 //
-// The package is pure: the current time is an argument, and it talks to nobody. Times in
-// records are wall clock times, because certificates have such.
+// The package is pure: it takes the current time as an argument, and does no I/O. Records use wall
+// clock times, because certificates do.
 package issuance

@@ -1,16 +1,19 @@
-// Package kong converts Kong's declarative files, for its DB-less mode or written by decK,
-// to route files of meshgw.
+// Package kong converts Kong's declarative configuration to meshgw route files. It reads the files of
+// Kong's DB-less mode and of decK.
 //
-// Everything in a file is either converted or reported in a Note. The result must never let
-// in a client that Kong rejects. If that is uncertain, the route is closed: it answers 503,
-// and a note says why.
+// Everything in a file is either converted or reported in a Note. The result must never admit a client
+// that Kong rejects. If the converter cannot be sure of that, the route fails closed: it responds with
+// 503, and a note gives the reason.
 //
-// The steps of an import: read.go decodes the file, and resolve.go links its objects.
-// action.go determines what happens to the requests of each Kong route: its service
-// (service.go, balance.go) and its plugins (plugin.go and the files it calls).
-// conditions.go turns each Kong route into rules, one for each combination of path and
-// headers. order.go, patterns.go and prefixes.go add rules where meshgw would choose
-// another route than Kong. write.go makes routes of the rules.
+// An import has these steps:
 //
-// The package is pure.
+//  1. read.go decodes the file, and resolve.go links its objects.
+//  2. action.go determines what each Kong route does with a request, from its service (service.go,
+//     balance.go) and its plugins (plugin.go and the files that it calls).
+//  3. conditions.go turns each Kong route into rules, one for each combination of path and headers.
+//  4. order.go, patterns.go and prefixes.go add rules where meshgw would choose a different route than
+//     Kong.
+//  5. write.go turns the rules into routes.
+//
+// The package does no I/O.
 package kong

@@ -1,10 +1,10 @@
 // Package quota enforces rate limits and concurrency limits over all nodes of a mesh,
 // without a central store.
 //
-// A key is a limit and the client, tenant or other subject that it counts, hashed. Each
+// A key is the hash of a limit and of the client, tenant or other subject that it counts. Each
 // key has a home node, chosen by rendezvous hashing over the live nodes. The home keeps
 // the key's one token bucket, the pool. A node that uses the key reports to the home
-// what it admitted and how much is requested of it. The home answers with a lease: some
+// what it has admitted and how high its demand is. The home answers with a lease: some
 // tokens now, and a rate, for 1.5 seconds. So a node decides almost every request from
 // its own memory. Only limits that are too small to split let a request wait for one
 // round trip to the home.
@@ -30,9 +30,9 @@
 //	outbox                         messages, and their order when traffic is limited
 //	waitqueue                      requests that wait for the home
 //	table, index, scratch          storage
-//	headers, status                what clients and operators are told
+//	headers, status                response headers, and the status for operators
 //
-// Package wire encodes the messages, package wheel has the timers.
+// Package wire encodes the messages, and package wheel provides the timers.
 //
 // DESIGN.md explains the algorithm and its invariants.
 package quota

@@ -1,7 +1,7 @@
-// Package telemetry keeps data about recent requests of a node in memory.
+// Package telemetry keeps data about a node's recent requests in memory.
 //
-// Ring has the records of single requests, by request id (record.go, ring.go). Traffic
-// counts requests by route, with their latencies, statuses and bytes (traffic.go), and
-// compares them with a baseline (baseline.go). Sketch is the histogram of latencies behind
-// it, which can be added over nodes. Lines has the last lines of the event log.
+// Ring holds the records of individual requests, by request ID (record.go, ring.go). Traffic counts the
+// requests of each route, with their latencies, statuses and sizes (traffic.go), and compares them with
+// a baseline (baseline.go). It stores latencies in a Sketch, which is a histogram that can be merged
+// across nodes. Lines holds the last lines of the event log.
 package telemetry

@@ -1,15 +1,16 @@
-// Package trial tries a change of the route table on a share of the clients.
+// Package trial implements canary rollouts, which try a route change on a share of the clients.
 //
-// The table with the change in it is the candidate. Every node holds both tables, and a hash
-// of the client says which one serves a request, so all nodes choose alike (Split). Set has
-// what nodes tell each other of trials; it is a gossip.State. Each node counts what clients
-// meet with both tables (Counter) and reports it to one of them, the home of the trial. Home
-// decides there when the next step begins, and ends the trial if the candidate does worse
-// (Judge).
+// The route table with the change applied is called the candidate. Every node holds both the current
+// table and the candidate. A hash of the client selects the table for a request, so all nodes make the
+// same choice (Split). Set is the gossip.State with which nodes share trials.
 //
-// The candidate is an edit that nobody commits: each node prepares it anew for every version of the
-// table, so rules that it does not change are the same in both, and requests served by them are not
-// on trial. The home is the first node by name that has the candidate.
+// Each node counts the outcomes of requests for both tables (Counter), and reports them to the trial's
+// home. The home is the first node, by name, that has the candidate. Home decides when the next step
+// begins, and ends the trial if the candidate performs worse (Judge).
 //
-// The package is pure: the current time is an argument, and it sends nothing itself.
+// The candidate is an edit that is never committed. Each node prepares it again for every new version
+// of the table. Rules that the edit does not change are therefore the same in both tables, and their
+// requests are not part of the trial.
+//
+// The package is pure: it takes the current time as an argument, and sends nothing itself.
 package trial

@@ -1,5 +1,6 @@
-// Command meshgw-events puts a message broker behind HTTP: clients publish events to Kafka, RabbitMQ or NATS JetStream
-// through a route of the gateway, and events are delivered to a route. Any number of copies may run.
+// Command meshgw-events puts a message broker behind HTTP. Clients publish events to Kafka, RabbitMQ or
+// NATS JetStream with HTTP requests, and the program delivers events by posting them to a URL. Both
+// directions usually pass through routes of the gateway. Any number of replicas may run.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Meshgw is a decentralized API gateway. This program runs a node (agent.go) and has the
-// commands that show and change running nodes through their admin API.
+// Command meshgw is an API gateway and load balancer without a control plane. It runs a node
+// (agent.go), and provides the commands that inspect and change running nodes through their admin API.
 //
-// main.go has the root command and the exit codes. Each command has a file with its name.
+// main.go defines the root command and the exit codes. Each command is in a file of the same name.
 package main

@@ -1,5 +1,5 @@
-// Package admit decides whether a request may continue: by address, load, credentials, tenant, size and
-// limits.
+// Package admit decides whether a request may proceed. It checks the client's address, the node's load,
+// the credentials, the tenant, the size of the request, and the rate and concurrency limits.
 package admit
 
 import (

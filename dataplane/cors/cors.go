@@ -1,4 +1,5 @@
-// Package cors writes the headers by which browsers let scripts of other sites read a response (CORS).
+// Package cors writes the CORS headers, with which a browser lets scripts from other origins read a
+// response.
 package cors
 
 import (

@@ -1,7 +1,7 @@
-// Package discovery finds the addresses of endpoints in DNS. Hosts has the addresses of
-// all host names in the route table, SRV the endpoints behind service names, and
-// Resolver the addresses of a single host name.
+// Package discovery resolves endpoints through DNS. Hosts tracks the addresses of all host names in the
+// route table, SRV tracks the endpoints behind SRV names, and Resolver tracks the addresses of a single
+// host name.
 //
-// Lookups run in the background and their last good result stays in use if they fail,
-// so requests do not wait for DNS.
+// Lookups run in the background, so requests do not wait for DNS. If a lookup fails, the last good
+// result stays in use.
 package discovery

@@ -1,5 +1,5 @@
-// Package edgetls has the certificates that listeners present to clients, and the CAs that verify
-// client certificates. Both are reloaded while connections are served.
+// Package edgetls holds the certificates that listeners present to clients, and the CAs that verify
+// client certificates. Both can be reloaded without interrupting connections.
 package edgetls
 
 import (

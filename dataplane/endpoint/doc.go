@@ -1,9 +1,9 @@
-// Package endpoint has all that this node knows of an endpoint, in one type: address,
+// Package endpoint combines everything that this node knows about an endpoint in one type: its address,
 // connections, health, circuit breaker, load and certificates.
 //
-// An Endpoint is one address of an upstream. If its URL has a host name with several
-// addresses, there is one Endpoint for each, and together they are Siblings. Besides what
-// requests show, health checks and background connections keep the state up to date.
+// An Endpoint is one address of an upstream. If a URL has a host name with several addresses, each
+// address gets its own Endpoint, and together they form a group of Siblings. The outcomes of requests,
+// health checks and background connections keep the state up to date.
 //
-// Package dataplane chooses the endpoint of a request, and sends the request.
+// Package forward chooses the endpoint for a request, and sends the request.
 package endpoint

@@ -1,4 +1,4 @@
-// Package exchange has the state of a request and its response, which all steps share.
+// Package exchange defines the state of a request and its response, which all steps of the proxy share.
 package exchange
 
 import (

@@ -1,5 +1,5 @@
-// Package forward gets the response of an endpoint: it picks one, sends the request, and retries at
-// another.
+// Package forward sends a request upstream. It picks an endpoint, sends the request, and retries a
+// failed attempt at another endpoint.
 package forward
 
 import (

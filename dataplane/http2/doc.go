@@ -1,11 +1,13 @@
-// Package http2 has connections that speak HTTP/2 (RFC 9113): to clients, whose requests a Handler
-// serves (server.go), and to endpoints, where they open streams (client.go).
+// Package http2 implements HTTP/2 connections (RFC 9113). On a connection from a client, a Handler
+// serves the requests (server.go). On a connection to an endpoint, the caller opens streams
+// (client.go).
 //
-// One goroutine reads a connection (Conn.Run). Other goroutines append what they send to the
-// connection's output, and one at a time writes it, so that the frames of many streams leave in one
-// write. Received data waits in its stream, limited by the window of the stream. The window of the
-// connection is always returned at once, so a stream that is not read does not block others.
+// One goroutine reads each connection (Conn.Run). Other goroutines append their frames to the
+// connection's output buffer, and one goroutine at a time flushes it, so the frames of many streams
+// leave in a single write. Received data is buffered in its stream, up to the stream's flow control
+// window. The connection's window is always replenished immediately, so a stream that is not being read
+// does not block other streams.
 //
-// The package does not know the gateway's requests. The framing is its own; golang.org/x/net
-// decodes HPACK.
+// The package knows nothing about the gateway's request type. It implements the framing itself, and
+// uses golang.org/x/net to decode HPACK.
 package http2

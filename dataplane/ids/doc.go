@@ -1,3 +1,3 @@
-// Package ids makes and parses the identifiers of a request: request ids (UUIDv7) and W3C trace
+// Package ids generates and parses the identifiers of a request: request IDs (UUIDv7) and W3C trace
 // contexts.
 package ids

@@ -1,7 +1,7 @@
-// Package live holds what is alive of the route table in use, and what its requests need besides its text:
-// endpoints with their connections and balancers, the plans that split requests between regions, limits,
-// keys, metrics. A Table is built when a route table is published, and replaced as a whole. It does not know
-// requests.
+// Package live holds the runtime state of the route table in use: endpoints with their connections and
+// load balancers, the plans that split requests between regions, limits, keys and metrics. A Table is
+// built when a route table is published, and is replaced as a whole. The package knows nothing about
+// individual requests.
 package live
 
 import (

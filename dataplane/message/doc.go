@@ -1,10 +1,11 @@
-// Package message is the syntax of HTTP messages: header fields, the framing of bodies, and the
-// lines of HTTP/1.1 (RFC 9110, RFC 9112).
+// Package message implements the syntax of HTTP messages: headers, body framing, and the lines of
+// HTTP/1.1 (RFC 9110, RFC 9112).
 //
-// It has functions of bytes only, without sockets, clocks or allocation. It is strict, to prevent
-// request smuggling: what two parsers could read differently is an error. Clients, endpoints and
-// both versions of HTTP use it.
+// Its parsers work on bytes, and do not use sockets, read the clock or allocate. They are strict, to
+// prevent request smuggling: input that two parsers could read differently is an error. The code for
+// clients, for endpoints and for both versions of HTTP shares them.
 //
-// fields.go has header fields, framing.go the length of bodies, chunk.go the chunked coding,
-// statusline.go and trailers.go the first and last lines, text.go functions for ASCII text.
+// fields.go handles headers, framing.go the length of bodies, and chunk.go the chunked encoding.
+// statusline.go and trailers.go handle the first and last lines of a message. text.go has functions for
+// ASCII text.
 package message

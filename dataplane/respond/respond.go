@@ -1,4 +1,5 @@
-// Package respond makes the responses for clients: those of endpoints, of routes, and errors.
+// Package respond builds the response for a client, from an endpoint's response, a route's fixed
+// response or an error.
 package respond
 
 import (

@@ -1,7 +1,7 @@
-// Package socket is the layer between the data plane and the kernel. Conn reads and
-// writes TCP connections at less cost than package net. Other functions tell what the
-// kernel knows about a connection, and how many file descriptors are free.
+// Package socket is the layer between the data plane and the kernel. Conn reads and writes TCP
+// connections with less overhead than package net. Other functions report what the kernel knows about a
+// connection, and how many file descriptors are free.
 //
-// On systems other than Linux, ordinary system calls are used, and some facts are
-// reported as unknown.
+// On systems other than Linux, the package uses ordinary system calls, and reports some of these values
+// as unknown.
 package socket

@@ -1,11 +1,11 @@
-// Package upstream has the connections to endpoints: it opens them, sends requests, and
-// reads responses.
+// Package upstream manages the connections to endpoints. It opens them, sends requests, and reads
+// responses.
 //
-// For HTTP/1.1 there are Pool (idle connections, and slots that limit concurrent
-// requests, with a fair queue), Conn (one connection) and Response. A proxy needs to
-// know more than an ordinary client: how much of a request was written, whether a
-// response came early, and whether its body is complete. For HTTP/2 there are HTTP2Pool
-// and HTTP2Conn, over package http2.
+// For HTTP/1.1, a Pool holds idle connections and limits concurrent requests with a fair queue. Conn is
+// one connection, and Response is one response. These types expose details that a proxy needs and an
+// ordinary client hides: how much of a request was written, whether the response came early, and
+// whether its body is complete. HTTP2Pool and HTTP2Conn do the same for HTTP/2, on top of package
+// http2.
 //
-// Package dataplane decides what is sent to which endpoint, and what is retried.
+// Package forward decides what is sent to which endpoint, and what is retried.
 package upstream

@@ -1,5 +1,5 @@
-// Package seeds finds the nodes that a seed stands for: an address, a host name, or a name with SRV
-// records.
+// Package seeds resolves a seed to the addresses of nodes. A seed is an IP address, a host name, or a
+// name with SRV records.
 package seeds
 
 import (

@@ -1,15 +1,14 @@
-// Package stream carries calls between two nodes over one connection: requests and their
-// answers, one after the other.
+// Package stream carries calls between two nodes over one connection. Requests and their responses
+// alternate.
 //
-// A stream is encrypted with a key from the gossip keyring. The dialer sends the id of its
-// primary key and a nonce, the listener answers with its own nonce. Both derive one
-// AES-256-GCM key per direction from the gossip key and the nonces (HKDF-SHA256, RFC
-// 5869), and number the frames. So nobody without the gossip key can read, forge, repeat,
-// reorder or cut off frames, or replay a recorded stream. Without a keyring frames
-// are not encrypted.
+// A stream is encrypted with a key from the gossip keyring. The dialer sends the ID of its primary key
+// and a nonce, and the listener responds with its own nonce. Both sides derive one AES-256-GCM key per
+// direction from the gossip key and the nonces (HKDF-SHA256, RFC 5869), and number their frames. An
+// attacker without the gossip key therefore cannot read, forge, duplicate, reorder or truncate frames,
+// or replay a recorded stream. Without a keyring, frames are not encrypted.
 //
-// If the mesh has certificates, TLS starts after this handshake, so that the gossip key
-// alone does not open a stream.
+// If the mesh has certificates, TLS starts after this handshake, so the gossip key alone is not enough
+// to open a stream.
 package stream
 
 import (

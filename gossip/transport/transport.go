@@ -1,5 +1,6 @@
-// Package transport lets memberlist and this program share one port. Packets are memberlist's;
-// a stream belongs to whom its first byte says. What could harm memberlist is rejected here.
+// Package transport lets memberlist and meshgw share one port. All packets go to memberlist, and the
+// first byte of a stream decides which of the two gets the stream. The package also rejects input that
+// could harm memberlist.
 package transport
 
 import (

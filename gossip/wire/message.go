@@ -1,6 +1,6 @@
-// Package wire has what nodes send each other, in its encoding: packets (Message), the
-// comparison of replicas (Sync) and who a node is (IdentityRequest, IdentityAnswer). All are
-// protobuf messages, which internal/formats/gossip.proto describes.
+// Package wire encodes the messages between nodes: packets (Message), the comparison of replicas
+// (Sync), and a node's identity (IdentityRequest and IdentityAnswer). They are all protobuf messages,
+// which internal/formats/gossip.proto describes.
 package wire
 
 import (

@@ -1,7 +1,9 @@
-// Package background lets requests go before other work on a node with one processor.
+// Package background gives requests priority over background work on a node with one processor.
 //
-// Go's scheduler runs all goroutines that are ready before it polls the network. Requests would wait for a whole chain of
-// them: to merge an edit, serve it, report it and save it. With more processors another one polls meanwhile.
+// Go's scheduler runs all runnable goroutines before it polls the network. Without this package,
+// requests would wait for a whole chain of goroutines, such as those that merge, publish, report and
+// save a route change. With several processors this is no problem, because another processor polls in
+// the meantime.
 package background
 
 import (

@@ -1,5 +1,5 @@
-// Package cli has what the command lines of all four programs share: the version and
-// completion commands, the errors for unknown commands and flags, signals and exit codes.
+// Package cli provides the command-line behaviour that all four programs share: the version and
+// completion commands, the errors for unknown commands and flags, signal handling and exit codes.
 package cli
 
 import (

@@ -1,8 +1,9 @@
-// Package endpointset keeps named sets of endpoints, which programs such as a Kubernetes controller
-// write: an upstream names a set, and gets the addresses that it has at the moment. All nodes have all
-// sets. Each region has its own part of a set, so programs of several regions can share a name.
+// Package endpointset keeps named sets of endpoints, which are written by controllers such as
+// meshgw-kubernetes. An upstream refers to a set by name, and uses the set's current addresses. Every
+// node has all sets. Each region has its own part of a set, so controllers in several regions can use
+// the same name.
 //
-// set.go has a part and its encoding, sets.go the replicated state.
+// set.go defines one region's part and its encoding, and sets.go is the replicated state.
 //
-// The package is pure: the current time is an argument, and it sends nothing itself.
+// The package is pure: it takes the current time as an argument, and sends nothing itself.
 package endpointset

@@ -1,4 +1,4 @@
-// Package files opens the files that a route table or a route file names.
+// Package files opens the files that a route table or a route file refers to.
 //
 // The author of a route cannot know what such a path is on each node. So only regular files
 // are opened: reading a pipe or a device could block or never end.

@@ -1,5 +1,5 @@
-// Package keyring reads keyring files in Serf's format: a JSON array of base64 keys, the
-// first of which encrypts.
+// Package keyring reads keyring files in Serf's format, which is a JSON array of base64 keys. The first
+// key is the primary key, which is used for encryption.
 package keyring
 
 import (

@@ -1,4 +1,4 @@
-// Package loop has what goroutines share that work until their context ends.
+// Package loop provides helpers for goroutines that run until their context ends.
 package loop
 
 import (

@@ -1,5 +1,6 @@
-// Package netpoll waits for Go's scheduler to poll the network. It does so only when no goroutine is ready to run, or
-// after 10 ms; runtime.Gosched does not make it.
+// Package netpoll lets a goroutine wait until Go's scheduler has polled the network. The scheduler
+// polls only when no goroutine is runnable, or after 10 ms. Calling runtime.Gosched does not make it
+// poll.
 package netpoll
 
 import (

@@ -1,4 +1,5 @@
-// Package objectname finds names for the objects of a route file that is made of another gateway's.
+// Package objectname generates names for the objects of a route file that is converted from another
+// gateway's configuration.
 package objectname
 
 import (

@@ -1,8 +1,8 @@
-// Package owned is a replicated map for what programs tell the mesh. Each value belongs to the program
-// that wrote it: another program can't replace or remove it. A person can do both, and a value that a
-// person replaces keeps its owner.
+// Package owned is a replicated map for values that controllers write. Each value belongs to the
+// controller that wrote it, and no other controller can replace or remove it. An operator can do both,
+// and a value that an operator replaces keeps its owner.
 //
-// The package is pure: the current time is an argument, and it sends nothing itself.
+// The package is pure: it takes the current time as an argument, and sends nothing itself.
 package owned
 
 import (

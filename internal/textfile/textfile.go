@@ -1,10 +1,13 @@
-// Package textfile decodes text files as editors, shells and spreadsheets save them: with a
-// byte order mark, in UTF-16, with Windows or old Mac line endings, with no-break spaces
-// copied from a web page. So all parsers get the same plain text.
+// Package textfile decodes text files as editors, shells and spreadsheets save them. It handles byte
+// order marks, UTF-16, Windows and classic Mac line endings, and no-break spaces that were copied from
+// a web page. All parsers therefore get the same plain text.
 //
-// textfile.go decodes any text, yaml.go and json.go also clean up the white space of these
-// formats, jsonasyaml.go makes JSON fit for a YAML parser, syntax.go explains its errors, and suggest.go finds the key that a
-// mistyped one stands for. The package works on bytes and opens no file.
+//   - textfile.go decodes any text.
+//   - yaml.go and json.go also clean up the white space of these formats.
+//   - jsonasyaml.go prepares JSON for a YAML parser, and syntax.go explains that parser's errors.
+//   - suggest.go finds the intended key for a mistyped key.
+//
+// The package works on bytes and opens no files.
 package textfile
 
 import (

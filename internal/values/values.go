@@ -1,5 +1,5 @@
-// Package values has the durations and sizes of route files. The configuration of a feature uses them,
-// because it cannot import routetable.
+// Package values defines the durations and sizes of route files. A feature's configuration uses these
+// types, because it cannot import routetable.
 package values
 
 import (

@@ -1,4 +1,5 @@
-// Package abilities finds out what a node lacks for a route table, before it serves the table.
+// Package abilities checks whether a node has everything that a route table needs, before the node
+// serves that table.
 package abilities
 
 import (

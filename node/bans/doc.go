@@ -1,3 +1,3 @@
-// Package bans keeps the banned clients of a node: it ends their bans in time, saves them, and
-// lets the admin API change them. Package ban has the replicated list.
+// Package bans manages the banned clients on a node. It expires the bans, saves them, and lets the
+// admin API change them. The replicated list is in package ban.
 package bans

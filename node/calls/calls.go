@@ -1,4 +1,4 @@
-// Package calls asks all nodes of a mesh at once and decodes their answers.
+// Package calls sends a request to all nodes of a mesh concurrently, and decodes their responses.
 package calls
 
 import (

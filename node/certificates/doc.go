@@ -1,8 +1,9 @@
-// Package certificates gets certificates by ACME (RFC 8555) for the hosts of the route table,
-// renews them, and serves them to clients.
+// Package certificates obtains certificates by ACME (RFC 8555) for the hosts in the route table, renews
+// them, and serves them to clients.
 //
-// Automatic (automatic.go) runs the orders that package issuance has planned and keeps the
-// results on disk. authority.go talks to the authority, challenge.go and dns.go prove that
-// the mesh has a name, serving.go has the certificates for TLS handshakes, and names.go finds the
-// names in the route table. failure.go puts errors of the authority into words.
+//   - automatic.go runs the orders that package issuance has planned, and saves the results.
+//   - names.go finds the host names in the route table.
+//   - authority.go is the client of the CA, and failure.go describes the CA's errors for users.
+//   - challenge.go and dns.go prove that the mesh controls a name.
+//   - serving.go provides the certificates for TLS handshakes.
 package certificates

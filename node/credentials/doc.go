@@ -1,4 +1,4 @@
-// Package credentials loads the keys and certificates that a node works with, and renews
-// them while it runs. Store holds what clients are authenticated with, from files and
-// URLs. MeshTLS holds the certificates for connections between nodes.
+// Package credentials loads a node's keys and certificates, and refreshes them while the node runs.
+// Store holds the keys and passwords that authenticate clients, which come from files and URLs. MeshTLS
+// holds the certificates for connections between nodes.
 package credentials

@@ -1,3 +1,3 @@
-// Package history keeps what a node served in the last hour, in steps of 30 s and in bounded
+// Package history keeps a node's request statistics for the last hour, in steps of 30 s and in bounded
 // memory.
 package history

@@ -1,4 +1,4 @@
-// Package links tests the links to other regions, so that a closed port is known before an outage
+// Package links tests the mesh links to other regions, so that a closed port is found before a failover
 // needs it.
 package links
 

@@ -1,3 +1,3 @@
-// Package machine reports what this process uses of its machine and may use: CPU,
-// memory, file descriptors and addresses. It also reports to systemd.
+// Package machine reports the resources that this process uses and may use: CPU, memory, file
+// descriptors and addresses. It also notifies systemd of the node's state.
 package machine

@@ -1,5 +1,5 @@
-// Package traffic reports the requests of clients: their rates and their last hour, of one node or
-// added up over all.
+// Package traffic reports the current request rates and the history of the last hour, for one node or
+// for the whole mesh.
 package traffic
 
 import (

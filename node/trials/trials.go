@@ -1,5 +1,6 @@
-// Package trials runs the trials of route tables on one node: it makes the table with the change in
-// it, tells the mesh what this node has and counts, and decides if this node is the trial's home.
+// Package trials runs trials (canary rollouts) on one node. It builds the candidate table, and reports
+// this node's state and counts to the mesh. If this node is the trial's home, it also decides when the
+// trial advances or ends.
 package trials
 
 import (

@@ -1,5 +1,5 @@
-// Package wheel has a timer wheel: it keeps items until they are due. Adding one costs the
-// same however many there are.
+// Package wheel implements a timer wheel, which keeps items until they are due. Adding an item takes
+// constant time.
 package wheel
 
 import "time"

@@ -1,5 +1,5 @@
-// Package wire has the datagrams by which the nodes of a mesh share limits, and the stored
-// records of long quotas, in their encoding. It knows numbers, not what a limit is.
+// Package wire encodes the datagrams with which nodes share limits, and the stored records
+// of long quotas. It handles only numbers, and knows nothing about limits.
 //
 // A datagram is a header and any number of messages:
 //

@@ -1,3 +1,3 @@
-// Package check has the rules that fields of many objects of a route file share: how long lists
-// are, and what hosts, paths, headers, networks and origins look like.
+// Package check provides the validation rules that many fields of a route file share: the maximum
+// lengths of lists, and the syntax of hosts, paths, headers, networks and origins.
 package check

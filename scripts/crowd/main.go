@@ -1,6 +1,7 @@
-// Command crowd measures what a node costs in a large mesh. It starts one real node and takes the place of all others: it
-// answers their probes, and sends the node what they would report. Or it starts as many real nodes as the machine can
-// carry, with health checks. Only loopback addresses are called, but the ports 7947 (UDP) and 9000 are open at all addresses.
+// Command crowd measures the resources that a node uses in a large mesh. With -nodes, it starts one
+// real node and simulates all other nodes by answering their probes and sending their reports. With
+// -real, it starts that many real nodes, with health checks. It only connects to loopback addresses,
+// but it listens on the ports 7947 (UDP) and 9000 on all addresses.
 //
 //	go -C scripts run ./crowd -bin ../bin/meshgw -nodes 1000 -upstreams 200
 //	go -C scripts run ./crowd -bin ../bin/meshgw -real 100 -upstreams 20

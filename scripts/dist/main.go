@@ -1,6 +1,6 @@
-// Command dist builds what a release offers, into the directory dist: archives, packages
-// and container images of the programs, a Helm chart, bills of materials and checksums.
-// Run it from the root of the repository.
+// Command dist builds the release artifacts into the directory dist: archives, packages, container
+// images, the Helm chart, software bills of materials and checksums. Run it from the root of the
+// repository.
 package main
 
 import (

@@ -1,9 +1,12 @@
-// Package pacing orders the work of a busy node: it finishes requests before it begins more, and sends them in bursts.
+// Package pacing orders the work of a busy node, so that the node finishes requests before it starts
+// more, and sends messages in bursts.
 //
-// Go's scheduler runs all goroutines that are ready before it polls the network again. If hundreds of requests arrive at
-// once, all of them are forwarded before the first response is read: each takes buffers and a connection of its own, and
-// has left the CPU's caches when it goes on. A Pacer lets them begin in batches, with a poll before each. It does not limit
-// how many are in progress, so a slow endpoint delays nobody else.
+// Go's scheduler runs all runnable goroutines before it polls the network again. If hundreds of
+// requests arrive at once, all of them are forwarded before the first response is read. Each request
+// then needs its own buffers and connection, and its data has left the CPU's caches by the time it
+// continues. A Pacer starts the requests in batches, and lets the scheduler poll the network before
+// each batch. It does not limit the number of requests in progress, so a slow endpoint does not delay
+// requests to other endpoints.
 package pacing
 
 import (

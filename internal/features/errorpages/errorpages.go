@@ -1,6 +1,6 @@
-// Package errorpages replaces the error responses of upstreams by a route's error_pages, and fetches pages
-// that are on an upstream. A page with a fixed body for an error of the gateway needs no feature; package
-// respond writes it.
+// Package errorpages replaces the error responses of upstreams with a route's error_pages, and fetches
+// error pages that an upstream serves. Package respond handles the simplest case without this feature:
+// a fixed body for one of the gateway's own errors.
 package errorpages
 
 import (

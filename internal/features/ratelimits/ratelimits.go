@@ -1,5 +1,5 @@
-// Package ratelimits is the route action rate_limits: it answers version 3 of Envoy's rate limit service
-// by the limits that have a descriptor.
+// Package ratelimits implements the route action rate_limits. It serves version 3 of Envoy's rate limit
+// service, using the limits that have a descriptor.
 //
 // See envoyproxy.io/docs/envoy/latest/api-v3/service/ratelimit/v3/rls.proto.
 package ratelimits

@@ -1,6 +1,6 @@
-// Package fixedseed makes the property tests of a package that imports it draw the same
-// values in every run, so that a failure belongs to the change that it is seen with.
-// The flag -rapid.seed=0 draws new ones, as `make fuzz` does.
+// Package fixedseed makes the property tests of the importing package draw the same values in every
+// run. A failure is then caused by the change under test, and not by chance. The flag -rapid.seed=0
+// draws new values, as `make fuzz` does.
 package fixedseed
 
 import (

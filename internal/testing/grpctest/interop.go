@@ -1,5 +1,4 @@
-// Package grpctest is gRPC's own interoperability tests, to be run through a
-// gateway.
+// Package grpctest runs gRPC's own interoperability tests through a gateway.
 package grpctest
 
 import (

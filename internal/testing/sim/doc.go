@@ -1,5 +1,5 @@
 // Package sim tests whole meshes of real nodes in virtual time, over a simulated network
-// and disks that fail. It has tests only.
+// and disks that fail. It has only tests.
 //
 // A seed determines one scenario: the number of nodes, and a list of steps, each with its
 // own random generator: edits, deletions, rollbacks, packet loss, delays, partitions, slow
@@ -26,7 +26,7 @@
 //	go test ./internal/testing/sim                                      some seeds
 //	MESHGW_SEEDS=1000 go test -run Seeds -timeout 30m ./internal/testing/sim
 //	MESHGW_FULL=1 go test -run SecondDay -timeout 2h ./internal/testing/sim   two days, hour by hour
-//	MESHGW_NODES=100 go test -run News -v ./internal/testing/sim   how long news takes in a mesh of that size
+//	MESHGW_NODES=100 go test -run News -v ./internal/testing/sim   how fast changes spread in a mesh of that size
 //	MESHGW_FROM=17 MESHGW_SEEDS=1 go test -run 'Seeds$' -count 20 ./internal/testing/sim
 //
 // Disks are directories below TMPDIR; a TMPDIR in memory makes the tests faster.

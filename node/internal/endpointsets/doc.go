@@ -1,3 +1,3 @@
-// Package endpointsets keeps the endpoint sets of a node: it saves them, and lets the admin API change
-// them. Package internal/endpointset has the replicated state.
+// Package endpointsets manages the endpoint sets on a node. It saves them, and lets the admin API
+// change them. The replicated state is in package internal/endpointset.
 package endpointsets

@@ -1,7 +1,9 @@
-// Package secrets keeps the secrets of the mesh: certificates, keys and password files that a route table
-// names instead of files. They travel over encrypted gossip only, and are encrypted on disk.
+// Package secrets keeps the secrets of the mesh. A secret is a certificate, key or password file that a
+// route table refers to instead of a local file. Secrets are replicated only over encrypted gossip, and
+// are encrypted on disk.
 //
-// uses.go finds the objects that use a secret, and checks.go catches the changes that would break these objects.
+// uses.go finds the objects that use a secret, and checks.go catches the changes that would break these
+// objects.
 package secrets
 
 import (

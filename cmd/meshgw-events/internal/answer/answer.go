@@ -1,5 +1,5 @@
-// Package answer decides what the response to a delivered event means, and when to try again. It opens no sockets and
-// reads no clock.
+// Package answer interprets a service's response to a delivered event, and decides when to retry the
+// delivery. It opens no sockets and reads no clock.
 package answer
 
 import (

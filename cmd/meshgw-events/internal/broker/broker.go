@@ -1,5 +1,6 @@
-// Package broker says what meshgw-events needs of a broker. The packages below it provide it with Kafka, RabbitMQ and
-// NATS JetStream. Retries and dead letters are not theirs, so they are the same over all three.
+// Package broker defines the interface that meshgw-events needs from a message broker. Its subpackages
+// implement the interface for Kafka, RabbitMQ and NATS JetStream. Retries and dead letters are decided
+// outside the subpackages, so they work in the same way with all three brokers.
 package broker
 
 import (

@@ -1,4 +1,5 @@
-// Package deliver posts events to a URL until the service there has taken them, and puts aside those that it never will.
+// Package deliver posts events to a URL, and retries until the service accepts them. An event that
+// cannot be delivered becomes a dead letter.
 package deliver
 
 import (

@@ -1,5 +1,5 @@
-// Package event knows CloudEvents 1.0: what a request or a broker's message says about the events in it, and how an
-// event is written in a request again. It opens no sockets and reads no clock.
+// Package event implements CloudEvents 1.0. It reads events from HTTP requests and from broker
+// messages, and writes events as HTTP requests. It opens no sockets and reads no clock.
 package event
 
 import (

@@ -1,4 +1,5 @@
-// Package files holds values that are read from files, and read again when these change, as tokens and certificates do.
+// Package files loads values such as tokens and certificates from files, and reloads them when the
+// files change.
 package files
 
 import (

@@ -1,4 +1,4 @@
-// Package inorder runs jobs of the same key one after the other, and others at once.
+// Package inorder runs jobs with the same key in order, and all other jobs concurrently.
 package inorder
 
 import "sync"

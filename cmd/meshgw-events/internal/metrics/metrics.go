@@ -1,4 +1,4 @@
-// Package metrics shows Prometheus what meshgw-events does.
+// Package metrics exports the Prometheus metrics of meshgw-events.
 package metrics
 
 import (

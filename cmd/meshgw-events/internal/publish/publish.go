@@ -1,4 +1,4 @@
-// Package publish takes events by HTTP and answers once the broker has them.
+// Package publish accepts events over HTTP, and responds once the broker has stored them.
 package publish
 
 import (

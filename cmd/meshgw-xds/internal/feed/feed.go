@@ -1,6 +1,8 @@
-// Package feed gives clients xDS resources: those of their region that they ask for, and only what has changed.
+// Package feed sends xDS resources to clients. A client gets the resources that it has requested, as
+// they apply in its region, and gets them again only when they change.
 //
-// feed.go has the resources of the whole mesh, region.go those for the clients of one region, callbacks.go what clients say of them.
+// feed.go holds the resources of the whole mesh, and region.go holds the resources for one region.
+// callbacks.go handles the clients' subscriptions and rejections.
 package feed
 
 import (

@@ -1,6 +1,6 @@
-// Package follow keeps what a node knows of its mesh, by asking its admin API again and again.
+// Package follow polls a node's admin API to track the state of the mesh.
 //
-// follow.go has when it asks, state.go what becomes of the answers.
+// follow.go schedules the requests, and state.go processes the responses.
 package follow
 
 import (

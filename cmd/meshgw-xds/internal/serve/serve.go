@@ -1,7 +1,8 @@
-// Package serve answers gRPC clients.
+// Package serve runs the xDS server for gRPC clients.
 //
-// serve.go has the port for clients, away.go when they are sent to another copy of this program, clientca.go which certificates they
-// need, status.go the port for operators.
+// serve.go opens the port for clients, and clientca.go checks the CA of their certificates. away.go
+// decides when to turn clients away, so that they connect to another replica. status.go serves the
+// metrics and the health probes.
 package serve
 
 import (

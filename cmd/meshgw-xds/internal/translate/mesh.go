@@ -1,10 +1,14 @@
-// Package translate makes xDS resources for gRPC clients from what a node knows of its mesh. It has no clock and does no I/O.
+// Package translate builds xDS resources for gRPC clients from a node's view of the mesh. It reads no
+// clock and does no I/O.
 //
-// mesh.go has what it is given, listener.go what a name stands for, order.go and route.go the routes of a host, cluster.go and
-// endpoints.go the upstreams, and differences.go the settings that clients do not apply.
+//   - mesh.go defines the input.
+//   - listener.go resolves the name that a client dials.
+//   - order.go and route.go translate the routes of a host.
+//   - cluster.go and endpoints.go translate upstreams.
+//   - differences.go reports the settings that clients do not apply.
 //
-// gRPC libraries refuse a whole resource for one thing that they don't know, and differ in what they know. So resources have only
-// what all of them take.
+// A gRPC library rejects a whole resource if it does not support one part of it, and the libraries
+// differ in what they support. The resources therefore use only what all libraries accept.
 package translate
 
 import (

@@ -1,5 +1,4 @@
-// Package demo runs a mesh on this machine, breaks parts of it, and tells what clients
-// notice.
+// Package demo runs a mesh on this machine, breaks parts of it, and reports what the clients notice.
 package demo
 
 import (

@@ -1,4 +1,4 @@
-// Package kubesecret makes secrets in the Kubernetes cluster that this process runs in.
+// Package kubesecret creates Secrets in the Kubernetes cluster in which this process runs.
 package kubesecret
 
 import (

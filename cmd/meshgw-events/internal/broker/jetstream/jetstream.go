@@ -1,4 +1,5 @@
-// Package jetstream keeps events in NATS JetStream. A topic is a stream, and its parts are subjects.
+// Package jetstream stores events in NATS JetStream. A topic is a stream, and each part of the topic is
+// a subject.
 package jetstream
 
 import (

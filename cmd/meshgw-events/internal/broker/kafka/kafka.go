@@ -1,4 +1,4 @@
-// Package kafka keeps events in Kafka. Its topics must exist.
+// Package kafka stores events in Kafka. It does not create topics.
 package kafka
 
 import (
