@@ -45,3 +45,30 @@ func TestABurstAfterAnIdleTimeIsAdmitted(t *testing.T) {
 		}
 	}
 }
+
+// A node that is alone has nobody to keep a part of the burst for.
+func TestASingleNodeAdmitsTheWholeBurst(t *testing.T) {
+	for _, idle := range []time.Duration{0, time.Second, 3 * time.Second} {
+		for perStep := 1; perStep <= 8; perStep *= 2 {
+			l := rate("l", 10, 21)
+			m := newMesh(t, 1, l)
+			a := ask(l, "client")
+			if idle > 0 {
+				m.decided(0, a)
+				m.run(idle)
+			}
+			admitted, began := 0, m.now
+			for i := 1; i <= 40; i++ {
+				if m.decided(0, a).Verdict == quota.Allow {
+					admitted++
+				}
+				if i%perStep == 0 {
+					m.step()
+				}
+			}
+			if most := 21 + int(10*(m.now-began).Seconds()); admitted < 21 || admitted > most {
+				t.Errorf("%s after a single request, %d requests a step: %d were admitted, want 21 to %d", idle, perStep, admitted, most)
+			}
+		}
+	}
+}
