@@ -126,7 +126,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	if e.waitQueue.isFull(false) {
 		return d, false
 	}
-	w := e.waitQueue.add(now+wait, 0, []Ask{ask})
+	w := e.waitQueue.add(now, now+wait, 0, []Ask{ask})
 	w.asked, w.askedAt, call.ID = home, now, uint64(w.ticket)
 	e.outbox.queueCall(home.id, call)
 	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.until + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true

@@ -11,6 +11,7 @@ import (
 // it.
 type waiter struct {
 	ticket   Ticket
+	since    time.Duration
 	until    time.Duration
 	inQueue  time.Duration // later than until: when it gives up if only queues have not let it through by then
 	asks     []Ask
@@ -72,9 +73,9 @@ func (q *waitQueue) isFull(inQueue bool) bool {
 	return len(q.waiting)-q.queued >= maxWaiters
 }
 
-func (q *waitQueue) add(until, inQueue time.Duration, asks []Ask) *waiter {
+func (q *waitQueue) add(now, until, inQueue time.Duration, asks []Ask) *waiter {
 	q.last++
-	w := &waiter{ticket: q.last, until: until, inQueue: inQueue, asks: append([]Ask(nil), asks...)}
+	w := &waiter{ticket: q.last, since: now, until: until, inQueue: inQueue, asks: append([]Ask(nil), asks...)}
 	if len(q.waiting) == 0 || until < q.earliest {
 		q.earliest = until
 	}
@@ -120,6 +121,20 @@ func (q *waitQueue) expire(now, latest time.Duration) time.Duration {
 		}
 	}
 	return min(latest, q.earliest)
+}
+
+// ExcusePause gives the requests that wait the time back that they have lost because this process was paused
+// between from and now. Call it before Poll.
+func (e *Engine) ExcusePause(from, now time.Duration) {
+	from, now = from-e.epoch, now-e.epoch
+	e.waitMu.Lock()
+	defer e.waitMu.Unlock()
+	for _, w := range e.waitQueue.waiting {
+		lost := max(0, now-max(from, w.since))
+		if w.until += lost; w.inQueue > 0 {
+			w.inQueue += lost
+		}
+	}
 }
 
 // serveWaiting gives available tokens to the requests that wait at en, in order. en is
@@ -250,7 +265,7 @@ func (e *Engine) enqueue(now time.Duration, asks []Ask, locked []lockedAsk, d *D
 		d.Verdict = Deny
 		return
 	}
-	w := e.waitQueue.add(until, inQueue, asks)
+	w := e.waitQueue.add(now, until, inQueue, asks)
 	for i := range w.asks {
 		a := &w.asks[i]
 		if !slices.ContainsFunc(locked, func(l lockedAsk) bool { return l.key == a.Key }) {

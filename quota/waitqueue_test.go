@@ -79,3 +79,22 @@ func TestClientsMayWaitWithoutAKeyOfTheirOwn(t *testing.T) {
 		t.Errorf("%d requests got no answer", len(waiting))
 	}
 }
+
+func TestAPauseOfTheNodeDoesNotShortenTheWaitInAQueue(t *testing.T) {
+	l := queue(1)
+	m := newMesh(t, 1, l)
+	a := ask(l, "acme")
+	m.decided(0, a)
+	second := m.take(0, a)
+	m.run(10 * time.Second)
+	m.engines[0].ExcusePause(m.now, m.now+time.Minute)
+	m.now += time.Minute
+	m.run(19 * time.Second)
+	if d, ok := m.answer(0, second.Ticket); ok {
+		t.Fatalf("after 29 of 30 s: got %+v, want the request to wait", d)
+	}
+	m.run(2 * time.Second)
+	if d, ok := m.answer(0, second.Ticket); !ok || d.Verdict != quota.Deny {
+		t.Errorf("after 31 of 30 s: got %+v, want a refusal", d)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/internal/filter"
@@ -108,8 +110,12 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 // callAuthService makes one request to an auth service. It makes another one only if the idle
 // connection turned out to be closed.
 func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthService) (*problem.AuthResponse, error) {
-	p, deadline := to.Pool, x.Start.Add(authTimeout)
-	lease, err := p.AwaitLease(live.AuthConcurrency, upstream.Rank{}, deadline, nil)
+	p, deadline := to.Pool, pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout}
+	var lease upstream.Lease
+	err := deadline.Try(func(by time.Time) (err error) {
+		lease, err = p.AwaitLease(live.AuthConcurrency, upstream.Rank{}, by, nil)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +127,7 @@ func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthSer
 				return nil, err
 			}
 		}
-		got, reusable, err := an.callAuthServiceOn(x, lease.Conn, deadline)
+		got, reusable, err := an.callAuthServiceOn(x, lease.Conn, deadline.At())
 		wasClosed := err != nil && lease.Conn.ClosedWhileIdle() && upstream.IsClosed(err)
 		if !reusable {
 			lease.Drop()
@@ -132,10 +138,14 @@ func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthSer
 	}
 }
 
-func (an *Authentication) dialAuthService(p *upstream.Pool, deadline time.Time) (*upstream.Conn, error) {
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
-	conn, err := p.Dial(ctx)
+func (an *Authentication) dialAuthService(p *upstream.Pool, deadline pause.Deadline) (*upstream.Conn, error) {
+	var conn net.Conn
+	err := deadline.Try(func(by time.Time) (err error) {
+		ctx, cancel := context.WithDeadline(context.Background(), by)
+		defer cancel()
+		conn, err = p.Dial(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func (d *Dialer) connect(ctx context.Context, to netip.AddrPort, secure *tls.Con
 	if secure == nil {
 		return c, nil
 	}
-	t := tlsconn.Client(c, secure)
+	t := tlsconn.Client(c, secure, d.Pauses)
 	if err = t.HandshakeContext(ctx); err != nil {
 		_ = c.Close()
 		return nil, fmt.Errorf("dial: %w: %w", errHandshake, upstream.HandshakeMismatch(err, secure.NextProtos))

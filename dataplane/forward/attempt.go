@@ -96,24 +96,29 @@ func isStream(r *upstream.Response) bool {
 // hold all of them.
 const grpcQueueTimeout = 5 * time.Second
 
+// queueDeadline returns until when a request that began to wait at began may wait for a slot. Zero means no limit.
+func (fw *Forwarder) queueDeadline(x *exchange.Exchange, began time.Time) time.Time {
+	fw.excusePauses(x)
+	if by := x.Deadline(); !by.IsZero() || !x.GRPC {
+		return by
+	}
+	return began.Add(grpcQueueTimeout + fw.Pauses.Excused(began))
+}
+
 // awaitSlot waits for a free slot at the endpoint.
 func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) *attemptError {
 	var pickedAt time.Time
 	if !e.State.Usable() {
 		pickedAt = time.Now() // the request may be the probe of an open breaker
 	}
-	by := x.Deadline()
-	if by.IsZero() && x.GRPC {
-		by = time.Now().Add(grpcQueueTimeout)
-	}
 	var err error
-	for {
+	for began := time.Now(); ; {
+		by := fw.queueDeadline(x, began)
 		if x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done); err == nil {
 			return nil
 		}
-		if fw.excusePauses(x); !by.IsZero() && !time.Now().Before(by) && x.Deadline().After(time.Now()) {
-			by = x.Deadline()
-			continue
+		if now := time.Now(); !by.IsZero() && !now.Before(by) && fw.queueDeadline(x, began).After(now) {
+			continue // a pause has moved the deadline
 		}
 		if !errors.Is(err, upstream.ErrDismissed) || e.State.FailsChecks() && hasAlternative(x) {
 			break

@@ -14,6 +14,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/http2"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
 )
@@ -111,8 +112,12 @@ var errNoConnection = errors.New("no connection")
 // deliver sends m, and discards the response. outcome is for the endpoint, how for the metric.
 func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, how string) {
 	begun := time.Now()
-	deadline := begun.Add(min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout)))
-	lease, err := m.Endpoint.Pool.AwaitLease(m.Upstream.MaxPending, upstream.Rank{Priority: failover.Low}, deadline, nil)
+	deadline := pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))}
+	var lease upstream.Lease
+	err := deadline.Try(func(by time.Time) (err error) {
+		lease, err = m.Endpoint.Pool.AwaitLease(m.Upstream.MaxPending, upstream.Rank{Priority: failover.Low}, by, nil)
+		return err
+	})
 	if err != nil {
 		return failover.Outcome{Kind: failover.Canceled}, "dropped"
 	}
@@ -142,24 +147,28 @@ func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, 
 }
 
 // deliverHTTP1 sends m over a connection of lease, calls answered with the status of the response, and reads the rest.
-func (fw *Forwarder) deliverHTTP1(m *exchange.MirrorCopy, lease *upstream.Lease, deadline time.Time, answered func(status int)) (err error) {
+func (fw *Forwarder) deliverHTTP1(m *exchange.MirrorCopy, lease *upstream.Lease, deadline pause.Deadline, answered func(status int)) (err error) {
 	var r upstream.Response
 	for unsent := true; unsent; {
 		if lease.Conn == nil {
-			if lease.Conn, err = fw.dial(m.Endpoint, deadline, nil, m.Upstream.OtherAddresses(m.Endpoint, nil)); err != nil {
+			err = deadline.Try(func(by time.Time) (err error) {
+				lease.Conn, err = fw.dial(m.Endpoint, by, nil, m.Upstream.OtherAddresses(m.Endpoint, nil))
+				return err
+			})
+			if err != nil {
 				return errors.Join(errNoConnection, err)
 			}
 		}
 		lease.Conn.Begin(fw.ResponseBuffers)
 		r = upstream.NewResponse(lease.Conn, m.Upstream.Timeouts.Idle, new(upstream.ResponseMemory))
-		err = r.RoundTrip(m.Request(), m.IsHead, deadline)
+		err = r.RoundTrip(m.Request(), m.IsHead, deadline.At())
 		if unsent = err != nil && lease.Conn.ClosedWhileIdle() && !lease.Conn.Wrote(); unsent {
 			lease.Drop()
 		}
 	}
 	if err == nil {
 		answered(r.Status)
-		err = r.Discard(maxMirrorResponse, deadline)
+		err = r.Discard(maxMirrorResponse, deadline.At())
 	}
 	if err != nil || !r.Reusable() {
 		lease.Drop()
@@ -168,17 +177,22 @@ func (fw *Forwarder) deliverHTTP1(m *exchange.MirrorCopy, lease *upstream.Lease,
 }
 
 // deliverHTTP2 is deliverHTTP1 over HTTP/2.
-func (fw *Forwarder) deliverHTTP2(m *exchange.MirrorCopy, _ *upstream.Lease, deadline time.Time, answered func(status int)) error {
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
-	c, _, err := m.Endpoint.ReserveHTTP2(ctx, m.Upstream.OtherAddresses(m.Endpoint, nil))
+func (fw *Forwarder) deliverHTTP2(m *exchange.MirrorCopy, _ *upstream.Lease, deadline pause.Deadline, answered func(status int)) error {
+	var c *upstream.HTTP2Conn
+	err := deadline.Try(func(by time.Time) (err error) {
+		ctx, cancel := context.WithDeadline(context.Background(), by)
+		defer cancel()
+		c, _, err = m.Endpoint.ReserveHTTP2(ctx, m.Upstream.OtherAddresses(m.Endpoint, nil))
+		return err
+	})
 	if err != nil {
 		return errors.Join(errNoConnection, err)
 	}
 	defer c.Release()
 	head, small, _ := bytes.Cut(m.Head, []byte("\r\n\r\n"))
 	body := append(bytes.Clone(small), m.Body...)
-	stream, err := c.Open(requestBlock(append(head, "\r\n\r\n"...), m.Endpoint, ""), len(body) == 0, m.IsHead, http2.Limits{ReadBy: deadline, WriteBy: deadline})
+	by := deadline.From.Add(deadline.Timeout)
+	stream, err := c.Open(requestBlock(append(head, "\r\n\r\n"...), m.Endpoint, ""), len(body) == 0, m.IsHead, http2.Limits{ReadBy: by, WriteBy: by, Since: deadline.From})
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 // ErrNotBegun matches the errors of streams that the peer did not process, or that were never sent.
@@ -115,6 +116,7 @@ type Limits struct {
 	Write time.Duration // the same for Write
 
 	ReadBy, WriteBy time.Time // deadlines for the same; zero = none
+	Since           time.Time // if not zero, pauses of the process since then extend the deadlines
 }
 
 // Limit sets the limits, also for calls in progress.
@@ -133,6 +135,21 @@ func (s *Stream) wakeAll() {
 // waitFor waits until at is woken. It returns os.ErrDeadlineExceeded after idle without progress,
 // and at the time by. conn.mu is held.
 func (s *Stream) waitFor(at **waiter, idle time.Duration, by time.Time) error {
+	since := s.limits.Since
+	if since.IsZero() || by.IsZero() {
+		return s.waitUntil(at, idle, by)
+	}
+	deadline := pause.Deadline{Pauses: s.conn.cfg.Pauses, From: since, Timeout: by.Sub(since)}
+	by = deadline.At()
+	err := s.waitUntil(at, idle, by)
+	if err != nil && deadline.At().After(by) {
+		return nil // the caller waits again
+	}
+	return err
+}
+
+// waitUntil is waitFor with a deadline that no pause extends.
+func (s *Stream) waitUntil(at **waiter, idle time.Duration, by time.Time) error {
 	if idle <= 0 {
 		if s.conn.wait(at, by) {
 			return nil

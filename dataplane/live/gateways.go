@@ -142,7 +142,7 @@ func (p *Planner) newGateway(u *Upstream, name, hostPort, region string) *endpoi
 				return c, err
 			}
 			secure.NextProtos = endpoint.ALPN(protocol)
-			t := tlsconn.Client(c, secure)
+			t := tlsconn.Client(c, secure, p.node.Pauses)
 			if err := t.HandshakeContext(ctx); err != nil {
 				_ = c.Close()
 				return nil, err

@@ -29,6 +29,8 @@ type Limiter struct {
 
 	members []Member // that the engine knows; only Run uses it
 
+	polledAt, pollDue time.Duration // of the last poll, and the latest time for the next one; only Run uses them
+
 	inbox          chan []byte   // datagrams of other nodes; dropped if it is full
 	pollNow        chan struct{} // there is something to send
 	membersChanged chan struct{}

@@ -12,6 +12,7 @@ import (
 const (
 	membersInterval = 250 * time.Millisecond // between two looks at the members' round trips and incarnations
 	recordsInterval = 10 * time.Second       // between two times that usage of long quotas is sent and saved
+	pausedAfter     = 500 * time.Millisecond // a poll that is this late shows that the process was paused
 	leaveTimeout    = 100 * time.Millisecond // for giving the leases back
 )
 
@@ -71,7 +72,12 @@ func (l *Limiter) receiveAll(first []byte) {
 
 // poll lets the engine do what is due. It returns when to call it again.
 func (l *Limiter) poll(out *quota.Output) (next time.Duration) {
-	next = l.engine.Poll(l.now(), out)
+	now := l.now()
+	if now-l.pollDue >= pausedAfter {
+		l.engine.ExcusePause(l.polledAt, now)
+	}
+	next = l.engine.Poll(now, out)
+	l.polledAt, l.pollDue = now, min(next, now+membersInterval)
 	for _, d := range out.Datagrams {
 		if name := l.nameOf(d.To); name != "" {
 			l.mesh.Send(name, d.Data)

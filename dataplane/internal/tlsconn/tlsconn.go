@@ -9,12 +9,14 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
-// Client returns the client side of a TLS connection over c.
-func Client(c net.Conn, cfg *tls.Config) *tls.Conn {
-	b := &transport{Conn: c, raw: socket.Raw(c)}
+// Client returns the client side of a TLS connection over c. Pauses of the process extend its write
+// deadlines, unless pauses is nil.
+func Client(c net.Conn, cfg *tls.Config, pauses *pause.Detector) *tls.Conn {
+	b := &transport{Conn: c, raw: socket.Raw(c), writing: writeDeadline{pauses: pauses}}
 	b.tryRead = func(fd uintptr) { b.n, b.err = socket.TryRead(int(fd), b.into) }
 	return tls.Client(b, cfg)
 }
@@ -43,6 +45,8 @@ type transport struct {
 	raw   syscall.RawConn // nil for a connection without a descriptor
 	never bool            // Read never waits
 	one   [1]byte         // for IsIdle
+
+	writing writeDeadline
 
 	tryRead func(fd uintptr) // reads n bytes into into
 	into    []byte

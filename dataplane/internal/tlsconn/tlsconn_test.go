@@ -81,7 +81,7 @@ func TestIsIdleSeesWhatArrivedBehindAResponse(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			near := tlsconn.Client(raw, &tls.Config{InsecureSkipVerify: true}) // it signs itself
+			near := tlsconn.Client(raw, &tls.Config{InsecureSkipVerify: true}, nil) // it signs itself
 			if _, err := io.ReadFull(near, make([]byte, len("response"))); err != nil {
 				t.Fatal(err)
 			}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -23,7 +24,9 @@ func TestAPauseOfTheNodeCountsAgainstNoTimeout(t *testing.T) {
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
 	app := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		arrived.Done()
+		if r.URL.Path != "/waiting" {
+			arrived.Done()
+		}
 		switch r.URL.Path {
 		case "/upload":
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -51,14 +54,23 @@ func TestAPauseOfTheNodeCountsAgainstNoTimeout(t *testing.T) {
 upstreams:
   - {name: http1, endpoints: [%[1]q], timeouts: {response: 4s, request: 4s, idle: 4s}}
   - {name: h2c, endpoints: [%[1]q], protocol: h2c, timeouts: {response: 4s, request: 4s, idle: 4s}}
+  - {name: single, endpoints: [%[1]q], max_connections: 1, timeouts: {request: 4s}}
+  - {name: copy, endpoints: [%[1]q], protocol: h2c, timeouts: {request: 4s}}
+limits:
+  - {name: single, concurrency: 1, wait: 4s}
 routes:
+  - {name: pool, hosts: [pool], upstream: single}
+  - {name: limit, hosts: [limit], upstream: http1, limits: [single]}
+  - {name: mirror, hosts: [mirror], upstream: http1, mirror: {upstream: copy, percent: 100}}
   - {name: http1, upstream: http1}
   - {name: h2c, hosts: [h2c], upstream: h2c}
 `, app.URL)))
 
 	var ended sync.WaitGroup
 	ask := func(host, path, head, rest string) {
-		arrived.Add(1)
+		if path != "/waiting" {
+			arrived.Add(1)
+		}
 		c, err := net.Dial("tcp", p.listen.HTTP)
 		if err != nil {
 			t.Fatal(err)
@@ -85,6 +97,13 @@ routes:
 			}
 		})
 	}
+	for _, host := range []string{"pool", "limit"} {
+		ask(host, "/response", "\r\n", "")
+		arrived.Wait()
+		ask(host, "/waiting", "\r\n", "") // it reaches the endpoint only after the first request has ended
+	}
+	arrived.Add(1) // the copy
+	ask("mirror", "/response", "\r\n", "")
 	for _, host := range []string{"http1", "h2c"} {
 		for _, path := range []string{"/response", "/stream", "/download"} {
 			ask(host, path, "\r\n", "")
@@ -103,4 +122,10 @@ routes:
 	time.Sleep(time.Second)
 	close(resume)
 	ended.Wait()
+	eventually(t, 10*time.Second, "the mirror has answered", func() error {
+		if !strings.Contains(p.metrics(t), `meshgw_mirrored_requests_total{outcome="sent",upstream="copy"} 1`) {
+			return errors.New("the copy does not count as sent")
+		}
+		return nil
+	})
 }
