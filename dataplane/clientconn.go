@@ -29,6 +29,7 @@ type clientConn struct {
 	countedPerIP     bool // it is in clientConns.perIP
 	isLink           bool // from another gateway
 	isWatched        bool // see checkDelivery
+	paidInAdvance    bool // see newConnCost
 
 	unacked      atomic.Int32 // bytes that the client had not acknowledged at the end
 	resets       atomic.Bool  // see resetOnClose
@@ -77,6 +78,7 @@ func (c *clientConn) run(serve func(*servedConn)) {
 	served.disconnect.Reset()
 	c.server.clients.setServed(served, true)
 	serve(served)
+	c.refundAdvance()
 	c.server.clients.setServed(served, false)
 	if served.isParked && c.SetDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
 		return // resume may be running already

@@ -18,7 +18,7 @@ const (
 // h2Config returns the settings for the connection, if it speaks HTTP/2.
 func (c *clientConn) h2Config() *http2.Config {
 	cfg := &http2.Config{
-		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.server.clients.pacer.Wait, ReadsWhole: isRateLimitCall,
+		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.paceStreams, ReadsWhole: isRateLimitCall,
 		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout,
 		Pauses: &c.server.pauses, Memory: c.server.load.Memory,
 	}
@@ -26,6 +26,15 @@ func (c *clientConn) h2Config() *http2.Config {
 		cfg.Progress = exchange.DefaultClientPause
 	}
 	return cfg
+}
+
+// paceStreams returns when n new requests may begin. The first requests of a connection are paid for while they wait.
+func (c *clientConn) paceStreams(n int) {
+	if c.waitingSince.Load() != 0 {
+		c.payInAdvance()
+	}
+	c.server.clients.pacer.Wait(n)
+	c.refundAdvance()
 }
 
 // downstreamH2 is the Downstream of one HTTP/2 request.

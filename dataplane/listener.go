@@ -105,7 +105,7 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 
 // accept accepts connections until ln is closed, which is not an error. stop is closed before that.
 func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
-	var told, exhaustedAt time.Time
+	var told, crowdedAt time.Time
 	for pause := time.Duration(0); ; {
 		c, err := ln.Accept()
 		switch {
@@ -129,7 +129,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 		default:
 			return err
 		}
-		if !s.awaitMemory(&exhaustedAt) {
+		if !s.awaitMemory(&crowdedAt) {
 			s.metrics.connsClosed.WithLabelValues("full").Inc()
 			_ = c.Close()
 			continue
@@ -149,6 +149,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 			_ = c.Close()
 			continue
 		}
+		client.payInAdvance()
 		go client.start(balanced)
 		s.evictor.evictForNextConn(c, stop)
 	}

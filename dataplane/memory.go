@@ -14,18 +14,24 @@ import (
 const (
 	connCost      = 1536
 	tlsConnCost   = 8 << 10  // more for the state of TLS
-	servedCost    = 12 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
+	servedCost    = 10 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
 	lingerCost    = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
 	handshakeCost = 32 << 10 // more during a TLS handshake
-	requestCost   = 16 << 10 // the stack, the exchange and the connection to the endpoint
+	requestCost   = 8 << 10  // the exchange and the connection to the endpoint
+	goroutineCost = 8 << 10  // more for a subrequest
+
+	// newConnCost is paid in advance from when a connection is accepted until it is first read. A listener
+	// accepts much faster than requests begin, and would otherwise let in more than the budget can serve.
+	newConnCost = servedCost + requestCost
 
 	smallHead  = 2 << 10 // bytes of a head and a buffered body that requestCost includes
 	headCopies = 3       // as received, as parsed, and as sent to the endpoint
 )
 
 const (
-	reclaimEvery = 100 * time.Millisecond
-	tightUnsent  = 64 << 10 // bytes of a response that may wait in the kernel while memory is tight
+	reclaimEvery   = 100 * time.Millisecond
+	maxAcceptDelay = 3 * slowAfter // if the budget is still crowded then, slow clients are not the cause
+	tightUnsent    = 64 << 10      // bytes of a response that may wait in the kernel while memory is tight
 )
 
 // initMemory makes the memory budget, if there is one.
@@ -56,6 +62,19 @@ func (c *clientConn) cost() int64 {
 		return connCost + tlsConnCost
 	}
 	return connCost
+}
+
+// payInAdvance counts newConnCost until refundAdvance is called.
+func (c *clientConn) payInAdvance() {
+	c.paidInAdvance = true
+	c.server.load.Memory.Add(newConnCost)
+}
+
+func (c *clientConn) refundAdvance() {
+	if c.paidInAdvance {
+		c.paidInAdvance = false
+		c.server.load.Memory.Add(-newConnCost)
+	}
 }
 
 // limitUnsent keeps the kernel from buffering megabytes of a large response while memory is tight. The
@@ -146,15 +165,16 @@ func (c *clientConn) dropSlow(now, then time.Time) (requests int, closed bool) {
 	return requests, true
 }
 
-// awaitMemory delays a new connection while the budget is exhausted, so that slow clients can be closed
-// first. since is when the listener first had to wait. It reports whether there is room.
+// awaitMemory delays a new connection while the budget is crowded, so that slow clients can be closed
+// first. The connections behind it wait in the kernel, where they cost nothing. since is when the listener
+// first had to wait. It reports whether there is room.
 func (s *Server) awaitMemory(since *time.Time) bool {
-	for s.load.Memory.IsExhausted() {
+	for s.load.Memory.IsCrowded() {
 		if since.IsZero() {
 			*since = time.Now()
 		}
-		if time.Since(*since) > 2*slowAfter {
-			return false
+		if time.Since(*since) > maxAcceptDelay {
+			return !s.load.Memory.IsExhausted()
 		}
 		time.Sleep(descriptorPoll)
 	}

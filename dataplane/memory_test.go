@@ -32,7 +32,7 @@ func statusOf(t *testing.T, c *http.Client, path string) int {
 func TestAFullBudgetFirstEndsCompressionAndThenRejectsByPriority(t *testing.T) {
 	t.Parallel()
 	const size = 100 << 20
-	for percent, want := range map[int64]string{10: "gzip low normal high critical", 55: "low normal high critical", 80: "normal high critical", 87: "high critical", 92: "critical", 97: ""} {
+	for percent, want := range map[int64]string{10: "gzip low normal high critical", 55: "low normal high critical", 80: "normal high critical", 92: "high critical", 96: "critical", 99: ""} {
 		synctest.Test(t, func(t *testing.T) {
 			spec, priorities := toUpstream(nobodyListens), []string{"low", "normal", "high", "critical"}
 			for _, p := range priorities {
@@ -120,10 +120,10 @@ func TestSilentRequestsCountForLittle(t *testing.T) {
 		fields, response string
 		least, most      int64 // KiB
 	}{
-		"long poll":    {"", "", 16, 30},
-		"large header": {"Cookie: " + burst[:30_000] + "\r\n", "", 100, 120},
-		"event stream": {"", "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n", 16, 30},
-		"tunnel":       {"Connection: upgrade\r\nUpgrade: echo\r\n", "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n", 24, 38},
+		"long poll":    {"", "", 16, 20},
+		"large header": {"Cookie: " + burst[:30_000] + "\r\n", "", 95, 110},
+		"event stream": {"", "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n", 16, 20},
+		"tunnel":       {"Connection: upgrade\r\nUpgrade: echo\r\n", "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n", 24, 29},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			end := make(chan struct{})
@@ -167,6 +167,38 @@ func TestGatheredPartsThatDoNotFitAreRejected(t *testing.T) {
 			t.Errorf("got %d for large parts and %d for small parts, want 503 and 200", large, small)
 		}
 	})
+}
+
+// A flood of new connections must not take the room in which requests of connected clients are served.
+func TestNewConnectionsWaitWhileTheBudgetIsCrowded(t *testing.T) {
+	t.Parallel()
+	for held, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Minute: 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+				if string(x.Path) == "/large" {
+					x.Memory.Add(85 << 20)
+					time.Sleep(held)
+				}
+				return nil
+			}}
+			g := startVirtual(t, dataplane.Config{MemoryBudget: 100 << 20, Features: []filter.Feature{ballast}}, toUpstream(nobodyListens), func(http.ResponseWriter, *http.Request) {})
+			connected := g.client("HTTP/1.1")
+			statusOf(t, connected, "/")
+			large := g.ln.connect()
+			defer large.Close()
+			io.WriteString(large, "GET /large HTTP/1.1\r\nHost: a\r\n\r\n")
+			go io.Copy(io.Discard, large)
+			synctest.Wait()
+			began := time.Now()
+			if status := statusOf(t, connected, "/"); status != 200 || time.Since(began) > 0 {
+				t.Errorf("a connected client got %d after %s, want 200 at once", status, time.Since(began))
+			}
+			if status, took := statusOf(t, g.client("HTTP/1.1"), "/"), time.Since(began); status != 200 || took.Round(time.Second) != want {
+				t.Errorf("with memory held for %s, a new client got %d after %s, want 200 after %s", held, status, took, want)
+			}
+			time.Sleep(held)
+		})
+	}
 }
 
 func TestSlowClientsGoFirstWhenMemoryIsShort(t *testing.T) {

@@ -121,6 +121,7 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause))) != nil {
 		return "", false
 	}
+	c.refundAdvance()
 	c.server.load.Memory.Add(handshakeCost)
 	defer c.server.load.Memory.Add(-handshakeCost)
 	if err := errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})); err != nil {
@@ -253,6 +254,7 @@ func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
 // acquireH1 takes a Downstream from the pool, once a request may begin, and lets it read the available input.
 func (c *servedConn) acquireH1() (*downstreamH1, error) {
 	c.server.clients.pacer.Wait(1)
+	c.refundAdvance()
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
 	f.conn, f.closeAfter, f.headRead = c, false, false
 	f.takeBuffer()

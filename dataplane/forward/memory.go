@@ -9,9 +9,8 @@ import (
 const (
 	goroutineCost = 8 << 10
 	uploadCost    = goroutineCost + ReadBuffer
-	tunnelCost    = goroutineCost // with the small buffers; the tunnel pays for large buffers itself
+	tunnelCost    = 9 << 10 // with the small buffers; the tunnel pays for large buffers itself
 	streamCost    = upstream.SmallBufferSize
-	tlsRecordCost = 16 << 10
 	mirrorCost    = 2*goroutineCost + upstream.BufferSize
 )
 
@@ -28,8 +27,8 @@ func reserveForResponse(x *exchange.Exchange, c upstreamExchange) bool {
 	case x.Attempt.HTTP2 == nil && r.HasArrived(), x.Attempt.HTTP2 != nil && c.hasEnded():
 		return true
 	}
-	if x.Secure { // a record before its encryption, and a piece once more after it
-		cost, perPiece = cost+tlsRecordCost, 2*perPiece
+	if x.Secure { // the piece is copied into a record, and once more when that is encrypted
+		perPiece *= 3
 	}
 	if cost += perPiece; x.Attempt.HTTP2 == nil {
 		x.Attempt.Conn.RefundWhileWaiting(perPiece)

@@ -41,7 +41,7 @@ func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
 	}
 	received := bytes.Clone(conn.Buffered())
 	conn.End() // the tunnel has buffers of its own
-	timeouts := tunnel.Timeouts{Pauses: fw.Pauses, WatchesClient: true, Memory: &x.Memory}
+	timeouts := tunnel.Timeouts{Pauses: fw.Pauses, WatchesClient: true, Memory: &x.Memory, SecureClient: x.Secure}
 	if idle, isSet := x.IdleTimeout(); isSet {
 		timeouts.Idle, timeouts.Write = idle, idle
 	} else if x.Attempt.Endpoint.Gateway != "" {

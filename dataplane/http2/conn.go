@@ -179,6 +179,7 @@ func (c *Conn) Run() error {
 	err := c.preface()
 	for err == nil {
 		if err = c.handleFrames(); err == nil {
+			c.in.releaseIfEmpty() // the new requests may have to wait
 			c.startHandlers()
 			err = c.waitForInput()
 		}
@@ -211,6 +212,10 @@ func (c *Conn) waitForInput() error {
 	c.mu.Lock()
 	c.out.flushSoon()
 	c.mu.Unlock()
+	if len(c.in.buffered()) > len(c.in.firstByte) { // the peer may take its time with the rest of a frame
+		c.cfg.Memory.Add(inputSize)
+		defer c.cfg.Memory.Add(-inputSize)
+	}
 	for {
 		err := c.in.fill()
 		switch {

@@ -60,6 +60,7 @@ func (c *Conn) startHandler(s *Stream) {
 		return
 	}
 	c.handlerRoutines++
+	c.cfg.Memory.Add(handlerCost)
 	go c.runHandler(s)
 }
 
@@ -89,6 +90,7 @@ func (c *Conn) awaitStream(h *idleHandler, last *Stream) *Stream {
 			return h.next
 		}
 	}
+	c.cfg.Memory.Add(-handlerCost)
 	if c.handlerRoutines--; c.handlerRoutines == 0 {
 		wake(&c.noHandlers)
 	}

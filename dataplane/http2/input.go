@@ -53,6 +53,12 @@ func (in *input) release() {
 	in.r, in.w = 0, 0
 }
 
+func (in *input) releaseIfEmpty() {
+	if in.r == in.w {
+		in.release()
+	}
+}
+
 // buffered returns the unprocessed input.
 func (in *input) buffered() []byte {
 	if in.buf == nil {

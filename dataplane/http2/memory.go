@@ -2,6 +2,9 @@ package http2
 
 import "time"
 
+// handlerCost is what a goroutine that serves streams counts for in the memory budget, in bytes.
+const handlerCost = 10 << 10
+
 // settle brings the stream's share of the memory budget up to date. That share is the unread data
 // beyond the first piece, and all that the window has grown by. conn.mu is held.
 func (s *Stream) settle() {

@@ -21,9 +21,17 @@ type buffer struct {
 	small  []byte
 	large  *[largeSize]byte // nil while the buffer is small
 	memory *budget.Account
+
+	// owesRecord means that the source uses TLS, and has sent only small records. After the first large
+	// record, crypto/tls keeps a buffer of that size.
+	owesRecord bool
 }
 
 func (b *buffer) grow() {
+	if b.owesRecord {
+		b.owesRecord = false
+		b.memory.Add(largeSize)
+	}
 	if b.memory.TakeOptional(largeSize) {
 		b.large = largeBuffers.Get().(*[largeSize]byte) // the pool holds nothing else
 	}

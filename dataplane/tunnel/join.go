@@ -31,6 +31,9 @@ type Timeouts struct {
 	// WatchesClient means that the caller disconnects a client that accepts nothing, so Write applies
 	// only to the endpoint.
 	WatchesClient bool
+
+	// SecureClient means that the client uses TLS, whose buffer grows with what the client sends.
+	SecureClient bool
 }
 
 // Join is Timeouts.Join with the default timeouts.
@@ -52,11 +55,11 @@ func (t Timeouts) Join(client, endpoint net.Conn, received []byte, shut func(), 
 	ended := make(chan struct{})
 	spawn(func() {
 		defer close(ended)
-		if down, downErr = quiet.pump(client, endpoint, received, memory); downErr != nil {
+		if down, downErr = quiet.pump(client, endpoint, received, &buffer{memory: memory}); downErr != nil {
 			shut()
 		}
 	})
-	if up, err = quiet.pump(endpoint, client, nil, memory); err != nil {
+	if up, err = quiet.pump(endpoint, client, nil, &buffer{memory: memory, owesRecord: t.SecureClient}); err != nil {
 		shut()
 	}
 	<-ended
@@ -85,9 +88,9 @@ func (s *idleTimer) endsAt() time.Time {
 }
 
 // pump writes first, and then copies from src to dst. When src ends, it half-closes dst.
-func (s *idleTimer) pump(dst, src net.Conn, first []byte, memory *budget.Account) (int64, error) {
+func (s *idleTimer) pump(dst, src net.Conn, first []byte, buf *buffer) (int64, error) {
 	total, err := s.write(dst, first)
-	buf := &buffer{small: make([]byte, smallSize), memory: memory}
+	buf.small = make([]byte, smallSize)
 	defer buf.shrink()
 	for err == nil {
 		var piece []byte

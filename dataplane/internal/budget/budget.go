@@ -5,8 +5,9 @@
 //  1. It does without optional memory, such as compressors and large buffers.
 //  2. It disconnects slow clients.
 //  3. It rejects requests that need more than the basic cost, lowest priority first.
-//  4. It rejects all requests, lowest priority first.
-//  5. It accepts no connections and no HTTP/2 streams.
+//  4. It delays new connections, so that they do not take the room of the clients that it serves.
+//  5. It rejects all requests, lowest priority first.
+//  6. It accepts no connections and no HTTP/2 streams.
 //
 // The basic cost of a request is derived from the number of requests in flight, which the node counts
 // anyway. A small request therefore only reads the budget, and never writes to it.
@@ -20,8 +21,9 @@ import (
 
 // The percentages of the budget at which the steps begin.
 const (
-	tightFrom = 50
-	shortFrom = 60
+	tightFrom   = 50
+	shortFrom   = 60
+	crowdedFrom = 82 // between the reservations and the requests of normal priority
 
 	// headroom is how much earlier than new requests a reservation is refused. Downloads and tunnels
 	// therefore cannot crowd out small requests of the same priority.
@@ -29,7 +31,7 @@ const (
 )
 
 // rejectFrom is the percentage of the budget at which requests of each priority are rejected.
-var rejectFrom = [failover.Priorities]int64{failover.Critical: 95, failover.High: 90, failover.Normal: 85, failover.Low: 75} //nolint:gochecknoglobals // a table, never written
+var rejectFrom = [failover.Priorities]int64{failover.Critical: 98, failover.High: 95, failover.Normal: 90, failover.Low: 75} //nolint:gochecknoglobals // a table, never written
 
 // Budget is the memory budget of a node. It is safe for concurrent use. A nil Budget has no limit.
 type Budget struct {
@@ -67,6 +69,9 @@ func (b *Budget) IsTight() bool { return b.exceeds(tightFrom) }
 
 // Excess returns how many bytes the node should free by disconnecting slow clients.
 func (b *Budget) Excess() int64 { return max(0, b.Used()-b.Limit()*shortFrom/100) }
+
+// IsCrowded reports whether new connections should wait until slow clients have been disconnected.
+func (b *Budget) IsCrowded() bool { return b.exceeds(crowdedFrom) }
 
 // Admits reports whether there is room for a request that is already counted as in flight.
 func (b *Budget) Admits(p failover.Priority) bool { return !b.exceeds(rejectFrom[p]) }

@@ -42,22 +42,27 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 		{"mirror", 10_000, []byte("POST /mirrored HTTP/1.1\r\nHost: app.example\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("x", 30_000))},
 		{"http2", 10_000, http2Requests("/large", 1)},
 		{"http2-streams", 100, http2Requests("/large", 100)},
+		{"link", 10_000, get("/large", "")},
 		{"websocket", 10_000, get("/socket", "Connection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
-			p := startFloodedNode(t)
+			nodes := startFloodedNodes(t, kind.name == "link")
+			p := nodes[0]
 			endProbe := probeSmallRequests(p)
 			stopReading(t, p.listen.HTTP, kind.clients, kind.request)
 			awaitRoom(t, p) // the clients are still there
 			during := endProbe()
 			endProbe = probeSmallRequests(p)
 			time.Sleep(5 * time.Second) // the period that is measured
-			after, peak := endProbe(), peakMebibytes(t, p)
-			t.Logf("peak %d MiB; small requests until the budget has room again: %+v; afterwards: %+v", peak, during, after)
-			if peak >= 256 {
-				t.Errorf("the node took %d MiB, want less than 256", peak)
+			after := endProbe()
+			t.Logf("small requests until the budget has room again: %+v; afterwards: %+v", during, after)
+			for _, node := range nodes {
+				peak := peakMebibytes(t, node)
+				if t.Logf("peak of %s: %d MiB", node.name, peak); peak >= 256 {
+					t.Errorf("%s took %d MiB, want less than 256", node.name, peak)
+				}
 			}
-			if during.Served == 0 || after.Served == 0 || after.Failed > 0 {
+			if len(during.Failures)+len(after.Failures) > 0 {
 				t.Error("the well-behaved client was not served")
 			}
 		})
@@ -68,16 +73,7 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 func awaitRoom(t *testing.T, p *process) {
 	t.Helper()
 	fresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-	eventually(t, 2*time.Minute, "a client behind the others is served", func() error {
-		a, err := fresh.Get("http://" + p.listen.HTTP + "/small")
-		if err != nil {
-			return err
-		}
-		if a.Body.Close(); a.StatusCode != http.StatusOK {
-			return fmt.Errorf("status %d", a.StatusCode)
-		}
-		return nil
-	})
+	eventually(t, 2*time.Minute, "a client behind the others is served", func() error { return getSmall(fresh, p) })
 	// Requests that were accepted may not have begun yet, so one look at the budget is not enough.
 	full := time.Now()
 	eventually(t, 2*time.Minute, "the budget has room again", func() error {
@@ -92,8 +88,9 @@ func awaitRoom(t *testing.T, p *process) {
 	})
 }
 
-// startFloodedNode starts a node whose upstream has more to send than any client's socket holds.
-func startFloodedNode(t *testing.T) *process {
+// startFloodedNodes starts a node whose upstream has more to send than any client's socket holds. With
+// overLink, the upstream is in the region of a second node.
+func startFloodedNodes(t *testing.T, overLink bool) []*process {
 	t.Helper()
 	noise := make([]byte, 400<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
@@ -131,8 +128,8 @@ func startFloodedNode(t *testing.T) *process {
 	w := newWorld(t)
 	routes := w.save("routes.yaml", fmt.Appendf(nil, `
 upstreams:
-  - {name: app, endpoints: [%[1]q], max_connections: 20000, max_pending: 20000}
-  - {name: copy, endpoints: [%[1]q]}
+  - {name: app, endpoints: [{url: %[1]q, region: us}], max_connections: 20000, max_pending: 20000}
+  - {name: copy, endpoints: [{url: %[1]q, region: us}]}
 routes:
   - {name: app, upstream: app, compress: {}}
   - {name: mirrored, match: [{path: /mirrored}], upstream: app, mirror: {upstream: copy, percent: 100}}
@@ -140,9 +137,19 @@ routes:
     match: [{path: /gathered}]
     gather: [{name: a, path: /part}, {name: b, path: /part}, {name: c, path: /part}, {name: d, path: /part}]
 `, app.URL))
-	p := w.launchWith("a", func(p *process) { p.cmd.Env = append(os.Environ(), "GOMEMLIMIT=230MiB") }, "--routes", routes, "--shed-cpu", "0")
-	p.waitReady()
-	return p
+	start := func(region string, args ...string) *process {
+		limit := func(p *process) { p.cmd.Env = append(os.Environ(), "GOMEMLIMIT=230MiB") }
+		p := w.launchWith(region, limit, append(args, "--region", region, "--shed-cpu", "0")...)
+		p.waitReady()
+		return p
+	}
+	if !overLink {
+		return []*process{start("us", "--routes", routes)}
+	}
+	us := start("us", append(w.secured("us"), "--routes", routes)...)
+	eu := start("eu", append(w.secured("eu"), "--join", us.listen.Gossip)...)
+	eventually(t, time.Minute, "the link is in use", func() error { return getSmall(http.DefaultClient, eu) })
+	return []*process{eu, us}
 }
 
 // stopReading opens n connections that send request and read nothing until the test ends.
@@ -186,31 +193,60 @@ func http2Requests(path string, n uint32) []byte {
 	return out.Bytes()
 }
 
-type probeResult struct{ Served, Failed int }
+type probeResult struct {
+	Served   int
+	Failures []string
+	Longest  time.Duration
+}
 
-// probeSmallRequests sends small requests until the function that it returns is called.
+// probeSmallRequests sends small requests until the function that it returns is called. One client keeps
+// its connection, and another client opens a new connection for each request.
 func probeSmallRequests(p *process) (end func() probeResult) {
-	stop, done := make(chan struct{}), make(chan probeResult)
-	go func() {
-		var r probeResult
-		for {
-			if a, err := p.get("/small"); err == nil && a.status == http.StatusOK {
-				r.Served++
-			} else {
-				r.Failed++
+	var (
+		mu      sync.Mutex
+		result  probeResult
+		clients sync.WaitGroup
+	)
+	stop := make(chan struct{})
+	for _, reconnects := range []bool{false, true} {
+		clients.Go(func() {
+			c := &http.Client{Transport: &http.Transport{DisableKeepAlives: reconnects}, Timeout: time.Minute}
+			defer c.CloseIdleConnections()
+			for {
+				began := time.Now()
+				err := getSmall(c, p)
+				mu.Lock()
+				if result.Longest = max(result.Longest, time.Since(began)); err == nil {
+					result.Served++
+				} else {
+					result.Failures = append(result.Failures, fmt.Sprintf("%v (new connection: %t)", err, reconnects))
+				}
+				mu.Unlock()
+				select {
+				case <-stop:
+					return
+				case <-time.After(20 * time.Millisecond):
+				}
 			}
-			select {
-			case <-stop:
-				done <- r
-				return
-			case <-time.After(20 * time.Millisecond):
-			}
-		}
-	}()
+		})
+	}
 	return func() probeResult {
 		close(stop)
-		return <-done
+		clients.Wait()
+		return result
 	}
+}
+
+func getSmall(c *http.Client, p *process) error {
+	a, err := c.Get("http://" + p.listen.HTTP + "/small")
+	if err != nil {
+		return err
+	}
+	defer a.Body.Close()
+	if _, err = io.Copy(io.Discard, a.Body); err == nil && a.StatusCode != http.StatusOK {
+		return fmt.Errorf("status %d", a.StatusCode)
+	}
+	return err
 }
 
 func memoryBudget(t *testing.T, p *process) (used, limit float64) {
