@@ -12,7 +12,7 @@ func newConnMetrics(reg prometheus.Registerer) *connMetrics {
 	m := &connMetrics{
 		connsClosed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_connections_closed_total",
-			Help: "Client connections that the node closed: to free resources (idle, slow), because there were too many in all or of one client (full, per_client), or because the header of the PROXY protocol was missing (proxy_header).",
+			Help: "Client connections that the node closed, by reason: idle or slow (to free resources), full (too many connections), per_client (too many from one client) or proxy_header (the PROXY protocol header was missing).",
 		}, []string{"reason"}),
 		h2Errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_http2_errors_total", Help: "HTTP/2 protocol violations and abuse by clients.",

@@ -45,14 +45,14 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		return h
 	}
 	m := &Requests{
-		requests:         counters("meshgw_requests_total", "Requests of clients, by the status of the response.", "route", "upstream", "code", "region_served"),
+		requests:         counters("meshgw_requests_total", "Client requests, by response status.", "route", "upstream", "code", "region_served"),
 		duration:         durations("meshgw_request_duration_seconds", "Histogram: time from the first byte of a request to the last byte of the response.", "route"),
 		upstreamDuration: durations("meshgw_upstream_duration_seconds", "Histogram: time to the response header in the last attempt.", "upstream"),
-		Retries:          counters("meshgw_retries_total", "Attempts after the first of a request.").WithLabelValues(),
+		Retries:          counters("meshgw_retries_total", "Retries, which are all attempts of a request except the first.").WithLabelValues(),
 		Failovers:        counters("meshgw_failover_requests_total", "Requests sent to another region.", "upstream", "from", "to"),
 		Forwarded:        counters("meshgw_forwarded_requests_total", "Requests forwarded to this node by gateways of another region.", "upstream", "from"),
-		Shed:             counters("meshgw_shed_total", "Requests rejected because the node or an upstream is overloaded, by reason: cpu, memory (the memory budget), inflight (--max-inflight), no_room (no region has capacity left), pending_full (max_pending), descriptors or ports, of which the machine has none left for a connection to the upstream.", "priority", "reason"),
-		Calls:            counters("meshgw_grpc_calls_total", "gRPC calls by status; empty if the response was incomplete or not gRPC.", "route", "upstream", "grpc_status"),
+		Shed:             counters("meshgw_shed_total", "Requests rejected because the node or an upstream is overloaded, by reason: cpu, memory (the memory budget), inflight (--max-inflight), no_room (no region has capacity left), pending_full (max_pending), descriptors or ports (the machine has run out of file descriptors or local ports).", "priority", "reason"),
+		Calls:            counters("meshgw_grpc_calls_total", "gRPC calls by status. The status is empty if the response was incomplete or not gRPC.", "route", "upstream", "grpc_status"),
 		Unanswered:       counters("meshgw_unanswered_requests_total", "Requests whose clients disconnected without a response, after waiting far longer than the route usually takes.", "upstream"),
 		Mirrored:         counters("meshgw_mirrored_requests_total", "Copies of requests to mirrors: sent (any status), failed, or dropped (too many at the same time, too little memory, or a body that is too large or incomplete).", "upstream", "outcome"),
 	}

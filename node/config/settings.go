@@ -73,59 +73,59 @@ func (d *draft) settings() []Setting {
 
 func (d *draft) nodeSettings() []Setting {
 	return []Setting{
-		{Flag: "node", Key: "node.name", Value: "NAME", Absent: "the host's name", Help: "name of this node, unique in the mesh", set: name(&d.Node.Name, 1, maxNodeName)},
+		{Flag: "node", Key: "node.name", Value: "NAME", Absent: "the host name", Help: "name of this node, unique in the mesh", set: name(&d.Node.Name, 1, maxNodeName)},
 		{Flag: "region", Key: "node.region", Value: "NAME", Default: "default", Help: "region this node serves", set: name(&d.Node.Region, 1, maxPlaceName)},
 		{Flag: "zone", Key: "node.zone", Value: "NAME", Absent: "none", Help: "zone within the region", set: name(&d.Node.Zone, 0, maxPlaceName)},
 		{Live: true, Flag: "weight", Key: "node.weight", Value: "N", Default: "100", Help: "capacity relative to other nodes, 1 to 65535", set: number(&d.Node.Weight, 1, MaxWeight)},
 		{Flag: "data-dir", Key: "data_dir", Value: "DIR", Default: "./meshgw-data", Help: "directory for data that must survive a restart", set: text(&d.DataDir)},
 		{Flag: "routes", Key: "routes_file", Value: "FILE", Absent: "none", Help: "route file, applied at start and whenever it changes", set: text(&d.RoutesFile)},
-		{Flag: "upstream", Key: "upstream", Value: "URL", Absent: "none", Many: true, Help: "service that gets all requests, instead of a route file", set: d.upstreamURLs},
+		{Flag: "upstream", Key: "upstream", Value: "URL", Absent: "none", Many: true, Help: "proxy all requests to this service, instead of using a route file", set: d.upstreamURLs},
 		{Flag: "socket-dir", Key: "socket_dir", Value: "DIR", Absent: "routes cannot use unix sockets", Many: true, Help: "directory with unix sockets that upstreams may use as endpoints", set: directories(&d.SocketDirs)},
-		{Flag: "ready-file", Key: "ready_file", Value: "FILE", Absent: "none", Help: "file that holds the addresses, as JSON, once the node serves", set: text(&d.ReadyFile)},
+		{Flag: "ready-file", Key: "ready_file", Value: "FILE", Absent: "none", Help: "file to which the node writes its addresses, as JSON, once it is serving", set: text(&d.ReadyFile)},
 	}
 }
 
 func (d *draft) listenSettings() []Setting {
 	return []Setting{
-		{Flag: "http", Key: "listen.http", Value: "ADDR", Default: ":8080", Help: "address for HTTP", set: address(&d.Listen.HTTP)},
-		{Flag: "https", Key: "listen.https.address", Value: "ADDR", Absent: ":8443 with a certificate, else closed", Help: "address for HTTPS", set: address(&d.Listen.HTTPS)},
-		{Flag: "tls-cert", Key: "listen.https.certificates[].cert", Value: "FILE", Absent: "none", Help: "PEM certificate chain of HTTPS", set: text(&d.pair.Cert)},
-		{Flag: "tls-key", Key: "listen.https.certificates[].key", Value: "FILE", Absent: "none", Help: "PEM key of --tls-cert", set: text(&d.pair.Key)},
+		{Flag: "http", Key: "listen.http", Value: "ADDR", Default: ":8080", Help: "listen address for HTTP", set: address(&d.Listen.HTTP)},
+		{Flag: "https", Key: "listen.https.address", Value: "ADDR", Absent: ":8443 with a certificate, otherwise closed", Help: "listen address for HTTPS", set: address(&d.Listen.HTTPS)},
+		{Flag: "tls-cert", Key: "listen.https.certificates[].cert", Value: "FILE", Absent: "none", Help: "PEM certificate chain for HTTPS", set: text(&d.pair.Cert)},
+		{Flag: "tls-key", Key: "listen.https.certificates[].key", Value: "FILE", Absent: "none", Help: "PEM private key for --tls-cert", set: text(&d.pair.Key)},
 		{Flag: "tls-client-ca", Key: "listen.https.client_ca", Value: "FILE", Absent: "no client certificates", Help: "PEM certificates of the CAs that sign client certificates for HTTPS", set: text(&d.Listen.ClientCA)},
-		{Flag: "tls", Key: "tls", Value: "auto|routes|NAME", Absent: "only certificates from files", Many: true, Help: "get and renew certificates by ACME: auto for all host names of the route table, routes for those of routes with tls: auto, or for a host name or IP address; you accept the terms of the authority", set: d.automaticNames},
-		{Flag: "acme-directory", Key: "acme.directory", Value: "URL", Default: "https://acme-v02.api.letsencrypt.org/directory", Help: "ACME directory of the authority for --tls", set: checked(&d.ACME.Directory, checkDirectory)},
-		{Flag: "acme-ca", Key: "acme.ca", Value: "FILE", Absent: "the CAs of the system", Help: "PEM certificates of the CAs that verify the ACME directory, for a private authority", set: text(&d.ACME.CA)},
-		{Flag: "acme-email", Key: "acme.email", Value: "ADDRESS", Absent: "none", Help: "where the authority sends news about your account", set: checked(&d.ACME.Email, checkEmail)},
-		{Flag: "acme-profile", Key: "acme.profile", Value: "NAME", Absent: "the authority chooses", Help: "which kind of certificates to order, by a name that the authority has for it: classic, tlsserver or shortlived at Let's Encrypt", set: checked(&d.ACME.Profile, checkProfile)},
-		{Flag: "acme-dns", Key: "acme.dns", Value: "exec:COMMAND|rfc2136:ADDR", Absent: "HTTP-01 and TLS-ALPN-01: the authority connects to the nodes", Help: "use the DNS-01 challenge, which wildcards need: records are made by a command, or by dynamic updates of the name server at this address", set: checked(&d.ACME.DNS, checkDNS)},
-		{Flag: "acme-dns-key", Key: "acme.dns_key_file", Value: "FILE", Absent: "updates are not signed", Help: "TSIG key for rfc2136, as tsig-keygen writes it", set: text(&d.ACME.DNSKeyFile)},
-		{Flag: "acme-dns-wait", Key: "acme.dns_wait", Value: "D", Default: "10s", Help: "how long a new DNS record takes to reach all name servers", set: duration(&d.ACME.DNSWait)},
-		{Flag: "acme-key-id", Key: "acme.key_id", Value: "ID", Absent: "none", Help: "id of your account at an authority that requires one (external account binding)", set: text(&d.ACME.KeyID)},
-		{Flag: "acme-key", Key: "acme.key", Value: "KEY", Absent: "none", Help: "base64url key of --acme-key-id", set: d.macKey},
-		{Flag: "mesh", Key: "listen.mesh", Value: "ADDR", Absent: ":7443 with --mesh-cert, 127.0.0.1:7443 with --insecure, else closed", Help: "address where gateways of other regions forward requests to this node", set: address(&d.Listen.Mesh)},
-		{Flag: "mesh-ca", Key: "mesh_tls.ca", Value: "FILE", Absent: "none", Help: "PEM certificates of the CA of the mesh", set: text(&d.MeshTLS.CA)},
-		{Flag: "mesh-streams", Key: "mesh_tls.streams", Value: "require|prefer", Default: "require", Help: "whether gossip streams need certificates if the mesh has them; use prefer until all nodes have theirs", set: choice(&d.Gossip.Streams, "require", "prefer")},
-		{Flag: "mesh-cert", Key: "mesh_tls.cert", Value: "FILE", Absent: "none", Help: "PEM certificate of this node, for its name", set: text(&d.MeshTLS.Cert)},
-		{Flag: "mesh-key", Key: "mesh_tls.key", Value: "FILE", Absent: "none", Help: "PEM key of --mesh-cert", set: text(&d.MeshTLS.Key)},
+		{Flag: "tls", Key: "tls", Value: "auto|routes|NAME", Absent: "only certificates from files", Many: true, Help: "obtain and renew certificates by ACME. The value auto covers all hosts in the route table, the value routes covers only the routes that set tls: auto, and any other value is a host name or IP address. By setting this, you accept the CA's terms of service", set: d.automaticNames},
+		{Flag: "acme-directory", Key: "acme.directory", Value: "URL", Default: "https://acme-v02.api.letsencrypt.org/directory", Help: "ACME directory URL of the CA that --tls uses", set: checked(&d.ACME.Directory, checkDirectory)},
+		{Flag: "acme-ca", Key: "acme.ca", Value: "FILE", Absent: "the system's CAs", Help: "PEM root certificates that verify the ACME server, for a private CA", set: text(&d.ACME.CA)},
+		{Flag: "acme-email", Key: "acme.email", Value: "ADDRESS", Absent: "none", Help: "email address to which the CA sends notices about your account", set: checked(&d.ACME.Email, checkEmail)},
+		{Flag: "acme-profile", Key: "acme.profile", Value: "NAME", Absent: "the CA chooses", Help: "certificate profile to request; Let's Encrypt offers classic, tlsserver and shortlived", set: checked(&d.ACME.Profile, checkProfile)},
+		{Flag: "acme-dns", Key: "acme.dns", Value: "exec:COMMAND|rfc2136:ADDR", Absent: "HTTP-01 and TLS-ALPN-01, for which the CA connects to the nodes", Help: "use the DNS-01 challenge, which wildcard certificates require. The node creates the records by running COMMAND, or by sending dynamic updates to the name server at ADDR", set: checked(&d.ACME.DNS, checkDNS)},
+		{Flag: "acme-dns-key", Key: "acme.dns_key_file", Value: "FILE", Absent: "updates are not signed", Help: "TSIG key for rfc2136 updates, in the format of tsig-keygen", set: text(&d.ACME.DNSKeyFile)},
+		{Flag: "acme-dns-wait", Key: "acme.dns_wait", Value: "D", Default: "10s", Help: "how long to wait for a new DNS record to reach all name servers", set: duration(&d.ACME.DNSWait)},
+		{Flag: "acme-key-id", Key: "acme.key_id", Value: "ID", Absent: "none", Help: "key ID for a CA that requires external account binding (EAB)", set: text(&d.ACME.KeyID)},
+		{Flag: "acme-key", Key: "acme.key", Value: "KEY", Absent: "none", Help: "base64url HMAC key for --acme-key-id", set: d.macKey},
+		{Flag: "mesh", Key: "listen.mesh", Value: "ADDR", Absent: ":7443 with --mesh-cert, 127.0.0.1:7443 with --insecure, otherwise closed", Help: "listen address for requests that nodes in other regions forward to this node", set: address(&d.Listen.Mesh)},
+		{Flag: "mesh-ca", Key: "mesh_tls.ca", Value: "FILE", Absent: "none", Help: "PEM certificates of the mesh CA", set: text(&d.MeshTLS.CA)},
+		{Flag: "mesh-streams", Key: "mesh_tls.streams", Value: "require|prefer", Default: "require", Help: "whether gossip streams require the peer to have a mesh certificate; use prefer while you add certificates to a running mesh", set: choice(&d.Gossip.Streams, "require", "prefer")},
+		{Flag: "mesh-cert", Key: "mesh_tls.cert", Value: "FILE", Absent: "none", Help: "PEM mesh certificate of this node, issued for the node's name", set: text(&d.MeshTLS.Cert)},
+		{Flag: "mesh-key", Key: "mesh_tls.key", Value: "FILE", Absent: "none", Help: "PEM private key for --mesh-cert", set: text(&d.MeshTLS.Key)},
 		{Key: moreKey, Many: true, Absent: "none", Help: "additional listeners for clients: a list of {name, address, tls: {certificates: [{cert, key}]}}", set: notAList},
-		{Flag: "admin", Key: "listen.admin", Value: "ADDR", Default: "127.0.0.1:9901", Help: "address of the admin API, status page and metrics", set: d.adminAddress},
-		{Flag: "admin-tokens", Key: "admin.tokens_file", Value: "FILE", Absent: "none", Help: "file with the tokens that the admin API accepts, one per line: NAME ROLE TOKEN; ROLE is read or write, TOKEN may be ${VARIABLE} or san:NAME", set: text(&d.AdminTokensFile)},
-		{Flag: "admin-trust-local", Key: "admin.trust_local", Help: "let programs on this machine use the admin API without a token; not if a proxy here passes on requests to it, since its clients would look the same", set: onOff(&d.AdminTrustLocal)},
-		{Flag: "admin-tls-cert", Key: "admin.tls.cert", Value: "FILE", Absent: "no TLS", Help: "PEM certificate chain of the admin listener", set: text(&d.AdminTLS.Cert)},
-		{Flag: "admin-tls-key", Key: "admin.tls.key", Value: "FILE", Absent: "none", Help: "PEM key of --admin-tls-cert", set: text(&d.AdminTLS.Key)},
-		{Flag: "admin-client-ca", Key: "admin.tls.client_ca", Value: "FILE", Absent: "no client certificates", Help: "PEM certificates of the CAs that sign client certificates for the admin API, which replace tokens", set: text(&d.AdminTLS.ClientCA)},
+		{Flag: "admin", Key: "listen.admin", Value: "ADDR", Default: "127.0.0.1:9901", Help: "listen address for the admin API, status page and metrics", set: d.adminAddress},
+		{Flag: "admin-tokens", Key: "admin.tokens_file", Value: "FILE", Absent: "none", Help: "file with the tokens that the admin API accepts, one per line as NAME ROLE TOKEN. ROLE is read, write or source, and TOKEN may be ${VARIABLE} or san:NAME", set: text(&d.AdminTokensFile)},
+		{Flag: "admin-trust-local", Key: "admin.trust_local", Help: "let programs on this machine use the admin API without a token. Do not set this if a local proxy forwards requests to the admin port, because the proxy's clients would be trusted too", set: onOff(&d.AdminTrustLocal)},
+		{Flag: "admin-tls-cert", Key: "admin.tls.cert", Value: "FILE", Absent: "no TLS", Help: "PEM certificate chain for the admin port", set: text(&d.AdminTLS.Cert)},
+		{Flag: "admin-tls-key", Key: "admin.tls.key", Value: "FILE", Absent: "none", Help: "PEM private key for --admin-tls-cert", set: text(&d.AdminTLS.Key)},
+		{Flag: "admin-client-ca", Key: "admin.tls.client_ca", Value: "FILE", Absent: "no client certificates", Help: "PEM certificates of the CAs that sign client certificates for the admin API; a client can present such a certificate instead of a token", set: text(&d.AdminTLS.ClientCA)},
 	}
 }
 
 func (d *draft) gossipSettings() []Setting {
 	return []Setting{
-		{Flag: "bind", Key: "gossip.bind", Value: "ADDR", Absent: ":7946 with a keyring, else 127.0.0.1:7946", Help: "address of gossip, TCP and UDP", set: address(&d.Gossip.Bind)},
-		{Flag: "advertise", Key: "gossip.advertise", Value: "ADDR", Absent: "detected", Help: "IP, or IP and port, where other nodes reach the gossip of this node", set: d.advertised},
-		{Flag: "rpc", Key: "gossip.rpc", Value: "ADDR", Default: "127.0.0.1:7373", Help: "address of Serf's RPC, for the serf command", set: address(&d.Gossip.RPC)},
-		{Flag: "rpc-auth", Key: "gossip.rpc_auth", Value: "KEY", Absent: "none", Help: "key that Serf's RPC requires", set: secret(&d.Gossip.RPCAuth)},
-		{Flag: "join", Key: "gossip.join", Value: "ADDR", Absent: "starts a new mesh that others can join", Many: true, Help: "a node to join: HOST, HOST:PORT or dnssrv+NAME", set: d.seeds},
+		{Flag: "bind", Key: "gossip.bind", Value: "ADDR", Absent: ":7946 with a keyring, otherwise 127.0.0.1:7946", Help: "listen address for gossip, over TCP and UDP", set: address(&d.Gossip.Bind)},
+		{Flag: "advertise", Key: "gossip.advertise", Value: "ADDR", Absent: "detected", Help: "IP address, with an optional port, at which other nodes reach this node's gossip port", set: d.advertised},
+		{Flag: "rpc", Key: "gossip.rpc", Value: "ADDR", Default: "127.0.0.1:7373", Help: "listen address for Serf's RPC, which the serf command uses", set: address(&d.Gossip.RPC)},
+		{Flag: "rpc-auth", Key: "gossip.rpc_auth", Value: "KEY", Absent: "none", Help: "key that clients of Serf's RPC must present", set: secret(&d.Gossip.RPCAuth)},
+		{Flag: "join", Key: "gossip.join", Value: "ADDR", Absent: "starts a new mesh that others can join", Many: true, Help: "address of a node to join: HOST, HOST:PORT or dnssrv+NAME", set: d.seeds},
 		{Flag: "keyring", Key: "gossip.keyring_file", Value: "FILE", Absent: "gossip is not encrypted and accepts only this machine", Help: "JSON array of base64 keys that encrypt gossip", set: text(&d.Gossip.KeyringFile)},
-		{Flag: "profile", Key: "gossip.profile", Value: "local|lan|wan", Default: "lan", Help: "timing of gossip; local is for nodes on one machine", set: choice(&d.Gossip.Profile, "local", "lan", "wan")},
+		{Flag: "profile", Key: "gossip.profile", Value: "local|lan|wan", Default: "lan", Help: "gossip timing profile; local is for nodes on one machine", set: choice(&d.Gossip.Profile, "local", "lan", "wan")},
 		{Flag: "insecure", Key: "insecure", Help: "allow unencrypted and unauthenticated ports that other machines can reach", set: onOff(&d.Insecure)},
 	}
 }
@@ -133,28 +133,28 @@ func (d *draft) gossipSettings() []Setting {
 func (d *draft) serveSettings() []Setting {
 	return []Setting{
 		{Live: true, Flag: "trusted-proxies", Key: "trusted_proxies", Value: "CIDR", Absent: "none", Many: true, Help: "network of proxies whose forwarding headers are accepted", set: networks(&d.TrustedProxies)},
-		{Live: true, Flag: "forwarded-host", Key: "forwarded.host", Value: "FIELD", Absent: "only the Host header", Help: "header in which trusted proxies send the host that the client requested; used for redirects and endpoints, never for routing", set: field(&d.Forwarded.Host)},
-		{Live: true, Flag: "forwarded-prefix", Key: "forwarded.prefix", Value: "FIELD", Absent: "none", Help: "header in which trusted proxies send the path prefix that they removed; used for redirects and endpoints", set: field(&d.Forwarded.Prefix)},
-		{Live: true, Flag: "forwarded-cert", Key: "forwarded.cert", Value: "FIELD", Absent: "none is accepted", Help: "header in which trusted proxies send the client certificate; they must verify it and remove the header from client requests", set: field(&d.Forwarded.Cert)},
-		{Live: true, Flag: "proxy-protocol", Key: "proxy_protocol", Value: "CIDR", Absent: "none", Many: true, Help: "network of load balancers that use the PROXY protocol, version 1 or 2; their connections without its header are closed", set: networks(&d.ProxyProtocol)},
-		{Live: true, Flag: "max-inflight", Key: "limits.max_inflight", Value: "N", Absent: "by memory", Help: "most requests served at once; others are rejected. The memory budget limits them in any case", set: number(&d.MaxInflight, 1, 1<<24)},
-		{Live: true, Flag: "max-connections", Key: "limits.max_connections", Value: "N", Default: "50000", Help: "most client connections at once", set: number(&d.MaxConns, 1, 1<<24)},
-		{Live: true, Flag: "max-connections-per-client", Key: "limits.max_connections_per_client", Value: "N", Absent: "no limit", Help: "most connections from one client address (for IPv6, one /64 network); trusted proxies and gateways are not counted", set: number(&d.MaxConnsPerIP, 1, 1<<24)},
+		{Live: true, Flag: "forwarded-host", Key: "forwarded.host", Value: "FIELD", Absent: "only the Host header", Help: "header in which trusted proxies send the host that the client requested; it is used in redirects and passed to endpoints, but never affects routing", set: field(&d.Forwarded.Host)},
+		{Live: true, Flag: "forwarded-prefix", Key: "forwarded.prefix", Value: "FIELD", Absent: "none", Help: "header in which trusted proxies send the path prefix that they removed; it is used in redirects and passed to endpoints", set: field(&d.Forwarded.Prefix)},
+		{Live: true, Flag: "forwarded-cert", Key: "forwarded.cert", Value: "FIELD", Absent: "none is accepted", Help: "header in which trusted proxies send the client certificate; the proxies must verify the certificate and remove the header from client requests", set: field(&d.Forwarded.Cert)},
+		{Live: true, Flag: "proxy-protocol", Key: "proxy_protocol", Value: "CIDR", Absent: "none", Many: true, Help: "network of load balancers that use the PROXY protocol, version 1 or 2; their connections are closed if they lack the PROXY header", set: networks(&d.ProxyProtocol)},
+		{Live: true, Flag: "max-inflight", Key: "limits.max_inflight", Value: "N", Absent: "depends on the memory", Help: "maximum number of concurrent requests; further requests are rejected. The memory budget always applies as well", set: number(&d.MaxInflight, 1, 1<<24)},
+		{Live: true, Flag: "max-connections", Key: "limits.max_connections", Value: "N", Default: "50000", Help: "maximum number of open client connections", set: number(&d.MaxConns, 1, 1<<24)},
+		{Live: true, Flag: "max-connections-per-client", Key: "limits.max_connections_per_client", Value: "N", Absent: "no limit", Help: "maximum number of connections from one client address (for IPv6, one /64 network); trusted proxies and gateways are not counted", set: number(&d.MaxConnsPerIP, 1, 1<<24)},
 		{Live: true, Flag: "idle-timeout", Key: "limits.idle_timeout", Value: "D", Default: "60s", Help: "how long a client's connection may be idle between requests", set: atLeastASecond(&d.IdleTimeout)},
-		{Live: true, Flag: "proxy-idle-timeout", Key: "limits.proxy_idle_timeout", Value: "D", Default: "620s", Help: "the same for trusted proxies; longer than the load balancer in front keeps its connections idle, or it loses requests", set: atLeastASecond(&d.ProxyIdleTimeout)},
-		{Flag: "max-request-line", Key: "limits.max_request_line", Value: "N", Default: "8192", Help: "most bytes of a request line: the path with its query", set: number(&d.MaxRequestLine, 1<<10, 1<<20)},
-		{Flag: "max-header", Key: "limits.max_header", Value: "N", Default: "32768", Help: "most bytes of a request's header, the request line included; the same on all nodes", set: number(&d.MaxHeader, 4<<10, 1<<20)},
+		{Live: true, Flag: "proxy-idle-timeout", Key: "limits.proxy_idle_timeout", Value: "D", Default: "620s", Help: "idle timeout for connections from trusted proxies; it must be longer than the proxy's own idle timeout, or the proxy loses requests", set: atLeastASecond(&d.ProxyIdleTimeout)},
+		{Flag: "max-request-line", Key: "limits.max_request_line", Value: "N", Default: "8192", Help: "maximum size in bytes of a request line, which includes the path and the query", set: number(&d.MaxRequestLine, 1<<10, 1<<20)},
+		{Flag: "max-header", Key: "limits.max_header", Value: "N", Default: "32768", Help: "maximum size in bytes of a request's headers, including the request line; use the same value on all nodes", set: number(&d.MaxHeader, 4<<10, 1<<20)},
 		{Live: true, Flag: "shed-cpu", Key: "shedding.cpu", Value: "F", Default: "0.80", Help: "CPU usage above which requests are rejected, lowest priority first; 0 turns this off", set: share(&d.ShedCPU)},
-		{Live: true, Flag: "drain", Key: "drain.accept_for", Value: "D", Default: "5s", Help: "how long to accept requests after the signal to stop", set: duration(&d.Drain.AcceptFor)},
-		{Live: true, Flag: "drain-finish", Key: "drain.finish_in", Value: "D", Default: "30s", Help: "how long requests in flight may then take to finish", set: duration(&d.Drain.FinishIn)},
-		{Live: true, Flag: "log-level", Key: "log.level", Value: "LEVEL", Default: "info", Help: "debug, info, warn or error", set: d.logLevel},
-		{Flag: "log-format", Key: "log.format", Value: "json|console", Absent: "console on a terminal, else json", Help: "how log lines are written", set: choice(&d.Log.Format, "json", "console")},
+		{Live: true, Flag: "drain", Key: "drain.accept_for", Value: "D", Default: "5s", Help: "how long the node keeps accepting requests after SIGTERM or SIGINT", set: duration(&d.Drain.AcceptFor)},
+		{Live: true, Flag: "drain-finish", Key: "drain.finish_in", Value: "D", Default: "30s", Help: "how long requests in progress may take to finish once the node has stopped accepting requests", set: duration(&d.Drain.FinishIn)},
+		{Live: true, Flag: "log-level", Key: "log.level", Value: "LEVEL", Default: "info", Help: "lowest level that is logged: debug, info, warn or error", set: d.logLevel},
+		{Flag: "log-format", Key: "log.format", Value: "json|console", Absent: "console on a terminal, otherwise json", Help: "format of the log", set: choice(&d.Log.Format, "json", "console")},
 		{Flag: "requests", Key: "requests.records", Value: "N", Default: "100000", Help: "number of recent requests kept for meshgw trace", set: number(&d.Requests.Records, 16, 1<<24)},
-		{Flag: "requests-bytes", Key: "requests.bytes", Value: "N", Default: "67108864", Help: "most bytes of memory for the recent requests", set: number(&d.Requests.Bytes, 1<<20, 1<<34)},
+		{Flag: "requests-bytes", Key: "requests.bytes", Value: "N", Default: "67108864", Help: "maximum memory in bytes for the requests kept for meshgw trace", set: number(&d.Requests.Bytes, 1<<20, 1<<34)},
 		{Live: true, Flag: "access-log", Key: "log.access", Value: "all|errors|off|RATIO", Default: "all", Help: "which requests are logged; with a ratio, errors and slow requests are always logged", set: d.accessLog},
-		{Live: true, Flag: "access-log-slow", Key: "log.slow", Value: "D", Default: "1s", Help: "duration from which a request is slow: it is always logged, and kept longer", set: duration(&d.Log.Access.Slow)},
+		{Live: true, Flag: "access-log-slow", Key: "log.slow", Value: "D", Default: "1s", Help: "duration from which a request counts as slow; slow requests are always logged, and kept longer for meshgw trace", set: duration(&d.Log.Access.Slow)},
 		{Flag: "allow-chaos", Key: "allow_chaos", Help: "allow the admin API to inject faults for tests (/v1/chaos)", set: onOff(&d.AllowChaos)},
-		{Flag: "otlp", Key: "tracing.otlp", Value: "URL", Absent: "off", Help: "OpenTelemetry collector for traces: http://HOST:4318, grpc://HOST:4317, or https, grpcs", set: checked(&d.Tracing.OTLP, tracing.CheckURL)},
+		{Flag: "otlp", Key: "tracing.otlp", Value: "URL", Absent: "off", Help: "OpenTelemetry collector for traces: http://HOST:4318 or grpc://HOST:4317; use https or grpcs for TLS", set: checked(&d.Tracing.OTLP, tracing.CheckURL)},
 		{Live: true, Flag: "trace-ratio", Key: "tracing.ratio", Value: "F", Default: "0.01", Help: "share of new traces that are sampled, from 0 to 1; failed requests are always traced", set: share(&d.Tracing.Ratio)},
 	}
 }
@@ -215,7 +215,7 @@ func secret(field *Secret) func([]string) error {
 // field parses the name of a header field.
 func field(of *string) func([]string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-"
-	return parsed(of, "the name of a header field, of A-Z a-z 0-9 -", func(value string) (string, bool) {
+	return parsed(of, "a header name made of A-Z a-z 0-9 -", func(value string) (string, bool) {
 		name := strings.ToLower(value)
 		return name, name != "" && strings.Trim(name, allowed) == ""
 	})
@@ -237,7 +237,7 @@ func checkName(name string, shortest, longest int) error {
 }
 
 func number(field *int, low, high int) func([]string) error {
-	return parsed(field, fmt.Sprintf("a whole number, %d to %d", low, high), func(value string) (int, bool) {
+	return parsed(field, fmt.Sprintf("an integer from %d to %d", low, high), func(value string) (int, bool) {
 		n, err := strconv.Atoi(value)
 		return n, err == nil && n >= low && n <= high
 	})
@@ -253,14 +253,14 @@ func parseShare(value string) (float64, bool) {
 }
 
 func duration(field *time.Duration) func([]string) error {
-	return parsed(field, "a length of time such as 500ms, 30s or 5m", func(value string) (time.Duration, bool) {
+	return parsed(field, "a duration such as 500ms, 30s or 5m", func(value string) (time.Duration, bool) {
 		v, err := time.ParseDuration(value)
 		return v, err == nil && v >= 0
 	})
 }
 
 func atLeastASecond(field *time.Duration) func([]string) error {
-	return parsed(field, "a length of time from 1s", func(value string) (time.Duration, bool) {
+	return parsed(field, "a duration of at least 1s", func(value string) (time.Duration, bool) {
 		v, err := time.ParseDuration(value)
 		return v, err == nil && v >= time.Second
 	})
