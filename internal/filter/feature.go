@@ -89,7 +89,7 @@ type Feature struct {
 	// Services answer the calls of Host.Mesh, by name. A name cannot change after a release.
 	Services map[string]Service
 
-	// Metrics are exported at /metrics, and listed in docs/reference.md with their help texts.
+	// Metrics are exported at /metrics, and listed in docs/reference/metrics.md with their help texts.
 	Metrics []prometheus.Collector
 
 	// Status returns the JSON value of features.NAME in /v1/status, or nil if there is nothing to show.
