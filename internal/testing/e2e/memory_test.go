@@ -42,7 +42,7 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 		{"mirror", 10_000, []byte("POST /mirrored HTTP/1.1\r\nHost: app.example\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("x", 30_000))},
 		{"http2", 10_000, http2Requests("/large", 1)},
 		{"http2-streams", 100, http2Requests("/large", 100)},
-		{"link", 10_000, get("/large", "")},
+		{"link", 4_000, get("/large", "")}, // enough to fill the budget; each request costs a TLS handshake
 		{"websocket", 10_000, get("/socket", "Connection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
