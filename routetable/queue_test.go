@@ -17,8 +17,8 @@ func TestOnlyLimitsOfConcurrencyHaveAQueue(t *testing.T) {
 	}{
 		{Limit{Concurrency: 10, Wait: "1m"}, ""},
 		{Limit{Concurrency: 10, Wait: "61s"}, "up to 1m0s"},
-		{Limit{Concurrency: 10, Rate: rate, Wait: "1s"}, "only a limit of concurrency alone"},
-		{Limit{Rate: rate, Burst: &n, Wait: "1s"}, "only a limit of concurrency alone"},
+		{Limit{Concurrency: 10, Rate: rate, Wait: "1s"}, "only a concurrency limit without a rate"},
+		{Limit{Rate: rate, Burst: &n, Wait: "1s"}, "only a concurrency limit without a rate"},
 		{Limit{Rate: rate, Wait: "500ms"}, ""},
 	}
 	for _, tt := range tests {

@@ -25,7 +25,7 @@ func (v *validator) limit(l *Limit) {
 	case !ok && l.mayQueue():
 		v.errorf("wait", "expected auto or a duration up to %s, got %q", maxQueueWait, l.Wait)
 	case !ok || wait > maxLimitWait && !l.mayQueue():
-		v.errorf("wait", "expected auto or a duration up to %s, got %q: only a limit of concurrency alone may have up to %s", maxLimitWait, l.Wait, maxQueueWait)
+		v.errorf("wait", "expected auto or a duration up to %s, got %q: only a concurrency limit without a rate may wait up to %s", maxLimitWait, l.Wait, maxQueueWait)
 	}
 	if l.WhenIsolated != "" && l.WhenIsolated != "open" {
 		if part, err := strconv.ParseFloat(l.WhenIsolated, 64); err != nil || !(part >= 0 && part <= 1) {

@@ -20,7 +20,7 @@ func (v *validator) rateLimits(r *Route) {
 		return
 	}
 	if len(r.Auth) == 0 && r.Allow == nil {
-		v.errorf("rate_limits", "expected auth or allow, to let in only your proxies: who may ask can use up every limit, or give back")
+		v.errorf("rate_limits", "expected auth or allow, to let in only your proxies: anyone who can call this route can use up or refill every limit")
 	}
 	if len(r.Match) > 0 && !slices.ContainsFunc(r.Match, func(m Match) bool {
 		return m.Path == RateLimitMethod || m.Path == "" && m.PathRegex == "" && strings.HasPrefix(RateLimitMethod, m.PathPrefix) || m.PathRegex != ""

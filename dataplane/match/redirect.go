@@ -54,7 +54,7 @@ func redirectLoop(x *exchange.Exchange, hit routetable.Hit) *problem.Error {
 		return &problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to the URL that was requested."}
 	}
 	if scheme, _ := x.Find(message.XForwardedProto); !x.Trusted && !x.HTTPS && message.EqualFold(scheme, "https") && leadsBack(x, hit, true) {
-		return &problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to HTTPS, which the client uses already, says a proxy that is not in --trusted-proxies."}
+		return &problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to HTTPS. A proxy reports that the client already uses HTTPS, but that proxy is not in --trusted-proxies."}
 	}
 	return nil
 }

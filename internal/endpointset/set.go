@@ -34,7 +34,7 @@ func ParseAddress(text string) (Address, error) {
 	host, port, err := net.SplitHostPort(text)
 	number, portErr := strconv.Atoi(port)
 	if err != nil || portErr != nil || number < 1 || number > 65535 || !canonical.IsHost(host) {
-		return Address{}, fmt.Errorf("%q is no address such as 10.0.0.7:8080 or [2001:db8::7]:8080", text)
+		return Address{}, fmt.Errorf("%q is not an address such as 10.0.0.7:8080 or [2001:db8::7]:8080", text)
 	}
 	return Address{Host: host, Port: number}, nil
 }
@@ -57,7 +57,7 @@ type Part struct {
 func CheckName(name string) error {
 	_, err := netip.ParseAddr(name)
 	if err == nil || len(name) > maxName || !canonical.IsHost(name) || strings.HasSuffix(name, ".") || strings.ToLower(name) != name {
-		return fmt.Errorf("%q is no name of an endpoint set: write it like a host name in lower case, such as cart.shop", name)
+		return fmt.Errorf("%q is not a valid name for an endpoint set: write it like a host name in lower case, such as cart.shop", name)
 	}
 	return nil
 }

@@ -204,7 +204,7 @@ func Warning(what, owner, writer string) string {
 	if owner == writer {
 		return ""
 	}
-	return fmt.Sprintf("%s belongs to the program %s, which undoes this change with its next write", what, owner)
+	return fmt.Sprintf("%s belongs to the controller %s, which undoes this change with its next write", what, owner)
 }
 
 // Digest implements gossip.State.

@@ -181,7 +181,7 @@ func TestTakingTheNameOfAProgramsDeletedObjectWarns(t *testing.T) {
 	apply(t, s, byProgram(spec("cart", "shop")))
 	apply(t, s, byProgram(spec("shop")))
 	got := apply(t, s, replica.Edit{Spec: spec("cart", "ours")}).Warnings()
-	if len(got) != 1 || !strings.Contains(got[0].Message, "route cart belonged to the program nomad") {
+	if len(got) != 1 || !strings.Contains(got[0].Message, "route cart belonged to the controller nomad") {
 		t.Errorf("got the warnings %v", got)
 	}
 }

@@ -48,7 +48,7 @@ func (s *state) checkOwners(e Edit) error {
 		old := s.entries.get(id)
 		switch {
 		case id.Kind == routetable.KindSetting:
-			errs = append(errs, routetable.Problem{Object: id.String(), Message: "a program can't write settings of the whole table, such as " + id.Name})
+			errs = append(errs, routetable.Problem{Object: id.String(), Message: "a controller can't write settings of the whole table, such as " + id.Name})
 		case old != nil && !old.deleted() && old.source != e.Source:
 			errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source))})
 		}
@@ -66,7 +66,7 @@ func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 		}
 		program, _ := ProgramOf(old.source)
 		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Object: w.String(), Message: fmt.Sprintf(
-			"%s %s belonged to the program %s, whose edits are now rejected if they have this name. To restore the program's object instead, undo this edit and then undo version %s",
+			"%s %s belonged to the controller %s, whose edits are now rejected if they have this name. To restore the controller's object instead, undo this edit and then undo version %s",
 			w.Kind, w.Name, program, old.stamp)})
 	}
 	return warnings
@@ -74,7 +74,7 @@ func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 
 func ownerName(source string) string {
 	if name, ok := ProgramOf(source); ok {
-		return "the program " + name
+		return "the controller " + name
 	}
 	if source != "" {
 		return "the route file " + source

@@ -18,7 +18,7 @@ func TestAProgramChangesOnlyWhatItHasWritten(t *testing.T) {
 	if got := ruleNames(s); !slices.Equal(got, []string{"ours", "y", "z"}) {
 		t.Errorf("got %v: what the program left out is still there, or what is not its own has gone", got)
 	}
-	for owner, name := range map[string]string{"someone else": "ours", "the program kubernetes": "y"} {
+	for owner, name := range map[string]string{"someone else": "ours", "the controller kubernetes": "y"} {
 		_, err := s.Prepare(replica.Edit{Spec: spec(name, "new"), Source: replica.SourceOfProgram("nomad")})
 		if err == nil || !strings.Contains(err.Error(), "route "+name+" was written by "+owner) || strings.Contains(err.Error(), "route new") {
 			t.Errorf("%s: got %v", name, err)

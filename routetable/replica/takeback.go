@@ -41,7 +41,7 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 			writes = st.appendWrite(writes, id, old.data, st.sourceOf(id))
 		case old.data != nil:
 			warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Object: id.String(), Message: fmt.Sprintf(
-				"%s %s was not restored, because the program %s now has an object of this name", id.Kind, id.Name, program)})
+				"%s %s was not restored, because the controller %s now has an object of this name", id.Kind, id.Name, program)})
 		}
 	}
 	p, err := s.prepareWrites(st, &changeset{author: by.Author, message: by.Message, at: by.At, rollback: target.stamp.String(), writes: writes})

@@ -32,7 +32,7 @@ func TestAProgramKeepsItsRoutesBesideThoseOfPeople(t *testing.T) {
 	must(apply("trial: {share: 5%, for: 10m}\nroutes: [{name: new, match: [{path: /new}], respond: {status: 200}}]\n", "--prune", "--now"))
 	answersAt("/theirs", 200)
 	answersAt("/ours", 404)
-	if out := must(apply("routes: [{name: theirs, match: [{path: /theirs}], respond: {status: 201}}]\n", "--now")); !strings.Contains(out, "the program kubernetes has written route theirs") {
+	if out := must(apply("routes: [{name: theirs, match: [{path: /theirs}], respond: {status: 201}}]\n", "--now")); !strings.Contains(out, "the controller kubernetes owns route theirs") {
 		t.Errorf("no warning: %s", out)
 	}
 	must(apply("routes: []\n", "--source", "kubernetes"))

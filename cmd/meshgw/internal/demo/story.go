@@ -217,7 +217,7 @@ func (d *demo) tenantFloods() scene {
 		repair: func(context.Context) error { stop(); return nil },
 		extra: func() string {
 			n := flood.read()
-			return fmt.Sprintf("%s itself: %d of %d requests were refused with status 429", floodTenant, n.limited, n.requests)
+			return fmt.Sprintf("%s itself: %d of %d requests were rejected with status 429", floodTenant, n.limited, n.requests)
 		},
 	}
 }
