@@ -207,7 +207,7 @@ type Endpoint struct {
 	Region   string    `json:"region"`
 	Weight   int       `json:"weight"`
 	Healthy  bool      `json:"healthy"`          // it is in service
-	State    string    `json:"state"`            // closed, stalled, ejected, unhealthy, half_open or open; while its upstream is not started: asleep, starting or failing
+	State    string    `json:"state"`            // closed, stalled, ejected, unhealthy, half_open or open; while its upstream is not started: asleep, starting or failing; standby if it declines a strict health check that another endpoint passes
 	Since    time.Time `json:"since,omitzero"`   // when the state began; zero = closed
 	Breaker  string    `json:"breaker"`          // closed, open or half_open
 	Reason   string    `json:"reason,omitempty"` // reason of the state

@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -39,8 +40,9 @@ type clientConn struct {
 	state        atomic.Int64 // connActive, connClosed, connLingering, or since when it has been idle, as a moment
 	waitingSince atomic.Int64 // since when the client has been slow to send a first request, the rest of a head or more of a body, as a moment; 0 = it is not awaited
 	progress     sendProgress
-	h2           atomic.Pointer[h2Conn]    // nil = HTTP/1.1
-	webSocket    atomic.Pointer[webSocket] // nil = the connection is no WebSocket
+	h2           atomic.Pointer[h2Conn]         // nil = HTTP/1.1
+	webSocket    atomic.Pointer[webSocket]      // nil = the connection is no WebSocket
+	relay        atomic.Pointer[tcpproxy.Relay] // nil unless the connection belongs to a TCP route
 	parkedAt     socket.Ticket
 }
 
@@ -65,13 +67,13 @@ func newClientConn(s *Server, ln *Listener, accepted net.Conn) *clientConn {
 // start serves a new connection. That of a load balancer begins with a PROXY header.
 func (c *clientConn) start(isBalanced bool) {
 	c.run(func(served *servedConn) {
-		if !isBalanced || c.readProxyHeader() {
+		if !isBalanced || served.readProxyHeader() {
 			served.serve()
 		}
 	})
 }
 
-// run calls serve, and then closes the connection, unless the IdlePoller takes it over.
+// run calls serve, and then closes the connection, unless the IdlePoller or a relay takes it over.
 func (c *clientConn) run(serve func(*servedConn)) {
 	served := &servedConn{clientConn: c}
 	served.lastRequest = served.lastRequestRoom[:0]
@@ -80,6 +82,10 @@ func (c *clientConn) run(serve func(*servedConn)) {
 	serve(served)
 	c.refundAdvance()
 	c.server.clients.setServed(served, false)
+	if served.handOver != nil {
+		served.handOver()
+		return
+	}
 	if served.isParked && c.SetDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
 		return // resume may be running already
 	}

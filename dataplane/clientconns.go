@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/internal/pacing"
+	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -52,6 +53,8 @@ type clientConns struct {
 	closing       atomic.Bool        // idle connections are closed at once
 	idle          *socket.IdlePoller // set by Serve; nil = connections keep their goroutines
 	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
+
+	relays tcpproxy.Registry // the connections of TCP routes
 
 	memory          *budget.Budget // may be nil
 	cost            int64          // what the connections count for in memory; guarded by mu

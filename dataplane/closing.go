@@ -3,6 +3,7 @@ package dataplane
 import (
 	"errors"
 	"io"
+	"net"
 	"os"
 	"time"
 
@@ -188,6 +189,9 @@ func (c *clientConn) abort() {
 // has none.
 func (c *clientConn) closeNow() {
 	_ = c.Close()
+	if r := c.relay.Load(); r != nil {
+		r.Stop(net.ErrClosed)
+	}
 	if idle := c.server.clients.idle; idle != nil && idle.Remove(&c.parkedAt) {
 		c.server.spawn(func() { c.server.clients.remove(c) }) // not here, since clients.mu may be held
 	}

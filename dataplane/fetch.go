@@ -29,7 +29,7 @@ func (p proxy) AppendText(b []byte, x *exchange.Exchange, text []routetable.Part
 // Fetch implements filter.Proxy.
 func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *filter.Response {
 	u := from.Table.UpstreamByName[upstream]
-	if u == nil {
+	if u == nil || u.Protocol == routetable.TCP {
 		return nil
 	}
 	var sub subrequest

@@ -162,7 +162,9 @@ func (f *downstreamH1) tunnel(r *exchange.Response) {
 	f.closeAfter = true
 	f.conn.limitUnsent()
 	err := f.conn.send(append(head, "\r\n"...))
-	if err == nil {
+	if err == nil && f.x.Forwarded != nil && f.x.Forwarded.TCP {
+		err = f.relayLinked()
+	} else if err == nil {
 		err = f.server.forwarder.Tunnel(&f.x, f.tunnelConn(r))
 	}
 	f.finish(err)

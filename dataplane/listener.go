@@ -33,6 +33,7 @@ type Listener struct {
 	net.Listener             // accepts the connections; Serve closes it
 	TLS          *tls.Config // nil = no TLS
 	Link         bool        // accepts other gateways, verified by TLS, instead of clients
+	TCP          bool        // its connections belong to TCP routes, and are never read as HTTP
 	Kept         bool        // the next process goes on with it, and accepts the clients that are waiting then
 }
 

@@ -12,7 +12,7 @@ import (
 
 // readProxyHeader reads the PROXY header with which a connection from a load balancer
 // begins, and nothing after it. It reports whether the connection may be served.
-func (c *clientConn) readProxyHeader() bool {
+func (c *servedConn) readProxyHeader() bool {
 	s, conn := c.server, socket.Unwrap(c.Conn)
 	err := conn.SetReadDeadline(time.Now().Add(headTimeout))
 	var from proxyproto.Client
@@ -31,14 +31,14 @@ func (c *clientConn) readProxyHeader() bool {
 		}
 		return false
 	}
-	c.secureAtBalancer = from.TLS
+	c.secureAtBalancer, c.proxied = from.TLS, &from
 	if encrypted, ok := c.Conn.(*tls.Conn); ok && from.To.IsValid() {
 		encrypted.NetConn().(*tlsSocket).to = netip.AddrPortFrom(from.To, 0)
 	}
 	if !from.Addr.IsValid() {
 		return true // a health check of the load balancer itself
 	}
-	if refused := s.clients.setPeer(c, from.Addr, !s.settings.Load().identity.IsTrustedProxy(from.Addr)); refused != "" {
+	if refused := s.clients.setPeer(c.clientConn, from.Addr, !s.settings.Load().identity.IsTrustedProxy(from.Addr)); refused != "" {
 		s.metrics.connsClosed.WithLabelValues(refused).Inc()
 		return false
 	}

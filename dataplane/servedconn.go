@@ -14,6 +14,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/edgetls"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/proxyproto"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -32,6 +33,9 @@ type servedConn struct {
 	*clientConn
 	serverName string // TLS server name (SNI); empty = none
 	forwarded  []byte // see headers.ForwardedPeer
+
+	proxied  *proxyproto.Client // what the PROXY header has said; nil without one
+	handOver func()             // if set, it takes over the connection of a TCP route and closes it later
 
 	disconnect   exchange.DisconnectWatcher
 	inMessage    atomic.Bool  // an EOF now means that the message is incomplete
@@ -70,6 +74,9 @@ type callbackRead struct {
 
 // serve runs the connection to its end, or until it has been idle for a while.
 func (c *servedConn) serve() {
+	if (c.listener.TCP || c.secure && !c.isLink) && c.routeTCP() {
+		return
+	}
 	c.forwarded = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer)
 	if c.secure {
 		switch protocol, ok := c.handshake(); {

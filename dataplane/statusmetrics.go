@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // EndMetrics deletes the metrics of routes and upstreams that are no longer in the table. Publish
@@ -38,7 +39,7 @@ type collector struct {
 // cleanEvery is how often metrics are looked through while no route or upstream ends.
 const cleanEvery = 10 * time.Minute
 
-func (c *collector) descriptions() (pending, limit, endpoints, open, away *prometheus.Desc) {
+func (c *collector) descriptions() (pending, limit, endpoints, open, away, tcp *prometheus.Desc) {
 	describe := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc("meshgw_"+name, help, labels, nil)
 	}
@@ -46,13 +47,14 @@ func (c *collector) descriptions() (pending, limit, endpoints, open, away *prome
 		describe("upstream_pending_limit", "Maximum number of requests that wait for a connection.", "upstream"),
 		describe("upstream_endpoints", "Endpoints by state.", "upstream", "region", "state"),
 		describe("circuit_open", "1 while the circuit breaker of the endpoint is open.", "upstream", "endpoint"),
-		describe("failover_ratio", "Share of this node's requests that goes to another region, 0 to 1.", "upstream", "from", "to")
+		describe("failover_ratio", "Share of this node's requests that goes to another region, 0 to 1.", "upstream", "from", "to"),
+		describe("tcp_connections", "Open connections of TCP routes, including those that other regions have forwarded to this node.", "upstream")
 }
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	pending, limit, endpoints, open, away := c.descriptions()
-	for _, d := range []*prometheus.Desc{pending, limit, endpoints, open, away} {
+	pending, limit, endpoints, open, away, tcp := c.descriptions()
+	for _, d := range []*prometheus.Desc{pending, limit, endpoints, open, away, tcp} {
 		ch <- d
 	}
 }
@@ -63,7 +65,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		c.cleaned.Store(now)
 		c.server.EndMetrics()
 	}
-	pending, limit, endpoints, open, away := c.descriptions()
+	pending, limit, endpoints, open, away, tcp := c.descriptions()
 	gauge := func(of *prometheus.Desc, value float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(of, prometheus.GaugeValue, value, labels...)
 	}
@@ -85,7 +87,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	for k, n := range counts {
 		gauge(endpoints, float64(n), k.upstream, k.region, k.state)
 	}
+	relays := c.server.clients.relays.Counts()
 	for _, u := range c.server.table.Load().Upstreams {
+		if u.Protocol == routetable.TCP {
+			gauge(tcp, float64(relays[u.Name]), u.Name)
+		}
 		gauge(pending, float64(u.Shared.Pending.Load()), u.Name)
 		gauge(limit, float64(u.MaxPending), u.Name)
 	}

@@ -20,6 +20,7 @@ type tlsSocket struct {
 	net.Conn
 	retryRead func(err error) bool // whether to repeat a read that failed; nil = never
 	to        netip.AddrPort       // which a load balancer says that the client has connected to; invalid = this socket
+	unread    []byte               // the ClientHello, if it was read to choose a route
 }
 
 // LocalAddr implements net.Conn. It decides on the certificate for clients that send no name.
@@ -32,6 +33,13 @@ func (t *tlsSocket) LocalAddr() net.Addr {
 
 // Read implements net.Conn.
 func (t *tlsSocket) Read(p []byte) (int, error) {
+	if len(t.unread) > 0 {
+		n := copy(p, t.unread)
+		if t.unread = t.unread[n:]; len(t.unread) == 0 {
+			t.unread = nil
+		}
+		return n, nil
+	}
 	n, err := t.Conn.Read(p)
 	if err != nil && t.retryRead != nil && t.retryRead(err) {
 		n, err = t.Conn.Read(p)

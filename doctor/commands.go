@@ -54,6 +54,9 @@ func testEndpoint(url string) string {
 	if socket, ok := strings.CutPrefix(url, "unix:"); ok {
 		return "curl -i --max-time 5 --unix-socket " + shellQuote(strings.TrimPrefix(socket, "//")) + " http://localhost/"
 	}
+	if scheme, address, _ := strings.Cut(url, "://"); scheme == "tcp" || scheme == "tls" {
+		return "curl -v --max-time 5 " + shellQuote("telnet://"+address)
+	}
 	if strings.HasPrefix(url, "https:") {
 		return "curl -ik --max-time 5 " + shellQuote(url)
 	}

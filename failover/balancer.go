@@ -160,7 +160,7 @@ func (b *Balancer) Pick(now time.Time, key uint64, tried []*Endpoint) (*Endpoint
 
 // PickLastResort applies the policy to endpoints that are out of service but accept connections (Envoy's panic mode).
 // Failed health checks and the errors of single requests must not take the whole upstream away. Endpoints that fail
-// their health check come last.
+// their health check come last, and are never used if the check is strict.
 func (b *Balancer) PickLastResort(now time.Time, key uint64, tried []*Endpoint) (*Endpoint, error) {
 	const mild = gateEjected | gateNew | gateSlow
 	for _, ignored := range [...]uint32{mild, mild | gateChecks} {
@@ -193,6 +193,9 @@ func (ch *choice) share(e *Endpoint) (share float64, probe bool) {
 	}
 	gate := e.gate.Load()
 	if ch.ignored != 0 {
+		if gate&(gateChecks|gateNew) != 0 && e.settings.Load().Strict {
+			return 0, false
+		}
 		if gate&gateReached != 0 {
 			gate &^= gateBreaker
 		}

@@ -16,6 +16,7 @@ type Settings struct {
 	SlowStart time.Duration // time until a new or recovered endpoint gets its full share; default 30 s, negative = no slow start
 	Gateway   bool          // it is a gateway of another region, which answers probes itself and whose 503 is its own
 	Checked   bool          // the upstream has a health check
+	Strict    bool          // the endpoint is no last resort unless it has passed its health check
 }
 
 // Endpoint is what balancing knows of one address of an upstream: its breaker, load and latency. The

@@ -68,7 +68,7 @@ func (l *tableListeners) openAndClose() (changed bool) {
 	hasNewTLS := false
 	for name, open := range l.open {
 		switch spec := wanted[name]; {
-		case spec == nil || (spec.TLS == nil) != (open.spec.TLS == nil):
+		case spec == nil || !sameProtocol(spec, open.spec):
 		case reflect.DeepEqual(spec.TLS, open.spec.TLS):
 			if samePort(spec, open.spec) {
 				l.record(name, nil)
@@ -139,7 +139,11 @@ func (l *tableListeners) pending() (all []api.Pending) {
 
 // samePort reports whether a listener can become another one while it is open.
 func samePort(a, b *routetable.Listener) bool {
-	return a.Address == b.Address && (a.TLS == nil) == (b.TLS == nil)
+	return a.Address == b.Address && sameProtocol(a, b)
+}
+
+func sameProtocol(a, b *routetable.Listener) bool {
+	return (a.TLS == nil) == (b.TLS == nil) && a.IsTCP() == b.IsTCP()
 }
 
 // prepare loads the certificates of a listener, which listen can then open.
@@ -155,7 +159,7 @@ func (l *tableListeners) listen(next *tableListener) error {
 	if err != nil {
 		return fmt.Errorf("listen for %s: %w", name, err)
 	}
-	next.served = &dataplane.Listener{Name: name, Listener: ln}
+	next.served = &dataplane.Listener{Name: name, Listener: ln, TCP: next.spec.IsTCP()}
 	if next.spec.TLS != nil {
 		next.served.TLS = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: next.secureFor}
 	}
@@ -215,6 +219,9 @@ func (l *tableListeners) listenerTLS(spec *routetable.Listener) (*edgetls.Certif
 	}
 	secure := certificates.Config()
 	secure.Time = l.node.env.now
+	if spec.IsTCP() {
+		secure.NextProtos = nil // the gateway does not know the protocol
+	}
 	switch {
 	case spec.TLS.ClientCertRequired:
 		secure.ClientAuth = tls.RequireAndVerifyClientCert

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -70,7 +71,27 @@ func (n *Node) upstreams() []api.Upstream {
 		all[i].Pending = e.Pending
 		all[i].Endpoints = append(all[i].Endpoints, endpoint)
 	}
+	for _, u := range all {
+		if service := table.Service(u.Name); service != nil && service.IsStrict() {
+			markStandby(u.Endpoints)
+		}
+	}
 	return all
+}
+
+// stateStandby is the state of a replica: it answers a strict health check with a status that says it is not the
+// primary. That is no fault as long as another endpoint is in service.
+const stateStandby = "standby"
+
+func markStandby(endpoints []api.Endpoint) {
+	if !slices.ContainsFunc(endpoints, func(e api.Endpoint) bool { return e.Healthy && e.Weight > 0 }) {
+		return
+	}
+	for i := range endpoints {
+		if e := &endpoints[i]; strings.HasPrefix(e.Reason, "health check fails") && strings.Contains(e.Reason, ": status ") {
+			e.State = stateStandby
+		}
+	}
 }
 
 // otherRegions returns the other regions that the upstream can fail over to.

@@ -19,7 +19,8 @@ type Address struct {
 	URL      string // as written, without a trailing slash
 	SRV      bool   // Host is a name with SRV records, which have hosts and ports
 	Set      bool   // Host is the name of an endpoint set, which has hosts and ports
-	TLS      bool   // the scheme is https
+	TLS      bool   // the scheme is https or tls
+	TCP      bool   // the scheme is tcp or tls
 	HostPort string // host:port to connect to, with brackets around IPv6 addresses
 	Host     string // without port and brackets
 	Port     int
@@ -51,8 +52,10 @@ func namesSeveral(url string) bool {
 
 var errAddress = errors.New("expected a URL such as http://10.0.1.10:8080 or https://shop.internal/base, unix:/PATH for a unix socket, dnssrv+http://NAME for a name with SRV records, or set+http://NAME for an endpoint set")
 
+var errTCPAddress = errors.New("expected a host and a port without a path, such as tcp://10.0.1.5:5432")
+
 // parseAddress parses the URL of an endpoint: http or https, a host, an optional port and
-// an optional base path. It may also be the path of a unix socket.
+// an optional base path, or tcp or tls with a host and a port. It may also be the path of a unix socket.
 func parseAddress(text string) (Address, error) {
 	if len(text) > check.MaxText {
 		return Address{}, errAddress
@@ -72,8 +75,11 @@ func parseAddress(text string) (Address, error) {
 			return Address{}, errAddress
 		}
 	}
-	host := u.Hostname()
-	ok := (u.Scheme == "http" || u.Scheme == "https") && canonical.IsHost(host) && u.User == nil &&
+	host, isTCP := u.Hostname(), u.Scheme == "tcp" || u.Scheme == "tls"
+	if isTCP && (u.Port() == "" && !srv && !set || strings.Trim(u.Path, "/") != "") {
+		return Address{}, errTCPAddress
+	}
+	ok := (u.Scheme == "http" || u.Scheme == "https" || isTCP) && canonical.IsHost(host) && u.User == nil &&
 		u.RawQuery == "" && !u.ForceQuery && u.Fragment == "" && !strings.HasSuffix(u.Host, ":") &&
 		!strings.Contains(u.Path, "//")
 	if !ok {
@@ -83,7 +89,8 @@ func parseAddress(text string) (Address, error) {
 		URL:      strings.TrimRight(text, "/"),
 		SRV:      srv,
 		Set:      set,
-		TLS:      u.Scheme == "https",
+		TLS:      u.Scheme == "https" || u.Scheme == "tls",
+		TCP:      isTCP,
 		HostPort: joinHostPort(host, port),
 		Host:     host,
 		Port:     port,
@@ -111,7 +118,12 @@ func parseSocket(text string) (Address, error) {
 // At returns the endpoint at one of the places that the name in a stands for.
 func (a Address) At(host string, port int) Address {
 	scheme := "http://"
-	if a.TLS {
+	switch {
+	case a.TCP && a.TLS:
+		scheme = "tls://"
+	case a.TCP:
+		scheme = "tcp://"
+	case a.TLS:
 		scheme = "https://"
 	}
 	a.SRV, a.Set, a.Host, a.Port, a.HostPort = false, false, host, port, joinHostPort(host, port)

@@ -1,6 +1,7 @@
 package routetable
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/meshgw/meshgw/crdt"
@@ -33,7 +34,7 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 		Table: &Table{
 			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners), clientCerts: certificateRules(&o),
 			serviceByName: make(map[string]*Service, len(o.Upstreams)), limitByName: make(map[string]*LimitRule, len(o.Limits)),
-			rules: make([]*Rule, 0, len(o.Routes)),
+			rules: make([]*Rule, 0, len(o.Routes)), tcpListeners: tcpListenersOf(o.Listeners),
 		},
 		old: t, singleTargets: make(map[string][]Target, len(o.Upstreams)),
 	}
@@ -64,6 +65,7 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c.access = compileAccess(o.Access)
 	changed := c.compileRoutes(&o)
 	c.index = t.index.Update(conditionsOf(c.rules), conditionsOf(changed), older)
+	c.tcp = indexTCP(c.rules, o.Listeners)
 	return c.Table
 }
 
@@ -71,7 +73,7 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 // rules that are in only one of the two tables. Both lists are sorted by name.
 func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
 	old := c.old.rules
-	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits)
+	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits) && maps.Equal(c.tcpListeners, c.old.tcpListeners)
 	for i, route := range o.Routes {
 		for len(old) > 0 && old[0].Spec != route && old[0].Name < route.Name {
 			changed, old = append(changed, old[0]), old[1:]
@@ -81,6 +83,7 @@ func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
 			continue
 		}
 		r := c.compileRoute(route)
+		c.markTCP(r)
 		r.Index, r.program = -1, o.programOf(route)
 		if o.Stamps != nil {
 			r.Stamp = o.Stamps[i]
@@ -117,7 +120,8 @@ func (c *compiler) assignIndexes() {
 // old table.
 func (c *compiler) sameReferences(r *Route) bool {
 	upstream := func(name string) bool { return c.serviceByName[name] == c.old.serviceByName[name] }
-	return upstream(r.Upstream) && !slices.ContainsFunc(r.mirrors(), func(m Mirror) bool { return !upstream(m.Upstream) }) &&
+	return r.isTCP(c.tcpListeners) == r.isTCP(c.old.tcpListeners) &&
+		upstream(r.Upstream) && !slices.ContainsFunc(r.mirrors(), func(m Mirror) bool { return !upstream(m.Upstream) }) &&
 		!slices.ContainsFunc(r.Split, func(s Split) bool { return !upstream(s.Upstream) }) &&
 		!slices.ContainsFunc(r.ErrorPages, func(p ErrorPage) bool { return !upstream(p.Upstream) }) &&
 		!slices.ContainsFunc(r.Limits, func(name string) bool { return c.limitByName[name] != c.old.limitByName[name] })

@@ -2,6 +2,7 @@ package routetable
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -41,6 +42,7 @@ func compileUpstream(u *Upstream) *Service {
 		Check:               compileHealthCheck(u.HealthCheck),
 		OnDemand:            compileOnDemand(u.OnDemand),
 	}
+	s.ProxyProtocol, _ = strconv.Atoi(strings.TrimPrefix(u.ProxyProtocol, "v")) // zero without one
 	for i := range u.Endpoints {
 		a, err := parseAddress(u.Endpoints[i].URL)
 		if err != nil {

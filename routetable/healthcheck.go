@@ -27,7 +27,7 @@ func (v *validator) healthCheck(u *Upstream) {
 		return
 	case h.GRPC != nil:
 		v.grpcCheck(u)
-	default:
+	case h.Path != "" || u.Protocol != protocolTCP:
 		v.checkedPath(h.Path)
 	}
 	if h.Host != "" {
@@ -80,7 +80,7 @@ func (v *validator) grpcCheck(u *Upstream) {
 	if h.Path != "" {
 		v.errorf("health_check.grpc", "expected path or grpc, got both")
 	}
-	if protocol, known := upstreamProtocol(u.Protocol); known && protocol == HTTP1 {
+	if protocol, known := upstreamProtocol(u.Protocol); known && !protocol.IsHTTP2() {
 		v.errorf("health_check.grpc", "needs an upstream with protocol h2c or h2")
 	}
 	if h.Statuses != nil {

@@ -23,7 +23,7 @@ const (
 )
 
 func upstreamProtocol(keyword string) (Protocol, bool) {
-	return constantOf(keyword, HTTP1, "http1", "h2c", "h2")
+	return constantOf(keyword, HTTP1, "http1", "h2c", "h2", protocolTCP)
 }
 
 func balancePolicy(keyword string) (BalancePolicy, bool) {

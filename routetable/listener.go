@@ -102,6 +102,7 @@ func (v *validator) listener(l *Listener) {
 		v.errorf("region", "expected the name of a region, got %q", l.Region)
 	}
 	v.hosts("hosts", l.Hosts)
+	v.tcpListener(l)
 	if l.TLS == nil {
 		return
 	}

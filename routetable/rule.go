@@ -23,6 +23,9 @@ type Rule struct {
 
 	program string // the program that owns the route, if any
 
+	TCP         bool // the route carries TCP connections, and matches no HTTP request; see Table.MatchTCP
+	Passthrough bool // it is a TCP route that forwards TLS without decrypting it
+
 	// Broken is the reason why the route answers all requests with 503, such as a missing
 	// upstream. It is empty if the route works.
 	Broken string

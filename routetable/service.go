@@ -41,7 +41,12 @@ type Service struct {
 	MaxPending     int // requests that wait for a connection; 0 = none may wait
 
 	OnDemand *OnDemandRule // nil = the endpoints run all the time
+
+	ProxyProtocol int // version of the PROXY header that begins each connection; zero means none
 }
+
+// IsStrict reports whether endpoints may have connections only while they pass their health check.
+func (s *Service) IsStrict() bool { return s.Check != nil && s.Check.Strict }
 
 // Equal reports whether two settings say the same.
 func (t UpstreamTLS) Equal(o UpstreamTLS) bool {
@@ -68,7 +73,11 @@ const (
 	HTTP1 Protocol = iota // HTTP/1.1
 	H2C                   // HTTP/2 without TLS, with prior knowledge
 	H2                    // HTTP/2 over TLS
+	TCP                   // any protocol over TCP, whose bytes are copied unchanged
 )
+
+// IsHTTP2 reports whether p is H2C or H2.
+func (p Protocol) IsHTTP2() bool { return p == H2C || p == H2 }
 
 // BalancePolicy is a load balancing policy.
 type BalancePolicy uint8

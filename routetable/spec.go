@@ -26,7 +26,7 @@ type Trial struct {
 // Upstream is a service with the addresses of its endpoints.
 type Upstream struct {
 	Name           string          `json:"name"`
-	Protocol       string          `json:"protocol,omitempty"`        // to the endpoints: http1 (default), h2c (HTTP/2 without TLS) or h2 (HTTP/2 over TLS)
+	Protocol       string          `json:"protocol,omitempty"`        // to the endpoints: http1 (default), h2c (HTTP/2 without TLS), h2 (HTTP/2 over TLS), or tcp for TCP routes
 	Endpoints      []Endpoint      `json:"endpoints,omitempty"`       // a URL alone is short for {url: URL}
 	Balance        *Balance        `json:"balance,omitempty"`         // how an endpoint is chosen
 	Failover       *Failover       `json:"failover,omitempty"`        // to other regions, on by default
@@ -39,6 +39,7 @@ type Upstream struct {
 	MaxConnections int             `json:"max_connections,omitempty"` // per endpoint; default 512 for requests, and 8192 for streams besides
 	MaxPending     *int            `json:"max_pending,omitempty"`     // requests that wait for a connection, default 1024
 	OnDemand       *OnDemand       `json:"on_demand,omitempty"`       // starts the endpoints when requests find none
+	ProxyProtocol  string          `json:"proxy_protocol,omitempty"`  // with protocol tcp: v1 or v2 begins each connection with a PROXY header that has the client's address
 }
 
 // OnDemand says how the endpoints of an upstream are started and stopped.
@@ -51,7 +52,7 @@ type OnDemand struct {
 
 // Endpoint is one address of an upstream.
 type Endpoint struct {
-	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME. unix:/PATH is a unix socket on each node
+	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME. unix:/PATH is a unix socket on each node. With protocol tcp, the URL is tcp://HOST:PORT or tls://HOST:PORT
 	Region string `json:"region,omitempty"` // empty = local in every region
 	Weight *int   `json:"weight,omitempty"` // default 100; 0 = drained
 
@@ -92,7 +93,7 @@ type Failover struct {
 }
 
 // HealthCheck configures active health checks of each endpoint, by an HTTP path or by the
-// gRPC health protocol.
+// gRPC health protocol. With protocol tcp, a check without a path only opens a connection.
 type HealthCheck struct {
 	// Headers and Statuses are pointers so that two HealthChecks can be compared with ==.
 
@@ -105,6 +106,8 @@ type HealthCheck struct {
 	Timeout        Duration           `json:"timeout,omitempty"`         // default 1s
 	UnhealthyAfter int                `json:"unhealthy_after,omitempty"` // failed checks in a row, default 3
 	HealthyAfter   int                `json:"healthy_after,omitempty"`   // successful checks in a row, default 2
+	Port           int                `json:"port,omitempty"`            // with protocol tcp: another port of the endpoint's host, which is checked without TLS and without a PROXY header
+	Strict         bool               `json:"strict,omitempty"`          // with protocol tcp: an unhealthy endpoint never gets a connection, and its open connections are closed
 }
 
 // GRPCCheck calls grpc.health.v1.Health of the endpoint.
@@ -161,8 +164,8 @@ type Route struct {
 	Match           []Match        `json:"match,omitempty"`            // one of them must match; none = every request
 	EncodedSlashes  string         `json:"encoded_slashes,omitempty"`  // paths with %2F or %5C: reject (default), keep, or same_route, which keeps them if this route also matches the path with slashes in their place
 	Upgrade         string         `json:"upgrade,omitempty"`          // protocols that clients may switch to by the header Upgrade: any (default; never HTTP or TLS), websocket or off
-	Listeners       []string       `json:"listeners,omitempty"`        // names of listeners; none = all
-	TLS             string         `json:"tls,omitempty"`              // certificates for the hosts by ACME: auto or off; default is the setting --tls of the nodes
+	Listeners       []string       `json:"listeners,omitempty"`        // names of listeners; by default all listeners except those with protocol tcp
+	TLS             string         `json:"tls,omitempty"`              // certificates for the hosts by ACME: auto or off; default is the setting --tls of the nodes. passthrough forwards TLS connections for the hosts to a TCP upstream without decrypting them
 	Upstream        string         `json:"upstream,omitempty"`         // name of an upstream
 	Split           []Split        `json:"split,omitempty"`            // between several upstreams, by weight
 	Rewrite         *Rewrite       `json:"rewrite,omitempty"`          // of the path or host that the upstream gets
@@ -401,11 +404,13 @@ type Access struct {
 
 // Listener is a port that nodes open for clients, besides those of their settings.
 type Listener struct {
-	Name    string       `json:"name"`             // for listeners of routes; a route that names none is served at all of them
+	Name    string       `json:"name"`             // for listeners of routes; a route that names none is served at all HTTP listeners
 	Address string       `json:"address"`          // :PORT for all addresses of the node, or ADDRESS:PORT
 	Region  string       `json:"region,omitempty"` // whose nodes open it; empty = all nodes
 	Hosts   []string     `json:"hosts,omitempty"`  // that it serves, as in routes; requests for others get 404; empty = all hosts
-	TLS     *ListenerTLS `json:"tls,omitempty"`    // none = plain HTTP
+	TLS     *ListenerTLS `json:"tls,omitempty"`    // if absent, the listener does not use TLS
+
+	Protocol string `json:"protocol,omitempty"` // http (default), or tcp, which forwards connections by the routes that name this listener
 }
 
 // ListenerTLS has the certificates of a listener.

@@ -23,6 +23,8 @@ type Table struct {
 	listeners     []*Listener
 	listenerHosts map[string]*listenerHosts  // of those that don't serve all hosts alike
 	clientCerts   map[string]certificateRule // of the listeners that verify client certificates
+	tcpListeners  map[string]bool            // the names of those with protocol tcp
+	tcp           *tcpIndex                  // nil if there are no TCP routes
 
 	ruleIndexLimit int // above every Rule.Index
 	serviceByName  map[string]*Service

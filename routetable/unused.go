@@ -33,6 +33,11 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 		if r == nil {
 			continue
 		}
+		if r.TCP {
+			if rival := t.rivalOf(r); rival != nil {
+				warn(r, "", "never gets a connection: route %q gets them all", rival.Name)
+			}
+		}
 		for j := range r.conditions.Matches {
 			field := ""
 			if len(r.Spec.Match) > 0 {

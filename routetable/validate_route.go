@@ -115,7 +115,8 @@ func asciiHint(host string) string {
 
 // automaticTLS checks whether certificates can be ordered for the hosts of a route.
 func (v *validator) automaticTLS(r *Route) {
-	v.keyword("tls", r.TLS, "auto", "off")
+	v.keyword("tls", r.TLS, "auto", "off", tlsPassthrough)
+	v.passthrough(r)
 	if r.TLS != "auto" {
 		return
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
-// references reports references to objects that do not exist.
+// references reports references to objects that do not exist, or that have another protocol.
 func (v *validator) references(all Objects) {
+	v.tcpRoutes(all)
 	upstreams, limits, tenants := newNameSet(all.Upstreams), newNameSet(all.Limits), newNameSet(all.Tenants)
 	described := v.descriptors(all.Limits)
 	for i, r := range all.Routes {

@@ -13,8 +13,9 @@ import (
 
 func (v *validator) upstream(u *Upstream) {
 	if _, known := upstreamProtocol(u.Protocol); !known {
-		v.errorf("protocol", "expected http1, h2c or h2, got %q", u.Protocol)
+		v.errorf("protocol", "expected http1, h2c, h2 or tcp, got %q", u.Protocol)
 	}
+	v.tcpUpstream(u)
 	v.endpoints(u)
 	v.balance(u.Balance)
 	v.failover(u.Failover)
@@ -52,12 +53,16 @@ func (v *validator) endpoints(u *Upstream) {
 		field := func(name string) string { return fmt.Sprintf("endpoints[%d].%s", i, name) }
 		a, err := parseAddress(e.URL)
 		switch protocol, _ := upstreamProtocol(u.Protocol); {
+		case err != nil && protocol == TCP && !strings.HasPrefix(e.URL, socketPrefix):
+			v.errorf(field("url"), "%v, got %q", errTCPAddress, e.URL)
 		case err != nil:
 			v.errorf(field("url"), "%v, got %q", err, e.URL)
 		case a.Socket != "" && protocol == H2:
 			v.errorf(field("url"), "protocol h2 needs TLS, which is not used on unix sockets: use protocol h2c")
 		case a.Socket != "" && e.Region != "" && u.Failover != nil && u.Failover.Via == "direct":
 			v.errorf(field("region"), "a unix socket cannot be reached directly from another region: remove region, or set failover.via to mesh")
+		case protocol == TCP || a.TCP:
+			v.tcpEndpoint(field("url"), u, a)
 		case protocol == H2C && a.TLS:
 			v.errorf(field("url"), "protocol h2c needs an http:// URL, got %q: use protocol h2 for https://", e.URL)
 		case protocol == H2 && !a.TLS:
@@ -193,8 +198,12 @@ func (v *validator) upstreamTLS(u *Upstream) {
 	} else if u.TLS.InsecureSkipVerify {
 		v.warnf("tls.insecure_skip_verify", "accepts every certificate: whoever is on the way to the endpoints can read and change the requests")
 	}
-	if !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return strings.Contains("+"+e.URL, "+https://") }) {
-		v.warnf("tls", "no endpoint has an https:// URL, so tls has no effect")
+	article, secure := "an", "https://"
+	if u.Protocol == protocolTCP {
+		article, secure = "a", "tls://"
+	}
+	if !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return strings.Contains("+"+e.URL, "+"+secure) }) {
+		v.warnf("tls", "no endpoint has %s %s URL, so tls has no effect", article, secure)
 	}
 }
 

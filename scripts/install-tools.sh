@@ -4,7 +4,8 @@
 # Says so and fails where it cannot: nothing is skipped in silence.
 set -eu
 missing=
-[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl python3:python3 node:nodejs promtool:prometheus
+[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl python3:python3 node:nodejs promtool:prometheus \
+	nginx:nginx-light pg_createcluster:postgresql
 for pair; do
 	command -v "${pair%%:*}" >/dev/null || missing="$missing ${pair##*:}"
 done

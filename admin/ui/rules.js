@@ -3,7 +3,7 @@
 import { percent } from "./format.js";
 
 // ruleOf says which requests a route takes and what happens to them.
-export const ruleOf = (route) => `${requestsOf(route)} → ${targetOf(route)}`;
+export const ruleOf = (route) => `${requestsOf(route)} → ${targetOf(route)}${route.tls === "passthrough" ? " (TLS passthrough)" : ""}`;
 
 function requestsOf({ hosts, match, listeners }) {
   const conditions = (match ?? []).map(conditionOf);

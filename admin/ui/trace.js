@@ -73,7 +73,9 @@ function hop(s, whole) {
     s.trace_id && `trace ${s.trace_id}`,
   ].filter(Boolean);
   const failed = s.error || s.status >= 500 || s.status === 0;
-  const end = [s.status ? `response ${s.status}` : "no response sent", `${count(s.bytes_out)} bytes`, s.error, s.detail].filter(Boolean).join(" · ");
+  const response = [s.status ? `response ${s.status}` : "no response sent", `${count(s.bytes_out)} bytes`];
+  const connection = s.status === 200 ? ["connection closed", `${count(s.bytes_in)} bytes in`, `${count(s.bytes_out)} bytes out`] : ["connection refused"];
+  const end = [...(s.protocol === "TCP" ? connection : response), s.error, s.detail].filter(Boolean).join(" · ");
   return el(
     "div",
     { class: s.via ? "hop inner" : "hop" },
@@ -86,7 +88,7 @@ function hop(s, whole) {
 
 function attempt(a, i, whole) {
   const failed = a.outcome !== "ok";
-  const outcome = `${a.outcome}${a.status ? ` ${a.status}` : ""}`;
+  const outcome = `${a.outcome}${a.status && a.status !== 101 ? ` ${a.status}` : ""}`;
   return el(
     "div",
     { class: "try" },

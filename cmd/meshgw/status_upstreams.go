@@ -76,7 +76,7 @@ func state(e api.Endpoint, now time.Time) string {
 		return "drained"
 	case e.Healthy:
 		return withAge("in service", e.Since, e.Reason, now)
-	case e.State == "asleep", e.State == "starting":
+	case e.State == "asleep", e.State == "starting", e.State == "standby":
 		return withAge(e.State, e.Since, e.Reason, now)
 	}
 	return withAge("out of service", e.Since, cmp.Or(e.Reason, e.State), now)

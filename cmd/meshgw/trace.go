@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -60,7 +61,7 @@ func printSeen(w io.Writer, s api.RequestRecord) {
 	line("  %s", decisionText(s))
 	for i, a := range s.Attempts {
 		outcome := a.Outcome
-		if a.Status != 0 {
+		if a.Status != 0 && s.Protocol != protocolTCP {
 			outcome += fmt.Sprintf(" %d", a.Status)
 		}
 		line("  %s attempt %d: %s (%s): %s in %s", after(a.AfterMS), i+1, a.Endpoint, a.Region, outcome, durationText(a.DurationMS))
@@ -87,10 +88,18 @@ func decisionText(s api.RequestRecord) string {
 	return strings.Join(said, ", ")
 }
 
+// protocolTCP is the protocol in the record of a TCP route's connection.
+const protocolTCP = "TCP"
+
 // outcomeText describes the response.
 func outcomeText(s api.RequestRecord) string {
 	text := "no response sent"
-	if s.Status != 0 {
+	switch {
+	case s.Protocol == protocolTCP && s.Status == http.StatusOK:
+		text = fmt.Sprintf("connection closed, %d bytes in, %d bytes out", s.BytesIn, s.BytesOut)
+	case s.Protocol == protocolTCP:
+		text = "connection refused"
+	case s.Status != 0:
 		text = fmt.Sprintf("response %d, %d bytes", s.Status, s.BytesOut)
 	}
 	if s.GRPCStatus != "" {

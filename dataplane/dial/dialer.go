@@ -91,6 +91,9 @@ func (d *Dialer) connect(ctx context.Context, to netip.AddrPort, secure *tls.Con
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
+	if err = sendPreamble(ctx, c); err != nil {
+		return nil, err
+	}
 	if secure == nil {
 		return c, nil
 	}

@@ -28,6 +28,9 @@ func (d *Dialer) Socket(path string) upstream.Dialer {
 		if err != nil {
 			return nil, fmt.Errorf("dial: %w", err)
 		}
+		if err = sendPreamble(ctx, c); err != nil {
+			return nil, err
+		}
 		return c, nil
 	}
 }

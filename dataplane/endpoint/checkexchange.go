@@ -23,6 +23,8 @@ func (e *Endpoint) sendCheck(spec *routetable.HealthCheck) (status int, err erro
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(spec.Timeout))
 	defer cancel()
 	switch {
+	case spec.GRPC == nil && spec.Path == "":
+		return http.StatusOK, e.checkConnection(ctx, spec)
 	case spec.GRPC == nil:
 		return e.exchange(ctx, spec, "GET", e.Address.BasePath+spec.Path)
 	case e.HTTP2 == nil:
@@ -36,7 +38,7 @@ func (e *Endpoint) exchange(ctx context.Context, spec *routetable.HealthCheck, m
 	if e.HTTP2 != nil {
 		return e.exchangeHTTP2(ctx, spec, method, target)
 	}
-	raw, err := e.Pool.Dial(ctx)
+	raw, err := e.dialForCheck(ctx, spec)
 	if err != nil {
 		return 0, err
 	}

@@ -16,6 +16,9 @@ func (e *Endpoint) checkHost(spec *routetable.HealthCheck) string {
 	if spec == nil {
 		return e.Address.HostPort
 	}
+	if spec.Port != 0 {
+		return cmp.Or(spec.Host, e.Address.At(e.Address.Host, spec.Port).HostPort)
+	}
 	return cmp.Or(spec.Host, e.Address.HostPort)
 }
 

@@ -52,6 +52,7 @@ type Endpoint struct {
 	tls            routetable.UpstreamTLS // as dialed
 	secrets        secretVersions         // the same
 	protocol       routetable.Protocol
+	proxyProtocol  int             // see routetable.Service; zero for a gateway
 	http1          upstream.Dialer // for WebSockets, if an HTTP/2 endpoint does not accept them over HTTP/2; nil = that of Pool
 	connectTimeout *atomic.Int64   // in ns
 	certs          *certificates
@@ -67,6 +68,7 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 		e.Unusable = dial.ErrSocketNotAllowed.Error()
 		n.Log.Error().Err(dial.ErrSocketNotAllowed).Str("upstream", service.Name).Str("endpoint", p.Address.URL).Msg("endpoint disabled")
 	}
+	e.proxyProtocol = service.ProxyProtocol
 	var secure *tls.Config
 	if p.Address.TLS {
 		var err error
@@ -83,7 +85,7 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 			cfg = secure.Clone()
 			cfg.NextProtos = ALPN(protocol)
 		}
-		return n.dialer(p, cfg)
+		return e.withProxyHeader(n.dialer(p, cfg))
 	})
 	return e
 }
@@ -117,7 +119,7 @@ func (e *Endpoint) connect(dial func(routetable.Protocol) upstream.Dialer) {
 		return e.observed(e.node.Dialer.Bounded(dial(protocol), e.connectTimeout))
 	}
 	e.Pool.Dial = bounded(e.protocol)
-	if e.protocol != routetable.HTTP1 {
+	if e.protocol.IsHTTP2() {
 		e.HTTP2 = upstream.NewHTTP2Pool(e.Pool.Dial, e.connectTimeout, e.node.Conns, e.node.Spawn, nil)
 		e.http1 = bounded(routetable.HTTP1)
 	}
@@ -146,7 +148,8 @@ func (e *Endpoint) DialHTTP1(ctx context.Context) (net.Conn, error) {
 // Fits reports whether the endpoint can be kept for a service, because it was made for the
 // same protocol and TLS settings.
 func (e *Endpoint) Fits(service *routetable.Service) bool {
-	return e.protocol == service.Protocol && (e.Gateway != "" || e.tls.Equal(service.TLS) && e.secrets == versionsOf(service.TLS, e.node.Secrets))
+	return e.protocol == service.Protocol && (e.Gateway != "" || e.proxyProtocol == service.ProxyProtocol &&
+		e.tls.Equal(service.TLS) && e.secrets == versionsOf(service.TLS, e.node.Secrets))
 }
 
 // At returns the endpoint with a Place that differs from its own only in weight and the
@@ -178,7 +181,7 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 	e.Pool.Resize(e.Connections(service.MaxConnections))
 	e.Pool.AllowStreams(MaxStreams(service))
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
-	e.State.Configure(failover.Settings{Checked: service.Check != nil, Breaker: failover.BreakerConfig{
+	e.State.Configure(failover.Settings{Checked: service.Check != nil, Strict: service.IsStrict(), Breaker: failover.BreakerConfig{
 		Off: !service.Breaker, Failures: service.ConsecutiveFailures, OpenFor: service.OpenFor,
 	}})
 }

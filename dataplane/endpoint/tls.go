@@ -94,8 +94,12 @@ func versionsOf(spec routetable.UpstreamTLS, secrets files.Secrets) secretVersio
 
 // ALPN returns the protocols to offer in TLS handshakes (ALPN).
 func ALPN(protocol routetable.Protocol) []string {
-	if protocol == routetable.HTTP1 {
+	switch protocol {
+	case routetable.HTTP1:
 		return []string{"http/1.1"}
+	case routetable.TCP:
+		return nil
+	default:
+		return []string{"h2"}
 	}
-	return []string{"h2"}
 }

@@ -31,6 +31,7 @@ type Attempt struct {
 	Body     ResponseBody
 	Duration time.Duration // until the response head
 	Outcome  failover.Outcome
+	Relayed  time.Duration // how long a TCP connection was open, which is no latency
 
 	// Deprecated: Wait is no longer used.
 	Wait failover.Wait //nolint:staticcheck // a released name

@@ -82,7 +82,7 @@ func (f *attemptError) usesBudget() bool {
 // repeatable says whether the endpoint may get the request twice.
 func repeatable(x *exchange.Exchange) failover.Repeatable {
 	switch string(x.Method) {
-	case "GET", "HEAD", "OPTIONS":
+	case "GET", "HEAD", "OPTIONS", "CONNECT": // CONNECT is a TCP connection that has not carried any data yet
 		return failover.Safe
 	}
 	if x.IsIdempotent() {

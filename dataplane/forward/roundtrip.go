@@ -52,8 +52,8 @@ func newExchange(x *exchange.Exchange, e *endpoint.Endpoint) upstreamExchange {
 
 // roundTrip sends the request to e and reads the response head.
 func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (*attemptError, failover.Kind) {
-	if e.HTTP2 != nil && x.Upgrade != nil {
-		if f, kind, done := fw.roundTripWebSocket(x, e, begun); done {
+	if x.Upgrade != nil {
+		if f, kind, done := fw.roundTripUpgrade(x, e, begun); done {
 			return f, kind
 		}
 	}

@@ -3,10 +3,19 @@ package headers
 import (
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/link"
 	"github.com/meshgw/meshgw/dataplane/message"
 )
+
+// BuildTCPRequest writes to x.Scratch.Request the request that asks the remote gateway e for a connection to a TCP upstream.
+func (h *Writer) BuildTCPRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
+	b := append(x.Scratch.Request[:0], "GET / HTTP/1.1\r\nconnection: upgrade\r\nupgrade: "+link.TCPUpgrade+"\r\nhost: "...)
+	b = append(append(b, e.Address.HostPort...), "\r\nx-request-id: "...)
+	b = append(append(b, x.RequestID...), "\r\n"...)
+	x.Scratch.Request = append(h.appendLink(b, x), "\r\n"...)
+}
 
 // appendLink appends the header for the remote gateway.
 func (h *Writer) appendLink(b []byte, x *exchange.Exchange) []byte {
@@ -24,7 +33,11 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange) []byte {
 	if x.Attempt.Timeout > 0 {
 		l.Deadline = x.Attempt.Timeout - time.Since(x.Start)
 	}
-	if !h.tracing { // so that the logs of both gateways have the same trace id
+	if l.TCP = x.Rule.TCP; l.TCP {
+		from, to := x.TCPAddresses()
+		l.ClientPort, l.Destination = from.Port(), to
+	}
+	if !h.tracing || l.TCP { // so that the logs of both gateways have the same trace id
 		l.Trace = x.Trace.ID[:]
 	}
 	b = append(append(b, link.Name...), ": "...)

@@ -29,7 +29,18 @@ type Header struct {
 	Client       netip.Addr
 	Trial        []byte // trial.Trial.Ref of the table on trial that serves the request; empty = the table in use
 	Trace        []byte // trace id in hex if there is no traceparent; else empty
+
+	TCP         bool           // the request asks for a connection to a TCP upstream
+	ClientPort  uint16         // only for TCP
+	Destination netip.AddrPort // to which the client has connected; only for TCP
 }
+
+// TCPUpgrade is the value of Upgrade in the request for a connection to a TCP upstream.
+const TCPUpgrade = "meshgw-tcp"
+
+// tcpPrefix comes before the name of a TCP upstream. No name has a colon, so a node of version 0.3.0 finds
+// no such upstream, and cannot send the request to an HTTP upstream that once had the name.
+const tcpPrefix = "tcp:"
 
 var errHeader = errors.New("malformed x-meshgw-link header")
 
@@ -41,7 +52,10 @@ func (l *Header) Append(b []byte) []byte {
 	b = strconv.AppendInt(append(b, "hop="...), int64(l.Hop), 10)
 	b = append(append(b, ";node="...), l.Node...)
 	b = append(append(b, ";region="...), l.Region...)
-	b = append(append(b, ";upstream="...), l.Upstream...)
+	if b = append(b, ";upstream="...); l.TCP {
+		b = append(b, tcpPrefix...)
+	}
+	b = append(b, l.Upstream...)
 	b = append(append(b, ";route="...), l.Route...)
 	if len(l.Tenant) > 0 {
 		b = append(append(b, ";tenant="...), l.Tenant...)
@@ -54,6 +68,10 @@ func (l *Header) Append(b []byte) []byte {
 	}
 	if l.Client.IsValid() {
 		b = l.Client.AppendTo(append(b, ";client="...))
+	}
+	if l.Destination.IsValid() {
+		b = strconv.AppendUint(append(b, ";port="...), uint64(l.ClientPort), 10)
+		b = l.Destination.AppendTo(append(b, ";to="...))
 	}
 	if len(l.Trial) > 0 {
 		b = append(append(b, ";trial="...), l.Trial...)
@@ -95,7 +113,11 @@ func (l *Header) set(key string, text []byte) (err error) {
 	case "region":
 		l.Region = text
 	case "upstream":
-		l.Upstream = text
+		l.Upstream, l.TCP = bytes.CutPrefix(text, []byte(tcpPrefix))
+	case "port":
+		l.ClientPort = uint16(number(1<<16 - 1))
+	case "to":
+		l.Destination, err = netip.ParseAddrPort(string(text))
 	case "route":
 		l.Route = text
 	case "tenant":

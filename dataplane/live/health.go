@@ -116,7 +116,8 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 	}
 	switch isSocket := e.Address.Socket != ""; {
 	case isSocket && !e.Local: // only the nodes of its region can reach it
-	case isSocket || u.checkedAlone:
+	case isSocket || u.checkedAlone,
+		u.IsStrict() && (e.Local || u.Direct): // a strict check must not depend on the reports of other nodes
 		e.UpdateHealth(now, u.Service, p.alone, 0)
 	default:
 		e.UpdateHealth(now, u.Service, mesh.View, mesh.Words)

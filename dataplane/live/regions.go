@@ -2,6 +2,7 @@ package live
 
 import (
 	"crypto/tls"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -155,6 +156,11 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 		planned.balancer, planned.endpointOf, planned.FreeCapacity = g.balancer, g.endpointOf, g.freeCapacity
 		state.Access, state.Room, state.Health, state.Unchecked = g.access, g.freeCapacity, g.health, g.unchecked
 		state.New = !slices.Contains(u.otherRegions, name)
+	}
+	if u.IsStrict() {
+		// Replicas fail a strict check by design, so one healthy endpoint makes a healthy region. Connections
+		// follow the check at once, because the other regions may have no endpoint that can serve them.
+		state.Health, state.Unchecked, state.New = math.Ceil(state.Health), 0, true
 	}
 	planned.Available = state.Access == failover.FullAccess && state.Health > 0 && state.Room > 0
 	return planned, state

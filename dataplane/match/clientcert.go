@@ -11,12 +11,15 @@ import (
 
 // CheckCertificate removes a client certificate that was verified for a host with other CAs. It
 // rejects the request if the listener requires a certificate that the connection does not have for
-// this host.
+// this host, or if the host belongs to a route with TLS passthrough.
 func (m *Matcher) CheckCertificate(x *exchange.Exchange) bool {
 	if x.ClientCert == nil && !x.Secure {
 		return true
 	}
 	table := m.Table.Load().Compiled
+	if table.MatchTCP(x.Listener, x.Host) != nil { // browsers reuse a connection for all names in its certificate
+		return x.Result.Reject(exchange.Misdirected())
+	}
 	if table.RequiresCertificate(x.Listener) {
 		switch {
 		case x.ConnCert == nil: // the connection is older than the requirement

@@ -97,7 +97,7 @@ func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "This gateway does not have the route table on trial."})
 	}
 	u := p.UpstreamByName[string(x.Forwarded.Upstream)]
-	if u == nil {
+	if u == nil || (u.Protocol == routetable.TCP) != x.Forwarded.TCP || x.Forwarded.TCP && x.Upgrade == nil {
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The route table of this gateway does not have the upstream."})
 	}
 	x.Rule, x.Target = u.ForwardedRule, u.ForwardedRule.Targets[0]

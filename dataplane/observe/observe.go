@@ -34,7 +34,8 @@ type Recorder struct {
 // Observe counts, logs and records a request that has ended.
 func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	took, serverError := now.Sub(x.Start), x.Result.IsServerError()
-	failed, slow := err != nil || x.Result.Problem != nil || serverError, took >= rec.Selection.Slow
+	latency := took - x.Attempt.Relayed
+	failed, slow := err != nil || x.Result.Problem != nil || serverError, latency >= rec.Selection.Slow
 	if rec.Selection.selects(failed, slow) {
 		rec.writeAccessLine(x, err, took)
 	}
@@ -60,7 +61,7 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 		countTrial(x, err, took)
 	}
 	_, cut := exchange.IsIncomplete(err)
-	traffic.AddRequest(telemetry.Request{Took: took, Failed: cut || serverError, Status: x.Result.Status, In: x.Result.BytesIn, Out: x.Result.BytesOut})
+	traffic.AddRequest(telemetry.Request{Took: latency, Failed: cut || serverError, Status: x.Result.Status, In: x.Result.BytesIn, Out: x.Result.BytesOut})
 	if x.Target != nil {
 		region := rec.Region
 		if x.Attempt.Endpoint != nil {
@@ -81,7 +82,7 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if traced || rec.Traced == nil { // if tracing is on, only requests with a trace become exemplars
 		traceID = x.Trace.ID[:]
 	}
-	durations.Observe(now, took, traceID, x.RequestID)
+	durations.Observe(now, latency, traceID, x.RequestID)
 	if x.Attempt.Duration > 0 {
 		durations.Upstream.Observe(x.Attempt.Duration)
 	}

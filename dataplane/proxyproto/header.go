@@ -1,4 +1,4 @@
-// Package proxyproto reads the headers of the PROXY protocol, versions 1 and 2, in which a TCP load
+// Package proxyproto reads and writes the headers of the PROXY protocol, versions 1 and 2, in which a TCP load
 // balancer sends the client's address: https://www.haproxy.org/download/2.8/doc/proxy-protocol.txt
 package proxyproto
 
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"strconv"
 	"strings"
 )
 
@@ -27,6 +28,8 @@ type Client struct {
 	Addr netip.Addr
 	TLS  bool       // the client uses TLS to the load balancer
 	To   netip.Addr // to which the client has connected; invalid like Addr
+
+	Port, ToPort uint16 // of Addr and To; zero if unknown
 }
 
 // ReadClient reads a header of either version from r, and not one byte more.
@@ -68,7 +71,9 @@ func readLine(r io.Reader, line []byte) (Client, error) {
 		return Client{}, ErrHeader
 	}
 	to, _ := netip.ParseAddr(words[3]) // not every load balancer knows it
-	return Client{Addr: from.Unmap(), To: to.Unmap()}, nil
+	port, _ := strconv.ParseUint(words[4], 10, 16)
+	toPort, _ := strconv.ParseUint(words[5], 10, 16)
+	return Client{Addr: from.Unmap(), To: to.Unmap(), Port: uint16(port), ToPort: uint16(toPort)}, nil
 }
 
 // readBlock reads the rest of a header of version 2.
@@ -91,13 +96,21 @@ func readBlock(r io.Reader, head []byte) (Client, error) {
 	case command != 0x21:
 		return Client{}, ErrHeader
 	case family == 0x11 && length >= 12:
-		return Client{netip.AddrFrom4([4]byte(block)), hasTLS(block[12:]), netip.AddrFrom4([4]byte(block[4:]))}, nil
+		return clientIn(block, 4), nil
 	case family == 0x21 && length >= 36:
-		return Client{netip.AddrFrom16([16]byte(block)).Unmap(), hasTLS(block[36:]), netip.AddrFrom16([16]byte(block[16:])).Unmap()}, nil
+		return clientIn(block, 16), nil
 	case family == 0x11, family == 0x21:
 		return Client{}, ErrHeader
 	}
 	return Client{}, nil // of an address family that HTTP clients do not have
+}
+
+// clientIn parses a block that begins with two addresses of size bytes and their ports.
+func clientIn(block []byte, size int) Client {
+	from, _ := netip.AddrFromSlice(block[:size])
+	to, _ := netip.AddrFromSlice(block[size : 2*size])
+	rest := block[2*size:]
+	return Client{Addr: from.Unmap(), To: to.Unmap(), Port: binary.BigEndian.Uint16(rest), ToPort: binary.BigEndian.Uint16(rest[2:]), TLS: hasTLS(rest[4:])}
 }
 
 // hasTLS reports whether the extensions after the addresses say that the client uses TLS.

@@ -25,6 +25,9 @@ type names struct {
 func newNames(setting []string, rules []*routetable.Rule) *names {
 	n := &names{words: map[string][]string{}}
 	for _, rule := range rules {
+		if rule.TCP { // TLS ends at the endpoint, or at a listener with its own certificates
+			continue
+		}
 		var words []string
 		switch rule.Spec.TLS {
 		case "off":

@@ -32,6 +32,12 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 	if err != nil {
 		return api.Explanation{}, err
 	}
+	if rule := table.MatchTCP(request.Listener, request.Host); rule != nil && request.Listener == "https" {
+		return api.Explanation{
+			Node: r.cfg.Node, Version: table.Version(), Digest: table.Digest(), Route: rule.Name, Upstream: upstreamsOf(rule),
+			Why: "TLS connections for the host are passed through", Near: []api.NearbyRoute{},
+		}, nil
+	}
 	found := routetable.Explain(table, request)
 	e := api.Explanation{
 		Node: r.cfg.Node, Version: table.Version(), Digest: table.Digest(), Route: found.Route,
@@ -51,16 +57,20 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 			}
 			e.Why += "; it answers 400, because " + why
 		}
-		var upstreams []string
-		for _, target := range hit.Rule.Targets {
-			upstreams = append(upstreams, target.Upstream.Name)
-		}
-		e.Upstream = strings.Join(upstreams, ", ")
+		e.Upstream = upstreamsOf(hit.Rule)
 	}
 	for _, n := range found.Near {
 		e.Near = append(e.Near, api.NearbyRoute{Route: n.Route, Why: cmp.Or(n.Lost, strings.Join(n.Failed, ", "))})
 	}
 	return e, nil
+}
+
+func upstreamsOf(rule *routetable.Rule) string {
+	var names []string
+	for _, target := range rule.Targets {
+		names = append(names, target.Upstream.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // ServeExplain answers a call of another node. It takes an api.ExplainRequest and returns an

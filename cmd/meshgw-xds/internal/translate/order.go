@@ -31,7 +31,7 @@ func candidates(t *routetable.Table, host string) []candidate {
 	isNamed := false
 	for _, rule := range t.Rules() {
 		pattern := narrowest(match.Hosts(rule.Spec.Hosts), host)
-		if pattern == "" || len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener) {
+		if pattern == "" || rule.TCP || len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener) {
 			continue
 		}
 		isNamed = isNamed || pattern != "*"

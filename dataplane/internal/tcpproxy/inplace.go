@@ -1,0 +1,60 @@
+package tcpproxy
+
+import (
+	"io"
+	"syscall"
+
+	"github.com/meshgw/meshgw/dataplane/socket"
+)
+
+// inPlace reads from a plain socket, and forwards small messages to another plain socket without leaving the poller's
+// callback. That saves the read that would find nothing, which is one of three system calls for each message.
+type inPlace struct {
+	direction    *direction
+	src, dst     syscall.RawConn
+	readable     func(fd uintptr) bool
+	send         func(fd uintptr)
+	into, unsent []byte
+	err          error
+}
+
+// source returns the reader for the input of d. Its Read returns only the data that it has not forwarded itself.
+func (d *direction) source() io.Reader {
+	p := &inPlace{direction: d, src: socket.Raw(d.src), dst: socket.Raw(d.dst)}
+	if p.src == nil || p.dst == nil {
+		return d.src
+	}
+	socket.ReportRemaining(p.src)
+	p.readable, p.send = p.forward, p.trySend
+	return p
+}
+
+func (p *inPlace) Read(into []byte) (int, error) {
+	p.into, p.unsent = into, nil
+	if err := p.src.Read(p.readable); err != nil {
+		return 0, err
+	}
+	if len(p.unsent) == len(into) {
+		return len(into), nil
+	}
+	return copy(into, p.unsent), p.err
+}
+
+// forward returns false to wait for more input. It must not block, because closing the socket waits for it.
+func (p *inPlace) forward(fd uintptr) (done bool) {
+	n, drained, err := socket.TryReadAll(int(fd), p.into)
+	if p.unsent, p.err = p.into[:n], err; err != nil {
+		return err != syscall.EAGAIN //nolint:errorlint // TryReadAll returns it bare
+	}
+	if n == len(p.into) { // the caller may want a larger buffer
+		return true
+	}
+	_ = p.dst.Control(p.send) // after an error, the caller's write fails too
+	return len(p.unsent) > 0 || !drained
+}
+
+func (p *inPlace) trySend(fd uintptr) {
+	n, _ := socket.TryWrite(int(fd), &[3][]byte{p.unsent})
+	p.unsent = p.unsent[n:]
+	p.direction.count(n)
+}

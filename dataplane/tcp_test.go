@@ -1,0 +1,368 @@
+package dataplane_test
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/routefile"
+)
+
+// startTCPEndpoint calls serve for each connection, and then closes the connection.
+func startTCPEndpoint(t *testing.T, serve func(net.Conn)) (addr string) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {
+			wg.Go(func() {
+				defer c.Close()
+				c.SetDeadline(time.Now().Add(2 * patience))
+				serve(c)
+			})
+		}
+	})
+	t.Cleanup(func() {
+		ln.Close()
+		wg.Wait()
+	})
+	return ln.Addr().String()
+}
+
+// greeter speaks first, echoes, and says goodbye after the client has half-closed.
+func greeter(name string) func(net.Conn) {
+	return func(c net.Conn) {
+		fmt.Fprintln(c, name)
+		io.CopyBuffer(struct{ io.Writer }{c}, struct{ io.Reader }{c}, make([]byte, 1024))
+		fmt.Fprint(c, "bye")
+	}
+}
+
+func tcpSpec(t *testing.T, format string, args ...any) *routetable.Spec {
+	t.Helper()
+	file, err := routefile.Decode(tabletest.Env, tabletest.File(fmt.Sprintf(format, args...)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file.Spec
+}
+
+// oneTCPRoute has the listener db, whose route and upstream get further keys.
+func oneTCPRoute(t *testing.T, endpoint, upstreamKeys, routeKeys string) *routetable.Spec {
+	t.Helper()
+	return tcpSpec(t, `
+listeners: [{name: db, address: ":1", protocol: tcp}]
+upstreams: [{name: up, protocol: tcp, endpoints: [%s], %s}]
+routes: [{name: db, listeners: [db], upstream: up, %s}]`, endpoint, upstreamKeys, routeKeys)
+}
+
+func tcpURL(addr string) string { return `"tcp://` + addr + `"` }
+
+// listenTCP opens the TCP listener db, and returns the gateway at its address. secure may be nil.
+func (g *gateway) listenTCP(t *testing.T, secure *tls.Config) *gateway {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.AddListener(&dataplane.Listener{Name: "db", Listener: ln, TLS: secure, TCP: true})
+	at := *g
+	at.addr = ln.Addr().String()
+	return &at
+}
+
+// line returns the next line, or "" at the end of the connection.
+func (c *client) line() string {
+	text, _ := c.r.ReadString('\n')
+	return strings.TrimSpace(text)
+}
+
+func (c *client) wantLine(want string) *client {
+	c.t.Helper()
+	if got := c.line(); got != want {
+		c.t.Fatalf("got the line %q, want %q", got, want)
+	}
+	return c
+}
+
+func (g *gateway) awaitLog(t *testing.T, text string) {
+	t.Helper()
+	soon(t, func() bool { return strings.Contains(g.log.String(), text) })
+}
+
+func TestATCPServerMaySpeakFirstAndAnswerAfterAHalfClose(t *testing.T) {
+	t.Parallel()
+	endpoints := tcpURL(nobodyListens) + "," + tcpURL(startTCPEndpoint(t, greeter("hello")))
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, endpoints, "", "")).listenTCP(t, nil)
+	data := make([]byte, 3<<20)
+	rand.Read(data)
+	for range 4 { // some connections try the unreachable endpoint first
+		c := g.dial(t).wantLine("hello")
+		go func() {
+			c.Write(data)
+			c.Conn.(*net.TCPConn).CloseWrite()
+		}()
+		if got := c.rest(); got != string(data)+"bye" {
+			t.Fatalf("got %d bytes, want the %d that were sent and the goodbye", len(got), len(data))
+		}
+	}
+	g.awaitLog(t, `"status":200,"error":"","protocol":"TCP"`)
+	g.awaitLog(t, fmt.Sprintf(`"bytes_in":%d,"bytes_out":%d`, len(data), len(data)+len("hello\nbye")))
+	soon(t, func() bool { used, _ := g.Memory(); return used == 0 })
+}
+
+func TestATCPRouteServesNoHTTPRequestAndAnHTTPRouteNoTCPConnection(t *testing.T) {
+	t.Parallel()
+	plain := startGateway(t, dataplane.Config{}, tcpSpec(t, `
+listeners: [{name: db, address: ":1", protocol: tcp}]
+upstreams: [{name: db, protocol: tcp, endpoints: [%s]}]
+routes:
+  - {name: all, respond: {status: 200, body: http}}
+  - {name: mail, hosts: [mail.example.com], tls: passthrough, upstream: db}`, tcpURL(nobodyListens)))
+	const request = "GET / HTTP/1.1\r\nhost: mail.example.com\r\n\r\n"
+	if _, body, _ := plain.dial(t).send(request).answer("GET"); body != "http" {
+		t.Errorf("plain HTTP for a passthrough host got %q, want the ordinary route", body)
+	}
+	if got := plain.listenTCP(t, nil).dial(t).send(request).rest(); got != "" {
+		t.Errorf("a TCP listener without routes answered %q", got)
+	}
+	plain.awaitLog(t, `"error":"no_route","protocol":"TCP"`)
+}
+
+func TestTCPConnectionsAreRefusedByAddressAndByLimit(t *testing.T) {
+	t.Parallel()
+	endpoint := tcpURL(startTCPEndpoint(t, greeter("hello")))
+	spec := oneTCPRoute(t, endpoint, "", "limits: [two]")
+	spec.Limits = []routetable.Limit{perNode(routetable.Limit{Name: "two", Concurrency: 2})}
+	g := startGateway(t, dataplane.Config{Limiter: newLone()}, spec).listenTCP(t, nil)
+	first, second := g.dial(t).wantLine("hello"), g.dial(t).wantLine("hello")
+	g.dial(t).wantLine("")
+	first.Close()
+	soon(t, func() bool { return g.dial(t).line() == "hello" })
+	g.publish(t, oneTCPRoute(t, endpoint, "", `deny: {cidrs: ["127.0.0.0/8"]}`))
+	g.dial(t).wantLine("")
+	g.awaitLog(t, `"status":403`)
+	second.send("still open\n").wantLine("still open")
+}
+
+func TestAnIdleTCPConnectionIsClosedAfterItsTimeout(t *testing.T) {
+	t.Parallel()
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(startTCPEndpoint(t, func(c net.Conn) { io.Copy(io.Discard, c) })), "", "timeouts: {idle: 50ms}"))
+	g.listenTCP(t, nil).dial(t).wantLine("")
+	g.awaitLog(t, `"status":200,"error":"upstream_timeout"`)
+}
+
+func TestIdleTCPConnectionsHoldNoGoroutinesAndSurviveTableChanges(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("connections are parked only on Linux")
+	}
+	endpoint := tcpURL(startTCPEndpoint(t, greeter("hello")))
+	g := startGateway(t, dataplane.Config{DrainFinish: 100 * time.Millisecond}, oneTCPRoute(t, endpoint, "", "")).listenTCP(t, nil)
+	var all []*client
+	for range 20 {
+		all = append(all, g.dial(t).wantLine("hello"))
+	}
+	awaitParked := func() {
+		stacks := make([]byte, 4<<20)
+		soon(t, func() bool { return !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("tcpproxy.")) })
+	}
+	awaitParked()
+	for i := range 100 {
+		g.publish(t, oneTCPRoute(t, []string{endpoint, tcpURL(nobodyListens)}[i%2], fmt.Sprintf("max_pending: %d", i), ""))
+	}
+	for _, c := range all {
+		c.send("ping\n").wantLine("ping")
+	}
+	awaitParked()
+	g.stop()
+	for _, c := range all {
+		c.wantLine("")
+	}
+}
+
+func TestAnEndpointHasConnectionsOnlyWhileItPassesAStrictCheck(t *testing.T) {
+	t.Parallel()
+	var isPrimary atomic.Bool
+	check := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !isPrimary.Load() || r.URL.Path != "/primary" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	t.Cleanup(check.Close)
+	keys := fmt.Sprintf("health_check: {path: /primary, port: %d, strict: true, interval: 100ms, timeout: 100ms, unhealthy_after: 5}", check.Listener.Addr().(*net.TCPAddr).Port)
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("db"))), keys, "")).listenTCP(t, nil)
+	g.dial(t).wantLine("")
+	isPrimary.Store(true)
+	var c *client
+	soon(t, func() bool { c = g.dial(t); return c.line() == "db" })
+	isPrimary.Store(false)
+	c.wantLine("")
+	g.awaitLog(t, `"status":200,"error":"no_healthy_upstream"`)
+	g.dial(t).wantLine("")
+}
+
+// reportsPROXYHeader answers with the addresses in the PROXY header, over TLS unless secure is nil.
+func reportsPROXYHeader(secure *tls.Config, checks *atomic.Int32) func(net.Conn) {
+	return func(c net.Conn) {
+		from, err := proxyproto.ReadClient(c)
+		if err == nil && !from.Addr.IsValid() {
+			checks.Add(1)
+		}
+		if secure != nil {
+			c = tls.Server(c, secure)
+		}
+		fmt.Fprintf(c, "%s:%d %s:%d %v\n", from.Addr, from.Port, from.To, from.ToPort, err)
+	}
+}
+
+func testTLS(t *testing.T, name string) *tls.Config {
+	t.Helper()
+	return &tls.Config{Certificates: []tls.Certificate{pki.NewCA(t, "ca").Issue(name, 2).Pair()}}
+}
+
+func TestThePROXYHeaderPrecedesTLSAndHealthChecks(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"v1", "v2"} {
+		var checks atomic.Int32
+		addr := startTCPEndpoint(t, reportsPROXYHeader(testTLS(t, "db"), &checks))
+		spec := oneTCPRoute(t, `"tls://`+addr+`"`, "tls: {insecure_skip_verify: true}, health_check: {}, proxy_protocol: "+version, "")
+		c := startGateway(t, dataplane.Config{}, spec).listenTCP(t, nil).dial(t)
+		c.wantLine(fmt.Sprintf("%s %s <nil>", c.LocalAddr(), c.RemoteAddr()))
+		soon(t, func() bool { return checks.Load() > 0 })
+
+		c = startGateway(t, balanced(dataplane.Config{}), spec).listenTCP(t, nil).dial(t)
+		c.send("PROXY TCP6 2001:db8::7 2001:db8::1 8080 443\r\n").wantLine("2001:db8::7:8080 2001:db8::1:443 <nil>")
+	}
+}
+
+func TestATCPConnectionReachesAnotherRegionWithItsAddresses(t *testing.T) {
+	t.Parallel()
+	addr := startTCPEndpoint(t, func(c net.Conn) {
+		reportsPROXYHeader(nil, new(atomic.Int32))(c)
+		greeter("us")(c)
+	})
+	eu, us := pair(t, oneTCPRoute(t, `{url: "tcp://`+addr+`", region: us}`, "proxy_protocol: v2", ""), newAuthority(t))
+	c := eu.listenTCP(t, nil).dial(t).send("early\n")
+	c.wantLine(fmt.Sprintf("%s %s <nil>", c.LocalAddr(), c.RemoteAddr())).wantLine("us").wantLine("early")
+	c.Conn.(*net.TCPConn).CloseWrite()
+	if got := c.rest(); got != "bye" {
+		t.Errorf("got %q after the half-close, want the goodbye", got)
+	}
+	eu.awaitLog(t, `"served_region":"us"`)
+
+	web := startRecorder(t, nil)
+	us.publish(t, tcpSpec(t, `upstreams: [{name: up, endpoints: [{url: "http://%s", region: us}]}]`, web.addr))
+	eu.listenTCP(t, nil).dial(t).wantLine("")
+	if seen := web.seen(); len(seen) > 0 {
+		t.Errorf("an HTTP upstream of the same name got %q", seen)
+	}
+}
+
+// fragments sends the first TLS record as many small records.
+type fragments struct {
+	net.Conn
+	done bool
+}
+
+func (f *fragments) Write(p []byte) (int, error) {
+	if f.done {
+		return f.Conn.Write(p)
+	}
+	f.done = true
+	for rest := p[5:]; len(rest) > 0; {
+		n := min(len(rest), 50)
+		if _, err := f.Conn.Write(append([]byte{p[0], p[1], p[2], 0, byte(n)}, rest[:n]...)); err != nil {
+			return 0, err
+		}
+		rest = rest[n:]
+	}
+	return len(p), nil
+}
+
+// dialTLS returns a TLS connection with a fragmented ClientHello, and the name in the server's certificate.
+func (g *gateway) dialTLS(t *testing.T, serverName string) (*client, string) {
+	t.Helper()
+	conn := tls.Client(&fragments{Conn: g.dial(t).Conn}, &tls.Config{ServerName: serverName, InsecureSkipVerify: true})
+	if conn.Handshake() != nil {
+		return nil, ""
+	}
+	return &client{Conn: conn, t: t, r: bufio.NewReader(conn)}, conn.ConnectionState().PeerCertificates[0].Subject.CommonName
+}
+
+func startTLSGreeter(t *testing.T, name string) string {
+	t.Helper()
+	secure := testTLS(t, name)
+	return tcpURL(startTCPEndpoint(t, func(c net.Conn) { greeter(name)(tls.Server(c, secure)) }))
+}
+
+func TestPassthroughSharesTheHTTPSPort(t *testing.T) {
+	t.Parallel()
+	spec := tcpSpec(t, `
+upstreams: [{name: mail, protocol: tcp, endpoints: [%s]}, {name: none, protocol: tcp}]
+routes:
+  - {name: mail, hosts: ["*.example.com"], tls: passthrough, upstream: mail}
+  - {name: gone, hosts: [gone.example.com], tls: passthrough, upstream: none}
+  - {name: web, hosts: [www.example.com, example.org], respond: {status: 200}}`, startTLSGreeter(t, "mail"))
+	g := startSecureGateway(t, dataplane.Config{}, spec, testTLS(t, "gateway"))
+	for name, want := range map[string]string{
+		"Mail.example.com": "mail", "a.b.example.com": "mail", "gone.example.com": "",
+		"www.example.com": "gateway", "example.com": "gateway", "": "gateway",
+	} {
+		if _, got := g.dialTLS(t, name); got != want {
+			t.Errorf("%q got the certificate of %q, want %q", name, got, want)
+		}
+	}
+	c, _ := g.dialTLS(t, "mail.example.com")
+	c.wantLine("mail").send("ping\n").wantLine("ping")
+	c, _ = g.dialTLS(t, "www.example.com")
+	for host, want := range map[string]int{"www.example.com": 200, "mail.example.com": 421} {
+		if got, _, _ := c.send("GET / HTTP/1.1\r\nhost: " + host + "\r\n\r\n").answer("GET"); got.StatusCode != want {
+			t.Errorf("a request for %s got %d, want %d", host, got.StatusCode, want)
+		}
+	}
+	if got := g.dial(t).send("GET / HTTP/1.1\r\nhost: a\r\n\r\n").rest(); !strings.Contains(got, "This port needs HTTPS") {
+		t.Errorf("plain HTTP got %q", got)
+	}
+}
+
+func TestATCPListenerTerminatesSomeNamesAndPassesOthersThrough(t *testing.T) {
+	t.Parallel()
+	const file = `
+listeners: [{name: db, address: ":1", protocol: tcp, %s}]
+upstreams: [{name: plain, protocol: tcp, endpoints: [%s]}, {name: mail, protocol: tcp, endpoints: [%s]}]
+routes:
+  - {name: mail, listeners: [db], hosts: ["*.example.com"], tls: passthrough, upstream: mail}
+  - {name: plain, listeners: [db], upstream: plain, %s}`
+	plain, mail := tcpURL(startTCPEndpoint(t, greeter("plain"))), startTLSGreeter(t, "mail")
+	spec := tcpSpec(t, file, "tls: {certificates: [{cert: c, key: k}]}", plain, mail, "hosts: [db.example.com]")
+	g := startGateway(t, dataplane.Config{}, spec).listenTCP(t, testTLS(t, "gateway"))
+	for name, want := range map[string]string{"db.example.com": "plain", "mail.example.com": "mail", "example.org": ""} {
+		c, _ := g.dialTLS(t, name)
+		c.wantLine(want)
+	}
+
+	g = startGateway(t, dataplane.Config{}, tcpSpec(t, file, "", plain, mail, "")).listenTCP(t, nil)
+	c, _ := g.dialTLS(t, "mail.example.com")
+	c.wantLine("mail")
+	g.dial(t).send("a\n").wantLine("plain").wantLine("a") // shorter than the header of a TLS record
+}

@@ -1,0 +1,180 @@
+package routetable
+
+import (
+	"fmt"
+	"iter"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+// httpKeys returns the keys of the route that only HTTP can use. It knows the keys that TCP can use, so that a new key
+// is rejected until TCP routes support it.
+func (r *Route) httpKeys() []string {
+	keys := keysExcept("", r, "name", "hosts", "listeners", "tls", "upstream", "split", "limits", "allow", "deny", "priority", "timeouts", "created")
+	for i := range r.Split {
+		keys = append(keys, keysExcept(check.Element("split", i)+".", &r.Split[i], "upstream", "weight")...)
+	}
+	return append(keys, keysExcept("timeouts.", r.Timeouts, "idle")...)
+}
+
+// keysExcept returns the keys that are set in object and are not allowed, each after prefix. object may be nil.
+func keysExcept[T any](prefix string, object *T, allowed ...string) (keys []string) {
+	if object == nil {
+		return nil
+	}
+	for field, value := range reflect.ValueOf(object).Elem().Fields() {
+		if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); !value.IsZero() && !slices.Contains(allowed, key) {
+			keys = append(keys, prefix+key)
+		}
+	}
+	return keys
+}
+
+// allUpstreams yields the field and the name of each upstream that the route refers to.
+func (r *Route) allUpstreams() iter.Seq2[string, string] {
+	return func(yield func(field, name string) bool) {
+		more := r.Upstream == "" || yield("upstream", r.Upstream)
+		for i := range r.Split {
+			more = more && yield(check.Element("split", i)+".upstream", r.Split[i].Upstream)
+		}
+		for i, m := range r.mirrors() {
+			more = more && yield(r.mirrorField(i)+".upstream", m.Upstream)
+		}
+		for i := range r.ErrorPages {
+			more = more && yield(check.Element("error_pages", i)+".upstream", r.ErrorPages[i].Upstream)
+		}
+	}
+}
+
+func protocolMismatch(upstream string, isTCPRoute bool) string {
+	if isTCPRoute {
+		return fmt.Sprintf("upstream %q needs protocol: tcp, because this is a TCP route", upstream)
+	}
+	return fmt.Sprintf("upstream %q has protocol: tcp, so the route must name a listener with protocol: tcp or have tls: passthrough", upstream)
+}
+
+// tcpRoutes checks that the listeners, upstreams and limits of each route have the route's protocol.
+func (v *validator) tcpRoutes(all Objects) {
+	tcpListeners, listeners, upstreams, limits := tcpListenersOf(all.Listeners), indexByName(all.Listeners), indexByName(all.Upstreams), indexByName(all.Limits)
+	for i, r := range all.Routes {
+		isTCP := r.isTCP(tcpListeners)
+		for field, name := range r.allUpstreams() {
+			if u := upstreams[name]; u != nil && (u.Protocol == protocolTCP) != isTCP {
+				v.at("routes", i, r)
+				v.crossErrorf(field, "%s", protocolMismatch(name, isTCP))
+			}
+		}
+		if !isTCP {
+			continue
+		}
+		v.at("routes", i, r)
+		for _, key := range r.httpKeys() {
+			v.crossErrorf(key, "only HTTP routes can have this key, and this route carries TCP connections")
+		}
+		v.tcpRouteListeners(r, listeners)
+		for j, name := range r.Limits {
+			if l := limits[name]; l != nil && slices.ContainsFunc(l.Key, needsHTTP) {
+				v.crossErrorf(check.Element("limits", j), "limit %q counts by a key that connections do not have: a TCP route can use client_ip, route or none", name)
+			}
+		}
+	}
+}
+
+func needsHTTP(limitKey string) bool {
+	return !slices.Contains([]string{"client_ip", "route", "none"}, limitKey)
+}
+
+func indexByName[P Object](objects []P) map[string]P {
+	all := make(map[string]P, len(objects))
+	for _, o := range objects {
+		all[o.ID().Name] = o
+	}
+	return all
+}
+
+// tcpRouteListeners checks that each listener of a TCP route can serve it.
+func (v *validator) tcpRouteListeners(r *Route, listeners map[string]*Listener) {
+	isPassthrough := r.TLS == tlsPassthrough
+	if r.TLS == "auto" {
+		v.crossErrorf("tls", "a TCP listener uses its own certificates: remove tls, or set it to passthrough")
+	}
+	for i, name := range r.Listeners {
+		switch l, field := listeners[name], check.Element("listeners", i); {
+		case isPassthrough && (name == "http" || l != nil && !l.IsTCP() && l.TLS == nil):
+			v.crossErrorf(field, "listener %s serves plain HTTP: tls: passthrough needs an HTTPS listener or a listener with protocol: tcp", name)
+		case isPassthrough:
+		case l == nil || !l.IsTCP():
+			v.crossErrorf(field, "listener %s is not a TCP listener like the others: a route serves either TCP connections or HTTP requests", name)
+		case l.TLS == nil && r.hasServerNames():
+			v.crossErrorf("hosts", "connections to listener %s have no host name: remove hosts, add tls: passthrough to the route, or add tls to the listener", name)
+		}
+	}
+}
+
+// passthrough checks a route if it has tls: passthrough.
+func (v *validator) passthrough(r *Route) {
+	if r.TLS == tlsPassthrough && !r.hasServerNames() && len(r.Listeners) == 0 {
+		v.errorf("tls", "passthrough would take every connection to every HTTPS listener: add hosts or listeners")
+	}
+}
+
+// tcpListener checks the protocol of a listener, and the keys that depend on it.
+func (v *validator) tcpListener(l *Listener) {
+	v.keyword("protocol", l.Protocol, "http", protocolTCP)
+	if !l.IsTCP() || l.TLS == nil {
+		return
+	}
+	for _, key := range keysExcept("tls.", l.TLS, "certificates", "host_certificates", "client_ca", "client_crl", "client_cert_required") {
+		v.errorf(key, "only HTTPS listeners can have this key, and this listener has protocol: tcp")
+	}
+	if l.TLS.ClientCA != "" && !l.TLS.ClientCertRequired {
+		v.errorf("tls.client_ca", "TCP routes have no auth, so clients without a certificate would be let in: add client_cert_required: true")
+	}
+}
+
+// tcpUpstream checks the keys of an upstream that depend on whether its protocol is tcp.
+func (v *validator) tcpUpstream(u *Upstream) {
+	v.keyword("proxy_protocol", u.ProxyProtocol, "v1", "v2")
+	check := valueOr(u.HealthCheck, HealthCheck{})
+	if u.Protocol != protocolTCP {
+		for _, key := range []choice{{"proxy_protocol", u.ProxyProtocol != ""}, {"health_check.port", check.Port != 0}, {"health_check.strict", check.Strict}} {
+			if key.isSet {
+				v.errorf(key.name, "needs an upstream with protocol: tcp")
+			}
+		}
+		return
+	}
+	keys := slices.Concat(
+		keysExcept("", u, "name", "protocol", "endpoints", "balance", "failover", "health_check", "tls", "circuit_breaker", "outlier",
+			"timeouts", "max_connections", "max_pending", "proxy_protocol"),
+		keysExcept("timeouts.", u.Timeouts, "connect", "idle"),
+		keysExcept("balance.", u.Balance, "policy", "hash", "hash_balance_factor"),
+		keysExcept("balance.hash.", valueOr(u.Balance, Balance{}).Hash, "client_ip"),
+	)
+	for _, key := range keys {
+		v.errorf(key, "only HTTP upstreams can have this key, and this upstream has protocol: tcp")
+	}
+	v.OptionalRange("health_check.port", int64(check.Port), 65535)
+	if check.Path == "" && check.GRPC == nil {
+		for _, key := range keysExcept("health_check.", &check, "interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict") {
+			v.errorf(key, "needs health_check.path: without a path, the check only opens a connection")
+		}
+	}
+}
+
+// tcpEndpoint checks that the scheme of an endpoint fits the protocol of its upstream.
+func (v *validator) tcpEndpoint(field string, u *Upstream, a Address) {
+	switch isTCP := u.Protocol == protocolTCP; {
+	case a.Socket != "":
+		if isTCP && u.HealthCheck != nil && u.HealthCheck.Port != 0 {
+			v.errorf(field, "a unix socket has no host at which health_check.port could be checked")
+		}
+	case isTCP && !a.TCP:
+		v.errorf(field, "protocol tcp needs a URL such as tcp://10.0.1.5:5432 or tls://db.internal:5432, got %q", a.URL)
+	case !isTCP && a.TCP:
+		v.errorf(field, "%s needs an upstream with protocol: tcp", a.URL)
+	}
+}
