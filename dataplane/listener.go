@@ -130,7 +130,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 		default:
 			return err
 		}
-		if !s.awaitMemory(&crowdedAt) {
+		if !s.awaitMemory(ln, &crowdedAt) {
 			s.metrics.connsClosed.WithLabelValues("full").Inc()
 			_ = c.Close()
 			continue

@@ -12,13 +12,13 @@ import (
 
 // What connections and requests count for in the memory budget, in bytes. docs/memory.md lists all costs.
 const (
-	connCost      = 1536
-	tlsConnCost   = 8 << 10  // more for the state of TLS
-	servedCost    = 10 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
-	lingerCost    = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
-	handshakeCost = 32 << 10 // more during a TLS handshake
-	requestCost   = 8 << 10  // the exchange and the connection to the endpoint
-	goroutineCost = 8 << 10  // more for a subrequest
+	connCost       = 1536
+	tlsConnCost    = 8 << 10  // more for the state of TLS
+	servedCost     = 10 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
+	lingerCost     = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
+	handshakeCost  = 32 << 10 // more during a TLS handshake
+	requestCost    = 8 << 10  // the exchange and the connection to the endpoint
+	subrequestCost = 24 << 10 // more for a subrequest, whose goroutine and exchange are not reused
 
 	// newConnCost is paid in advance from when a connection is accepted until it is first read. A listener
 	// accepts much faster than requests begin, and would otherwise let in more than the budget can serve.
@@ -167,13 +167,14 @@ func (c *clientConn) dropSlow(now, then time.Time) (requests int, closed bool) {
 
 // awaitMemory delays a new connection while the budget is crowded, so that slow clients can be closed
 // first. The connections behind it wait in the kernel, where they cost nothing. since is when the listener
-// first had to wait. It reports whether there is room.
-func (s *Server) awaitMemory(since *time.Time) bool {
+// first had to wait. It reports whether there is room. Another gateway does not wait, because its connect
+// timeout would pass, and it can try elsewhere after a 503.
+func (s *Server) awaitMemory(ln *Listener, since *time.Time) bool {
 	for s.load.Memory.IsCrowded() {
 		if since.IsZero() {
 			*since = time.Now()
 		}
-		if time.Since(*since) > maxAcceptDelay {
+		if ln.Link || time.Since(*since) > maxAcceptDelay {
 			return !s.load.Memory.IsExhausted()
 		}
 		time.Sleep(descriptorPoll)

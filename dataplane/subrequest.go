@@ -27,8 +27,8 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) b
 		sub.Loan = loan
 		all.Go(func() {
 			defer sub.ReturnLoan()
-			p.server.load.Memory.Add(goroutineCost)
-			defer p.server.load.Memory.Add(-goroutineCost)
+			p.server.load.Memory.Add(subrequestCost)
+			defer p.server.load.Memory.Add(-subrequestCost)
 			p.server.handle(&sub.x)
 		})
 	}

@@ -4,21 +4,25 @@ import "github.com/meshgw/meshgw/dataplane/exchange"
 
 // garbageFactor is how many times a feature's memory counts. The proxy reuses its buffers, whereas a feature
 // leaves garbage, which takes room until it is collected.
-const garbageFactor = 2
+const garbageFactor = 3
 
 // Reserve counts n bytes that a feature is about to hold for x against the node's memory budget. If they
 // do not fit at the request's priority, it returns false, and the feature should call RejectOutOfMemory.
 // The bytes are given back when the request ends. Reserve is safe for concurrent use.
 //
 // The basic cost of a request covers a few KiB. Reserve whatever grows with the size of a body.
-func Reserve(x *exchange.Exchange, n int) bool { return x.Memory.Take(garbageFactor*int64(n), x.Priority) }
+func Reserve(x *exchange.Exchange, n int) bool {
+	return x.Memory.Take(garbageFactor*int64(n), x.Priority)
+}
 
 // ReserveOptional is like Reserve, for memory that the request can do without, such as a copy of the
 // response. It fails long before the node rejects requests, and the feature should then carry on without.
-func ReserveOptional(x *exchange.Exchange, n int) bool { return x.Memory.TakeOptional(garbageFactor*int64(n)) }
+func ReserveOptional(x *exchange.Exchange, n int) bool {
+	return x.Memory.TakeOptional(garbageFactor * int64(n))
+}
 
 // Release gives n reserved bytes back before the request ends.
-func Release(x *exchange.Exchange, n int) { x.Memory.Add(-garbageFactor*int64(n)) }
+func Release(x *exchange.Exchange, n int) { x.Memory.Add(-garbageFactor * int64(n)) }
 
 // RejectOutOfMemory rejects x with 503 because a reservation has failed. It returns false.
 func RejectOutOfMemory(x *exchange.Exchange) bool { return x.Result.Reject(exchange.OutOfMemory()) }
