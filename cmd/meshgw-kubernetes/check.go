@@ -80,13 +80,14 @@ func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error 
 	result := translator.Add(plan, &in.Cluster)
 	plan.Fit()
 	_, problems := routetable.Compile(plan.Table)
-	refused, general := plan.LeftOut, slices.Concat(result.ConfigNotes(), unusedConfigMaps(in.ConfigMaps, settings.Config))
+	refused, general := plan.LeftOut, slices.Concat(result.ConfigNotes(), unusedConfigMaps(in.ConfigMaps, &settings.Options))
 	for _, p := range problems.Errors() {
 		refused[p.Object] = p.Message
 		general = append(general, ingress.Note{Subject: p.Object, Message: "the mesh would refuse it: " + p.Message, Impact: ingress.Unserved})
 	}
 	var r report
 	forAll := r.section("All Ingresses", general)
+	r.section("TCP services", result.TCPNotes)
 	all, same := result.Notes(refused), 0
 	for _, of := range all {
 		if max(forAll, r.section(of.Ingress.Namespace+"/"+of.Ingress.Name, of.Notes)) < ingress.Different {
@@ -168,19 +169,22 @@ func (r *report) unread(in *checkInput) {
 }
 
 // unusedConfigMaps returns notes about ConfigMaps that seem to belong to ingress-nginx, and that the controller would not read.
-func unusedConfigMaps(all []corev1.ConfigMap, used string) (notes []ingress.Note) {
+func unusedConfigMaps(all []corev1.ConfigMap, used *ingress.Options) (notes []ingress.Note) {
 	for i := range all {
 		c := &all[i]
 		name := c.Namespace + "/" + c.Name
 		isSettings := strings.Contains(c.Name, "nginx") && (strings.HasSuffix(c.Name, "-controller") || c.Name == "nginx-configuration" || c.Name == "nginx-load-balancer-conf")
-		isStreams := strings.HasSuffix(c.Name, "tcp-services") || strings.HasSuffix(c.Name, "udp-services") || strings.HasSuffix(c.Name, "nginx-tcp") || strings.HasSuffix(c.Name, "nginx-udp")
+		isTCP := strings.HasSuffix(c.Name, "tcp-services") || strings.HasSuffix(c.Name, "nginx-tcp")
+		isUDP := strings.HasSuffix(c.Name, "udp-services") || strings.HasSuffix(c.Name, "nginx-udp")
 		switch {
 		case len(c.Data) == 0:
-		case isSettings && used == "":
+		case isSettings && used.Config == "":
 			keys := strings.Join(slices.Sorted(maps.Keys(c.Data)), ", ")
 			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its keys (" + keys + ") have no effect without --ingress-config " + name, Impact: ingress.Different})
-		case isStreams:
-			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its TCP or UDP ports are not served, which does not affect the Ingresses", Impact: ingress.Ignored})
+		case isTCP && used.TCPServices == "":
+			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its ports are not served without --tcp-services-configmap " + name + ", which does not affect the Ingresses", Impact: ingress.Ignored})
+		case isUDP:
+			notes = append(notes, ingress.Note{Subject: "ConfigMap " + name, Message: "its UDP ports are not served, which does not affect the Ingresses", Impact: ingress.Ignored})
 		}
 	}
 	return notes

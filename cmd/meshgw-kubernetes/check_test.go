@@ -64,6 +64,10 @@ func TestCheckTellsTheTruth(t *testing.T) {
 	config := func(data string) string {
 		return plain + "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: ingress-nginx-controller}, data: " + data + "}"
 	}
+	tcp := func(data string) string {
+		return plain + "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: tcp-services}, data: " + data + "}"
+	}
+	passed := strings.Replace(plain, `"a"`, `"a", "annotations": {"nginx.ingress.kubernetes.io/ssl-passthrough": "true", "nginx.ingress.kubernetes.io/whitelist-source-range": "10.0.0.0/8"}`, 1)
 	for name, c := range map[string]struct {
 		text, flag string
 		code       int
@@ -86,6 +90,10 @@ func TestCheckTellsTheTruth(t *testing.T) {
 		"a key that differs":         {text: config("{ssl-protocols: TLSv1.3}"), flag: named, want: []string{"ssl-protocols", "0 of 1 "}},
 		"an unused annotation":       {text: strings.Replace(plain, `"a"`, `"a", "annotations": {"nginx.ingress.kubernetes.io/cors-max-age": "5"}`, 1), want: []string{"cors-max-age: no effect without enable-cors", "1 of 1 "}},
 		"a key for the nodes":        {text: config("{use-proxy-protocol: 'true'}"), flag: named, want: []string{"proxy_protocol", "once the nodes have"}},
+		"passthrough":                {text: passed, flag: "--enable-ssl-passthrough", want: []string{"whitelist-source-range: it does not protect HTTPS", "1 of 1 "}},
+		"passthrough that is off":    {text: passed, want: []string{"without --enable-ssl-passthrough", "1 of 1 "}},
+		"unused TCP services":        {text: tcp("{5432: shop/db:5432}"), want: []string{"without --tcp-services-configmap default/tcp-services"}},
+		"an invalid TCP service":     {text: tcp("{5432: shop/db:5432, 22: git}"), flag: "--tcp-services-configmap=default/tcp-services", code: 1, want: []string{"TCP services\n  port 22 in ", "\"git\"\n1 of 1 "}},
 		"a flag without a namespace": {text: plain, flag: "--default-ssl-certificate=tls", code: 2, want: []string{"NAMESPACE/NAME"}},
 	} {
 		file := filepath.Join(t.TempDir(), "all.yaml")

@@ -31,6 +31,8 @@ type separateClass struct {
 	Config             string                `json:"config"`
 	DefaultCertificate string                `json:"defaultCertificate"`
 	DefaultBackend     string                `json:"defaultBackend"`
+	SSLPassthrough     bool                  `json:"sslPassthrough"`
+	TCPServices        string                `json:"tcpServices"`
 	Service            derive.ServiceOptions `json:"service"`
 }
 
@@ -39,7 +41,7 @@ func (f *serviceFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.all, "service", "", "`JSON` object with the type, externalTrafficPolicy and annotations of all generated Services")
 	flags.StringVar(&f.ingress, "ingress-service", "", "`JSON` object like --service, and with loadBalancerIP, for the Service of --ingress-class")
 	flags.StringArrayVar(&f.separate, "separate-ingress", nil,
-		"`JSON` object for an Ingress class with its own load balancer, with the keys class, config, defaultCertificate, defaultBackend and service; may be repeated")
+		"`JSON` object for an Ingress class with its own load balancer, with the keys class, config, defaultCertificate, defaultBackend, sslPassthrough, tcpServices and service; may be repeated")
 }
 
 // readAll returns the value of --service.
@@ -64,6 +66,8 @@ func (f *serviceFlags) readGroups(shared ingress.Options, settings derive.Settin
 		groups = append(groups, controller.IngressGroup{Options: shared, Balancer: ingress.Balancer{Service: service}})
 	case f.ingress != "":
 		return nil, errors.New("--ingress-service: needs --ingress-class")
+	case shared.TCPServices != "":
+		return nil, errors.New("--tcp-services-configmap: needs --ingress-class, whose load balancer gets the ports")
 	}
 	if len(f.separate) > maxSeparate {
 		return nil, fmt.Errorf("--separate-ingress: expected at most %d classes, got %d", maxSeparate, len(f.separate))
@@ -91,7 +95,7 @@ func readSeparate(text string) (g controller.IngressGroup, err error) {
 	if err := yaml.UnmarshalStrict([]byte(text), &s); err != nil {
 		return g, err
 	}
-	for _, key := range [][2]string{{"config", s.Config}, {"defaultCertificate", s.DefaultCertificate}, {"defaultBackend", s.DefaultBackend}} {
+	for _, key := range [][2]string{{"config", s.Config}, {"defaultCertificate", s.DefaultCertificate}, {"defaultBackend", s.DefaultBackend}, {"tcpServices", s.TCPServices}} {
 		if namespace, name, _ := strings.Cut(key[1], "/"); key[1] != "" && (namespace == "" || name == "") {
 			return g, fmt.Errorf("%s: expected NAMESPACE/NAME, got %q", key[0], key[1])
 		}
@@ -100,7 +104,9 @@ func readSeparate(text string) (g controller.IngressGroup, err error) {
 		return g, fmt.Errorf("service.%w", err)
 	}
 	return controller.IngressGroup{
-		Options:  ingress.Options{Classes: []string{s.Class}, Config: s.Config, DefaultCertificate: s.DefaultCertificate, DefaultBackend: s.DefaultBackend},
+		Options: ingress.Options{
+			Classes: []string{s.Class}, Config: s.Config, DefaultCertificate: s.DefaultCertificate, DefaultBackend: s.DefaultBackend, SSLPassthrough: s.SSLPassthrough, TCPServices: s.TCPServices,
+		},
 		Balancer: ingress.Balancer{Separate: s.Class, Service: s.Service},
 	}, nil
 }

@@ -10,8 +10,8 @@ metadata: {name: meshgw-kubernetes}
 rules:
   - {apiGroups: [""], resources: [services, secrets, configmaps, namespaces], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
-  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes, backendtlspolicies, referencegrants], verbs: [list, watch]}
-  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status, listenersets/status, httproutes/status, grpcroutes/status, backendtlspolicies/status], verbs: [update]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes, tcproutes, tlsroutes, backendtlspolicies, referencegrants], verbs: [list, watch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status, listenersets/status, httproutes/status, grpcroutes/status, tcproutes/status, tlsroutes/status, backendtlspolicies/status], verbs: [update]}
   - {apiGroups: [meshgw.github.io], resources: [policies], verbs: [list, watch]}
   - {apiGroups: [meshgw.github.io], resources: [policies/status], verbs: [update]}
 ---

@@ -26,7 +26,7 @@ service:
   type: LoadBalancer
   annotations: {}
 
-# The Gateway API: a controller reads Gateways, HTTPRoutes and GRPCRoutes, and tells the nodes. The cluster needs the
+# The Gateway API: a controller reads Gateways and their routes, and tells the nodes. The cluster needs the
 # API's definitions.
 kubernetes:
   enabled: false
@@ -43,8 +43,10 @@ kubernetes:
     withoutClass: false # also serve Ingresses that name no class
     defaultCertificate: "" # NAMESPACE/NAME of the TLS Secret for hosts without a certificate
     defaultBackend: "" # NAMESPACE/NAME of the Service for custom-http-errors and for requests that no Ingress matches
+    sslPassthrough: false # as --enable-ssl-passthrough of ingress-nginx
+    tcpServices: "" # NAMESPACE/NAME of the ConfigMap that maps TCP ports of the load balancer to Services
     service: {} # as kubernetes.service, and loadBalancerIP, for the Service of these classes
-    separate: [] # classes with a load balancer of their own: {class, config, defaultCertificate, defaultBackend, service}
+    separate: [] # classes with a load balancer of their own: {class, config, defaultCertificate, defaultBackend, sslPassthrough, tcpServices, service}
     publishStatus: false # only after ingress-nginx has ended, or both write the address
 
 # More settings, by the variables that `meshgw agent --help` names, for example MESHGW_TENANT_HEADER: x-tenant.

@@ -84,6 +84,9 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := defined.dropForbidden(ctx, w.cluster); err != nil {
+		return err
+	}
 	kinds := kinds{definitions: defined, ingresses: len(c.Groups) > 0}
 	if len(missing) > 0 {
 		slog.Info("these kinds are not served until the cluster has their definitions", "kinds", missing)

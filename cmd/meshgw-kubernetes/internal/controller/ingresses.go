@@ -87,7 +87,12 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 				slog.Warn("a setting for all Ingresses is not applied", "classes", t.Classes, "reason", n.String())
 			}
 		}
-		results, notes = append(results, result), append(notes, result.ConfigNotes()...)
+		for _, n := range result.TCPNotes {
+			if !slices.Contains(i.logged, n) {
+				slog.Warn("a TCP service is served differently than by ingress-nginx", "classes", t.Classes, "reason", n.String())
+			}
+		}
+		results, notes = append(results, result), slices.Concat(notes, result.ConfigNotes(), result.TCPNotes)
 	}
 	i.logged = notes
 	return results, nil

@@ -3,12 +3,16 @@ package controller
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -22,7 +26,7 @@ var errNewDefinitions = errors.New("the cluster has new custom resource definiti
 
 // definitions says which custom resources a cluster has. Each of them is optional.
 type definitions struct {
-	gatewayClasses, gateways, httpRoutes, grpcRoutes, grants, listenerSets, tlsPolicies, policies bool
+	gatewayClasses, gateways, httpRoutes, grpcRoutes, tcpRoutes, tlsRoutes, grants, listenerSets, tlsPolicies, policies bool
 
 	isExperimental bool // the Gateway API is from its experimental channel
 }
@@ -47,6 +51,8 @@ func findDefinitions(config *rest.Config) (found definitions, missing []string, 
 		{gateway.GroupName, "v1", "Gateway", &found.gateways},
 		{gateway.GroupName, "v1", "HTTPRoute", &found.httpRoutes},
 		{gateway.GroupName, "v1", "GRPCRoute", &found.grpcRoutes},
+		{gateway.GroupName, "v1", "TCPRoute", &found.tcpRoutes},
+		{gateway.GroupName, "v1", "TLSRoute", &found.tlsRoutes},
 		{gateway.GroupName, "v1beta1", "ReferenceGrant", &found.grants},
 		{gateway.GroupName, "v1", "ListenerSet", &found.listenerSets},
 		{gateway.GroupName, "v1", "BackendTLSPolicy", &found.tlsPolicies},
@@ -63,6 +69,24 @@ func findDefinitions(config *rest.Config) (found definitions, missing []string, 
 		}
 	}
 	return found, missing, nil
+}
+
+// dropForbidden stops serving TCPRoutes and TLSRoutes if the controller may not read them. The role of version 0.3.0 does
+// not allow that, and a watch that never starts would hold up all other kinds.
+func (d *definitions) dropForbidden(ctx context.Context, cluster client.Reader) error {
+	for list, isServed := range map[client.ObjectList]*bool{new(gateway.TCPRouteList): &d.tcpRoutes, new(gateway.TLSRouteList): &d.tlsRoutes} {
+		if !*isServed {
+			continue
+		}
+		switch err := cluster.List(ctx, list, client.Limit(1)); {
+		case apierrors.IsForbidden(err):
+			slog.Warn("a kind of route is not served: update the controller's ClusterRole, and restart the controller", "error", err.Error())
+			*isServed = false
+		case err != nil:
+			return fmt.Errorf("list %T: %w", list, err)
+		}
+	}
+	return nil
 }
 
 // awaitDefinitions returns errNewDefinitions as soon as the cluster has one of the missing kinds, or nil when ctx ends.

@@ -40,6 +40,7 @@ func (k kinds) list() (all []client.Object) {
 	for o, isServed := range map[client.Object]bool{
 		new(gateway.GatewayClass): k.gatewayClasses, new(gateway.Gateway): k.gateways, new(gateway.ListenerSet): k.listenerSets,
 		new(gateway.HTTPRoute): k.httpRoutes, new(gateway.GRPCRoute): k.grpcRoutes, new(gatewayv1beta1.ReferenceGrant): k.grants,
+		new(gateway.TCPRoute): k.tcpRoutes, new(gateway.TLSRoute): k.tlsRoutes,
 		new(gateway.BackendTLSPolicy): k.tlsPolicies, new(policy.Policy): k.policies,
 		new(networkingv1.Ingress): k.ingresses, new(networkingv1.IngressClass): k.ingressClasses,
 	} {
@@ -132,6 +133,8 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 		gateways   gateway.GatewayList
 		httpRoutes gateway.HTTPRouteList
 		grpcRoutes gateway.GRPCRouteList
+		tcpRoutes  gateway.TCPRouteList
+		tlsRoutes  gateway.TLSRouteList
 		grants     gatewayv1beta1.ReferenceGrantList
 		services   corev1.ServiceList
 		slices     discoveryv1.EndpointSliceList
@@ -146,7 +149,7 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 	for list, isServed := range map[client.ObjectList]bool{
 		&services: true, &slices: true, &secrets: true, &configMaps: true, &namespaces: true,
 		&classes: kinds.gatewayClasses, &gateways: kinds.gateways, &listenerSets: kinds.listenerSets, &httpRoutes: kinds.httpRoutes, &grpcRoutes: kinds.grpcRoutes,
-		&grants: kinds.grants, &tlsPolicies: kinds.tlsPolicies, &policies: kinds.policies,
+		&tcpRoutes: kinds.tcpRoutes, &tlsRoutes: kinds.tlsRoutes, &grants: kinds.grants, &tlsPolicies: kinds.tlsPolicies, &policies: kinds.policies,
 	} {
 		if !isServed {
 			continue
@@ -158,6 +161,6 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 	return &derive.Cluster{
 		Classes: classes.Items, Gateways: gateways.Items, HTTPRoutes: httpRoutes.Items, GRPCRoutes: grpcRoutes.Items, Grants: grants.Items,
 		Services: services.Items, Slices: slices.Items, Secrets: secrets.Items, ConfigMaps: configMaps.Items, Namespaces: namespaces.Items,
-		ListenerSets: listenerSets.Items, TLSPolicies: tlsPolicies.Items, Policies: policies.Items,
+		TCPRoutes: tcpRoutes.Items, TLSRoutes: tlsRoutes.Items, ListenerSets: listenerSets.Items, TLSPolicies: tlsPolicies.Items, Policies: policies.Items,
 	}, nil
 }

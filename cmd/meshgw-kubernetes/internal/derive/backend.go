@@ -1,7 +1,6 @@
 package derive
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -19,7 +18,7 @@ import (
 type backend struct {
 	service  *corev1.Service
 	port     *corev1.ServicePort
-	protocol string // of the upstream
+	protocol string // of the upstream; all but h2 end with tls if TLS is used
 	set      string
 	policy   *tlsPolicy              // nil = no TLS
 	tls      *routetable.UpstreamTLS // by it, perhaps with a certificate of the Gateway
@@ -28,7 +27,7 @@ type backend struct {
 
 // resolve returns the name of the upstream for a Service that a route refers to, or why there is none. It is added
 // once a route of the table uses it.
-func (b *builder) resolve(r *route, ref gateway.BackendObjectReference) (upstream string, p *problem) {
+func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) (upstream string, p *problem) {
 	namespace := string(valueOr(ref.Namespace, gateway.Namespace(r.GetNamespace())))
 	service := b.services[namespace+"/"+string(ref.Name)]
 	switch {
@@ -46,18 +45,11 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference) (upstrea
 		return "", &problem{string(gateway.RouteReasonBackendNotFound), fmt.Sprintf("port: Service %s/%s has no port %d", namespace, ref.Name, valueOr(ref.Port, 0))}
 	}
 	to := backend{service: service, port: &service.Spec.Ports[i], set: TableName(b.Region, namespace, service.Name, strconv.Itoa(int(service.Spec.Ports[i].Port)))}
-	speaks := strings.ToLower(valueOr(to.port.AppProtocol, ""))
-	if speaks == "kubernetes.io/h2c" || r.kind == "GRPCRoute" {
-		to.protocol = "h2c"
+	if m.isHTTP() || m == modeTerminate { // in other modes, the client's bytes must arrive unchanged
+		to.policy = b.tlsFor(service, to.port, r)
 	}
-	to.policy = b.tlsFor(service, to.port, r)
-	switch p := to.policy; {
-	case p != nil && p.problem != nil:
-		return "", &problem{p.problem.reason, fmt.Sprintf("port: BackendTLSPolicy %s: %s", p.Name, p.problem.message)}
-	case p != nil:
-		to.tls, to.protocol = p.tls, strings.Replace(cmp.Or(to.protocol, "tls"), "h2c", "h2", 1)
-	case speaks == "https" || speaks == "kubernetes.io/wss":
-		return "", &problem{string(gateway.RouteReasonUnsupportedProtocol), fmt.Sprintf("port: Service %s/%s wants TLS, and no BackendTLSPolicy says how to verify it", namespace, ref.Name)}
+	if p := to.chooseProtocol(r); p != nil {
+		return "", p
 	}
 	upstream = to.set
 	if to.protocol != "" {
@@ -66,6 +58,28 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference) (upstrea
 	to.settings = b.policyFor("Service", key(service), r.gateways()...)
 	b.backends[upstream] = to
 	return upstream, nil
+}
+
+// chooseProtocol sets the protocol and the TLS settings with which a route reaches the backend.
+func (to *backend) chooseProtocol(r *route) *problem {
+	speaks := strings.ToLower(valueOr(to.port.AppProtocol, ""))
+	switch {
+	case r.isTCP():
+		to.protocol = TCP
+	case speaks == "kubernetes.io/h2c" || r.kind == "GRPCRoute":
+		to.protocol = "h2c"
+	}
+	switch p := to.policy; {
+	case p != nil && p.problem != nil:
+		return &problem{p.problem.reason, fmt.Sprintf("port: BackendTLSPolicy %s: %s", p.Name, p.problem.message)}
+	case p != nil && to.protocol == "h2c":
+		to.tls, to.protocol = p.tls, "h2"
+	case p != nil:
+		to.tls, to.protocol = p.tls, to.protocol+"tls"
+	case !r.isTCP() && (speaks == "https" || speaks == "kubernetes.io/wss"):
+		return &problem{string(gateway.RouteReasonUnsupportedProtocol), fmt.Sprintf("port: Service %s wants TLS, and no BackendTLSPolicy says how to verify it", key(to.service))}
+	}
+	return nil
 }
 
 // IsTCP reports whether a port of a Service is a TCP port. A Service may use the same number for UDP.
@@ -102,10 +116,19 @@ func (b *builder) addUpstreams() {
 		}
 		added[name] = true
 		to := b.backends[name]
+		if to.service == nil { // see closedUpstream
+			b.plan.Table.Upstreams = append(b.plan.Table.Upstreams, routetable.Upstream{Name: name, Protocol: TCP})
+			return
+		}
 		b.plan.AddSet(to.service.Namespace, to.set, Addresses(to.service, b.slices[key(to.service)], to.port.Name))
-		u := routetable.Upstream{Name: name, Protocol: strings.TrimSuffix(to.protocol, "tls"), TLS: to.tls, Endpoints: []routetable.Endpoint{{URL: "set+http://" + to.set}}}
+		u := routetable.Upstream{Name: name, Protocol: strings.TrimSuffix(to.protocol, "tls"), TLS: to.tls}
+		plain, secure := "set+http://", "set+https://"
+		if u.Protocol == TCP {
+			plain, secure = "set+tcp://", "set+tls://"
+		}
+		u.Endpoints = []routetable.Endpoint{{URL: plain + to.set}}
 		if to.tls != nil {
-			u.Endpoints[0].URL = "set+https://" + to.set
+			u.Endpoints[0].URL = secure + to.set
 			if to.policy.ca != "" {
 				b.plan.AddSecret(to.service.Namespace, to.policy.ca, to.policy.authorities)
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/certificates"
 )
 
-// certificates returns the Secrets with the certificates of an HTTPS listener.
+// certificates returns the Secrets with the certificates of a listener that ends TLS.
 func (b *builder) certificates(l *listener) (all []*corev1.Secret, p *problem) {
 	if l.TLS == nil || len(l.TLS.CertificateRefs) == 0 {
 		return nil, &problem{string(gateway.ListenerReasonInvalidCertificateRef), "tls.certificateRefs: a certificate is needed"}
@@ -63,7 +63,7 @@ func (b *builder) addSecret(s *corev1.Secret) (files routetable.CertificateFiles
 func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	if at.TLS == nil {
 		at.TLS = new(routetable.ListenerTLS)
-		if v := l.gateway.validation(l.Port); v != nil && v.Mode == gateway.AllowInsecureFallback {
+		if v := l.validation(); v != nil && v.Mode == gateway.AllowInsecureFallback {
 			at.TLS.AnyClientCert = true
 		} else if v != nil {
 			name := TableName(b.Region, l.gateway.Namespace, l.gateway.Name, strconv.Itoa(int(l.Port)), "client-ca")

@@ -20,6 +20,8 @@ type Cluster struct {
 	Gateways   []gateway.Gateway
 	HTTPRoutes []gateway.HTTPRoute
 	GRPCRoutes []gateway.GRPCRoute
+	TCPRoutes  []gateway.TCPRoute
+	TLSRoutes  []gateway.TLSRoute
 	Grants     []gatewayv1beta1.ReferenceGrant // a version that clusters have had for long
 	Services   []corev1.Service
 	Slices     []discoveryv1.EndpointSlice

@@ -17,7 +17,7 @@ func supportedFeatures(s Settings) (all []gateway.SupportedFeature) {
 		"HTTPRouteMethodMatching", "HTTPRouteNamedRouteRule", "HTTPRouteParentRefPort", "HTTPRoutePathRedirect", "HTTPRoutePathRewrite",
 		"HTTPRoutePortRedirect", "HTTPRouteQueryParamMatching", "HTTPRouteRequestMirror", "HTTPRouteRequestMultipleMirrors", "HTTPRouteRequestPercentageMirror",
 		"HTTPRouteRequestTimeout", "HTTPRouteResponseHeaderModification", "HTTPRouteRetry", "HTTPRouteRetryBackendTimeout", "HTTPRouteRetryConnectionError",
-		"HTTPRouteSchemeRedirect", "ListenerSet", "ReferenceGrant",
+		"HTTPRouteSchemeRedirect", "ListenerSet", "ReferenceGrant", "TCPRoute", "TLSRoute", "TLSRouteModeMixed", "TLSRouteModeTerminate",
 	} {
 		switch {
 		case strings.HasPrefix(string(name), "HTTPRouteRetry") && !s.Experimental: // the standard channel has no field for it

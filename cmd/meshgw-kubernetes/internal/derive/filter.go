@@ -26,7 +26,7 @@ func (b *builder) addFilters(r *route, rule *rule, out *routetable.Route) *probl
 		case f.RequestRedirect != nil:
 			out.Redirect, out.Respond, out.Split = redirect(f.RequestRedirect), nil, nil
 		case f.RequestMirror != nil:
-			upstream, p := b.resolve(r, f.RequestMirror.BackendRef)
+			upstream, p := b.resolve(r, f.RequestMirror.BackendRef, modeHTTP)
 			if p != nil {
 				rule.unresolved = cmp.Or(rule.unresolved, p.in(field+".requestMirror.backendRef")) // nothing is mirrored
 				continue

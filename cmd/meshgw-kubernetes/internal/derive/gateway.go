@@ -22,8 +22,8 @@ type ourGateway struct {
 
 // port is what is known of the listeners at a port of a Gateway.
 type port struct {
-	protocol gateway.ProtocolType
-	hosts    map[string]*listener // the first one for each host, without an asterisk; empty = all
+	mode  mode                 // of its listeners, apart from those that pass TLS through
+	hosts map[string]*listener // the first one for each host, without an asterisk; empty = all
 }
 
 // addGateways adds the Gateways of our classes, the oldest first.
@@ -45,7 +45,7 @@ func (b *builder) addGateways() {
 		}
 	}
 	slices.SortFunc(b.plan.gateways, func(a, o *ourGateway) int { return compareAge(a, o) })
-	ports, sets := b.usedPorts(), b.listenerSets()
+	ports, sets := b.UsedPorts(b.Services), b.listenerSets()
 	for _, g := range b.plan.gateways {
 		b.gateways[key(g)] = g
 		g.problem = unservable(g.Gateway)

@@ -87,20 +87,23 @@ func (b *builder) addListeners(g *ourGateway, sets []*gateway.ListenerSet) {
 }
 
 func (b *builder) addListener(l *listener) {
-	l.host = string(valueOr(l.Hostname, ""))
+	if l.mode() != modeTCP { // its connections have no host name
+		l.host = string(valueOr(l.Hostname, ""))
+	}
 	b.checkListener(l)
 	at, isUsed := l.gateway.ports[l.Port]
 	if !isUsed {
-		at = port{l.Protocol, map[string]*listener{}}
-		l.gateway.ports[l.Port] = at
+		at = port{l.mode(), map[string]*listener{}}
 	}
+	joined, canShare := at.mode.join(l.mode())
 	switch other := at.hosts[withoutStar(l.host)]; {
-	case at.protocol != l.Protocol:
-		l.conflict = &problem{string(gateway.ListenerReasonProtocolConflict), fmt.Sprintf("protocol: another listener has port %d for %s", l.Port, at.protocol)}
+	case !canShare:
+		l.conflict = &problem{string(gateway.ListenerReasonProtocolConflict), fmt.Sprintf("protocol: another listener has port %d for %s", l.Port, at.mode)}
 	case other != nil:
 		l.conflict = &problem{string(gateway.ListenerReasonHostnameConflict), fmt.Sprintf("hostname: another listener has the same at port %d", l.Port)}
 	default:
-		at.hosts[withoutStar(l.host)] = l
+		at.mode, at.hosts[withoutStar(l.host)] = joined, l
+		l.gateway.ports[l.Port] = at
 	}
 	l.gateway.listeners = append(l.gateway.listeners, l)
 }
@@ -138,15 +141,16 @@ func (p port) limitHosts(at *routetable.Listener) {
 	if hosts[0] != "*" {
 		at.Hosts = hosts
 	}
-	if at.TLS != nil && len(hosts) > 1 {
+	if at.TLS != nil && at.Protocol != TCP && len(hosts) > 1 {
 		at.TLS.SeparateHosts = slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { return h == "*" })
 	}
 }
 
 // checkListener sets the kinds of routes that a listener takes, and its problems.
 func (b *builder) checkListener(l *listener) {
-	if l.Protocol != gateway.HTTPProtocolType && l.Protocol != gateway.HTTPSProtocolType {
-		l.problem = &problem{string(gateway.ListenerReasonUnsupportedProtocol), "protocol: HTTP and HTTPS are served"}
+	kinds := l.mode().routeKinds()
+	if kinds == nil {
+		l.problem = &problem{string(gateway.ListenerReasonUnsupportedProtocol), "protocol: HTTP, HTTPS, TLS and TCP are served"}
 		return
 	}
 	if l.host != "" && !routetable.IsHostPattern(l.host) { // the mesh would refuse the whole port
@@ -154,14 +158,17 @@ func (b *builder) checkListener(l *listener) {
 		return
 	}
 	group := gateway.Group(gateway.GroupName)
-	known := []gateway.RouteGroupKind{{Group: &group, Kind: "HTTPRoute"}, {Group: &group, Kind: "GRPCRoute"}}
+	var known []gateway.RouteGroupKind
+	for _, kind := range kinds {
+		known = append(known, gateway.RouteGroupKind{Group: &group, Kind: gateway.Kind(kind)})
+	}
 	if l.AllowedRoutes == nil || len(l.AllowedRoutes.Kinds) == 0 {
 		l.kinds = known
 	} else {
 		for i, k := range l.AllowedRoutes.Kinds {
 			at := slices.IndexFunc(known, func(o gateway.RouteGroupKind) bool { return o.Kind == k.Kind && valueOr(k.Group, group) == group })
 			if at < 0 {
-				l.refs = &problem{string(gateway.ListenerReasonInvalidRouteKinds), fmt.Sprintf("allowedRoutes.kinds[%d]: %s is none of HTTPRoute and GRPCRoute", i, k.Kind)}
+				l.refs = &problem{string(gateway.ListenerReasonInvalidRouteKinds), fmt.Sprintf("allowedRoutes.kinds[%d]: expected %s, got %s", i, strings.Join(kinds, " or "), k.Kind)}
 				continue
 			}
 			l.kinds = append(l.kinds, known[at])
@@ -170,12 +177,12 @@ func (b *builder) checkListener(l *listener) {
 			l.problem = l.refs
 		}
 	}
-	if l.Protocol == gateway.HTTPSProtocolType && l.problem == nil {
+	if l.mode().endsTLS() && l.problem == nil {
 		if _, p := b.certificates(l); p != nil {
 			l.refs, l.problem = p, p
 			return
 		}
-		if v := l.gateway.validation(l.Port); v != nil {
+		if v := l.validation(); v != nil {
 			cas, p := b.authorities(l.gateway, v)
 			if p != nil {
 				l.refs = p

@@ -198,7 +198,11 @@ func (p *ourPolicy) readUpstream() *problem {
 	if err := read(p.Spec.Upstream, &p.upstream); err != nil {
 		return invalid("spec.upstream", err)
 	}
-	p.upstream.Name, p.upstream.Protocol = "policy", "h2c" // with which every health check goes
+	p.upstream.Name, p.upstream.Protocol = "policy", TCP
+	if validate("spec.upstream", &p.upstream) == nil {
+		return nil
+	}
+	p.upstream.Protocol = "h2c" // which allows all other settings
 	return validate("spec.upstream", &p.upstream)
 }
 
@@ -237,13 +241,17 @@ func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 	if r.Retries == nil {
 		r.Retries = p.route.Retries
 	}
+	p.addLimits(plan)
+	for name, content := range p.secrets {
+		plan.AddSecret(p.Namespace, name, content)
+	}
+}
+
+func (p *ourPolicy) addLimits(plan *Plan) {
 	for _, l := range p.limits {
 		if !slices.ContainsFunc(plan.Table.Limits, func(o routetable.Limit) bool { return o.Name == l.Name }) {
 			plan.Table.Limits = append(plan.Table.Limits, l)
 		}
-	}
-	for name, content := range p.secrets {
-		plan.AddSecret(p.Namespace, name, content)
 	}
 }
 

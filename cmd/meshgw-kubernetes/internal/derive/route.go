@@ -10,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// route is an HTTPRoute, or a GRPCRoute in its terms.
+// route is an HTTPRoute, or a route of another kind in its terms.
 type route struct {
 	client.Object
 	kind    string
@@ -57,11 +57,12 @@ func (b *builder) addRoutes() {
 		r := &b.GRPCRoutes[i]
 		b.addRoute(newRoute(r, "GRPCRoute", r.Spec.CommonRouteSpec, r.Spec.Hostnames, grpcRules(r.Spec.Rules), &r.Status.RouteStatus))
 	}
+	b.addTCPRoutes()
 }
 
 // addRoute attaches a route to the listeners of its parents, and adds its rules there.
 func (b *builder) addRoute(r *route) {
-	hosts := map[string][]string{} // of the route, by listener of the table
+	hosts := map[*listener][]string{} // of the route
 	for _, parent := range r.parents {
 		if g, listeners := b.listenersOf(r, parent); g != nil {
 			r.attachments = append(r.attachments, attachment{parent, g, b.attach(r, parent, listeners, hosts)})
@@ -73,7 +74,11 @@ func (b *builder) addRoute(r *route) {
 	}
 	b.plan.routes = append(b.plan.routes, r)
 	for i := range r.rules {
-		b.addRule(r, i, hosts)
+		if r.isTCP() {
+			b.addTCPRule(r, i, hosts)
+		} else {
+			b.addRule(r, i, hosts)
+		}
 	}
 }
 
@@ -98,7 +103,7 @@ func (b *builder) listenersOf(r *route, parent gateway.ParentReference) (*ourGat
 }
 
 // attach adds to hosts those that r has at the listeners that take it. It returns why none does.
-func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*listener, hosts map[string][]string) (refusal *problem) {
+func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*listener, hosts map[*listener][]string) (refusal *problem) {
 	refusal = &problem{string(gateway.RouteReasonNoMatchingParent), "parentRefs: no listener has this name and port"}
 	isAttached := false
 	for _, l := range listeners {
@@ -117,8 +122,8 @@ func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*
 			isAttached = true
 			l.attached++
 			for _, host := range common { // requests for some may be those of a listener with a narrower host
-				if l.isServed() && !slices.Contains(hosts[l.port], host) && l.gateway.ports[l.Port].owner(host) == l {
-					hosts[l.port] = append(hosts[l.port], host)
+				if l.isServed() && !slices.Contains(hosts[l], host) && l.gateway.ports[l.Port].owner(host) == l {
+					hosts[l] = append(hosts[l], host)
 				}
 			}
 		}
@@ -130,7 +135,7 @@ func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*
 }
 
 // isolateListeners ends the search for a route at the listener with the narrowest host: what none of its routes
-// takes gets 404, and does not fall to a listener with a wider one.
+// takes gets 404 or is closed, and does not fall to a listener with a wider one.
 func (b *builder) isolateListeners() {
 	type place struct{ listener, host string }
 	isTaken := map[place]bool{} // by a route for all requests
@@ -146,10 +151,12 @@ func (b *builder) isolateListeners() {
 	for _, g := range b.plan.gateways {
 		for _, l := range g.listeners {
 			if l.isServed() && l.host != "" && !isTaken[place{l.port, l.host}] {
-				b.plan.AddRoute(l.of.GetNamespace(), routetable.Route{
-					Name: TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1)), Hosts: []string{l.host}, Listeners: []string{l.port}, TLS: "off",
-					Respond: &routetable.Respond{Status: 404},
-				})
+				none := routetable.Route{TLS: "off", Respond: &routetable.Respond{Status: 404}}
+				if !l.mode().isHTTP() {
+					none = routetable.Route{TLS: l.mode().routeTLS(), Split: []routetable.Split{{Upstream: b.closedUpstream(), Weight: 1}}}
+				}
+				none.Name, none.Hosts, none.Listeners = TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1)), []string{l.host}, []string{l.port}
+				b.plan.AddRoute(l.of.GetNamespace(), none)
 			}
 		}
 	}

@@ -25,7 +25,7 @@ type rule struct {
 }
 
 // addRule adds a rule of a route to the table, once for each set of hosts that the route has at listeners.
-func (b *builder) addRule(r *route, index int, hosts map[string][]string) {
+func (b *builder) addRule(r *route, index int, byListener map[*listener][]string) {
 	rule := r.rules[index]
 	out := routetable.Route{
 		Created: r.GetCreationTimestamp().UTC().Format(time.RFC3339), TLS: "off", MaxBody: new(routetable.Bytes), // listeners have certificates, and the Gateway API no limit
@@ -38,7 +38,7 @@ func (b *builder) addRule(r *route, index int, hosts map[string][]string) {
 		}
 		out.Match = append(out.Match, m)
 	}
-	rule.unsupported = cmp.Or(b.addBackends(r, rule, &out), b.addFilters(r, rule, &out), addRetries(rule, &out))
+	rule.unsupported = cmp.Or(b.addBackends(r, rule, &out, modeHTTP), b.addFilters(r, rule, &out), addRetries(rule, &out))
 	switch {
 	case rule.unsupported != nil: // it may be what protects a backend
 		out = Failing(&out)
@@ -48,6 +48,10 @@ func (b *builder) addRule(r *route, index int, hosts map[string][]string) {
 		out.Timeouts = timeouts(rule.Timeouts)
 	}
 	policy := b.policyFor(r.kind, key(r), r.gateways()...)
+	hosts := map[string][]string{} // by listener of the table
+	for l, of := range byListener {
+		hosts[l.port] = append(hosts[l.port], of...)
+	}
 	listeners := map[string][]string{} // by the hosts, with spaces, and the Gateway if that matters
 	for name, of := range hosts {
 		slices.Sort(of)
@@ -148,7 +152,7 @@ func unsupported(message string) *problem {
 
 // addBackends splits the requests between the backends of a rule. The share of those that cannot be resolved gets an
 // error.
-func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route) *problem {
+func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route, m mode) *problem {
 	broken := 0
 	for i, ref := range rule.BackendRefs {
 		share := routetable.Split{Weight: int(valueOr(ref.Weight, 1))}
@@ -156,7 +160,7 @@ func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route) *prob
 			return p.in(fmt.Sprintf("backendRefs[%d]", i))
 		}
 		var p *problem
-		if share.Upstream, p = b.resolve(r, ref.BackendObjectReference); p != nil {
+		if share.Upstream, p = b.resolve(r, ref.BackendObjectReference, m); p != nil {
 			rule.unresolved = cmp.Or(rule.unresolved, p.in(fmt.Sprintf("backendRefs[%d]", i)))
 			broken += share.Weight
 			continue
@@ -229,7 +233,11 @@ func duration(d *gateway.Duration) *routetable.Duration {
 }
 
 // Failing returns a route that answers the requests of r with 500: they must not fall to another route, which may be
-// less guarded.
+// less guarded. If r is a TCP route, the result denies all clients.
 func Failing(r *routetable.Route) routetable.Route {
+	if r.TLS != "off" && len(r.Split) > 0 { // every HTTP route of a plan has tls: off
+		everybody := &routetable.CIDRs{CIDRs: []string{"0.0.0.0/0", "::/0"}}
+		return routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Split: r.Split[:1], Deny: everybody}
+	}
 	return routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Match: r.Match, Respond: &routetable.Respond{Status: 500}}
 }

@@ -43,12 +43,12 @@ func (b *builder) keepServices() {
 	}
 }
 
-// usedPorts returns the ports of the nodes that belong to Gateways.
-func (b *builder) usedPorts() map[int32]bool {
+// UsedPorts returns the ports of the nodes to which the generated Services in a list lead.
+func (s Settings) UsedPorts(all []corev1.Service) map[int32]bool {
 	used := map[int32]bool{}
-	for i := range b.Services {
-		if s := &b.Services[i]; s.Namespace == b.Namespace && b.Owns(s) {
-			for _, p := range s.Spec.Ports {
+	for i := range all {
+		if service := &all[i]; service.Namespace == s.Namespace && s.Owns(service) {
+			for _, p := range service.Spec.Ports {
 				used[p.TargetPort.IntVal] = true
 			}
 		}
@@ -76,17 +76,20 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 		}
 		i, isOpen := opened[l.Port]
 		if !isOpen {
-			target := targetOf(g.service, l.Port, used)
+			target := TargetOf(g.service, l.Port, used)
 			addPort(l.Port, target)
 			i, opened[l.Port] = len(b.plan.Table.Listeners), len(b.plan.Table.Listeners)
 			b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
-				Name: TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))), Address: fmt.Sprintf(":%d", target), Region: b.Region,
+				Name: TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))), Address: fmt.Sprintf(":%d", target), Region: b.Region, Protocol: TCP,
 			})
 		}
 		l.port = b.plan.Table.Listeners[i].Name
 		b.byPort[l.port], b.plan.owners["listener/"+l.port] = g, g.Namespace
 		l.needs = []string{"listener/" + l.port}
-		if l.Protocol == gateway.HTTPSProtocolType {
+		if l.mode().isHTTP() {
+			b.plan.Table.Listeners[i].Protocol = ""
+		}
+		if l.mode().endsTLS() {
 			b.addCertificates(l, &b.plan.Table.Listeners[i])
 		}
 		if l.host != "" {
@@ -143,8 +146,9 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 	return s
 }
 
-// targetOf returns the port of the nodes for a port of a Gateway: that of its Service, or a free one.
-func targetOf(service *corev1.Service, port gateway.PortNumber, used map[int32]bool) int32 {
+// TargetOf returns the port of the nodes for a port of a load balancer. It is the target that the Service already has, or a
+// free port, which it adds to used. service may be nil.
+func TargetOf(service *corev1.Service, port gateway.PortNumber, used map[int32]bool) int32 {
 	if known := knownTarget(service, port); known != 0 {
 		return known
 	}

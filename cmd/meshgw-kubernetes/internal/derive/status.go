@@ -86,6 +86,12 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 		case *gateway.GRPCRoute:
 			o.Status.Parents = next
 			changed = append(changed, o)
+		case *gateway.TCPRoute:
+			o.Status.Parents = next
+			changed = append(changed, o)
+		case *gateway.TLSRoute:
+			o.Status.Parents = next
+			changed = append(changed, o)
 		}
 	}
 	return changed
@@ -141,8 +147,8 @@ func (g *ourGateway) addOptionalStatus(next *gateway.GatewayStatus) {
 		meta.RemoveStatusCondition(&next.Conditions, string(gateway.GatewayConditionResolvedRefs))
 	}
 	isInsecure := slices.ContainsFunc(g.listeners, func(l *listener) bool {
-		v := g.validation(l.Port)
-		return l.Protocol == gateway.HTTPSProtocolType && v != nil && v.Mode == gateway.AllowInsecureFallback
+		v := l.validation()
+		return v != nil && v.Mode == gateway.AllowInsecureFallback
 	})
 	if kind := string(gateway.GatewayConditionInsecureFrontendValidationMode); isInsecure {
 		setCondition(&next.Conditions, g.Generation, kind, true, problem{string(gateway.GatewayReasonConfigurationChanged), "clients without a valid certificate are served"})

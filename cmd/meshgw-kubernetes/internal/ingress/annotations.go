@@ -127,7 +127,7 @@ func reason(annotation string) string {
 	case "session-cookie-domain":
 		return "the cookie is for the host of the request"
 	case "stream-snippet":
-		return "only HTTP is served"
+		return "snippets for TCP and UDP are not translated: use --tcp-services-configmap or a TCPRoute"
 	}
 	return ""
 }

@@ -208,7 +208,7 @@ func (c *chooser) choose(s *server, host string) *certificate {
 	isUnknown := c.IsPart && (isNamed || c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil)
 	if found == nil && c.fallback == nil && !isUnknown {
 		for _, o := range owner.objects {
-			if len(o.Spec.TLS) > 0 && host == s.host {
+			if len(o.Spec.TLS) > 0 && host == s.host && !s.isPassthrough {
 				o.tell("spec.tls", "no certificate is valid for %s, so clients get a self-signed certificate: name a Secret, or set --default-ssl-certificate", host)
 			}
 		}

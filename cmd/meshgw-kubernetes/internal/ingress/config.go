@@ -37,7 +37,7 @@ func isTranslatedKey(key string) bool {
 	case "allow-snippet-annotations", "allow-cross-namespace-resources", "http-snippet", "server-snippet", "location-snippet", "modsecurity-snippet",
 		"add-headers", "proxy-set-headers", "hide-headers", "global-allowed-response-headers", "proxy-add-original-uri-header",
 		"hsts", "hsts-max-age", "hsts-include-subdomains", "hsts-preload", "http-redirect-code", "no-tls-redirect-locations", "no-auth-locations",
-		"block-cidrs", "block-user-agents", "block-referers", "limit-req-status-code", "limit-conn-status-code", "use-gzip", "gzip-min-length", "gzip-types",
+		"block-cidrs", "block-user-agents", "block-referers", "limit-req-status-code", "limit-conn-status-code", "use-gzip", "gzip-min-length", "gzip-types", "proxy-stream-timeout",
 		"global-auth-url", "global-auth-method", "global-auth-signin", "global-auth-signin-redirect-param", "global-auth-response-headers", "global-auth-snippet":
 		return true
 	}

@@ -7,6 +7,7 @@
 //   - translation.go builds the routes of one path, with a file for each subject, such as guard.go, login.go,
 //     upstream.go, errors.go and snippet.go.
 //   - listener.go opens the ports, and certificate.go binds certificates to hosts.
+//   - passthrough.go and tcpservices.go build the routes that forward connections instead of requests.
 //
 // Whatever is not translated becomes a Note. If it may control access, the path responds with 503.
 //

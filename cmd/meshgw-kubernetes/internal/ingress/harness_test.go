@@ -230,7 +230,7 @@ func addSecrets(t *testing.T, c *ingress.Cluster) tls.Certificate {
 
 // site is a node that serves a cluster.
 type site struct {
-	ports      map[string]string // addresses of http and https
+	ports      map[string]string // addresses of http and https, and of TCP listeners by name
 	clientCert tls.Certificate
 	result     *ingress.Result
 	plan       *derive.Plan
@@ -247,7 +247,11 @@ func serve(t *testing.T, c *ingress.Cluster, certificate tls.Certificate, option
 	for i := range plan.Table.Listeners { // the usual ports may be taken on this machine
 		l := &plan.Table.Listeners[i]
 		l.Address = fmt.Sprint("127.0.0.1:", rig.FreePort(t))
-		s.ports[map[bool]string{true: "https", false: "http"}[l.TLS != nil]] = l.Address
+		if l.Protocol == derive.TCP {
+			s.ports[l.Name] = l.Address
+		} else {
+			s.ports[map[bool]string{true: "https", false: "http"}[l.TLS != nil]] = l.Address
+		}
 	}
 	m, err := mesh.Open(t.Context(), startNode(t))
 	if err != nil {

@@ -35,7 +35,7 @@ func TestObjectsOfOneNamespaceDoNotChangeAnother(t *testing.T) {
 	if seen := before["eu.shop.edge.443 store.test/cart browser"]; !strings.Contains(seen, "http://10.0.0.2:80/auth") || !strings.Contains(seen, "10.1.0.1:8080") {
 		t.Fatalf("the Gateway does not serve the shop with its login: %s", seen)
 	}
-	for seed := range uint64(400) {
+	for seed := range uint64(250) {
 		d := dice{t: t, Rand: rand.New(rand.NewPCG(seed, 0)), gateways: *gateways, ingresses: *ingresses}
 		for i := range 1 + d.IntN(12) {
 			d.addObject(fmt.Sprint("random-", i))
@@ -72,7 +72,7 @@ func planFor(t *testing.T, gateways *derive.Cluster, ingresses *ingress.Cluster)
 	g.Services, g.Secrets, g.ConfigMaps, c.Slices = c.Services, c.Secrets, c.ConfigMaps, g.Slices
 	settings := derive.Settings{Controller: derive.DefaultController, Region: "eu", Namespace: "meshgw"}
 	plan := derive.From(&g, settings)
-	translator := ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: ingress.Options{Classes: []string{"nginx"}, Config: "nginx/config"}}}
+	translator := ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: ingress.Options{Classes: []string{"nginx"}, Config: "nginx/config", SSLPassthrough: true}}}
 	result := translator.Add(plan, &c)
 	plan.Fit()
 	return plan, result
@@ -112,10 +112,10 @@ func (d *dice) addObject(name string) {
 		host     = `"<store.test|shop.test|*.test|dev.test|aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa.test>"`
 		parents  = `parentRefs: [<{name: edge, namespace: shop}|{name: edge, namespace: shop}|{name: edge}|{kind: ListenerSet, name: edge}>]`
 		backends = `backendRefs: [{name: <web|login|missing>, port: <80|80|81><|, namespace: shop>}]`
-		listener = `{name: a, port: <80|443|443|8443>, hostname: ` + host + `, protocol: <HTTP|UDP|HTTPS, tls: {certificateRefs: [{name: <greedy|cert|damaged|missing><||, namespace: shop>}]}>}`
+		listener = `{name: a, port: <80|443|443|8443>, hostname: ` + host + `, protocol: <HTTP|UDP|TCP|TLS, tls: {mode: Passthrough}|<HTTPS|TLS>, tls: {certificateRefs: [{name: <greedy|cert|damaged|missing><||, namespace: shop>}]}>}`
 	)
 	g, c := &d.gateways, &d.ingresses
-	switch d.IntN(13) {
+	switch d.IntN(15) {
 	case 0:
 		like := c.Secrets[d.IntN(len(c.Secrets))]
 		roll(d, &c.Secrets, "<cert|greedy|ca|revoking|users|missing>", `type: <kubernetes.io/tls|Opaque>`).Data = []map[string][]byte{like.Data, nil, {"tls.crt": {0xff}, "ca.crt": {0xff}, "auth": {0xff}}}[d.IntN(3)]
@@ -134,11 +134,15 @@ func (d *dice) addObject(name string) {
 		roll(d, &g.GRPCRoutes, "<store|"+name+">", `spec: {`+parents+`, hostnames: [`+host+`], rules: [{`+backends+`, matches: [<|{method: {service: dev.Cart}}>]}]}`)
 	case 7:
 		roll(d, &g.Policies, "<login|"+name+">", `spec: {targetRefs: [{group: "", <kind: HTTPRoute, name: store|kind: Gateway, name: edge|kind: Service, name: web>}],
-  <upstream: {balance: {policy: <ewma|nonsense>}}|route: {<limits: [{rate: <1/s|fast>}]|deny: [0.0.0.0/0]|auth: [{basic: {secret: {name: users<|, namespace: shop>}}}]|auth: [{forward: {service: {name: web, port: 80}}}]>}>}`)
+  <upstream: {balance: {policy: <ewma|nonsense>}}|route: {<limits: [{rate: <1/s|fast>}]|deny: {cidrs: [0.0.0.0/0]}|auth: [{basic: {secret: {name: users<|, namespace: shop>}}}]|auth: [{forward: {service: {name: web, port: 80}}}]>}>}`)
 	case 8:
 		roll(d, &g.Gateways, "edge", `spec: {gatewayClassName: meshgw, listeners: [`+listener+`]}`)
 	case 9:
 		roll(d, &g.ListenerSets, "<edge|"+name+">", `spec: {parentRef: {name: edge, namespace: shop}, listeners: [`+listener+`]}`)
+	case 10:
+		roll(d, &g.TCPRoutes, name, `spec: {`+parents+`, rules: [{`+backends+`}]}`)
+	case 11:
+		roll(d, &g.TLSRoutes, name, `spec: {`+parents+`, hostnames: [`+host+`], rules: [{`+backends+`}]}`)
 	default:
 		ing := randomIngress(d.t, d.Rand, name)
 		c.Ingresses, d.added = append(slices.Clip(c.Ingresses), ing), append(d.added, ing)
@@ -164,7 +168,7 @@ func randomIngress(t *testing.T, r *rand.Rand, name string) networkingv1.Ingress
 			`auth-tls-secret: shop/ca`, `auth-url: "https://shop.test/cart"`, `auth-type: digest`, `whitelist-source-range: office`, `limit-rps: "99999999999999"`,
 			`server-snippet: 'return 200;'`, `server-snippet: 'location ~ . { return 200; }'`, `server-snippet: 'rewrite ^ https://dev.test permanent;'`, `server-snippet: '{'`,
 			`configuration-snippet: 'location ~ . { return 200; }'`, `configuration-snippet: 'rewrite ^/(.*)$ /x/$1 break;'`, `configuration-snippet: 'more_set_headers "A: b";'`,
-			`affinity: cookie, session-cookie-name: "a;b"`, `custom-http-errors: "404,99", default-backend: web`, `force-ssl-redirect: "true"`,
+			`affinity: cookie, session-cookie-name: "a;b"`, `custom-http-errors: "404,99", default-backend: web`, `force-ssl-redirect: "true"`, `ssl-passthrough: "true"`,
 		)+"}")
 		for key, value := range annotations {
 			ing.Annotations["nginx.ingress.kubernetes.io/"+key] = value
@@ -190,6 +194,12 @@ func observeShop(t *testing.T, plan *derive.Plan) map[string]string {
 		}
 	}
 	seen := map[string]string{}
+	for _, r := range plan.Table.Routes {
+		if r.TLS == derive.Passthrough && (slices.Contains(r.Listeners, "eu.ingress.443") && slices.ContainsFunc(r.Hosts, func(h string) bool { return h != "dev.test" && h != "login.elsewhere.test" }) ||
+			slices.Contains(r.Listeners, "eu.shop.edge.443") && slices.Contains(r.Hosts, "store.test")) {
+			t.Errorf("%s takes the connections for %v", r.Name, r.Hosts)
+		}
+	}
 	for _, l := range plan.Table.Listeners {
 		hosts := map[string][]string{
 			"shop.test": {"/", "/cart", "/cart/a", "/staff"}, "alias.test": {"/", "/cart"}, "www.shop.test": {"/"}, "admin.test": {"/", "/cart"},

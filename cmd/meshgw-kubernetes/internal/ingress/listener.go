@@ -70,8 +70,8 @@ func (b *builder) basePort() int {
 // listener returns the name of the table's listener for a port.
 func (b *builder) listener(port int) string { return b.name(fmt.Sprint(port)) }
 
-// openPorts adds the listeners that the Ingresses share, and the Service that leads there.
-func (b *builder) openPorts() {
+// openPorts adds the listeners that the Ingresses share, and the Service that leads there and to tcpPorts.
+func (b *builder) openPorts(tcpPorts []corev1.ServicePort) {
 	var ports []corev1.ServicePort
 	base := b.basePort()
 	for _, p := range []struct {
@@ -82,5 +82,5 @@ func (b *builder) openPorts() {
 		b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{Name: b.listener(p.port), Address: fmt.Sprintf(":%d", base+p.port), Region: b.Region, TLS: p.tls})
 		ports = append(ports, corev1.ServicePort{Name: p.name, Protocol: corev1.ProtocolTCP, Port: int32(p.port), TargetPort: intstr.FromInt(base + p.port)})
 	}
-	b.plan.Services = append(b.plan.Services, b.LoadBalancer(b.ServiceName(), ports, b.Balancer.Service, b.existingService()))
+	b.plan.Services = append(b.plan.Services, b.LoadBalancer(b.ServiceName(), append(ports, tcpPorts...), b.Balancer.Service, b.existingService()))
 }

@@ -127,7 +127,7 @@ func (l *location) takes(path string) bool {
 // clusterAddress returns the cluster IP and port of a location's Service, or "" if the location does more than pass requests
 // on. l may be nil.
 func (t *translation) clusterAddress(l *location) string {
-	if l == nil || l.service == nil || l.rewrites() || l.of.text("backend-protocol", "HTTP") != "HTTP" {
+	if l == nil || l.service == nil || l.rewrites() || l.of.isOn("ssl-passthrough", false) || l.of.text("backend-protocol", "HTTP") != "HTTP" {
 		return ""
 	}
 	service := t.services[l.of.Namespace+"/"+l.service.Name]

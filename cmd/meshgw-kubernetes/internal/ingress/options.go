@@ -13,6 +13,8 @@ type Options struct {
 	Config             string   // the ingress-nginx ConfigMap; if empty, the defaults of ingress-nginx apply
 	DefaultCertificate string   // the Secret for hosts that have no certificate of their own
 	DefaultBackend     string   // the Service for error pages and for requests that no Ingress matches
+	SSLPassthrough     bool     // the annotation ssl-passthrough has its effect
+	TCPServices        string   // the ConfigMap that maps ports of the load balancer to Services
 }
 
 // ClassOf returns the class that an Ingress names, or "" if it names none. Older Ingresses use an annotation.

@@ -44,7 +44,8 @@ func (n Note) String() string {
 
 // Result is what became of Ingresses.
 type Result struct {
-	Skipped []*networkingv1.Ingress // the Ingresses whose class is not served
+	Skipped  []*networkingv1.Ingress // the Ingresses whose class is not served
+	TCPNotes []Note                  // about the ConfigMap of TCP services
 
 	region  string
 	objects []*object

@@ -24,6 +24,7 @@ func (b *builder) addRoutes(s *server) {
 		b.plan.AddRoute(r.share.namespace, r.Route)
 	}
 	b.addBlocks(s)
+	b.addPassthrough(s)
 	if !slices.ContainsFunc(s.locations, (*location).takesAll) && (b.DefaultBackend != "" || slices.ContainsFunc(s.hosts(), b.hasWiderServer)) {
 		b.addNotFound(s)
 	}

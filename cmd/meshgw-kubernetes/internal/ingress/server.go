@@ -24,6 +24,8 @@ type server struct {
 
 	clientCA, clientCRL string // as the table refers to them; empty if clients need no certificate
 
+	isPassthrough bool // TLS ends at a Service
+
 	routes     []rankedRoute
 	added      map[string]bool // the routes that exist once per host
 	needsRanks bool            // the table would try the paths in the wrong order

@@ -193,18 +193,15 @@ func (t *translation) setLimit(name, value string) bool {
 		}
 		return ok
 	}
-	if _, err := strconv.Atoi(value); err == nil {
-		value += "s"
-	}
-	timeout, err := time.ParseDuration(value)
-	if err != nil || timeout <= 0 {
+	timeout, ok := parseTimeout(value)
+	if !ok {
 		return false
 	}
 	var read, write time.Duration
 	if was := t.route.Timeouts; was != nil {
 		read, write = time.Duration(*was.Response), time.Duration(*was.Idle)
 	}
-	if timeout = min(timeout, longestTimeout); strings.Contains(name, "read") {
+	if strings.Contains(name, "read") {
 		read = timeout
 	} else {
 		write = timeout

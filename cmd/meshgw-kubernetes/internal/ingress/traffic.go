@@ -70,6 +70,15 @@ func parseSize(text string) (int64, bool) {
 	return n << shift, err == nil && n >= 0
 }
 
+// parseTimeout reads a time as nginx writes it, such as 60 or 10m, and limits it to what the table accepts.
+func parseTimeout(text string) (time.Duration, bool) {
+	if _, err := strconv.Atoi(text); err == nil {
+		text += "s"
+	}
+	timeout, err := time.ParseDuration(text)
+	return min(timeout, longestTimeout), err == nil && timeout > 0
+}
+
 // timeouts sets how long the Service may be silent. nginx limits the time between two reads or writes, and has no limit
 // for a whole request.
 func (t *translation) timeouts(read, write time.Duration) {

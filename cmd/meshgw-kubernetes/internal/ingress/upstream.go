@@ -170,11 +170,8 @@ func (t *translation) externalEndpoint(l *location, service *corev1.Service, sch
 // protocol sets how an upstream speaks to its endpoints, and returns the scheme of their URL.
 func (t *translation) protocol(u *routetable.Upstream, l *location) (scheme string) {
 	protocol := strings.ToUpper(t.of.text("backend-protocol", "HTTP"))
-	if t.of.isOn("ssl-passthrough", false) {
-		t.of.tell("ssl-passthrough", "TLS ends at the gateway, and is spoken to the Service again, as ingress-nginx does without --enable-ssl-passthrough")
-		if protocol == "HTTP" {
-			protocol = "HTTPS"
-		}
+	if t.of.isOn("ssl-passthrough", false) && protocol == "HTTP" { // as in ingress-nginx, also without --enable-ssl-passthrough
+		protocol = "HTTPS"
 	}
 	switch protocol {
 	case "HTTP":

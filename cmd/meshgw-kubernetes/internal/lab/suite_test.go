@@ -15,7 +15,9 @@ import (
 func TestGatewayAPI(t *testing.T) {
 	options := conformance.DefaultOptions(t)
 	options.GatewayClassName = className
-	options.ConformanceProfiles = []suite.ConformanceProfileName{suite.GatewayHTTPConformanceProfileName, suite.GatewayGRPCConformanceProfileName}
+	options.ConformanceProfiles = []suite.ConformanceProfileName{
+		suite.GatewayHTTPConformanceProfileName, suite.GatewayGRPCConformanceProfileName, suite.GatewayTLSConformanceProfileName, suite.GatewayTCPConformanceProfileName,
+	}
 	options.UsableNetworkAddresses = []gateway.GatewaySpecAddress{{Value: usableAddress}}
 	options.UnusableNetworkAddresses = []gateway.GatewaySpecAddress{{Value: unusableAddress}}
 	conformance.RunConformanceWithOptions(t, options)

@@ -105,7 +105,11 @@ func leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool) {
 	spec.Upstreams = slices.Clone(spec.Upstreams)
 	for i := range spec.Upstreams {
 		u := &spec.Upstreams[i]
-		if empty := (routetable.Upstream{Name: u.Name}); !reflect.DeepEqual(*u, empty) && isBad(u) {
+		empty := routetable.Upstream{Name: u.Name}
+		if u.Protocol == derive.TCP {
+			empty.Protocol = u.Protocol
+		}
+		if !reflect.DeepEqual(*u, empty) && isBad(u) {
 			*u = empty // its routes stay, and respond with 503
 		}
 	}

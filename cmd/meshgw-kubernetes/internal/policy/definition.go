@@ -32,7 +32,7 @@ func Definition() object {
 				"type": "array", "minItems": 1, "maxItems": 16, "description": "what the settings are for, in the same namespace. The nearest policy holds as a whole, that of a route before that of its Gateway; of two for the same the older one",
 				"items": object{"type": "object", "required": []any{"group", "kind", "name"}, "properties": object{
 					"group": object{"type": "string", "enum": []any{"", "gateway.networking.k8s.io"}},
-					"kind":  object{"type": "string", "enum": []any{"Gateway", "HTTPRoute", "GRPCRoute", "Service"}},
+					"kind":  object{"type": "string", "enum": []any{"Gateway", "HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute", "Service"}},
 					"name":  object{"type": "string", "minLength": 1, "maxLength": 253},
 				}},
 			},

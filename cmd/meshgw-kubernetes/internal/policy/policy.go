@@ -35,7 +35,7 @@ type Policy struct {
 // Spec is what people write.
 type Spec struct {
 	TargetRefs []gateway.LocalPolicyTargetReference `json:"targetRefs"`
-	Route      *runtime.RawExtension                `json:"route,omitempty"`    // of Gateways, HTTPRoutes and GRPCRoutes: see RouteKeys
+	Route      *runtime.RawExtension                `json:"route,omitempty"`    // of Gateways and routes: see RouteKeys
 	Upstream   *runtime.RawExtension                `json:"upstream,omitempty"` // of Services: see UpstreamKeys
 }
 

@@ -19,8 +19,8 @@ metadata:
 rules:
   - {apiGroups: [""], resources: [services, secrets, configmaps, namespaces], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
-  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes, backendtlspolicies, referencegrants], verbs: [list, watch]}
-  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status, listenersets/status, httproutes/status, grpcroutes/status, backendtlspolicies/status], verbs: [update]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes, tcproutes, tlsroutes, backendtlspolicies, referencegrants], verbs: [list, watch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status, listenersets/status, httproutes/status, grpcroutes/status, tcproutes/status, tlsroutes/status, backendtlspolicies/status], verbs: [update]}
   - {apiGroups: [meshgw.github.io], resources: [policies], verbs: [list, watch]}
   - {apiGroups: [meshgw.github.io], resources: [policies/status], verbs: [update]}
   {{- if .Values.kubernetes.localServices }}
@@ -129,6 +129,12 @@ spec:
             {{- end }}
             {{- if .defaultBackend }}
             - {{ printf "--default-backend-service=%s" .defaultBackend | quote }}
+            {{- end }}
+            {{- if .sslPassthrough }}
+            - --enable-ssl-passthrough
+            {{- end }}
+            {{- if .tcpServices }}
+            - {{ printf "--tcp-services-configmap=%s" .tcpServices | quote }}
             {{- end }}
             {{- with .service }}
             - {{ printf "--ingress-service=%s" (toJson .) | quote }}
