@@ -1,9 +1,11 @@
 package derive
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
+	"github.com/meshgw/meshgw/internal/textfile"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -20,9 +22,8 @@ func (p *Plan) fitTable() {
 	sizes, total := map[string]int{}, 0
 	objects := p.Table.Objects()
 	for o := range objects.All {
-		data, _ := routetable.StoredJSON(o) // the types of the table always encode
-		sizes[o.ID().String()] = len(data)
-		total += len(data)
+		size := tableSize(o)
+		sizes[o.ID().String()], total = size, total+size
 	}
 	if total <= tableCapacity.bytes && len(sizes) <= tableCapacity.items {
 		return
@@ -56,6 +57,17 @@ func (p *Plan) fitTable() {
 		}
 	}
 	p.remove(isRemoved)
+}
+
+// tableSize returns how many bytes of the table an object counts for. The table travels as a route file, in which some
+// characters are escaped, and which may have only one separator for every four bytes of its largest size.
+func tableSize(o routetable.Object) int {
+	data, _ := routetable.StoredJSON(o) // the types of the table always encode
+	separators := 0
+	for _, separator := range []byte(",:[{") {
+		separators += bytes.Count(data, []byte{separator})
+	}
+	return max(len(textfile.EscapeBreaks(data))+bytes.Count(data, []byte("${")), 4*separators)
 }
 
 // remove removes listeners and routes, and the upstreams and limits that no other route uses.
