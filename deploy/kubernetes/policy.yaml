@@ -388,6 +388,8 @@ spec:
                       - Gateway
                       - HTTPRoute
                       - GRPCRoute
+                      - TCPRoute
+                      - TLSRoute
                       - Service
                       type: string
                     name:
@@ -531,12 +533,21 @@ spec:
                       path:
                         description: path and query to request
                         type: string
+                      port:
+                        description: 'with protocol tcp: another port of the endpoint''s
+                          host, which is checked without TLS and without a PROXY header'
+                        minimum: 1
+                        type: integer
                       statuses:
                         description: healthy statuses, such as 200, 2xx or 200-299;
                           default 200-399
                         items:
                           type: string
                         type: array
+                      strict:
+                        description: 'with protocol tcp: an unhealthy endpoint never
+                          gets a connection, and its open connections are closed'
+                        type: boolean
                       timeout:
                         description: default 1s
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
