@@ -16,7 +16,15 @@ type CertificateReplacer interface {
 	Replacement() (api.Replacement, error)
 }
 
+// CertificateLister is implemented by a Node that can list the certificates of its HTTPS listeners.
+type CertificateLister interface {
+	ServedCertificates() []api.ServedCertificate
+}
+
 func (s *Server) addCertificates(get, post func(path string, h handler)) {
+	if node, ok := s.node.(CertificateLister); ok {
+		get("/v1/certificates", show(node.ServedCertificates))
+	}
 	node, ok := s.node.(CertificateReplacer)
 	if !ok {
 		return

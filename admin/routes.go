@@ -80,11 +80,16 @@ func checkMesh(routes RouteChecker) handler {
 
 func (s *Server) apply(w http.ResponseWriter, r *http.Request) (any, error) {
 	return s.change(w, r, func(doc []byte, o api.ApplyOptions) (api.Applied, error) {
-		if o.Trial != nil {
-			return s.beginTrial(r.Context(), doc, o)
-		}
-		return s.routes.Apply(r.Context(), doc, o)
+		return s.applyOrTry(r, doc, o)
 	})
+}
+
+// applyOrTry applies a route file, or begins the trial that the options ask for.
+func (s *Server) applyOrTry(r *http.Request, doc []byte, o api.ApplyOptions) (api.Applied, error) {
+	if o.Trial != nil {
+		return s.beginTrial(r.Context(), doc, o)
+	}
+	return s.routes.Apply(r.Context(), doc, o)
 }
 
 // takeBack returns the handler of a rollback or an undo.

@@ -267,6 +267,10 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	post("/v1/routes", s.apply)
 	post("/v1/routes/validate", s.validate)
 	post("/v1/routes/rollback", s.takeBack("rollback", s.routes.Rollback))
+	if routes, ok := s.routes.(RouteLister); ok {
+		get("/v1/routes/list", show(routes.ListRoutes))
+		post("/v1/routes/delete", s.deleteRoute(routes))
+	}
 	if routes, ok := s.routes.(RouteUndoer); ok {
 		post("/v1/routes/undo", s.takeBack("undo", routes.Undo))
 	}

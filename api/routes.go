@@ -58,6 +58,9 @@ type ApplyOptions struct {
 	// values that may be secret, cannot use hidden values, and cannot write objects that affect the routes of others.
 	Restricted bool
 
+	// DeleteRoute is set by the admin server for Client.DeleteRoute. It is the name of a route that the change deletes.
+	DeleteRoute string
+
 	Now bool // for Apply: all clients get the change at once, even if the table has trial
 
 	// Trial has a share of the clients try the change. It is for Apply only; nil = as the table says.

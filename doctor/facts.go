@@ -25,6 +25,8 @@ type Facts struct {
 	Sources      []api.Source  `json:"sources,omitempty"`
 	EmptyRegions []EmptyRegion `json:"empty_regions,omitempty"`
 
+	Maintenance []string `json:"maintenance,omitempty"` // the hosts in maintenance mode
+
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`
 

@@ -15,7 +15,7 @@ const driftDelay = 10 * time.Second
 
 // routes checks that all nodes serve the whole newest table.
 func (r Survey) routes() api.Check {
-	c := api.Check{Name: api.CheckRoutes, Notes: append(r.trial(), r.sources()...)}
+	c := api.Check{Name: api.CheckRoutes, Notes: slices.Concat(r.maintenance(), r.trial(), r.sources())}
 	version, digest, holders := r.newest()
 	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))
 	if holders < len(r.Answers) {
@@ -27,7 +27,7 @@ func (r Survey) routes() api.Check {
 			Nodes: []string{lag.Name}, Since: lag.Since, Next: showDrift,
 		})
 	}
-	c.Findings = slices.Concat(c.Findings, r.blamed(), r.emptyRegions())
+	c.Findings = slices.Concat(c.Findings, r.blamed(), r.emptyRegions(), r.partialMaintenance())
 	var pending groups[api.Pending]
 	var conflicts groups[int]
 	for _, a := range r.Answers {

@@ -78,9 +78,17 @@ func (all *upstreamReports) addUnhealthy(s unhealthyEndpoint, node string, e api
 	}
 	all.bad[s.place()][s.url] = true
 	all.out.add(s, node, e.Since)
-	if why := causeOf(e); !slices.Contains(all.causes[s], why) {
-		all.causes[s] = append(all.causes[s], why)
+	all.causes[s] = addCause(all.causes[s], causeOf(e))
+}
+
+// addCause adds a cause to those of other nodes, without repeating a reason. The health check of one node and the
+// circuit breaker of another node often fail for the same reason.
+func addCause(causes []string, why string) []string {
+	includes := func(cause, reason string) bool { return cause == reason || strings.HasSuffix(cause, "("+reason+")") }
+	if slices.ContainsFunc(causes, func(other string) bool { return includes(other, why) }) {
+		return causes
 	}
+	return append(slices.DeleteFunc(causes, func(other string) bool { return includes(why, other) }), why)
 }
 
 func (all *upstreamReports) summary() string {

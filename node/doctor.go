@@ -99,6 +99,7 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 	for _, c := range n.mesh.UnreachableCallers() {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})
 	}
+	f.Maintenance = status.MaintenanceHosts()
 	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
 	unusable := n.secrets.Problems()
 	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
@@ -246,8 +247,8 @@ func recentFailures(requests *telemetry.Ring, now time.Time) []doctor.Failure {
 		if r.Status < http.StatusInternalServerError && r.Error != "upstream_reset" {
 			continue
 		}
-		if r.Error == "" && r.Upstream == "" {
-			continue // the route is configured to answer with this status
+		if r.Error == "" && r.Upstream == "" || r.Error == "maintenance" {
+			continue // the operator has asked for this status
 		}
 		key := alike{string(r.Route), r.Upstream, cmp.Or(r.Error, strconv.Itoa(r.Status)), r.OnTrial}
 		sum := sums[key]
@@ -333,12 +334,8 @@ func unissued(all *api.Certificates) (failed []api.Certificate) {
 
 func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
 	sum := sha256.Sum256(c.Raw)
-	names := slices.Clone(c.DNSNames)
-	for _, ip := range c.IPAddresses {
-		names = append(names, ip.String())
-	}
 	return doctor.Certificate{
-		Use: use, Names: cmp.Or(strings.Join(names, ", "), c.Subject.CommonName, "no name"),
+		Use: use, Names: cmp.Or(strings.Join(namesIn(c), ", "), c.Subject.CommonName, "no name"),
 		Fingerprint: hex.EncodeToString(sum[:8]), From: c.NotBefore, Until: c.NotAfter,
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/features/errorpages"
 	"github.com/meshgw/meshgw/internal/features/gather"
+	"github.com/meshgw/meshgw/internal/features/maintenance"
 	"github.com/meshgw/meshgw/internal/features/ondemand"
 	"github.com/meshgw/meshgw/internal/features/ratelimits"
 	"github.com/meshgw/meshgw/internal/filter"
@@ -25,6 +26,7 @@ import (
 func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 	return []filter.Feature{
 		errorpages.New(host), // first, so that its hook sees the final response
+		maintenance.New(host),
 		ondemand.New(host, onDemandPlane{g}, webhookCaller(g)),
 		ratelimits.New(host),
 		gather.New(host),

@@ -138,6 +138,8 @@ func (d *description) changeRoutes(gateway string) {
 	d.call("POST /v1/routes/rollback?wait=all", `{"version": "3@a"}`, http.StatusOK)
 	d.call("POST /v1/routes/rollback?version=99", "", http.StatusNotFound)
 	d.call("GET /v1/routes?version=1", "", http.StatusOK)
+	d.call("POST /v1/routes/delete?name=mistake", "", http.StatusOK)
+	d.call("POST /v1/routes/delete?name=mistake", "", http.StatusNotFound)
 }
 
 // fixedResponse returns a route file with one route.
@@ -161,12 +163,14 @@ func (d *description) runTrials() {
 func (d *description) changeStates() {
 	for i := range 2 {
 		d.call("POST /v1/bans", fmt.Sprintf(`{"cidr": "192.0.2.%d", "for": "1h", "reason": "test"}`, i), http.StatusOK)
+		d.call("POST /v1/features/maintenance/on", fmt.Sprintf(`{"host": "closed%d.test", "allow": ["192.0.2.1"], "retry_after": "1m"}`, i), http.StatusOK)
 		d.call("POST /v1/endpoint-sets", fmt.Sprintf(`{"name": "set%d", "addresses": ["127.0.0.1:1"]}`, i), http.StatusOK)
 		d.call("POST /v1/secrets", fmt.Sprintf(`{"name": "secret%d", "content": "text"}`, i), http.StatusOK)
 	}
 	d.call("POST /v1/bans", `{"cidr": "everyone", "for": "1h"}`, http.StatusUnprocessableEntity)
 	for _, status := range []int{http.StatusOK, http.StatusNotFound} {
 		d.call("POST /v1/bans/remove", `{"cidr": "192.0.2.0"}`, status)
+		d.call("POST /v1/features/maintenance/off", `{"host": "closed0.test"}`, status)
 		d.call("POST /v1/endpoint-sets/remove", `{"name": "set0", "region": "eu"}`, status)
 		d.call("POST /v1/secrets/remove", `{"name": "secret0", "force": true}`, status)
 	}

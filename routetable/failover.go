@@ -2,6 +2,9 @@ package routetable
 
 import "slices"
 
+// oneEndpoint is a result of NoFailoverReason. The validator does not warn about it, because the user knows it.
+const oneEndpoint = "it has one endpoint"
+
 // NoFailoverReason returns why requests for u cannot fail over: it has only one endpoint, or all
 // endpoints are in one region. It returns "" if they can, if u has no endpoints at all or
 // is started on demand, or if the file turns failover off.
@@ -24,7 +27,7 @@ func (u *Upstream) NoFailoverReason() string {
 	case count == 0, u.OnDemand != nil, f != nil && f.Enabled != nil && !*f.Enabled:
 		return ""
 	case count == 1:
-		return "it has one endpoint"
+		return oneEndpoint
 	case everywhere:
 		return ""
 	case len(regions) == 1:

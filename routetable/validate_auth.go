@@ -32,9 +32,7 @@ func (v *validator) cidrs(at string, c *CIDRs) {
 }
 
 func (v *validator) auth(at string, a *Auth) {
-	v.oneOf(at, authFeatures.appendAll([]choice{
-		{"jwt", a.JWT != nil}, {"api_key", a.APIKey != nil}, {"basic", a.Basic != nil}, {"mtls", a.MTLS != nil}, {"forward", a.Forward != nil},
-	}, a)...)
+	v.oneOf(at, a.methods()...)
 	authFeatures.validate(at, a, v.Reporter)
 	if a.JWT != nil {
 		v.jwt(at+".jwt", a.JWT)

@@ -86,7 +86,7 @@ func (v *validator) endpoints(u *Upstream) {
 	if len(u.Endpoints) > 0 && weight == 0 {
 		v.warnf("endpoints", "all endpoints have weight 0: all requests to the upstream get 503")
 	}
-	if why := u.NoFailoverReason(); why != "" {
+	if why := u.NoFailoverReason(); why != "" && why != oneEndpoint {
 		v.warnf("endpoints", "%s, so requests cannot fail over", why)
 	}
 }

@@ -79,7 +79,7 @@ func printLimits(w io.Writer, limits []api.LimitUse) error {
 		}
 		printf(t, "%s\t%s, scope %s, %s, %d requests allowed, %s\n", l.Name, limitText(l.Limit), l.Scope, count(l.Tracked, "active key"), l.Allowed, refusedText(l.Limit))
 		if len(l.Keys) > 0 {
-			printf(t, "  KEY\tSUBJECT\tKIND\tHOME\tMODE\tLEASE\tDEMAND\tADMITTED\tWAITING\n")
+			printf(t, "  KEY\tSUBJECT\tKIND\tHOME\tMODE\tLEASE\tDEMAND\tADMITTED\tWAITING\tREQUESTS/S\n")
 		}
 		for _, k := range l.Keys {
 			printLimitKey(t, k)
@@ -114,7 +114,7 @@ func printLimitKey(t io.Writer, k api.LimitKey) {
 	if k.Leased {
 		lease = strconv.FormatFloat(k.Lease, 'f', 1, 64)
 	}
-	printf(t, "  %s\t%s\t%s\t%s\t%s\t%s\t%.1f\t%d\t%d\n", k.Key, orDash(k.Of), k.Kind, orDash(k.Home), k.Mode, lease, k.Demand, k.Admitted, k.Waiting)
+	printf(t, "  %s\t%s\t%s\t%s\t%s\t%s\t%.1f\t%d\t%d\t%.1f\n", k.Key, orDash(k.Of), k.Kind, orDash(k.Home), k.Mode, lease, k.Demand, k.Admitted, k.Waiting, k.Rate)
 	if k.Why != "" {
 		printf(t, "    reason\t%s\n", k.Why)
 	}

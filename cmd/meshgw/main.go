@@ -107,10 +107,11 @@ or the node could not be reached.`,
 	}
 	cli.Group(root)
 	addSection(root, "Run a gateway", agentCommand(), demoCommand())
-	addSection(root, "Configure routes and traffic", routesCommand(), endpointCommand(), endpointSetCommand(), banCommand(), importCommand())
+	addSection(root, "Configure routes and traffic", routesCommand(), endpointCommand(), endpointSetCommand(), banCommand(), maintenanceCommand(), importCommand())
 	addSection(root, "Monitor and troubleshoot", statusCommand(), doctorCommand(), topCommand(), traceCommand(), limitsCommand())
 	addSection(root, "Manage nodes", membersCommand(), drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand())
 	addSection(root, "Manage keys, certificates and secrets", keygenCommand(), keysCommand(), certCommand(), secretCommand())
+	addNameCompletion(root)
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)
 	}

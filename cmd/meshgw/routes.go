@@ -25,7 +25,7 @@ func routesCommand() *cobra.Command {
 		Example: `  meshgw routes validate routes.yaml
   meshgw routes diff routes.yaml
   meshgw routes apply routes.yaml --wait all -m "orders move to eu"`,
-	}, validateCommand(), applyCommand(), getCommand(), showCommand(), diffCommand(), historyCommand(), undoCommand(), rollbackCommand(), retryCommand(), explainCommand(), schemaCommand(), trialCommand())
+	}, validateCommand(), applyCommand(), routesListCommand(), routesDeleteCommand(), getCommand(), showCommand(), diffCommand(), historyCommand(), undoCommand(), rollbackCommand(), retryCommand(), explainCommand(), schemaCommand(), trialCommand())
 }
 
 func getCommand() *cobra.Command {

@@ -16,6 +16,7 @@ type applyFlags struct {
 	options api.ApplyOptions
 	client  *clientFlags
 	output  *enumFlag
+	diff    *bool // if nil, the command has no flag --diff and always prints the differences
 }
 
 func addApplyFlags(cmd *cobra.Command) *applyFlags {
@@ -27,6 +28,11 @@ func addApplyFlags(cmd *cobra.Command) *applyFlags {
 	f.StringVarP(&c.options.Message, "message", "m", "", "reason for the change, shown by routes history")
 	f.BoolVar(&c.options.DryRun, "dry-run", false, "print what would change, but change nothing")
 	return c
+}
+
+// addDiffFlag makes the command print a summary, unless the user asks for the differences.
+func (c *applyFlags) addDiffFlag(cmd *cobra.Command) {
+	c.diff = cmd.Flags().Bool("diff", false, "print the differences of each changed object instead of a summary; --dry-run also prints them")
 }
 
 func applyCommand() *cobra.Command {
@@ -59,6 +65,7 @@ applied.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	c := addApplyFlags(cmd)
+	c.addDiffFlag(cmd)
 	cmd.Flags().BoolVar(&c.options.Prune, "prune", false, "delete objects that are not in the files")
 	strict := cmd.Flags().Bool("strict", false, "reject the change if a node reports a warning")
 	force := cmd.Flags().Bool("force", false, "apply the change even if a node could not serve it")
@@ -177,7 +184,11 @@ func (c *applyFlags) run(cmd *cobra.Command, client *api.Client, apply change) e
 	if err != nil {
 		return err
 	}
-	err = show(cmd.OutOrStdout(), c.output.value, applied, printApplied)
+	text := printApplied
+	if c.diff != nil && !*c.diff && !o.DryRun {
+		text = printSummary
+	}
+	err = show(cmd.OutOrStdout(), c.output.value, applied, text)
 	if err != nil || c.options.Wait == "" || applied.DryRun {
 		return err
 	}
@@ -223,6 +234,11 @@ func diffCommand() *cobra.Command {
 
 func printApplied(w io.Writer, a api.Applied) error {
 	printChanges(w, a.Changes)
+	printOutcome(w, a)
+	return nil
+}
+
+func printOutcome(w io.Writer, a api.Applied) {
 	switch {
 	case a.Trial != nil:
 		printTrialBegan(w, a.Trial)
@@ -233,7 +249,6 @@ func printApplied(w io.Writer, a api.Applied) error {
 	default:
 		printf(w, "%s made, new version %s\n", count(len(a.Changes), "change"), a.ID)
 	}
-	return nil
 }
 
 func printChanges(w io.Writer, all []api.Change) {

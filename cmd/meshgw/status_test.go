@@ -157,7 +157,8 @@ func TestClientCommands(t *testing.T) {
 	}{
 		"status":           {[]string{"status"}, 0, []string{"eu-1", "ISOLATED", "1.2 ms", "abababababab", "eu 65 %, us 25 %  10 %", "not possible: all its endpoints are in region eu", "in service", "out of service 1m30s (refused)", "eu-1 down, breaker open 1h0m0s (status 500); us-1 up", "route r is not served: its upstream is gone", "  the route file is not applied: /r.yaml:3:5: unknown key", "unreachable since " + gone.Format(time.DateTime), "http 127.0.0.1:8080"}},
 		"status as JSON":   {[]string{"status", "-o", "json"}, 0, []string{`"isolated": true`, `"rtt_ms": null`}},
-		"apply":            {[]string{"routes", "apply", file}, 0, []string{"create route orders\n+ name: orders\n1 change made, new version 4@eu-1\n"}},
+		"apply":            {[]string{"routes", "apply", file}, 0, []string{"create route orders\n1 change made, new version 4@eu-1\n"}},
+		"apply with diff":  {[]string{"routes", "apply", file, "--diff"}, 0, []string{"create route orders\n+ name: orders\n1 change made, new version 4@eu-1\n"}},
 		"apply and wait":   {[]string{"routes", "apply", file, "--wait", "all"}, 0, []string{"eu-1 serves version", "us-1 serves version", "2 of 2 nodes serve version"}},
 		"wait for more":    {[]string{"routes", "apply", file, "--wait", "3", "--timeout", "300ms"}, 1, []string{" of 3 nodes serve version"}},
 		"wait for nothing": {[]string{"routes", "apply", file, "--wait", "soon"}, 2, []string{"must be all, region or a number"}},

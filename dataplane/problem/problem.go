@@ -34,6 +34,7 @@ const (
 	UpstreamReset            // the endpoint closed the connection or sent an invalid response; detail has the reason, or the log of the service. Check `protocol` of the upstream
 	ForwardLoop              // the request has passed this node ten times, since a service sends it back to the gateway
 	RedirectLoop             // the route redirects to the URL that was requested. Often a proxy that ends TLS is not in `--trusted-proxies`
+	Maintenance              // the host is in maintenance mode: see `meshgw maintenance list`
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -61,6 +62,7 @@ var names = [...]string{ //nolint:gochecknoglobals // a table, never written
 	UpstreamReset:       "upstream_reset",
 	ForwardLoop:         "forward_loop",
 	RedirectLoop:        "redirect_loop",
+	Maintenance:         "maintenance",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -81,7 +83,7 @@ func (c Code) Status() int {
 		return 401
 	case QuotaExceeded, ConcurrencyExceeded:
 		return 429
-	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull:
+	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, Maintenance:
 		return 503
 	case UpstreamTimeout:
 		return 504
@@ -105,14 +107,15 @@ func (c Code) GRPCStatus() grpc.Status {
 		return grpc.ResourceExhausted
 	case UpstreamTimeout:
 		return grpc.DeadlineExceeded
-	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, ConnectFailure, UpstreamReset:
+	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, ConnectFailure, UpstreamReset, Maintenance:
 		return grpc.Unavailable
 	}
 	return grpc.Internal
 }
 
-// HasRetryAfter reports whether the response gets Retry-After.
-func (c Code) HasRetryAfter() bool { return c.Status() == 503 || c.Status() == 429 }
+// HasRetryAfter reports whether the response gets a Retry-After that the gateway computes. Only the operator knows
+// how long a maintenance takes.
+func (c Code) HasRetryAfter() bool { return c.Status() == 503 && c != Maintenance || c.Status() == 429 }
 
 // Error is an error response that the gateway itself makes.
 type Error struct {
@@ -167,7 +170,7 @@ func (r Error) AppendBody(dst []byte, requestID []byte) []byte {
 
 // ParseCode returns the code with the given name; NoError if there is none.
 func ParseCode(word []byte) Code {
-	for c := NoRoute; c <= RedirectLoop; c++ {
+	for c := NoRoute; int(c) < len(names); c++ {
 		if string(word) == c.String() {
 			return c
 		}

@@ -59,6 +59,7 @@ func groups() []group {
 		{"Canary rollouts", trialCalls()},
 		{"Nodes", nodeCalls()},
 		{"Bans", banCalls()},
+		{"Maintenance mode", maintenanceCalls()},
 		{"Endpoint sets and secrets", controllerCalls()},
 		{"Keys and certificates", keyCalls()},
 		{"Probes and descriptions", probeCalls()},
@@ -148,6 +149,13 @@ func routeCalls() []call {
 			pattern: "POST /v1/routes/check", id: "checkRoutes", body: routetable.Spec{}, result: api.RoutesCheck{}, params: append(scope, ifMatch),
 			about: "Ask all nodes whether they could serve a route file. Nothing is changed.", statuses: statuses{412: changed, 422: invalid},
 		},
+		{pattern: "GET /v1/routes/list", id: "listRoutes", result: []api.RouteSummary{}, about: "List the routes with their hosts, conditions and actions."},
+		{
+			pattern: "POST /v1/routes/delete", id: "deleteRoute", result: api.Applied{}, etag: true,
+			params:   slices.Concat([]param{required("name", "The name of the route.")}, change, canary),
+			about:    "Delete one route, and keep all other objects.",
+			statuses: statuses{404: "The route does not exist.", 409: "A trial of other objects is running.", 412: changed, 507: diskFull},
+		},
 		{pattern: "GET /v1/routes/history", id: "listRouteChanges", result: []api.Changeset{}, about: "List the last 50 changes of the route table, newest first."},
 		{
 			pattern: "POST /v1/routes/rollback", id: "rollBackRoutes", body: VersionRequest{}, optionalBody: true, result: api.Applied{}, etag: true, params: version,
@@ -215,6 +223,23 @@ func nodeCalls() []call {
 	}
 }
 
+func maintenanceCalls() []call {
+	const waits = " The call waits a few seconds at most for the other nodes, and lists the late nodes in `unconfirmed`."
+	return []call{
+		{pattern: "GET /v1/features/maintenance", id: "listMaintenance", result: []api.Maintenance{}, about: "List the hosts in maintenance mode."},
+		{
+			pattern: "POST /v1/features/maintenance/on", id: "beginMaintenance", body: api.MaintenanceRequest{}, result: api.MaintenanceChange{},
+			about:    "Turn maintenance mode on for a host, or replace its settings." + waits,
+			statuses: statuses{409: "The mesh has the maximum number of hosts in maintenance mode.", 422: "A field is invalid.", 507: diskFull},
+		},
+		{
+			pattern: "POST /v1/features/maintenance/off", id: "endMaintenance", body: api.EndMaintenanceRequest{}, result: api.MaintenanceChange{},
+			about:    "Turn maintenance mode off for a host." + waits,
+			statuses: statuses{404: "The host is not in maintenance mode.", 422: "The host is invalid.", 507: diskFull},
+		},
+	}
+}
+
 func banCalls() []call {
 	return []call{
 		{pattern: "GET /v1/bans", id: "listBans", result: []api.Ban{}, about: "List the active bans."},
@@ -267,6 +292,7 @@ func keyCalls() []call {
 			about:    "Replace all ACME certificates and the ACME account after a compromise. If a replacement is in progress, nothing changes.",
 			statuses: statuses{409: "This node gets no certificates by ACME, or a node is older than version 0.3.0.", 502: "The CA did not create a new account.", 507: diskFull},
 		},
+		{pattern: "GET /v1/certificates", id: "listCertificates", result: []api.ServedCertificate{}, about: "List the certificates that this node presents to clients, ordered by when they expire."},
 		{pattern: "GET /v1/certificates/replacement", id: "getCertificateReplacement", result: api.Replacement{}, about: "Get the progress of the last replacement of certificates.", statuses: statuses{409: noACME}},
 	}
 }

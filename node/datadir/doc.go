@@ -13,6 +13,7 @@
 //   - bans.snapshot, limits.snapshot: banned clients; what was used of limits per hour and day
 //   - node-limits.snapshot: what was used of such limits with scope node
 //   - endpoint-sets.snapshot, secrets.snapshot: what programs have written; secrets are encrypted
+//   - maintenance.snapshot: the hosts in maintenance mode
 //   - on-demand.snapshot: which upstreams the mesh has stopped
 //   - secrets.snapshot.locked: secrets whose gossip key is no longer in the keyring
 //   - certificates.snapshot: certificates by ACME with their keys, encrypted if there is a keyring

@@ -189,6 +189,9 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 		e.Source = replica.SourceOfProgram(o.Source)
 		e.Author = e.Source
 	}
+	if o.DeleteRoute != "" {
+		e.Delete = []string{routetable.ID{Kind: routetable.KindRoute, Name: o.DeleteRoute}.String()}
+	}
 	if o.Restricted {
 		e.Restricted = r.hooks.restriction()
 	}

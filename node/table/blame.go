@@ -131,7 +131,7 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 
 // isFailure reports whether the route table can be the cause of a response.
 func isFailure(r *telemetry.Record) bool {
-	return r.Status >= http.StatusInternalServerError || r.Error == "no_route" || r.Error == "upstream_reset"
+	return r.Status >= http.StatusInternalServerError && r.Error != "maintenance" || r.Error == "no_route" || r.Error == "upstream_reset"
 }
 
 // causeOf returns why a request failed. The outcome of the last attempt says more than the

@@ -75,7 +75,11 @@ func (r *Routes) Propose(doc []byte, o api.ApplyOptions) (*Proposal, error) {
 	if err != nil {
 		return nil, apiError(err)
 	}
-	return r.propose(p, file, o.Prune), nil
+	proposal := r.propose(p, file, o.Prune)
+	if proposal != nil && o.DeleteRoute != "" {
+		proposal.file[routetable.ID{Kind: routetable.KindRoute, Name: o.DeleteRoute}] = true
+	}
+	return proposal, nil
 }
 
 func (r *Routes) propose(p *replica.PreparedEdit, file *routefile.File, isWhole bool) *Proposal {

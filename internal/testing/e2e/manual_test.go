@@ -28,7 +28,7 @@ func TestTheTutorialsWorkAsWritten(t *testing.T) {
 // The example of a guide needs a running node, and some need the tutorial's service.
 func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 	for _, name := range []string{
-		"aggregation.md", "backup.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "nginx.md",
+		"aggregation.md", "backup.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "maintenance.md", "nginx.md",
 		"rewrites.md", "route-files.md", "routing.md", "single-page-app.md", "traefik.md", "traffic-splitting.md", "trials.md",
 		"upstreams.md",
 	} {

@@ -1,0 +1,68 @@
+package admin
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/textfile"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// RouteLister is implemented by Routes that can list their routes, and whose Apply supports
+// api.ApplyOptions.DeleteRoute.
+type RouteLister interface {
+	// ListRoutes returns the routes in service, ordered by name.
+	ListRoutes() []api.RouteSummary
+}
+
+// deleteRoute applies an empty route file together with the deletion. Trials, conditions and waiting therefore
+// work as they do for every other change.
+func (s *Server) deleteRoute(routes RouteLister) handler {
+	return func(w http.ResponseWriter, r *http.Request) (any, error) {
+		query := r.URL.Query()
+		names := query["name"]
+		if len(names) != 1 || !routetable.IsName(names[0]) {
+			return nil, api.NewProblem(http.StatusBadRequest, "expected the name of one route, as in ?name=orders")
+		}
+		if slices.ContainsFunc([]string{"prune", "source", "version"}, query.Has) {
+			return nil, api.NewProblem(http.StatusBadRequest, "?prune, ?source and ?version do not apply to the deletion of a route")
+		}
+		r = withoutParameter(r, "name")
+		applied, err := s.change(w, r, func(body []byte, o api.ApplyOptions) (api.Applied, error) {
+			if len(body) > 0 {
+				return api.Applied{}, api.NewProblem(http.StatusBadRequest, "expected no body: ?name selects the route")
+			}
+			o.DeleteRoute = names[0]
+			return s.applyOrTry(r, []byte("{}"), o)
+		})
+		if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusUnprocessableEntity {
+			if missing := missingRoute(routes, names[0]); missing != nil {
+				return nil, missing
+			}
+		}
+		return applied, err
+	}
+}
+
+// missingRoute returns the error for a route that does not exist, or nil if it exists.
+func missingRoute(routes RouteLister, name string) error {
+	known := map[string]struct{}{}
+	for _, r := range routes.ListRoutes() {
+		known[r.Name] = struct{}{}
+	}
+	if _, exists := known[name]; exists {
+		return nil
+	}
+	return api.NewProblem(http.StatusNotFound, "route %q does not exist%s", name, textfile.DidYouMean(name, known))
+}
+
+// withoutParameter returns a copy of r without a parameter of its query.
+func withoutParameter(r *http.Request, name string) *http.Request {
+	r = r.Clone(r.Context())
+	pairs := strings.Split(r.URL.RawQuery, "&") // the other pairs stay as they are, so that their errors are reported
+	r.URL.RawQuery = strings.Join(slices.DeleteFunc(pairs, func(pair string) bool { return strings.HasPrefix(pair, name+"=") }), "&")
+	return r
+}

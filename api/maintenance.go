@@ -1,0 +1,61 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// MaintenanceRequest is the body of POST /v1/features/maintenance/on. It replaces the earlier settings of the host.
+type MaintenanceRequest struct {
+	Host       string   `json:"host"`                  // a host name, "*." and a host name, or "*" for all hosts
+	Allow      []string `json:"allow,omitempty"`       // addresses and networks whose requests are served as usual
+	Page       string   `json:"page,omitempty"`        // HTML of up to 64 KiB; if omitted, clients get a built-in page
+	RetryAfter string   `json:"retry_after,omitempty"` // a duration for the Retry-After header, such as 10m; if omitted, the header is not sent
+	Reason     string   `json:"reason,omitempty"`      // shown to operators, not to clients
+}
+
+// EndMaintenanceRequest is the body of POST /v1/features/maintenance/off.
+type EndMaintenanceRequest struct {
+	Host string `json:"host"` // as in the request that began the maintenance
+}
+
+// Maintenance is a host in maintenance mode: GET /v1/features/maintenance.
+type Maintenance struct {
+	Host       string    `json:"host"`                  // a host name, "*." and a host name, or "*" for all hosts
+	Allow      []string  `json:"allow,omitempty"`       // networks whose requests are served as usual
+	CustomPage bool      `json:"custom_page"`           // false if clients get the built-in page
+	RetryAfter string    `json:"retry_after,omitempty"` // the duration in the Retry-After header
+	Reason     string    `json:"reason,omitempty"`      // shown to operators, not to clients
+	By         string    `json:"by"`                    // the caller that made the last change, as NAME@ADDRESS
+	Since      time.Time `json:"since"`                 // when the maintenance began
+}
+
+// MaintenanceChange is the result of turning maintenance mode on or off.
+type MaintenanceChange struct {
+	Maintenance
+	Confirmed   int      `json:"confirmed"`             // the number of nodes that have applied the change
+	Unconfirmed []string `json:"unconfirmed,omitempty"` // nodes that are unreachable, late, or too old for maintenance mode
+	Warnings    []string `json:"warnings,omitempty"`    // why the change may not have the intended effect
+}
+
+// Maintenance returns the hosts in maintenance mode, ordered by name.
+func (c *Client) Maintenance(ctx context.Context) ([]Maintenance, error) {
+	return get[[]Maintenance](ctx, c, "/v1/features/maintenance", nil)
+}
+
+// BeginMaintenance turns maintenance mode on for a host, and waits a few seconds at most for the other nodes.
+func (c *Client) BeginMaintenance(ctx context.Context, r MaintenanceRequest) (MaintenanceChange, error) {
+	return post[MaintenanceChange](ctx, c, "/v1/features/maintenance/on", r)
+}
+
+// EndMaintenance turns maintenance mode off for a host, and waits a few seconds at most for the other nodes.
+func (c *Client) EndMaintenance(ctx context.Context, host string) (MaintenanceChange, error) {
+	return post[MaintenanceChange](ctx, c, "/v1/features/maintenance/off", EndMaintenanceRequest{host})
+}
+
+// MaintenanceHosts returns the hosts that the node has in maintenance mode, ordered by name.
+func (s Status) MaintenanceHosts() (hosts []string) {
+	_ = json.Unmarshal(s.Features["maintenance"], &hosts) // the key is absent if there are no such hosts
+	return hosts
+}

@@ -1,0 +1,28 @@
+package api
+
+import (
+	"context"
+	"net/url"
+)
+
+// RouteSummary describes a route in a line: GET /v1/routes/list. It contains no values that may be secret.
+type RouteSummary struct {
+	Name   string   `json:"name"`
+	Hosts  []string `json:"hosts"`            // empty if the route serves every host
+	Match  []string `json:"match"`            // the conditions, such as "GET /orders/*"; empty if every request matches
+	Action string   `json:"action"`           // such as "upstream orders" or "redirect 301"
+	Auth   []string `json:"auth"`             // the methods of authentication, such as jwt
+	Limits []string `json:"limits"`           // the names of the route's limits
+	Source string   `json:"source,omitempty"` // the controller that owns the route
+}
+
+// ListRoutes returns the routes that the node serves, ordered by name.
+func (c *Client) ListRoutes(ctx context.Context) ([]RouteSummary, error) {
+	return get[[]RouteSummary](ctx, c, "/v1/routes/list", nil)
+}
+
+// DeleteRoute deletes a route, and leaves all other objects alone. Like Apply, it begins a trial if the route table
+// asks for trials.
+func (c *Client) DeleteRoute(ctx context.Context, name string, o ApplyOptions) (Applied, error) {
+	return decode[Applied](c.sendChange(ctx, "/v1/routes/delete", nil, o, url.Values{"name": {name}}))
+}

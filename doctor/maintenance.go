@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+func (r Survey) hostsInMaintenance() groups[string] {
+	return grouped(r, func(a NodeReport) []string { return a.Maintenance })
+}
+
+// maintenance notes the hosts in maintenance mode. They are no findings, because an operator has asked for them.
+func (r Survey) maintenance() []api.Finding {
+	hosts := r.hostsInMaintenance()
+	return hosts.findings(func(host string, _ []string) (what, next string) {
+		return host + " is in maintenance mode: its clients get 503", showStatus
+	})
+}
+
+// partialMaintenance reports the nodes that serve a host which other nodes have in maintenance mode.
+func (r Survey) partialMaintenance() (all []api.Finding) {
+	hosts := r.hostsInMaintenance()
+	for _, host := range hosts.keys {
+		if len(hosts.nodes[host]) == len(r.Answers) {
+			continue
+		}
+		serving := r.nodesWhere(func(a NodeReport) bool { return !slices.Contains(a.Maintenance, host) })
+		all = append(all, api.Finding{
+			What: fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change, or runs a version before 0.4.0", host, joinSome(serving)),
+			Next: showStatus, Nodes: serving,
+		})
+	}
+	return all
+}

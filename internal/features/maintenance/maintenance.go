@@ -1,0 +1,58 @@
+// Package maintenance answers all requests for a host with 503 and a page, without a change of its routes.
+//
+// The hosts are a replicated state (store.go), which the admin API changes (api.go). Requests read an immutable
+// index of that state (index.go).
+package maintenance
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/states"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// New returns the feature.
+func New(node *filter.Host) filter.Feature {
+	s := newStore(node.Now)
+	a := &adminAPI{node: node, store: s}
+	return filter.Feature{
+		Name:      "maintenance",
+		Intercept: s.intercept,
+		ErrorBody: s.page,
+		Prepare:   func(table, _ *routetable.Table) { a.table.Store(table) },
+		States:    []states.Row{{Name: "maintenance", State: s.saved, File: s.saved.File, BeforeReady: true}},
+		Services:  map[string]filter.Service{confirmService: s.confirm},
+		API:       map[string]filter.AdminHandler{"GET ": a.list, "POST /on": a.on, "POST /off": a.off},
+		Status:    func() any { return s.index.Load().hosts },
+		Metrics: []prometheus.Collector{prometheus.NewGaugeFunc(
+			prometheus.GaugeOpts{Name: "meshgw_maintenance_hosts", Help: "Number of hosts in maintenance mode."},
+			func() float64 { return float64(len(s.index.Load().hosts)) },
+		)},
+	}
+}
+
+// intercept rejects a request instead of responding to it. The access log and traces then show the reason, and
+// gRPC clients get a gRPC status.
+func (s *store) intercept(x *exchange.Exchange) *filter.Response {
+	e := s.index.Load().find(x.Host)
+	if e == nil || exchange.ContainsAddr(e.allow, x.Client) {
+		return nil
+	}
+	x.TrialBucket = -1 // the response says nothing about a route table on trial
+	x.Result.Reject(e.rejection)
+	return nil
+}
+
+// page returns the body for a request that intercept has rejected.
+func (s *store) page(x *exchange.Exchange) *filter.Response {
+	if x.Result.Problem.Code != problem.Maintenance {
+		return nil
+	}
+	if e := s.index.Load().find(x.Host); e != nil {
+		return &e.response
+	}
+	return nil // the maintenance has just ended
+}

@@ -1,0 +1,101 @@
+package maintenance
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/owned"
+	"github.com/meshgw/meshgw/internal/saved"
+)
+
+// Bounds of the state.
+const (
+	maxHosts  = 1000
+	maxHost   = 255       // bytes: a wildcard and the longest host name
+	maxPage   = 64 << 10  // bytes, like the body of an error page
+	maxRecord = 512 << 10 // bytes; JSON needs up to six bytes for each byte of the page
+	maxBytes  = 16 << 20  // of all records
+)
+
+// store is this node's replica of the hosts in maintenance mode. It is safe for concurrent use.
+type store struct {
+	saved  *saved.Map
+	values *owned.Map
+
+	mu    sync.Mutex // held while the index is replaced
+	index atomic.Pointer[index]
+}
+
+func newStore(now func() time.Time) *store {
+	acceptAll := func(string, []byte) error { return nil } // newEntry copes with any content
+	s := &store{values: owned.NewMap(owned.Bounds{Entries: maxHosts, Key: maxHost, Content: maxRecord, Bytes: maxBytes}, acceptAll)}
+	s.saved = saved.NewMap(saved.MapConfig{File: "maintenance.snapshot", Values: s.values, Now: now, Merge: s.merge, Changed: func() {}})
+	s.index.Store(&index{replaced: make(chan struct{})})
+	return s
+}
+
+// merge applies a change from this node, another node or the disk, and updates the index.
+func (s *store) merge(data []byte) error {
+	_, err := s.values.Merge(data)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, digest := s.index.Load(), s.values.Digest()
+	if bytes.Equal(old.digest, digest) {
+		return err
+	}
+	next := &index{entries: map[string]*entry{}, digest: digest, replaced: make(chan struct{})}
+	for host := range s.values.All() {
+		if v, version, ok := s.values.Find(host); ok {
+			next.hosts = append(next.hosts, host)
+			next.entries[keyOf(host)] = newEntry(host, v.Content, version)
+		}
+	}
+	slices.Sort(next.hosts)
+	s.index.Store(next)
+	close(old.replaced)
+	return err
+}
+
+// confirmService lets the node that has made a change wait until the other nodes apply it.
+const confirmService = "maintenance"
+
+// confirmTimeout is shorter than the timeout of a call. A change usually arrives within milliseconds.
+const confirmTimeout = 2 * time.Second
+
+// change is the request of confirmService.
+type change struct {
+	Host    string `json:"host"`
+	Version uint64 `json:"version"` // zero means that the maintenance has ended
+}
+
+func (c change) isIn(in *index) bool {
+	e := in.entries[keyOf(c.Host)]
+	if c.Version == 0 {
+		return e == nil
+	}
+	return e != nil && e.version >= c.Version
+}
+
+// confirm returns when this node applies a change, or fails after confirmTimeout.
+func (s *store) confirm(request []byte) ([]byte, error) {
+	var c change
+	if err := json.Unmarshal(request, &c); err != nil {
+		return nil, fmt.Errorf("decode change: %w", err)
+	}
+	timeout := time.NewTimer(confirmTimeout)
+	defer timeout.Stop()
+	for in := s.index.Load(); !c.isIn(in); in = s.index.Load() {
+		select {
+		case <-in.replaced:
+		case <-timeout.C:
+			return nil, errors.New("the change has not arrived")
+		}
+	}
+	return []byte("{}"), nil
+}

@@ -1,0 +1,71 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// ListRoutes implements admin.RouteLister.
+func (r *Routes) ListRoutes() []api.RouteSummary {
+	all := []api.RouteSummary{}
+	for _, rule := range r.store.Table().Rules() {
+		route := rule.Spec
+		s := api.RouteSummary{
+			Name: route.Name, Hosts: append([]string{}, route.Hosts...), Match: []string{}, Action: actionText(rule), Auth: []string{},
+			Limits: append([]string{}, route.Limits...), Source: r.store.ProgramOf(route.ID()),
+		}
+		for i := range route.Match {
+			s.Match = append(s.Match, matchText(&route.Match[i]))
+		}
+		for i := range route.Auth {
+			s.Auth = append(s.Auth, route.Auth[i].Method())
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// matchText describes a match. It names headers, query parameters and cookies without their values, which may be secret.
+func matchText(m *routetable.Match) string {
+	path := cmp.Or(m.Path, strings.TrimSuffix(m.PathPrefix, "/")+"/*")
+	if m.PathRegex != "" {
+		path = "~" + m.PathRegex
+	}
+	text := strings.TrimSpace(strings.Join(m.Methods, "|") + " " + path)
+	var names []string
+	for _, condition := range slices.Concat(m.Headers, m.Query, m.Cookies) {
+		names = append(names, condition.Name)
+	}
+	if len(names) > 0 {
+		text += " with " + strings.Join(names, " and ")
+	}
+	return text
+}
+
+func actionText(rule *routetable.Rule) string {
+	switch route := rule.Spec; {
+	case route.Upstream != "":
+		return "upstream " + route.Upstream
+	case len(route.Split) > 0:
+		var targets []string
+		for _, s := range route.Split {
+			targets = append(targets, cmp.Or(s.Upstream, "(response)"))
+		}
+		return "split " + strings.Join(targets, ", ")
+	case rule.Redirect != nil:
+		return fmt.Sprint("redirect ", rule.Redirect.Status)
+	case rule.Respond != nil:
+		return fmt.Sprint("respond ", rule.Respond.Status)
+	case route.RateLimits:
+		return "rate_limits"
+	case len(route.Gather) > 0:
+		return "gather"
+	default:
+		return route.FeatureAction()
+	}
+}
