@@ -67,7 +67,11 @@ func pageTopics(node Node) []topic {
 			return t
 		}},
 		{name: "limits", interval: 4 * time.Second, perNode: 100 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Limits(ctx, "", true) }},
+		{name: "bans", interval: 5 * time.Second, load: func(context.Context) any { return node.Bans() }},
 		{name: "events", interval: 3 * time.Second, perNode: 200 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Events(ctx, true) }},
+	}
+	if lister, ok := node.(CertificateLister); ok {
+		all = append(all, topic{name: "certificates", interval: 15 * time.Second, load: func(context.Context) any { return lister.ServedCertificates() }})
 	}
 	if reports, ok := node.(TrafficReports); ok {
 		all = append(all, topic{name: "history", interval: 15 * time.Second, perNode: 450 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any {

@@ -17,7 +17,7 @@ func TestThePageGetsOnlyWhatItShows(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	r, seen := bufio.NewReader(resp.Body), map[string]string{}
-	for len(seen) < 7 {
+	for len(seen) < 8 {
 		topic, data := next(t, r)
 		seen[topic] = data
 	}

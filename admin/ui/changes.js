@@ -78,10 +78,10 @@ export function undo(id) {
   const [number] = id.split("@");
   return takeBack("undo", id, {
     title: `Undo version ${number}?`,
-    none: `What version ${number} changed was taken back already.`,
+    none: `The changes of version ${number} have already been reverted.`,
     some: "Other edits stay. All nodes get the result",
     label: "Undo",
-    done: `takes back version ${number}`,
+    done: `reverts version ${number}`,
   });
 }
 

@@ -10,7 +10,7 @@ const height = 40; // of a row, in units of its drawing
 const rows = [
   { name: "Requests/s", unit: rate, layers: [["ok", (p) => p.requests - p.errors - p.status["4xx"]], ["client", (p) => p.status["4xx"], "4xx"], ["failed", (p) => p.errors, "errors"]] },
   { name: "Errors/s", unit: rate, layers: [["failed", (p) => p.errors]] },
-  { name: "Slowest p99", unit: millis, layers: [["slow", (p) => p.p99_ms]], absolute: true },
+  { name: "Highest p99", unit: millis, layers: [["slow", (p) => p.p99_ms]], absolute: true },
 ];
 
 export class Chart {
@@ -134,7 +134,7 @@ export class Chart {
     const length = p.seconds || 1;
     const from = Date.parse(start) + 1000 * seconds * at;
     const changed = this.#changes.filter((c) => Date.parse(c.at) >= from && Date.parse(c.at) < from + 1000 * seconds);
-    const text = p.seconds === 0 ? [clock(from), "nothing was counted", ...changed.map(changeText)] : [
+    const text = p.seconds === 0 ? [clock(from), "no data", ...changed.map(changeText)] : [
       clock(from),
       `${rate(p.requests / length)} requests/s`,
       p.errors > 0 ? `${rate(p.errors / length)} errors/s (${percent(p.errors / p.requests)})` : "no errors",

@@ -3,11 +3,12 @@
 import { byID, el, keyed, put } from "./dom.js";
 import { clock, several } from "./format.js";
 import { matches, onSearch, showRest } from "./search.js";
+import { sentenceOf } from "./sentences.js";
 
 const shownAtMost = 100;
 
 let events = [];
-const update = keyed(byID("events-list"), (e) => `${e.time} ${e.node} ${textOf(e)}`, make, () => {});
+const update = keyed(byID("events-list"), (e) => `${e.time} ${e.node} ${sentenceOf(e)}`, make, () => {});
 onSearch(draw);
 
 export function showEvents(now) {
@@ -16,16 +17,14 @@ export function showEvents(now) {
 }
 
 function draw() {
-  const found = events.filter((e) => matches(e.node, e.level, textOf(e)));
+  const found = events.filter((e) => matches(e.node, e.level, e.message, sentenceOf(e)));
   update(found.slice(0, shownAtMost));
-  put(byID("events-count"), `${several(events.length, "log line")}, newest first`);
+  put(byID("events-count"), `${several(events.length, "event")}, newest first`);
   showRest("events", Math.min(found.length, shownAtMost), found.length, events.length, "no events");
 }
-
-const textOf = (e) => [e.message, ...Object.entries(e.fields ?? {}).filter(([, v]) => v !== "").map(([k, v]) => `${k} ${typeof v === "string" ? v : JSON.stringify(v)}`)].join(" · ");
 
 const levels = { warn: "warn", error: "bad", fatal: "bad", panic: "bad" };
 
 function make(e) {
-  return el("li", {}, el("time", { class: "soft", datetime: e.time }, clock(e.time)), el("strong", {}, e.node), el("span", { class: levels[e.level] ?? "" }, levels[e.level] ? `${e.level}: ` : "", textOf(e)));
+  return el("li", {}, el("time", { class: "soft", datetime: e.time }, clock(e.time)), el("strong", {}, e.node), el("span", { class: levels[e.level] ?? "" }, levels[e.level] ? `${e.level === "warn" ? "Warning" : "Error"}: ` : "", sentenceOf(e)));
 }

@@ -21,15 +21,20 @@ export class Expander {
     });
   }
 
-  // head fills the first cell of an item's row: a button with the name.
-  head(cell, item, name) {
+  // open opens a row as if the user had done so.
+  open(key) {
+    this.#chosen.set(key, true);
+  }
+
+  // head fills the first cell of an item's row: a button with the name, followed by what more() returns.
+  head(cell, item, name, more = () => []) {
     if (!cell.firstChild) {
       const button = el("button", { type: "button", class: "expand" });
       button.addEventListener("click", () => {
         this.#chosen.set(button.item.key, !button.item.open);
         this.#draw();
       });
-      cell.append(button);
+      cell.append(button, ...more());
     }
     const button = cell.firstChild;
     button.item = item;

@@ -8,9 +8,9 @@ export function showTraffic({ total }) {
   put(byID("figure-rps"), rate(total.rps));
   put(byID("figure-bytes"), `${bytes(total.bytes_in)}/s in, ${bytes(total.bytes_out)}/s out`);
   put(byID("figure-errors"), rate(total.errors), total.errors > 0 ? "big bad" : "big");
-  put(byID("figure-errors-more"), total.errors > 0 ? `${percent(total.errors / total.rps)} of the requests` : "no request fails");
+  put(byID("figure-errors-more"), total.errors > 0 ? `${percent(total.errors / total.rps)} of the requests` : "no failed requests");
   put(byID("figure-p99"), total.rps > 0 ? millis(total.p99_ms) : "–");
-  put(byID("figure-p50"), total.rps > 0 ? `half within ${millis(total.p50_ms)}` : "no requests");
+  put(byID("figure-p50"), total.rps > 0 ? `median ${millis(total.p50_ms)}` : "no requests");
 }
 
 export function showMembers(members) {
@@ -28,7 +28,7 @@ export function showStatus(s) {
     s.drift.nodes.length > 0 ? `${several(s.drift.nodes.length, "node")} behind` : "",
     s.routes.pending.length > 0 ? `${s.routes.pending.length} not served` : "",
     s.routes.conflicts > 0 ? `${several(s.routes.conflicts, "edit")} overwritten` : "",
-    s.routes.blamed ? `requests fail since ${s.routes.blamed.version}` : "",
+    s.routes.blamed ? `requests have failed since version ${s.routes.blamed.version}` : "",
   ].filter(Boolean);
   put(byID("figure-routes"), `version ${s.routes.version}`, wrong.length > 0 ? "big bad" : "big");
   put(byID("figure-routes-more"), wrong.length > 0 ? wrong.join(", ") : s.routes.applied_at ? `on all nodes, since ${moment(s.routes.applied_at)}` : "on all nodes");

@@ -53,7 +53,7 @@ function change(card, r) {
   const [title, dots, numbers, flows] = card.children;
   const out = r.nodes.filter((m) => !standing(m).inService).length;
   put(title.firstChild, r.name);
-  put(title.lastChild, out === 0 ? several(r.nodes.length, "node") : out === r.nodes.length ? `none of ${out} in service` : `${out} of ${r.nodes.length} out of service`, out > 0 ? "bad" : "soft");
+  put(title.lastChild, out === 0 ? several(r.nodes.length, "node") : out === r.nodes.length ? `none of ${out} serving` : `${out} of ${r.nodes.length} not serving`, out > 0 ? "bad" : "soft");
   const states = r.nodes.map((m) => [m.node.name, standing(m)]);
   fill(dots, JSON.stringify(states.map(([name, s]) => [name, s.word])), () => states.map(([name, s]) => dot(name, s)));
   const rates = r.now;

@@ -1,12 +1,15 @@
 // Start of the status page: passes the data of each topic to the modules that show it.
 
 import { learnRole } from "./actions.js";
+import { showBans } from "./clients.js";
 import { byID, put } from "./dom.js";
 import { showEvents } from "./events.js";
 import * as figures from "./figures.js";
-import { clock } from "./format.js";
+import { clock, few } from "./format.js";
 import { showHistory } from "./hour.js";
 import { showLimits } from "./limits.js";
+import { followLink } from "./links.js";
+import * as listeners from "./listeners.js";
 import * as map from "./map.js";
 import * as member from "./member.js";
 import * as nodes from "./nodes.js";
@@ -30,6 +33,8 @@ const topics = {
     put(byID("self-state"), word, `pill ${level}`);
     put(byID("self-more"), `region ${s.node.region}${s.node.zone ? `, zone ${s.node.zone}` : ""} · meshgw ${s.node.version}${s.commit ? ` (commit ${s.commit})` : ""}`);
     byID("isolated").hidden = !s.isolated;
+    showMaintenance(s.features?.maintenance ?? []);
+    listeners.showStatus(s);
     figures.showStatus(s);
     nodes.showStatus(s);
     upstreams.showStatus(s);
@@ -55,9 +60,16 @@ const topics = {
     title();
   },
   limits: showLimits,
+  bans: showBans,
+  certificates: listeners.showCertificates,
   events: showEvents,
   history: showHistory,
 };
+
+function showMaintenance(hosts) {
+  byID("maintenance").hidden = hosts.length === 0;
+  put(byID("maintenance"), `Maintenance mode is on for ${few(hosts.map((host) => (host === "*" ? "all hosts" : host)))}. Clients get status 503 and the maintenance page.`);
+}
 
 function showMembers() {
   figures.showMembers(members);
@@ -102,5 +114,7 @@ onToken(
 );
 
 traceNamed();
+followLink();
 window.addEventListener("hashchange", traceNamed);
+window.addEventListener("hashchange", followLink);
 follow("/v1/live?page=1", (topic, data) => topics[topic]?.(data), connection);

@@ -9,7 +9,7 @@ const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 export function drainNode(name, others) {
   ask({
     title: `Drain ${name}?`,
-    text: `Load balancers and other nodes stop sending it requests. It finishes those that it has. ${others > 0 ? `${several(others, "other node")} of its region ${others === 1 ? "stays" : "stay"} in service.` : "It is the last node of its region in service: its clients need another region."}`,
+    text: `Load balancers and other nodes stop sending it requests. It finishes the requests in progress. ${others > 0 ? `${several(others, "other node")} of its region ${others === 1 ? "stays" : "stay"} in service.` : "It is the last node of its region in service: its clients need another region."}`,
     label: "Drain",
     change: async () => {
       await post(`/v1/nodes/${encodeURIComponent(name)}/drain`, {});
@@ -33,7 +33,7 @@ export function undrainNode(name) {
 export function drainEndpoint(url) {
   ask({
     title: `Drain ${url}?`,
-    text: "All nodes stop sending it new requests. This page says when it has finished the open ones and can be stopped.",
+    text: "All nodes stop sending it new requests. This page says when it has finished its requests and can be stopped.",
     label: "Drain",
     change: async () => {
       const version = await setWeight(url, 0, `drain ${url}`);
@@ -93,7 +93,7 @@ async function followDrain(url, version) {
       notify(`${url} can be stopped: no node sends it requests`);
       return;
     }
-    if (use.unanswered.length > 0) notify(`${url} may still get requests of ${few(use.unanswered.map((u) => u.node))}, which ${use.unanswered.length === 1 ? "does" : "do"} not respond`);
+    if (use.unanswered.length > 0) notify(`${url} may still get requests from ${few(use.unanswered.map((u) => u.node))}, which ${use.unanswered.length === 1 ? "does" : "do"} not respond`);
     else notify(`${url} is draining: ${several(open, "open request")} at ${few(busy.map((n) => n.node))}`);
   }
 }

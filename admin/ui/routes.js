@@ -3,12 +3,14 @@
 import { byID, el, fill, keyed, put, rowOf } from "./dom.js";
 import { detailsRow, Expander } from "./expand.js";
 import { byName, bytes, millis, percent, rate, several } from "./format.js";
+import { linkTo, onLink, permalink } from "./links.js";
+import { hasTLS } from "./listeners.js";
 import { past } from "./past.js";
 import { ruleOf } from "./rules.js";
-import { matches, onSearch, rowsOf, showRest } from "./search.js";
+import { isExactly, matches, onSearch, rowsOf, showRest } from "./search.js";
 
 const reorderEvery = 10_000; // ms; rows that move all the time cannot be read
-const classes = ["", "fold rule", "n", "", "n", "n", "n", "n wide"];
+const classes = ["", "fold rule", "marks", "n", "", "n", "n", "n", "n wide"];
 
 let rules = new Map(); // route -> its object in the route table
 let traffic = new Map(); // route -> its rates
@@ -20,6 +22,7 @@ let ranked = 0;
 const expander = new Expander(draw);
 const update = keyed(byID("routes-body"), (item) => item.key, make, change);
 onSearch(draw);
+onLink("route", (name) => expander.open(name));
 
 const heads = [...document.querySelectorAll("#routes thead button")];
 for (const head of heads) head.addEventListener("click", () => sortBy(head.dataset.sort));
@@ -55,7 +58,7 @@ function draw() {
     names.sort((a, b) => value(b, order) - value(a, order) || value(b, "rps") - value(a, "rps") || byName(a, b));
     ranks = new Map(names.map((name, i) => [name, i]));
   }
-  const found = names.filter((name) => matches(name || "(no route)", rules.get(name)?.text)).sort((a, b) => ranks.get(a) - ranks.get(b));
+  const found = names.filter((name) => matches(name || "(no route)", rules.get(name)?.text)).sort((a, b) => isExactly(b) - isExactly(a) || ranks.get(a) - ranks.get(b));
   const rows = rowsOf(found.length, found.filter((name) => traffic.get(name)?.errors > 0).length, 12);
   update(expander.items(found.slice(0, rows), (name) => name, (name) => [{ key: `details of ${name}`, row: name, details: true }]));
   put(byID("routes-count"), `${several(rules.size, "route")}, ${incomplete ? "the busiest" : traffic.size} with requests in the last 10 s`);
@@ -81,14 +84,41 @@ function change(row, item) {
     return;
   }
   const cells = row.cells;
-  expander.head(cells[0], item, name || "(no route)");
-  put(cells[1], rules.get(name)?.text ?? (name ? "deleted" : "requests that no route matches"));
-  put(cells[2], now ? rate(now.rps) : incomplete ? "few" : "0");
-  fill(cells[3], JSON.stringify(now ? shares(now) : []), () => (now ? [bar(now)] : []));
-  put(cells[4], now ? rate(now.errors) : "–", now?.errors > 0 ? "n bad" : "n");
-  put(cells[5], now ? millis(now.p50_ms) : "–");
-  put(cells[6], now ? millis(now.p99_ms) : "–");
-  put(cells[7], now ? `${bytes(now.bytes_out)}/s` : "–");
+  const rule = rules.get(name);
+  expander.head(cells[0], item, name || "(no route)", () => (name ? [permalink("route", name)] : []));
+  const text = rule?.text ?? (name ? "deleted" : "requests that no route matches, or that are rejected before routing");
+  fill(cells[1], text, () => withLinks(text, rule?.route));
+  const marks = rule ? marksOf(rule.route) : [];
+  fill(cells[2], JSON.stringify(marks), () => marks.map(([word, title]) => el("span", { class: "pill", title }, word)));
+  put(cells[3], now ? rate(now.rps) : incomplete ? "few" : "0");
+  fill(cells[4], JSON.stringify(now ? shares(now) : []), () => (now ? [bar(now)] : []));
+  put(cells[5], now ? rate(now.errors) : "–", now?.errors > 0 ? "n bad" : "n");
+  put(cells[6], now ? millis(now.p50_ms) : "–");
+  put(cells[7], now ? millis(now.p99_ms) : "–");
+  put(cells[8], now ? `${bytes(now.bytes_out)}/s` : "–");
+}
+
+// withLinks turns the names of upstreams after the arrow of a rule into links.
+function withLinks(text, route) {
+  const upstreams = [route?.upstream, ...(route?.split ?? []).map((s) => s.upstream)].filter(Boolean);
+  if (upstreams.length === 0) return [text];
+  const at = text.lastIndexOf("→ ") + 2;
+  const links = text.slice(at).split(/(, )/).flatMap((target) => {
+    const name = upstreams.find((u) => target === u || target.startsWith(`${u} `));
+    return name ? [linkTo("upstream", name), target.slice(name.length)] : [target];
+  });
+  return [text.slice(0, at), ...links];
+}
+
+// marksOf returns what protects a route, each as a word and an explanation.
+function marksOf(route) {
+  const methods = (route.auth ?? []).flatMap(Object.keys);
+  return [
+    hasTLS(route) && ["TLS", "This node has a certificate for the route"],
+    methods.length > 0 && ["auth", `Authentication: ${methods.join(route.satisfy === "all" ? " and " : " or ")}`],
+    (route.allow || route.deny) && ["IP filter", "Clients are allowed or denied by their address"],
+    route.limits?.length > 0 && ["limit", `Limits: ${route.limits.join(", ")}`],
+  ].filter(Boolean);
 }
 
 const kinds = { "1xx": "ok", "2xx": "ok", "3xx": "moved", "4xx": "client", "5xx": "failed", none: "failed" };

@@ -24,6 +24,9 @@ export const searching = () => wanted !== "";
 // matches reports whether one of the texts contains what the user searches.
 export const matches = (...texts) => wanted === "" || texts.some((text) => text !== undefined && String(text).toLowerCase().includes(wanted));
 
+// isExactly reports whether the user searches for this whole name. Such an entry comes first in its list.
+export const isExactly = (name) => wanted !== "" && name.toLowerCase() === wanted;
+
 // search searches for a text as if the user had entered it.
 export function search(text) {
   box.value = text;

@@ -1,7 +1,9 @@
 // Loads the route table and its history when there is a new version.
 
 import * as changes from "./changes.js";
+import { showTenants } from "./clients.js";
 import * as hour from "./hour.js";
+import * as listeners from "./listeners.js";
 import * as routes from "./routes.js";
 import { get } from "./stream.js";
 
@@ -14,7 +16,9 @@ export async function follow({ version, digest }) {
   try {
     const [table, history] = await Promise.all([get("/v1/routes"), get("/v1/routes/history")]);
     if (wanted !== loaded) return; // there is a newer one
+    listeners.showTable(table);
     routes.showTable(table);
+    showTenants(table);
     changes.showHistory(history);
     hour.showChanges(history);
   } catch {

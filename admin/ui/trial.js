@@ -6,13 +6,13 @@ import { count, few, millis, percent } from "./format.js";
 import { post } from "./stream.js";
 
 const update = keyed(byID("trial-body"), (f) => f.table, () => rowOf(["", "n", "n", "n", "n"]), change);
-byID("trial-stop").append(actionButton("Stop", stop, "the trial"));
+byID("trial-stop").append(actionButton("Stop", stop, "the canary rollout"));
 
 export function showTrial(trial) {
   byID("trial").hidden = !trial;
   if (!trial) return;
   const without = trial.nodes.filter((n) => !n.holds).map((n) => n.node);
-  const about = [`${trial.id}: ${percent(trial.share)} of the clients get the new table`, without.length > 0 ? `not at ${few(without)}` : ""];
+  const about = [`${trial.id}: ${percent(trial.share)} of the clients get the new route table`, without.length > 0 ? `not at ${few(without)}` : ""];
   put(byID("trial-about"), about.filter(Boolean).join(", "));
   update([{ table: "new", ...trial.candidate }, { table: "old", ...trial.current }]);
 }
@@ -24,12 +24,12 @@ function change(row, f) {
 
 function stop() {
   ask({
-    title: "Stop the trial?",
+    title: "Stop the canary rollout?",
     text: "All clients get the old route table again.",
     label: "Stop",
     change: async () => {
       const { id } = await post("/v1/routes/trial/stop", {});
-      return `trial ${id} was stopped`;
+      return `canary rollout ${id} was stopped`;
     },
   });
 }

@@ -5,8 +5,9 @@ import { actionButton } from "./actions.js";
 import { byID, fill, keyed, pill, put, rowOf } from "./dom.js";
 import { Expander } from "./expand.js";
 import { byName, count, few, lasting, percent, several } from "./format.js";
+import { onLink, permalink } from "./links.js";
 import { drainEndpoint, undrainEndpoint } from "./rotation.js";
-import { matches, onSearch, rowsOf, searching, showRest } from "./search.js";
+import { isExactly, matches, onSearch, rowsOf, searching, showRest } from "./search.js";
 
 const classes = ["", "", "", "n", "n", "fold", "act"];
 const openedAtMost = 12; // endpoints that need no click
@@ -15,6 +16,7 @@ let upstreams = [];
 const expander = new Expander(draw);
 const update = keyed(byID("upstreams-body"), (item) => item.key, (item) => rowOf(classes, item.endpoint ? "of" : ""), change);
 onSearch(draw);
+onLink("upstream", (name) => expander.open(`upstream ${name}`));
 
 export function showStatus(status) {
   upstreams = status.upstreams;
@@ -28,13 +30,13 @@ const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.endpoints.some((e)
 function draw() {
   const endpoints = upstreams.flatMap((u) => u.endpoints);
   const found = upstreams.filter((u) => matches(u.name, ...u.endpoints.flatMap((e) => [e.url, e.region, wordOf(e)])));
-  found.sort((a, b) => hasProblem(b) - hasProblem(a) || byName(a.name, b.name));
+  found.sort((a, b) => isExactly(b.name) - isExactly(a.name) || hasProblem(b) - hasProblem(a) || byName(a.name, b.name));
   const shown = rowsOf(found.length, found.filter(hasProblem).length, 12);
   const isOpen = (u) => hasProblem(u) || searching() || endpoints.length <= openedAtMost || u.endpoints.some((e) => e.weight === 0);
   const endpointsOf = (u) => u.endpoints.map((e) => ({ key: `endpoint ${u.name} ${e.url} ${e.region}`, endpoint: e }));
   update(expander.items(found.slice(0, shown), (u) => `upstream ${u.name}`, endpointsOf, isOpen));
   const out = endpoints.filter(isOut).length;
-  put(byID("upstreams-count"), `${several(upstreams.length, "upstream")}, ${several(endpoints.length, "endpoint")}${out > 0 ? `, ${count(out)} out of service` : ""}`, out > 0 ? "bad" : "soft");
+  put(byID("upstreams-count"), `${several(upstreams.length, "upstream")}, ${several(endpoints.length, "endpoint")}${out > 0 ? `, ${count(out)} unhealthy` : ""}`, out > 0 ? "bad" : "soft");
   showRest("upstreams", shown, found.length, upstreams.length, "no upstreams");
 }
 
@@ -46,7 +48,7 @@ function change(row, item) {
 function changeUpstream(cells, item) {
   const u = item.row;
   const used = u.regions.filter((r) => r.share > 0);
-  expander.head(cells[0], item, u.name);
+  expander.head(cells[0], item, u.name, () => [permalink("upstream", u.name)]);
   put(cells[1], used.map((r) => (used.length > 1 ? `${r.region} ${percent(r.share)}` : r.region)).join(", "));
   pill(cells[2], ...stateOf(u.endpoints));
   put(cells[3], count(u.endpoints.reduce((sum, e) => sum + e.inflight, 0)));
@@ -57,9 +59,9 @@ function changeUpstream(cells, item) {
 function stateOf(endpoints) {
   const used = endpoints.filter((e) => e.weight > 0);
   const out = used.filter(isOut).length;
-  if (out > 0) return [out === used.length ? `all ${out} out of service` : `${out} of ${used.length} out of service`, "bad"];
+  if (out > 0) return [out === used.length ? `all ${out} unhealthy` : `${out} of ${used.length} unhealthy`, "bad"];
   if (used.length > 0 && used.every(isResting)) return [used[0].state, "warn"];
-  return [`${used.length} in service`, used.length < endpoints.length || used.length === 0 ? "warn" : "good"];
+  return [`${used.length} healthy`, used.length < endpoints.length || used.length === 0 ? "warn" : "good"];
 }
 
 function changeEndpoint(cells, e) {
@@ -73,9 +75,9 @@ function changeEndpoint(cells, e) {
 }
 
 const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
-const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) ? e.state : e.healthy ? "in service" : "out of service");
+const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
 
-// causeOf says why an endpoint is out of service, as the doctor does: without the node that has
+// causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
 // found it, since all are listed.
 function causeOf({ state, reason = "" }) {
   const [, how, why] = /^(health check fails|breaker open) at [^:]+(?:: (.*))?$/s.exec(reason) ?? [];

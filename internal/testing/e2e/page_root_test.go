@@ -31,6 +31,7 @@ func TestStatusPage(t *testing.T) {
 		run  func(*testing.T, context.Context)
 	}{
 		{"a mesh is watched and operated", pageOfAMesh},
+		{"the configuration is listed and linked", pageOfAConfiguration},
 		{"hostile names are text", pageOfHostileNames},
 		{"a token is asked for and kept for the tab", pageWithToken},
 		{"a large mesh stays usable", pageOfALargeMesh},
@@ -70,12 +71,12 @@ func pageOfAMesh(t *testing.T, browser context.Context) {
 	p.shows("#self-name", "us-1")
 	p.shows("#nodes-body", "us-1", "eu-1", "eu-2", "serving")
 	p.shows("#figure-nodes", "3 of 3")
-	p.shows("#upstreams-body", "orders", "http://"+dying.addr, "in service")
+	p.shows("#upstreams-body", "orders", "http://"+dying.addr, "healthy")
 	p.shows("#limits-body", "per-client", "1000/s", "client_ip=127.0.0.1")
 	p.shows("#routes-body", "orders", "all requests → orders")
 	p.shows("#map", "us", "eu", "requests/s")
 	p.shows("#changes-list", "version 1", "current")
-	p.shows("#events-list", "version applied")
+	p.shows("#events-list", "Route table version 1 is live, with 1 route.")
 	p.shows("#connection", "live")
 	p.press("#routes-body .expand")
 	p.shows("#routes-body .details", "2xx", "received", "Requests/s")
@@ -103,6 +104,47 @@ func pageOfAMesh(t *testing.T, browser context.Context) {
 	p.shows("#connection", "no connection since")
 	w.start("us-1", append(first, "--admin", admin)...)
 	p.shows("#connection", "live")
+}
+
+func pageOfAConfiguration(t *testing.T, browser context.Context) {
+	w := newWorld(t)
+	cert, key := w.ownCertificate("127.0.0.1")
+	a := w.start("a-node-with-a-long-name", "--routes", w.save("routes.yaml", fmt.Appendf(nil, `
+listeners: [{name: secure, address: %q, tls: {certificates: [{cert: %q, key: %q}]}}]
+upstreams: [{name: orders, endpoints: ["http://127.0.0.1:1"]}]
+limits: [{name: slow, rate: 5/s}]
+tenants: [{name: acme, identify: {api_key_sha256: [%s]}, limits: {rate: 100/s}}]
+routes:
+  - {name: guarded, match: [{path_prefix: /orders}], auth: [{api_key: {}}], limits: [slow], upstream: orders}
+  - {name: open, listeners: [http], respond: {status: 200}}
+`, ownAddress(endpointPort), cert, key, strings.Repeat("a", 64))))
+	serve(t, a)
+	w.run("meshgw", "ban", "add", "192.0.2.7", "-m", "scraping", "--admin", a.listen.Admin)
+	w.run("meshgw", "maintenance", "on", "shop.example.com", "--admin", a.listen.Admin)
+
+	p := openTab(browser, t, "http://"+a.listen.Admin+"/", 1200, 900)
+	p.shows("#maintenance", "Maintenance mode is on for shop.example.com")
+	p.shows("#listeners-body", "http", "secure", "HTTPS", "open")
+	p.shows("#certificates-body", "127.0.0.1", "valid for", "manual")
+	p.shows("#tenants-body", "acme", "1 API key", "100/s")
+	p.shows("#bans-body", "192.0.2.7/32", "scraping")
+	p.shows("#events-list", "banned 192.0.2.7/32 for 1 h 0 min: scraping.")
+	p.shows(`#routes-body tr:has([href="#route=guarded"]) .marks`, "TLS", "auth", "limit")
+	if marks := is[string](p, `document.querySelector('#routes-body tr:has([href="#route=open"]) .marks').innerText`); marks != "" {
+		t.Errorf("an open route without TLS has the marks %q", marks)
+	}
+	if is[bool](p, `(({scrollWidth, clientWidth}) => scrollWidth > clientWidth)(document.querySelector(".self"))`) {
+		t.Error("the header is cut off")
+	}
+	p.picture("configuration")
+	p.press(`#routes-body a[href="#upstream=orders"]`)
+	p.shows("#nodes-rest", "nothing here matches")
+	p.shows("#upstreams-body", "http://127.0.0.1:1")
+	p.isClean(a.listen.Admin)
+
+	linked := openTab(browser, t, "http://"+a.listen.Admin+"/#route=guarded", 1200, 900)
+	linked.shows("#routes-body .details", "Definition")
+	linked.picture("linked")
 }
 
 // operate does what one can do on the page. The reader sees it and is offered none of it.
@@ -151,7 +193,7 @@ func lose(t *testing.T, p *tab, e *endpoint, node *process) {
 	t.Helper()
 	e.kill()
 	node.kill()
-	p.shows("#upstreams-body", "out of service", "connect_failure")
+	p.shows("#upstreams-body", "unhealthy", "connect_failure")
 	p.shows("#findings", "its circuit breaker is open", "eu-2 has failed")
 	p.shows(".figures", "2 of 3", "eu-2 failed")
 	p.shows("#map", "to us")
@@ -173,6 +215,7 @@ func pageOfHostileNames(t *testing.T, browser context.Context) {
 	p.press("#checks summary")
 	for _, selector := range []string{
 		"#self-name", "#self-more", "#findings", "#checks", "#hour", "#map", "#nodes-body .details", "#upstreams-body", "#routes-body .details", "#limits-body", "#changes-list", "#events-list", "#request-body",
+		"#bans-body", "#certificates-body",
 	} {
 		p.shows(selector, hostile)
 	}
@@ -220,7 +263,7 @@ func pageOfALargeMesh(t *testing.T, browser context.Context) {
 	p.shows("#nodes-count", "100 nodes in 5 regions")
 	p.shows("#nodes-rest", "and 88 more")
 	p.shows("#routes-rest", "and 1,988 more")
-	p.shows("#upstreams-body", "upstream-0100", "out of service")
+	p.shows("#upstreams-body", "upstream-0100", "unhealthy")
 	p.types("#search-text", "777")
 	p.shows("#routes-body", "route-0777")
 	p.shows("#nodes-rest", "nothing here matches")

@@ -169,3 +169,11 @@ func servePage(t *testing.T, n *pageNode, tokens string) (port string) {
 	_, port, _ = net.SplitHostPort(ln.Addr().String())
 	return port
 }
+
+func (n *pageNode) Bans() []api.Ban {
+	return []api.Ban{{CIDR: "192.0.2.0/24", LeftMillis: 600_000, By: n.name, Reason: "scraping " + n.name}}
+}
+
+func (n *pageNode) ServedCertificates() []api.ServedCertificate {
+	return []api.ServedCertificate{{Names: []string{"shop" + n.name}, Until: time.Now().Add(time.Hour)}}
+}

@@ -1,0 +1,28 @@
+// Tenants and bans.
+
+import { count, lasting, several } from "./format.js";
+import { list } from "./list.js";
+
+const tenantList = list("tenant", ["", "fold", "", ""]);
+const banList = list("ban", ["", "", "", "fold"]);
+
+export function showTenants(table) {
+  tenantList((table.tenants ?? []).map((t) => ({ key: t.name, cells: [t.name, identityOf(t.identify ?? {}), limitsOf(t.limits ?? {}), t.priority ?? "as the route"] })));
+}
+
+// identityOf leaves out the value of a header, which may be secret.
+function identityOf({ header, api_key_sha256: keys, jwt_claim: claim, mtls_san: san }) {
+  if (keys) return several(keys.length, "API key");
+  if (claim) return `claim ${claim.name} = ${claim.value}`;
+  if (san) return `client certificate for ${san}`;
+  return header ? `header ${header}` : "";
+}
+
+function limitsOf({ rate, burst, concurrency, shadow }) {
+  const parts = [rate, burst && `burst ${count(burst)}`, concurrency && `${count(concurrency)} concurrent`, shadow && "not enforced"];
+  return parts.filter(Boolean).join(", ") || "none";
+}
+
+export function showBans(bans) {
+  banList((bans ?? []).map((b) => ({ key: b.cidr, cells: [b.cidr, lasting(b.left_ms), b.by, b.reason] })));
+}

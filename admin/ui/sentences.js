@@ -1,0 +1,73 @@
+// Log lines as sentences.
+
+import { lasting, moment, percent, several } from "./format.js";
+
+const because = (reason) => (reason ? `: ${reason}` : "");
+
+// The frequent events, by their log message. Each function gets the fields of the line.
+const sentences = {
+  "version applied": (f) => `Route table version ${f.routes_version} is live, with ${several(f.routes, "route")}${f.by ? `. It was made at ${f.by}` : ""}`,
+  "route file applied": (f) => `The route file ${f.file} was applied as version ${f.routes_version}, with ${several(f.changes, "change")}`,
+  ready: (f) => `The node is ready, with route table version ${f.routes_version}`,
+  audit: (f) => `${f.by} called ${f.method} ${f.path}, and got status ${f.status}`,
+  "admin request rejected": (f) => `The admin API rejected ${f.method} ${f.path} from ${f.by} with status ${f.status}`,
+  "member joined": (f) => `Node ${f.member} joined from ${f.address}`,
+  "member failed": (f) => `Node ${f.member} is down or unreachable`,
+  "member left": (f) => `Node ${f.member} left the mesh`,
+  "rotation changed": (f) => `${f.by} ${f.drained ? "drained" : "undrained"} the node`,
+  isolated: (f) => `The node reaches less than half of the mesh${because(f.reason)}`,
+  "no longer isolated": () => "The node reaches the mesh again",
+  "shedding began": (f) => `The node began to reject requests at ${percent(f.cpu)} CPU`,
+  "shedding ended": () => "The node is no longer overloaded",
+  "breaker opened": (f) => `The circuit breaker of ${f.endpoint} in upstream ${f.upstream} opened${because(f.reason)}`,
+  "breaker closed": (f) => `The circuit breaker of ${f.endpoint} in upstream ${f.upstream} closed`,
+  "endpoint changed state": (f) => `Endpoint ${f.endpoint} in upstream ${f.upstream} changed from ${f.was} to ${f.state}${because(f.reason)}`,
+  "endpoint cannot be reached": (f) => `Endpoint ${f.endpoint} in upstream ${f.upstream} cannot be reached${because(f.reason || f.error)}`,
+  "failover began": (f) => `Requests for ${f.upstream} began to fail over from ${f.from} to ${f.to}`,
+  "failover ended": (f) => `Requests for ${f.upstream} no longer fail over from ${f.from} to ${f.to}`,
+  "listener opened": (f) => `Listener ${f.listener} was opened at ${f.address}`,
+  "listener closed": (f) => `Listener ${f.listener} at ${f.address} was closed`,
+  "got a certificate": (f) => `A certificate for ${f.name} was issued, valid until ${moment(f.until)}`,
+  "got no certificate": (f) => `No certificate was issued for ${f.name}${because(f.reason)}`,
+  banned: (f) => `${f.by} banned ${f.cidr} for ${lasting(f.for_ms)}${because(f.reason)}`,
+  "ban lifted": (f) => `${f.by} lifted the ban of ${f.cidr}`,
+  "maintenance mode turned on": (f) => `${f.by} turned maintenance mode on for ${f.host}${because(f.reason)}`,
+  "maintenance mode turned off": (f) => `${f.by} turned maintenance mode off for ${f.host}`,
+  "trial began": (f) => `${f.by} started the canary rollout ${f.trial} for ${f.percent} % of the clients`,
+  "trial grew": (f) => `The canary rollout ${f.trial} grew to ${f.percent} % of the clients`,
+};
+
+export function sentenceOf({ message, fields }) {
+  const text = knownSentence(message, fields ?? {}) ?? plainSentence(message, fields ?? {});
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
+// knownSentence returns undefined for an unknown message, or if a node of another version has left out a field.
+function knownSentence(message, fields) {
+  if (!Object.hasOwn(sentences, message)) return undefined;
+  const optional = (name) => name === "reason" || name === "error";
+  try {
+    return sentences[message](new Proxy(fields, { get: (all, name) => all[name] ?? (optional(name) ? "" : lacks(name)) }));
+  } catch {
+    return undefined;
+  }
+}
+
+function lacks(name) {
+  throw new Error(`the event has no field ${name}`);
+}
+
+// plainSentence has the message, then the details in parentheses, then the cause.
+function plainSentence(message, { error, reason, ...rest }) {
+  const details = Object.entries(rest).filter(([, value]) => value !== "").map(([name, value]) => detailOf(name, value));
+  const causes = [reason, error].filter(Boolean).map(textOf).join(": ");
+  return `${message.charAt(0).toUpperCase()}${message.slice(1)}${details.length > 0 ? ` (${details.join(", ")})` : ""}${because(causes)}`;
+}
+
+function detailOf(name, value) {
+  const isDuration = name.endsWith("_ms") && typeof value === "number";
+  const label = (isDuration ? name.slice(0, -3) : name).replaceAll("_", " ");
+  return `${label} ${isDuration ? `${value / 1000} s` : textOf(value)}`;
+}
+
+const textOf = (value) => (typeof value === "string" ? value : JSON.stringify(value));
