@@ -109,6 +109,7 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 	}
 	x.Result.Status = http.StatusOK
 	c.handOver = func() {
+		c.handOver = nil // or received would stay in memory
 		c.startRelay(x, client, received, func(err error) {
 			d.finish(err)
 			c.closeGracefully()
@@ -167,6 +168,7 @@ func (c *clientConn) startRelay(x *exchange.Exchange, client net.Conn, received 
 	conn.End()
 	_, _ = conn.Conn.SetDeadline(time.Time{}), client.SetDeadline(time.Time{}) // an error shows in the relay
 	c.limitUnsent()
+	forgetTable(x)
 	var r *tcpproxy.Relay
 	unregister, begun := func() {}, time.Now()
 	r = tcpproxy.New(tcpproxy.Config{
@@ -188,6 +190,14 @@ func (c *clientConn) startRelay(x *exchange.Exchange, client net.Conn, received 
 	s.load.Inflight.Add(-1)
 	c.relay.Store(r)
 	r.Start()
+}
+
+// forgetTable removes the references to the route table from x. A connection may stay open for weeks, and each
+// connection would otherwise keep another version of the whole table in memory.
+func forgetTable(x *exchange.Exchange) {
+	rule := *x.Rule
+	rule.Table = nil
+	x.Rule, x.Table, x.Trial = &rule, nil, nil
 }
 
 // relayError records in x why this node has ended a relay, or returns the error of the side that has failed.

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/proxyproto"
@@ -200,6 +201,41 @@ func TestIdleTCPConnectionsHoldNoGoroutinesAndSurviveTableChanges(t *testing.T) 
 	}
 }
 
+func TestAnOpenTCPConnectionDoesNotKeepItsRouteTableInMemory(t *testing.T) {
+	t.Parallel()
+	spec := oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("hello"))), "", "")
+	g := startGateway(t, dataplane.Config{}, spec).listenTCP(t, nil)
+	table, _ := routetable.Compile(spec)
+	g.Publish(table)
+	old := weak.Make(table)
+	c := g.dial(t).wantLine("hello")
+	g.publish(t, spec)
+	soon(t, func() bool { runtime.GC(); return old.Value() == nil })
+	c.send("ping\n").wantLine("ping")
+}
+
+func TestTheLastWordsOfATCPEndpointReachAClientThatIsStillSending(t *testing.T) {
+	t.Parallel()
+	endpoint := startTCPEndpoint(t, func(c net.Conn) {
+		io.CopyN(io.Discard, c, 1<<20)
+		fmt.Fprintln(c, "too large") // closing with unread input then resets the connection
+	})
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(endpoint), "", "")).listenTCP(t, nil)
+	c := g.dial(t)
+	c.Write(make([]byte, 16<<20))
+	c.wantLine("too large").Close()
+	soon(t, func() bool { used, _ := g.Memory(); return used == 0 })
+}
+
+func TestAClientResetClosesTheConnectionToTheTCPEndpoint(t *testing.T) {
+	t.Parallel()
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("hello"))), "", "")).listenTCP(t, nil)
+	c := g.dial(t).wantLine("hello")
+	c.Conn.(*net.TCPConn).SetLinger(0)
+	c.Close()
+	g.awaitLog(t, `"status":200,"error":"client_gone"`)
+}
+
 func TestAnEndpointHasConnectionsOnlyWhileItPassesAStrictCheck(t *testing.T) {
 	t.Parallel()
 	var isPrimary atomic.Bool
@@ -210,11 +246,13 @@ func TestAnEndpointHasConnectionsOnlyWhileItPassesAStrictCheck(t *testing.T) {
 	}))
 	t.Cleanup(check.Close)
 	keys := fmt.Sprintf("health_check: {path: /primary, port: %d, strict: true, interval: 100ms, timeout: 100ms, unhealthy_after: 5}", check.Listener.Addr().(*net.TCPAddr).Port)
-	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("db"))), keys, "")).listenTCP(t, nil)
+	endpoint := tcpURL(startTCPEndpoint(t, greeter("db")))
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, endpoint, keys, "")).listenTCP(t, nil)
 	g.dial(t).wantLine("")
 	isPrimary.Store(true)
 	var c *client
 	soon(t, func() bool { c = g.dial(t); return c.line() == "db" })
+	g.publish(t, oneTCPRoute(t, "{weight: 0, url: "+endpoint+"}", keys, "")) // a drained endpoint is still checked
 	isPrimary.Store(false)
 	c.wantLine("")
 	g.awaitLog(t, `"status":200,"error":"no_healthy_upstream"`)

@@ -14,6 +14,9 @@ const (
 	tlsPassthrough = "passthrough"
 )
 
+// maxServerName is the longest name in DNS. It bounds the work of looking up all suffixes of a name.
+const maxServerName = 253
+
 // IsTCP reports whether the listener accepts TCP connections instead of HTTP requests.
 func (l *Listener) IsTCP() bool { return l.Protocol == protocolTCP }
 
@@ -99,7 +102,13 @@ func (t *Table) NeedsServerName(listener string) bool {
 // MatchTCP returns the TCP route for a connection to a TCP listener or an HTTPS listener, or nil. serverName is in
 // lower case, and empty if the client has sent none. The narrowest host wins, and then the older route.
 func (t *Table) MatchTCP(listener string, serverName []byte) *Rule {
-	if t.tcp == nil || t.listenerHosts[listener].refusal("", serverName) != 0 {
+	if t.tcp == nil {
+		return nil
+	}
+	if len(serverName) > maxServerName {
+		serverName = nil
+	}
+	if t.listenerHosts[listener].refusal("", serverName) != 0 {
 		return nil
 	}
 	r := t.firstAt(listener, t.tcp.byHost[string(serverName)])

@@ -92,7 +92,7 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	}
 	wantsRequest := false
 	for _, e := range u.Endpoints {
-		if e.Unusable != "" || e.Address.IsDrained() {
+		if e.Unusable != "" || e.Address.IsDrained() && !u.IsStrict() { // a drained endpoint may still have connections to close
 			continue
 		}
 		p.checkEndpoint(now, u, e, mesh, plan.probeReason(e.State.Region()))

@@ -17,7 +17,7 @@ func (m *Matcher) CheckCertificate(x *exchange.Exchange) bool {
 		return true
 	}
 	table := m.Table.Load().Compiled
-	if table.MatchTCP(x.Listener, x.Host) != nil { // browsers reuse a connection for all names in its certificate
+	if x.Secure && table.MatchTCP(x.Listener, x.Host) != nil { // browsers reuse a connection for all names in its certificate
 		return x.Result.Reject(exchange.Misdirected())
 	}
 	if table.RequiresCertificate(x.Listener) {
