@@ -128,7 +128,7 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 		}
 		for _, e := range u.Endpoints {
 			sick.Total[e.Region]++
-			if !e.Healthy && e.State != dataplane.Asleep && e.State != dataplane.Starting {
+			if !e.Healthy && e.State != dataplane.Asleep && e.State != dataplane.Starting && e.State != stateStandby {
 				e.Verdicts = nil // each node reports its own
 				sick.Bad = append(sick.Bad, e)
 			}
@@ -227,7 +227,7 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 			all = append(all, doctor.Use{What: doctor.UpstreamPending, Of: u.Name, Used: float64(u.Pending), Limit: float64(service.MaxPending)})
 		}
 		for _, e := range u.Endpoints {
-			if e.Inflight >= service.MaxConnections {
+			if e.Inflight >= service.MaxConnections && (service.Protocol != routetable.TCP || service.Spec.MaxConnections > 0) {
 				all = append(all, doctor.Use{What: doctor.UpstreamBusy, Of: e.URL, Used: float64(e.Inflight), Limit: float64(service.MaxConnections)})
 			}
 		}

@@ -1,0 +1,196 @@
+//go:build root
+
+package e2e
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/internal/testing/rig"
+)
+
+const roleCheckPort = 18008
+
+// postgres is a PostgreSQL server with a health check on another port, which answers as that of Patroni does.
+type postgres struct {
+	addr      string
+	isPrimary atomic.Bool
+}
+
+// asPostgres returns the command for a program of PostgreSQL, which refuses to run as root.
+func asPostgres(t *testing.T, program string, args ...string) *exec.Cmd {
+	t.Helper()
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + program)
+	if len(found) == 0 {
+		t.Fatal("PostgreSQL is not installed: run scripts/install-tools.sh")
+	}
+	cmd := exec.Command("setpriv", append([]string{"--reuid=postgres", "--regid=postgres", "--clear-groups", "--pdeathsig=QUIT", found[0]}, args...)...)
+	cmd.Dir = "/"
+	return cmd
+}
+
+// startPostgres starts a primary, or a streaming replica of primary unless that is nil.
+func startPostgres(t *testing.T, name string, primary *postgres) *postgres {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "meshgw-postgres-") //nolint:usetesting // another user has to reach it
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	create := asPostgres(t, "initdb", "--no-sync", "--auth=trust", "-D", dir)
+	if primary != nil {
+		create = asPostgres(t, "pg_basebackup", "--no-sync", "-R", "-c", "fast", "-d", postgresURL(primary.addr), "-D", dir)
+	}
+	if err := rig.Run("", "chown", "postgres", dir); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := create.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	p := &postgres{addr: ownAddress(endpointPort)}
+	p.isPrimary.Store(primary == nil)
+	host, port, _ := net.SplitHostPort(p.addr)
+	startUntilCleanup(t, asPostgres(t, "postgres", "-D", dir, "-F", "-h", host, "-p", port, "-k", "", "-c", "cluster_name="+name), syscall.SIGQUIT)
+	awaitAnswer(t, p.addr, "show cluster_name", name)
+	ln, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(roleCheckPort)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !p.isPrimary.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})}
+	go check.Serve(ln)
+	t.Cleanup(func() { check.Close() })
+	return p
+}
+
+// startUntilCleanup starts a program, and ends it with a signal when the test ends.
+func startUntilCleanup(t *testing.T, cmd *exec.Cmd, stop syscall.Signal) *rig.Process {
+	t.Helper()
+	p, err := rig.Start(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = p.Signal(stop)
+		<-p.Ended()
+	})
+	return p
+}
+
+func postgresURL(addr string) string {
+	return "postgresql://postgres@" + addr + "/postgres?connect_timeout=20"
+}
+
+// awaitAnswer waits until psql prints want for a query.
+func awaitAnswer(t *testing.T, addr, query, want string) {
+	t.Helper()
+	eventually(t, 10*time.Second, fmt.Sprintf("%q at %s gives %q", query, addr, want), func() error {
+		out, err := asPostgres(t, "psql", "-XAtq", "-c", query, postgresURL(addr)).CombinedOutput()
+		if strings.TrimSpace(string(out)) != want {
+			return errors.Join(errors.New(string(out)), err)
+		}
+		return err
+	})
+}
+
+func TestPsqlFollowsThePrimaryToAnotherRegion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	inEU := startPostgres(t, "eu", nil)
+	inUS := startPostgres(t, "us", inEU)
+	gateways := []string{ownAddress(endpointPort), ownAddress(endpointPort)}
+	file := w.save("routes.yaml", fmt.Appendf(nil, `
+listeners: [{name: eu, address: %q, protocol: tcp, region: eu}, {name: us, address: %q, protocol: tcp, region: us}]
+upstreams:
+  - name: primary
+    protocol: tcp
+    endpoints: [{url: "tcp://%s", region: eu}, {url: "tcp://%s", region: us}]
+    health_check: {path: /primary, port: %d, strict: true, interval: 1s}
+routes: [{name: db, listeners: [eu, us], upstream: primary}]`, gateways[0], gateways[1], inEU.addr, inUS.addr, roleCheckPort))
+	eu := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--routes", file)...)
+	allSee(t, 15*time.Second, eu, w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu.listen.Gossip)...))
+
+	const sessions = "select count(*) from pg_stat_activity where query like 'select pg_sleep%'"
+	var sleepers []*rig.Process
+	for _, at := range gateways {
+		awaitAnswer(t, at, "show cluster_name", "eu")
+		sleep := asPostgres(t, "psql", "-X", "-c", "set client_connection_check_interval = 100", "-c", "select pg_sleep(600)", postgresURL(at))
+		sleepers = append(sleepers, startUntilCleanup(t, sleep, syscall.SIGKILL))
+	}
+	awaitAnswer(t, inEU.addr, sessions, "2")
+	awaitAnswer(t, gateways[1], "create table moves (region text); insert into moves values ('eu') returning region", "eu")
+	awaitAnswer(t, inUS.addr, "select region from moves", "eu")
+	eventually(t, 10*time.Second, "the doctor does not take the replica for an outage", func() error {
+		out, _ := w.try("meshgw", "doctor", "--admin", eu.listen.Admin)
+		if !strings.Contains(out, "all in service") {
+			return errors.New(out)
+		}
+		return nil
+	})
+
+	inEU.isPrimary.Store(false) // the server keeps running, so only the gateways can end its sessions
+	awaitAnswer(t, inEU.addr, sessions, "0")
+	for _, at := range gateways {
+		if out, err := asPostgres(t, "psql", "-XAt", "-c", "show cluster_name", postgresURL(at)).Output(); err == nil {
+			t.Errorf("without a primary, %s has connected to %s", at, out)
+		}
+	}
+	awaitAnswer(t, inUS.addr, "select pg_promote()", "t")
+	inUS.isPrimary.Store(true)
+	for i, at := range gateways {
+		awaitAnswer(t, at, "insert into moves values (current_setting('cluster_name')) returning region", "us")
+		if <-sleepers[i].Ended(); sleepers[i].ExitCode() == 0 {
+			t.Error("psql has not noticed that its connection was closed")
+		}
+	}
+	awaitAnswer(t, inEU.addr, "select count(*) from moves", "1")
+}
+
+func TestNginxReadsThePROXYHeaderBeforeTLSThatIsPassedThrough(t *testing.T) {
+	t.Parallel()
+	w, nginx := newWorld(t), ownAddress(endpointPort)
+	identity := pki.NewCA(t, "ca").Issue("mail.example.com", 2)
+	config := w.save("nginx.conf", fmt.Appendf(nil, `daemon off; master_process off; pid nginx.pid; events {}
+http { access_log off; server {
+  listen %s ssl proxy_protocol; ssl_certificate %s; ssl_certificate_key %s;
+  return 200 "$proxy_protocol_addr:$proxy_protocol_port $proxy_protocol_server_addr:$proxy_protocol_server_port";
+} }`, nginx, w.save("cert.pem", identity.CertPEM()), w.save("key.pem", identity.KeyPEM())))
+	startUntilCleanup(t, exec.Command("nginx", "-p", w.dir, "-e", "stderr", "-c", config), syscall.SIGTERM)
+	a := w.start("a")
+	for _, version := range []string{"v1", "v2"} {
+		at := ownAddress(endpointPort)
+		w.run("meshgw", "routes", "apply", "--admin", a.listen.Admin, w.save("routes.yaml", fmt.Appendf(nil, `
+listeners: [{name: %[1]s, address: %[2]q, protocol: tcp}]
+upstreams: [{name: %[1]s, protocol: tcp, endpoints: ["tcp://%[3]s"], proxy_protocol: %[1]s, health_check: {strict: true}}]
+routes: [{name: %[1]s, listeners: [%[1]s], hosts: [mail.example.com], tls: passthrough, upstream: %[1]s}]`, version, at, nginx)))
+		eventually(t, 10*time.Second, "nginx reports the client's address by "+version, func() error {
+			c, err := tls.Dial("tcp", at, &tls.Config{ServerName: "mail.example.com", InsecureSkipVerify: true})
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			fmt.Fprint(c, "GET / HTTP/1.0\r\n\r\n")
+			got, err := io.ReadAll(c)
+			if want := fmt.Sprintf("\r\n\r\n%s %s", c.LocalAddr(), at); !strings.HasSuffix(string(got), want) {
+				return fmt.Errorf("got %q, want %q", got, want)
+			}
+			return err
+		})
+	}
+}
