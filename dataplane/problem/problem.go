@@ -1,5 +1,5 @@
-// Package problem has the errors that the gateway itself responds with: their codes, and their bodies
-// (RFC 9457).
+// Package problem defines the errors that the gateway itself responds with, including their codes and
+// their bodies (RFC 9457).
 package problem
 
 import (

@@ -1,25 +1,27 @@
-// Package datadir stores the files that a node needs after a restart. Files but notes are replaced
-// by rename, and damaged ones are set aside with a message: none keeps a node from starting.
+// Package datadir stores the files that a node needs after a restart. Every file except a note is
+// replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
+// from starting. The data directory has these files:
 //
 //   - identity.json: the node's id, its name, how often it has started
-//   - peers.json: where to look for the mesh
+//   - peers.json: the peers that the node tries to join
 //   - routes.snapshot, routes.snapshot.previous: the route table with its history, and the version
 //     before in case the newest file is damaged
 //   - routes.snapshot.served: the last table that served for a minute, with which a node starts if a
-//     newer one ends its process
-//   - taking.json: which table the node has taken up, and how far it came
+//     newer table crashes it
+//   - taking.json: which table the node is loading, and how far it got
 //   - source.json: what was last applied from the route file
 //   - lost-N.json: objects that a merge had to drop
-//   - bans.snapshot, limits.snapshot: banned clients; what was used of limits per hour and day
-//   - node-limits.snapshot: what was used of such limits with scope node
-//   - endpoint-sets.snapshot, secrets.snapshot: what programs have written; secrets are encrypted
+//   - bans.snapshot, limits.snapshot: banned clients, and the usage of hourly and daily limits
+//   - node-limits.snapshot: the usage of such limits with scope node
+//   - endpoint-sets.snapshot, secrets.snapshot: endpoint sets, and encrypted secrets
 //   - maintenance.snapshot: the hosts in maintenance mode
 //   - on-demand.snapshot: which upstreams the mesh has stopped
 //   - secrets.snapshot.locked: secrets whose gossip key is no longer in the keyring
-//   - certificates.snapshot: certificates by ACME with their keys, encrypted if there is a keyring
+//   - certificates.snapshot: ACME certificates with their keys, encrypted if there is a keyring
 //   - sealed.json: how much each gossip key has encrypted
+//   - findings.json: the problems that the doctor found in the last day
 //   - jwks-*.json: public keys last fetched from issuers
-//   - admin.token: lets commands on this machine in, if the admin port has tokens; until the process ends
+//   - admin.token: the token for local commands if the admin port has tokens; valid until the process ends
 //   - crash.txt, crash.txt.previous: the output of a crash
 //   - lock: held by the process that uses the directory
 package datadir
