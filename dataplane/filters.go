@@ -140,3 +140,7 @@ type proxy struct{ server *Server }
 func (p proxy) Draining() bool { return p.server.draining.Load() }
 
 func (p proxy) Limiter() filter.Limiter { return p.server.cfg.Limiter }
+
+func (p proxy) MemoryBudget() int64 { return p.server.load.Memory.Limit() }
+
+func (p proxy) CountMemory(n int64) { p.server.load.Memory.Add(n) }

@@ -53,7 +53,7 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 	switch {
 	case r.Stream != nil:
 		f.conn.limitUnsent()
-		if b, err = f.sendStream(b, r); untilClose && err == nil {
+		if b, err = f.sendBody(b, r); untilClose && err == nil {
 			f.conn.resetOnClose(false)
 		}
 	case !x.IsHead() && message.HasBody(r.Status):

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/internal/features/maintenance"
 	"github.com/meshgw/meshgw/internal/features/ondemand"
 	"github.com/meshgw/meshgw/internal/features/ratelimits"
+	"github.com/meshgw/meshgw/internal/features/staticfiles"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/states"
 	"github.com/meshgw/meshgw/routetable"
@@ -30,6 +31,7 @@ func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 		ondemand.New(host, onDemandPlane{g}, webhookCaller(g)),
 		ratelimits.New(host),
 		gather.New(host),
+		staticfiles.New(host, g.cfg.FilesRoots),
 	}
 }
 
@@ -88,6 +90,18 @@ func (fs *features) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 	for _, f := range fs.all {
 		if f.Lacks != nil {
 			all = append(all, f.Lacks(rules)...)
+		}
+	}
+	return all
+}
+
+func (fs *features) missing(rule *routetable.Rule) (all []string) {
+	for _, f := range fs.all {
+		if f.Missing == nil {
+			continue
+		}
+		if reason := f.Missing(rule); reason != "" {
+			all = append(all, reason)
 		}
 	}
 	return all

@@ -97,12 +97,12 @@ func (r *requirements) unknownListeners(routes []routetable.Route) (warnings rou
 }
 
 // missingFor returns a function that lists what a rule needs and cannot have now: credentials
-// that are not loaded, and what settingsMissingFor lists. Until then the rule rejects such
-// requests.
+// that are not loaded, what features miss, and what settingsMissingFor lists. Until then the rule
+// rejects such requests.
 func (r *requirements) missingFor() func(*routetable.Rule) []string {
 	settings := r.settingsMissingFor()
 	return func(rule *routetable.Rule) []string {
-		return append(r.credentials.MissingFor(rule), settings(rule)...)
+		return slices.Concat(r.credentials.MissingFor(rule), r.features.missing(rule), settings(rule))
 	}
 }
 

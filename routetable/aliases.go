@@ -1,6 +1,9 @@
 package routetable
 
-import "github.com/meshgw/meshgw/internal/values"
+import (
+	filesspec "github.com/meshgw/meshgw/internal/features/staticfiles/spec"
+	"github.com/meshgw/meshgw/internal/values"
+)
 
 // The configuration types of features are declared in internal packages. Other programs build routes
 // with these aliases.
@@ -9,4 +12,6 @@ type (
 	FeatureDuration = values.Duration
 	// FeatureBytes is Bytes in the configuration of a feature.
 	FeatureBytes = values.Bytes
+	// Files serves static files from a directory.
+	Files = filesspec.Files
 )

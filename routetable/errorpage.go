@@ -105,7 +105,11 @@ func compilePageHeaders(ops *HeaderOps) *HeaderEdit {
 	return edit.protectClaims()
 }
 
-func (v *validator) errorPages(pages []ErrorPage) {
+func (v *validator) errorPages(r *Route) {
+	pages, keywords := r.ErrorPages, errorPageKeywords()
+	if r.Files != nil {
+		keywords = append(keywords, "404", "405", "500")
+	}
 	if !v.Bounded("error_pages", len(pages)) {
 		return
 	}
@@ -113,7 +117,7 @@ func (v *validator) errorPages(pages []ErrorPage) {
 	for i := range pages {
 		p, at := &pages[i], check.Element("error_pages", i)
 		v.keyword(at+".source", p.Source, fromGateway, fromUpstream, fromAny)
-		v.pageConditions(at, p)
+		v.pageConditions(at, p, keywords)
 		v.pageContent(at, p)
 		if (gatewayCovered || !p.isForGateway()) && (upstreamCovered || !p.isForUpstream()) {
 			v.errorf(at, "never used: the page before it is for all errors")
@@ -124,20 +128,20 @@ func (v *validator) errorPages(pages []ErrorPage) {
 	}
 }
 
-func (v *validator) pageConditions(at string, p *ErrorPage) {
+func (v *validator) pageConditions(at string, p *ErrorPage, keywords []string) {
 	v.NotEmpty(at+".on", p.On)
 	for j, word := range p.On {
 		field := at + "." + check.Element("on", j)
 		status, _ := strconv.Atoi(word)
 		isStatus := word == "4xx" || word == "5xx" || len(word) == 3 && status >= 400 && status <= 599
 		switch {
-		case p.isForUpstream() && isStatus, p.isForGateway() && slices.Contains(errorPageKeywords(), word):
+		case p.isForUpstream() && isStatus, p.isForGateway() && slices.Contains(keywords, word):
 		case p.isForUpstream():
 			v.errorf(field, "expected a status from 400 to 599, 4xx or 5xx, got %q", word)
 		case isStatus:
-			v.errorf(field, "expected one of %s, got %q: for the responses of upstreams, set source to upstream or any", strings.Join(errorPageKeywords(), ", "), word)
+			v.errorf(field, "expected one of %s, got %q: for the responses of upstreams, set source to upstream or any", strings.Join(keywords, ", "), word)
 		default:
-			v.errorf(field, "expected one of %s, got %q", strings.Join(errorPageKeywords(), ", "), word)
+			v.errorf(field, "expected one of %s, got %q", strings.Join(keywords, ", "), word)
 		}
 	}
 }

@@ -157,7 +157,7 @@ type Retries struct {
 }
 
 // Route selects requests and says what happens to them. Exactly one of upstream, split,
-// redirect, respond, rate_limits and gather is set.
+// redirect, respond, rate_limits, gather and files is set.
 type Route struct {
 	Name            string         `json:"name"`
 	Hosts           []string       `json:"hosts,omitempty"`            // names or patterns such as *.example.com; none or "*" = every host
@@ -191,6 +191,8 @@ type Route struct {
 	Gather          []GatheredPart `json:"gather,omitempty"`      // one JSON object with the responses to several paths of the same host
 	ErrorPages      []ErrorPage    `json:"error_pages,omitempty"` // replace the bodies of errors; the first page that matches is used
 	Created         string         `json:"created,omitempty"`     // time such as 2026-01-31T12:00:00Z. Of routes that match equally the earliest wins, then the first by name; those without created come before
+
+	Files *Files `json:"files,omitempty"` // Serves static files from a directory.
 }
 
 // Match is a set of conditions that must all hold. At most one of path, path_prefix and

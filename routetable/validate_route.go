@@ -60,7 +60,7 @@ func (v *validator) route(r *Route) {
 	v.cors(r.CORS)
 	v.compress(r.Compress)
 	v.respond("respond", r.Respond)
-	v.errorPages(r.ErrorPages)
+	v.errorPages(r)
 	v.timeouts(r.Timeouts)
 	if r.Timeouts != nil && r.Timeouts.Connect != nil {
 		v.errorf("timeouts.connect", "only upstreams have a connect timeout: set it there")

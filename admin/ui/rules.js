@@ -17,13 +17,14 @@ function conditionOf(m) {
   return [(m.methods ?? []).join(", "), path, fields.length > 0 ? `with ${fields.join(", ")}` : ""].filter(Boolean).join(" ") || "all paths";
 }
 
-function targetOf({ upstream, split, redirect, respond }) {
+function targetOf({ upstream, split, redirect, respond, files }) {
   if (upstream) return upstream;
   if (split) {
     const whole = split.reduce((sum, s) => sum + (s.weight ?? 0), 0);
     return split.map((s) => `${s.upstream} ${percent((s.weight ?? 0) / (whole || 1))}`).join(", ");
   }
   if (redirect) return `redirect ${redirect.status ?? 302}`;
+  if (files) return `files in ${files.dir}`;
   if (respond) return `response ${respond.status}`;
   return "?";
 }

@@ -35,6 +35,8 @@ const (
 	ForwardLoop              // the request has passed this node ten times, since a service sends it back to the gateway
 	RedirectLoop             // the route redirects to the URL that was requested. Often a proxy that ends TLS is not in `--trusted-proxies`
 	Maintenance              // the host is in maintenance mode: see `meshgw maintenance list`
+	FileNotFound             // a route with `files` has no such file, or does not serve its name; detail has the reason
+	FileUnreadable           // a static file cannot be read: the node's log has the reason; 403 without permission, and 503 while the route's directory is not available
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -63,6 +65,8 @@ var names = [...]string{ //nolint:gochecknoglobals // a table, never written
 	ForwardLoop:         "forward_loop",
 	RedirectLoop:        "redirect_loop",
 	Maintenance:         "maintenance",
+	FileNotFound:        "file_not_found",
+	FileUnreadable:      "file_unreadable",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -71,8 +75,10 @@ func (c Code) Status() int {
 	switch c {
 	case NoError:
 		return 200
-	case NoRoute:
+	case NoRoute, FileNotFound:
 		return 404
+	case FileUnreadable:
+		return 500
 	case BadRequest:
 		return 400
 	case TooLarge:
@@ -97,7 +103,7 @@ func (c Code) Status() int {
 // maps the HTTP status to.
 func (c Code) GRPCStatus() grpc.Status {
 	switch c {
-	case NoRoute:
+	case NoRoute, FileNotFound:
 		return grpc.Unimplemented
 	case Denied:
 		return grpc.PermissionDenied

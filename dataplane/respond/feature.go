@@ -17,9 +17,9 @@ func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response
 	}
 	r := &x.Result.Response
 	*r = exchange.Response{Status: from.Status, Fields: fields, Length: from.Length, Close: rs.mustClose(x)}
-	switch {
+	switch _, isFile := from.Stream.(message.FileStream); {
 	case x.IsHead():
-	case from.Length >= 0:
+	case from.Length >= 0 && !isFile:
 		r.Stream = filter.CheckLength(from.Stream, from.Length)
 	default:
 		r.Stream = from.Stream

@@ -2,6 +2,7 @@ package files
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 )
@@ -17,25 +18,68 @@ func (d Dirs) Contain(path string) bool {
 	return slices.ContainsFunc(d, func(dir string) bool { return isBelow(dir, path) })
 }
 
+// Expose reports whether path is in the directories by its name, or after following symbolic links. The path
+// may be relative, and need not exist yet.
+func (d Dirs) Expose(path string) bool {
+	path, _ = filepath.Abs(path) // it only fails without a working directory, and then the path cannot be used
+	return d.Contain(path) || slices.ContainsFunc(d, func(dir string) bool { return isBelow(followLinks(dir), followLinks(path)) })
+}
+
+// followLinks resolves the links in the part of an absolute path that exists.
+func followLinks(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(followLinks(parent), filepath.Base(path))
+	}
+	return path
+}
+
 // Resolve returns path without symbolic links. It returns ErrOutside unless the directories contain
 // both path and the result.
 func (d Dirs) Resolve(path string) (string, error) {
-	if !d.Contain(path) {
-		return "", ErrOutside
-	}
-	resolved, err := filepath.EvalSymlinks(path)
+	_, resolved, err := d.locate(path)
+	return resolved, err
+}
+
+// OpenRoot opens the directory that Resolve returns. The result is inside the allowed directories even if
+// links are changed during the call.
+func (d Dirs) OpenRoot(path string) (*os.Root, error) {
+	dir, resolved, err := d.locate(path)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if d.Contain(resolved) {
-		return resolved, nil
+	relative, err := filepath.Rel(dir, resolved)
+	if err != nil {
+		return nil, err
 	}
-	for _, dir := range d { // a directory may itself be a link, as /var/run is
+	allowed, err := os.OpenRoot(dir + "/") // the slash keeps a named pipe from being opened
+	if err != nil {
+		return nil, err
+	}
+	defer allowed.Close()
+	return allowed.OpenRoot(relative + "/.")
+}
+
+// locate is like Resolve, and also returns the directory that contains the result.
+func (d Dirs) locate(path string) (dir, resolved string, err error) {
+	if !d.Contain(path) {
+		return "", "", ErrOutside
+	}
+	if resolved, err = filepath.EvalSymlinks(path); err != nil {
+		return "", "", err
+	}
+	for _, dir := range d {
+		if isBelow(dir, resolved) {
+			return dir, resolved, nil
+		}
+		// A directory may itself be a link, as /var/run is.
 		if target, err := filepath.EvalSymlinks(dir); err == nil && isBelow(target, resolved) {
-			return resolved, nil
+			return target, resolved, nil
 		}
 	}
-	return "", ErrOutside
+	return "", "", ErrOutside
 }
 
 func isBelow(dir, path string) bool {

@@ -80,6 +80,10 @@ type Feature struct {
 	// is applied, and a mistake that is not a warning refuses the change. It must not use Host.Proxy.
 	Lacks func(rules []*routetable.Rule) []api.Mistake
 
+	// Missing returns why a rule of the table in use does not work on this node now, or the empty string. The
+	// status and the doctor show the reason. Missing must not block.
+	Missing func(rule *routetable.Rule) string
+
 	// Run does the feature's background work until ctx ends, which is after the last request.
 	Run func(ctx context.Context)
 

@@ -56,6 +56,11 @@ type Proxy interface {
 	IsSubrequest(x *exchange.Exchange) bool
 	// Draining reports whether the node is asking its clients to use other nodes.
 	Draining() bool
+	// MemoryBudget returns the size of the node's memory budget in bytes, or 0 if it has no limit.
+	MemoryBudget() int64
+	// CountMemory counts n bytes that outlive requests against the budget. A negative n gives bytes back. The
+	// feature must keep the sum to a small part of the budget.
+	CountMemory(n int64)
 	// Limiter returns the limiter of the node. It is not nil while the table has limits.
 	Limiter() Limiter
 }

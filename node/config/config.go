@@ -41,6 +41,7 @@ type Config struct {
 	MaxRequestLine  int            // bytes of a request's path and query
 	MaxHeader       int            // bytes of a request's header
 
+	FilesRoots []string // absolute paths of the directories whose files routes may serve
 	SocketDirs []string // absolute paths of the directories with the unix sockets that routes may reach
 
 	IdleTimeout, ProxyIdleTimeout time.Duration // of connections of clients, and of trusted proxies

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/internal/keyring"
+
+	"github.com/meshgw/meshgw/internal/files"
 )
 
 // resolve sets the defaults that depend on other settings. It rejects settings that would open
@@ -21,6 +23,20 @@ func (d *draft) resolve() {
 	d.resolveHTTPS()
 	d.resolveMesh()
 	d.resolveAdmin()
+	d.checkFilesRoots()
+}
+
+// checkFilesRoots refuses a directory through which a route could publish the node's own secrets.
+func (d *draft) checkFilesRoots() {
+	private := []string{d.DataDir, d.Gossip.KeyringFile, d.AdminTokensFile, d.AdminTLS.Key, d.MeshTLS.Key}
+	for _, c := range d.Listen.Certificates {
+		private = append(private, c.Key)
+	}
+	for _, path := range private {
+		if path != "" && files.Dirs(d.FilesRoots).Expose(path) {
+			d.refuse(d.place("files-root"), "a route could publish %s: choose a directory that only has public files", path)
+		}
+	}
 }
 
 func (d *draft) resolveAdmin() {

@@ -80,6 +80,7 @@ func (d *draft) nodeSettings() []Setting {
 		{Flag: "data-dir", Key: "data_dir", Value: "DIR", Default: "./meshgw-data", Help: "directory for data that must survive a restart", set: text(&d.DataDir)},
 		{Flag: "routes", Key: "routes_file", Value: "FILE", Absent: "none", Help: "route file, applied at start and whenever it changes", set: text(&d.RoutesFile)},
 		{Flag: "upstream", Key: "upstream", Value: "URL", Absent: "none", Many: true, Help: "proxy all requests to this service, instead of using a route file", set: d.upstreamURLs},
+		{Flag: "files-root", Key: "files_root", Value: "DIR", Absent: "routes cannot serve files", Many: true, Help: "directory in or below which routes may serve static files", set: directories(&d.FilesRoots)},
 		{Flag: "socket-dir", Key: "socket_dir", Value: "DIR", Absent: "routes cannot use unix sockets", Many: true, Help: "directory with unix sockets that upstreams may use as endpoints", set: directories(&d.SocketDirs)},
 		{Flag: "ready-file", Key: "ready_file", Value: "FILE", Absent: "none", Help: "file to which the node writes its addresses, as JSON, once it is serving", set: text(&d.ReadyFile)},
 	}

@@ -20,6 +20,9 @@ func exampleEnvironment(name string) (value string, set bool) {
 	if strings.HasPrefix(name, "file:") {
 		return "content", true
 	}
+	if name == "PWD" { // every shell sets it
+		return "/srv/example", true
+	}
 	return "", false
 }
 

@@ -25,11 +25,20 @@ func TestTheTutorialsWorkAsWritten(t *testing.T) {
 	}
 }
 
+func TestTheExamplesThatStartTheirOwnNodeWorkAsWritten(t *testing.T) {
+	for _, name := range []string{"single-page-app.md", "static-files.md"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newReader(t).follow(readPage(t, name), func(section string) bool { return section == "Example" })
+		})
+	}
+}
+
 // The example of a guide needs a running node, and some need the tutorial's service.
 func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 	for _, name := range []string{
 		"aggregation.md", "backup.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "maintenance.md", "nginx.md",
-		"rewrites.md", "route-files.md", "routing.md", "single-page-app.md", "traefik.md", "traffic-splitting.md", "trials.md",
+		"rewrites.md", "route-files.md", "routing.md", "traefik.md", "traffic-splitting.md", "trials.md",
 		"upstreams.md",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,6 +2,7 @@
 node: {name: eu-1, region: eu, zone: a, weight: 200}
 data_dir: /var/lib/meshgw
 routes_file: /etc/meshgw/routes.yaml
+files_root: /srv/www
 socket_dir: [/run/shop, /run/blog/]
 ready_file: /run/meshgw/ready.json
 listen:

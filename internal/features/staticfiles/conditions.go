@@ -1,0 +1,140 @@
+package staticfiles
+
+import (
+	"bytes"
+	"iter"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/message"
+)
+
+// span is the part of a file that a response has.
+type span struct{ offset, length int64 }
+
+// evaluate applies the request's preconditions and range to a file, in the order of RFC 9110, section 13.2.2.
+// The status is 200, 206, 304, 412 or 416.
+func evaluate(fields []message.Field, f *file) (status int, part span) {
+	whole := span{0, f.size}
+	switch {
+	case !hasConditions(fields):
+		return 200, whole
+	case failsPrecondition(fields, f):
+		return 412, span{}
+	case isNotModified(fields, f):
+		return 304, span{}
+	}
+	ranges, count := message.Named(fields, "range")
+	if count != 1 || !passesIfRange(fields, f) {
+		return 200, whole
+	}
+	return parseRange(ranges, f.size)
+}
+
+func hasConditions(fields []message.Field) bool {
+	for i := range fields {
+		if name := fields[i].Name; message.HasPrefixFold(name, "if-") || message.EqualFold(name, "range") {
+			return true
+		}
+	}
+	return false
+}
+
+func failsPrecondition(fields []message.Field, f *file) bool {
+	if _, count := message.Named(fields, "if-match"); count > 0 {
+		for tag := range listMembers(fields, "if-match") {
+			if string(tag) == "*" || bytes.Equal(tag, f.etag) && tag[0] == '"' {
+				return false
+			}
+		}
+		return true
+	}
+	date, ok := dateIn(fields, "if-unmodified-since")
+	return ok && f.modifiedAt().After(date)
+}
+
+// isNotModified requires the exact date, as nginx does. After a rollback, a file is older than the client's copy.
+func isNotModified(fields []message.Field, f *file) bool {
+	if _, count := message.Named(fields, "if-none-match"); count > 0 {
+		for tag := range listMembers(fields, "if-none-match") {
+			if string(tag) == "*" || bytes.Equal(opaque(tag), opaque(f.etag)) {
+				return true
+			}
+		}
+		return false
+	}
+	date, ok := dateIn(fields, "if-modified-since")
+	return ok && date.Equal(f.modifiedAt())
+}
+
+// passesIfRange also accepts the weak ETag of a large file, which is more exact than the date that it has to accept.
+// Otherwise the downloads that most need to be resumed would start again.
+func passesIfRange(fields []message.Field, f *file) bool {
+	if value, count := message.Named(fields, "if-range"); count == 0 || bytes.Equal(value, f.etag) {
+		return true
+	}
+	date, ok := dateIn(fields, "if-range")
+	return ok && date.Equal(f.modifiedAt())
+}
+
+// parseRange returns the response to a Range header. Several ranges and unknown units get the whole file.
+func parseRange(value []byte, size int64) (status int, part span) {
+	if !message.HasPrefixFold(value, "bytes=") || len(value) == len("bytes=") || bytes.ContainsRune(value, ',') {
+		return 200, span{0, size}
+	}
+	from, to, hasDash := bytes.Cut(value[len("bytes="):], []byte("-"))
+	from, to = message.TrimBlanks(from), message.TrimBlanks(to)
+	first, hasFirst := parsePosition(from)
+	last, hasLast := parsePosition(to)
+	switch {
+	case hasDash && len(from) == 0 && hasLast:
+		first, last = max(0, size-last), size-1
+	case hasDash && hasFirst && len(to) == 0:
+		last = size - 1
+	case hasFirst && hasLast:
+		last = min(last, size-1)
+	default:
+		return 416, span{}
+	}
+	switch {
+	case size == 0 && first == 0:
+		return 200, span{} // Content-Range cannot describe an empty range
+	case first > last:
+		return 416, span{}
+	}
+	return 206, span{first, last - first + 1}
+}
+
+func parsePosition(digits []byte) (int64, bool) {
+	n, err := strconv.ParseUint(string(digits), 10, 63)
+	return int64(n), err == nil
+}
+
+// opaque returns an ETag without the mark of a weak ETag.
+func opaque(etag []byte) []byte { return bytes.TrimPrefix(etag, []byte("W/")) }
+
+func dateIn(fields []message.Field, name string) (time.Time, bool) {
+	value, count := message.Named(fields, name)
+	if count != 1 {
+		return time.Time{}, false
+	}
+	date, err := http.ParseTime(string(value))
+	return date, err == nil
+}
+
+// listMembers yields the members of a list from all lines of a header.
+func listMembers(fields []message.Field, name string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for i := range fields {
+			if !message.EqualFold(fields[i].Name, name) {
+				continue
+			}
+			for member := range message.ListMembers(fields[i].Value) {
+				if !yield(member) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,227 @@
+package staticfiles
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/dataplane/compress"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/canonical"
+)
+
+const (
+	indexFile = "index.html"
+
+	// maxLookups is how many requests of a route may wait for the disk. Each of them holds a thread, and
+	// the process would end at 10,000 threads if the disk hangs.
+	maxLookups = 64
+
+	// maxTries is how often a request starts again because its file was replaced meanwhile.
+	maxTries = 3
+)
+
+var (
+	errNeedsSlash = errors.New("the path of a directory lacks its final slash")
+	errRefused    = errors.New("the name is hidden or has an encoded slash")
+	errNotHTML    = errors.New("the request does not accept the fallback")
+)
+
+// site is the filter of one route.
+type site struct {
+	route     string
+	dir       *directory
+	fallback  string   // name of a file, or empty
+	immutable []string // names of files and directories; the empty name is the whole directory
+	private   bool     // shared caches must not store the responses
+	lookups   chan struct{}
+}
+
+func newSite(rule *routetable.Rule, dir *directory) *site {
+	spec := rule.Spec.Files
+	s := &site{
+		route: rule.Name, dir: dir, fallback: strings.TrimPrefix(spec.Fallback, "/"),
+		private: len(rule.Spec.Auth) > 0, lookups: make(chan struct{}, maxLookups),
+	}
+	for _, prefix := range spec.Immutable {
+		s.immutable = append(s.immutable, strings.Trim(prefix, "/"))
+	}
+	return s
+}
+
+// Request implements filter.Filter.
+func (s *site) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+	if string(x.Method) != "GET" && !x.IsHead() {
+		allow := message.Append(nil, "allow", []byte("GET, HEAD"))
+		x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "Static files only support GET and HEAD.", Fields: allow})
+		return nil, nil
+	}
+	s.lookups <- struct{}{}
+	defer func() { <-s.lookups }()
+	for try := 1; ; try++ {
+		response, hook, err := s.serve(x)
+		switch {
+		case err == nil:
+			return response, hook
+		case errors.Is(err, errNeedsSlash):
+			return redirectToDirectory(x), nil
+		case !errors.Is(err, errChanged) || try == maxTries:
+			x.Result.Reject(s.problemOf(x, err))
+			return nil, nil
+		}
+	}
+}
+
+func (s *site) serve(x *exchange.Exchange) (*filter.Response, filter.Hook, error) {
+	f, labels, err := s.choose(x)
+	if err != nil {
+		return nil, nil, err
+	}
+	if labels.mediaType = mediaTypeOf(f.name); !isCompressed(labels.mediaType) {
+		labels.variesByEncoding = true
+		f, labels.encoding = s.precompressed(x, f)
+	}
+	return respond(x, s.dir, f, labels)
+}
+
+// choose returns the file for the request's path, which may be the fallback.
+func (s *site) choose(x *exchange.Exchange) (*file, labels, error) {
+	path := x.Path[max(0, x.MatchedPrefix):]
+	name, ok := nameOf(path)
+	if !ok {
+		return nil, labels{}, errRefused
+	}
+	l := labels{private: s.private, immutable: s.isImmutable(name)}
+	f, err := s.findFileOrIndex(name, bytes.HasSuffix(path, []byte("/")))
+	switch {
+	case !errors.Is(err, errNotFound) || s.fallback == "" || l.immutable:
+	case acceptsHTML(x.Fields):
+		l.isFallback = true
+		f, err = s.dir.find(s.fallback)
+	default:
+		err = errNotHTML
+	}
+	return f, l, err
+}
+
+// findFileOrIndex returns the file with the name, or the index file of the directory with the name.
+func (s *site) findFileOrIndex(name string, endsInSlash bool) (*file, error) {
+	if name != "" && !endsInSlash {
+		if f, err := s.dir.find(name); !errors.Is(err, errIsDirectory) {
+			return f, err
+		}
+		name += "/"
+	}
+	f, err := s.dir.find(name + indexFile)
+	if err == nil && !endsInSlash {
+		return nil, errNeedsSlash // relative links in the page would be wrong
+	}
+	return f, err
+}
+
+// nameOf decodes a canonical path, and removes its first slash. It returns false for paths that are never served.
+func nameOf(path []byte) (name string, ok bool) {
+	if len(path) > 0 && path[0] != '/' || canonical.HasEscapedSlash(path) {
+		return "", false
+	}
+	name, err := url.PathUnescape(strings.TrimPrefix(string(path), "/"))
+	if err != nil || strings.Contains(name, "\x00") {
+		return "", false
+	}
+	for segment := range strings.SplitSeq(name, "/") {
+		if strings.HasPrefix(segment, ".") && segment != ".well-known" {
+			return "", false
+		}
+	}
+	return name, true
+}
+
+func (s *site) isImmutable(name string) bool {
+	return slices.ContainsFunc(s.immutable, func(prefix string) bool {
+		rest, ok := strings.CutPrefix(name, prefix)
+		return ok && (prefix == "" || rest == "" || rest[0] == '/')
+	})
+}
+
+// acceptsHTML reports whether Accept names text/html. Browsers do that when they load a page, but they send */*
+// for scripts and images.
+func acceptsHTML(fields []message.Field) bool {
+	for member := range listMembers(fields, "accept") {
+		if mediaType, parameters := message.CutByte(member, ';'); message.EqualFold(message.TrimBlanks(mediaType), "text/html") {
+			_, weight, hasWeight := bytes.Cut(parameters, []byte("q="))
+			return !hasWeight || len(bytes.Trim(weight, "0. ")) > 0
+		}
+	}
+	return false
+}
+
+// precompressed returns the compressed copy of f that the client prefers, and its encoding. It returns f if
+// there is no such copy.
+func (s *site) precompressed(x *exchange.Exchange, f *file) (*file, string) {
+	encodings := []string{"br", "zstd", "gzip"}
+	for {
+		encoding := compress.ChooseEncoding(x.Fields, encodings)
+		if encoding == "" {
+			return f, ""
+		}
+		if packed, err := s.dir.find(f.name + extensionOf(encoding)); err == nil {
+			return packed, encoding
+		}
+		at := slices.Index(encodings, encoding)
+		encodings = slices.Delete(encodings, at, at+1)
+	}
+}
+
+func extensionOf(encoding string) string {
+	switch encoding {
+	case "br":
+		return ".br"
+	case "zstd":
+		return ".zst"
+	}
+	return ".gz"
+}
+
+func redirectToDirectory(x *exchange.Exchange) *filter.Response {
+	location := slices.Concat(x.Proxied.Prefix, x.Path, []byte("/"))
+	if x.HasQuery {
+		location = append(append(location, '?'), x.Query...)
+	}
+	return &filter.Response{Status: 301, Fields: message.Append(nil, "location", location)}
+}
+
+// problemOf returns the error response for a file that cannot be sent. Clients read its text, so only the
+// log has paths.
+func (s *site) problemOf(x *exchange.Exchange, err error) problem.Error {
+	notFound := problem.Error{Code: problem.FileNotFound, Detail: "The file does not exist."}
+	switch {
+	case socket.OutOfDescriptors(err):
+		return problem.Error{Code: problem.Overloaded, Detail: "The gateway is out of file descriptors."}
+	case errors.Is(err, errNoDirectory) || !s.dir.exists(): // the watcher logs the cause
+		return problem.Error{Code: problem.FileUnreadable, Status: 503, Detail: "The directory of the route is not available on this node."}
+	case errors.Is(err, errNotFound), errors.Is(err, errIsDirectory), errors.Is(err, errNotRegular):
+		return notFound
+	case errors.Is(err, errNotHTML):
+		notFound.Detail += " The route's fallback is only sent to requests that accept text/html."
+		return notFound
+	case errors.Is(err, errRefused):
+		notFound.Detail = "Names that begin with a dot or contain an encoded slash are not served."
+		return notFound
+	}
+	s.dir.log.Warn().Err(err).Str("route", s.route).Str("dir", s.dir.path).Bytes("path", x.Path).Msg("cannot serve a static file")
+	switch {
+	case errors.Is(err, errLink):
+		return notFound
+	case errors.Is(err, fs.ErrPermission):
+		return problem.Error{Code: problem.FileUnreadable, Status: 403, Detail: "The gateway has no permission to read the file."}
+	}
+	return problem.Error{Code: problem.FileUnreadable, Detail: "The gateway could not read the file."}
+}
