@@ -9,14 +9,14 @@ import (
 
 // Changeset is one change of the route table in its history.
 type Changeset struct {
-	ID       string    `json:"id"` // VERSION@NODE
+	ID       string    `json:"id"` // The version and the node, as VERSION@NODE.
 	Version  uint64    `json:"version"`
-	Node     string    `json:"node"` // where the change was made
+	Node     string    `json:"node"` // The node at which the change was made.
 	At       time.Time `json:"at,omitzero"`
-	By       string    `json:"by,omitempty"`      // name of the token, or the source of the change
-	Message  string    `json:"message,omitempty"` // reason given by the user; for a rollback without one, the version
-	Conflict bool      `json:"conflict"`          // a part of it was overwritten by a concurrent edit
-	Changes  []Change  `json:"changes"`           // the first 1000 have a Diff
+	By       string    `json:"by,omitempty"`      // The name of the token, or the source of the change.
+	Message  string    `json:"message,omitempty"` // The reason that the user gave. For a rollback without a reason, it names the restored version.
+	Conflict bool      `json:"conflict"`          // Whether a concurrent edit overwrote a part of the change.
+	Changes  []Change  `json:"changes"`           // The changed objects. The first 1,000 have a diff.
 }
 
 // Values of Change.Op.
@@ -28,13 +28,12 @@ const (
 
 // Change is the change of one object.
 type Change struct {
-	Op   string `json:"op"`
-	Kind string `json:"kind"` // route, upstream, limit or tenant
+	Op   string `json:"op"`   // One of `create`, `update` and `delete`.
+	Kind string `json:"kind"` // The kind of object, such as `route`, `upstream`, `limit` or `tenant`.
 	Name string `json:"name"`
-	Diff string `json:"diff,omitempty"` // unified diff of the object as YAML
+	Diff string `json:"diff,omitempty"` // A unified diff of the object as YAML.
 
-	// Before is the object as JSON before an update. Only the history has it, and only for changes that have a Diff.
-	Before string `json:"before,omitempty"`
+	Before string `json:"before,omitempty"` // The object as JSON before an update. Only the history has it, and only for changes that have a diff.
 }
 
 // ApplyOptions are the query parameters of POST /v1/routes and POST /v1/routes/rollback.
@@ -69,18 +68,16 @@ type ApplyOptions struct {
 
 // Applied is the result of a change.
 type Applied struct {
-	Version uint64   `json:"version"` // new version; for a dry run the current one
-	ID      string   `json:"id"`      // VERSION@NODE; empty = nothing changed
+	Version uint64   `json:"version"` // The new version of the route table. For a dry run, it is the current version.
+	ID      string   `json:"id"`      // The new version as VERSION@NODE. It is empty if nothing changed.
 	Digest  string   `json:"digest"`
 	DryRun  bool     `json:"dry_run"`
-	Changes []Change `json:"changes"` // empty = the table already had this content; without DryRun, only the first 1000 have a Diff
-	Wait    *Wait    `json:"wait,omitempty"`
+	Changes []Change `json:"changes"`        // The changed objects. Only the first 1,000 have a diff, except in a dry run.
+	Wait    *Wait    `json:"wait,omitempty"` // How many nodes serve the change, if the request asked to wait.
 
-	// Trial is the trial that began. The route table is unchanged then, and has no new version.
-	Trial *Trial `json:"trial,omitempty"`
+	Trial *Trial `json:"trial,omitempty"` // The trial that began. In that case, the route table is unchanged and has no new version.
 
-	// Warnings about the changed objects, at most 1000. They do not prevent the change.
-	Warnings []Mistake `json:"warnings,omitempty"`
+	Warnings []Mistake `json:"warnings,omitempty"` // Up to 1,000 warnings about the changed objects. They do not prevent the change.
 }
 
 // ExplainRequest describes the request to match.
@@ -96,29 +93,29 @@ type Explanation struct {
 	Node     string        `json:"node"`
 	Version  uint64        `json:"version"`
 	Digest   string        `json:"digest"`
-	Route    string        `json:"route"` // empty = no route matches
+	Route    string        `json:"route"` // The route that matches. It is empty if no route matches.
 	Upstream string        `json:"upstream,omitempty"`
 	Why      string        `json:"why"`
-	Near     []NearbyRoute `json:"near"` // routes that almost match, the closest first
+	Near     []NearbyRoute `json:"near"` // The routes that almost match, the closest first.
 
 	// Trial is the running trial, if the node has its table.
 	Trial *ExplainedTrial `json:"trial,omitempty"`
 }
 
-// ExplainedTrial says by which table a request was explained while a trial is running.
+// ExplainedTrial says which route table a request gets while a trial is running.
 type ExplainedTrial struct {
 	ID        string  `json:"id"`
-	Share     float64 `json:"share"`             // of the clients that get the new table, 0..1
-	Key       string  `json:"key"`               // what a client is known by
-	Candidate bool    `json:"candidate"`         // the request gets the new table; false = the old one
-	Unknown   bool    `json:"unknown,omitempty"` // the question does not say which client it is, so the answer is by the old table
+	Share     float64 `json:"share"`             // The share of the clients that get the new route table, from 0 to 1.
+	Key       string  `json:"key"`               // What identifies a client.
+	Candidate bool    `json:"candidate"`         // Whether the request gets the new route table.
+	Unknown   bool    `json:"unknown,omitempty"` // True if the query does not identify the client. The explanation then uses the old route table.
 }
 
-// MeshExplanation has the results of all nodes.
+// MeshExplanation has the explanations of all nodes.
 type MeshExplanation struct {
-	Agree      bool          `json:"agree"`      // all results are equal, and from the same table
-	Answers    []Explanation `json:"answers"`    // ordered by node
-	Unanswered []Unanswered  `json:"unanswered"` // ordered by node
+	Agree      bool          `json:"agree"`      // Whether all nodes have the same route table and the same explanation.
+	Answers    []Explanation `json:"answers"`    // The explanations, ordered by node.
+	Unanswered []Unanswered  `json:"unanswered"` // The nodes that did not respond.
 }
 
 // Unanswered is a node that did not respond to a request to all nodes.

@@ -24,28 +24,28 @@ const (
 	MemberFailed  = "failed"
 )
 
-// Status is the state of a node: GET /v1/status.
+// Status is the state of a node.
 type Status struct {
-	Node      Node         `json:"node"`
-	Commit    string       `json:"commit,omitempty"` // that the node was built from; nodes before 0.4.0 don't send it
-	Listen    Listen       `json:"listen"`
-	Members   []Member     `json:"members"`  // including the node itself, ordered by name
-	Isolated  bool         `json:"isolated"` // the node reaches less than half of the mesh
-	Routes    RoutesStatus `json:"routes"`
-	Drift     Drift        `json:"drift"`
-	Upstreams []Upstream   `json:"upstreams"`
-	Limits    []Limit      `json:"limits"`
+	Node      Node         `json:"node"`             // The node itself.
+	Commit    string       `json:"commit,omitempty"` // The commit that the node was built from. Nodes before version 0.4.0 do not send it.
+	Listen    Listen       `json:"listen"`           // The addresses on which the node listens.
+	Members   []Member     `json:"members"`          // The members of the mesh, including this node, ordered by name.
+	Isolated  bool         `json:"isolated"`         // Whether the node reaches less than half of the mesh.
+	Routes    RoutesStatus `json:"routes"`           // The route table that the node serves.
+	Drift     Drift        `json:"drift"`            // The nodes that do not serve the newest route table.
+	Upstreams []Upstream   `json:"upstreams"`        // The upstreams, with the health of their endpoints.
+	Limits    []Limit      `json:"limits"`           // The limits that the node enforces.
 
-	Certificates *Certificates `json:"certificates,omitempty"` // nil = the node gets none by ACME
+	Certificates *Certificates `json:"certificates,omitempty"` // The state of the ACME certificates. It is absent if the node does not use ACME.
 
-	Sources []Source `json:"sources,omitempty"` // the controllers that own anything, ordered by name
+	Sources []Source `json:"sources,omitempty"` // The controllers that own any object, ordered by name.
 
-	Load     Load     `json:"load"`
-	Problems []string `json:"problems,omitempty"` // why the node is not ready or cannot save its routes, and which seeds it has never reached
+	Load     Load     `json:"load"`               // The node's current load.
+	Problems []string `json:"problems,omitempty"` // Why the node is not ready or cannot save its routes, and which seeds it has never reached.
 
-	RestartFor []string `json:"restart_for,omitempty"` // settings whose new values in the file wait for a restart, as of the last reload
+	RestartFor []string `json:"restart_for,omitempty"` // The settings whose new values need a restart, as of the last reload.
 
-	Features map[string]json.RawMessage `json:"features,omitempty"` // what optional features report, by name
+	Features map[string]json.RawMessage `json:"features,omitempty"` // What optional features report, by feature name.
 }
 
 // Node describes a node.
@@ -53,24 +53,24 @@ type Node struct {
 	Name      string    `json:"name"`
 	Region    string    `json:"region"`
 	Zone      string    `json:"zone"`
-	Weight    int       `json:"weight"`  // relative capacity, 1..65535
-	Version   string    `json:"version"` // of meshgw
+	Weight    int       `json:"weight"`  // The node's relative capacity, from 1 to 65535.
+	Version   string    `json:"version"` // The version of meshgw.
 	StartedAt time.Time `json:"started_at,omitzero"`
-	State     string    `json:"state"` // a State constant
+	State     string    `json:"state"` // One of `starting`, `serving`, `shedding` and `draining`.
 }
 
 // Weight is the body of POST /v1/weight.
 type Weight struct {
-	Weight int `json:"weight"` // 1..65535
+	Weight int `json:"weight"` // The relative capacity, from 1 to 65535.
 }
 
 // Clock is the body of POST /v1/chaos/clock.
 type Clock struct {
-	Offset string `json:"offset"` // how far the clock is ahead, such as 90m or -24h
+	Offset string `json:"offset"` // How far the clock is set ahead, such as `90m` or `-24h`.
 }
 
-// Listen has the addresses on which a node listens, as host:port; empty = the listener is
-// off. The ready file has the same content.
+// Listen has the addresses on which a node listens, as HOST:PORT. An address is empty if its listener is off. The
+// ready file has the same content.
 type Listen struct {
 	HTTP   string `json:"http"`
 	HTTPS  string `json:"https"`
@@ -79,61 +79,57 @@ type Listen struct {
 	Gossip string `json:"gossip"`
 	RPC    string `json:"rpc"`
 
-	// More has the additional listeners by name. Only the node itself reports them.
-	More map[string]string `json:"more,omitempty"`
+	More map[string]string `json:"more,omitempty"` // The additional listeners by name. Only the node itself reports them.
 }
 
 // Member is a member of the mesh, as another node sees it.
 type Member struct {
 	Name          string   `json:"name"`
-	Address       string   `json:"address"` // gossip address, host:port
+	Address       string   `json:"address"` // The gossip address, as HOST:PORT.
 	Region        string   `json:"region"`
-	Weight        int      `json:"weight"` // 0 = unknown yet
-	Status        string   `json:"status"` // a Member constant
-	RTTMillis     *float64 `json:"rtt_ms"` // estimated from network coordinates; null = unknown
+	Weight        int      `json:"weight"` // The member's relative capacity, or 0 if it is not known yet.
+	Status        string   `json:"status"` // One of `alive`, `leaving`, `left` and `failed`.
+	RTTMillis     *float64 `json:"rtt_ms"` // The estimated round-trip time in milliseconds, or null if it is unknown.
 	RoutesVersion uint64   `json:"routes_version"`
 	RoutesDigest  string   `json:"routes_digest"`
 	Load          Load     `json:"load"`
 
-	// Plain marks stock Serf agents, which have no routes.
-	Plain bool `json:"plain,omitempty"`
+	Plain bool `json:"plain,omitempty"` // Whether the member is a stock Serf agent, which has no routes.
 }
 
 // Load is the current load of a node.
 type Load struct {
-	CPU      float64 `json:"cpu"`      // share of the available CPU, 0..1
-	Inflight int     `json:"inflight"` // requests in flight
-	RPS      float64 `json:"rps"`      // requests/s over the last seconds
-	Shedding bool    `json:"shedding"`
+	CPU      float64 `json:"cpu"`      // The share of the available CPU that is in use, from 0 to 1.
+	Inflight int     `json:"inflight"` // The number of requests in progress.
+	RPS      float64 `json:"rps"`      // The requests per second over the last few seconds.
+	Shedding bool    `json:"shedding"` // Whether the node rejects requests because it is overloaded.
 }
 
 // RoutesStatus describes the route table that a node serves.
 type RoutesStatus struct {
-	Version   uint64    `json:"version"` // 0 = the empty table
-	Digest    string    `json:"digest"`  // SHA-256 in hex
+	Version   uint64    `json:"version"` // The version of the route table. Version 0 is the empty table.
+	Digest    string    `json:"digest"`  // The SHA-256 hash of the route table, in hexadecimal.
 	AppliedAt time.Time `json:"applied_at,omitzero"`
-	Conflicts int       `json:"conflicts"` // edits that were overwritten by concurrent edits
-	Pending   []Pending `json:"pending"`   // objects that the node cannot serve
+	Conflicts int       `json:"conflicts"` // The number of edits that concurrent edits have overwritten.
+	Pending   []Pending `json:"pending"`   // The objects that the node cannot serve.
 
 	// Blamed is the change after which requests began to fail on this node.
 	Blamed *Blame `json:"blamed,omitempty"`
 
-	// Trial is the running trial. Its Changes are left out.
-	Trial *Trial `json:"trial,omitempty"`
+	Trial *Trial `json:"trial,omitempty"` // The running trial, without its list of changes.
 
-	// Files lists the route files that nodes watch, as NODE:PATH.
-	Files []string `json:"files,omitempty"`
+	Files []string `json:"files,omitempty"` // The route files that nodes watch, as NODE:PATH.
 }
 
 // Blame is a change of the route table after which requests began to fail.
 type Blame struct {
-	Version string    `json:"version"` // VERSION@NODE
+	Version string    `json:"version"` // The version of the change, as VERSION@NODE.
 	Since   time.Time `json:"since"`   // when the node began to serve it
-	Route   string    `json:"route"`   // empty = no route matches these requests any more
-	Path    string    `json:"path"`    // host and path of an example
-	Failed  int       `json:"failed"`  // number of failed requests on record
+	Route   string    `json:"route"`   // The route whose requests fail. It is empty if no route matches these requests any more.
+	Path    string    `json:"path"`    // The host and path of a failed request.
+	Failed  int       `json:"failed"`  // The number of failed requests on record.
 	Cause   string    `json:"cause"`
-	Undo    string    `json:"undo"` // command that undoes the change
+	Undo    string    `json:"undo"` // The command that undoes the change.
 }
 
 // Text describes b in a sentence. now is the current time by the clock of the node.
@@ -148,7 +144,7 @@ func (b *Blame) Text(now time.Time) string {
 // Pending is an object of the route table that a node cannot serve, or a route file that
 // it cannot apply.
 type Pending struct {
-	Kind   string `json:"kind"` // route, upstream, limit, tenant, file, or version for a change that ended the process of the node
+	Kind   string `json:"kind"` // The kind of object, such as `route` or `upstream`. It is `file` for a route file, and `version` for a change that crashed the node.
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
@@ -167,7 +163,7 @@ func (p Pending) Text() string {
 // Drift lists the nodes that do not serve the newest route table.
 type Drift struct {
 	MaxVersionsBehind uint64      `json:"max_versions_behind"`
-	Nodes             []DriftNode `json:"nodes"` // without the nodes that serve the newest table
+	Nodes             []DriftNode `json:"nodes"` // The nodes that are behind.
 }
 
 // DriftNode is a node that does not serve the newest route table.
@@ -175,7 +171,7 @@ type DriftNode struct {
 	Name           string    `json:"name"`
 	RoutesVersion  uint64    `json:"routes_version"`
 	RoutesDigest   string    `json:"routes_digest"`
-	VersionsBehind uint64    `json:"versions_behind"` // 0 = same version, but another digest
+	VersionsBehind uint64    `json:"versions_behind"` // How many versions the node is behind. It is 0 if the node has the same version with another digest.
 	Reason         string    `json:"reason"`
 	Since          time.Time `json:"since,omitzero"`
 }
@@ -183,22 +179,20 @@ type DriftNode struct {
 // Upstream has the endpoints of an upstream, as this node sees them.
 type Upstream struct {
 	Name      string     `json:"name"`
-	Pending   int        `json:"pending"` // requests that wait for a connection
+	Pending   int        `json:"pending"` // The number of requests that wait for a connection.
 	Endpoints []Endpoint `json:"endpoints"`
 
-	Regions []RegionShare `json:"regions"` // in failover order, starting with the region of the node
-	Refused float64       `json:"refused"` // share of requests rejected because no region has capacity, 0..1
+	Regions []RegionShare `json:"regions"` // The regions that get requests, in failover order, starting with the node's region.
+	Refused float64       `json:"refused"` // The share of requests that are rejected because no region has capacity, from 0 to 1.
 
-	// Alone is the reason why the upstream cannot fail over. It is empty if it can, or if
-	// no route uses it.
-	Alone string `json:"alone,omitempty"`
+	Alone string `json:"alone,omitempty"` // Why the upstream cannot fail over. It is absent if the upstream can fail over, or if no route uses it.
 }
 
 // RegionShare is the share of requests for an upstream that a node sends to one region.
 type RegionShare struct {
 	Region string  `json:"region"`
-	Share  float64 `json:"share"`          // 0..1
-	Room   float64 `json:"room,omitempty"` // requests/s that its gateways accept from other regions, by their last reports; 0 for the region of the node
+	Share  float64 `json:"share"`          // The share of the requests, from 0 to 1.
+	Room   float64 `json:"room,omitempty"` // The requests per second that the region's nodes accept from other regions. It is absent for the node's own region.
 }
 
 // Endpoint is an endpoint of an upstream, as this node sees it.
@@ -206,24 +200,20 @@ type Endpoint struct {
 	URL      string    `json:"url"`
 	Region   string    `json:"region"`
 	Weight   int       `json:"weight"`
-	Healthy  bool      `json:"healthy"`          // it is in service
-	State    string    `json:"state"`            // closed, stalled, ejected, unhealthy, half_open or open; while its upstream is not started: asleep, starting or failing; standby if it declines a strict health check that another endpoint passes
-	Since    time.Time `json:"since,omitzero"`   // when the state began; zero = closed
-	Breaker  string    `json:"breaker"`          // closed, open or half_open
-	Reason   string    `json:"reason,omitempty"` // reason of the state
-	Inflight int       `json:"inflight"`         // requests from this node
+	Healthy  bool      `json:"healthy"`          // Whether the endpoint is in service.
+	State    string    `json:"state"`            // One of `closed` (in service), `stalled`, `ejected`, `unhealthy`, `half_open` and `open`. While an on-demand upstream is not running, it is `asleep`, `starting` or `failing`.
+	Since    time.Time `json:"since,omitzero"`   // When the state began. It is absent for the state `closed`.
+	Breaker  string    `json:"breaker"`          // The state of the circuit breaker: `closed`, `open` or `half_open`.
+	Reason   string    `json:"reason,omitempty"` // The reason for the state.
+	Inflight int       `json:"inflight"`         // The number of requests in progress from this node.
 
-	KeepsSessions bool `json:"keeps_sessions,omitempty"` // sticky clients use the endpoint even if its weight is 0
+	KeepsSessions bool `json:"keeps_sessions,omitempty"` // Whether sticky clients use the endpoint even if its weight is 0.
 
-	Verdicts []Verdict `json:"verdicts,omitempty"` // reports of all live nodes that have one
+	Verdicts []Verdict `json:"verdicts,omitempty"` // What the live nodes report about the endpoint.
 
-	// Addresses has the addresses of the URL's host name. It is empty if the URL has an IP address, or
-	// if the node has not resolved the name.
-	Addresses []EndpointAddress `json:"addresses,omitempty"`
+	Addresses []EndpointAddress `json:"addresses,omitempty"` // The addresses of the URL's host name. They are absent if the URL has an IP address, or if the node has not resolved the name.
 
-	// FailingAddresses is set only if Addresses is empty, as for an endpoint of another region. It has the
-	// addresses of the host name that fail their health check at most of the nodes that check them.
-	FailingAddresses []netip.Addr `json:"failing_addresses,omitempty"`
+	FailingAddresses []netip.Addr `json:"failing_addresses,omitempty"` // The addresses that fail their health check at most of the checking nodes. They are listed only if `addresses` is absent, as for an endpoint of another region.
 }
 
 // EndpointAddress is one address of an endpoint's host name.
@@ -235,40 +225,40 @@ type EndpointAddress struct {
 // Verdict is the report of one node about an endpoint.
 type Verdict struct {
 	Node    string    `json:"node"`
-	Check   string    `json:"check"`   // up, down, or unknown if this node does not check the endpoint
-	Breaker string    `json:"breaker"` // closed or open
-	Since   time.Time `json:"since"`   // by the clock of that node
+	Check   string    `json:"check"`   // The result of the health check: `up`, `down`, or `unknown` if that node does not check the endpoint.
+	Breaker string    `json:"breaker"` // The state of that node's circuit breaker: `closed` or `open`.
+	Since   time.Time `json:"since"`   // When the state began, by the clock of that node.
 	Reason  string    `json:"reason,omitempty"`
 }
 
 // Limit is a limit that this node enforces.
 type Limit struct {
 	Name        string `json:"name"`
-	Rate        string `json:"rate"` // as in the route file; empty = the limit is only for concurrent requests
+	Rate        string `json:"rate"` // The rate, as in the route file. It is empty for a limit that has only a concurrency.
 	Burst       int64  `json:"burst,omitzero"`
 	Concurrency int    `json:"concurrency,omitzero"`
-	Scope       string `json:"scope"`   // mesh or node
-	Allowed     uint64 `json:"allowed"` // since the start of this node
-	Refused     uint64 `json:"refused"`
-	Shadow      bool   `json:"shadow,omitzero"`       // it refuses nothing, and only counts what it would
-	WouldRefuse uint64 `json:"would_refuse,omitzero"` // while it was a shadow
+	Scope       string `json:"scope"`                 // Either `mesh` or `node`.
+	Allowed     uint64 `json:"allowed"`               // The number of requests allowed since the node started.
+	Refused     uint64 `json:"refused"`               // The number of requests rejected since the node started.
+	Shadow      bool   `json:"shadow,omitzero"`       // Whether the limit is a dry run that rejects nothing.
+	WouldRefuse uint64 `json:"would_refuse,omitzero"` // The number of requests that the dry run would have rejected.
 }
 
-// Mesh has what one node knows about all members through gossip: GET /v1/mesh.
+// Mesh has what one node knows about all members through gossip.
 type Mesh struct {
-	Node     string     `json:"node"` // that made this list
+	Node     string     `json:"node"` // The node that made this list.
 	Isolated bool       `json:"isolated"`
-	Members  []MeshNode `json:"members"` // ordered by name
+	Members  []MeshNode `json:"members"` // The members, ordered by name.
 }
 
 // MeshNode is the latest report of a member, with its status.
 type MeshNode struct {
 	Node      Node          `json:"node"`
-	Address   string        `json:"address"` // gossip address, host:port
-	Status    string        `json:"status"`  // a Member constant
-	RTTMillis *float64      `json:"rtt_ms"`  // null = unknown
+	Address   string        `json:"address"` // The gossip address, as HOST:PORT.
+	Status    string        `json:"status"`  // One of `alive`, `leaving`, `left` and `failed`.
+	RTTMillis *float64      `json:"rtt_ms"`  // The estimated round-trip time in milliseconds, or null if it is unknown.
 	Listen    Listen        `json:"listen"`
-	Listeners []string      `json:"listeners"` // names of its open listeners for clients
+	Listeners []string      `json:"listeners"` // The names of the member's open listeners for clients.
 	Routes    RoutesVersion `json:"routes"`
 	Load      Load          `json:"load"`
 }

@@ -222,6 +222,18 @@ func TestTheReferenceHasEveryKeyOfARouteFile(t *testing.T) {
 	}
 }
 
+func TestTheReferenceDescribesEveryKey(t *testing.T) {
+	t.Parallel()
+	comments := specComments(t)
+	for _, b := range allBlocks() {
+		for f := range b.typ.Fields() {
+			if name := b.typ.Name() + "." + f.Name; comments[name] == "" {
+				t.Errorf("%s has no comment. Users read that comment in the reference and in their editors.", name)
+			}
+		}
+	}
+}
+
 // decodeExample returns the example of a block, and the first place in it that has the block.
 func decodeExample(t *testing.T, b *block) (*routefile.File, reflect.Value) {
 	t.Helper()

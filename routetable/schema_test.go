@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"reflect"
 	"strings"
 	"testing"
 
+	"github.com/meshgw/meshgw/internal/testing/docpage"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -136,27 +134,11 @@ func (s *schemas) structure(t reflect.Type) object {
 // commentsOf returns the comments of types and fields in a source file.
 func commentsOf(t *testing.T, file string) map[string]string {
 	t.Helper()
-	tree, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
+	comments, err := docpage.Comments(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := map[string]string{}
-	for _, decl := range tree.Decls {
-		d, ok := decl.(*ast.GenDecl)
-		if !ok || d.Tok != token.TYPE {
-			continue
-		}
-		for _, spec := range d.Specs {
-			ts := spec.(*ast.TypeSpec)
-			out[ts.Name.Name] = strings.Join(strings.Fields(d.Doc.Text()), " ")
-			if st, ok := ts.Type.(*ast.StructType); ok {
-				for _, f := range st.Fields.List {
-					out[ts.Name.Name+"."+f.Names[0].Name] = strings.TrimSpace(f.Comment.Text())
-				}
-			}
-		}
-	}
-	return out
+	return comments
 }
 
 func TestSchemaAgreesWithSpec(t *testing.T) {
@@ -166,7 +148,7 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 	root := s.defs["Spec"].(object)
 	delete(s.defs, "Spec")
 	defaults := object{}
-	for name, def := range map[string]string{"upstream": "Upstream", "route": "Route", "limit": "Limit", "tenant": "Tenant"} {
+	for name, def := range map[string]string{"upstream": "Upstream", "route": "Route", "limit": "Limit", "tenant": "Tenant", "access": "Access", "listener": "Listener"} {
 		part := object{}
 		for k, v := range s.defs[def].(object) {
 			if k != "required" {
@@ -178,13 +160,13 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 	}
 	root["properties"].(object)["defaults"] = object{
 		"type": "object", "additionalProperties": false, "properties": defaults,
-		"description": "What holds for the objects of this file that do not say otherwise.",
+		"description": "Default values for the objects of this file, by kind. An object's own values win.",
 	}
 	root["properties"].(object)["include"] = object{
 		"type": "array", "items": object{"type": "string"},
-		"description": "Files that are read with this one, or patterns such as routes/*.yaml, relative to it.",
+		"description": "Other files to read with this file. The paths are relative to this file, and can be patterns such as routes/*.yaml.",
 	}
-	root["patternProperties"] = object{"^x-": object{"description": "Ignored. Such keys may hold values with anchors."}}
+	root["patternProperties"] = object{"^x-": object{"description": "Ignored. Use such keys to hold values with YAML anchors."}}
 	root["$schema"], root["title"], root["$defs"] = "https://json-schema.org/draft/2020-12/schema", "meshgw route file", s.defs
 	var want bytes.Buffer
 	enc := json.NewEncoder(&want)
@@ -199,7 +181,7 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile("schema.json"); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("schema.json is not what Spec says: go test ./routetable -run Schema -update (%v)", err)
+		t.Errorf("schema.json is outdated. Run: go generate ./internal/testing/docpage (%v)", err)
 	}
 	if !json.Valid(routetable.Schema()) {
 		t.Error("the embedded schema is not JSON")

@@ -4,435 +4,1081 @@ package routetable
 // too. Absent fields are zero: Compile applies the defaults, so that they are neither
 // stored nor sent to other nodes. A key without omitempty is required, unless the file has
 // the key in its tag "or".
+//
+// Users read the comments in this file: they become the reference in docs/reference and the
+// hover text in editors. Write them as whole sentences about the keys of the file. A field's
+// comment can end with the sentences "Allowed: ..." and "Default: ...", in this order, which
+// become columns of the reference. Each block also needs an example in testdata/examples.
 
 // Spec is the content of a route file.
 type Spec struct {
+	// The services that routes send requests to.
 	Upstreams []Upstream `json:"upstreams,omitempty"`
-	Routes    []Route    `json:"routes,omitempty"`
-	Limits    []Limit    `json:"limits,omitempty"`
-	Tenants   []Tenant   `json:"tenants,omitempty"`
-	Access    []Access   `json:"access,omitempty"`
+
+	// The routes, which match requests and say what happens to them. Their order does not matter.
+	Routes []Route `json:"routes,omitempty"`
+
+	// The rate limits and concurrency limits that routes can refer to.
+	Limits []Limit `json:"limits,omitempty"`
+
+	// The customers or applications that call your API, each with its credentials and limits.
+	Tenants []Tenant `json:"tenants,omitempty"`
+
+	// The IP allow lists and deny lists that apply to all routes.
+	Access []Access `json:"access,omitempty"`
+
+	// The ports that nodes open in addition to the ports in their settings.
 	Listeners []Listener `json:"listeners,omitempty"`
-	Trial     *Trial     `json:"trial,omitempty"` // each change begins as a trial
+
+	// Rolls out every change of the route table as a canary.
+	// Default: changes go live at once.
+	Trial *Trial `json:"trial,omitempty"`
 }
 
-// Trial makes trials the usual way to change the table: some clients get each change first.
+// Trial rolls out every change of the route table as a canary. A share of the clients gets the change first, and the
+// change is rolled back if it does worse than the current route table.
 type Trial struct {
-	Share Share    `json:"share"`         // of the clients, such as 5%; up to 50%
-	For   Duration `json:"for,omitempty"` // how long the trial takes, default 10m; then all clients get the change
-	By    string   `json:"by,omitempty"`  // what a client is known by: client_ip, tenant, header:NAME or request; default client_ip, and request while there are too few clients to compare
+	// The share of the clients that gets a change first.
+	// Allowed: more than `0%`, up to `50%`.
+	Share Share `json:"share"`
+
+	// How long the canary runs before all clients get the change.
+	// Allowed: up to `720h`.
+	// Default: `10m`.
+	For Duration `json:"for,omitempty"`
+
+	// What identifies a client. With `request`, each request is assigned separately.
+	// Allowed: `client_ip`, `tenant`, `header:NAME` or `request`.
+	// Default: `client_ip`, or `request` while there are too few clients to compare.
+	By string `json:"by,omitempty"`
 }
 
-// Upstream is a service with the addresses of its endpoints.
+// Upstream is a service that routes send requests to. It lists the service's endpoints, and configures load balancing,
+// health checks, timeouts and retries.
 type Upstream struct {
-	Name           string          `json:"name"`
-	Protocol       string          `json:"protocol,omitempty"`        // to the endpoints: http1 (default), h2c (HTTP/2 without TLS), h2 (HTTP/2 over TLS), or tcp for TCP routes
-	Endpoints      []Endpoint      `json:"endpoints,omitempty"`       // a URL alone is short for {url: URL}
-	Balance        *Balance        `json:"balance,omitempty"`         // how an endpoint is chosen
-	Failover       *Failover       `json:"failover,omitempty"`        // to other regions, on by default
-	HealthCheck    *HealthCheck    `json:"health_check,omitempty"`    // active health checks; without them only the results of requests count
-	TLS            *UpstreamTLS    `json:"tls,omitempty"`             // for https endpoints
-	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitempty"` // on by default
-	Outlier        *Outlier        `json:"outlier,omitempty"`         // limits how many endpoints are ejected for errors or latency
-	Timeouts       *Timeouts       `json:"timeouts,omitempty"`
-	Retries        *Retries        `json:"retries,omitempty"`         // on by default
-	MaxConnections int             `json:"max_connections,omitempty"` // per endpoint; default 512 for requests, and 8192 for streams besides
-	MaxPending     *int            `json:"max_pending,omitempty"`     // requests that wait for a connection, default 1024
-	OnDemand       *OnDemand       `json:"on_demand,omitempty"`       // starts the endpoints when requests find none
-	ProxyProtocol  string          `json:"proxy_protocol,omitempty"`  // with protocol tcp: v1 or v2 begins each connection with a PROXY header that has the client's address
+	// The name by which routes refer to the upstream.
+	Name string `json:"name"`
+
+	// The protocol towards the endpoints: HTTP/1.1 (`http1`), HTTP/2 in cleartext (`h2c`) or HTTP/2 over TLS (`h2`). A
+	// gRPC server needs `h2c` or `h2`. The upstream of a TCP route needs `tcp`.
+	// Default: `http1`.
+	Protocol string `json:"protocol,omitempty"`
+
+	// The instances of the service. An element can be a URL alone, which is short for `{url: URL}`. An upstream
+	// without endpoints responds with 503.
+	Endpoints []Endpoint `json:"endpoints,omitempty"`
+
+	// The load balancing policy and sticky sessions.
+	Balance *Balance `json:"balance,omitempty"`
+
+	// Whether requests fail over to other regions, and to which regions.
+	// Default: on.
+	Failover *Failover `json:"failover,omitempty"`
+
+	// Active health checks. Without them, only the results of requests show whether an endpoint works.
+	// Default: off.
+	HealthCheck *HealthCheck `json:"health_check,omitempty"`
+
+	// The TLS settings for endpoints with an `https://` or `tls://` URL.
+	TLS *UpstreamTLS `json:"tls,omitempty"`
+
+	// Stops sending requests to an endpoint after consecutive failures.
+	// Default: on.
+	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitempty"`
+
+	// Ejects endpoints that fail more often or respond more slowly than the other endpoints.
+	// Default: on.
+	Outlier *Outlier `json:"outlier,omitempty"`
+
+	// The timeouts of requests to this upstream. A route can override them.
+	Timeouts *Timeouts `json:"timeouts,omitempty"`
+
+	// When and how often a failed request is retried. A route can override these settings.
+	// Default: one retry.
+	Retries *Retries `json:"retries,omitempty"`
+
+	// The maximum number of requests in progress from one node to one endpoint. If you set it, the number includes
+	// streams such as WebSockets and downloads.
+	// Allowed: `1` to `1000000`.
+	// Default: `512` requests, plus 8,192 streams.
+	MaxConnections int `json:"max_connections,omitempty"`
+
+	// The maximum number of requests that wait at one node for a free connection. Further requests get 503.
+	// Allowed: `0` to `1000000`.
+	// Default: `1024`.
+	MaxPending *int `json:"max_pending,omitempty"`
+
+	// Scales the service to zero: webhooks start it when a request arrives, and stop it when it is idle.
+	// Default: off.
+	OnDemand *OnDemand `json:"on_demand,omitempty"`
+
+	// Begins each connection with a PROXY protocol header that has the client's address. It requires the protocol
+	// `tcp`.
+	// Default: off.
+	ProxyProtocol string `json:"proxy_protocol,omitempty"`
 }
 
-// OnDemand says how the endpoints of an upstream are started and stopped.
+// OnDemand scales an upstream to zero. One node of the mesh calls a webhook to start the service when a request finds
+// no endpoint, and another webhook to stop the idle service. The endpoints cannot have a `region` unless
+// `failover.via` is `direct`.
 type OnDemand struct {
-	Start string    `json:"start"`          // URL that one node of the mesh calls by POST when requests find no endpoint. It has to bear a second call
-	Stop  string    `json:"stop,omitempty"` // the same when nobody has used the upstream for a while
-	Idle  Duration  `json:"idle,omitempty"` // how long that is, default 10m
-	Wait  *Duration `json:"wait,omitempty"` // how long requests wait for an endpoint, default 30s; 0s = they get 503 at once
+	// The `http://` or `https://` URL that receives a POST request to start the service. The call must be idempotent.
+	Start string `json:"start"`
+
+	// The `http://` or `https://` URL that receives a POST request to stop the service.
+	// Default: the service is never stopped.
+	Stop string `json:"stop,omitempty"`
+
+	// How long the upstream must be unused before `stop` is called. It requires `stop`.
+	// Allowed: at least `1s`.
+	// Default: `10m`.
+	Idle Duration `json:"idle,omitempty"`
+
+	// How long a request waits for the service to start. With `0s`, the request gets 503 at once.
+	// Allowed: up to `10m`.
+	// Default: `30s`.
+	Wait *Duration `json:"wait,omitempty"`
 }
 
-// Endpoint is one address of an upstream.
+// Endpoint is one instance of a service, or a name that resolves to several instances.
 type Endpoint struct {
-	URL    string `json:"url"`              // http or https; its path is put before the path of each request. dnssrv+http://NAME finds addresses by the SRV records of NAME. unix:/PATH is a unix socket on each node. With protocol tcp, the URL is tcp://HOST:PORT or tls://HOST:PORT
-	Region string `json:"region,omitempty"` // empty = local in every region
-	Weight *int   `json:"weight,omitempty"` // default 100; 0 = drained
+	// An `http://` or `https://` URL, or `unix:/PATH` for a unix socket on each node. If the URL has a path, that path
+	// is put in front of each request's path. `dnssrv+http://NAME` discovers endpoints from DNS SRV records, and
+	// `set+http://NAME` uses an endpoint set. With the protocol `tcp`, write `tcp://HOST:PORT` or `tls://HOST:PORT`.
+	URL string `json:"url"`
 
-	KeepSessions bool `json:"keep_sessions,omitempty"` // while the weight is 0, clients with a sticky session at the endpoint keep using it
+	// The region in which the endpoint runs. It must be the `--region` of at least one node.
+	// Default: local to every node.
+	Region string `json:"region,omitempty"`
+
+	// The endpoint's share of the requests, relative to the other endpoints. An endpoint with weight 0 is drained.
+	// Allowed: `0` to `1000000`.
+	// Default: `100`.
+	Weight *int `json:"weight,omitempty"`
+
+	// Lets clients with a sticky session keep using the endpoint while its weight is 0.
+	KeepSessions bool `json:"keep_sessions,omitempty"`
 }
 
-// Balance is the load balancing policy of an upstream.
+// Balance configures how a node chooses the endpoint for a request.
 type Balance struct {
-	Policy string  `json:"policy,omitempty"` // least_request (default), round_robin, random, consistent_hash or ewma
-	Hash   *Hash   `json:"hash,omitempty"`   // for consistent_hash; default is the client's address
-	Sticky *Sticky `json:"sticky,omitempty"` // sticky sessions: a client stays with the endpoint that answered its first request
+	// The load balancing policy. `least_request` prefers the endpoint with the fewest requests in progress, and `ewma`
+	// also considers recent latency. All policies respect the weights.
+	// Default: `least_request`.
+	Policy string `json:"policy,omitempty"`
 
-	HashBalanceFactor int `json:"hash_balance_factor,omitempty"` // for consistent_hash: the most requests in progress that an endpoint takes, in percent of its fair share, such as 125. By default there is no bound, and a key stays on its endpoint
+	// The part of the request that is hashed. It requires the policy `consistent_hash`.
+	// Default: the client's address.
+	Hash *Hash `json:"hash,omitempty"`
+
+	// Turns on sticky sessions, which keep a client on the endpoint that answered its first request. Write `sticky:
+	// {}` to use a cookie with the defaults.
+	// Default: off.
+	Sticky *Sticky `json:"sticky,omitempty"`
+
+	// Bounds the load under `consistent_hash`. With `125`, an endpoint takes at most 125% of its fair share of the
+	// requests in progress, and further requests go to the next endpoint.
+	// Allowed: `100` to `10000`.
+	// Default: no bound.
+	HashBalanceFactor int `json:"hash_balance_factor,omitempty"`
 }
 
-// Sticky configures sticky sessions, by a cookie or by the service's own session header. Only the
-// nodes of the mesh can read which endpoint a session belongs to.
+// Sticky configures sticky sessions, either with a cookie that the gateway sets or with the service's own session
+// header. Only the nodes of the mesh can read which endpoint a session belongs to.
 type Sticky struct {
-	Cookie   string   `json:"cookie,omitempty"`    // name of the cookie, default meshgw-sticky
-	MaxAge   Duration `json:"max_age,omitempty"`   // default: until the browser is closed
-	SameSite string   `json:"same_site,omitempty"` // lax (default), strict or none
-	Header   string   `json:"header,omitempty"`    // instead of a cookie: the header in which the service issues a session id and clients send it back, such as mcp-session-id
+	// The name of the cookie. Sticky upstreams that serve the same host need different names.
+	// Default: `meshgw-sticky`.
+	Cookie string `json:"cookie,omitempty"`
+
+	// The lifetime of the cookie.
+	// Allowed: at least `1s`.
+	// Default: until the browser is closed.
+	MaxAge Duration `json:"max_age,omitempty"`
+
+	// The cookie's SameSite attribute.
+	// Default: `lax`.
+	SameSite string `json:"same_site,omitempty"`
+
+	// The header in which the service issues a session ID and clients send it back, such as `mcp-session-id`. It
+	// replaces the cookie, so it cannot be combined with the other keys.
+	Header string `json:"header,omitempty"`
 }
 
-// Hash selects what consistent_hash hashes. Exactly one field is set.
+// Hash selects the part of a request that the policy `consistent_hash` hashes. Set exactly one key. Requests that lack
+// the header or cookie are spread at random.
 type Hash struct {
-	Header   string `json:"header,omitempty"`
-	Cookie   string `json:"cookie,omitempty"`
-	ClientIP bool   `json:"client_ip,omitempty"`
-	Path     bool   `json:"path,omitempty"`
+	// Hashes the value of the header with this name.
+	Header string `json:"header,omitempty"`
+
+	// Hashes the value of the cookie with this name.
+	Cookie string `json:"cookie,omitempty"`
+
+	// Hashes the client's IP address.
+	ClientIP bool `json:"client_ip,omitempty"`
+
+	// Hashes the request's path.
+	Path bool `json:"path,omitempty"`
 }
 
-// Failover configures whether requests may go to other regions, and to which.
+// Failover configures how requests go to other regions when the endpoints of the node's own region cannot serve them.
 type Failover struct {
-	Enabled *bool    `json:"enabled,omitempty"` // default true
-	Regions []string `json:"regions,omitempty"` // in order of preference; none = the nearest by round-trip time
-	Via     string   `json:"via,omitempty"`     // through the gateways of the other region (mesh, default) or straight to its endpoints (direct)
+	// Whether requests may go to other regions.
+	// Default: `true`.
+	Enabled *bool `json:"enabled,omitempty"`
+
+	// The regions to fail over to, in order of preference.
+	// Default: all regions, the nearest first by round-trip time.
+	Regions []string `json:"regions,omitempty"`
+
+	// How a request reaches the other region: through a node of that region (`mesh`), or straight to the endpoint
+	// (`direct`).
+	// Default: `mesh`.
+	Via string `json:"via,omitempty"`
 }
 
-// HealthCheck configures active health checks of each endpoint, by an HTTP path or by the
-// gRPC health protocol. With protocol tcp, a check without a path only opens a connection.
+// HealthCheck configures active health checks of each endpoint. Set either `path` for an HTTP check or `grpc` for the
+// gRPC health protocol. With the protocol `tcp`, a check without `path` only opens a connection.
 type HealthCheck struct {
 	// Headers and Statuses are pointers so that two HealthChecks can be compared with ==.
 
-	Path           string             `json:"path,omitempty"`            // path and query to request
-	GRPC           *GRPCCheck         `json:"grpc,omitempty"`            // for upstreams with protocol h2c or h2, instead of path
-	Host           string             `json:"host,omitempty"`            // Host header, with or without a port; default is the host of the endpoint's URL
-	Headers        *map[string]string `json:"headers,omitempty"`         // further request headers
-	Statuses       *[]string          `json:"statuses,omitempty"`        // healthy statuses, such as 200, 2xx or 200-299; default 200-399
-	Interval       Duration           `json:"interval,omitempty"`        // default 2s
-	Timeout        Duration           `json:"timeout,omitempty"`         // default 1s
-	UnhealthyAfter int                `json:"unhealthy_after,omitempty"` // failed checks in a row, default 3
-	HealthyAfter   int                `json:"healthy_after,omitempty"`   // successful checks in a row, default 2
-	Port           int                `json:"port,omitempty"`            // with protocol tcp: another port of the endpoint's host, which is checked without TLS and without a PROXY header
-	Strict         bool               `json:"strict,omitempty"`          // with protocol tcp: an unhealthy endpoint never gets a connection, and its open connections are closed
+	// The path to request with GET. It can include a query. If the endpoint's URL has a path, that path is put in
+	// front.
+	Path string `json:"path,omitempty"`
+
+	// Uses the gRPC health protocol. It requires the protocol `h2c` or `h2`.
+	GRPC *GRPCCheck `json:"grpc,omitempty"`
+
+	// The Host header of the check, with or without a port.
+	// Default: the host of the endpoint's URL.
+	Host string `json:"host,omitempty"`
+
+	// Additional request headers, by name.
+	Headers *map[string]string `json:"headers,omitempty"`
+
+	// The statuses that pass an HTTP check. Redirects are not followed.
+	// Allowed: statuses, classes or ranges, such as `200`, `2xx` or `200-299`.
+	// Default: `[200-399]`.
+	Statuses *[]string `json:"statuses,omitempty"`
+
+	// The time between two checks.
+	// Allowed: at least `100ms`.
+	// Default: `2s`.
+	Interval Duration `json:"interval,omitempty"`
+
+	// How long a check may take. It cannot be longer than `interval`.
+	// Default: `1s`.
+	Timeout Duration `json:"timeout,omitempty"`
+
+	// The number of consecutive failed checks that make an endpoint unhealthy.
+	// Allowed: `1` to `100`.
+	// Default: `3`.
+	UnhealthyAfter int `json:"unhealthy_after,omitempty"`
+
+	// The number of consecutive passed checks that make an endpoint healthy again.
+	// Allowed: `1` to `100`.
+	// Default: `2`.
+	HealthyAfter int `json:"healthy_after,omitempty"`
+
+	// Checks this port of the endpoint's host, without TLS and without a PROXY header. It requires the protocol `tcp`.
+	// Allowed: `1` to `65535`.
+	// Default: the endpoint's own port.
+	Port int `json:"port,omitempty"`
+
+	// Never uses an unhealthy endpoint, even as a last resort, and closes the endpoint's open connections. It requires
+	// the protocol `tcp`.
+	Strict bool `json:"strict,omitempty"`
 }
 
-// GRPCCheck calls grpc.health.v1.Health of the endpoint.
+// GRPCCheck checks an endpoint by calling `grpc.health.v1.Health/Check`.
 type GRPCCheck struct {
-	Service string `json:"service,omitempty"` // empty = the whole server
+	// The name of the gRPC service to check.
+	// Allowed: up to 256 bytes.
+	// Default: the whole server.
+	Service string `json:"service,omitempty"`
 }
 
-// UpstreamTLS configures the TLS connections to https endpoints.
+// UpstreamTLS configures the TLS connections to endpoints with an `https://` or `tls://` URL. A file must exist on
+// every node. Write `secret:NAME` instead of a path to use a secret of the mesh.
 type UpstreamTLS struct {
-	CA         string `json:"ca,omitempty"`          // file with the CA certificates that verify endpoints; default are the CAs of the system
-	ServerName string `json:"server_name,omitempty"` // name that endpoints are asked for and that their certificates must have; default is the host of the URL
-	Cert       string `json:"cert,omitempty"`        // file with a client certificate
-	Key        string `json:"key,omitempty"`         // file with its key
+	// The PEM file or secret with the CA certificates that verify the endpoints.
+	// Default: the system's CAs.
+	CA string `json:"ca,omitempty"`
+
+	// The server name (SNI) that the node sends. The endpoint's certificate must be valid for this name.
+	// Default: the host of the endpoint's URL.
+	ServerName string `json:"server_name,omitempty"`
+
+	// The PEM file or secret with a client certificate for mutual TLS. It requires `key`.
+	Cert string `json:"cert,omitempty"`
+
+	// The PEM file or secret with the private key of `cert`.
+	Key string `json:"key,omitempty"`
 
 	// It is a pointer so that two UpstreamTLS can be compared with ==.
 
-	SubjectAltNames    *[]string `json:"subject_alt_names,omitempty"`    // of which the endpoint's certificate must have one, instead of server_name: host names, addresses or URIs such as spiffe://example.com/cart
-	InsecureSkipVerify bool      `json:"insecure_skip_verify,omitempty"` // accepts every certificate: whoever is on the way can read and change the requests
+	// The endpoint's certificate must have one of these names instead of `server_name`. A name can be a host name, an
+	// IP address or a URI such as `spiffe://example.com/cart`.
+	SubjectAltNames *[]string `json:"subject_alt_names,omitempty"`
+
+	// Accepts every certificate, so anyone on the network path can read and change the requests. It cannot be combined
+	// with `ca` or `subject_alt_names`.
+	InsecureSkipVerify bool `json:"insecure_skip_verify,omitempty"`
 }
 
-// CircuitBreaker stops sending requests to an endpoint after consecutive failures.
+// CircuitBreaker stops sending requests to an endpoint after consecutive failures. Each node has its own circuit
+// breaker for each endpoint.
 type CircuitBreaker struct {
-	Enabled             *bool    `json:"enabled,omitempty"`              // default true
-	ConsecutiveFailures int      `json:"consecutive_failures,omitempty"` // default 5
-	OpenFor             Duration `json:"open_for,omitempty"`             // time until the endpoint is tried again, default 30s
+	// Whether the upstream's endpoints have circuit breakers.
+	// Default: `true`.
+	Enabled *bool `json:"enabled,omitempty"`
+
+	// The number of consecutive failures that open the circuit breaker.
+	// Allowed: `1` to `1000000`.
+	// Default: `5`.
+	ConsecutiveFailures int `json:"consecutive_failures,omitempty"`
+
+	// How long the circuit breaker stays open before it lets a test request through.
+	// Allowed: up to `1h`.
+	// Default: `30s`.
+	OpenFor Duration `json:"open_for,omitempty"`
 }
 
-// Outlier limits the ejection of endpoints that fail or respond slowly compared with
-// others.
+// Outlier configures outlier detection, which ejects endpoints that fail more often or respond more slowly than the
+// other endpoints.
 type Outlier struct {
-	MaxEjectedPercent *int `json:"max_ejected_percent,omitempty"` // default 50
+	// No endpoint is ejected if more than this percentage of the endpoints would then be out of service. `0` turns
+	// outlier detection off.
+	// Allowed: `0` to `100`.
+	// Default: `50`.
+	MaxEjectedPercent *int `json:"max_ejected_percent,omitempty"`
 }
 
-// Timeouts limits the stages of a request. 0s turns a timeout off.
+// Timeouts sets the time limits for the stages of a request. `0s` turns a timeout off. Each timeout that a route sets
+// overrides the same timeout of its upstream. `response` and `request` do not apply to gRPC calls, which carry their
+// own deadline.
 type Timeouts struct {
-	Connect  *Duration `json:"connect,omitempty"`  // upstreams only, default 5s
-	Response *Duration `json:"response,omitempty"` // of one attempt, until the response headers, default 60s; 102 Processing restarts it
-	Request  *Duration `json:"request,omitempty"`  // of all attempts together, until the response headers, default 60s
-	Idle     *Duration `json:"idle,omitempty"`     // longest pause in an upload, a download or a tunnel. By default, endpoints may pause for 5m, clients for 60s and tunnels for 1h
+	// The time to connect to an endpoint. It cannot be longer than `response` or `request`. Only an upstream can set
+	// it.
+	// Allowed: up to `24h`.
+	// Default: `5s`.
+	Connect *Duration `json:"connect,omitempty"`
+
+	// The time that one attempt waits for the response headers. The interim response 102 Processing restarts it. It
+	// cannot be longer than `request`.
+	// Allowed: up to `24h`.
+	// Default: `60s`.
+	Response *Duration `json:"response,omitempty"`
+
+	// The time that all attempts together wait for the response headers.
+	// Allowed: up to `24h`.
+	// Default: `60s`.
+	Request *Duration `json:"request,omitempty"`
+
+	// The longest pause in an upload, a download or a tunnel such as a WebSocket.
+	// Allowed: up to `24h`.
+	// Default: `5m` for endpoints, `60s` for clients and `1h` for tunnels.
+	Idle *Duration `json:"idle,omitempty"`
 }
 
-// Retries limits how often a request is attempted.
+// Retries configures when a failed request is sent again. A request that may have reached the endpoint is retried only
+// if it is idempotent.
 type Retries struct {
-	Attempts      int      `json:"attempts,omitempty"`       // including the first, default 2; 1 = no retries
-	On            []string `json:"on,omitzero"`              // connect_failure, reset, stalled, 500, 502, 503, 504; default is the first three, and 503 for GET, HEAD and OPTIONS
-	BudgetPercent *int     `json:"budget_percent,omitempty"` // upstreams only: retries in percent of all requests, default 20
+	// The maximum number of attempts, including the first. `1` turns retries off. A failed connection does not count
+	// as an attempt.
+	// Allowed: `1` to `10`.
+	// Default: `2`.
+	Attempts int `json:"attempts,omitempty"`
+
+	// The failures that cause a retry. `reset` means that the connection broke before the response. `stalled` means
+	// that the endpoint became unhealthy while the request waited. If you list `stalled`, it also covers the response
+	// timeout.
+	// Default: `connect_failure` and `reset`; for GET, HEAD and OPTIONS also `stalled` and `503`.
+	On []string `json:"on,omitzero"`
+
+	// The retry budget: retries may add this percentage to the upstream's requests. Ten retries in ten seconds are
+	// always allowed. Only an upstream can set it.
+	// Allowed: `0` to `100`.
+	// Default: `20`.
+	BudgetPercent *int `json:"budget_percent,omitempty"`
 }
 
-// Route selects requests and says what happens to them. Exactly one of upstream, split,
-// redirect, respond, rate_limits, gather and files is set.
+// Route matches requests and says what happens to them. If several routes match a request, the most specific route
+// wins. Every route has exactly one action, such as `upstream`, `split`, `redirect` or `respond`.
 type Route struct {
-	Name            string         `json:"name"`
-	Hosts           []string       `json:"hosts,omitempty"`            // names or patterns such as *.example.com; none or "*" = every host
-	Match           []Match        `json:"match,omitempty"`            // one of them must match; none = every request
-	EncodedSlashes  string         `json:"encoded_slashes,omitempty"`  // paths with %2F or %5C: reject (default), keep, or same_route, which keeps them if this route also matches the path with slashes in their place
-	Upgrade         string         `json:"upgrade,omitempty"`          // protocols that clients may switch to by the header Upgrade: any (default; never HTTP or TLS), websocket or off
-	Listeners       []string       `json:"listeners,omitempty"`        // names of listeners; by default all listeners except those with protocol tcp
-	TLS             string         `json:"tls,omitempty"`              // certificates for the hosts by ACME: auto or off; default is the setting --tls of the nodes. passthrough forwards TLS connections for the hosts to a TCP upstream without decrypting them
-	Upstream        string         `json:"upstream,omitempty"`         // name of an upstream
-	Split           []Split        `json:"split,omitempty"`            // between several upstreams, by weight
-	Rewrite         *Rewrite       `json:"rewrite,omitempty"`          // of the path or host that the upstream gets
-	RequestHeaders  *HeaderOps     `json:"request_headers,omitempty"`  // changes of the request headers
-	ResponseHeaders *HeaderOps     `json:"response_headers,omitempty"` // changes of the response headers
-	Redirect        *Redirect      `json:"redirect,omitempty"`
-	Mirror          *Mirror        `json:"mirror,omitempty"`   // sends copies of requests to another upstream
-	Mirrors         []Mirror       `json:"mirrors,omitempty"`  // the same with several upstreams
-	Limits          []string       `json:"limits,omitempty"`   // names of limits
-	Allow           *CIDRs         `json:"allow,omitempty"`    // only these client addresses
-	Deny            *CIDRs         `json:"deny,omitempty"`     // not these client addresses
-	Priority        string         `json:"priority,omitempty"` // under overload low is rejected first: critical, high, normal (default) or low
-	Auth            []Auth         `json:"auth,omitempty"`     // one of them must accept the request; none = no authentication
-	Satisfy         string         `json:"satisfy,omitempty"`  // how many of auth must accept the request: any (default) or all
-	Tenants         []string       `json:"tenants,omitzero"`   // only requests of these tenants; none = all requests
-	CORS            *CORS          `json:"cors,omitempty"`
-	Compress        *Compress      `json:"compress,omitempty"`    // of responses
-	MaxBody         *Bytes         `json:"max_body,omitempty"`    // default 10MiB; 0 = no limit
-	Timeouts        *Timeouts      `json:"timeouts,omitempty"`    // instead of those of the upstream
-	Retries         *Retries       `json:"retries,omitempty"`     // instead of those of the upstream, also at the same endpoint where there is no other
-	Respond         *Respond       `json:"respond,omitempty"`     // a fixed response
-	RateLimits      bool           `json:"rate_limits,omitempty"` // answers Envoy's rate limit service by the limits that have a descriptor; needs auth or allow
-	Gather          []GatheredPart `json:"gather,omitempty"`      // one JSON object with the responses to several paths of the same host
-	ErrorPages      []ErrorPage    `json:"error_pages,omitempty"` // replace the bodies of errors; the first page that matches is used
-	Created         string         `json:"created,omitempty"`     // time such as 2026-01-31T12:00:00Z. Of routes that match equally the earliest wins, then the first by name; those without created come before
+	// The route's name, which appears in logs, metrics and the status.
+	Name string `json:"name"`
 
-	Files *Files `json:"files,omitempty"` // Serves static files from a directory.
+	// The host names that the route serves, without ports. `*.example.com` matches all subdomains, and `*` matches
+	// every host.
+	// Default: every host.
+	Hosts []string `json:"hosts,omitempty"`
+
+	// The conditions on path, method, headers, query and cookies. A request must match at least one element.
+	// Default: every request.
+	Match []Match `json:"match,omitempty"`
+
+	// What happens to a path that contains `%2F` or `%5C`. `reject` responds with 400, and `keep` passes the path on.
+	// `same_route` passes the path on only if this route also matches it with the slashes decoded.
+	// Default: `reject`.
+	EncodedSlashes string `json:"encoded_slashes,omitempty"`
+
+	// The protocols that clients may switch to with the Upgrade header. `any` excludes upgrades to HTTP and TLS.
+	// Default: `any`.
+	Upgrade string `json:"upgrade,omitempty"`
+
+	// The names of the listeners on which the route is served, such as `https`.
+	// Default: all listeners except TCP listeners.
+	Listeners []string `json:"listeners,omitempty"`
+
+	// Whether the nodes get certificates for the route's hosts by ACME. `auto` requires `hosts` with host names.
+	// `passthrough` instead forwards the hosts' TLS connections to a TCP upstream without decrypting them.
+	// Default: as the node setting `--tls` says.
+	TLS string `json:"tls,omitempty"`
+
+	// An action that proxies the request to the upstream with this name.
+	Upstream string `json:"upstream,omitempty"`
+
+	// An action that divides the requests between several upstreams by weight.
+	Split []Split `json:"split,omitempty"`
+
+	// Changes the path or the Host header that the upstream receives. It cannot be combined with `redirect` or
+	// `respond`.
+	Rewrite *Rewrite `json:"rewrite,omitempty"`
+
+	// Sets, adds and removes headers of the request to the upstream.
+	RequestHeaders *HeaderOps `json:"request_headers,omitempty"`
+
+	// Sets, adds and removes headers of the response to the client.
+	ResponseHeaders *HeaderOps `json:"response_headers,omitempty"`
+
+	// An action that responds with a redirect.
+	Redirect *Redirect `json:"redirect,omitempty"`
+
+	// Sends copies of requests to another upstream. It requires `upstream` or `split`.
+	Mirror *Mirror `json:"mirror,omitempty"`
+
+	// Sends copies of requests to several upstreams. It cannot be combined with `mirror`.
+	Mirrors []Mirror `json:"mirrors,omitempty"`
+
+	// The names of the rate limits and concurrency limits that apply. A request must pass all of them.
+	Limits []string `json:"limits,omitempty"`
+
+	// Only clients from these networks may use the route. Other clients get 403.
+	// Default: all clients.
+	Allow *CIDRs `json:"allow,omitempty"`
+
+	// Clients from these networks get 403, even if `allow` includes them.
+	Deny *CIDRs `json:"deny,omitempty"`
+
+	// The priority for load shedding. An overloaded node rejects `low` requests first, and never rejects `critical`
+	// requests for lack of CPU. The priority does not affect which route matches.
+	// Default: `normal`.
+	Priority string `json:"priority,omitempty"`
+
+	// The methods of authentication that the route accepts.
+	// Default: no authentication.
+	Auth []Auth `json:"auth,omitempty"`
+
+	// Whether one method in `auth` must accept the request (`any`) or every method (`all`).
+	// Default: `any`.
+	Satisfy string `json:"satisfy,omitempty"`
+
+	// The names of the tenants that may use the route. The route rejects all other requests.
+	// Default: all requests.
+	Tenants []string `json:"tenants,omitzero"`
+
+	// Allows cross-origin requests from web pages (CORS).
+	// Default: off.
+	CORS *CORS `json:"cors,omitempty"`
+
+	// Compresses responses. Write `compress: {}` to use the defaults.
+	// Default: off.
+	Compress *Compress `json:"compress,omitempty"`
+
+	// The maximum size of a request body, or of each message of a gRPC call. A larger request gets 413. `0` removes
+	// the limit.
+	// Default: `10MiB`.
+	MaxBody *Bytes `json:"max_body,omitempty"`
+
+	// Overrides timeouts of the upstream for this route.
+	// Default: the upstream's timeouts.
+	Timeouts *Timeouts `json:"timeouts,omitempty"`
+
+	// Overrides the upstream's retry settings for this route. With this block, a request is also retried at the same
+	// endpoint if there is no other endpoint.
+	// Default: the upstream's settings.
+	Retries *Retries `json:"retries,omitempty"`
+
+	// An action that returns a fixed response.
+	Respond *Respond `json:"respond,omitempty"`
+
+	// An action that serves Envoy's rate limit API, using the limits that have a `descriptor`. It requires `auth` or
+	// `allow`.
+	RateLimits bool `json:"rate_limits,omitempty"`
+
+	// An action that requests several paths of the same host and combines the responses into one JSON object.
+	// Allowed: 1 to 16 parts.
+	Gather []GatheredPart `json:"gather,omitempty"`
+
+	// Custom error pages. The first page that matches an error is used.
+	ErrorPages []ErrorPage `json:"error_pages,omitempty"`
+
+	// A fixed age that breaks ties between routes that match equally well. The earliest route wins, and then the name
+	// decides. Routes without `created` win over routes with it.
+	// Allowed: an RFC 3339 time, such as `2026-01-31T12:00:00Z`.
+	Created string `json:"created,omitempty"`
+
+	// An action that serves static files from a directory.
+	Files *Files `json:"files,omitempty"`
 }
 
-// Match is a set of conditions that must all hold. At most one of path, path_prefix and
-// path_regex is set; without any, every path matches.
+// Match is a set of conditions that a request must all meet. Set at most one of `path`, `path_prefix` and
+// `path_regex`. If none of them is set, every path matches.
 type Match struct {
-	Path       string      `json:"path,omitempty"`        // the whole path
-	PathPrefix string      `json:"path_prefix,omitempty"` // whole segments: /a matches /a and /a/b, but not /ab
-	PathRegex  string      `json:"path_regex,omitempty"`  // RE2 syntax; must match the whole path
-	Methods    []string    `json:"methods,omitempty"`
-	Headers    []NameValue `json:"headers,omitempty"` // compared with an exact value or a regular expression
-	Query      []NameValue `json:"query,omitempty"`   // compared with an exact value or a regular expression
-	Cookies    []NameValue `json:"cookies,omitempty"` // compared with an exact value or a regular expression
+	// Matches exactly this path.
+	Path string `json:"path,omitempty"`
+
+	// Matches whole path segments: `/a` matches `/a` and `/a/b`, but not `/ab`.
+	PathPrefix string `json:"path_prefix,omitempty"`
+
+	// A regular expression in RE2 syntax. It must match the whole path.
+	PathRegex string `json:"path_regex,omitempty"`
+
+	// The request must have one of these methods, written in upper case.
+	// Default: all methods.
+	Methods []string `json:"methods,omitempty"`
+
+	// The request must have all of these headers.
+	Headers []NameValue `json:"headers,omitempty"`
+
+	// The request must have all of these query parameters. They are decoded before the comparison.
+	Query []NameValue `json:"query,omitempty"`
+
+	// The request must have all of these cookies.
+	Cookies []NameValue `json:"cookies,omitempty"`
 }
 
-// GatheredPart is one of the responses that a route gathers.
+// GatheredPart is one of the requests whose responses a route combines. The route that matches the part's path decides
+// on its upstream, authentication and limits.
 type GatheredPart struct {
-	Name     string `json:"name"`               // its key in the JSON object
-	Path     string `json:"path"`               // the route of this path decides on everything else. Without a query it gets that of the request. $1 to $9 are replaced by the groups of path_regex
-	Required bool   `json:"required,omitempty"` // unless its status is 2xx, the whole response is 502
+	// The key of this part in the combined JSON object.
+	Name string `json:"name"`
+
+	// The path to request. A path without a query gets the client's query. `$1` to `$9` insert the groups of the
+	// route's `path_regex`.
+	Path string `json:"path"`
+
+	// Makes the whole response a 502 unless this part has a 2xx status.
+	Required bool `json:"required,omitempty"`
 }
 
-// NameValue is a header, query parameter or cookie with its value.
+// NameValue is a name with the value that it must have.
 type NameValue struct {
-	Name       string `json:"name"`
-	Value      string `json:"value" or:"value_regex"` // a match can have value_regex instead
-	IgnoreCase bool   `json:"ignore_case,omitempty"`  // of headers only: upper and lower case letters are equal
-	ValueRegex string `json:"value_regex,omitempty"`  // in a match, instead of value: a regular expression in RE2 syntax that must match the whole value
+	// The name of the header, query parameter, cookie or JWT claim.
+	Name string `json:"name"`
+
+	// The exact value. In `match`, you can set `value_regex` instead.
+	Value string `json:"value" or:"value_regex"`
+
+	// Compares the value without regard to case. It is allowed only in `match.headers`.
+	IgnoreCase bool `json:"ignore_case,omitempty"`
+
+	// A regular expression in RE2 syntax that must match the whole value. It is allowed only in `match`.
+	ValueRegex string `json:"value_regex,omitempty"`
 }
 
-// Split is the share of a route's requests that an upstream gets, or that get a fixed response.
+// Split is one destination in a traffic split. Set either `upstream` or `respond`. At least one destination needs a
+// weight above 0.
 type Split struct {
-	Upstream string   `json:"upstream,omitempty"`
-	Respond  *Respond `json:"respond,omitempty"` // instead of upstream
-	Weight   int      `json:"weight"`            // relative to the other weights; 0 = no requests
+	// The name of the upstream that gets this share of the requests.
+	Upstream string `json:"upstream,omitempty"`
 
-	RequestHeaders  *HeaderOps `json:"request_headers,omitempty"`  // changes for this upstream, after those of the route
-	ResponseHeaders *HeaderOps `json:"response_headers,omitempty"` // changes of its responses, after those of the route
+	// A fixed response for this share of the requests.
+	Respond *Respond `json:"respond,omitempty"`
+
+	// The share of the requests, relative to the other weights. A destination with weight 0 gets no requests.
+	// Allowed: `0` to `1000000`.
+	Weight int `json:"weight"`
+
+	// Changes the request headers for this destination, after the route's own changes.
+	RequestHeaders *HeaderOps `json:"request_headers,omitempty"`
+
+	// Changes the response headers for this destination, after the route's own changes.
+	ResponseHeaders *HeaderOps `json:"response_headers,omitempty"`
 }
 
-// Rewrite changes path and host of the request to the upstream.
+// Rewrite changes the path or the Host header of the request to the upstream. Set at most one of `path`, `path_prefix`
+// and `path_template`.
 type Rewrite struct {
-	Path         string  `json:"path,omitempty"`          // replaces the whole path
-	PathPrefix   *string `json:"path_prefix,omitempty"`   // replaces the prefix that matched
-	PathTemplate string  `json:"path_template,omitempty"` // replaces a path that matched by path_regex: $1 to $9 stand for what its groups have matched
-	Host         string  `json:"host,omitempty"`          // Host header
+	// Replaces the whole path.
+	Path string `json:"path,omitempty"`
+
+	// Replaces the part of the path that the route's `path_prefix` matched. Use `/` to strip the prefix.
+	PathPrefix *string `json:"path_prefix,omitempty"`
+
+	// Replaces a path that the route's `path_regex` matched. `$1` to `$9` insert the groups of the expression.
+	PathTemplate string `json:"path_template,omitempty"`
+
+	// Replaces the Host header. It can include a port.
+	// Default: the client's Host header.
+	Host string `json:"host,omitempty"`
 }
 
-// HeaderOps changes headers. Values may contain placeholders such as ${request.id}.
+// HeaderOps sets, adds and removes headers. Values can contain placeholders such as `${request.id}`. You cannot change
+// Host, Content-Length or hop-by-hop headers such as Connection here.
 type HeaderOps struct {
-	Set    map[string]string `json:"set,omitempty"`    // replaces the value
-	Add    map[string]string `json:"add,omitempty"`    // appends a value
-	Remove []string          `json:"remove,omitempty"` // removed before set and add
+	// The headers to set, by name. Each value replaces the existing values of that header.
+	Set map[string]string `json:"set,omitempty"`
+
+	// The headers to add, by name. The existing values are kept.
+	Add map[string]string `json:"add,omitempty"`
+
+	// The names of the headers to remove. They are removed before `set` and `add` apply.
+	Remove []string `json:"remove,omitempty"`
 }
 
-// Redirect responds with a redirect. Fields that are not set stay as in the request.
+// Redirect responds with a redirect. Each part of the URL that you do not set stays as it was in the request. Set at
+// most one of `path`, `path_prefix` and `path_template`.
 type Redirect struct {
-	Scheme       string  `json:"scheme,omitempty"`
-	Host         string  `json:"host,omitempty"`
-	Port         int     `json:"port,omitempty"`
-	Path         string  `json:"path,omitempty"`
-	PathPrefix   *string `json:"path_prefix,omitempty"`   // replaces the prefix that matched
-	PathTemplate string  `json:"path_template,omitempty"` // replaces a path that matched by path_regex, as in rewrite
-	Status       int     `json:"status,omitempty"`        // 301, 302 (default), 303, 307 or 308
-	AllowLoop    bool    `json:"allow_loop,omitempty"`    // also redirects to the URL that was requested, such as by 303 after a POST; by default that is an error
+	// The scheme of the new URL.
+	Scheme string `json:"scheme,omitempty"`
+
+	// The host of the new URL, without a port.
+	Host string `json:"host,omitempty"`
+
+	// The port of the new URL.
+	// Allowed: `1` to `65535`.
+	Port int `json:"port,omitempty"`
+
+	// Replaces the whole path.
+	Path string `json:"path,omitempty"`
+
+	// Replaces the part of the path that the route's `path_prefix` matched.
+	PathPrefix *string `json:"path_prefix,omitempty"`
+
+	// Replaces a path that the route's `path_regex` matched. `$1` to `$9` insert the groups of the expression.
+	PathTemplate string `json:"path_template,omitempty"`
+
+	// The status of the response.
+	// Allowed: `301`, `302`, `303`, `307` or `308`.
+	// Default: `302`.
+	Status int `json:"status,omitempty"`
+
+	// Allows a redirect to the requested URL itself, such as a 303 after a POST. Otherwise such a request gets the
+	// error `redirect_loop`.
+	AllowLoop bool `json:"allow_loop,omitempty"`
 }
 
-// Mirror sends copies of some requests to another upstream and ignores the responses.
+// Mirror sends copies of requests to another upstream and ignores the responses. Requests with a body over 64 KiB are
+// not mirrored.
 type Mirror struct {
-	Upstream string  `json:"upstream"`
-	Percent  float64 `json:"percent"` // of the requests, 0 to 100
+	// The name of the upstream that receives the copies.
+	Upstream string `json:"upstream"`
+
+	// The percentage of the requests to copy.
+	// Allowed: `0` to `100`.
+	Percent float64 `json:"percent"`
 }
 
-// CIDRs is a list of networks, such as 10.0.0.0/8, or addresses.
+// CIDRs is a list of client networks.
 type CIDRs struct {
+	// IPv4 or IPv6 networks in CIDR notation, such as `10.0.0.0/8`, or single addresses.
 	CIDRs []string `json:"cidrs"`
 }
 
-// Auth is one way to authenticate requests. Exactly one field is set.
+// Auth is one method of authentication. Set exactly one key in each element of `auth`.
 type Auth struct {
-	JWT     *JWT         `json:"jwt,omitempty"`
-	APIKey  *APIKey      `json:"api_key,omitempty"` // the API key of a tenant
-	Basic   *Basic       `json:"basic,omitempty"`   // user name and password
-	MTLS    *struct{}    `json:"mtls,omitempty"`    // a client certificate: mtls: {}
-	Forward *ForwardAuth `json:"forward,omitempty"` // the decision of another service
+	// Accepts a JSON Web Token.
+	JWT *JWT `json:"jwt,omitempty"`
+
+	// Accepts the API key of a tenant. Write `api_key: {}` to use the default header.
+	APIKey *APIKey `json:"api_key,omitempty"`
+
+	// Accepts a user name and password (HTTP Basic authentication).
+	Basic *Basic `json:"basic,omitempty"`
+
+	// Accepts a client certificate that the listener has verified (mutual TLS). Write it as `mtls: {}`.
+	MTLS *struct{} `json:"mtls,omitempty"`
+
+	// Asks an external service whether to accept the request (forward authentication).
+	Forward *ForwardAuth `json:"forward,omitempty"`
 }
 
-// JWT accepts requests with a valid JSON Web Token.
+// JWT accepts requests with a valid JSON Web Token in the header `Authorization: Bearer TOKEN`. The token must have
+// the claim `exp`.
 type JWT struct {
-	JWKS       string   `json:"jwks"`               // key set of the issuer, a file or URL
-	Issuer     string   `json:"issuer,omitempty"`   // required issuer; none = any
-	Audience   string   `json:"audience,omitempty"` // required audience; none = any
-	Algorithms []string `json:"algorithms"`         // accepted signature algorithms, such as [ES256]
+	// The issuer's public keys (JWKS), as a URL, a file or `secret:NAME`.
+	JWKS string `json:"jwks"`
+
+	// The value that the claim `iss` must have.
+	// Default: any issuer is accepted.
+	Issuer string `json:"issuer,omitempty"`
+
+	// A value that the claim `aud` must contain.
+	// Default: any audience is accepted.
+	Audience string `json:"audience,omitempty"`
+
+	// The signature algorithms that are accepted.
+	Algorithms []string `json:"algorithms"`
 }
 
-// APIKey accepts requests with the API key of a tenant.
+// APIKey accepts requests with an API key that a tenant lists in `identify.api_key_sha256`.
 type APIKey struct {
-	Header string `json:"header,omitempty"` // default x-api-key
+	// The request header that carries the key.
+	// Default: `x-api-key`.
+	Header string `json:"header,omitempty"`
 }
 
-// Basic accepts the users of a password file.
+// Basic accepts the users of a password file (HTTP Basic authentication).
 type Basic struct {
-	File  string `json:"file"`            // lines of USER:HASH, as htpasswd -B writes them
-	Realm string `json:"realm,omitempty"` // the name of the protected area in WWW-Authenticate, default meshgw
+	// The file or `secret:NAME` with lines of `USER:HASH`, as `htpasswd -B` writes them.
+	File string `json:"file"`
+
+	// The name of the protected area in the header WWW-Authenticate.
+	// Default: `meshgw`.
+	Realm string `json:"realm,omitempty"`
 }
 
-// ForwardAuth asks another service whether to accept a request.
+// ForwardAuth asks an external service whether to accept each request. A response with a 2xx status accepts the
+// request.
 type ForwardAuth struct {
-	URL           string   `json:"url"`
-	CopyHeaders   []string `json:"copy_headers,omitempty"`   // of its response, added to the request to the upstream
-	ClientHeaders []string `json:"client_headers,omitempty"` // of its response, added to the response to the client if the request is accepted; Set-Cookie always is
+	// The `http://` or `https://` URL of the auth service. It receives a GET request with the client's headers.
+	URL string `json:"url"`
 
-	LoginURL       string `json:"login_url,omitempty"`       // where clients are redirected if it responds with 401: a URL, or a path of the same host
-	LoginParameter string `json:"login_parameter,omitempty"` // of login_url, which gets the URL that the client has asked for, or its path if login_url is a path; default rd
+	// The headers to copy from the auth service's response into the request to the upstream. They replace the client's
+	// headers of the same names.
+	CopyHeaders []string `json:"copy_headers,omitempty"`
+
+	// The headers to copy from the auth service's response into the response to an accepted request. Set-Cookie is
+	// always copied.
+	ClientHeaders []string `json:"client_headers,omitempty"`
+
+	// The login page to which a client is redirected when the auth service responds with 401. It is a URL, or a path
+	// on the same host.
+	// Default: the client gets the 401.
+	LoginURL string `json:"login_url,omitempty"`
+
+	// The query parameter of `login_url` that carries the URL which the client requested. If `login_url` is a path,
+	// the parameter carries only the requested path.
+	// Default: `rd`.
+	LoginParameter string `json:"login_parameter,omitempty"`
 }
 
-// CORS allows requests from web pages of other origins.
+// CORS allows web pages of other origins to call the route (cross-origin resource sharing).
 type CORS struct {
-	Origins       []string  `json:"origins"`                  // such as https://app.example.com, https://*.example.com, capacitor://localhost; "*" = all, also with credentials
-	Methods       []string  `json:"methods,omitzero"`         // default GET, HEAD, POST
-	Headers       []string  `json:"headers,omitempty"`        // allowed request headers; "*" = all
-	ExposeHeaders []string  `json:"expose_headers,omitempty"` // response headers that pages may read
-	Credentials   bool      `json:"credentials,omitempty"`    // allows cookies and HTTP authentication
-	MaxAge        *Duration `json:"max_age,omitempty"`        // how long browsers may cache the answer to a preflight; 0s = not at all, none = their default
+	// The allowed origins, such as `https://app.example.com`, `https://*.example.com` or `capacitor://localhost`. `*`
+	// allows every origin, even with `credentials`.
+	Origins []string `json:"origins"`
+
+	// The allowed methods.
+	// Default: `[GET, HEAD, POST]`.
+	Methods []string `json:"methods,omitzero"`
+
+	// The allowed request headers. `*` allows all headers.
+	Headers []string `json:"headers,omitempty"`
+
+	// The response headers that a page may read.
+	ExposeHeaders []string `json:"expose_headers,omitempty"`
+
+	// Allows requests with cookies or HTTP authentication.
+	Credentials bool `json:"credentials,omitempty"`
+
+	// How long a browser may cache the response to a preflight request. `0s` turns the caching off.
+	// Default: the browser decides.
+	MaxAge *Duration `json:"max_age,omitempty"`
 }
 
-// Compress compresses responses.
+// Compress compresses responses for clients that accept it. Server-sent events and gRPC responses are never
+// compressed.
 type Compress struct {
-	Encodings []string `json:"encodings,omitzero"`  // zstd or gzip; default both
-	MinBytes  int      `json:"min_bytes,omitempty"` // smallest body to compress, default 1024
-	Types     []string `json:"types,omitzero"`      // media types, such as text/*; default are text, JSON, XML and similar types
+	// The encodings to offer.
+	// Default: `[zstd, gzip]`.
+	Encodings []string `json:"encodings,omitzero"`
+
+	// The size in bytes of the smallest body that is compressed.
+	// Allowed: `1` to `1073741824`.
+	// Default: `1024`.
+	MinBytes int `json:"min_bytes,omitempty"`
+
+	// The media types to compress. A type can have a wildcard, as in `text/*`.
+	// Default: `text/*`, JSON, JavaScript, XML, SVG and WebAssembly.
+	Types []string `json:"types,omitzero"`
 }
 
-// Respond is a fixed response without an upstream.
+// Respond returns a fixed response without contacting an upstream.
 type Respond struct {
-	Status  int               `json:"status"`
-	Body    string            `json:"body,omitempty"`
-	Headers map[string]string `json:"headers,omitempty"` // a body has content-type text/plain unless it is set here
+	// The status of the response.
+	// Allowed: `200` to `599`.
+	Status int `json:"status"`
+
+	// The body of the response. The statuses 204 and 304 cannot have a body.
+	// Allowed: up to 64 KiB.
+	// Default: empty.
+	Body string `json:"body,omitempty"`
+
+	// The response headers, by name. A body has the content type `text/plain; charset=utf-8` unless you set
+	// `content-type` here.
+	Headers map[string]string `json:"headers,omitempty"`
 }
 
-// ErrorPage replaces the body of an error response. By default it applies only to errors that the
-// gateway itself returns, and not to the responses of upstreams.
+// ErrorPage replaces the body of an error response. By default it applies only to the gateway's own errors, and not to
+// the responses of upstreams. Set either `body` or `upstream`.
 type ErrorPage struct {
-	On          []string `json:"on,omitzero"`            // a status, 4xx, 5xx or an error code of x-meshgw-error; none = all
-	Body        string   `json:"body" or:"upstream"`     // up to 64 KiB; may contain ${request.id}, ${error.status} and ${error.reason}. A page with an upstream has no body
-	ContentType string   `json:"content_type,omitempty"` // default text/html; charset=utf-8
-	Status      int      `json:"status,omitempty"`       // with body: the status that the client gets, from 400 to 599; default is the status of the error
+	// The errors that get this page. Error codes, as in the header `x-meshgw-error`, match only the gateway's own
+	// errors.
+	// Allowed: statuses, `4xx`, `5xx` or error codes.
+	// Default: all errors.
+	On []string `json:"on,omitzero"`
 
-	Source         string     `json:"source,omitempty"`          // whose errors the page replaces: gateway (default), upstream or any
-	Upstream       string     `json:"upstream,omitempty"`        // instead of body: an upstream that returns the page for GET /
-	RequestHeaders *HeaderOps `json:"request_headers,omitempty"` // changes of the headers that this upstream gets; values may also contain ${error.status} and ${error.reason}
-	UsePageStatus  bool       `json:"use_page_status,omitempty"` // the client gets the status of this upstream instead of the status of the error
+	// The page. It can contain `${request.id}`, `${error.status}` and `${error.reason}`.
+	// Allowed: up to 64 KiB.
+	Body string `json:"body" or:"upstream"`
+
+	// The content type of `body`.
+	// Default: `text/html; charset=utf-8`.
+	ContentType string `json:"content_type,omitempty"`
+
+	// The status that the client gets with `body`.
+	// Allowed: `400` to `599`.
+	// Default: the status of the error.
+	Status int `json:"status,omitempty"`
+
+	// Whether the page replaces errors of the gateway, error responses of the upstream, or both (`any`).
+	// Default: `gateway`.
+	Source string `json:"source,omitempty"`
+
+	// The name of an upstream that returns the page in response to `GET /`.
+	Upstream string `json:"upstream,omitempty"`
+
+	// Changes the headers of the request for the page. Values can also contain `${error.status}` and
+	// `${error.reason}`. It requires `upstream`.
+	RequestHeaders *HeaderOps `json:"request_headers,omitempty"`
+
+	// Gives the client the status of the page's upstream instead of the status of the error. It requires `upstream`.
+	UsePageStatus bool `json:"use_page_status,omitempty"`
 }
 
-// Limit limits the requests of each key, over the whole mesh or per node.
+// Limit is a rate limit, a concurrency limit, or both. It applies to the routes that list it in `limits`. A request
+// over the limit gets 429.
 type Limit struct {
-	Name         string      `json:"name"`
-	Rate         *Rate       `json:"rate,omitempty"`                // such as 100/s, 10/m, 5/h or 1/d
-	Burst        *int64      `json:"burst,omitempty"`               // requests that may come at once; default is the rate of one second, at least 1; for N/h and N/d it is N
-	Key          []string    `json:"key,omitempty"`                 // what is counted separately: tenant, client_ip, header:NAME, route; none = one count for all requests
-	Concurrency  int         `json:"concurrency,omitempty"`         // requests in progress at the same time
-	Scope        string      `json:"scope,omitempty"`               // for the whole mesh (mesh, default) or for each node (node)
-	Wait         string      `json:"wait,omitempty"`                // how long a request may wait instead of being rejected: auto (default), a duration up to 500ms, or 0; up to 1m for a limit of concurrency alone, at which requests then queue
-	WhenIsolated string      `json:"when_isolated,omitempty"`       // what nodes that reach less than half of the mesh may use of their share: 0 to 1 (default 0.5), or open = no limit
-	XHeaders     *bool       `json:"x_ratelimit_headers,omitempty"` // also send X-RateLimit-Limit, -Remaining and -Reset, default true
-	Shadow       bool        `json:"shadow,omitempty"`              // only counts what it would refuse
-	Descriptor   *Descriptor `json:"descriptor,omitempty"`          // for requests of Envoys that ask a route with rate_limits, instead of key and of limits in routes
+	// The name by which routes refer to the limit.
+	Name string `json:"name"`
+
+	// The sustained rate of requests for each key. A limit needs `rate`, `concurrency` or both. Only a limit with a
+	// `descriptor` can have a rate of zero, which rejects every request.
+	Rate *Rate `json:"rate,omitempty"`
+
+	// The number of requests that may arrive at once. It requires `rate`.
+	// Allowed: at least `1`.
+	// Default: the requests of one second, and at least 1; for `N/h` and `N/d`, N.
+	Burst *int64 `json:"burst,omitempty"`
+
+	// What the limit counts by. Each combination of the listed values has its own count. `claim:NAME` is a claim of a
+	// verified JWT. `[none]` is the same as no key.
+	// Allowed: `client_ip`, `tenant`, `route`, `header:NAME`, `claim:NAME` or `none`.
+	// Default: one count for all requests.
+	Key []string `json:"key,omitempty"`
+
+	// The maximum number of requests in progress for each key.
+	// Allowed: `1` to `1073741824`.
+	// Default: no concurrency limit.
+	Concurrency int `json:"concurrency,omitempty"`
+
+	// Whether the limit is enforced across the whole mesh or by each node separately.
+	// Default: `mesh`.
+	Scope string `json:"scope,omitempty"`
+
+	// How long a request may wait for a decision instead of being rejected. With `auto`, a request waits for one round
+	// trip to another node if the limit is too small to divide between nodes. A limit that has only `concurrency` can
+	// wait up to `1m`, which queues the requests.
+	// Allowed: `auto`, or a duration from `0` to `500ms`.
+	// Default: `auto`.
+	Wait string `json:"wait,omitempty"`
+
+	// The fraction of its share that a node may use while it reaches less than half of the mesh. With `open`, such a
+	// node does not enforce the limit.
+	// Allowed: a number from `0` to `1`, or `open`.
+	// Default: `0.5`.
+	WhenIsolated string `json:"when_isolated,omitempty"`
+
+	// Sends the headers X-RateLimit-Limit, X-RateLimit-Remaining and X-RateLimit-Reset in addition to RateLimit and
+	// RateLimit-Policy.
+	// Default: `true`.
+	XHeaders *bool `json:"x_ratelimit_headers,omitempty"`
+
+	// Makes the limit a dry run: it counts the requests that it would reject, but rejects none.
+	Shadow bool `json:"shadow,omitempty"`
+
+	// Applies the limit to calls from Envoy to a route with `rate_limits`. It cannot be combined with `key` or
+	// `concurrency`, and routes do not list such a limit.
+	Descriptor *Descriptor `json:"descriptor,omitempty"`
 }
 
 // Descriptor selects the descriptors in Envoy's rate limit calls that a limit applies to.
 type Descriptor struct {
-	Domain   string   `json:"domain"`             // the domain of Envoy's rate limit filter
-	Entries  []string `json:"entries"`            // KEY=VALUE, where * matches any text, or KEY for any value; each value is counted separately
-	Shared   []string `json:"shared,omitempty"`   // elements of entries whose values are all counted together
-	Order    int      `json:"order,omitempty"`    // if a value matches several patterns, the lowest order wins; patterns without an order come last, the longest first
-	Replaces []string `json:"replaces,omitempty"` // names of limits that are skipped in a call to which this limit applies
+	// The `domain` of Envoy's rate limit filter.
+	Domain string `json:"domain"`
+
+	// The entries that a descriptor must have. `KEY` matches any value, and `*` in a value matches any text. Each
+	// value has its own count.
+	// Allowed: `KEY` or `KEY=VALUE`.
+	Entries []string `json:"entries"`
+
+	// The elements of `entries` whose values all share one count. Write each element exactly as in `entries`.
+	Shared []string `json:"shared,omitempty"`
+
+	// If a value matches the patterns of several limits, the limit with the lowest order wins.
+	// Allowed: `1` to `1073741824`.
+	// Default: after all limits with an order, the longest pattern first.
+	Order int `json:"order,omitempty"`
+
+	// The names of other limits with a descriptor. They are skipped in every call to which this limit applies.
+	Replaces []string `json:"replaces,omitempty"`
 }
 
-// Tenant is a customer with limits of its own.
+// Tenant is a customer or an application that calls your API. A tenant can have its own limits and priority, and
+// routes can be restricted to certain tenants.
 type Tenant struct {
-	Name     string        `json:"name"`
-	Identify *Identify     `json:"identify,omitempty"` // how requests of the tenant are recognized
-	Priority string        `json:"priority,omitempty"` // instead of the priority of the route
-	Limits   *TenantLimits `json:"limits,omitempty"`
+	// The tenant's name, by which routes and logs refer to it.
+	Name string `json:"name"`
+
+	// How the tenant's requests are recognized. Every tenant needs this block.
+	Identify *Identify `json:"identify,omitempty"`
+
+	// The priority of the tenant's requests for load shedding.
+	// Default: the route's priority.
+	Priority string `json:"priority,omitempty"`
+
+	// The limits that apply to the tenant across all routes.
+	Limits *TenantLimits `json:"limits,omitempty"`
 }
 
-// Identify says how requests of a tenant are recognized. Exactly one way is set.
+// Identify says how the requests of a tenant are recognized. Set exactly one of `header`, `api_key_sha256`,
+// `jwt_claim` and `mtls_san`. Two tenants cannot have the same identity.
 type Identify struct {
-	Header       string     `json:"header,omitempty"` // with value; accepted from trusted proxies only
-	Value        string     `json:"value,omitempty"`
-	APIKeySHA256 []string   `json:"api_key_sha256,omitempty"` // SHA-256 of each API key, in hex
-	JWTClaim     *NameValue `json:"jwt_claim,omitempty"`      // claim of a verified token
-	MTLSSAN      string     `json:"mtls_san,omitempty"`       // subject alternative name of a verified client certificate
+	// The name of a header that identifies the tenant. It requires `value`. The header counts only in requests from a
+	// trusted proxy.
+	Header string `json:"header,omitempty"`
+
+	// The value that `header` must have.
+	Value string `json:"value,omitempty"`
+
+	// The SHA-256 hash of each of the tenant's API keys.
+	// Allowed: 64 hexadecimal digits.
+	APIKeySHA256 []string `json:"api_key_sha256,omitempty"`
+
+	// A claim of a verified JSON Web Token, with the value that it must have.
+	JWTClaim *NameValue `json:"jwt_claim,omitempty"`
+
+	// A subject alternative name of a verified client certificate.
+	MTLSSAN string `json:"mtls_san,omitempty"`
 }
 
-// TenantLimits limits a tenant over all routes.
+// TenantLimits limits the requests of a tenant across all routes and all nodes.
 type TenantLimits struct {
-	Rate        *Rate  `json:"rate,omitempty"`
-	Burst       *int64 `json:"burst,omitempty"`       // as in a limit
-	Concurrency int    `json:"concurrency,omitempty"` // requests in progress at the same time
-	Shadow      bool   `json:"shadow,omitempty"`      // only counts what it would refuse
+	// The sustained rate of the tenant's requests.
+	// Default: no rate limit.
+	Rate *Rate `json:"rate,omitempty"`
+
+	// The number of requests that may arrive at once. It requires `rate`.
+	// Allowed: at least `1`.
+	// Default: the requests of one second, and at least 1; for `N/h` and `N/d`, N.
+	Burst *int64 `json:"burst,omitempty"`
+
+	// The maximum number of the tenant's requests in progress.
+	// Allowed: `1` to `1073741824`.
+	// Default: no concurrency limit.
+	Concurrency int `json:"concurrency,omitempty"`
+
+	// Makes the limits a dry run: they count the requests that they would reject, but reject none.
+	Shadow bool `json:"shadow,omitempty"`
 }
 
-// Access allows or denies clients by address, for all routes. If there are several: an
-// address is denied if any of them denies it, or if some have allow and none of these
-// allows it.
+// Access allows or denies clients by IP address on all routes. A client gets 403 if any rule denies it. If some rules
+// have `allow`, at least one of these rules must also allow the client.
 type Access struct {
-	Name  string `json:"name"`
+	// The rule's name.
+	Name string `json:"name"`
+
+	// The networks whose clients are allowed.
 	Allow *CIDRs `json:"allow,omitempty"`
-	Deny  *CIDRs `json:"deny,omitempty"` // takes precedence over allow
+
+	// The networks whose clients are denied, even if `allow` includes them.
+	Deny *CIDRs `json:"deny,omitempty"`
 }
 
-// Listener is a port that nodes open for clients, besides those of their settings.
+// Listener is a port that nodes open for clients, in addition to the ports in their settings.
 type Listener struct {
-	Name    string       `json:"name"`             // for listeners of routes; a route that names none is served at all HTTP listeners
-	Address string       `json:"address"`          // :PORT for all addresses of the node, or ADDRESS:PORT
-	Region  string       `json:"region,omitempty"` // whose nodes open it; empty = all nodes
-	Hosts   []string     `json:"hosts,omitempty"`  // that it serves, as in routes; requests for others get 404; empty = all hosts
-	TLS     *ListenerTLS `json:"tls,omitempty"`    // if absent, the listener does not use TLS
+	// The name by which a route's `listeners` refers to the listener. A route without `listeners` is served on all
+	// HTTP listeners. The names `http`, `https`, `mesh` and `admin` are reserved.
+	Name string `json:"name"`
 
-	Protocol string `json:"protocol,omitempty"` // http (default), or tcp, which forwards connections by the routes that name this listener
+	// The address to listen on. `:PORT` listens on all addresses of the node.
+	// Allowed: `:PORT` or `ADDRESS:PORT`.
+	Address string `json:"address"`
+
+	// Only the nodes of this region open the listener.
+	// Default: all nodes.
+	Region string `json:"region,omitempty"`
+
+	// The host names or wildcards that the listener serves. Requests for other hosts get 404.
+	// Default: every host.
+	Hosts []string `json:"hosts,omitempty"`
+
+	// Terminates TLS on the listener.
+	// Default: cleartext.
+	TLS *ListenerTLS `json:"tls,omitempty"`
+
+	// Whether the listener serves HTTP requests or forwards whole TCP connections. A TCP listener serves only the
+	// routes that name it.
+	// Default: `http`.
+	Protocol string `json:"protocol,omitempty"`
 }
 
-// ListenerTLS has the certificates of a listener.
+// ListenerTLS configures the certificates of a listener, and how it verifies client certificates. A file must exist on
+// every node that opens the listener. Write `secret:NAME` instead of a path to use a secret of the mesh.
 type ListenerTLS struct {
-	Certificates []CertificateFiles `json:"certificates,omitempty"` // chosen by the name that the client asks for; the first is for all others. Required unless there are host_certificates
-	ClientCA     string             `json:"client_ca,omitempty"`    // PEM file or secret with the CAs of client certificates; empty = none are requested
+	// The server certificates. A client gets the certificate for the name that it asks for (SNI), or else the first
+	// certificate. It is required unless `host_certificates` is set.
+	Certificates []CertificateFiles `json:"certificates,omitempty"`
 
-	HostClientCAs map[string]string `json:"host_client_cas,omitempty"` // instead of client_ca for some hosts or patterns. Their certificates hold for no host with other CAs. The value none requests no certificate
+	// The PEM file or secret with the CAs that verify client certificates.
+	// Default: no client certificate is requested.
+	ClientCA string `json:"client_ca,omitempty"`
 
-	ClientCertRequired bool     `json:"client_cert_required,omitempty"` // clients without a certificate can't connect; by default they can, and auth of the route decides
-	AnyClientCert      bool     `json:"any_client_cert,omitempty"`      // without CAs: clients are asked for a certificate, and connect with any or none. It authenticates nobody
-	SeparateHosts      []string `json:"separate_hosts,omitempty"`       // hosts or patterns with connections of their own: an HTTP/2 request for another host than these were opened for gets 421
+	// The CAs for particular hosts or wildcards, instead of `client_ca`. A client certificate counts only for hosts
+	// with the same CAs. With the value `none`, the host requests no certificate.
+	HostClientCAs map[string]string `json:"host_client_cas,omitempty"`
 
-	ClientCRL        string                        `json:"client_crl,omitempty"`        // file or secret with the revocation lists of the CAs in client_ca. Every CA in a client's chain needs a current list
-	HostClientCRLs   map[string]string             `json:"host_client_crls,omitempty"`  // revocation lists for the hosts or patterns in host_client_cas
-	HostCertificates map[string][]CertificateFiles `json:"host_certificates,omitempty"` // certificates that are used only for these hosts or patterns, instead of certificates. An exact name wins over a wildcard. A client gets the first certificate of the list that it supports
+	// Rejects clients without a certificate during the handshake. Otherwise they can connect, and the route's `auth`
+	// decides. It requires `client_ca`.
+	ClientCertRequired bool `json:"client_cert_required,omitempty"`
+
+	// Requests a client certificate but does not verify it. Such a certificate never authenticates a client. It cannot
+	// be combined with `client_ca` or `host_client_cas`.
+	AnyClientCert bool `json:"any_client_cert,omitempty"`
+
+	// The hosts or wildcards that do not share connections with other hosts. A request on a connection that was opened
+	// for another host gets 421, which makes the client open a new connection.
+	SeparateHosts []string `json:"separate_hosts,omitempty"`
+
+	// The file or secret with the certificate revocation lists for `client_ca`. Every CA in a client's chain needs a
+	// list that has not expired.
+	ClientCRL string `json:"client_crl,omitempty"`
+
+	// The file or secret with the revocation lists for each host or wildcard in `host_client_cas`.
+	HostClientCRLs map[string]string `json:"host_client_crls,omitempty"`
+
+	// The certificates for particular hosts or wildcards, instead of `certificates`. An exact name wins over a
+	// wildcard. A client gets the first certificate in the list that it supports.
+	HostCertificates map[string][]CertificateFiles `json:"host_certificates,omitempty"`
 }
 
-// CertificateFiles names a certificate with its chain, and its key: PEM files, or secrets as secret:NAME.
+// CertificateFiles is a certificate with its private key.
 type CertificateFiles struct {
+	// The PEM file or `secret:NAME` with the certificate and its chain.
 	Cert string `json:"cert"`
-	Key  string `json:"key"`
+
+	// The PEM file or `secret:NAME` with the private key.
+	Key string `json:"key"`
 }

@@ -15,7 +15,7 @@ import (
 // x-meshgw-error, and of error in the access log.
 type Code uint8
 
-// The error codes. Users rely on this list. The comments are in docs/reference.md.
+// The error codes. Users rely on this list. The comments are in docs/reference/errors.md.
 const (
 	NoError             Code = iota
 	NoRoute                  // no route matches the request; 503 while the node has no routes yet. `meshgw routes explain` shows which came close

@@ -1,4 +1,4 @@
 upstreams:
   - name: orders
     endpoints: ["http://10.0.1.10:8080", "http://10.0.1.11:8080"]
-    balance: {policy: round_robin}
+    balance: {policy: consistent_hash, hash_balance_factor: 125}

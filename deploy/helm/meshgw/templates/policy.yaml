@@ -25,14 +25,18 @@ spec:
           spec:
             properties:
               route:
-                description: Route selects requests and says what happens to them.
-                  Exactly one of upstream, split, redirect, respond, rate_limits and
-                  gather is set.
+                description: Matches requests and says what happens to them. If several
+                  routes match a request, the most specific route wins. Every route
+                  has exactly one action, such as `upstream`, `split`, `redirect`
+                  or `respond`.
                 properties:
                   allow:
-                    description: only these client addresses
+                    description: 'Only clients from these networks may use the route.
+                      Other clients get 403. Default: all clients.'
                     properties:
                       cidrs:
+                        description: IPv4 or IPv6 networks in CIDR notation, such
+                          as `10.0.0.0/8`, or single addresses.
                         items:
                           type: string
                         type: array
@@ -46,11 +50,12 @@ spec:
                       minProperties: 1
                       properties:
                         api_key:
-                          description: APIKey accepts requests with the API key of
-                            a tenant.
+                          description: Accepts requests with an API key that a tenant
+                            lists in `identify.api_key_sha256`.
                           properties:
                             header:
-                              description: default x-api-key
+                              description: 'The request header that carries the key.
+                                Default: `x-api-key`.'
                               type: string
                           type: object
                         basic:
@@ -73,30 +78,35 @@ spec:
                           - secret
                           type: object
                         forward:
-                          description: ForwardAuth asks another service whether to
-                            accept a request.
+                          description: Asks an external service whether to accept
+                            each request. A response with a 2xx status accepts the
+                            request.
                           properties:
                             client_headers:
-                              description: of its response, added to the response
-                                to the client if the request is accepted; Set-Cookie
-                                always is
+                              description: The headers to copy from the auth service's
+                                response into the response to an accepted request.
+                                Set-Cookie is always copied.
                               items:
                                 type: string
                               type: array
                             copy_headers:
-                              description: of its response, added to the request to
-                                the upstream
+                              description: The headers to copy from the auth service's
+                                response into the request to the upstream. They replace
+                                the client's headers of the same names.
                               items:
                                 type: string
                               type: array
                             login_parameter:
-                              description: of login_url, which gets the URL that the
-                                client has asked for, or its path if login_url is
-                                a path; default rd
+                              description: 'The query parameter of `login_url` that
+                                carries the URL which the client requested. If `login_url`
+                                is a path, the parameter carries only the requested
+                                path. Default: `rd`.'
                               type: string
                             login_url:
-                              description: 'where clients are redirected if it responds
-                                with 401: a URL, or a path of the same host'
+                              description: 'The login page to which a client is redirected
+                                when the auth service responds with 401. It is a URL,
+                                or a path on the same host. Default: the client gets
+                                the 401.'
                               type: string
                             path:
                               description: that the service is asked by, default /
@@ -123,12 +133,12 @@ spec:
                           - service
                           type: object
                         jwt:
-                          description: JWT accepts requests with a valid JSON Web
-                            Token.
+                          description: 'Accepts requests with a valid JSON Web Token
+                            in the header `Authorization: Bearer TOKEN`. The token
+                            must have the claim `exp`.'
                           properties:
                             algorithms:
-                              description: accepted signature algorithms, such as
-                                [ES256]
+                              description: The signature algorithms that are accepted.
                               items:
                                 enum:
                                 - RS256
@@ -145,10 +155,12 @@ spec:
                                 type: string
                               type: array
                             audience:
-                              description: required audience; none = any
+                              description: 'A value that the claim `aud` must contain.
+                                Default: any audience is accepted.'
                               type: string
                             issuer:
-                              description: required issuer; none = any
+                              description: 'The value that the claim `iss` must have.
+                                Default: any issuer is accepted.'
                               type: string
                             jwks:
                               description: URL of the issuer's key set
@@ -164,10 +176,11 @@ spec:
                       type: object
                     type: array
                   compress:
-                    description: of responses
+                    description: 'Compresses responses. Write `compress: {}` to use
+                      the defaults. Default: off.'
                     properties:
                       encodings:
-                        description: zstd or gzip; default both
+                        description: 'The encodings to offer. Default: `[zstd, gzip]`.'
                         items:
                           enum:
                           - zstd
@@ -175,20 +188,25 @@ spec:
                           type: string
                         type: array
                       min_bytes:
-                        description: smallest body to compress, default 1024
+                        description: 'The size in bytes of the smallest body that
+                          is compressed. Allowed: `1` to `1073741824`. Default: `1024`.'
                         minimum: 1
                         type: integer
                       types:
-                        description: media types, such as text/*; default are text,
-                          JSON, XML and similar types
+                        description: 'The media types to compress. A type can have
+                          a wildcard, as in `text/*`. Default: `text/*`, JSON, JavaScript,
+                          XML, SVG and WebAssembly.'
                         items:
                           type: string
                         type: array
                     type: object
                   deny:
-                    description: not these client addresses
+                    description: Clients from these networks get 403, even if `allow`
+                      includes them.
                     properties:
                       cidrs:
+                        description: IPv4 or IPv6 networks in CIDR notation, such
+                          as `10.0.0.0/8`, or single addresses.
                         items:
                           type: string
                         type: array
@@ -196,47 +214,53 @@ spec:
                     - cidrs
                     type: object
                   encoded_slashes:
-                    description: 'paths with %2F or %5C: reject (default), keep, or
-                      same_route, which keeps them if this route also matches the
-                      path with slashes in their place'
+                    description: 'What happens to a path that contains `%2F` or `%5C`.
+                      `reject` responds with 400, and `keep` passes the path on. `same_route`
+                      passes the path on only if this route also matches it with the
+                      slashes decoded. Default: `reject`.'
                     enum:
                     - reject
                     - keep
                     - same_route
                     type: string
                   error_pages:
-                    description: replace the bodies of errors; the first page that
-                      matches is used
+                    description: Custom error pages. The first page that matches an
+                      error is used.
                     items:
-                      description: ErrorPage replaces the body of an error response.
-                        By default it applies only to errors that the gateway itself
-                        returns, and not to the responses of upstreams.
+                      description: Replaces the body of an error response. By default
+                        it applies only to the gateway's own errors, and not to the
+                        responses of upstreams. Set either `body` or `upstream`.
                       properties:
                         body:
-                          description: up to 64 KiB; may contain ${request.id}, ${error.status}
-                            and ${error.reason}. A page with an upstream has no body
+                          description: 'The page. It can contain `${request.id}`,
+                            `${error.status}` and `${error.reason}`. Allowed: up to
+                            64 KiB.'
                           type: string
                         content_type:
-                          description: default text/html; charset=utf-8
+                          description: 'The content type of `body`. Default: `text/html;
+                            charset=utf-8`.'
                           type: string
                         "on":
-                          description: a status, 4xx, 5xx or an error code of x-meshgw-error;
-                            none = all
+                          description: 'The errors that get this page. Error codes,
+                            as in the header `x-meshgw-error`, match only the gateway''s
+                            own errors. Allowed: statuses, `4xx`, `5xx` or error codes.
+                            Default: all errors.'
                           items:
                             pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop)$
                             type: string
                           type: array
                         source:
-                          description: 'whose errors the page replaces: gateway (default),
-                            upstream or any'
+                          description: 'Whether the page replaces errors of the gateway,
+                            error responses of the upstream, or both (`any`). Default:
+                            `gateway`.'
                           enum:
                           - gateway
                           - upstream
                           - any
                           type: string
                         status:
-                          description: 'with body: the status that the client gets,
-                            from 400 to 599; default is the status of the error'
+                          description: 'The status that the client gets with `body`.
+                            Allowed: `400` to `599`. Default: the status of the error.'
                           minimum: 1
                           type: integer
                       required:
@@ -246,76 +270,102 @@ spec:
                   limits:
                     description: all of them hold, over the whole mesh
                     items:
-                      description: Limit limits the requests of each key, over the
-                        whole mesh or per node.
+                      description: A rate limit, a concurrency limit, or both. It
+                        applies to the routes that list it in `limits`. A request
+                        over the limit gets 429.
                       properties:
                         burst:
-                          description: requests that may come at once; default is
-                            the rate of one second, at least 1; for N/h and N/d it
-                            is N
+                          description: 'The number of requests that may arrive at
+                            once. It requires `rate`. Allowed: at least `1`. Default:
+                            the requests of one second, and at least 1; for `N/h`
+                            and `N/d`, N.'
                           type: integer
                         concurrency:
-                          description: requests in progress at the same time
+                          description: 'The maximum number of requests in progress
+                            for each key. Allowed: `1` to `1073741824`. Default: no
+                            concurrency limit.'
                           minimum: 1
                           type: integer
                         key:
-                          description: 'what is counted separately: tenant, client_ip,
-                            header:NAME, route; none = one count for all requests'
+                          description: 'What the limit counts by. Each combination
+                            of the listed values has its own count. `claim:NAME` is
+                            a claim of a verified JWT. `[none]` is the same as no
+                            key. Allowed: `client_ip`, `tenant`, `route`, `header:NAME`,
+                            `claim:NAME` or `none`. Default: one count for all requests.'
                           items:
                             type: string
                           type: array
                         rate:
-                          description: such as 100/s, 10/m, 5/h or 1/d
+                          description: The sustained rate of requests for each key.
+                            A limit needs `rate`, `concurrency` or both. Only a limit
+                            with a `descriptor` can have a rate of zero, which rejects
+                            every request.
                           pattern: ^([0-9]+/[smhd])$
                           type: string
                         scope:
-                          description: for the whole mesh (mesh, default) or for each
-                            node (node)
+                          description: 'Whether the limit is enforced across the whole
+                            mesh or by each node separately. Default: `mesh`.'
                           enum:
                           - mesh
                           - node
                           type: string
                         shadow:
-                          description: only counts what it would refuse
+                          description: 'Makes the limit a dry run: it counts the requests
+                            that it would reject, but rejects none.'
                           type: boolean
                         wait:
-                          description: 'how long a request may wait instead of being
-                            rejected: auto (default), a duration up to 500ms, or 0;
-                            up to 1m for a limit of concurrency alone, at which requests
-                            then queue'
+                          description: 'How long a request may wait for a decision
+                            instead of being rejected. With `auto`, a request waits
+                            for one round trip to another node if the limit is too
+                            small to divide between nodes. A limit that has only `concurrency`
+                            can wait up to `1m`, which queues the requests. Allowed:
+                            `auto`, or a duration from `0` to `500ms`. Default: `auto`.'
                           type: string
                         when_isolated:
-                          description: 'what nodes that reach less than half of the
-                            mesh may use of their share: 0 to 1 (default 0.5), or
-                            open = no limit'
+                          description: 'The fraction of its share that a node may
+                            use while it reaches less than half of the mesh. With
+                            `open`, such a node does not enforce the limit. Allowed:
+                            a number from `0` to `1`, or `open`. Default: `0.5`.'
                           type: string
                         x_ratelimit_headers:
-                          description: also send X-RateLimit-Limit, -Remaining and
-                            -Reset, default true
+                          description: 'Sends the headers X-RateLimit-Limit, X-RateLimit-Remaining
+                            and X-RateLimit-Reset in addition to RateLimit and RateLimit-Policy.
+                            Default: `true`.'
                           type: boolean
                       type: object
                     type: array
                   max_body:
-                    description: default 10MiB; 0 = no limit
+                    description: 'The maximum size of a request body, or of each message
+                      of a gRPC call. A larger request gets 413. `0` removes the limit.
+                      Default: `10MiB`.'
                     minimum: 0
                     pattern: ^([0-9]+(B|KiB|MiB|GiB|TiB)?)$
                     x-kubernetes-int-or-string: true
                   retries:
-                    description: instead of those of the upstream, also at the same
-                      endpoint where there is no other
+                    description: 'Overrides the upstream''s retry settings for this
+                      route. With this block, a request is also retried at the same
+                      endpoint if there is no other endpoint. Default: the upstream''s
+                      settings.'
                     properties:
                       attempts:
-                        description: including the first, default 2; 1 = no retries
+                        description: 'The maximum number of attempts, including the
+                          first. `1` turns retries off. A failed connection does not
+                          count as an attempt. Allowed: `1` to `10`. Default: `2`.'
                         minimum: 1
                         type: integer
                       budget_percent:
-                        description: 'upstreams only: retries in percent of all requests,
-                          default 20'
+                        description: 'The retry budget: retries may add this percentage
+                          to the upstream''s requests. Ten retries in ten seconds
+                          are always allowed. Only an upstream can set it. Allowed:
+                          `0` to `100`. Default: `20`.'
                         type: integer
                       "on":
-                        description: connect_failure, reset, stalled, 500, 502, 503,
-                          504; default is the first three, and 503 for GET, HEAD and
-                          OPTIONS
+                        description: 'The failures that cause a retry. `reset` means
+                          that the connection broke before the response. `stalled`
+                          means that the endpoint became unhealthy while the request
+                          waited. If you list `stalled`, it also covers the response
+                          timeout. Default: `connect_failure` and `reset`; for GET,
+                          HEAD and OPTIONS also `stalled` and `503`.'
                         items:
                           enum:
                           - connect_failure
@@ -329,44 +379,51 @@ spec:
                         type: array
                     type: object
                   satisfy:
-                    description: 'how many of auth must accept the request: any (default)
-                      or all'
+                    description: 'Whether one method in `auth` must accept the request
+                      (`any`) or every method (`all`). Default: `any`.'
                     enum:
                     - any
                     - all
                     type: string
                   tenants:
-                    description: only requests of these tenants; none = all requests
+                    description: 'The names of the tenants that may use the route.
+                      The route rejects all other requests. Default: all requests.'
                     items:
                       type: string
                     type: array
                   timeouts:
-                    description: instead of those of the upstream
+                    description: 'Overrides timeouts of the upstream for this route.
+                      Default: the upstream''s timeouts.'
                     properties:
                       connect:
-                        description: upstreams only, default 5s
+                        description: 'The time to connect to an endpoint. It cannot
+                          be longer than `response` or `request`. Only an upstream
+                          can set it. Allowed: up to `24h`. Default: `5s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: longest pause in an upload, a download or a tunnel.
-                          By default, endpoints may pause for 5m, clients for 60s
-                          and tunnels for 1h
+                        description: 'The longest pause in an upload, a download or
+                          a tunnel such as a WebSocket. Allowed: up to `24h`. Default:
+                          `5m` for endpoints, `60s` for clients and `1h` for tunnels.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
-                        description: of all attempts together, until the response
-                          headers, default 60s
+                        description: 'The time that all attempts together wait for
+                          the response headers. Allowed: up to `24h`. Default: `60s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       response:
-                        description: of one attempt, until the response headers, default
-                          60s; 102 Processing restarts it
+                        description: 'The time that one attempt waits for the response
+                          headers. The interim response 102 Processing restarts it.
+                          It cannot be longer than `request`. Allowed: up to `24h`.
+                          Default: `60s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object
                   upgrade:
-                    description: 'protocols that clients may switch to by the header
-                      Upgrade: any (default; never HTTP or TLS), websocket or off'
+                    description: 'The protocols that clients may switch to with the
+                      Upgrade header. `any` excludes upgrades to HTTP and TLS. Default:
+                      `any`.'
                     enum:
                     - any
                     - websocket
@@ -406,34 +463,45 @@ spec:
                 minItems: 1
                 type: array
               upstream:
-                description: Upstream is a service with the addresses of its endpoints.
+                description: A service that routes send requests to. It lists the
+                  service's endpoints, and configures load balancing, health checks,
+                  timeouts and retries.
                 properties:
                   balance:
-                    description: how an endpoint is chosen
+                    description: The load balancing policy and sticky sessions.
                     properties:
                       hash:
-                        description: for consistent_hash; default is the client's
-                          address
+                        description: 'The part of the request that is hashed. It requires
+                          the policy `consistent_hash`. Default: the client''s address.'
                         properties:
                           client_ip:
+                            description: Hashes the client's IP address.
                             type: boolean
                           cookie:
+                            description: Hashes the value of the cookie with this
+                              name.
                             type: string
                           header:
+                            description: Hashes the value of the header with this
+                              name.
                             type: string
                           path:
+                            description: Hashes the request's path.
                             type: boolean
                         type: object
                       hash_balance_factor:
-                        description: 'for consistent_hash: the most requests in progress
-                          that an endpoint takes, in percent of its fair share, such
-                          as 125. By default there is no bound, and a key stays on
-                          its endpoint'
+                        description: 'Bounds the load under `consistent_hash`. With
+                          `125`, an endpoint takes at most 125% of its fair share
+                          of the requests in progress, and further requests go to
+                          the next endpoint. Allowed: `100` to `10000`. Default: no
+                          bound.'
                         minimum: 1
                         type: integer
                       policy:
-                        description: least_request (default), round_robin, random,
-                          consistent_hash or ewma
+                        description: 'The load balancing policy. `least_request` prefers
+                          the endpoint with the fewest requests in progress, and `ewma`
+                          also considers recent latency. All policies respect the
+                          weights. Default: `least_request`.'
                         enum:
                         - least_request
                         - round_robin
@@ -442,23 +510,29 @@ spec:
                         - ewma
                         type: string
                       sticky:
-                        description: 'sticky sessions: a client stays with the endpoint
-                          that answered its first request'
+                        description: 'Turns on sticky sessions, which keep a client
+                          on the endpoint that answered its first request. Write `sticky:
+                          {}` to use a cookie with the defaults. Default: off.'
                         properties:
                           cookie:
-                            description: name of the cookie, default meshgw-sticky
+                            description: 'The name of the cookie. Sticky upstreams
+                              that serve the same host need different names. Default:
+                              `meshgw-sticky`.'
                             type: string
                           header:
-                            description: 'instead of a cookie: the header in which
-                              the service issues a session id and clients send it
-                              back, such as mcp-session-id'
+                            description: The header in which the service issues a
+                              session ID and clients send it back, such as `mcp-session-id`.
+                              It replaces the cookie, so it cannot be combined with
+                              the other keys.
                             type: string
                           max_age:
-                            description: 'default: until the browser is closed'
+                            description: 'The lifetime of the cookie. Allowed: at
+                              least `1s`. Default: until the browser is closed.'
                             pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                             type: string
                           same_site:
-                            description: lax (default), strict or none
+                            description: 'The cookie''s SameSite attribute. Default:
+                              `lax`.'
                             enum:
                             - lax
                             - strict
@@ -467,128 +541,163 @@ spec:
                         type: object
                     type: object
                   circuit_breaker:
-                    description: on by default
+                    description: 'Stops sending requests to an endpoint after consecutive
+                      failures. Default: on.'
                     properties:
                       consecutive_failures:
-                        description: default 5
+                        description: 'The number of consecutive failures that open
+                          the circuit breaker. Allowed: `1` to `1000000`. Default:
+                          `5`.'
                         minimum: 1
                         type: integer
                       enabled:
-                        description: default true
+                        description: 'Whether the upstream''s endpoints have circuit
+                          breakers. Default: `true`.'
                         type: boolean
                       open_for:
-                        description: time until the endpoint is tried again, default
-                          30s
+                        description: 'How long the circuit breaker stays open before
+                          it lets a test request through. Allowed: up to `1h`. Default:
+                          `30s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object
                   failover:
-                    description: to other regions, on by default
+                    description: 'Whether requests fail over to other regions, and
+                      to which regions. Default: on.'
                     properties:
                       enabled:
-                        description: default true
+                        description: 'Whether requests may go to other regions. Default:
+                          `true`.'
                         type: boolean
                       regions:
-                        description: in order of preference; none = the nearest by
-                          round-trip time
+                        description: 'The regions to fail over to, in order of preference.
+                          Default: all regions, the nearest first by round-trip time.'
                         items:
                           type: string
                         type: array
                       via:
-                        description: through the gateways of the other region (mesh,
-                          default) or straight to its endpoints (direct)
+                        description: 'How a request reaches the other region: through
+                          a node of that region (`mesh`), or straight to the endpoint
+                          (`direct`). Default: `mesh`.'
                         enum:
                         - mesh
                         - direct
                         type: string
                     type: object
                   health_check:
-                    description: active health checks; without them only the results
-                      of requests count
+                    description: 'Active health checks. Without them, only the results
+                      of requests show whether an endpoint works. Default: off.'
                     properties:
                       grpc:
-                        description: for upstreams with protocol h2c or h2, instead
-                          of path
+                        description: Uses the gRPC health protocol. It requires the
+                          protocol `h2c` or `h2`.
                         properties:
                           service:
-                            description: empty = the whole server
+                            description: 'The name of the gRPC service to check. Allowed:
+                              up to 256 bytes. Default: the whole server.'
                             type: string
                         type: object
                       headers:
                         additionalProperties:
                           type: string
-                        description: further request headers
+                        description: Additional request headers, by name.
                         type: object
                       healthy_after:
-                        description: successful checks in a row, default 2
+                        description: 'The number of consecutive passed checks that
+                          make an endpoint healthy again. Allowed: `1` to `100`. Default:
+                          `2`.'
                         minimum: 1
                         type: integer
                       host:
-                        description: Host header, with or without a port; default
-                          is the host of the endpoint's URL
+                        description: 'The Host header of the check, with or without
+                          a port. Default: the host of the endpoint''s URL.'
                         type: string
                       interval:
-                        description: default 2s
+                        description: 'The time between two checks. Allowed: at least
+                          `100ms`. Default: `2s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       path:
-                        description: path and query to request
+                        description: The path to request with GET. It can include
+                          a query. If the endpoint's URL has a path, that path is
+                          put in front.
                         type: string
                       port:
-                        description: 'with protocol tcp: another port of the endpoint''s
-                          host, which is checked without TLS and without a PROXY header'
+                        description: 'Checks this port of the endpoint''s host, without
+                          TLS and without a PROXY header. It requires the protocol
+                          `tcp`. Allowed: `1` to `65535`. Default: the endpoint''s
+                          own port.'
                         minimum: 1
                         type: integer
                       statuses:
-                        description: healthy statuses, such as 200, 2xx or 200-299;
-                          default 200-399
+                        description: 'The statuses that pass an HTTP check. Redirects
+                          are not followed. Allowed: statuses, classes or ranges,
+                          such as `200`, `2xx` or `200-299`. Default: `[200-399]`.'
                         items:
                           type: string
                         type: array
                       strict:
-                        description: 'with protocol tcp: an unhealthy endpoint never
-                          gets a connection, and its open connections are closed'
+                        description: Never uses an unhealthy endpoint, even as a last
+                          resort, and closes the endpoint's open connections. It requires
+                          the protocol `tcp`.
                         type: boolean
                       timeout:
-                        description: default 1s
+                        description: 'How long a check may take. It cannot be longer
+                          than `interval`. Default: `1s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       unhealthy_after:
-                        description: failed checks in a row, default 3
+                        description: 'The number of consecutive failed checks that
+                          make an endpoint unhealthy. Allowed: `1` to `100`. Default:
+                          `3`.'
                         minimum: 1
                         type: integer
                     type: object
                   max_connections:
-                    description: per endpoint; default 512 for requests, and 8192
-                      for streams besides
+                    description: 'The maximum number of requests in progress from
+                      one node to one endpoint. If you set it, the number includes
+                      streams such as WebSockets and downloads. Allowed: `1` to `1000000`.
+                      Default: `512` requests, plus 8,192 streams.'
                     minimum: 1
                     type: integer
                   max_pending:
-                    description: requests that wait for a connection, default 1024
+                    description: 'The maximum number of requests that wait at one
+                      node for a free connection. Further requests get 503. Allowed:
+                      `0` to `1000000`. Default: `1024`.'
                     type: integer
                   outlier:
-                    description: limits how many endpoints are ejected for errors
-                      or latency
+                    description: 'Ejects endpoints that fail more often or respond
+                      more slowly than the other endpoints. Default: on.'
                     properties:
                       max_ejected_percent:
-                        description: default 50
+                        description: 'No endpoint is ejected if more than this percentage
+                          of the endpoints would then be out of service. `0` turns
+                          outlier detection off. Allowed: `0` to `100`. Default: `50`.'
                         type: integer
                     type: object
                   retries:
-                    description: on by default
+                    description: 'When and how often a failed request is retried.
+                      A route can override these settings. Default: one retry.'
                     properties:
                       attempts:
-                        description: including the first, default 2; 1 = no retries
+                        description: 'The maximum number of attempts, including the
+                          first. `1` turns retries off. A failed connection does not
+                          count as an attempt. Allowed: `1` to `10`. Default: `2`.'
                         minimum: 1
                         type: integer
                       budget_percent:
-                        description: 'upstreams only: retries in percent of all requests,
-                          default 20'
+                        description: 'The retry budget: retries may add this percentage
+                          to the upstream''s requests. Ten retries in ten seconds
+                          are always allowed. Only an upstream can set it. Allowed:
+                          `0` to `100`. Default: `20`.'
                         type: integer
                       "on":
-                        description: connect_failure, reset, stalled, 500, 502, 503,
-                          504; default is the first three, and 503 for GET, HEAD and
-                          OPTIONS
+                        description: 'The failures that cause a retry. `reset` means
+                          that the connection broke before the response. `stalled`
+                          means that the endpoint became unhealthy while the request
+                          waited. If you list `stalled`, it also covers the response
+                          timeout. Default: `connect_failure` and `reset`; for GET,
+                          HEAD and OPTIONS also `stalled` and `503`.'
                         items:
                           enum:
                           - connect_failure
@@ -602,27 +711,31 @@ spec:
                         type: array
                     type: object
                   timeouts:
-                    description: Timeouts limits the stages of a request. 0s turns
-                      a timeout off.
+                    description: The timeouts of requests to this upstream. A route
+                      can override them.
                     properties:
                       connect:
-                        description: upstreams only, default 5s
+                        description: 'The time to connect to an endpoint. It cannot
+                          be longer than `response` or `request`. Only an upstream
+                          can set it. Allowed: up to `24h`. Default: `5s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       idle:
-                        description: longest pause in an upload, a download or a tunnel.
-                          By default, endpoints may pause for 5m, clients for 60s
-                          and tunnels for 1h
+                        description: 'The longest pause in an upload, a download or
+                          a tunnel such as a WebSocket. Allowed: up to `24h`. Default:
+                          `5m` for endpoints, `60s` for clients and `1h` for tunnels.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       request:
-                        description: of all attempts together, until the response
-                          headers, default 60s
+                        description: 'The time that all attempts together wait for
+                          the response headers. Allowed: up to `24h`. Default: `60s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       response:
-                        description: of one attempt, until the response headers, default
-                          60s; 102 Processing restarts it
+                        description: 'The time that one attempt waits for the response
+                          headers. The interim response 102 Processing restarts it.
+                          It cannot be longer than `request`. Allowed: up to `24h`.
+                          Default: `60s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                     type: object
