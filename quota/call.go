@@ -37,7 +37,7 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
 	d, decided := en.decideCall(now, &ask)
-	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.known > 1 && en.calls.countPlainCall(now)
+	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.known > 1 && en.calls().countPlainCall(now)
 	ask.Key = en.key // it is the shared key if the table is full
 	en.mu.Unlock()
 	if !decided && !isHot {
@@ -54,8 +54,8 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (en *entry, first bool) {
 	var room [1]lockedAsk
 	en = e.table.lockEntries(now, []Ask{ask}, members, room[:0])[0].entry
-	if first = en.calls == nil; first {
-		en.calls = new(callState)
+	if first = en.calls() == nil; first {
+		en.extend().calls = new(callState)
 	}
 	return en, first
 }
@@ -65,12 +65,12 @@ func (e *entry) decideCall(now time.Duration, ask *Ask) (d Decision, decided boo
 	e.requests.add(now)
 	switch l := e.limit; {
 	case l.Local:
-		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls.overdraft, ask.Cost, ask.isPlainCall())
+		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &e.calls().overdraft, ask.Cost, ask.isPlainCall())
 		e.admitted += int64(max(0, taken))
 		e.lastRequest = now
 		return decisionOf(l, &answer), true
-	case ask.isPlainCall() && now < e.calls.rejectUntil:
-		return decisionOf(l, &wire.Answer{RetryAfter: e.calls.nextToken - now}), true
+	case ask.isPlainCall() && now < e.calls().rejectUntil:
+		return decisionOf(l, &wire.Answer{RetryAfter: e.calls().nextToken - now}), true
 	}
 	return d, false
 }
@@ -161,7 +161,7 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wir
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
-	c := en.calls
+	c := en.calls()
 	en.lastRequest, en.poolLevel = now, float32(float64(answer.Remaining)/en.limit.Burst)
 	if !en.isLeased {
 		en.homeNode, en.rate = home, 0
@@ -184,7 +184,7 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wir
 // callByLease decides on a call as on any other request, by the lease of this node.
 func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
 	en, _ := e.lockForCall(now, ask, e.membership.Load())
-	overdrawn := en.calls.overdraft.at(now)
+	overdrawn := en.calls().overdraft.at(now)
 	isCovered := overdrawn == 0 || float64(en.remaining())-overdrawn >= float64(ask.Cost)
 	en.mu.Unlock()
 	if ask.Cost < 1 || !isCovered {
@@ -203,7 +203,7 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
-	o, left := &en.calls.overdraft, float64(en.remaining())
+	o, left := &en.calls().overdraft, float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
 	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.fractionInForce(now) == 1)
 	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isPlainCall())

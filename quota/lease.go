@@ -12,8 +12,8 @@ type entry struct {
 	mu    sync.Mutex // guards all fields but key
 	key   Key
 	limit *Limit
-	slots *slotLease // for concurrency limits, which use no tokens
-	calls *callState // nil until the key gets an ask with ChargeCall
+	slots *slotLease  // for concurrency limits, which use no tokens
+	extra *extraState // nil for most keys
 
 	evicted      bool  // removed from the table
 	reportQueued bool  // in the outbox
@@ -27,8 +27,29 @@ type entry struct {
 	lastRequest time.Duration
 	reportState
 
-	homeNode *peer      // that granted the last lease
-	waitlist *[]*waiter // nil if no request waits
+	homeNode *peer // that granted the last lease
+}
+
+// extraState is the part of an entry that only few keys need.
+type extraState struct {
+	calls   *callState // nil until the key gets an ask with ChargeCall
+	waiters []*waiter
+}
+
+// extend returns the extra state for writing, and creates it if there is none.
+func (e *entry) extend() *extraState {
+	if e.extra == nil {
+		e.extra = new(extraState)
+	}
+	return e.extra
+}
+
+// calls returns nil until the key gets an ask with ChargeCall.
+func (e *entry) calls() *callState {
+	if e.extra == nil {
+		return nil
+	}
+	return e.extra.calls
 }
 
 // tokenLease is what a node may admit for a key without asking its home.
@@ -195,7 +216,7 @@ func (e *entry) rescale(to *Limit) {
 // evictionCost returns how many tokens of usage would be forgotten with the entry. ok is
 // false if the entry must stay, because it is in use or waits for an answer.
 func (e *entry) evictionCost(now time.Duration, members *membership) (float64, bool) {
-	if e.evicted || now-e.lastRequest < idlePeriods*members.period || e.waitlist != nil || e.reportQueued || e.wakePending ||
+	if e.evicted || now-e.lastRequest < idlePeriods*members.period || e.hasWaiters() || e.reportQueued || e.wakePending ||
 		e.slots != nil && e.slots.used > 0 {
 		return 0, false
 	}

@@ -7,29 +7,38 @@ const meterWindow = 10 * time.Second
 
 // meter measures the request rate of a key for the status. The demand is no such measurement: it is only updated
 // for reports to the home, and it reacts to bursts on purpose.
-type meter struct {
-	window            uint32 // the number of the current window since the epoch
-	current, previous uint32 // requests
-}
+//
+// Every key has a meter, so it is packed into eight bytes: the number of the current window, which wraps around,
+// and the requests in the current and in the previous window.
+type meter uint64
+
+const (
+	meterCountBits = 24
+	maxMeterCount  = 1<<meterCountBits - 1
+)
 
 func (m *meter) add(now time.Duration) {
-	m.advance(now)
-	m.current++
+	window, current, previous := m.at(now)
+	*m = meter(window)<<(2*meterCountBits) | min(current+1, maxMeterCount)<<meterCountBits | previous
 }
 
 // rate returns the requests per second in the last meterWindow. It assumes that the requests of the previous
 // window were evenly spread.
 func (m *meter) rate(now time.Duration) float64 {
-	m.advance(now)
+	_, current, previous := m.at(now)
 	overlap := 1 - float64(now%meterWindow)/float64(meterWindow)
-	return (float64(m.current) + overlap*float64(m.previous)) / meterWindow.Seconds()
+	return (float64(current) + overlap*float64(previous)) / meterWindow.Seconds()
 }
 
-func (m *meter) advance(now time.Duration) {
-	switch window := uint32(now / meterWindow); { //nolint:gosec // enough for 1,300 years
-	case window == m.window+1:
-		*m = meter{window: window, previous: m.current}
-	case window > m.window:
-		*m = meter{window: window}
+// at returns the parts of the meter as they are at the given time.
+func (m *meter) at(now time.Duration) (window uint16, current, previous meter) {
+	last, current, previous := uint16(*m>>(2*meterCountBits)), *m>>meterCountBits&maxMeterCount, *m&maxMeterCount
+	switch window = uint16(now / meterWindow); window {
+	case last, last - 1: // concurrent requests may arrive out of order
+		return last, current, previous
+	case last + 1:
+		return window, 0, current
+	default:
+		return window, 0, 0
 	}
 }

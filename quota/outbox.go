@@ -147,7 +147,7 @@ func (o *outbox) queueReport(e *entry) {
 	switch {
 	case e.releaseDue:
 		u = reportRelease
-	case e.waitlist != nil:
+	case e.hasWaiters():
 		u = reportWaiting
 	case e.starving:
 		u = reportStarving

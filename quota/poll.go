@@ -61,7 +61,7 @@ func (e *Engine) visitWoken(now time.Duration, members *membership) {
 			}
 			e.wheel.Add(en, now+after)
 		}
-		if en.slots != nil && en.waitlist != nil {
+		if en.slots != nil && en.hasWaiters() {
 			en.fill(now, members)
 			e.serveWaiting(now, en, members)
 		}

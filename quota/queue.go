@@ -15,7 +15,7 @@ const maxLead = 0.25
 func (l *Limit) queues() bool { return l.Slots > 0 && l.Hold > maxWait }
 
 // isQueue reports whether requests wait for others to end. New ones then go behind them.
-func (e *entry) isQueue() bool { return e.waitlist != nil && e.limit.queues() }
+func (e *entry) isQueue() bool { return e.hasWaiters() && e.limit.queues() }
 
 // updateLead notes how far the holder of a lease is behind its part of the slots, or ahead of it, after it had some of them
 // for a while. The holder that is furthest behind gets the next free slot, so that all requests wait about equally long.

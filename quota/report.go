@@ -162,7 +162,7 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 	e.fill(now, members)
 	if e.limit.Local { // only its queue is looked after
-		if e.waitlist == nil {
+		if !e.hasWaiters() {
 			return 0
 		}
 		return members.period
@@ -192,7 +192,7 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 		}
 	default:
 		e.demand.rate = 0
-		if e.waitlist == nil {
+		if !e.hasWaiters() {
 			return 0
 		}
 		e.reportDue = now >= e.denyUntil // requests wait, and their report may be lost
@@ -204,9 +204,9 @@ func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) 
 	age := now - sentAt(e.ackSeq)
 	expiresSoon := age > leaseTTL*6/10
 	switch {
-	case idle && e.waitlist == nil:
+	case idle && !e.hasWaiters():
 		e.reportDue, e.releaseDue = true, true
-	case e.demand.arrived == 0 && !expiresSoon && e.littleToReport(period) && e.waitlist == nil:
+	case e.demand.arrived == 0 && !expiresSoon && e.littleToReport(period) && !e.hasWaiters():
 		// No report now: the release after idlePeriods reports this usage.
 	case expiresSoon:
 		e.reportDue = true

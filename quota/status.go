@@ -45,7 +45,7 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	if e.homeNode != nil {
 		s.Home = e.homeNode.id
 	}
-	if c := e.calls; c != nil {
+	if c := e.calls(); c != nil {
 		recent := c.demand
 		recent.estimate(now)
 		s.Admitted, s.Demand = s.Admitted+c.admitted, s.Demand+float64(recent.rate)

@@ -86,7 +86,7 @@ func (e *Engine) Release(asks []Ask) (flush bool) {
 		en.mu.Lock()
 		if en.slots != nil {
 			en.refund(a.cost())
-			if en.waitlist != nil && !en.limit.queues() || en.slots.owed > 0 {
+			if en.hasWaiters() && !en.limit.queues() || en.slots.owed > 0 {
 				en.reportDue = true
 			}
 			if en.slots.hasEnded = en.slots.crowded; en.slots.hasEnded {
@@ -94,7 +94,7 @@ func (e *Engine) Release(asks []Ask) (flush bool) {
 			} else {
 				e.wake(en) // Poll then gives the slots to waiting requests, and reports
 			}
-			flush = flush || en.reportDue || en.waitlist != nil || en.slots.hasEnded
+			flush = flush || en.reportDue || en.hasWaiters() || en.slots.hasEnded
 		}
 		en.mu.Unlock()
 	}

@@ -140,7 +140,7 @@ func (e *Engine) ExcusePause(from, now time.Duration) {
 // serveWaiting gives available tokens to the requests that wait at en, in order. en is
 // locked.
 func (e *Engine) serveWaiting(now time.Duration, en *entry, members *membership) {
-	if en.waitlist == nil {
+	if !en.hasWaiters() {
 		return
 	}
 	e.waitMu.Lock()
@@ -169,8 +169,7 @@ func (e *Engine) serveWaiting(now time.Duration, en *entry, members *membership)
 		}
 	}
 	clear(en.waiters()[len(left):])
-	if *en.waitlist = left; len(left) == 0 {
-		en.waitlist = nil
+	if en.setWaiters(left); len(left) == 0 {
 		return
 	}
 	en.reportWaiters(now)
@@ -296,17 +295,28 @@ func (e *Engine) waitTimeout(en *entry) time.Duration {
 }
 
 func (e *entry) waiters() []*waiter {
-	if e.waitlist == nil {
+	if e.extra == nil {
 		return nil
 	}
-	return *e.waitlist
+	return e.extra.waiters
+}
+
+func (e *entry) hasWaiters() bool { return len(e.waiters()) > 0 }
+
+// setWaiters replaces the waiting requests. It frees their memory when none is left.
+func (e *entry) setWaiters(waiters []*waiter) {
+	switch {
+	case len(waiters) > 0:
+		e.extend().waiters = waiters
+	case e.calls() != nil:
+		e.extra.waiters = nil
+	default:
+		e.extra = nil
+	}
 }
 
 func (e *entry) enqueue(w *waiter) {
-	if e.waitlist == nil {
-		e.waitlist = new([]*waiter)
-	}
-	*e.waitlist = append(*e.waitlist, w)
+	e.setWaiters(append(e.waiters(), w))
 }
 
 // waitingCost is the sum of tokens that waiting requests need.
