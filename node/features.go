@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -105,6 +106,18 @@ func (fs *features) missing(rule *routetable.Rule) (all []string) {
 		}
 	}
 	return all
+}
+
+func (fs *features) explain(host []byte, client netip.Addr) string {
+	for _, f := range fs.all {
+		if f.Explain == nil {
+			continue
+		}
+		if text := f.Explain(host, client); text != "" {
+			return text
+		}
+	}
+	return ""
 }
 
 // status returns the value of api.Status.Features.

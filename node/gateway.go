@@ -287,7 +287,7 @@ func (g *gateway) createDataPlane() {
 		WatchedFiles: g.members.watchedFiles, WatchedElsewhere: g.members.watchedElsewhere,
 		Obstacle:     func(question []byte) error { return obstacle(g.callAll, question) },
 		Try:          trialRoutes{meshRoutes{g.routes, g.callAll}, g.trials}.tryFile,
-		ExplainTrial: g.trials.Explain, IsSetAside: g.members.haveSetAside,
+		ExplainTrial: g.trials.Explain, ExplainIntercept: g.features.explain, IsSetAside: g.members.haveSetAside,
 		Edited: func() {
 			g.mesh.Push(routesState)
 			g.convergence.Add(g.routes.Store().Table().Version(), time.Now())

@@ -32,6 +32,7 @@ package filter
 import (
 	"context"
 	"net/http"
+	"net/netip"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -65,6 +66,10 @@ type Feature struct {
 	// list. The request has no rule yet. Intercept may respond or reject like Filter.Request. It must
 	// not allocate for a request that it lets pass.
 	Intercept func(x *exchange.Exchange) *Response
+
+	// Explain tells `routes explain` what Intercept does with a request for a canonical host. It returns
+	// the empty string if the request passes. client is invalid if the query does not name the client.
+	Explain func(host []byte, client netip.Addr) string
 
 	// ErrorBody is called before the gateway sends an error of its own, which is x.Result.Problem. A result
 	// other than nil supplies the status, body and content headers, and must have no Stream. x.Rule may be

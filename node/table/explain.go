@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/textproto"
 	"net/url"
 	"strings"
@@ -45,6 +46,12 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 	}
 	if found.Route == "" {
 		e.Why = "no route matches"
+	}
+	if r.hooks.ExplainIntercept != nil {
+		client, _ := netip.ParseAddr(q.Client) // ExplainTrial reports an invalid address
+		if text := r.hooks.ExplainIntercept(request.Host, client.Unmap()); text != "" {
+			e.Why += "; " + text
+		}
 	}
 	if found.Broken != "" {
 		e.Why += "; it answers 503: " + found.Broken

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -98,6 +99,10 @@ type Hooks struct {
 	// ExplainTrial replaces the explanation of a request by that of the table on trial, if its
 	// client gets that. nil = there are no trials.
 	ExplainTrial func(api.ExplainRequest, api.Explanation) (api.Explanation, error)
+
+	// ExplainIntercept returns what a feature does with a request before it reaches a route, or the empty
+	// string if the request passes. It may be nil.
+	ExplainIntercept func(host []byte, client netip.Addr) string
 
 	Edited        func() // called after an edit on this node
 	Served        func() // called when a new table is in service, by one goroutine at a time

@@ -5,6 +5,9 @@
 package maintenance
 
 import (
+	"net/netip"
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -21,6 +24,7 @@ func New(node *filter.Host) filter.Feature {
 	return filter.Feature{
 		Name:      "maintenance",
 		Intercept: s.intercept,
+		Explain:   s.explain,
 		ErrorBody: s.page,
 		Prepare:   func(table, _ *routetable.Table) { a.table.Store(table) },
 		States:    []states.Row{{Name: "maintenance", State: s.saved, File: s.saved.File, BeforeReady: true}},
@@ -44,6 +48,19 @@ func (s *store) intercept(x *exchange.Exchange) *filter.Response {
 	x.TrialBucket = -1 // the response says nothing about a route table on trial
 	x.Result.Reject(e.rejection)
 	return nil
+}
+
+// explain describes what intercept does with a request.
+func (s *store) explain(host []byte, client netip.Addr) string {
+	e := s.index.Load().find(host)
+	if e == nil || exchange.ContainsAddr(e.allow, client) {
+		return ""
+	}
+	text := "the request gets 503, because " + e.shown.Host + " is in maintenance mode"
+	if len(e.allow) > 0 {
+		text += " except for clients in " + strings.Join(e.shown.Allow, ", ")
+	}
+	return text
 }
 
 // page returns the body for a request that intercept has rejected.

@@ -87,6 +87,9 @@ func TestTheMostSpecificEntryAnswersAHost(t *testing.T) {
 		if got := n.page(c.host, c.client); got != c.want {
 			t.Errorf("%s from %s: got %q, want %q", c.host, c.client, got, c.want)
 		}
+		if got := n.Explain([]byte(c.host), netip.MustParseAddr(c.client)); strings.Contains(got, "maintenance mode") != (c.want != "") {
+			t.Errorf("%s from %s is explained as %q", c.host, c.client, got)
+		}
 	}
 	x := &exchange.Exchange{Host: []byte("a.long.name.of.another.host.in.another.domain.test")}
 	if allocations := testing.AllocsPerRun(10, func() { n.Intercept(x) }); allocations > 0 {

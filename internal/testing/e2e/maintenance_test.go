@@ -32,6 +32,7 @@ func TestMaintenanceClosesAHostOnAllNodes(t *testing.T) {
 	answer(503, a, b)
 	meshgw(a, "new disks", "maintenance", "list")
 	meshgw(a, "maintenance", "status")
+	meshgw(a, "gets 503, because * is in maintenance mode", "routes", "explain", "GET", "/")
 	meshgw(a, "* is in maintenance mode", "doctor")
 	w.run("meshgw", "doctor", "--admin", a.listen.Admin) // it passes
 
