@@ -113,7 +113,7 @@ func TestWhatAClientRefusesIsLoggedAndCounted(t *testing.T) {
 	first := c.answer()
 	c.ask(&discovery.DiscoveryRequest{ResourceNames: []string{"orders"}, ResponseNonce: first.GetNonce(), ErrorDetail: &status.Status{Message: "no such filter"}})
 	want := `
-# HELP meshgw_xds_refused_total Answers that a client has refused, by type. The log has the reasons.
+# HELP meshgw_xds_refused_total xDS responses that a client has rejected, by type. The log has the reasons.
 # TYPE meshgw_xds_refused_total counter
 meshgw_xds_refused_total{type="Listener"} 1
 `
