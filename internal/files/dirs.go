@@ -58,7 +58,7 @@ func (d Dirs) OpenRoot(path string) (*os.Root, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer allowed.Close()
+	defer func() { _ = allowed.Close() }()
 	return allowed.OpenRoot(relative + "/.")
 }
 

@@ -66,7 +66,7 @@ func (d *directory) load(name string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer opened.Close()
+	defer func() { _ = opened.Close() }()
 	lock := &d.loading[v.inode%uint64(len(d.loading))]
 	lock.Lock()
 	defer lock.Unlock()
@@ -93,7 +93,7 @@ func (d *directory) openConfined(name string) (*os.File, version, error) {
 	if err != nil {
 		return nil, version{}, fmt.Errorf("%w: %w", errNoDirectory, err)
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	opened, v, err := openRegular(root, name)
 	if isAbsent(err) {
 		err = errNotFound

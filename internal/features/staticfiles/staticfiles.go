@@ -83,7 +83,7 @@ func checkFiles(roots files.Dirs, spec *routetable.Files) (field string, err err
 	if err != nil {
 		return dirField, explain(spec.Dir, roots, err)
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	if spec.Fallback == "" {
 		return "", nil
 	}

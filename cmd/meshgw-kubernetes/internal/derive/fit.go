@@ -18,6 +18,8 @@ type capacity struct {
 }
 
 // These bounds are a little below those of the nodes, which also hold what people have applied.
+//
+//nolint:gochecknoglobals // constants of a struct type
 var (
 	listenerCapacity = capacity{"the hosts of a port", 255 << 10, 16_000}
 	tableCapacity    = capacity{"the route table", 15 << 20, 80_000}
