@@ -24,8 +24,9 @@ export function showStatus(status) {
 }
 
 const isResting = (e) => e.state === "asleep" || e.state === "starting"; // until requests need it
-const isOut = (e) => !e.healthy && e.weight > 0 && !isResting(e);
-const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.endpoints.some((e) => isOut(e) || e.verdicts);
+const isStandby = (e) => e.state === "standby"; // a replica, which is meant to fail its strict health check
+const isOut = (e) => !e.healthy && e.weight > 0 && !isResting(e) && !isStandby(e);
+const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.endpoints.some((e) => isOut(e) || (e.verdicts && !isStandby(e)));
 
 function draw() {
   const endpoints = upstreams.flatMap((u) => u.endpoints);
@@ -61,13 +62,14 @@ function stateOf(endpoints) {
   const out = used.filter(isOut).length;
   if (out > 0) return [out === used.length ? `all ${out} unhealthy` : `${out} of ${used.length} unhealthy`, "bad"];
   if (used.length > 0 && used.every(isResting)) return [used[0].state, "warn"];
-  return [`${used.length} healthy`, used.length < endpoints.length || used.length === 0 ? "warn" : "good"];
+  const standby = used.filter(isStandby).length;
+  return [`${used.length - standby} healthy${standby > 0 ? `, ${standby} standby` : ""}`, used.length < endpoints.length || used.length === 0 ? "warn" : "good"];
 }
 
 function changeEndpoint(cells, e) {
   put(cells[0], e.url);
   put(cells[1], e.region || "all");
-  pill(cells[2], wordOf(e), e.weight === 0 || isResting(e) ? "warn" : e.healthy ? "good" : "bad");
+  pill(cells[2], wordOf(e), e.weight === 0 || isResting(e) ? "warn" : e.healthy || isStandby(e) ? "good" : "bad");
   put(cells[3], count(e.inflight));
   put(cells[4], e.weight);
   put(cells[5], reasonOf(e), `fold ${isOut(e) ? "" : "soft"}`);
@@ -75,7 +77,7 @@ function changeEndpoint(cells, e) {
 }
 
 const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
-const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
+const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
 
 // causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
 // found it, since all are listed.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -160,6 +161,26 @@ routes: [{name: db, listeners: [eu, us], upstream: primary}]`, gateways[0], gate
 		}
 	}
 	awaitAnswer(t, inEU.addr, "select count(*) from moves", "1")
+}
+
+func TestThePageShowsAReplicaAsStandby(t *testing.T) {
+	t.Parallel()
+	answering := func(status int) net.Addr {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		t.Cleanup(s.Close)
+		return s.Listener.Addr()
+	}
+	w := newWorld(t)
+	a := w.start("a", "--routes", w.save("routes.yaml", fmt.Appendf(nil, `
+listeners: [{name: db, address: %q, protocol: tcp}]
+upstreams: [{name: db, protocol: tcp, endpoints: ["tcp://%s", "tcp://%s"], health_check: {path: /primary, strict: true}}]
+routes: [{name: db, listeners: [db], upstream: db}]`, ownAddress(endpointPort), answering(http.StatusOK), answering(http.StatusServiceUnavailable))))
+	p := openTab(startBrowser(t), t, "http://"+a.listen.Admin+"/", 1440, 900)
+	p.shows("#upstreams-body", "1 healthy, 1 standby", "status 503")
+	p.shows("#figure-endpoints", "1 of 1")
+	if text := is[string](p, `document.querySelector("#upstreams").innerText`); strings.Contains(text, "unhealthy") {
+		t.Errorf("the page calls the replica unhealthy:\n%s", text)
+	}
 }
 
 func TestNginxReadsThePROXYHeaderBeforeTLSThatIsPassedThrough(t *testing.T) {
