@@ -20,6 +20,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
@@ -314,6 +315,24 @@ func TestATCPConnectionReachesAnotherRegionWithItsAddresses(t *testing.T) {
 	if seen := web.seen(); len(seen) > 0 {
 		t.Errorf("an HTTP upstream of the same name got %q", seen)
 	}
+}
+
+func TestAGatewayOfAnOlderVersionGetsNoTCPConnection(t *testing.T) {
+	t.Parallel()
+	addr := startTCPEndpoint(t, greeter("us"))
+	eu, us := pair(t, oneTCPRoute(t, `{url: "tcp://`+addr+`", region: us}`, "", ""), newAuthority(t))
+	at := eu.listenTCP(t, nil)
+	at.dial(t).wantLine("us")
+	peer := failover.Peer{ID: "us-1", Region: "us", Incarnation: 1, Weight: 100, Ready: true, Heard: time.Now()}
+	eu.SetMesh(&dataplane.Mesh{
+		View:  failover.NewView(failover.Peer{ID: "eu-1", Region: "eu", Ready: true}, []failover.Peer{peer}),
+		Links: map[string]string{"us-1": us.link}, HTTPOnly: map[string]bool{"us-1": true},
+	})
+	eventually(t, "connections are refused", func() bool {
+		c := at.dial(t)
+		defer c.Close()
+		return c.line() == ""
+	})
 }
 
 // fragments sends the first TLS record as many small records.

@@ -125,7 +125,7 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 
 // meshSnapshot returns what the data plane needs to know about the live nodes.
 func (x *healthExchange) meshSnapshot() *dataplane.Mesh {
-	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.trials()}
+	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, HTTPOnly: map[string]bool{}, Trials: x.trials()}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
@@ -143,6 +143,9 @@ func (x *healthExchange) meshSnapshot() *dataplane.Mesh {
 		}
 		if addr := reachable(report.Listen.Mesh, info.member.Addr); addr != "" {
 			m.Links[report.Name] = addr
+		}
+		if !report.RelaysTCP() {
+			m.HTTPOnly[report.Name] = true
 		}
 	}
 	x.living = len(peers) + 1

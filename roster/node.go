@@ -45,6 +45,10 @@ const (
 // rate limit service for other nodes. Nodes before version 0.4.0 report 0.
 const LimitCalls = 1
 
+// RelaysTCP reports whether the node accepts TCP connections from other gateways. Version 0.4.0 added both
+// that and LimitCalls, so the report needs no field of its own.
+func (n *Node) RelaysTCP() bool { return n.LimitMessages >= LimitCalls }
+
 // Listen is where a node can be reached, each as host:port.
 type Listen struct {
 	HTTP, HTTPS, Mesh, Admin, Gossip, RPC string

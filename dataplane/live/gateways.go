@@ -43,7 +43,8 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	var offers []failover.Gateway
 	if g.planner.link != nil {
 		names, offers = mesh.View.UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
-			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial)
+			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) &&
+				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node])
 		})
 	}
 	if weights := failover.GatewayWeights(offers); g.balancer == nil || !slices.Equal(g.names, names) || !slices.Equal(g.weights, weights) || g.outdated(mesh, u) {

@@ -12,5 +12,6 @@ type Mesh struct {
 	RoundTrip map[string]time.Duration // to the nearest node of each other region
 	Links     map[string]string        // by node: host:port of the listener for other gateways, if it has one
 	Trials    map[string]string        // by node: Trial.Ref of the table on trial that it has, if any
+	HTTPOnly  map[string]bool          // the nodes that are too old to relay TCP connections
 	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
 }
