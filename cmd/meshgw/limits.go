@@ -26,21 +26,22 @@ name, or selects keys by their hash or by a part of their subject, such as tenan
 
 The table of keys has these columns:
 
-  KEY       The hash that identifies the key.
-  SUBJECT   What the key counts, such as tenant=acme. It is - if the limit counts all
-            requests together, or if the subject is unknown.
-  KIND      rate or concurrency.
-  HOME      The node that keeps the count for the key, and lends parts of the limit to
-            the other nodes.
-  MODE      normal, waiting, partitioned or isolated. If the mode is not normal, the next
-            line gives the reason.
-  LEASE     How much of the limit is lent to nodes, in requests per second or concurrent
-            requests. It is - if no node has a lease.
-  DEMAND    An estimate of how much clients ask for, including rejected requests, in the
-            same unit.
-  ADMITTED  The number of requests allowed since the key became active. For a concurrency
-            limit, it is the number of requests in progress.
-  WAITING   The number of requests that are waiting for a lease.
+  KEY         The hash that identifies the key.
+  SUBJECT     What the key counts, such as tenant=acme. It is - if the limit counts all
+              requests together, or if the subject is unknown.
+  KIND        rate or concurrency.
+  HOME        The node that keeps the count for the key, and lends parts of the limit to
+              the other nodes.
+  MODE        normal, waiting, partitioned or isolated. If the mode is not normal, the next
+              line gives the reason.
+  LEASE       How much of the limit is lent to nodes, in requests per second or concurrent
+              requests. It is - if no node has a lease.
+  DEMAND      An estimate of how much clients ask for, including rejected requests, in the
+              same unit.
+  ADMITTED    The number of requests allowed since the key became active. For a concurrency
+              limit, it is the number of requests in progress.
+  WAITING     The number of requests that are waiting for a lease.
+  REQUESTS/S  The measured rate over the last ten seconds, including rejected requests.
 
 The lines below a key show the demand and the lease of each node that uses the key.
 
