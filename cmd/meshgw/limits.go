@@ -78,7 +78,7 @@ func printLimits(w io.Writer, limits []api.LimitUse) error {
 		if i > 0 {
 			printf(t, "\n")
 		}
-		printf(t, "%s\t%s, scope %s, %s, %d requests allowed, %s\n", l.Name, limitText(l.Limit), l.Scope, count(l.Tracked, "active key"), l.Allowed, refusedText(l.Limit))
+		printf(t, "%s\t%s, scope %s, %s, %s allowed, %s\n", l.Name, limitText(l.Limit), l.Scope, count(l.Tracked, "active key"), count(int(l.Allowed), "request"), refusedText(l.Limit))
 		if len(l.Keys) > 0 {
 			printf(t, "  KEY\tSUBJECT\tKIND\tHOME\tMODE\tLEASE\tDEMAND\tADMITTED\tWAITING\tREQUESTS/S\n")
 		}
