@@ -66,13 +66,12 @@ func (t *translation) loginService() *routetable.Auth {
 // the URL is called directly, because the load balancer may not be reachable from inside the cluster. Any other host is
 // resolved by DNS: another namespace can list any name in an Ingress, wherever that name really leads.
 func (t *translation) serviceURL(text string) (string, error) {
-	u, host, err := t.parseLoginURL(text)
+	u, p, err := t.parseLoginURL(text)
 	if err != nil {
 		return "", err
 	}
-	if s := t.loginServer(u, host); s != nil {
-		p := loginPath{host: host, path: cmp.Or(u.Path, "/"), user: t.of.Namespace}
-		l, err := t.loginLocation(s, p, s == t.server || s.owner().namespace == t.of.Namespace)
+	if mayLeadToIngress(u, p.host) {
+		l, err := t.loginLocation(p)
 		if err != nil {
 			return "", err
 		}
@@ -81,10 +80,10 @@ func (t *translation) serviceURL(text string) (string, error) {
 		}
 	}
 	if u.Host == "host.invalid" {
-		if strings.HasPrefix(host, "*") {
+		if strings.HasPrefix(p.host, "*") {
 			return "", fmt.Errorf("no Ingress of the host has the path %s", u.Path)
 		}
-		u.Host = host
+		u.Host = p.host
 	}
 	if strings.Contains(u.String(), "$") || strings.Contains(u.String(), "%24") {
 		return "", fmt.Errorf("only $host is replaced there: %s", text)
@@ -92,32 +91,17 @@ func (t *translation) serviceURL(text string) (string, error) {
 	return u.String(), nil
 }
 
-// parseLoginURL returns a URL that has host.invalid in place of $host, and the host that the URL means.
-func (t *translation) parseLoginURL(text string) (u *url.URL, host string, err error) {
+// parseLoginURL returns a URL that has host.invalid in place of $host, and the host and path that the URL means.
+func (t *translation) parseLoginURL(text string) (u *url.URL, p loginPath, err error) {
 	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host").Replace(text)
 	if u, err = url.Parse(strings.Replace(text, "$host", "host.invalid", 1)); err != nil {
-		return nil, "", fmt.Errorf("expected a URL, got %q", text)
+		return nil, p, fmt.Errorf("expected a URL, got %q", text)
 	}
+	p = loginPath{host: strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), path: cmp.Or(u.Path, "/")}
 	if u.Host == "host.invalid" {
-		return u, t.server.host, nil
+		p.host = t.server.host
 	}
-	return u, strings.ToLower(u.Hostname()), nil
-}
-
-// loginServer returns the server that has the port of a login URL, and its host as a name or alias. It returns nil if
-// there is no such server.
-func (b *builder) loginServer(u *url.URL, host string) *server {
-	if port := u.Port(); port != "" && port != "80" && port != "443" {
-		return nil
-	}
-	if o := b.otherNames[host]; o != nil && b.servers[host] == nil {
-		for _, rule := range o.Spec.Rules {
-			if s := b.servers[hostOf(rule.Host)]; s != nil && slices.Contains(s.aliases, host) {
-				return s
-			}
-		}
-	}
-	return b.servers[host]
+	return u, p, nil
 }
 
 // takes reports whether the location matches a path.

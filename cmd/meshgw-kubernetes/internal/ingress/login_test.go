@@ -1,7 +1,9 @@
 package ingress_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,6 +38,7 @@ func TestAnApplicationNeverAnswersInPlaceOfALoginService(t *testing.T) {
 		{"", "/", "/oauth2/auth"},
 		{`use-regex: "true"`, "/(.*)", "/oauth2"},
 		{"", "/app", "/app/oauth2"},
+		{"", "/oauth2", "/oauth2/auth"},
 	} {
 		for _, user := range []struct{ namespace, host string }{{"shop", "a.test"}, {"shop", "b.test"}, {"staff", "a.test"}, {"staff", "b.test"}} {
 			for _, age := range []int64{1, 3} { // before and after the login service
@@ -96,6 +99,90 @@ func TestALoginCheckDoesNotBypassWhatAnswersItsURL(t *testing.T) {
 		c.Ingresses = []networkingv1.Ingress{newIngress(t, "login", "a.test", annotations, "/ web Prefix"), newIngress(t, "admin", "b.test", `auth-url: "`+byDNS+`"`, "/ web Prefix")}
 		if got := loginOf(t, c, "eu.ingress.shop.admin.00"); got != want {
 			t.Errorf("%s: the login is %s, want %s", annotations, got, want)
+		}
+	}
+}
+
+// inOrder returns a cluster with Ingresses that were created one after the other. Each is written as
+// "NAMESPACE/NAME HOST PATH TYPE [ANNOTATIONS]", where the host * is a rule without a host.
+func inOrder(t *testing.T, all ...string) *ingress.Cluster {
+	t.Helper()
+	c := &ingress.Cluster{ConfigMaps: []corev1.ConfigMap{configMap("config", map[string]string{"allow-snippet-annotations": "true"})}}
+	for i, text := range all {
+		words := append(strings.SplitN(text, " ", 5), "")
+		namespace, name, _ := strings.Cut(words[0], "/")
+		if words[1] == "*" {
+			words[1] = ""
+		}
+		ing := newIngress(t, name, words[1], words[4], words[2]+" "+name+" "+words[3])
+		ing.Namespace, ing.CreationTimestamp = namespace, metav1.Unix(int64(i), 0)
+		c.Ingresses = append(c.Ingresses, ing)
+		c.Services = append(c.Services, corev1.Service{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+			Spec:       corev1.ServiceSpec{ClusterIP: fmt.Sprint("10.0.0.", i), Ports: []corev1.ServicePort{{Name: "http", Port: 80}}},
+		})
+	}
+	return c
+}
+
+func TestAnAuthURLDoesNotDecideWhoIsServed(t *testing.T) {
+	t.Parallel()
+	site := observeLogins(t, inOrder(t, "shop/api a.test /api Prefix", `dev/user dev.test / Prefix auth-url: "https://a.test/api/v2"`, "staff/v2 a.test /api/v2 Prefix"))
+	if got := site.servedBy("a.test", "/api/v2/users"); got != "staff/v2" {
+		t.Errorf("/api/v2 is served by %s", got)
+	}
+	for _, name := range []string{"shop/api", "staff/v2"} {
+		if notes := site.notes[name]; len(notes) > 0 {
+			t.Errorf("%s has the notes %v", name, notes)
+		}
+	}
+}
+
+func TestWhoAnswersALoginCheck(t *testing.T) {
+	t.Parallel()
+	const (
+		user     = `shop/user b.test /admin Prefix auth-url: "https://a.test/oauth2/auth"`
+		onHost   = `shop/user a.test /admin Prefix auth-url: "https://$host/oauth2/auth"`
+		login    = "auth/login a.test /oauth2 Prefix"
+		exact    = "auth/exact a.test /oauth2/auth Exact"
+		wildcard = "auth/login *.test /oauth2 Prefix"
+		longer   = "dev/new a.test /oauth2/auth Prefix"
+	)
+	for _, tc := range []struct {
+		name, want string
+		ingresses  []string
+	}{
+		{"a wider path", "auth/login", []string{login, user, "dev/new a.test / Prefix"}},
+		{"a longer path", closed, []string{login, user, longer}},
+		{"a longer path before the user", closed, []string{login, longer, user}},
+		{"a longer path on the user's host", closed, []string{"shop/login a.test /oauth2 Prefix", onHost, longer}},
+		{"a longer path of the user", "shop/login", []string{"dev/app a.test / Prefix", user, "shop/login a.test /oauth2 Prefix"}},
+		{"a longer path of the login's namespace", "auth/exact", []string{login, user, "dev/new a.test / Prefix", exact}},
+		{"a longer path of a namespace that had lost the URL", closed, []string{"dev/app a.test / Prefix", "shop/login a.test /oauth2 Prefix", user, longer}},
+		{"a longer path behind the same login", closed, []string{login, user, longer + ` auth-url: "https://$host/oauth2/auth", configuration-snippet: "return 200;"`}},
+		{"a login service behind another login", closed, []string{login + ` auth-url: "https://elsewhere.example/"`, user, longer}},
+		{"an exact path", "auth/exact", []string{exact, user, longer, "dev/same a.test /oauth2/auth Exact", `dev/regex a.test /oauth2/auth.* Prefix use-regex: "true"`}},
+		{"an alias", closed, []string{"auth/login c.test /oauth2 Prefix server-alias: a.test", user, "dev/new c.test /oauth2/auth Prefix"}},
+		{"a trailing dot", closed, []string{login, `shop/user b.test / Prefix auth-url: "https://a.test./oauth2/auth"`, longer}},
+
+		{"a wildcard", "auth/login", []string{wildcard, user}},
+		{"a longer path on a wildcard", closed, []string{wildcard, user, "dev/new *.test /oauth2/auth Prefix"}},
+		{"a name below a wildcard", closed, []string{wildcard, user, "dev/new a.test / Prefix"}},
+		{"a name with a snippet", closed, []string{wildcard, user, `dev/new a.test /other Prefix server-snippet: "location /oauth2 { return 200; }"`}},
+		{"an alias below a wildcard", closed, []string{"dev/app c.test / Prefix", wildcard, user, "dev/new c.test /other Prefix server-alias: a.test"}},
+		{"a wildcard below a rule without a host", closed, []string{"auth/login * /oauth2 Prefix", user, "dev/new *.test / Prefix"}},
+		{"a name of the wildcard's namespace", "auth/exact", []string{wildcard, user, exact}},
+		{"a newer wildcard", "auth/login", []string{"auth/app a.test /other Prefix", "dev/new *.test / Prefix", login, user}},
+		{"a wildcard with another path", "auth/login", []string{"dev/app *.test /other Prefix", login, user}},
+		{"a wildcard above the user's host", "auth/login", []string{"dev/app *.test / Prefix", onHost, login}},
+		{"the name of a Service", "", []string{"auth/app * / Prefix", `shop/user b.test / Prefix auth-url: "http://a.auth.svc.cluster.local/"`, "dev/new a.auth.svc.cluster.local / Prefix"}},
+	} {
+		site := observeLogins(t, inOrder(t, tc.ingresses...))
+		if got := site.loginOf("shop/user"); got != tc.want {
+			t.Errorf("%s: the login is %q, want %q", tc.name, got, tc.want)
+		}
+		if notes := site.notes["shop/user"]; tc.want == closed && (len(notes) == 0 || notes[0].Impact != ingress.Closed || !strings.Contains(notes[0].Message, "name of the login Service")) {
+			t.Errorf("%s: the notes name no remedy: %v", tc.name, notes)
 		}
 	}
 }

@@ -3,44 +3,116 @@ package ingress
 import (
 	"cmp"
 	"fmt"
-	"path"
+	"net/url"
 	"slices"
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// loginPath is the URL of a login service on a host that Ingresses serve.
-type loginPath struct {
-	host, path string
-	user       string // the namespace whose auth-url names it
+// loginPath is the host and path of a login URL.
+type loginPath struct{ host, path string }
+
+// mayLeadToIngress reports whether the requests for a login URL can arrive at the load balancer of the Ingresses.
+func mayLeadToIngress(u *url.URL, host string) bool {
+	isService := strings.HasSuffix(host, ".svc") || strings.HasSuffix(host, ".svc.cluster.local")
+	return !isService && slices.Contains([]string{"", "80", "443"}, u.Port())
 }
 
-// candidates returns the locations of a server that match the URL, the oldest first. It leaves out the protected
-// locations of the namespace that uses the login.
-func (b *builder) candidates(s *server, p loginPath) []*location {
-	all := slices.DeleteFunc(slices.Clone(s.locations), func(l *location) bool {
-		return !l.takes(p.path) || l.of.Namespace == p.user && b.hasLogin(l)
-	})
-	slices.SortStableFunc(all, compareAge)
-	return all
+// loginLocation returns the location whose Service may be called directly for a login URL, or nil to resolve the host by
+// DNS. It returns an error if the login service is ambiguous.
+func (t *translation) loginLocation(p loginPath) (*location, error) {
+	if err := t.checkTakeover(p); err != nil {
+		return nil, err
+	}
+	if s, _ := t.serverNamed(p.host); t.isOurs(s) {
+		if all := s.matching(p.path); len(all) > 0 && !t.hasLogin(all[0]) {
+			return all[0], nil
+		}
+	}
+	return nil, nil
 }
 
-// hasLogin reports whether a location is behind a login, and therefore is not a login service.
+// checkTakeover returns an error if a newer Ingress has taken a login URL from an Ingress of another namespace, by a more
+// specific path or host. The newer Ingress may be an intruder, or the older Ingress may be an application that responds
+// with 200 to every request, and the objects look the same in both cases. Only the namespace of the protected path may
+// take the URL over.
+//
+// The Ingresses are visited in the order in which they get requests. An Ingress that is older than all Ingresses before
+// it has served the URL in the past. The result thus depends only on the objects, and is the same after a restart.
+func (t *translation) checkTakeover(p loginPath) error {
+	var newer []*object       // the Ingresses that have got the URL after the location that is being visited
+	hostAge := len(t.objects) // Ingresses from this place on came when a narrower host already got the requests
+	for _, name := range append([]string{p.host}, widerHosts(p.host)...) {
+		s, first := t.serverNamed(name)
+		if first == nil || first.place >= hostAge {
+			continue
+		}
+		pathAge := hostAge
+		for _, l := range s.matching(p.path) {
+			if len(newer) == 0 && l.of.Namespace == t.of.Namespace {
+				return nil
+			}
+			if l.of.place >= pathAge {
+				continue
+			}
+			if i := slices.IndexFunc(newer, func(o *object) bool { return o.Namespace != l.of.Namespace }); i >= 0 && !t.isProtectedBy(l, p) {
+				return fmt.Errorf("either %s or the newer Ingress %s could be the login service at %s%s: use the name of the login Service in the URL", l.of.key(), newer[i].key(), p.host, p.path)
+			}
+			newer, pathAge = append(newer, l.of), l.of.place
+		}
+		if t.isOurs(s) {
+			break // the namespace has this host itself, so it cannot have meant a wildcard
+		}
+		newer, hostAge = append(newer, first), first.place // the owner of a host can answer for any path, with a snippet
+	}
+	return nil
+}
+
+// isOurs reports whether the namespace of the location knows that a host leads to this gateway. s may be nil.
+func (t *translation) isOurs(s *server) bool {
+	return s != nil && (s == t.server || s.owner().namespace == t.of.Namespace)
+}
+
+// hasLogin reports whether a location is behind a login.
 func (b *builder) hasLogin(l *location) bool {
 	return (&translation{builder: b, location: l}).loginSetting("auth-url") != ""
 }
 
-// reserves reports whether a location that matches a login URL was written for that URL: its path is the URL's path or
-// the parent, as /oauth2 is for /oauth2/auth. A wider path such as / may lead to an application that responds with 200
-// to everything, so it must never be asked in place of a more specific path.
-func (l *location) reserves(p loginPath) bool {
-	own, wanted := strings.TrimSuffix(l.literalStart(), "/"), strings.TrimSuffix(p.path, "/")
-	return own == wanted || own == path.Dir(wanted)
+// isProtectedBy reports whether a location is behind the login at a URL, and therefore cannot be that login service.
+func (b *builder) isProtectedBy(l *location, p loginPath) bool {
+	t := &translation{builder: b, location: l}
+	_, own, err := t.parseLoginURL(t.loginSetting("auth-url"))
+	if err != nil || own.path != p.path {
+		return false
+	}
+	ownServer, _ := b.serverNamed(own.host)
+	s, _ := b.serverNamed(p.host)
+	return own.host == p.host || s != nil && s == ownServer
 }
 
-// byPrecedence sorts locations that all match one path, so that the location that gets the requests comes first.
-func (s *server) byPrecedence(all []*location) []*location {
+// serverNamed returns the server that has a name as its host or alias, and the first Ingress that used the name. If the
+// name only redirects, the server is nil. If no Ingress uses the name, the Ingress is nil.
+func (b *builder) serverNamed(name string) (s *server, first *object) {
+	if s = b.servers[name]; s != nil && len(s.shares) > 0 {
+		return s, cmp.Or(b.otherNames[name], s.owner().objects[0]) // its namespace may have used the name as an alias before
+	}
+	if first = b.otherNames[name]; first != nil {
+		for _, rule := range first.Spec.Rules {
+			if s = b.servers[hostOf(rule.Host)]; s != nil && slices.Contains(s.aliases, name) {
+				return s, first
+			}
+		}
+	}
+	return nil, first
+}
+
+// matching returns the locations that match a path, beginning with the location that gets the requests. s may be nil.
+func (s *server) matching(path string) []*location {
+	if s == nil {
+		return nil
+	}
+	all := slices.DeleteFunc(slices.Clone(s.locations), func(l *location) bool { return !l.takes(path) })
 	if len(all) < 2 {
 		return all
 	}
@@ -57,79 +129,4 @@ func (s *server) byPrecedence(all []*location) []*location {
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *location) int {
 		return cmp.Or(exactness(b)-exactness(a), ranks[b].compare(ranks[a]), len(b.path)-len(a.path))
 	})
-}
-
-// keepLoginPaths drops the paths that would take a login URL from the namespace that has reserved it. The
-// result depends only on the ages of the Ingresses, so it is the same after a restart.
-func (b *builder) keepLoginPaths() {
-	var all []*location
-	for _, s := range b.sortedServers() {
-		all = append(all, s.locations...)
-	}
-	slices.SortStableFunc(all, compareAge)
-	seen := map[loginPath]bool{}
-	for _, protected := range all {
-		t := &translation{builder: b, location: protected}
-		text := t.loginSetting("auth-url")
-		if text == "" {
-			continue
-		}
-		u, host, err := t.parseLoginURL(text)
-		if err != nil {
-			continue // the translation closes the path
-		}
-		p := loginPath{host: host, path: cmp.Or(u.Path, "/"), user: protected.of.Namespace}
-		if s := b.loginServer(u, host); s != nil && s.isShared() && !seen[p] {
-			seen[p] = true
-			b.keepLoginPath(s, p, protected)
-		}
-	}
-}
-
-func compareAge(a, b *location) int { return cmp.Compare(a.of.place, b.of.place) }
-
-// keepLoginPath goes through the candidates in the order in which they were created, and drops those that came after the
-// protected location and would take its reserved login URL. Only the owner of the host and the namespace that uses the
-// login can move that URL.
-func (b *builder) keepLoginPath(s *server, p loginPath, protected *location) {
-	byAge := b.candidates(s, p)
-	inOrder := s.byPrecedence(byAge)
-	var login *location
-	for _, l := range byAge {
-		switch {
-		case login != nil && slices.Index(inOrder, login) < slices.Index(inOrder, l):
-		case login == nil || !login.reserves(p) || b.hasLogin(login) || l.share == login.share || !l.isGuest() || l.of.Namespace == p.user || compareAge(l, protected) < 0:
-			login = l
-		default:
-			l.of.report(Unserved, "path "+l.path, "%s serves %s%s as a login service, so this path is not served", login.of.key(), p.host, p.path)
-			protected.of.tell("auth-url", "the older Ingress %s answers this URL instead of %s: if the latter is the login service, use the name of its Service in the URL", login.of.key(), l.of.key())
-			s.locations = slices.DeleteFunc(s.locations, func(o *location) bool { return o == l })
-		}
-	}
-}
-
-// loginLocation returns the location to call directly for a login URL, or nil to resolve the host by DNS. isOurs says
-// that the host is known to lead to this gateway.
-//
-// Only the namespace that matched the URL first and the namespace that uses the login are trusted to answer. If a third
-// namespace has a more specific path, it may be the real login service or an intruder. The result is then an error,
-// unless the trusted path has reserved the URL and its Service can be called directly.
-func (t *translation) loginLocation(s *server, p loginPath, isOurs bool) (*location, error) {
-	byAge := t.candidates(s, p)
-	first := slices.IndexFunc(byAge, func(l *location) bool { return !t.hasLogin(l) })
-	if first < 0 {
-		return nil, nil
-	}
-	all := s.byPrecedence(byAge)
-	winner := all[0]
-	found := all[slices.IndexFunc(all, func(l *location) bool {
-		return !t.hasLogin(l) && (l.share == byAge[first].share || l.of.Namespace == p.user)
-	})]
-	if found != winner && (!isOurs || !found.reserves(p) || t.clusterAddress(found, p.path) == "") {
-		return nil, fmt.Errorf("both %s and %s serve %s%s: use the name of the login Service in the URL", found.of.key(), winner.of.key(), p.host, p.path)
-	}
-	if !isOurs {
-		return nil, nil
-	}
-	return found, nil
 }

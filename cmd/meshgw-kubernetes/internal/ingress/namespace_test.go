@@ -2,6 +2,8 @@ package ingress_test
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +35,7 @@ func twoTenants(t *testing.T) *ingress.Cluster {
 	}
 	c.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"allow-snippet-annotations": "true", "block-user-agents": "~*bot"}}}
 	c.Ingresses = []networkingv1.Ingress{
-		newIngress(t, "shop", "shop.test", `server-alias: alias.test, from-to-www-redirect: "true"`, "/ web Prefix", "/cart web Prefix", "/oauth2 login Prefix"),
+		newIngress(t, "shop", "shop.test", `server-alias: alias.test, from-to-www-redirect: "true"`, "/ web Prefix", "/cart web Prefix", "/oauth2 login Prefix", "/oauth2/auth login Exact"),
 		newIngress(t, "staff", "shop.test", `auth-url: "https://$host/oauth2/auth"`, "/staff web Prefix"),
 		newIngress(t, "admin", "admin.test", `auth-url: "https://login.elsewhere.test/auth", rewrite-target: /$2`, "/cart(/|$)(.*) web ImplementationSpecific", "/ web Prefix"),
 		newIngress(t, "bank", "bank.test", `auth-tls-secret: revoking, server-snippet: 'location /staff { deny all; }'`, "/ web Prefix", "/cart web Prefix"),
@@ -85,50 +87,6 @@ func TestAnAmbiguousLoginServiceClosesThePath(t *testing.T) {
 	}
 }
 
-func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
-	t.Parallel()
-	for _, tc := range []struct{ url, user, served, added string }{
-		{"https://$host/oauth2/auth", "shop", "/oauth2 login Prefix", "/oauth2/auth web Prefix"},
-		{"https://a.test/oauth2/auth", "staff", "/oauth2 login Prefix", "/oauth2/auth web Prefix"},
-		{"https://a.test/oauth2/auth", "staff", "/oauth2/auth login Prefix", "/oauth2/auth web Exact"},
-		{"https://alias.test/oauth2/auth", "staff", "/oauth2 login Prefix", "/oauth2/auth web Prefix"},
-	} {
-		c := twoTenants(t)
-		protected, guest := newIngress(t, "a", "a.test", `auth-url: "`+tc.url+`"`, "/admin web Prefix"), newIngress(t, "guest", "a.test", "", tc.added)
-		guest.Namespace, guest.CreationTimestamp = "dev", metav1.Unix(1, 0)
-		if protected.Namespace = tc.user; tc.user != "shop" {
-			protected.Spec.Rules[0].Host = "staff.test"
-		}
-		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
-		observe := func(all ...networkingv1.Ingress) string {
-			plan := derive.NewPlan()
-			c.Ingresses = all
-			translator.Add(plan, c)
-			table, _ := routetable.Compile(plan.Table)
-			find := func(host, path string) *routetable.Rule {
-				hit, _ := table.Match(&routetable.Request{Listener: plan.Table.Listeners[0].Name, Method: []byte("GET"), Host: []byte(host), Path: []byte(path), Fields: userAgent("browser")})
-				return hit.Rule
-			}
-			if auth := find(protected.Spec.Rules[0].Host, "/admin").Spec.Auth; len(auth) > 0 {
-				return auth[0].Forward.URL + " " + find("a.test", "/oauth2/auth").Name
-			}
-			return "closed"
-		}
-		login := newIngress(t, "login", "a.test", "server-alias: alias.test", tc.served)
-		before := observe(protected, login)
-		for _, when := range []string{"before", "after"} {
-			if now := observe(protected, login, guest); now != before || now == "closed" {
-				t.Errorf("%+v, %s a restart: the login was %s, and is %s", tc, when, before, now)
-			}
-			translator = ingress.Translator{Settings: translator.Settings}
-		}
-		protected.CreationTimestamp = metav1.Unix(2, 0)
-		if now := observe(protected, login, guest); now != "closed" && strings.Fields(now)[0] != "http://10.0.0.2:80/oauth2/auth" {
-			t.Errorf("%+v: a login that is younger than both paths uses %s", tc, now)
-		}
-	}
-}
-
 func TestTheOrderOfArrivalDoesNotDecideWhoOwnsAHost(t *testing.T) {
 	t.Parallel()
 	first, second := newIngress(t, "a", "a.test", "", "/ web Prefix"), newIngress(t, "a", "a.test", "", "/ web Prefix")
@@ -141,5 +99,124 @@ func TestTheOrderOfArrivalDoesNotDecideWhoOwnsAHost(t *testing.T) {
 		if routes := plan.Table.Routes; len(routes) != 1 || routes[0].Name != "eu.ingress.dev.a.00" {
 			t.Errorf("got %+v", routes)
 		}
+	}
+}
+
+// closed is the login of a path that responds with 503.
+const closed = "closed"
+
+// logins shows who serves the requests and the login checks of a cluster that inOrder has made.
+type logins struct {
+	t       *testing.T
+	cluster *ingress.Cluster
+	spec    *routetable.Spec
+	table   *routetable.Table
+	notes   map[string][]ingress.Note // by NAMESPACE/NAME
+}
+
+func observeLogins(t *testing.T, c *ingress.Cluster) *logins {
+	t.Helper()
+	plan, result := planFor(t, new(derive.Cluster), c)
+	table, problems := routetable.Compile(plan.Table)
+	if len(problems.Errors()) > 0 {
+		t.Fatalf("the table is not valid: %v", problems.Errors())
+	}
+	l := &logins{t: t, cluster: c, spec: plan.Table, table: table, notes: map[string][]ingress.Note{}}
+	for _, of := range result.Notes(nil) {
+		l.notes[of.Ingress.Namespace+"/"+of.Ingress.Name] = of.Notes
+	}
+	return l
+}
+
+// servedBy returns NAMESPACE/NAME of the Ingress that gets a request, or "".
+func (l *logins) servedBy(host, path string) string {
+	hit, ok := l.table.Match(&routetable.Request{Listener: l.spec.Listeners[0].Name, Method: []byte("GET"), Host: []byte(host), Path: []byte(path), Fields: userAgent("browser")})
+	if !ok || strings.HasPrefix(hit.Rule.Name, "eu.ingress._") {
+		return ""
+	}
+	return strings.Join(strings.Split(hit.Rule.Name, ".")[2:4], "/")
+}
+
+// loginOf returns the Ingress that gets the login checks of an Ingress, if all names except those of Services lead to the
+// gateway. It returns "" if no Ingress gets them, and closed if the path is closed.
+func (l *logins) loginOf(name string) string {
+	l.t.Helper()
+	i := slices.IndexFunc(l.spec.Routes, func(r routetable.Route) bool { return r.Name == "eu.ingress."+strings.Replace(name, "/", ".", 1)+".00" })
+	switch {
+	case i < 0:
+		return ""
+	case l.spec.Routes[i].Respond != nil:
+		return closed
+	}
+	u, err := url.Parse(l.spec.Routes[i].Auth[0].Forward.URL)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	for _, s := range l.cluster.Services {
+		if s.Spec.ClusterIP == u.Hostname() {
+			return s.Namespace + "/" + s.Name
+		}
+	}
+	if strings.HasSuffix(u.Host, ".svc.cluster.local") {
+		return ""
+	}
+	return l.servedBy(u.Host, u.Path)
+}
+
+// Three namespaces create Ingresses on each other's hosts, and use each other's paths as login services.
+func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
+	t.Parallel()
+	hosts := []string{"a.test", "b.test", "c.x.test"}
+	namespaceOf := func(name string) string { return strings.Split(name, "/")[0] }
+	outcomes := map[string]int{}
+	for seed := range uint64(100) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var all, withoutLogins []string
+		var before *logins
+		loginHosts := map[string]string{} // of the Ingresses that have an auth-url
+		for i := range 7 {
+			added, host := fmt.Sprint(pick(r, "shop", "auth", "dev"), "/i", i), pick(r, "a.test", "a.test", "b.test", "c.x.test", "*.test", "*.x.test", "*")
+			text := fmt.Sprint(added, " ", host, " ", pick(r, "/", "/api", "/api/auth", "/other"), " ", pick(r, "Prefix", "Prefix", "ImplementationSpecific", "Exact"))
+			text += " " + pick(r, "", "", "", "", `use-regex: "true",`, "server-alias: "+pick(r, hosts...)+",")
+			withoutLogins = append(withoutLogins, text)
+			if r.IntN(3) == 0 {
+				loginHosts[added] = pick(r, hosts...)
+				text += ` auth-url: "https://` + loginHosts[added] + `/api/auth"`
+			}
+			all = append(all, text)
+			now := observeLogins(t, inOrder(t, all...))
+			for user, host := range loginHosts {
+				if namespaceOf(user) == namespaceOf(added) {
+					continue
+				}
+				was, is := before.loginOf(user), now.loginOf(user)
+				switch {
+				case is == was:
+					outcomes["unchanged"]++
+				case is == closed && now.servedBy(host, "/api/auth") != before.servedBy(host, "/api/auth") && now.notes[user][0].Impact == ingress.Closed:
+					outcomes["closed"]++
+				case was == "" || is != closed && (loginHosts[was] != "" || namespaceOf(was) == namespaceOf(added)):
+					outcomes["first or moved"]++ // there was no login service, or its own namespace has replaced it
+				case was == closed && slices.ContainsFunc(all[:i], func(text string) bool {
+					return namespaceOf(text) == namespaceOf(added) && strings.Contains(text, "server-alias: "+host)
+				}):
+					outcomes["first or moved"]++ // a namespace has turned its alias into a host of its own
+				default:
+					t.Fatalf("seed %d: the login of %s was %q and is %q after the last of\n%s", seed, user, was, is, strings.Join(all, "\n"))
+				}
+			}
+			before = now
+		}
+		plain := observeLogins(t, inOrder(t, withoutLogins...))
+		for _, host := range hosts {
+			for _, path := range []string{"/", "/api", "/api/auth", "/api/auth/a"} {
+				if got, want := before.servedBy(host, path), plain.servedBy(host, path); got != want {
+					t.Fatalf("seed %d: %s%s is served by %q, but without auth-url by %q:\n%s", seed, host, path, got, want, strings.Join(all, "\n"))
+				}
+			}
+		}
+	}
+	if len(outcomes) < 3 {
+		t.Errorf("the seeds do not cover all outcomes: %v", outcomes)
 	}
 }

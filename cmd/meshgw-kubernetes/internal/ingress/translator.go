@@ -73,7 +73,6 @@ type builder struct {
 func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	b := newBuilder(t, to, c)
 	b.addServers()
-	b.keepLoginPaths()
 	b.addCanaries()
 	for _, s := range b.sortedServers() {
 		b.addRoutes(s)
