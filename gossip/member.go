@@ -159,10 +159,11 @@ type membership struct {
 	peerMissing notifier      // a peer is gone, or Serf was restarted with an empty member list
 	knownPeers  knownPeers
 	packetTimes packetTimes
+	randomIndex func(n int) int // returns a random number below n; a simulation uses a seeded source
 }
 
 func newMembership(local *localNode) *membership {
-	m := &membership{localNode: local, events: make(chan serf.Event, 4096), changed: make(chan struct{}, 1)}
+	m := &membership{localNode: local, events: make(chan serf.Event, 4096), changed: make(chan struct{}, 1), randomIndex: rand.IntN}
 	m.list.Store(&memberList{byName: map[string]Member{}})
 	m.knownPeers.load(local.cfg.Peers)
 	return m
@@ -235,7 +236,7 @@ func (m *membership) randomPeers(k int) []memberlist.Address {
 	k = min(k, len(peers))
 	picked := make([]memberlist.Address, 0, k)
 	for len(picked) < k { // k is small, and there may be thousands to draw from
-		if peer := peers[rand.IntN(len(peers))]; !slices.Contains(picked, peer) {
+		if peer := peers[m.randomIndex(len(peers))]; !slices.Contains(picked, peer) {
 			picked = append(picked, peer)
 		}
 	}

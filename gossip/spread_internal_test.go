@@ -15,9 +15,10 @@ import (
 )
 
 // wideMesh has replicators without Serf and goroutines, in steps of a millisecond. Its regions are up to 100 ms apart, and
-// 1 % of the packets is lost.
+// 1 % of the packets is lost. All random numbers come from one seeded source, so every run is the same.
 type wideMesh struct {
 	t      *testing.T
+	random *rand.Rand
 	nodes  []*replicator
 	states []mapState
 	places [][2]float64 // of the regions, on a map
@@ -34,15 +35,16 @@ type widePacket struct {
 func newWideMesh(t *testing.T, size int) *wideMesh {
 	t.Helper()
 	const nodesOfRegion = 30
-	m := &wideMesh{t: t, onWay: map[int][]widePacket{}}
+	m := &wideMesh{t: t, random: rand.New(rand.NewPCG(1, 2)), onWay: map[int][]widePacket{}}
 	var all []serf.Member
 	for i := range size {
 		all = append(all, serfMember(strconv.Itoa(i), "10.0.0.1", serf.StatusAlive))
 		if i%nodesOfRegion == 0 {
-			m.places = append(m.places, [2]float64{rand.Float64(), rand.Float64()})
+			m.places = append(m.places, [2]float64{m.random.Float64(), m.random.Float64()})
 		}
 	}
 	local, members := localForTest(t, "all share this list", "10.0.0.1:7946", Config{}, all...)
+	members.randomIndex = m.random.IntN
 	for i := range size {
 		rep, state := newReplicator(local, members, nil, nil), newMapState()
 		rep.replicas["s"] = newReplica("s", state, members)
@@ -55,7 +57,7 @@ func newWideMesh(t *testing.T, size int) *wideMesh {
 
 func (m *wideMesh) send(from int, peer memberlist.Address, msg []byte) {
 	const packetCost = 80 // of encryption and the network
-	if m.bytes += len(msg) + packetCost; rand.IntN(100) == 0 {
+	if m.bytes += len(msg) + packetCost; m.random.IntN(100) == 0 {
 		return
 	}
 	to, _ := strconv.Atoi(peer.Name)
@@ -112,7 +114,7 @@ func TestAnEditDoesNotWaitForTheReportsOfAllNodes(t *testing.T) {
 
 func TestAnEditReachesTenThousandNodes(t *testing.T) {
 	if os.Getenv("MESHGW_FULL") == "" {
-		t.Skip("depends on chance; MESHGW_FULL=1 runs it")
+		t.Skip("simulates 10,000 nodes; MESHGW_FULL=1 runs it")
 	}
 	m := newWideMesh(t, 10_000)
 	m.states[0].Put("route", 0, make([]byte, 400))
