@@ -431,19 +431,19 @@ func load(t *testing.T, addr string, clients int, stop <-chan struct{}) (answere
 func TestTablesAreSwappedUnderLoadWithoutLoss(t *testing.T) {
 	a, b := startRecorder(t, nil), startRecorder(t, nil)
 	g := startGateway(t, dataplane.Config{}, toUpstream(a.addr))
-	stop := make(chan struct{})
-	go func() {
-		defer close(stop)
+	received := func() int { return len(a.seen()) + len(b.seen()) }
+	ok, bad := underLoad(t, g, func() {
 		for i := range 100 {
 			spec := toUpstream(a.addr, b.addr)
 			if i%2 == 1 {
 				spec = toUpstream(b.addr)
 			}
 			g.publish(t, spec)
-			time.Sleep(3 * time.Millisecond)
+			before := received()
+			waitFor(t, func() bool { return received() >= before+16 }) // more than the eight requests that were in flight
 		}
-	}()
-	if ok, bad := load(t, g.addr, 8, stop); bad > 0 || ok == 0 {
+	})
+	if bad > 0 || ok == 0 {
 		t.Errorf("%d answered, %d failed", ok, bad)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,7 +12,12 @@ import (
 	"testing"
 	"time"
 
+	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 
@@ -91,6 +97,46 @@ func (l *load) end() (good int, failed []error) {
 	return l.good, l.failed
 }
 
+// awaitEndpoints waits until the clients in a region are sent exactly n endpoints of an upstream.
+func (f *feeder) awaitEndpoints(t *testing.T, upstream, region string, n int) {
+	t.Helper()
+	conn, err := grpc.NewClient(f.address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	eventually(t, fmt.Sprintf("clients are sent %d endpoints", n), func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).StreamAggregatedResources(ctx)
+		if err != nil {
+			return err
+		}
+		client := &core.Node{Id: "observer", Locality: &core.Locality{Region: region}}
+		if err := stream.Send(&discovery.DiscoveryRequest{Node: client, TypeUrl: resource.EndpointType, ResourceNames: []string{upstream}}); err != nil {
+			return err
+		}
+		response, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		sent := 0
+		for _, r := range response.GetResources() {
+			var assignment endpoint.ClusterLoadAssignment
+			if err := r.UnmarshalTo(&assignment); err != nil {
+				return err
+			}
+			for _, locality := range assignment.GetEndpoints() {
+				sent += len(locality.GetLbEndpoints())
+			}
+		}
+		if sent != n {
+			return fmt.Errorf("they are sent %d", sent)
+		}
+		return nil
+	})
+}
+
 func TestNearEndpointsDieAndComeBack(t *testing.T) {
 	t.Parallel()
 	for retries, most := range map[string]int{"": 15, "retries: {attempts: 3}, ": 0} {
@@ -99,7 +145,8 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 			all := startServers(t, "eu-1", "eu-2", "eu-3", "us-1", "us-2", "us-3")
 			n := startNode(t, "node", "eu")
 			n.apply(t, fmt.Sprintf(`{upstreams: [{name: orders, protocol: h2c, health_check: {grpc: {}, interval: 500ms, timeout: 500ms}, %sendpoints: %s}]}`, retries, endpoints(all)))
-			c := dial(t, "xds:///orders", "eu", startFeeder(t, n, "--upstreams", "orders").address)
+			f := startFeeder(t, n, "--upstreams", "orders")
+			c := dial(t, "xds:///orders", "eu", f.address)
 			awaitAnswer(t, c, "eu-")
 			l := startLoad(c)
 			l.awaitMore(t, 100)
@@ -116,7 +163,8 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 				}
 				return err
 			})
-			time.Sleep(1200 * time.Millisecond) // until the client knows it too: else it finds them again by itself
+			f.awaitEndpoints(t, "orders", "eu", 3) // otherwise the client would reconnect to the dead endpoints by itself
+			l.awaitMore(t, 100)
 			for _, s := range all[:3] {
 				s.start(t)
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/crdt"
@@ -33,16 +34,18 @@ func TestHealthTravels(t *testing.T) {
 }
 
 func TestABeatIsASignOfLife(t *testing.T) {
-	a, b := New("a", 1, "eu"), New("b", 1, "eu")
-	a.Heartbeat(time.Now())
-	exchange(t, a, b)
-	first := b.Of("a").LastHeartbeat
-	time.Sleep(time.Millisecond)
-	a.Heartbeat(time.Now())
-	exchange(t, a, b)
-	if again := b.Of("a").LastHeartbeat; !again.After(first) {
-		t.Errorf("heard at %v and then at %v", first, again)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a, b := New("a", 1, "eu"), New("b", 1, "eu")
+		a.Heartbeat(time.Now())
+		exchange(t, a, b)
+		first := b.Of("a").LastHeartbeat
+		time.Sleep(time.Millisecond)
+		a.Heartbeat(time.Now())
+		exchange(t, a, b)
+		if again := b.Of("a").LastHeartbeat; !again.After(first) {
+			t.Errorf("heard at %v and then at %v", first, again)
+		}
+	})
 }
 
 func TestCalmIsNotTold(t *testing.T) {

@@ -21,6 +21,24 @@ func appendTo(t *testing.T, path string) {
 	}
 }
 
+// awaitFileClock waits until a change of a file gets a later modification time than all earlier changes.
+// The clock of a file system advances in steps of several milliseconds, or more.
+func awaitFileClock(t *testing.T) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "clock")
+	now := func() time.Time {
+		appendTo(t, path)
+		info, err := os.Stat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return info.ModTime()
+	}
+	for began := now(); !now().After(began); {
+		time.Sleep(time.Millisecond)
+	}
+}
+
 func TestARouteFileIsWatchedThroughLinksAndWithoutItsNeighbours(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -54,7 +72,7 @@ func TestARouteFileIsWatchedThroughLinksAndWithoutItsNeighbours(t *testing.T) {
 		{"its end", func() { _ = os.Remove(at("v2/routes.yaml")) }, true},
 	} {
 		w := watchFiles([]string{at("etc/routes.yaml")})
-		time.Sleep(10 * time.Millisecond) // file systems don't tell smaller differences
+		awaitFileClock(t)
 		if tt.do(); w.isDue() != tt.due {
 			t.Errorf("after %s the file is due: %v, want %v", tt.what, !tt.due, tt.due)
 		}

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	"github.com/envoyproxy/go-control-plane/pkg/cache/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/resource/v3"
 	"github.com/envoyproxy/go-control-plane/pkg/server/v3"
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,6 +46,28 @@ func mesh(names ...string) *translate.Mesh {
 type client struct {
 	t      *testing.T
 	stream grpc.BidiStreamingClient[discovery.DiscoveryRequest, discovery.DiscoveryResponse]
+	feed   *countingFeed
+}
+
+// countingFeed counts the requests that a feed has processed.
+type countingFeed struct {
+	*feed.Feed
+	processed atomic.Int32
+}
+
+func (f *countingFeed) CreateWatch(r *cache.Request, sub cache.Subscription, to chan cache.Response) (func(), error) {
+	defer f.processed.Add(1)
+	return f.Feed.CreateWatch(r, sub, to)
+}
+
+// awaitProcessed waits until the feed has processed n requests of the client, and has queued its responses to them.
+func (c *client) awaitProcessed(n int32) {
+	c.t.Helper()
+	for end := time.Now().Add(30 * time.Second); c.feed.processed.Load() < n; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("the feed has processed %d requests, want %d", c.feed.processed.Load(), n)
+		}
+	}
 }
 
 func (c *client) ask(r *discovery.DiscoveryRequest) {
@@ -69,8 +93,8 @@ func start(t *testing.T, f *feed.Feed) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := grpc.NewServer()
-	discovery.RegisterAggregatedDiscoveryServiceServer(g, server.NewServer(t.Context(), f, f.Callbacks()))
+	g, counting := grpc.NewServer(), &countingFeed{Feed: f}
+	discovery.RegisterAggregatedDiscoveryServiceServer(g, server.NewServer(t.Context(), counting, f.Callbacks()))
 	go func() { _ = g.Serve(ln) }()
 	t.Cleanup(g.Stop)
 	conn, err := grpc.NewClient(ln.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -82,7 +106,7 @@ func start(t *testing.T, f *feed.Feed) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &client{t, stream}
+	return &client{t, stream, counting}
 }
 
 // buffer is a log that is read while it is written.
@@ -148,9 +172,9 @@ func TestOnlyWhatHasChangedIsSentAgain(t *testing.T) {
 	}
 	f.Set(mesh("orders")) // as it was, before the client has acknowledged
 	c.ask(&discovery.DiscoveryRequest{ResourceNames: names, ResponseNonce: first.GetNonce(), VersionInfo: first.GetVersionInfo()})
-	time.Sleep(20 * time.Millisecond) // in which the same would be sent again
-	f.Set(mesh("orders"))             // and after
-	f.Set(mesh("orders", "cart"))     // cart is no longer unknown
+	c.awaitProcessed(2)
+	f.Set(mesh("orders"))         // and after
+	f.Set(mesh("orders", "cart")) // cart is no longer unknown
 	if second := c.answer(); content(second) == content(first) {
 		t.Errorf("got the same again: %v", second)
 	}
