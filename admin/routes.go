@@ -216,6 +216,8 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 		switch name {
 		case "prune":
 			o.Prune, err = parseBool(value)
+		case "partial":
+			o.Partial, err = parseBool(value)
 		case "dry_run":
 			o.DryRun, err = parseBool(value)
 		case "strict":

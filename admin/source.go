@@ -12,6 +12,8 @@ func checkSource(r *http.Request, o *api.ApplyOptions) error {
 	switch {
 	case own != "" && o.Source != own:
 		return api.NewProblem(http.StatusForbidden, "token %s has the role source: add ?source=%s, which changes only the objects of this controller", own, own)
+	case o.Source == "" && o.Partial:
+		return api.NewProblem(http.StatusBadRequest, "?partial: this needs ?source, because other changes already keep the objects that they leave out")
 	case o.Source == "":
 		return nil
 	case o.Prune:

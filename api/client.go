@@ -143,7 +143,7 @@ func (c *Client) Validate(ctx context.Context, doc []byte) error {
 // Check asks all nodes whether they could serve the table after Apply. Nodes of version 0.1.0
 // return a *Problem with status 404.
 func (c *Client) Check(ctx context.Context, doc []byte, o ApplyOptions) (RoutesCheck, error) {
-	return decode[RoutesCheck](c.sendChange(ctx, "/v1/routes/check", doc, ApplyOptions{Prune: o.Prune, IfMatch: o.IfMatch, Source: o.Source}, nil))
+	return decode[RoutesCheck](c.sendChange(ctx, "/v1/routes/check", doc, ApplyOptions{Prune: o.Prune, IfMatch: o.IfMatch, Source: o.Source, Partial: o.Partial}, nil))
 }
 
 // Apply applies a route file, YAML or JSON. If ApplyOptions.Wait times out, the error is
@@ -197,7 +197,7 @@ func (c *Client) sendChange(ctx context.Context, path string, doc []byte, o Appl
 			query.Set(key, value)
 		}
 	}
-	for key, on := range map[string]bool{"prune": o.Prune, "dry_run": o.DryRun, "strict": o.Strict, "now": o.Now} {
+	for key, on := range map[string]bool{"prune": o.Prune, "partial": o.Partial, "dry_run": o.DryRun, "strict": o.Strict, "now": o.Now} {
 		if on {
 			query.Set(key, strconv.FormatBool(on))
 		}

@@ -53,6 +53,10 @@ type ApplyOptions struct {
 	// alone, unless they write them by name. Empty = the change is one of people.
 	Source string
 
+	// Partial means that the file has only the new and changed objects of Source, so nothing is deleted. Nodes before
+	// version 0.4.0 reject it with status 400.
+	Partial bool
+
 	// Restricted is set by the admin server if the caller does not have the role write. The caller then sees no
 	// values that may be secret, cannot use hidden values, and cannot write objects that affect the routes of others.
 	Restricted bool

@@ -12,13 +12,13 @@ import (
 // the route itself, and a wider route would get its requests. Here it finds an unknown key beside conditions that it
 // knows, so it serves a RefusingRoute. A route with a placeholder that this version would misread is wrapped too.
 type wrappedRoute struct {
-	Name           string          `json:"name"`
-	Hosts          []string        `json:"hosts,omitempty"`
-	Match          []Match         `json:"match,omitempty"`
-	EncodedSlashes string          `json:"encoded_slashes,omitempty"`
-	Listeners      []string        `json:"listeners,omitempty"`
-	Created        string          `json:"created,omitempty"`
-	Route          json.RawMessage `json:"wrapped_route"`
+	Name           string   `json:"name"`
+	Hosts          []string `json:"hosts,omitempty"`
+	Match          []Match  `json:"match,omitempty"`
+	EncodedSlashes string   `json:"encoded_slashes,omitempty"`
+	Listeners      []string `json:"listeners,omitempty"`
+	Created        string   `json:"created,omitempty"`
+	Route          *Route   `json:"wrapped_route"`
 }
 
 // beforeAllRoutes is a value of Route.Created that also wins against routes without that key.
@@ -26,16 +26,15 @@ const beforeAllRoutes = "0000-01-01T00:00:00Z"
 
 // StoredJSON returns the form in which nodes store and replicate an object. For most objects it is their canonical JSON.
 func StoredJSON(o Object) ([]byte, error) {
-	data, err := json.Marshal(o)
 	r, isRoute := o.(*Route)
-	if err != nil || !isRoute {
-		return data, err
+	if !isRoute {
+		return json.Marshal(o)
 	}
 	hasRegex := slices.ContainsFunc(r.Match, Match.hasValueRegex)
 	if !hasRegex && r.EncodedSlashes != sameRoute && !r.hasClaimThatLooksLikeText() {
-		return data, nil
+		return json.Marshal(r)
 	}
-	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Route: data}
+	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Route: r}
 	if r.EncodedSlashes != sameRoute {
 		wrapped.EncodedSlashes = r.EncodedSlashes
 	}

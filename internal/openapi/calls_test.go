@@ -114,6 +114,7 @@ func routeCalls() []call {
 	scope := []param{
 		boolean("prune", "Deletes the objects that are not in the file."),
 		text("source", "The name of the controller that owns the file's objects. Any other objects of this controller are deleted. With a token of the role `source`, the value must be the token's name."),
+		boolean("partial", "Together with `source`, keeps the controller's objects that are not in the file."),
 	}
 	change := []param{
 		ifMatch,

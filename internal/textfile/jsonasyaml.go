@@ -35,7 +35,9 @@ var surrogates = regexp.MustCompile(`(?i)(\\*)\\u(d[89ab][0-9a-f]{2})\\u(d[c-f][
 // line breaks, noncharacters and byte order marks. They occur only within strings.
 func EscapeBreaks(data []byte) []byte {
 	for _, r := range []rune{0x85, 0x2028, 0x2029, 0xfeff, 0xfffe, 0xffff} {
-		data = bytes.ReplaceAll(data, []byte(string(r)), fmt.Appendf(nil, `\u%04x`, r))
+		if raw := []byte(string(r)); bytes.Contains(data, raw) { // ReplaceAll copies the data even without a match
+			data = bytes.ReplaceAll(data, raw, fmt.Appendf(nil, `\u%04x`, r))
+		}
 	}
 	return data
 }

@@ -187,7 +187,7 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	e := replica.Edit{Prune: o.Prune, Author: o.By, Message: o.Message, At: r.cfg.Now()}
 	if o.Source != "" {
 		e.Source = replica.SourceOfProgram(o.Source)
-		e.Author = e.Source
+		e.Author, e.Part = e.Source, o.Partial
 	}
 	if o.DeleteRoute != "" {
 		e.Delete = []string{routetable.ID{Kind: routetable.KindRoute, Name: o.DeleteRoute}.String()}

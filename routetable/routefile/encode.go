@@ -13,11 +13,16 @@ import (
 )
 
 // EncodeJSON writes spec as a JSON route file.
-func EncodeJSON(spec *routetable.Spec) ([]byte, error) {
+func EncodeJSON(spec *routetable.Spec) ([]byte, error) { return encodeJSON(spec, "  ") }
+
+// EncodeCompactJSON is like EncodeJSON, but writes a single line. The file is smaller and faster to write.
+func EncodeCompactJSON(spec *routetable.Spec) ([]byte, error) { return encodeJSON(spec, "") }
+
+func encodeJSON(spec *routetable.Spec, indent string) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
+	enc.SetIndent("", indent)
 	if err := enc.Encode(spec); err != nil {
 		return nil, fmt.Errorf("encode routes: %w", err)
 	}

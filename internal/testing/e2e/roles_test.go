@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -127,6 +128,31 @@ routes:
 		}
 		if resp.Body.Close(); resp.StatusCode != want {
 			t.Errorf("%s: the program's tenant got %d, want %d", path, resp.StatusCode, want)
+		}
+	}
+}
+
+func TestAPartialChangeKeepsTheOtherObjectsOfAController(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a", "--admin-tokens", w.save("tokens", []byte(roleTokens)))
+	a.mustWrite("/v1/routes", "routes: [{name: ops, respond: {status: 200}}]")
+	for _, step := range []struct {
+		role, query, route string
+		status             int
+		want               string // the routes afterwards
+	}{
+		{"source", "source=prog", "first", http.StatusOK, "first ops"},
+		{"source", "source=prog&partial=true", "second", http.StatusOK, "first ops second"},
+		{"source", "source=prog&partial=true", "ops", http.StatusUnprocessableEntity, "first ops second"},
+		{"write", "prune=true&partial=true", "third", http.StatusBadRequest, "first ops second"},
+		{"source", "source=prog", "third", http.StatusOK, "ops third"},
+	} {
+		status, text := a.callAs(step.role, http.MethodPost, "/v1/routes?"+step.query, fmt.Sprintf("routes: [{name: %s, hosts: [%[1]s.test], respond: {status: 200}}]", step.route))
+		_, table := a.callAs("read", http.MethodGet, "/v1/routes", "")
+		names := slices.DeleteFunc([]string{"first", "ops", "second", "third"}, func(name string) bool { return !strings.Contains(table, `"`+name+`"`) })
+		if got := strings.Join(names, " "); status != step.status || got != step.want {
+			t.Errorf("%+v: got %d and the routes %s\n%s", step, status, got, text)
 		}
 	}
 }

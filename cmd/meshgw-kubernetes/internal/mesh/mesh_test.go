@@ -23,8 +23,9 @@ import (
 type node struct {
 	changes []string // what it was asked to change
 	spec    *routetable.Spec
-	digest  string // of the table
-	version string // of meshgw
+	sent    []string // the names of the routes in each file that was applied
+	digest  string   // of the table
+	version string   // of meshgw
 }
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -43,7 +44,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "POST /v1/secrets":
 		answer = api.NewProblem(http.StatusConflict, "no gossip key")
 	case "POST /v1/routes":
-		answer = n.apply(body)
+		answer = n.apply(r, body)
 	default:
 		answer = struct{}{}
 	}
@@ -54,15 +55,26 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-func (n *node) apply(body []byte) any {
+func (n *node) apply(r *http.Request, body []byte) any {
+	isPartial := r.URL.Query().Has("partial")
+	if isPartial && r.Header.Get("If-Match") != api.ETag(7, n.digest) {
+		return api.NewProblem(http.StatusPreconditionFailed, "the table has changed")
+	}
 	file, err := routefile.Decode(nil, routefile.Source{Data: body})
+	var names []string
 	if err == nil {
+		for _, route := range file.Spec.Routes {
+			names = append(names, route.Name)
+		}
+		if isPartial {
+			file.Spec.Routes = append(file.Spec.Routes, slices.DeleteFunc(slices.Clone(n.spec.Routes), func(r routetable.Route) bool { return slices.Contains(names, r.Name) })...)
+		}
 		_, problems := routetable.Compile(file.Spec)
 		err = problems.Err()
 	}
 	if err == nil {
-		n.spec = file.Spec
-		return api.Applied{Digest: n.digest}
+		n.spec, n.sent = file.Spec, append(n.sent, strings.Join(names, " "))
+		return api.Applied{Version: 7, Digest: n.digest}
 	}
 	answer := api.NewProblem(http.StatusUnprocessableEntity, "the route file is not valid")
 	problems, _ := errors.AsType[routetable.Problems](err)
@@ -154,6 +166,39 @@ func TestOnlyChangesAreWrittenAndInAnOrderThatServesAllRequests(t *testing.T) {
 		}
 		if !slices.Equal(n.changes, step.want) {
 			t.Errorf("got %v, want %v", n.changes, step.want)
+		}
+	}
+}
+
+func TestOnlyTheChangedObjectsOfATableAreSent(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	m, now := open(t, n), time.Now()
+	for _, step := range []struct {
+		what, digest string
+		statuses     []int // of the routes a, b and c
+		want         string
+	}{
+		{"the first table", "one", []int{200, 200}, "a b"},
+		{"a new route", "one", []int{200, 200, 200}, "c"},
+		{"a changed route", "one", []int{200, 204, 200}, "b"},
+		{"a deleted route", "one", []int{200, 204}, "a b"},
+		{"a change after someone else's edit", "two", []int{204, 204}, "a b"},
+		{"the next change", "two", []int{204, 200}, "b"},
+		{"a refused route", "two", []int{204, 99}, "a b"},
+		{"a change beside a refused route", "two", []int{200, 99}, "a b"},
+	} {
+		spec := new(routetable.Spec)
+		for i, status := range step.statuses {
+			name := string(rune('a' + i))
+			spec.Routes = append(spec.Routes, routetable.Route{Name: name, Hosts: []string{name + ".test"}, Respond: &routetable.Respond{Status: status}})
+		}
+		n.digest, n.sent = step.digest, nil
+		if _, err := m.Write(t.Context(), now, &derive.Plan{Table: spec}); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(n.sent, []string{step.want}) || len(n.spec.Routes) != len(spec.Routes) {
+			t.Errorf("%s: sent %q, want %q; the node has %d routes", step.what, n.sent, step.want, len(n.spec.Routes))
 		}
 	}
 }

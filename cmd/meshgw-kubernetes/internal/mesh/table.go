@@ -1,9 +1,7 @@
 package mesh
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +21,7 @@ type table struct {
 	client  *api.Client
 	source  string
 	applied *routetable.Spec  // nil = unknown
+	version uint64            // of the whole table then
 	digest  string            // of the whole table then
 	refused map[string]string // of applied
 
@@ -37,11 +36,12 @@ type table struct {
 // refused why.
 func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) (err error) {
 	if !reflect.DeepEqual(spec, t.applied) {
-		// To ask all nodes first doubles the work. What they may lack are ports and their certificates.
-		isRoutine := t.olderNode == "" && t.applied != nil && len(t.refused) == 0 && reflect.DeepEqual(spec.Listeners, t.applied.Listeners)
-		before := t.refused
+		before, inMesh := t.refused, t.applied
+		if t.olderNode != "" || len(t.refused) > 0 {
+			inMesh = nil
+		}
 		t.applied = nil // a write that fails may have arrived
-		if t.refused, err = t.write(ctx, *spec, isRoutine); err != nil {
+		if t.refused, err = t.write(ctx, *spec, inMesh); err != nil {
 			return fmt.Errorf("write the route table: %w", err)
 		}
 		t.applied, t.isInDoubt = spec, len(t.refused) > 0 && !maps.Equal(t.refused, before)
@@ -50,21 +50,20 @@ func (t *table) apply(ctx context.Context, spec *routetable.Spec, refused map[st
 	return nil
 }
 
-func (t *table) write(ctx context.Context, spec routetable.Spec, force bool) (refused map[string]string, err error) {
+// write sends a table. inMesh is the table that the mesh has accepted as a whole before, or nil.
+func (t *table) write(ctx context.Context, spec routetable.Spec, inMesh *routetable.Spec) (refused map[string]string, err error) {
+	// To ask all nodes first doubles the work. What they may lack are ports and their certificates.
+	force := inMesh != nil && reflect.DeepEqual(spec.Listeners, inMesh.Listeners)
+	if changed := changesSince(inMesh, &spec); changed != nil {
+		// If the mesh rejects the changes, for example because someone else has edited the table, the whole table follows.
+		if problem, err := t.send(ctx, changed, api.ApplyOptions{Force: force, Partial: true, IfMatch: api.ETag(t.version, t.digest)}); problem == nil {
+			return nil, err
+		}
+	}
 	refused = map[string]string{}
 	for {
-		file, err := routefile.EncodeJSON(&spec)
-		if err != nil {
-			return nil, err
-		}
-		var compact bytes.Buffer // with its indentation, a table that fits in the mesh could be too large as a file
-		if err := json.Compact(&compact, file); err != nil {
-			return nil, err
-		}
-		applied, err := t.client.Apply(ctx, compact.Bytes(), api.ApplyOptions{Source: t.source, Force: force, Message: "changed in Kubernetes"})
-		problem, _ := errors.AsType[*api.Problem](err)
+		problem, err := t.send(ctx, &spec, api.ApplyOptions{Force: force})
 		if problem == nil {
-			t.digest = applied.Digest
 			return refused, err
 		}
 		if t.olderNode != "" {
@@ -83,6 +82,43 @@ func (t *table) write(ctx context.Context, spec routetable.Spec, force bool) (re
 			return nil, err // it is not about objects of ours
 		}
 	}
+}
+
+// changesSince returns the new and changed objects of a table. It returns nil if the whole table must be sent, because
+// before is nil or has objects that must be deleted.
+func changesSince(before, now *routetable.Spec) *routetable.Spec {
+	if before == nil {
+		return nil
+	}
+	was, is := before.Objects(), now.Objects()
+	left, changed := map[routetable.ID]routetable.Object{}, new(routetable.Spec)
+	for o := range was.All {
+		left[o.ID()] = o
+	}
+	for o := range is.All {
+		if !reflect.DeepEqual(o, left[o.ID()]) {
+			changed.Add(o)
+		}
+		delete(left, o.ID())
+	}
+	if len(left) > 0 {
+		return nil
+	}
+	return changed
+}
+
+// send applies objects. If the mesh rejects them, problem is the same as err.
+func (t *table) send(ctx context.Context, spec *routetable.Spec, o api.ApplyOptions) (problem *api.Problem, err error) {
+	file, err := routefile.EncodeCompactJSON(spec) // with indentation, a table that fits in the mesh could be too large as a file
+	if err != nil {
+		return nil, err
+	}
+	o.Source, o.Message = t.source, "changed in Kubernetes"
+	applied, err := t.client.Apply(ctx, file, o)
+	if problem, _ = errors.AsType[*api.Problem](err); problem == nil {
+		t.version, t.digest = applied.Version, applied.Digest
+	}
+	return problem, err
 }
 
 // message returns a mistake with its field in the object, in the words of the Gateway API.
