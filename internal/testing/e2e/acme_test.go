@@ -534,7 +534,6 @@ func TestOthersOrderInPlaceOfAKilledNode(t *testing.T) {
 		nodes = append(nodes, w.start(fmt.Sprintf("n%d", i), append(a.flags(i), "--join", nodes[0].listen.Gossip)...))
 	}
 	allSee(t, 10*time.Second, nodes...)
-	time.Sleep(10 * time.Second) // until they order
 	all, names := []string{"n0", "n1", "n2", "n3", "n4"}, []string(nil)
 	stages := []string{"Added order ", " set VALID by ", "Issued certificate"}
 	for i, stage := range stages {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -91,7 +92,13 @@ func fullDisk(t *testing.T, a, b *process, fill, free func()) {
 	if _, err := a.client().Apply(ctx, routeTo("r", "before"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(time.Second) // what is to be on disk by itself is
+	eventually(t, 5*time.Second, "b has saved the route", func() error {
+		data, err := os.ReadFile(filepath.Join(b.w.dir, b.name, "routes.snapshot"))
+		if err == nil && !bytes.Contains(data, []byte("before")) {
+			err = errors.New("the snapshot lacks the route")
+		}
+		return err
+	})
 	fill()
 	_, err := b.client().Apply(ctx, routeTo("r", "refused"), api.ApplyOptions{})
 	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status != http.StatusInsufficientStorage {

@@ -55,12 +55,14 @@ routes: [{name: orders, match: [{path_prefix: %s}], upstream: orders}]
 			t.Fatalf("%s: %v\n%s", bad.name, err, out)
 		}
 		took := eventually(t, 20*time.Second, bad.name+" is taken back", func() error {
-			if s, err := nodes[0].status(); err != nil || s.Routes.Trial != nil {
-				return errors.Join(err, errors.New("the trial is running"))
+			for _, p := range nodes {
+				if s, err := p.status(); err != nil || s.Routes.Trial != nil {
+					return errors.Join(err, fmt.Errorf("the trial is running at %s", p.name))
+				}
 			}
 			return nil
 		})
-		time.Sleep(500 * time.Millisecond) // requests that are under way
+		users.awaitMore(t, rate/2)
 		met := users.soFar()[before:]
 		t.Logf("%s: %d of %d requests failed in %v", bad.name, count(met, failed), len(met), took.Round(100*time.Millisecond))
 		if n := count(met, failed); n > bad.most {

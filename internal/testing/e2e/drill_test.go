@@ -82,11 +82,11 @@ func TestDrillRegionOutage(t *testing.T) {
 	room := drillCapacity() - usLoad
 	us := startLoad(t, "GET", "/", usLoad, nodes["us"]...)
 	eu := startLoad(t, "GET", "/", room/3, nodes["eu"]...)
-	settle, over := time.Second, 5*time.Second
-	if wholeDrill() { // which is about latencies, too
-		settle, over = 5*time.Second, 8*time.Second
+	seconds, over := 1, 5*time.Second // the seconds of load before and after the outage, and the length of the measurement
+	if wholeDrill() {                 // which is about latencies, too
+		seconds, over = 5, 8*time.Second
 	}
-	time.Sleep(settle)
+	us.awaitMore(t, seconds*usLoad)
 	quiet := p99(us.soFar())
 
 	dead := time.Now()
@@ -94,7 +94,7 @@ func TestDrillRegionOutage(t *testing.T) {
 		e.kill()
 	}
 	movedTo(t, "us", nodes["eu"]...)
-	time.Sleep(settle)
+	eu.awaitMore(t, seconds*room/3)
 	first := eu.stop()
 	t.Logf("outage: %d requests of eu, %d failed, all served elsewhere after %v", len(first), count(first, failed), lastFailure(first, dead))
 	if late := lastFailure(first, dead); wholeDrill() && late > time.Second {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -148,7 +149,21 @@ func TestARollingRestartLosesNothing(t *testing.T) {
 		mu.Lock()
 		all[i] = again
 		mu.Unlock()
-		time.Sleep(200 * time.Millisecond)
+		eventually(t, time.Second, "the load balancer uses "+again.name, func() error {
+			mu.Lock()
+			defer mu.Unlock()
+			if !slices.Contains(ready, again) {
+				return errors.New("it has not found the node ready")
+			}
+			return nil
+		})
+		before := served.Load()
+		eventually(t, time.Second, "50 more requests have ended", func() error {
+			if more := served.Load() - before; more < 50 {
+				return fmt.Errorf("only %d have ended", more)
+			}
+			return nil
+		})
 	}
 	close(stop)
 	wg.Wait()
@@ -268,7 +283,7 @@ routes:
 	a := w.start("a", "--access-log", "off", "--routes", routes)
 	serve(t, a)
 	alone := startLoad(t, "GET", "/", 300, a)
-	time.Sleep(3 * time.Second)
+	alone.awaitMore(t, 900)
 	before := alone.stop()
 	for range 400 {
 		c, err := net.Dial("tcp", a.listen.HTTP)
@@ -278,12 +293,18 @@ routes:
 		defer c.Close()
 		_, _ = io.WriteString(c, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
 	}
-	time.Sleep(time.Second) // for connections to the slow one to be made
+	eventually(t, time.Second, "400 requests wait for the slow endpoint", func() error {
+		state, err := a.endpointState(slow)
+		if err == nil && state.Inflight < 400 {
+			err = fmt.Errorf("only %d are in flight", state.Inflight)
+		}
+		return err
+	})
 	held := a.resident()
 	beside := startLoad(t, "GET", "/", 300, a)
-	time.Sleep(3 * time.Second)
+	beside.awaitMore(t, 900)
 	during := beside.stop()
-	t.Logf("p99 %v alone, %v beside 400 requests that wait; %d KiB more after 3 s", p99(before).Round(10*time.Microsecond), p99(during).Round(10*time.Microsecond), a.resident()-held)
+	t.Logf("p99 %v alone, %v beside 400 requests that wait; %d KiB more after 900 requests", p99(before).Round(10*time.Microsecond), p99(during).Round(10*time.Microsecond), a.resident()-held)
 	if n := count(during, failed); n > 0 || p99(during) > 2*p99(before)+5*time.Second { // who waits for the slow one does for its 30 s
 		t.Errorf("%d failed, p99 %v, %v alone", n, p99(during), p99(before))
 	}

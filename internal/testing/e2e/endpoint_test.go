@@ -135,6 +135,20 @@ func (l *traffic) soFar() []result {
 	return append([]result(nil), l.results...)
 }
 
+// awaitMore waits until n requests that were sent after this call have ended, with or without success.
+func (l *traffic) awaitMore(t *testing.T, n int) {
+	t.Helper()
+	began := time.Now()
+	eventually(t, 10*time.Second, fmt.Sprintf("%d more requests have ended", n), func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if ended := count(l.results, func(r result) bool { return r.sent().After(began) }); ended < n {
+			return fmt.Errorf("only %d have ended", ended)
+		}
+		return nil
+	})
+}
+
 // count counts the results that fit.
 func count(results []result, fits func(result) bool) (n int) {
 	for _, r := range results {

@@ -84,6 +84,28 @@ func serve(t *testing.T, nodes ...*process) {
 	}
 }
 
+// awaitCheckers waits until every node knows of exactly two successful health checks of each endpoint.
+// The checking nodes are chosen again whenever a node joins, so there can be more or fewer for a while.
+func awaitCheckers(t *testing.T, nodes ...*process) {
+	t.Helper()
+	eventually(t, 10*time.Second, "two nodes check each endpoint", func() error {
+		for _, p := range nodes {
+			s, err := p.status()
+			if err != nil {
+				return err
+			}
+			for _, u := range s.Upstreams {
+				for _, e := range u.Endpoints {
+					if up := slices.DeleteFunc(e.Verdicts, func(v api.Verdict) bool { return v.Check != "up" }); len(up) != 2 {
+						return fmt.Errorf("%s knows of these successful checks of %s: %+v", p.name, e.URL, up)
+					}
+				}
+			}
+		}
+		return nil
+	})
+}
+
 func TestADeadEndpointIsOutEverywhereByChecksAlone(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -97,7 +119,7 @@ func TestADeadEndpointIsOutEverywhereByChecksAlone(t *testing.T) {
 	}
 	allSee(t, 15*time.Second, nodes...)
 	serve(t, nodes...)
-	time.Sleep(2 * time.Second) // the checkers are chosen anew as nodes come
+	awaitCheckers(t, nodes...)
 	one.kill()
 	eventually(t, 4*time.Second, "the killed endpoint is out everywhere", func() error { return out(one, nodes...) })
 	eventually(t, 2*time.Second, "a tells why", func() error {
@@ -143,14 +165,14 @@ func TestANodeThatStoodStillBlamesNobody(t *testing.T) {
 	serve(t, a)
 	l := startLoad(t, "GET", "/", 200, a)
 	for range 2 {
-		time.Sleep(time.Second)
+		l.awaitMore(t, 200)
 		if err := a.Freeze(); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(standstill)
 		_ = a.Thaw()
 	}
-	time.Sleep(time.Second)
+	l.awaitMore(t, 200)
 	results := l.stop()
 	if n := count(results, failed); n > 0 {
 		t.Errorf("%d of %d requests failed", n, len(results))
@@ -168,13 +190,13 @@ func TestAKilledAndAFrozenEndpointCostNoRequest(t *testing.T) {
 		"health_check: {path: /healthz, interval: 1s, timeout: 500ms}"))
 	serve(t, a)
 	l := startLoad(t, "GET", "/", 200, a)
-	time.Sleep(time.Second)
+	l.awaitMore(t, 200)
 	one.kill()
-	time.Sleep(time.Second)
+	l.awaitMore(t, 200)
 	frozen := time.Now()
 	_ = two.Freeze()
 	eventually(t, 3*time.Second, "the frozen endpoint is out", func() error { return out(two, a) })
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 400)
 	results := l.stop()
 	_ = two.Thaw()
 	if n := count(results, failed); n > 0 {
@@ -233,7 +255,7 @@ func TestARegionsOutageMovesItsTrafficOverTheLink(t *testing.T) {
 	haveRoom(t, "us", eu1, eu2)
 
 	l := startLoad(t, "GET", "/", 100, eu1, eu2)
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 200)
 	if n := count(l.soFar(), func(r result) bool { return failed(r) || r.region != "eu" }); n > 0 {
 		t.Errorf("%d requests failed or left the region while all was well", n)
 	}
@@ -242,7 +264,7 @@ func TestARegionsOutageMovesItsTrafficOverTheLink(t *testing.T) {
 		e.kill()
 	}
 	gone := movedTo(t, "us", eu1, eu2)
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 200)
 	results := l.stop()
 	fewFail(t, results, 10, eu1, eu2) // five for each endpoint
 	if n := count(results, func(r result) bool { return r.sent().After(gone) && (failed(r) || r.region != "us") }); n > 0 {
@@ -300,11 +322,11 @@ func TestARegionsOutageMovesItsTrafficDirectly(t *testing.T) {
 	a := w.start("a", "--region", "eu", "--routes", file)
 	serve(t, a)
 	l := startLoad(t, "GET", "/", 100, a)
-	time.Sleep(time.Second)
+	l.awaitMore(t, 100)
 	dead := time.Now()
 	eu.kill()
 	gone := movedTo(t, "eu", a) // by the node itself, whose region is no other
-	time.Sleep(time.Second)
+	l.awaitMore(t, 100)
 	results := l.stop()
 	t.Logf("%d requests, %d failed, the last %v after the outage", len(results), count(results, failed), lastFailure(results, dead))
 	fewFail(t, results, 5, a)

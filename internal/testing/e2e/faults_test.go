@@ -57,13 +57,13 @@ func TestAKilledEndpointCostsNoGetAndRepeatsNoPost(t *testing.T) {
 	a := w.start("a", "--region", "eu", "--access-log", "off", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": all}))
 	serve(t, a)
 	gets, posts := startLoad(t, "GET", "/", scaled(2000), a), startLoad(t, "POST", "/", scaled(1000), a)
-	time.Sleep(time.Second)
+	gets.awaitMore(t, scaled(2000))
 	before := time.Now()
 	all[0].kill()
 	after := time.Now()
-	time.Sleep(2 * time.Second)
+	gets.awaitMore(t, 2*scaled(2000))
 	if full() {
-		time.Sleep(3 * time.Second)
+		gets.awaitMore(t, 3*scaled(2000))
 	}
 	got, posted := gets.stop(), posts.stop()
 	// A POST that the endpoint may have had is not sent again: of those, some fail.
@@ -88,7 +88,7 @@ func TestAClosedPortCostsNoRequest(t *testing.T) {
 	a := w.start("a", "--region", "eu", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": all}))
 	gets, posts := startLoad(t, "GET", "/", 100, a), startLoad(t, "POST", "/", 100, a)
 	eventually(t, 5*time.Second, "the closed port is out", func() error { return out(all[0], a) })
-	time.Sleep(500 * time.Millisecond)
+	posts.awaitMore(t, 50)
 	for method, results := range map[string][]result{"GET": gets.stop(), "POST": posts.stop()} {
 		if n := count(results, failed); n > 0 {
 			t.Errorf("%d of %d %s failed", n, len(results), method)
@@ -119,13 +119,13 @@ func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	t.Parallel()
 	eu, _, eu1, eu2 := twoRegions(t, "health_check: {path: /healthz, interval: 1s, timeout: 500ms}")
 	l := startLoad(t, "GET", "/", 400, eu1, eu2)
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 800)
 	frozen := time.Now()
 	for _, e := range eu {
 		_ = e.Freeze()
 	}
 	gone := movedTo(t, "us", eu1, eu2)
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 800)
 	results := l.stop()
 	for _, e := range eu {
 		_ = e.Thaw()
@@ -197,7 +197,7 @@ func TestAnUpstreamThatOnlyRefusesIsAskedLittleMoreThanOnce(t *testing.T) {
 			a := w.start("a", "--region", "eu", "--access-log", "off", "--routes",
 				w.upstreamFile(map[string][]*endpoint{"eu": all}, "circuit_breaker: "+breaker, "retries: {attempts: 3}"))
 			l := startLoad(t, "GET", "/", 200, a)
-			time.Sleep(3 * time.Second)
+			l.awaitMore(t, 600)
 			asked, answered := len(l.stop()), count(l.results, func(r result) bool { return r.status == http.StatusServiceUnavailable })
 			t.Logf("%d requests, %d tries: %.2f a request", asked, tries.Load(), float64(tries.Load())/float64(asked))
 			if answered != asked {
@@ -226,7 +226,7 @@ func TestARegionWhoseGatewaysAndEndpointsAllDieIsServedByTheNext(t *testing.T) {
 	haveRoom(t, "us", eu1)
 	haveRoom(t, "ap", eu1)
 	l := startLoad(t, "GET", "/", 100, eu1)
-	time.Sleep(time.Second)
+	l.awaitMore(t, 100)
 	if n := count(l.soFar(), func(r result) bool { return failed(r) || r.region != "us" }); n > 0 {
 		t.Errorf("%d requests failed or went past us while it was well", n)
 	}
@@ -238,7 +238,7 @@ func TestARegionWhoseGatewaysAndEndpointsAllDieIsServedByTheNext(t *testing.T) {
 		e.kill()
 	}
 	gone := movedTo(t, "ap", eu1)
-	time.Sleep(2 * time.Second)
+	l.awaitMore(t, 200)
 	results := l.stop()
 	t.Logf("%d requests, %d failed, the last %v after", len(results), count(results, failed), lastFailure(results, dead).Round(time.Millisecond))
 	fewFail(t, results, 10, eu1) // five for each gateway that is gone
@@ -308,7 +308,7 @@ func TestTenNodesCheckAHundredEndpointsTwiceEach(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(nodes[0].w.run("meshgw", "routes", "apply", file, "--wait", "all", "--admin", nodes[0].listen.Admin))
-	time.Sleep(5 * time.Second)
+	awaitCheckers(t, nodes...)
 
 	const length = 10 * time.Second
 	made, sent, used := checks.Load(), gossiped(t, nodes), cpuOf(t, nodes)

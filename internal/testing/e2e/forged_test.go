@@ -157,7 +157,7 @@ func TestTheMeshLinkBelievesNodesInTheirOwnNameAlone(t *testing.T) {
 		}
 		return &pair
 	}
-	time.Sleep(1100 * time.Millisecond) // until the old one is over
+	time.Sleep(time.Until(load(w, "old").Leaf.NotAfter)) // the rest of the certificate's lifetime
 	for what, tt := range map[string]struct {
 		show   *tls.Certificate
 		says   string

@@ -117,8 +117,11 @@ func refreshAtOnce(s *loginSite) {
 	s.control(`{"ttl": 1}`)
 	v := s.newVisitor()
 	v.logIn("ann", "/page")
-	before, expires, cookie := s.control(`{"ttl": 3600}`), time.Now().Add(time.Second), v.cookie()
-	<-time.After(time.Until(expires))
+	// The node started the token's lifetime of one second before it responded, so the token has expired by this time.
+	// The test cannot poll for the expiry, because the first request after the expiry would refresh the token.
+	expires := time.Now().Add(time.Second)
+	before, cookie := s.control(`{"ttl": 3600}`), v.cookie()
+	time.Sleep(time.Until(expires))
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() {

@@ -217,11 +217,9 @@ func TestAppliesUnderLoadFailNoRequestAndCloseNoConnection(t *testing.T) {
 	began := time.Now()
 	for range 8 {
 		wg.Go(func() {
-			n, err := askOn(ctx, a.listen.HTTP, "/orders/1")
-			asked.Add(n)
-			if err != nil {
+			if err := askOn(ctx, a.listen.HTTP, "/orders/1", &asked); err != nil {
 				failed.Add(1)
-				t.Logf("after %d requests: %v", n, err)
+				t.Logf("after %d requests: %v", asked.Load(), err)
 			}
 		})
 	}
@@ -229,7 +227,12 @@ func TestAppliesUnderLoadFailNoRequestAndCloseNoConnection(t *testing.T) {
 		if _, err := a.client().Apply(t.Context(), routeTo(fmt.Sprintf("r%d", i%10), strconv.Itoa(i)), api.ApplyOptions{}); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(10 * time.Millisecond)
+		applied := time.Now()
+		for want := asked.Load() + 50; asked.Load() < want && failed.Load() == 0; time.Sleep(time.Millisecond) {
+			if time.Since(applied) > patience {
+				t.Fatalf("requests are no longer answered after apply %d", i+1)
+			}
+		}
 	}
 	stop()
 	wg.Wait()
@@ -240,28 +243,28 @@ func TestAppliesUnderLoadFailNoRequestAndCloseNoConnection(t *testing.T) {
 	}
 }
 
-// askOn asks on one connection for as long as ctx lasts. A connection that is
+// askOn asks on one connection for as long as ctx lasts, and counts the responses. A connection that is
 // closed, or is to be, is an error: net/http would hide it by opening another.
-func askOn(ctx context.Context, addr, path string) (answered int64, err error) {
+func askOn(ctx context.Context, addr, path string, answered *atomic.Int64) error {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer c.Close()
 	r := bufio.NewReader(c)
-	for ; ctx.Err() == nil; answered++ {
+	for ; ctx.Err() == nil; answered.Add(1) {
 		if _, err := fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: a\r\n\r\n", path); err != nil {
-			return answered, err
+			return err
 		}
 		resp, err := http.ReadResponse(r, nil)
 		if err != nil {
-			return answered, err
+			return err
 		}
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusOK || resp.Close {
-			return answered, fmt.Errorf("status %d, close %t, %w: %s", resp.StatusCode, resp.Close, err, body)
+			return fmt.Errorf("status %d, close %t, %w: %s", resp.StatusCode, resp.Close, err, body)
 		}
 	}
-	return answered, nil
+	return nil
 }

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -21,11 +22,15 @@ func TestWhatCameWhileANodeStoodStillIsServed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	const standstill = 11 * time.Second // more than a head may take, and than the endpoint may be silent
-	slow := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, _ *http.Request) {
+	frozen := make(chan struct{})
+	slow := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(rw, "half,")
 		_ = http.NewResponseController(rw).Flush()
-		time.Sleep(time.Second)
-		_, _ = io.WriteString(rw, "whole")
+		select {
+		case <-frozen:
+			_, _ = io.WriteString(rw, "whole")
+		case <-r.Context().Done():
+		}
 	}))
 	t.Cleanup(slow.Close)
 	path := filepath.Join(w.dir, "routes.yaml")
@@ -61,16 +66,32 @@ routes:
 		"a first request": dial(), "the rest of a head": dial(), "the rest of an answer": dial(),
 	}
 	send(conns["the rest of a head"], head)
-	send(conns["the rest of an answer"], "GET /slow HTTP/1.1\r\n"+host)
-	thawed := make(chan struct{})
-	interrupted := tls.Client(&interrupted{Conn: dialTo(a.listen.HTTPS), until: thawed}, &tls.Config{InsecureSkipVerify: true}) // see certificate
+	begun, thawed := make(chan struct{}), make(chan struct{})
+	interrupted := tls.Client(&interrupted{Conn: dialTo(a.listen.HTTPS), begun: begun, until: thawed}, &tls.Config{InsecureSkipVerify: true}) // see certificate
 	conns["a handshake"] = interrupted
 	shaken := make(chan error, 1)
 	go func() { shaken <- interrupted.HandshakeContext(t.Context()) }()
-	time.Sleep(300 * time.Millisecond) // for the node to have what was sent
+	<-begun
+	// A listener accepts connections in order, so a response on a new connection shows that the node has the earlier connections.
+	awaitAccepted := func(c net.Conn) {
+		_ = c.SetDeadline(time.Now().Add(patience))
+		send(c, head+host)
+		if _, err := c.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitAccepted(tls.Client(dialTo(a.listen.HTTPS), &tls.Config{InsecureSkipVerify: true})) // see certificate
+	awaitAccepted(dial())
+	readers := map[string]*bufio.Reader{"the rest of an answer": bufio.NewReader(conns["the rest of an answer"])}
+	send(conns["the rest of an answer"], "GET /slow HTTP/1.1\r\n"+host)
+	_ = conns["the rest of an answer"].SetReadDeadline(time.Now().Add(patience))
+	if _, err := readers["the rest of an answer"].Peek(1); err != nil {
+		t.Fatalf("the first half of the response: %v", err)
+	}
 	if err := a.Freeze(); err != nil {
 		t.Fatal(err)
 	}
+	close(frozen)
 	send(conns["a first request"], head+host)
 	send(conns["the rest of a head"], host)
 	for i := range 20 {
@@ -78,7 +99,8 @@ routes:
 	}
 	time.Sleep(standstill)
 	_ = a.Thaw()
-	time.Sleep(100 * time.Millisecond) // the new ones are accepted by now, and silent
+	awaitAccepted(dial())
+	time.Sleep(100 * time.Millisecond) // the clients stay silent for a moment after the pause
 	close(thawed)
 	if err := <-shaken; err != nil {
 		t.Errorf("a handshake: %v", err)
@@ -88,7 +110,7 @@ routes:
 			_, _ = io.WriteString(c, head+host) // a failure shows below
 		}
 		_ = c.SetReadDeadline(time.Now().Add(patience))
-		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		resp, err := http.ReadResponse(cmp.Or(readers[what], bufio.NewReader(c)), nil)
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
 			continue
@@ -105,16 +127,18 @@ routes:
 type interrupted struct {
 	net.Conn
 	until <-chan struct{}
-	begun bool
+	begun chan<- struct{} // closed when the first bytes have been sent
+	cut   bool
 }
 
 func (c *interrupted) Write(p []byte) (int, error) {
 	const few = 20
-	if c.begun || len(p) <= few {
+	if c.cut || len(p) <= few {
 		return c.Conn.Write(p)
 	}
-	c.begun = true
+	c.cut = true
 	n, err := c.Conn.Write(p[:few])
+	close(c.begun)
 	if err != nil {
 		return n, err
 	}

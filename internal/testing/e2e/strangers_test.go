@@ -236,7 +236,7 @@ func TestStrangersAtTheGossipPortAreBelievedInNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	quiet := startLoad(t, "GET", "/", 200, a)
-	time.Sleep(2 * time.Second)
+	quiet.awaitMore(t, 400)
 	quietly := p99(quiet.stop())
 	rss := a.warmMiB()
 
