@@ -91,14 +91,17 @@ func TestFastBodiesArriveUnchangedAndAreCounted(t *testing.T) {
 
 func TestAFastUploadDoesNotTakeThePipelinedRequestBehindIt(t *testing.T) {
 	t.Parallel()
-	g, body := startGateway(t, dataplane.Config{}, startEcho(t)), string(randomBody(100_000))
-	sized := fmt.Sprintf("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
-	chunked := fmt.Sprintf("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
-	c := g.dial(t)
-	go io.WriteString(c, sized+chunked+sized)
-	for i := range 3 {
-		if a, got, err := c.answer("POST"); err != nil || got != body {
-			t.Fatalf("request %d: status %d, %d bytes, %v", i, a.StatusCode, len(got), err)
+	g := startGateway(t, dataplane.Config{}, startEcho(t))
+	for _, size := range []int{100_000, 3_000_000} { // the first body ends within a large buffer, and the second is mostly spliced
+		body := string(randomBody(size))
+		sized := fmt.Sprintf("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
+		chunked := fmt.Sprintf("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
+		c := g.dial(t)
+		go io.WriteString(c, sized+chunked+sized)
+		for i := range 3 {
+			if a, got, err := c.answer("POST"); err != nil || got != body {
+				t.Fatalf("request %d with %d bytes: status %d, %d bytes, %v", i, size, a.StatusCode, len(got), err)
+			}
 		}
 	}
 }
@@ -119,6 +122,28 @@ func TestAFastUploadStopsAtTheSizeLimit(t *testing.T) {
 	}
 	if n := <-received; n > limit+1000 { // with the head and the framing
 		t.Errorf("the endpoint has received %d bytes", n)
+	}
+}
+
+func TestAFastUploadThatBreaksNeverLooksComplete(t *testing.T) {
+	t.Parallel()
+	body, received := randomBody(3<<20), make(chan []byte, 1)
+	up := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		got, err := io.ReadAll(r.Body)
+		if err == nil {
+			t.Error("the endpoint takes the body for complete")
+		}
+		received <- got
+	}))
+	defer up.Close()
+	c := startGateway(t, dataplane.Config{}, toUpstream(up.Listener.Addr().String())).dial(t)
+	fmt.Fprintf(c, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", len(body)+1, body)
+	c.Conn.(*net.TCPConn).CloseWrite()
+	if a, _, err := c.answer("POST"); err != nil || a.StatusCode != 400 {
+		t.Fatalf("got %d, %v", a.StatusCode, err)
+	}
+	if got := <-received; !bytes.Equal(got, body) {
+		t.Errorf("the endpoint has received %d bytes that differ from the %d that were sent", len(got), len(body))
 	}
 }
 

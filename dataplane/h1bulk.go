@@ -2,7 +2,9 @@ package dataplane
 
 import (
 	"crypto/tls"
+	"net"
 
+	"github.com/meshgw/meshgw/dataplane/internal/bulk"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/upstream"
@@ -40,6 +42,17 @@ func (b *h1Body) ReadArrived(p []byte) (n int) {
 	}
 	f.pace.add(n, 0)
 	return n
+}
+
+// Splice lets package forward send the body through a pipe. Chunks are always copied, because they are framed anew.
+func (b *h1Body) Splice(to net.Conn) (bulk.Pipe, bool) {
+	f := b.h1
+	if f.x.Length == message.Chunked || f.in.Buffered() > 0 {
+		return bulk.Pipe{}, false
+	}
+	pipe, ok := bulk.Splice(to, f.conn.Conn, f.x.Length-f.pace.read, &f.x.Memory)
+	f.pace.add(pipe.Len, 0)
+	return pipe, ok
 }
 
 // readArrived is socket.ReadArrived for a connection with or without TLS.

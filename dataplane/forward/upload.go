@@ -135,8 +135,11 @@ func (fw *Forwarder) copyBody(x *exchange.Exchange, to *upstream.Conn) error {
 			if err := fw.sendPiece(x, to, b, n); err != nil {
 				return err
 			}
-			if x.Attempt.ResponseBegan() { // the response may pause while the client sends
-				_ = to.SetReadTimeout(time.Now(), x.Target.Timeouts.Idle) // an error shows in the next write
+			renewResponseTimeout(x, to)
+		}
+		if n == copySize { // more of the body may have arrived
+			if err := fw.spliceBody(x, to); err != nil {
+				return err
 			}
 		}
 		if ended && x.Length == message.Chunked {
@@ -145,6 +148,13 @@ func (fw *Forwarder) copyBody(x *exchange.Exchange, to *upstream.Conn) error {
 		if ended {
 			return nil
 		}
+	}
+}
+
+// renewResponseTimeout is called when the endpoint has got more of the body. Its response may pause while the client sends.
+func renewResponseTimeout(x *exchange.Exchange, to *upstream.Conn) {
+	if x.Attempt.ResponseBegan() {
+		_ = to.SetReadTimeout(time.Now(), x.Target.Timeouts.Idle) // an error shows in the next write
 	}
 }
 

@@ -21,9 +21,3 @@ func SendRoom(raw syscall.RawConn) int {
 	free := max(0, int(info[unix.SK_MEMINFO_SNDBUF])-int(used))
 	return free - free/4 // the kernel also counts its own overhead
 }
-
-// unread returns how many bytes have arrived at the socket and were not read yet.
-func unread(raw syscall.RawConn) (n int) {
-	_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.SIOCINQ) }) // after an error, n is 0
-	return n
-}

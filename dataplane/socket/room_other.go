@@ -6,5 +6,3 @@ import "syscall"
 
 // SendRoom returns 0, because the free space of a socket is only known on Linux.
 func SendRoom(syscall.RawConn) int { return 0 }
-
-func unread(syscall.RawConn) int { return 0 }

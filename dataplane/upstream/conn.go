@@ -206,10 +206,15 @@ func (c *Conn) Write(p []byte) (int, error) {
 		n, err := c.Conn.Write(p[written:])
 		written += n
 		c.wrote = c.wrote || n > 0
-		if err == nil || c.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !c.writing.extend(time.Now(), c.registry.pauses(), c.Conn.SetWriteDeadline) {
+		if err == nil || !c.writeDeadlineMoved(err) {
 			return written, err
 		}
 	}
+}
+
+// writeDeadlineMoved is deadlineMoved for the error of a write.
+func (c *Conn) writeDeadlineMoved(err error) bool {
+	return c.raw != nil && errors.Is(err, os.ErrDeadlineExceeded) && c.writing.extend(time.Now(), c.registry.pauses(), c.Conn.SetWriteDeadline)
 }
 
 // Close closes the connection.

@@ -1,15 +1,10 @@
 package upstream
 
 import (
-	"errors"
 	"net"
-	"os"
 
-	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/internal/bulk"
 )
-
-// maxSplice is the most that is spliced at a time, in bytes. It is the size of the pipes that Go uses for that.
-const maxSplice = 1 << 20
 
 // SpliceTo lets the kernel forward a body of known length, for as long as much of it has arrived and the connection to
 // has room. It returns how many bytes it has sent, and Next continues behind them. After an error the response is
@@ -17,20 +12,23 @@ const maxSplice = 1 << 20
 func (r *Response) SpliceTo(to net.Conn) (sent int64, err error) {
 	c := r.conn
 	for r.Length > 0 && c.buffered() == 0 && c.account != nil && err == nil {
-		size := min(int64(socket.Spliceable(to, c.Conn)), r.remaining, maxSplice)
-		if size < SmallBufferSize || !c.account.TakeOptional(size) { // the pipe holds the data meanwhile
+		pipe, ok := bulk.Splice(to, c.Conn, r.remaining, c.account)
+		if !ok {
 			break
 		}
-		var n int64
-		n, err = socket.Splice(to, c.Conn, size)
-		c.account.Add(-size)
-		sent, r.remaining = sent+n, r.remaining-n
-		if r.complete = r.remaining == 0; n < size {
-			break
-		}
-	}
-	if errors.Is(err, os.ErrDeadlineExceeded) { // Next renews the read deadline
-		err = nil
+		err = pipe.Flush()
+		pipe.Release()
+		sent, r.remaining = sent+int64(pipe.Sent), r.remaining-int64(pipe.Len)
+		r.complete = r.remaining == 0
 	}
 	return sent, err
+}
+
+// WritePipe is Write for the data of a pipe that leads to this connection. The head of the request must have been written.
+func (c *Conn) WritePipe(pipe *bulk.Pipe) error {
+	for {
+		if err := pipe.Flush(); err == nil || !c.writeDeadlineMoved(err) {
+			return err
+		}
+	}
 }

@@ -1,4 +1,4 @@
-// Package bulk lends large buffers to bodies that arrive fast, so that they need fewer system calls.
+// Package bulk lends large buffers and pipes to bodies that arrive fast, so that they need fewer system calls and copies.
 //
 // A buffer is lent for a single write. The caller fills it only with data that has already arrived, and the
 // buffer is no longer than the free space of the receiving socket. A slow sender or receiver therefore does
