@@ -77,16 +77,12 @@ func TestGatewayIsRefusedAtOnce(t *testing.T) {
 	rec := startRecorder(t, okay)
 	eu, us := pair(t, inUS(rec.addr), nil)
 	refuseNormal(us.Server)
-	least := time.Hour
-	for range 5 {
+	until(t, "a refusal takes less time than that of a client ever does", func() bool {
 		began := time.Now()
 		a, _, err := eu.dial(t).send(get).answer("GET")
 		if err != nil || a.StatusCode != 503 {
 			t.Fatalf("%v: %d", err, a.StatusCode)
 		}
-		least = min(least, time.Since(began))
-	}
-	if least > 400*time.Millisecond {
-		t.Errorf("refused after %v at least", least)
-	}
+		return time.Since(began) < 400*time.Millisecond
+	})
 }

@@ -144,18 +144,27 @@ func TestABodyThatComesUnaskedIsNotHeldUp(t *testing.T) {
 }
 
 func TestARouteMayKeepExpectationsFromTheEndpoint(t *testing.T) {
-	up := startRecorder(t, nil)
-	spec := toUpstream(up.addr)
-	spec.Routes[0].RequestHeaders = &routetable.HeaderOps{Remove: []string{"expect"}}
-	g := startGateway(t, dataplane.Config{}, spec)
-	for _, protocol := range bothProtocols() {
-		if a, _, _, asked := expecting(t, clientOf(t, protocol), "http://"+g.addr+"/", 5); a.StatusCode != 200 || asked == 0 || asked > 900*time.Millisecond {
-			t.Errorf("%s: %d, asked for after %v", protocol, a.StatusCode, asked)
+	synctest.Test(t, func(t *testing.T) {
+		spec := toUpstream(nobodyListens)
+		spec.Routes[0].RequestHeaders = &routetable.HeaderOps{Remove: []string{"expect"}}
+		g := startVirtual(t, dataplane.Config{}, spec, func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			fmt.Fprintf(w, "%s with the expectation %q", body, r.Header.Get("Expect"))
+		})
+		for _, protocol := range bothProtocols() {
+			var asked bool
+			begun := time.Now()
+			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{Got100Continue: func() { asked = true }})
+			req, _ := http.NewRequestWithContext(ctx, "POST", "http://app/", strings.NewReader("hello"))
+			req.Header.Set("Expect", "100-continue")
+			client := g.client(protocol)
+			client.Transport.(*http.Transport).ExpectContinueTimeout = patience
+			a, body := httpClient{client, t}.do(req)
+			if took := time.Since(begun); body != `hello with the expectation ""` || !asked || took > 0 {
+				t.Errorf("%s: got %d %q after %v; the body was asked for: %v", protocol, a.StatusCode, body, took, asked)
+			}
 		}
-	}
-	if head := fmt.Sprint(up.seen()); strings.Contains(head, "expect") {
-		t.Errorf("the endpoint got %q", head)
-	}
+	})
 }
 
 func TestARequestThatIsSentAgainAsksForItsBodyOnce(t *testing.T) {

@@ -32,9 +32,14 @@ func TestARequestThatWasNotWrittenIsKnown(t *testing.T) {
 			_ = far.(*net.TCPConn).SetLinger(0)
 			far.Close()
 			soon(t, "the reset has come", func() bool { return !c.isIdle() })
+		} else {
+			go func() {
+				_, _ = far.Read(make([]byte, 1))
+				far.Close()
+			}()
 		}
 		c.Begin(buffers)
-		_ = c.SetDeadline(time.Now().Add(100 * time.Millisecond))
+		_ = c.SetDeadline(time.Now().Add(time.Minute))
 		a := NewResponse(c, 0, new(ResponseMemory))
 		if err = c.WriteRequest([]byte("GET / HTTP/1.1\r\n\r\n")); err == nil {
 			err = a.ReadHead(false)

@@ -55,9 +55,13 @@ func TestGRPCInteropPassesInClearAndOverTLS(t *testing.T) {
 		}
 		return nil
 	})
+	client := testgrpc.NewTestServiceClient(grpctest.Dial(t, clear.listen.HTTP, nil))
+	if _, err := client.EmptyCall(t.Context(), &testgrpc.Empty{}); err != nil { // connects before the short deadline begins
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	stream, err := testgrpc.NewTestServiceClient(grpctest.Dial(t, clear.listen.HTTP, nil)).FullDuplexCall(ctx)
+	stream, err := client.FullDuplexCall(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
