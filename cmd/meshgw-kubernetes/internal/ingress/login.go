@@ -64,7 +64,8 @@ func (t *translation) loginService() *routetable.Auth {
 
 // serviceURL returns the URL of a login service. If the Ingress's own namespace serves the URL's host, the Service behind
 // the URL is called directly, because the load balancer may not be reachable from inside the cluster. Any other host is
-// resolved by DNS: another namespace can list any name in an Ingress, wherever that name really leads.
+// resolved by DNS, unless a newer Ingress has taken the URL: another namespace can list any name in an Ingress, wherever
+// that name really leads.
 func (t *translation) serviceURL(text string) (string, error) {
 	u, p, err := t.parseLoginURL(text)
 	if err != nil {

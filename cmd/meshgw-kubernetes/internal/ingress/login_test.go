@@ -38,7 +38,6 @@ func TestAnApplicationNeverAnswersInPlaceOfALoginService(t *testing.T) {
 		{"", "/", "/oauth2/auth"},
 		{`use-regex: "true"`, "/(.*)", "/oauth2"},
 		{"", "/app", "/app/oauth2"},
-		{"", "/oauth2", "/oauth2/auth"},
 	} {
 		for _, user := range []struct{ namespace, host string }{{"shop", "a.test"}, {"shop", "b.test"}, {"staff", "a.test"}, {"staff", "b.test"}} {
 			for _, age := range []int64{1, 3} { // before and after the login service
@@ -153,28 +152,37 @@ func TestWhoAnswersALoginCheck(t *testing.T) {
 		ingresses  []string
 	}{
 		{"a wider path", "auth/login", []string{login, user, "dev/new a.test / Prefix"}},
-		{"a longer path", closed, []string{login, user, longer}},
-		{"a longer path before the user", closed, []string{login, longer, user}},
-		{"a longer path on the user's host", closed, []string{"shop/login a.test /oauth2 Prefix", onHost, longer}},
+		{"a longer path", "auth/login", []string{login, user, longer}},
+		{"a longer path before the user", "auth/login", []string{login, longer, user}},
+		{"a longer path on the user's host", "shop/login", []string{"shop/login a.test /oauth2 Prefix", onHost, longer}},
 		{"a longer path of the user", "shop/login", []string{"dev/app a.test / Prefix", user, "shop/login a.test /oauth2 Prefix"}},
 		{"a longer path of the login's namespace", "auth/exact", []string{login, user, "dev/new a.test / Prefix", exact}},
-		{"a longer path of a namespace that had lost the URL", closed, []string{"dev/app a.test / Prefix", "shop/login a.test /oauth2 Prefix", user, longer}},
-		{"a longer path behind the same login", closed, []string{login, user, longer + ` auth-url: "https://$host/oauth2/auth", configuration-snippet: "return 200;"`}},
+		{"a longer path of a namespace that had lost the URL", "shop/login", []string{"dev/app a.test / Prefix", "shop/login a.test /oauth2 Prefix", user, longer}},
+		{"a longer path behind the same login", "auth/login", []string{login, user, longer + ` auth-url: "https://$host/oauth2/auth", configuration-snippet: "return 200;"`}},
 		{"a login service behind another login", closed, []string{login + ` auth-url: "https://elsewhere.example/"`, user, longer}},
+		{"a login service with a rewrite", closed, []string{login + " rewrite-target: /x", user, longer}},
+		{"a login service at /", closed, []string{"auth/login a.test / Prefix", user, longer}},
+		{"an application that takes the URL back", closed, []string{"dev/app a.test / Prefix", login, user, longer}},
+		{"two newer namespaces on a name that may lead elsewhere", closed, []string{user, login, longer}},
+		{"two newer namespaces on the user's host", "auth/login", []string{onHost, login, longer}},
 		{"an exact path", "auth/exact", []string{exact, user, longer, "dev/same a.test /oauth2/auth Exact", `dev/regex a.test /oauth2/auth.* Prefix use-regex: "true"`}},
-		{"an alias", closed, []string{"auth/login c.test /oauth2 Prefix server-alias: a.test", user, "dev/new c.test /oauth2/auth Prefix"}},
-		{"a trailing dot", closed, []string{login, `shop/user b.test / Prefix auth-url: "https://a.test./oauth2/auth"`, longer}},
+		{"an alias", "auth/login", []string{"auth/login c.test /oauth2 Prefix server-alias: a.test", user, "dev/new c.test /oauth2/auth Prefix"}},
+		{"a trailing dot", "auth/login", []string{login, `shop/user b.test / Prefix auth-url: "https://a.test./oauth2/auth"`, longer}},
 
 		{"a wildcard", "auth/login", []string{wildcard, user}},
-		{"a longer path on a wildcard", closed, []string{wildcard, user, "dev/new *.test /oauth2/auth Prefix"}},
-		{"a name below a wildcard", closed, []string{wildcard, user, "dev/new a.test / Prefix"}},
-		{"a name with a snippet", closed, []string{wildcard, user, `dev/new a.test /other Prefix server-snippet: "location /oauth2 { return 200; }"`}},
-		{"an alias below a wildcard", closed, []string{"dev/app c.test / Prefix", wildcard, user, "dev/new c.test /other Prefix server-alias: a.test"}},
-		{"a wildcard below a rule without a host", closed, []string{"auth/login * /oauth2 Prefix", user, "dev/new *.test / Prefix"}},
+		{"a longer path on a wildcard", "auth/login", []string{wildcard, user, "dev/new *.test /oauth2/auth Prefix"}},
+		{"a name below a wildcard", "auth/login", []string{wildcard, user, "dev/new a.test / Prefix"}},
+		{"a name with a snippet", "auth/login", []string{wildcard, user, `dev/new a.test /other Prefix server-snippet: "location /oauth2 { return 200; }"`}},
+		{"an alias below a wildcard", "auth/login", []string{"dev/app c.test / Prefix", wildcard, user, "dev/new c.test /other Prefix server-alias: a.test"}},
+		{"a wildcard below a rule without a host", "auth/login", []string{"auth/login * /oauth2 Prefix", user, "dev/new *.test / Prefix"}},
 		{"a name of the wildcard's namespace", "auth/exact", []string{wildcard, user, exact}},
 		{"a newer wildcard", "auth/login", []string{"auth/app a.test /other Prefix", "dev/new *.test / Prefix", login, user}},
 		{"a wildcard with another path", "auth/login", []string{"dev/app *.test /other Prefix", login, user}},
 		{"a wildcard above the user's host", "auth/login", []string{"dev/app *.test / Prefix", onHost, login}},
+		{"a default page without a host", "auth/login", []string{"dev/app * / Prefix", login, user}},
+		{"a default page on a wildcard", "auth/login", []string{"dev/app *.test / Prefix", user, "auth/login a.test / Prefix"}},
+		{"a default page with a pattern", "auth/login", []string{`dev/app * /(.*) ImplementationSpecific rewrite-target: /$1`, login, user}},
+		{"a default page and a longer path", "auth/login", []string{"dev/app * / Prefix", login, user, longer}},
 		{"the name of a Service", "", []string{"auth/app * / Prefix", `shop/user b.test / Prefix auth-url: "http://a.auth.svc.cluster.local/"`, "dev/new a.auth.svc.cluster.local / Prefix"}},
 	} {
 		site := observeLogins(t, inOrder(t, tc.ingresses...))
@@ -183,6 +191,34 @@ func TestWhoAnswersALoginCheck(t *testing.T) {
 		}
 		if notes := site.notes["shop/user"]; tc.want == closed && (len(notes) == 0 || notes[0].Impact != ingress.Closed || !strings.Contains(notes[0].Message, "name of the login Service")) {
 			t.Errorf("%s: the notes name no remedy: %v", tc.name, notes)
+		}
+	}
+}
+
+func TestAConflictAboutALoginURLIsReported(t *testing.T) {
+	t.Parallel()
+	const user = `shop/user b.test /admin Prefix auth-url: "https://a.test/oauth2/auth"`
+	for _, tc := range []struct {
+		ingresses []string
+		impact    ingress.Impact
+		names     []string // none if there is no note
+	}{
+		{[]string{"auth/old a.test /oauth2 Prefix", user, "dev/new a.test /oauth2/auth Prefix"}, ingress.Different, []string{"auth/old", "dev/new"}},
+		{[]string{"auth/old *.test /oauth2 Prefix", user, "dev/new a.test / Prefix"}, ingress.Different, []string{"auth/old", "dev/new"}},
+		{[]string{"auth/old a.test / Prefix", user, "dev/new a.test /oauth2 Prefix"}, ingress.Closed, []string{"auth/old", "dev/new"}},
+		{[]string{"auth/old *.test / Prefix", user, "dev/new a.test / Prefix"}, ingress.Ignored, []string{"auth/old", "dev/new"}},
+		{[]string{"auth/old *.test / Prefix", user}, ingress.Ignored, []string{"auth/old"}},
+		{ingresses: []string{"auth/old * / Prefix", user}},
+		{ingresses: []string{"auth/old a.test /oauth2 Prefix", user, "dev/new * / Prefix"}},
+	} {
+		notes := observeLogins(t, inOrder(t, tc.ingresses...)).notes["shop/user"]
+		if len(notes) != min(len(tc.names), 1) {
+			t.Fatalf("%q: got the notes %v", tc.ingresses, notes)
+		}
+		for _, name := range tc.names {
+			if notes[0].Impact != tc.impact || !strings.Contains(notes[0].Message, name) {
+				t.Errorf("%q: got %#v, want the impact %d and the name %s", tc.ingresses, notes[0], tc.impact, name)
+			}
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -19,54 +20,113 @@ func mayLeadToIngress(u *url.URL, host string) bool {
 	return !isService && slices.Contains([]string{"", "80", "443"}, u.Port())
 }
 
+// nameTheService is the remedy for all conflicts about a login URL.
+const nameTheService = "use the name of the login Service in the URL"
+
 // loginLocation returns the location whose Service may be called directly for a login URL, or nil to resolve the host by
-// DNS. It returns an error if the login service is ambiguous.
+// DNS. It returns an error if the checks could only go to an Ingress that has taken the URL from another namespace.
 func (t *translation) loginLocation(p loginPath) (*location, error) {
-	if err := t.checkTakeover(p); err != nil {
-		return nil, err
+	claims := t.claimsOn(p)
+	if len(claims) == 0 {
+		return nil, nil
 	}
-	if s, _ := t.serverNamed(p.host); t.isOurs(s) {
-		if all := s.matching(p.path); len(all) > 0 && !t.hasLogin(all[0]) {
-			return all[0], nil
+	holder, served := t.holderOf(claims, p), claims[0]
+	if holder == served {
+		t.noteCatchAll(claims, p)
+		s, _ := t.serverNamed(p.host)
+		if l := served.at; t.isOurs(s) && l != nil && !t.hasLogin(l) {
+			return l, nil
 		}
+		return nil, nil
 	}
-	return nil, nil
+	if !t.canKeep(holder, p) {
+		return nil, fmt.Errorf("either %s or the newer Ingress %s could be the login service at %s%s: %s", holder.of.key(), served.of.key(), p.host, p.path, nameTheService)
+	}
+	t.of.tell("auth-url", "the older Ingress %s gets the login checks, although %s serves %s%s: %s", holder.of.key(), served.of.key(), p.host, p.path, nameTheService)
+	return holder.at, nil
 }
 
-// checkTakeover returns an error if a newer Ingress has taken a login URL from an Ingress of another namespace, by a more
-// specific path or host. The newer Ingress may be an intruder, or the older Ingress may be an application that responds
-// with 200 to every request, and the objects look the same in both cases. Only the namespace of the protected path may
-// take the URL over.
-//
-// The Ingresses are visited in the order in which they get requests. An Ingress that is older than all Ingresses before
-// it has served the URL in the past. The result thus depends only on the objects, and is the same after a restart.
-func (t *translation) checkTakeover(p loginPath) error {
-	var newer []*object       // the Ingresses that have got the URL after the location that is being visited
-	hostAge := len(t.objects) // Ingresses from this place on came when a narrower host already got the requests
+// claim is a path that matches a login URL, or a host that covers the URL. A host hides the paths of wider hosts, and its
+// owner can answer for any path with a snippet.
+type claim struct {
+	of         *object
+	at         *location // nil for a host
+	age        int       // the place of the Ingress that made the claim match, which may have added an alias
+	precedence int       // 0 for the claim that gets the requests
+	isCatchAll bool      // it matches every path, and matches the host only by a wildcard or by a rule without a host
+}
+
+// claimsOn returns the claims on a login URL in the order of their precedence.
+func (t *translation) claimsOn(p loginPath) (all []claim) {
 	for _, name := range append([]string{p.host}, widerHosts(p.host)...) {
 		s, first := t.serverNamed(name)
-		if first == nil || first.place >= hostAge {
+		if first == nil {
 			continue
 		}
-		pathAge := hostAge
 		for _, l := range s.matching(p.path) {
-			if len(newer) == 0 && l.of.Namespace == t.of.Namespace {
-				return nil
-			}
-			if l.of.place >= pathAge {
-				continue
-			}
-			if i := slices.IndexFunc(newer, func(o *object) bool { return o.Namespace != l.of.Namespace }); i >= 0 && !t.isProtectedBy(l, p) {
-				return fmt.Errorf("either %s or the newer Ingress %s could be the login service at %s%s: use the name of the login Service in the URL", l.of.key(), newer[i].key(), p.host, p.path)
-			}
-			newer, pathAge = append(newer, l.of), l.of.place
+			isCatchAll := name != p.host && l.takes("/") && l.takes("/any/other/path")
+			all = append(all, claim{of: l.of, at: l, age: max(l.of.place, first.place), precedence: len(all), isCatchAll: isCatchAll})
 		}
+		all = append(all, claim{of: first, age: first.place, precedence: len(all)})
 		if t.isOurs(s) {
 			break // the namespace has this host itself, so it cannot have meant a wildcard
 		}
-		newer, hostAge = append(newer, first), first.place // the owner of a host can answer for any path, with a snippet
 	}
-	return nil
+	return all
+}
+
+// holderOf returns the claim that is entitled to the login checks. It replays the claims from the oldest to the newest, so
+// the result is the same after a restart. A more specific claim replaces the holder if it comes from the namespace of the
+// holder or of the protected path, or if the holder cannot be a login service. A holder that has lost the requests is
+// therefore always a path.
+func (t *translation) holderOf(claims []claim, p loginPath) claim {
+	byAge := slices.SortedStableFunc(slices.Values(claims), func(a, b claim) int { return cmp.Or(a.age-b.age, a.of.place-b.of.place) })
+	holder, served, isInDoubt := byAge[0], byAge[0], false
+	for _, c := range byAge[1:] {
+		if c.precedence > served.precedence {
+			continue // it never got the requests
+		}
+		served = c
+		switch {
+		case c.of.Namespace == t.of.Namespace, c.of.Namespace == holder.of.Namespace && !isInDoubt,
+			holder.at == nil, holder.isCatchAll, t.isProtectedBy(holder.at, p):
+			holder, isInDoubt = c, false
+		case !t.canKeep(holder, p):
+			isInDoubt = true // the holder may be an application, and c the login service
+		}
+	}
+	return holder
+}
+
+// canKeep reports whether the Service of a path can be called directly after the path has lost the requests for a login URL.
+// Unless the host is known to lead to this gateway, the path must be older than the protected Ingress. Otherwise two
+// namespaces could divert the checks of an external login service, by listing its name one after the other.
+func (t *translation) canKeep(holder claim, p loginPath) bool {
+	s, _ := t.serverNamed(p.host)
+	l := holder.at
+	isTrusted := t.isOurs(s) || t.isOurs(l.server) || holder.age < t.of.place
+	return isTrusted && l.lists(p) && !t.hasLogin(l) && t.clusterAddress(l, p.path) != ""
+}
+
+// lists reports whether a location that matches a login URL was written for that URL: its path is the URL's path or the
+// parent, as /oauth2 is for /oauth2/auth. A wider path such as / may lead to an application that responds with 200 to
+// every request, so it is never asked in place of a more specific path.
+func (l *location) lists(p loginPath) bool {
+	own, wanted := strings.TrimSuffix(l.literalStart(), "/"), strings.TrimSuffix(p.path, "/")
+	return own == wanted || own == path.Dir(wanted)
+}
+
+// noteCatchAll reports that a catch-all does not keep a login URL. Most catch-alls are default pages, and ingress-nginx
+// asks the same Service, so the note does not count as a difference.
+func (t *translation) noteCatchAll(claims []claim, p loginPath) {
+	served := claims[0]
+	if served.isCatchAll && served.at.server.host != anyHost {
+		t.of.ignore("auth-url", "only the catch-all path of %s matches %s%s, so any namespace can take this URL: if that Ingress is the login service, %s", served.of.key(), p.host, p.path, nameTheService)
+	}
+	i := slices.IndexFunc(claims, func(c claim) bool { return c.isCatchAll && c.age < served.age && c.of.Namespace != served.of.Namespace })
+	if i >= 0 && served.of.Namespace != t.of.Namespace {
+		t.of.ignore("auth-url", "%s serves %s%s instead of the older catch-all path of %s: if the older Ingress is the login service, %s", served.of.key(), p.host, p.path, claims[i].of.key(), nameTheService)
+	}
 }
 
 // isOurs reports whether the namespace of the location knows that a host leads to this gateway. s may be nil.

@@ -1,6 +1,7 @@
 package ingress_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
@@ -35,7 +36,7 @@ func twoTenants(t *testing.T) *ingress.Cluster {
 	}
 	c.ConfigMaps = []corev1.ConfigMap{{ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"}, Data: map[string]string{"allow-snippet-annotations": "true", "block-user-agents": "~*bot"}}}
 	c.Ingresses = []networkingv1.Ingress{
-		newIngress(t, "shop", "shop.test", `server-alias: alias.test, from-to-www-redirect: "true"`, "/ web Prefix", "/cart web Prefix", "/oauth2 login Prefix", "/oauth2/auth login Exact"),
+		newIngress(t, "shop", "shop.test", `server-alias: alias.test, from-to-www-redirect: "true"`, "/ web Prefix", "/cart web Prefix", "/oauth2 login Prefix"),
 		newIngress(t, "staff", "shop.test", `auth-url: "https://$host/oauth2/auth"`, "/staff web Prefix"),
 		newIngress(t, "admin", "admin.test", `auth-url: "https://login.elsewhere.test/auth", rewrite-target: /$2`, "/cart(/|$)(.*) web ImplementationSpecific", "/ web Prefix"),
 		newIngress(t, "bank", "bank.test", `auth-tls-secret: revoking, server-snippet: 'location /staff { deny all; }'`, "/ web Prefix", "/cart web Prefix"),
@@ -84,6 +85,52 @@ func TestAnAmbiguousLoginServiceClosesThePath(t *testing.T) {
 	c.Ingresses = append(c.Ingresses, newIngress(t, "b", "a.test", "", "/ web Prefix"))
 	if _, notes = translate(t, c, ingress.Settings{}); len(notes) != 1 || notes[0].Impact != ingress.Closed {
 		t.Errorf("with two candidates: got %v", notes)
+	}
+}
+
+func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
+	t.Parallel()
+	const direct = "http://10.0.0.2:80/oauth2/auth"
+	for _, tc := range []struct{ url, user, host, served, added, before string }{
+		{"https://$host/oauth2/auth", "shop", "a.test", "/oauth2 login Prefix", "/oauth2/auth web Prefix", direct},
+		{"https://a.test/oauth2/auth", "staff", "a.test", "/oauth2 login Prefix", "/oauth2/auth web Prefix", ""},
+		{"https://a.test/oauth2/auth", "staff", "a.test", "/oauth2/auth login Prefix", "/oauth2/auth web Exact", ""},
+		{"https://alias.test/oauth2/auth", "staff", "a.test", "/oauth2 login Prefix", "/oauth2/auth web Prefix", ""},
+		{"https://a.test/oauth2/auth", "staff", "*.test", "/oauth2 login Prefix", "/ web Prefix", ""},
+		{"https://a.test/oauth2/auth", "staff", "", "/oauth2 login Prefix", "/oauth2 web Prefix", ""},
+	} {
+		c := twoTenants(t)
+		protected, guest := newIngress(t, "a", "a.test", `auth-url: "`+tc.url+`"`, "/admin web Prefix"), newIngress(t, "guest", "a.test", "", tc.added)
+		guest.Namespace, guest.CreationTimestamp = "dev", metav1.Unix(1, 0)
+		if protected.Namespace = tc.user; tc.user != "shop" {
+			protected.Spec.Rules[0].Host = "staff.test"
+		}
+		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
+		observe := func(all ...networkingv1.Ingress) string {
+			plan := derive.NewPlan()
+			c.Ingresses = all
+			translator.Add(plan, c)
+			table, _ := routetable.Compile(plan.Table)
+			hit, _ := table.Match(&routetable.Request{Listener: plan.Table.Listeners[0].Name, Method: []byte("GET"), Host: []byte(protected.Spec.Rules[0].Host), Path: []byte("/admin"), Fields: userAgent("browser")})
+			if auth := hit.Rule.Spec.Auth; len(auth) > 0 {
+				return auth[0].Forward.URL
+			}
+			return closed
+		}
+		login := newIngress(t, "login", tc.host, "server-alias: alias.test", tc.served)
+		if got, want := observe(protected, login), cmp.Or(tc.before, tc.url); got != want {
+			t.Errorf("%+v: without the guest, the login is %s, want %s", tc, got, want)
+		}
+		for _, when := range []string{"before", "after"} {
+			if got := observe(protected, login, guest); got != direct {
+				t.Errorf("%+v, %s a restart: the login is %s", tc, when, got)
+			}
+			translator = ingress.Translator{Settings: translator.Settings}
+		}
+		protected.CreationTimestamp = metav1.Unix(2, 0)
+		if got := observe(protected, login, guest); got != direct {
+			t.Errorf("%+v: a protected path that is younger than both paths uses %s", tc, got)
+		}
 	}
 }
 
@@ -174,9 +221,12 @@ func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
 		var all, withoutLogins []string
 		var before *logins
 		loginHosts := map[string]string{} // of the Ingresses that have an auth-url
+		place, isWide, isCatchAll := map[string]int{}, map[string]bool{}, map[string]bool{}
 		for i := range 7 {
 			added, host := fmt.Sprint(pick(r, "shop", "auth", "dev"), "/i", i), pick(r, "a.test", "a.test", "b.test", "c.x.test", "*.test", "*.x.test", "*")
 			text := fmt.Sprint(added, " ", host, " ", pick(r, "/", "/api", "/api/auth", "/other"), " ", pick(r, "Prefix", "Prefix", "ImplementationSpecific", "Exact"))
+			place[added], isWide[added] = i, strings.Contains(text, " / ")
+			isCatchAll[added] = isWide[added] && strings.HasPrefix(host, "*")
 			text += " " + pick(r, "", "", "", "", `use-regex: "true",`, "server-alias: "+pick(r, hosts...)+",")
 			withoutLogins = append(withoutLogins, text)
 			if r.IntN(3) == 0 {
@@ -190,10 +240,17 @@ func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
 					continue
 				}
 				was, is := before.loginOf(user), now.loginOf(user)
+				isTaken := now.servedBy(host, "/api/auth") != before.servedBy(host, "/api/auth")
+				isAlias := strings.Contains(strings.Join(all, " "), "server-alias: "+host) // a wildcard can have the exact name as an alias
+				mayClose := was == "" || isWide[was] && (!isCatchAll[was] || isAlias) || loginHosts[was] != "" || place[was] > place[user] || namespaceOf(was) == namespaceOf(added)
 				switch {
+				case is == was && is != closed && isTaken:
+					outcomes["kept"]++
 				case is == was:
 					outcomes["unchanged"]++
-				case is == closed && now.servedBy(host, "/api/auth") != before.servedBy(host, "/api/auth") && now.notes[user][0].Impact == ingress.Closed:
+				case isCatchAll[was] && is != closed && (is == "" || is == added):
+					outcomes["catch-all"]++
+				case is == closed && isTaken && mayClose && now.notes[user][0].Impact == ingress.Closed:
 					outcomes["closed"]++
 				case was == "" || is != closed && (loginHosts[was] != "" || namespaceOf(was) == namespaceOf(added)):
 					outcomes["first or moved"]++ // there was no login service, or its own namespace has replaced it
@@ -216,7 +273,7 @@ func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
 			}
 		}
 	}
-	if len(outcomes) < 3 {
+	if len(outcomes) < 5 {
 		t.Errorf("the seeds do not cover all outcomes: %v", outcomes)
 	}
 }
