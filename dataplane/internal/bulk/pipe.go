@@ -31,8 +31,8 @@ type Pipe struct {
 // not wait. If it returns true, the caller must call Flush and then Release.
 //
 // Splice returns false unless both connections are TCP connections without TLS on Linux. It also returns false if
-// little has arrived, if the memory budget has no room, or after an error. The caller then continues with an ordinary
-// read, which may report a reset as io.EOF. The length of the input must therefore be known.
+// little has arrived, if the memory budget has no room, if no pipe is free, or after an error. The caller then continues
+// with an ordinary read, which may report a reset as io.EOF. The length of the input must therefore be known.
 func Splice(to, from net.Conn, most int64, memory Memory) (Pipe, bool) {
 	_, toIsPlain := to.(*socket.Conn)
 	_, fromIsPlain := from.(*socket.Conn)

@@ -4,9 +4,13 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
 // kernelPipe is a pipe of the operating system.
@@ -15,31 +19,73 @@ type kernelPipe struct {
 	cleanup runtime.Cleanup // closes the descriptors once the pool has dropped the pipe
 }
 
-var emptyPipes sync.Pool //nolint:gochecknoglobals // shared by all connections
+const (
+	// maxPipes is the most pipes that are open at once. By default, Linux allows 64 MiB for all pipes of a user, and
+	// gives the user's other programs only tiny pipes beyond that.
+	maxPipes = 32
+	// descriptorsPerPipe lowers maxPipes for a process with a low descriptor limit. The pipes then take at most half
+	// of the descriptors that the node reserves for endpoints, files and gossip.
+	descriptorsPerPipe = 64
+	// retryPipeAfter is how long no pipe is opened after the kernel has refused a pipe or its size.
+	retryPipeAfter = time.Second
+)
 
-// takeKernelPipe returns an empty pipe, or nil if the process has no descriptors left.
+// pipes is shared by all connections, because the kernel's limits apply to the whole process.
+var pipes struct { //nolint:gochecknoglobals // see above
+	empty     sync.Pool
+	open      atomic.Int64
+	refusedAt atomic.Pointer[time.Time]
+}
+
+// takeKernelPipe returns an empty pipe, or nil if no further pipe can be opened.
 func takeKernelPipe() *kernelPipe {
-	if p, ok := emptyPipes.Get().(*kernelPipe); ok {
+	if p, ok := pipes.empty.Get().(*kernelPipe); ok {
 		return p
 	}
-	p := new(kernelPipe)
-	if unix.Pipe2(p.ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
+	if at := pipes.refusedAt.Load(); at != nil && time.Since(*at) < retryPipeAfter {
 		return nil
 	}
-	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, maxSplice) // a smaller pipe only takes less at a time
-	p.cleanup = runtime.AddCleanup(p, closeEnds, p.ends)
+	if open := pipes.open.Add(1); open > maxPipes || open*descriptorsPerPipe > int64(socket.DescriptorLimit()) {
+		pipes.open.Add(-1)
+		return nil
+	}
+	ends, err := openEnds()
+	if err != nil {
+		pipes.open.Add(-1)
+		pipes.refusedAt.Store(new(time.Now()))
+		return nil
+	}
+	p := &kernelPipe{ends: ends}
+	p.cleanup = runtime.AddCleanup(p, closePipe, ends)
 	return p
+}
+
+// openEnds opens a pipe of maxSplice bytes. It accepts no smaller pipe, because a user who has reached the kernel's
+// limit gets pipes of 8 KiB, which need far more system calls than copying does.
+func openEnds() (ends [2]int, err error) {
+	if err = unix.Pipe2(ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK); err != nil {
+		return ends, err
+	}
+	if _, err = unix.FcntlInt(uintptr(ends[0]), unix.F_SETPIPE_SZ, maxSplice); err != nil {
+		closeEnds(ends)
+	}
+	return ends, err
 }
 
 // release returns an empty pipe to the pool. Any other pipe is closed, because its data must not reach another connection.
 func (p *kernelPipe) release(isEmpty bool) {
 	if isEmpty {
-		emptyPipes.Put(p)
+		pipes.empty.Put(p)
 		return
 	}
 	p.cleanup.Stop()
-	closeEnds(p.ends)
+	closePipe(p.ends)
 	runtime.KeepAlive(p) // Stop has no effect on a pipe that is already unreachable
+}
+
+func closePipe(ends [2]int) {
+	closeEnds(ends)
+	pipes.open.Add(-1)
 }
 
 func closeEnds(ends [2]int) { _, _ = unix.Close(ends[0]), unix.Close(ends[1]) }

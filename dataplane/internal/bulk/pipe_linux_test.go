@@ -142,3 +142,30 @@ func TestNothingIsSplicedBeyondTheBudgetOrAfterReadingWasStopped(t *testing.T) {
 	_ = from.SetReadDeadline(time.Time{})
 	expect(t, from, data)
 }
+
+func TestStalledTransfersHoldABoundedNumberOfPipes(t *testing.T) {
+	const most = 32
+	m := &memory{limit: 2 * most * size}
+	to, _ := connect(t)
+	var held []bulk.Pipe
+	for len(held) <= most {
+		from, _ := arrived(t, 1)
+		pipe, ok := bulk.Splice(to, from, size, m)
+		if !ok {
+			break
+		}
+		held = append(held, pipe)
+	}
+	if len(held) == 0 || len(held) > most {
+		t.Errorf("%d pipes are held, want 1 to %d", len(held), most)
+	}
+	for _, pipe := range held {
+		pipe.Release()
+	}
+	if m.used != 0 {
+		t.Errorf("%d bytes of the budget were not given back", m.used)
+	}
+	from, _ := arrived(t, 2)
+	next := mustSplice(t, to, from, size, m)
+	next.Release()
+}
