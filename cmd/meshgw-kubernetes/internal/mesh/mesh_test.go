@@ -57,6 +57,9 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (n *node) apply(r *http.Request, body []byte) any {
 	isPartial := r.URL.Query().Has("partial")
+	if isPartial && n.version == "0.3.0" {
+		return api.NewProblem(http.StatusBadRequest, "?partial=true: unknown parameter")
+	}
 	if isPartial && r.Header.Get("If-Match") != api.ETag(7, n.digest) {
 		return api.NewProblem(http.StatusPreconditionFailed, "the table has changed")
 	}
@@ -200,6 +203,24 @@ func TestOnlyTheChangedObjectsOfATableAreSent(t *testing.T) {
 		if !slices.Equal(n.sent, []string{step.want}) || len(n.spec.Routes) != len(spec.Routes) {
 			t.Errorf("%s: sent %q, want %q; the node has %d routes", step.what, n.sent, step.want, len(n.spec.Routes))
 		}
+	}
+}
+
+// After a rollback, a node of version 0.3.0 answers before the controller has seen it among the members.
+func TestANodeThatRejectsAPartialChangeGetsTheWholeTable(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	m, now := open(t, n), time.Now()
+	var routes []routetable.Route
+	for _, name := range []string{"a", "b"} {
+		routes = append(routes, routetable.Route{Name: name, Hosts: []string{name + ".test"}, Respond: &routetable.Respond{Status: 200}})
+		if _, err := m.Write(t.Context(), now, &derive.Plan{Table: &routetable.Spec{Routes: routes}}); err != nil {
+			t.Fatal(err)
+		}
+		n.version = "0.3.0"
+	}
+	if want := []string{"a", "a b"}; !slices.Equal(n.sent, want) {
+		t.Errorf("sent %q, want %q", n.sent, want)
 	}
 }
 
