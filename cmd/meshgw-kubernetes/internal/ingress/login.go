@@ -153,10 +153,26 @@ func (d directive) mayAnswer(path string) bool {
 	}
 }
 
+// onlyForwards reports whether a location passes the requests for a path unchanged to a Service that speaks plain HTTP.
+func (l *location) onlyForwards(path string) bool {
+	return l.service != nil && !l.rewrites() && !l.intercepts(path) && !l.of.isOn("ssl-passthrough", false) && l.of.text("backend-protocol", "HTTP") == "HTTP"
+}
+
+// canCall reports whether the Service of a location can be called directly for a path. Files may lack the Service, and
+// they usually lack its cluster IP, which the API server assigns.
+func (t *translation) canCall(l *location, path string) bool {
+	if t.IsPart && l.onlyForwards(path) {
+		if s := t.services[l.of.Namespace+"/"+l.service.Name]; s == nil || s.Spec.ClusterIP == "" && s.Spec.Type != corev1.ServiceTypeExternalName {
+			return true
+		}
+	}
+	return t.clusterAddress(l, path) != ""
+}
+
 // clusterAddress returns the cluster IP and port of a location's Service, or "" if the location does more than forward
 // the requests for a path. l may be nil.
 func (t *translation) clusterAddress(l *location, path string) string {
-	if l == nil || l.service == nil || l.rewrites() || l.intercepts(path) || l.of.isOn("ssl-passthrough", false) || l.of.text("backend-protocol", "HTTP") != "HTTP" {
+	if l == nil || !l.onlyForwards(path) {
 		return ""
 	}
 	service := t.services[l.of.Namespace+"/"+l.service.Name]

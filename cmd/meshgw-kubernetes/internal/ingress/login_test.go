@@ -222,3 +222,18 @@ func TestAConflictAboutALoginURLIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesNeedNoClusterIPToKeepALoginService(t *testing.T) {
+	t.Parallel()
+	c := inOrder(t, "auth/old a.test /oauth2 Prefix", `shop/user b.test / Prefix auth-url: "https://a.test/oauth2/auth"`, "dev/new a.test /oauth2/auth Prefix")
+	c.Services[0].Spec.ClusterIP = ""
+	for _, services := range [][]corev1.Service{c.Services, nil} {
+		c.Services = services
+		for _, isPart := range []bool{true, false} {
+			table, _ := translate(t, c, ingress.Settings{IsPart: isPart})
+			if hasLogin := slices.ContainsFunc(table.Routes, func(r routetable.Route) bool { return len(r.Auth) > 0 && r.Respond == nil }); hasLogin != isPart {
+				t.Errorf("with %d Services and IsPart %t: got %+v", len(services), isPart, table.Routes)
+			}
+		}
+	}
+}

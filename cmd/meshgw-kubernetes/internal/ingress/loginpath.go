@@ -105,7 +105,7 @@ func (t *translation) canKeep(holder claim, p loginPath) bool {
 	s, _ := t.serverNamed(p.host)
 	l := holder.at
 	isTrusted := t.isOurs(s) || t.isOurs(l.server) || holder.age < t.of.place
-	return isTrusted && l.lists(p) && !t.hasLogin(l) && t.clusterAddress(l, p.path) != ""
+	return isTrusted && l.lists(p) && !t.hasLogin(l) && t.canCall(l, p.path)
 }
 
 // lists reports whether a location that matches a login URL was written for that URL: its path is the URL's path or the
