@@ -50,6 +50,7 @@ type joiner struct {
 	problems     joinProblems
 	warnings     warningLimiter
 	callerChecks callerChecks
+	lastAsked    string // the name of the peer that askNextPeer has asked last; only that function uses it
 
 	listMismatches chan string // address of a peer whose member list differs from ours
 	searchingPeers chan string // address of a peer that searches for this node, though it is in our member list
@@ -59,6 +60,7 @@ type joiner struct {
 func newJoiner(local *localNode, members *membership, address *ownAddress, calls *calls) *joiner {
 	return &joiner{
 		localNode: local, members: members, address: address, calls: calls,
+		lastAsked:      local.cfg.Name, // so that nodes begin with different peers
 		joinLock:       make(chan struct{}, 1),
 		callerChecks:   newCallerChecks(),
 		listMismatches: make(chan string, 1),
@@ -160,23 +162,35 @@ func (j *joiner) joinMissing(ctx context.Context) (missing bool, err error) {
 	if !alone {
 		addrs = addrs[:min(len(addrs), 3)]
 	}
-	for _, peer := range j.members.randomPeers(1) {
-		answer, err := j.identify(ctx, peer.Addr, "")
-		if err != nil {
-			continue
-		}
-		if err := j.checkID(answer.Identity, peer.Addr); err != nil {
-			return true, err
-		}
-		if answer.RunID != j.runID && answer.AliveAt != j.Addr() {
-			addrs = append(addrs, peer.Addr)
-		}
+	outdated, err := j.askNextPeer(ctx)
+	if err != nil {
+		return true, err
+	}
+	if outdated != "" {
+		addrs = append(addrs, outdated)
 	}
 	// A former address of a peer may belong to another mesh now.
 	_, err = j.joinAddrs(ctx, addrs, func(name string) bool {
 		return j.members.knownPeers.contains(name) || j.members.aliveAddr(name) != ""
 	})
 	return missing || j.address.awaitsReachability(), err
+}
+
+// askNextPeer asks one live peer who it is, and returns the peer's address if the peer does not know this node's
+// address. The peers take turns, so a node with this node's id is found within one call for each peer.
+func (j *joiner) askNextPeer(ctx context.Context) (outdated string, err error) {
+	peer, ok := j.members.peerAfter(j.lastAsked)
+	if !ok {
+		return "", nil
+	}
+	j.lastAsked = peer.Name
+	if answer, err := j.identify(ctx, peer.Addr, ""); err == nil {
+		if answer.RunID != j.runID && answer.AliveAt != j.Addr() {
+			outdated = peer.Addr
+		}
+		return outdated, j.checkID(answer.Identity, peer.Addr)
+	}
+	return "", nil // Serf finds out whether a silent peer has failed
 }
 
 // joinAddrs identifies the nodes at addrs and joins those that may be joined and whose name

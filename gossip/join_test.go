@@ -186,7 +186,7 @@ func TestOneOfTwoNodesWithTheSameIDStops(t *testing.T) {
 		clone := l.start("n4", "10.0.0.4", func(c *gossip.Config) { c.ID = "id-n2" })
 		select {
 		case <-clone.ended:
-		case <-time.After(3 * time.Minute):
+		case <-time.After(time.Minute + 15*time.Second): // it asks one of its three peers about every 15 seconds
 			t.Fatal("it runs on")
 		}
 		if !errors.Is(clone.err, gossip.ErrIDInUse) {

@@ -230,6 +230,21 @@ func (m *membership) aliveName(addr string) string {
 // peers returns the live nodes without this one.
 func (m *membership) peers() []memberlist.Address { return m.list.Load().peers }
 
+// peerAfter returns the live peer whose name follows the given name. The first name follows the last name.
+func (m *membership) peerAfter(name string) (peer Member, ok bool) {
+	members := m.list.Load().members
+	start, found := slices.BinarySearchFunc(members, name, func(member Member, name string) int { return cmp.Compare(member.Name, name) })
+	if found {
+		start++
+	}
+	for i := range members {
+		if peer = members[(start+i)%len(members)]; peer.Node && !peer.Self && peer.Status == serf.StatusAlive.String() {
+			return peer, true
+		}
+	}
+	return Member{}, false
+}
+
 // randomPeers returns up to k live peers in random order.
 func (m *membership) randomPeers(k int) []memberlist.Address {
 	peers := m.peers()
