@@ -349,6 +349,39 @@ func TestAnUpstreamsOwnErrorThroughAPeerIsFinal(t *testing.T) {
 	}
 }
 
+func TestResponsesThatAnotherGatewayEndsEarlyDoNotOpenItsBreaker(t *testing.T) {
+	t.Parallel()
+	cut := make(chan struct{})
+	eu, _ := pair(t, inUS(serveConns(t, func(c net.Conn) {
+		c.Read(make([]byte, 4096))
+		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nthe beginning")
+		select {
+		case <-cut:
+		case <-t.Context().Done():
+		}
+		c.Close()
+	})), nil)
+	clients := make([]*client, 10) // more than the consecutive failures that open a breaker
+	for i := range clients {
+		clients[i] = eu.dial(t).send(get)
+		if _, err := clients[i].Conn.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	close(cut)
+	for _, c := range clients {
+		if rest, _ := io.ReadAll(c.Conn); !strings.HasPrefix(string(rest), "TTP/1.1 200") {
+			t.Fatalf("got %q", rest)
+		}
+	}
+	if a, _, _ := eu.dial(t).send(get).answer("GET"); a.StatusCode != 200 {
+		t.Errorf("the next request got %d", a.StatusCode)
+	}
+	if log := eu.log.String(); strings.Contains(log, "breaker opened") {
+		t.Errorf("the node blames the gateway:\n%s", log)
+	}
+}
+
 // Nothing was sent to an endpoint that could not be connected to, so even what must
 // not come twice goes to the next region.
 func TestWhatAnotherRegionCannotConnectToGoesToTheNext(t *testing.T) {

@@ -200,7 +200,8 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 		outcome.Kind = failover.Unavailable
 	}
 	outcome.ServerError = outcome.Later && isServerError(x)
-	if cut, ok := exchange.IsIncomplete(err); ok && !x.IsPastGRPCDeadline(now) {
+	// A gateway ends a response early if its own endpoint has failed, or if the response is read too slowly. Neither is its fault.
+	if cut, ok := exchange.IsIncomplete(err); ok && !x.IsPastGRPCDeadline(now) && x.Attempt.Endpoint.Gateway == "" {
 		outcome.Kind = cut
 	} else if err != nil {
 		outcome.Kind = failover.Canceled
