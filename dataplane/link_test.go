@@ -364,7 +364,7 @@ func TestResponsesThatAnotherGatewayEndsEarlyDoNotOpenItsBreaker(t *testing.T) {
 	clients := make([]*client, 10) // more than the consecutive failures that open a breaker
 	for i := range clients {
 		clients[i] = eu.dial(t).send(get)
-		if _, err := clients[i].Conn.Read(make([]byte, 1)); err != nil {
+		if _, err := clients[i].Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
 	}
