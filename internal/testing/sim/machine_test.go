@@ -123,6 +123,10 @@ func (m *machine) config() config.Config {
 		c.Listen.HTTPS, c.Listen.Automatic = net.JoinHostPort(m.ip, httpsPort), []string{"routes"}
 		c.ACME.Directory = "none:" // no request can be sent there
 	}
+	if m.world.certificate != nil {
+		c.Listen.HTTPS = net.JoinHostPort(m.ip, httpsPort)
+		c.Listen.Certificates = []config.Certificate{*m.world.certificate}
+	}
 	if m.world.scenario.hasClients {
 		c.Listen.DNS = net.JoinHostPort(m.ip, dnsPort)
 		c.DNS = config.DNS{Zone: dnsZone, NameServers: []string{"ns.example"}, TTL: time.Second, PublicAddresses: []netip.Addr{netip.MustParseAddr(m.ip)}}

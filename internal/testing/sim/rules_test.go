@@ -45,6 +45,7 @@ func allRules() []namedRule {
 		{"dns", dnsRule},
 		{"backups", backupsRule},
 		{"lifetimes", lifetimesRule},
+		{"resumption", resumptionRule},
 	}
 }
 

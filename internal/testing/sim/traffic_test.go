@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/meshtest"
+	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -23,6 +24,8 @@ type traffic struct {
 	servers []*server
 	clients sync.WaitGroup
 	done    chan struct{} // closed when the clients have to stop
+
+	identity *pki.Identity // that the nodes show to TLS clients
 }
 
 // warmUp is how long the clients run before the first fault.
@@ -36,6 +39,7 @@ func playWithClients(t *testing.T, seed uint64) {
 		tr := &traffic{world: w, shape: s, model: newModel(s), done: make(chan struct{})}
 		w.log.logf("%v", s)
 		tr.change(func(*truth) {})
+		tr.useCertificate()
 		tr.startServers()
 		defer tr.stopServers()
 		for _, m := range w.machines {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/meshtest"
+	"github.com/meshgw/meshgw/node/config"
 )
 
 // world is a mesh with its network and disks. One goroutine runs the steps and owns it;
@@ -26,6 +27,8 @@ type world struct {
 	machines   []*machine
 	cuts       map[[2]int]bool // blocked directions, by the machines' indexes
 	goroutines sync.WaitGroup  // all nodes ever started, and their watchers
+
+	certificate *config.Certificate // of every node's HTTPS listener; nil if there is none
 }
 
 func newWorld(t *testing.T, dir string, s scenario) *world {
