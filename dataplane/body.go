@@ -1,9 +1,13 @@
 package dataplane
 
 import (
+	"errors"
+	"io"
+	"os"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/pause"
 )
 
 // bodyPace measures how fast a client sends a request body. Only the time in which the node waits for the
@@ -31,4 +35,16 @@ func (p *bodyPace) isTooSlow(x *exchange.Exchange) bool {
 func (p *bodyPace) add(n int, waited time.Duration) {
 	p.read += int64(n)
 	p.waited += waited
+}
+
+// readStream reads a part of the body from an HTTP/2 or HTTP/3 stream, and records the read. If the stream was reset, the
+// error is io.ErrUnexpectedEOF, as for an HTTP/1 connection that was closed.
+func (p *bodyPace) readStream(stream io.Reader, to []byte, pauses *pause.Detector) (int, error) {
+	began := time.Now()
+	n, err := stream.Read(to)
+	p.add(n, pauses.Running(began))
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) {
+		err = errors.Join(io.ErrUnexpectedEOF, err)
+	}
+	return n, err
 }

@@ -1,8 +1,6 @@
 package dataplane
 
 import (
-	"errors"
-	"io"
 	"os"
 	"time"
 
@@ -81,13 +79,7 @@ func (b *h2Body) Read(p []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		}
 	}
-	began := time.Now()
-	n, err := f.stream.Read(p)
-	f.pace.add(n, f.server.pauses.Running(began))
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) {
-		err = errors.Join(io.ErrUnexpectedEOF, err)
-	}
-	return n, err
+	return f.pace.readStream(f.stream, p, &f.server.pauses)
 }
 
 // ReadArrived implements message.ArrivedReader.

@@ -1,8 +1,6 @@
 package dataplane
 
 import (
-	"errors"
-	"io"
 	"net/netip"
 	"os"
 	"sync/atomic"
@@ -173,13 +171,7 @@ func (f *downstreamH3) Read(p []byte) (int, error) {
 	if !x.GRPC && f.pace.isTooSlow(x) && !x.Attempt.ResponseBegan() {
 		return 0, os.ErrDeadlineExceeded
 	}
-	began := time.Now()
-	n, err := f.stream.Read(p)
-	f.pace.add(n, f.server.pauses.Running(began))
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) {
-		err = errors.Join(io.ErrUnexpectedEOF, err)
-	}
-	return n, err
+	return f.pace.readStream(f.stream, p, &f.server.pauses)
 }
 
 // SendContinue implements forward.ContinueSender.
