@@ -186,3 +186,36 @@ func TestADistantClientMayUseItsRateRightAfterItsBurst(t *testing.T) {
 		}
 	}
 }
+
+// The second request at the first node is served before the report that it has caused is sent.
+func TestARequestThatHasStoppedWaitingDoesNotUseUpTheKey(t *testing.T) {
+	l := rate("l", 6, 6)
+	a := ask(l, "client")
+	for gap := range 12 {
+		m := newMesh(t, 3, l)
+		m.delay = func(*rand.Rand) time.Duration { return ms }
+		home := m.home(a)
+		other := m.notHome(a)
+		m.load(5*time.Second, func(int) float64 { return 1.5 }, a)
+		m.run(time.Duration(1000+gap*50) * ms)
+		decisions := map[int][]quota.Decision{}
+		for _, node := range []int{other, other} {
+			decisions[node] = append(decisions[node], m.take(node, a))
+		}
+		m.run(40 * ms)
+		for range 3 {
+			decisions[home] = append(decisions[home], m.take(home, a))
+		}
+		m.run(time.Second)
+		for node, all := range decisions {
+			for _, d := range all {
+				if d.Verdict == quota.Wait {
+					d, _ = m.answer(node, d.Ticket)
+				}
+				if d.Verdict != quota.Allow {
+					t.Errorf("pause %d: node %d rejects one of five requests, and the burst is six", gap, node)
+				}
+			}
+		}
+	}
+}

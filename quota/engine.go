@@ -139,8 +139,8 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 				p.sample(m.RTT)
 			}
 		}
-		p.silent = p.silent && p.incarnation == m.Incarnation
 		if p.incarnation != m.Incarnation {
+			p.forgetSilence()
 			p.recentCalls = nil
 			p.retired = false
 		}

@@ -85,6 +85,8 @@ func (pool *keyPool) tokensFor(r *wire.Report, alloc *allocation, period, return
 	coming := r.Demand * period
 	need := 1.5*coming + 2*math.Sqrt(coming) + want // enough until the next report
 	switch {
+	case left <= 0 && alloc.perRequest: // a lease without a rate could not repay a debt
+		return 0
 	case left <= 0:
 		return alloc.weight * left
 	case alloc.perRequest:

@@ -230,3 +230,24 @@ func TestKeysMoveInSmallSteps(t *testing.T) {
 		t.Errorf("still home of %d keys after %d calls", left, polls)
 	}
 }
+
+func TestARestartedHomeIsNotAvoidedForTheSilenceOfItsEarlierProcess(t *testing.T) {
+	l := rate("l", 10, 10)
+	a := ask(l, "client")
+	for silence := 200 * ms; silence < 2*time.Second; silence += 100 * ms {
+		m := newMesh(t, 3, l)
+		home := m.home(a)
+		node := m.notHome(a)
+		m.cut = func(_, to int) bool { return to == home }
+		m.load(silence, only(node, 20), a)
+		m.leave(home)
+		m.cut = func(int, int) bool { return false }
+		m.run(10 * time.Second)
+		m.join(home)
+		for i := range 8 {
+			if !m.acquire(node, a) {
+				t.Errorf("after a silence of %v, request %d of a burst of 10 is rejected", silence, i+1)
+			}
+		}
+	}
+}

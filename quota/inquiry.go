@@ -41,9 +41,12 @@ func (pool *keyPool) endLearning() {
 }
 
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has
-// just joined may be about to hear of further nodes, so it waits for introductionTime too.
+// just joined may be about to hear of further nodes, so it waits for introductionTime too. Suspect nodes
+// will hardly answer, so the pool stops waiting for them while the waiting requests can still be served.
 func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
-	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, pool.awaitsReportOf) {
+	waitsForSuspects := now < pool.recovery().learningSince+maxWait/2
+	isAwaited := func(p *peer) bool { return (p.state == Alive || waitsForSuspects) && pool.awaitsReportOf(p) }
+	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) {
 		pool.endLearning()
 	}
 }

@@ -131,6 +131,13 @@ func (p *peer) countReport(now time.Duration) {
 	}
 }
 
+// forgetSilence forgets the reports that the peer has not answered, because it has answered or restarted since.
+func (p *peer) forgetSilence() {
+	p.silent = false
+	p.unanswered = 0
+	p.avoidUntil = 0
+}
+
 // roundTrip has the mean and the peak of measured round trips. It may be used
 // concurrently.
 type roundTrip struct{ mean, peak atomic.Int64 } // ns, 0 = never measured

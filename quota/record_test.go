@@ -121,3 +121,26 @@ func recordLimit(t *testing.T, l *quota.Limit, a quota.Ask) uint64 {
 	}
 	return rs[0].Limit
 }
+
+// A node had leased a token when the quota was lowered, so the pool is in debt.
+func TestATokenThatWasUsedAsAQuotaWasLoweredCountsWhenItIsRaised(t *testing.T) {
+	quotaOf := func(amount float64) *quota.Limit { return rate("l", amount/86400, amount) }
+	m := newMesh(t, 3, quotaOf(20))
+	a := ask(m.limits[0], "client")
+	node := m.notHome(a)
+	change := func(amount float64) {
+		m.change(quotaOf(amount))
+		a = ask(m.limits[0], "client")
+	}
+	m.fill(node, a, 9)
+	m.acquire(node, a)
+	change(5)
+	m.run(time.Second)
+	m.acquire(node, a)
+	m.engines[node] = quota.New(m.now, quota.Config{Self: quota.NodeID(node + 1)}) // it crashes
+	change(17)
+	m.run(10 * time.Second)
+	if got := m.spend(m.home(a), a); got != 7 {
+		t.Errorf("%d more requests are admitted after 10 of 17", got)
+	}
+}

@@ -10,15 +10,15 @@ import (
 // reportState is what a node has reported on a key, and what is to be reported.
 type reportState struct {
 	// ackSeq is the sequence number of the latest answered report. The lease counts from it,
-	// and older answers are ignored. Before the first answer it is the time when the entry was
-	// created, as sequenceAt encodes it, and identifies the entry to the home.
+	// and older answers are ignored. Before the first answer it is the time of the entry's
+	// first report, as sequenceAt encodes it, and identifies the entry to the home.
 	ackSeq int64
 
 	admitted        int64 // tokens since the entry was created
 	charged         int64 // the part of admitted that a home has charged
 	reportedWaiting int32 // cost of waiting requests in the last report
 	answered        bool  // a home has answered a report
-	starving        bool  // requests were denied since the last report, or wait
+	starving        bool  // requests were denied since the last report
 	reportDue       bool  // a report is to be sent now
 	releaseDue      bool  // the next report also gives the lease back
 	seq             int64 // of the latest report
@@ -76,7 +76,7 @@ func (e *entry) requestReport(now, period time.Duration) {
 // reportWaiters requests another report if more requests wait than the last one covered.
 func (e *entry) reportWaiters(now time.Duration) {
 	if !e.saturated && now >= e.denyUntil && e.waitingCost() > int64(e.reportedWaiting) {
-		e.reportDue, e.starving = true, true
+		e.reportDue = true
 	}
 }
 
@@ -86,7 +86,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 	e.releaseDue = e.releaseDue && !e.isQueue() // the home has asked for a report while only waiting requests are left
 	e.releaseDue = e.releaseDue && (e.slots == nil || e.slots.used == 0)
 	next := max(e.seq+1, sequenceAt(now))
-	if e.answered && !e.isLeased && e.seq == e.ackSeq {
+	if !e.isLeased && e.seq == e.ackSeq {
 		e.ackSeq = next - 1 // no report is unanswered: homeUnreachable counts from this one
 	}
 	e.seq = next

@@ -177,14 +177,14 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 }
 
 // tellSuccessors sends the number of slots that this node uses to the nodes that would become the next homes of the
-// key. They hold the slots back if they take over while this node is silent too. Short requests are left out, and a
-// node tells no more successors than it uses slots, which keeps the traffic low. en is locked.
+// key. They hold the slots back if they take over while this node is silent too. Short requests are left out, which
+// keeps the traffic low. en is locked.
 func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membership) {
 	s := en.slots
-	if s == nil || !s.hasNewsForSuccessors(now) {
+	if s == nil || !s.hasNewsForSuccessors(now, members.retired) {
 		return
 	}
-	for _, to := range members.successors(en.key, int(min(max(s.used, s.toldCount), maxSuccessors))) {
+	for _, to := range members.successors(en.key, maxSuccessors) {
 		if to != e.self && to.cooperates {
 			e.outbox.queueHandovers([]pendingHandover{en.slotHandover(now, to, s.used)})
 		}
@@ -193,11 +193,13 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 	s.toldAt = now
 }
 
-func (s *slotLease) hasNewsForSuccessors(now time.Duration) bool {
-	switch s.used {
-	case 0:
+// hasNewsForSuccessors reports whether tellSuccessors has something to send. A node that has left repeats its count
+// often, because the other nodes take its silence for the end of its process: see hasEnded.
+func (s *slotLease) hasNewsForSuccessors(now time.Duration, hasLeft bool) bool {
+	switch {
+	case s.used == 0:
 		return s.toldCount > 0
-	case s.toldCount:
+	case s.used == s.toldCount && !hasLeft:
 		return now-s.toldAt >= successorRefresh
 	default:
 		return now-s.toldAt >= slowReportGap

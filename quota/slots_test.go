@@ -388,3 +388,58 @@ func TestAStartingHomeWaitsForTheNodesThatItIsAboutToMeet(t *testing.T) {
 		t.Errorf("a fifth request gets %v (answered: %v), and the limit is 4", d.Verdict, ok)
 	}
 }
+
+func TestEveryNodeOfASmallMeshKnowsOfASingleSilentSlot(t *testing.T) {
+	l := slots(12)
+	a := ask(l, "acme")
+	for survivor := range 5 {
+		m := newMesh(t, 5, l)
+		m.fill((survivor+1)%5, a, 11)
+		m.fill((survivor+2)%5, a, 1)
+		m.run(2 * time.Second)
+		m.cut = func(int, int) bool { return true }
+		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+		m.run(4 * time.Second)
+		if got := m.takeAll(survivor, a); got != 0 {
+			t.Errorf("node %d gives out %d slots although silent nodes use all of them", survivor, got)
+		}
+	}
+}
+
+// The draining node has not noticed yet that the home is gone, so its reports reach nobody.
+func TestADrainingNodeKeepsItsSlotsWhileTheHomeIsUnreachable(t *testing.T) {
+	l := slots(12)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	draining := (home + 1) % 3
+	other := (home + 2) % 3
+	m.fill(draining, a, 12)
+	m.run(2 * time.Second)
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.engines[draining].Retire(m.now)
+	m.run(100 * ms)
+	m.members(other, func(int) quota.MemberState { return quota.Failed })
+	for range 10 {
+		if got := m.takeAll(other, a); got != 0 {
+			t.Fatalf("%d slots are given out although the draining node uses all of them", got)
+		}
+		m.run(500 * ms)
+	}
+}
+
+func TestANewHomeDoesNotLetRequestsWaitInVainForASuspectNode(t *testing.T) {
+	l := slots(12) // too small for standing shares
+	m := newMesh(t, 5, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	suspect := (home + 1) % 5
+	m.cut = func(from, to int) bool { return from == home || to == home || from == suspect || to == suspect }
+	states := map[int]quota.MemberState{home: quota.Failed, suspect: quota.Suspect}
+	for i := range 5 {
+		m.members(i, func(j int) quota.MemberState { return states[j] })
+	}
+	if !m.acquire((home+2)%5, a) {
+		t.Error("the only request of the tenant is rejected")
+	}
+}

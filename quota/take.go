@@ -185,7 +185,7 @@ func (e *entry) apply(now time.Duration, a *lockedAsk, verdict Verdict, members 
 	if e.limit.Local || now < e.denyUntil {
 		return
 	}
-	e.starving = true
+	e.starving = e.starving || a.verdict == Deny
 	if e.slots != nil && a.verdict == Deny {
 		e.slots.denied = min(e.slots.denied+a.cost, e.limit.Slots)
 	}

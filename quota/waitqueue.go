@@ -266,6 +266,7 @@ func (e *Engine) decideLate(now time.Duration, w *waiter) {
 		ok := en.mayAdmitUnanswered(now, cost, e.homes.mostUnused(now, en.key, en.limit), members)
 		if ok {
 			en.spend(cost)
+			en.dequeue(w)
 			en.requestReport(now, members.period)
 			e.wake(en)
 			w.take(en.key)
@@ -375,6 +376,11 @@ func (e *entry) setWaiters(waiters []*waiter) {
 
 func (e *entry) enqueue(w *waiter) {
 	e.setWaiters(append(e.waiters(), w))
+}
+
+// dequeue removes a request that has been admitted, so that the next report does not ask for its tokens again.
+func (e *entry) dequeue(w *waiter) {
+	e.setWaiters(slices.DeleteFunc(e.waiters(), func(other *waiter) bool { return other == w }))
 }
 
 // waitingCost is the sum of tokens that waiting requests need.

@@ -199,6 +199,9 @@ func (p *connectionPool) judge(held *heldRequest) {
 	if p.mayGuess && p.tr.answersMayBeLate(held.since.Add(-time.Second), held.since) {
 		most += max(p.limit/10, len(p.tr.shape.nodes)-1) // each node without an answer may take at least one slot
 	}
+	if p.tr.hasRestartedAlone(held.node) {
+		most = max(most, p.limit+p.limit/len(p.tr.shape.nodes))
+	}
 	if len(p.open) > most {
 		p.tr.broken(noExcess, held, "%d requests are in progress, and a limit of %d allows %d", len(p.open), p.limit, most)
 	}

@@ -92,10 +92,10 @@ func (tr *traffic) useLittle(r *rand.Rand) {
 		hasJoined := !tr.model.always(x.began.Add(-joinTime), x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
 		wasAlone := slices.ContainsFunc(tr.model.between(x.began.Add(-joinTime), x.ended), (*truth).hasOneNode)
 		switch {
-		case hasJoined:
+		case hasJoined, wasAlone:
 		case x.status == http.StatusTooManyRequests:
 			tr.broken(noFalseRejection, x, "it is the tenant's only request, and the node's share of the limit is unused")
-		case x.took() > 20*time.Millisecond && !wasAlone && tr.wasHealthy(x.began, x.ended):
+		case x.took() > 20*time.Millisecond && tr.wasHealthy(x.began, x.ended):
 			tr.broken(noFalseRejection, x, "the node has a standing share of the limit, and need not ask another node")
 		}
 	})

@@ -87,6 +87,22 @@ func (tr *traffic) answersMayBeLate(from, to time.Time) bool {
 	return false
 }
 
+// hasRestartedAlone reports whether a node has been cut off from all other nodes since it last started. Nobody could
+// tell it which slots are in use.
+func (tr *traffic) hasRestartedAlone(node int) bool {
+	for _, t := range slices.Backward(tr.model.between(time.Time{}, time.Now())) {
+		for other, state := range t.nodes {
+			if other != node && state != nodeStopped && t.exchangeAnswers(node, other) {
+				return false
+			}
+		}
+		if t.nodes[node] == nodeStarting {
+			return !t.isHealthy()
+		}
+	}
+	return false
+}
+
 // exchangeAnswers reports whether no fault keeps two nodes from answering each other.
 func (t *truth) exchangeAnswers(a, b int) bool {
 	isSilent := func(node int) bool { return t.nodes[node] == nodeCrashed || t.nodes[node] == nodePaused }
