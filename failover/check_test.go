@@ -138,6 +138,21 @@ func TestDeadEndpointIsOutSoon(t *testing.T) {
 	}
 }
 
+func TestADeadEndpointStaysOutWhenACheckerLeaves(t *testing.T) {
+	for place := range failover.MaxCheckers {
+		r := newRegion(5, 1)
+		now := start
+		for ; now.Before(start.Add(10 * time.Second)); now = now.Add(20 * time.Millisecond) {
+			r.step(now, false)
+		}
+		r.ids = slices.DeleteFunc(r.ids, func(id string) bool { return id == r.checkers[place] })
+		r.checkers = failover.Checkers(r.ids, "orders", "http://a")
+		if !r.outEverywhere(now) {
+			t.Errorf("the endpoint is in service again after checker %d has left", place+1)
+		}
+	}
+}
+
 // region is a model of the nodes of a region that check one endpoint.
 type region struct {
 	ids      []string

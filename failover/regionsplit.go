@@ -168,8 +168,10 @@ func (h RegionRecovery) next(now time.Time, effective float64, othersServe bool)
 // capacity. It returns the share that remains.
 func (s *RegionSplit) splitByHealth(regions []Region, levels []float64, demand Demand) (left float64) {
 	norm := 0.0
-	for _, level := range levels {
-		norm += level
+	for i, level := range levels {
+		if i == 0 || regions[i].Room > 0 { // the nodes of a region offer nothing if they have given up on its endpoints
+			norm += level
+		}
 	}
 	left = 1
 	for i, r := range regions {

@@ -333,3 +333,13 @@ func TestOnlyAClearlyNearerRegionReplacesTheCurrentOne(t *testing.T) {
 		}
 	}
 }
+
+// The other region looks healthy if only one of its nodes has tried its dead endpoints.
+func TestARegionKeepsItsRequestsIfNoOtherRegionOffersAnyCapacity(t *testing.T) {
+	us := well("us", 1)
+	us.Room = 0
+	got, _ := failover.SplitByRegion(start, own(100), []failover.Region{well("eu", 0.5), us}, nil)
+	if !similarRate(got.Shares, 1, 0) || got.Refused != 0 {
+		t.Errorf("%+v; want all requests to stay", got)
+	}
+}
