@@ -36,6 +36,12 @@ func catalogue() []*entry {
 	return slices.Concat(matching(), actions(), guards(), authentication(), requestChanges(), responseChanges(), upstreams(), circumstances())
 }
 
+// asTenant sends a request through a trusted proxy, which names the user's tenant.
+func asTenant(_ *probe, r *request) {
+	r.from = proxyAddress
+	r.with("x-tenant", r.user)
+}
+
 func matching() []*entry {
 	return []*entry{{
 		Name:  "regex",
@@ -161,14 +167,11 @@ func guards() []*entry {
 		Stranger: fromOutside,
 		Effect:   rejectsStranger(http.StatusForbidden),
 	}, {
-		Name:  "tenants",
-		Route: `tenants: [user-ann, user-bob, key-user-ann, key-user-bob]`,
-		Credentials: func(_ *probe, r *request) {
-			r.from = proxyAddress
-			r.with("x-tenant", r.user)
-		},
-		Stranger: func(r *request) { r.with("x-tenant", "user-eve").with("x-api-key", "key-user-eve") },
-		Effect:   rejectsStranger(http.StatusForbidden),
+		Name:        "tenants",
+		Route:       `tenants: [user-ann, user-bob, key-user-ann, key-user-bob]`,
+		Credentials: asTenant,
+		Stranger:    func(r *request) { r.with("x-tenant", "user-eve").with("x-api-key", "key-user-eve") },
+		Effect:      rejectsStranger(http.StatusForbidden),
 	}, {
 		Name:        "maintenance",
 		Feature:     "maintenance",
@@ -180,14 +183,24 @@ func guards() []*entry {
 		Route:  `limits: [generous]`,
 		Effect: func(p *probe) { p.header(p.get("private"), "ratelimit-policy", "generous") },
 	}, {
-		Name:    "token-limit",
-		Feature: "cost",
-		Route:   `limits: [tokens]`,
+		Name:     "token-limit",
+		Feature:  "cost",
+		Route:    `limits: [tokens]`,
+		Provides: "the token limit in the RateLimit headers",
 		Effect: func(p *probe) {
 			x := p.send(p.request("completion").post("{}", false))
 			p.header(x, "ratelimit-policy", "tokens")
 			p.received(x, "accept-encoding", "identity")
 			p.logged(x, "7 tokens of output", func(line logLine) bool { return line.OutputTokens == 7 })
+		},
+	}, {
+		Name:        "tenant-rate",
+		Feature:     "cost",
+		Route:       `limits: [tiered]`,
+		Provides:    "the token limit in the RateLimit headers",
+		Credentials: asTenant,
+		Effect: func(p *probe) {
+			p.header(p.send(p.request("completion").post("{}", false)), "ratelimit-policy", `user-ann";q=100000000;`)
 		},
 	}, {
 		Name:    "header-cost",

@@ -39,6 +39,7 @@ routes:
 limits:
   - {name: generous, rate: 1000000/s, scope: node}
   - {name: tokens, rate: 1000000000/d, cost: llm_tokens}
+  - {name: tiered, rate: 1000000000/d, key: [tenant], cost: llm_tokens, tenant_rates: {user-ann: 100000000/d, key-user-ann: 100000000/d}}
   - {name: credits, rate: 1000000000/d, cost: "header:x-cost"}
 `
 
