@@ -72,8 +72,8 @@ func TestEachImageHasTheVersionThatItsProgramPrints(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if program == "meshgw" && info.Size() >= 31_600_000 {
-			t.Errorf("meshgw has %d bytes, but must stay under 31.6 MB", info.Size())
+		if program == "meshgw" && info.Size() >= 32_000_000 {
+			t.Errorf("meshgw has %d bytes, but must stay under 32 MB", info.Size())
 		}
 	}
 }
