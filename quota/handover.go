@@ -130,12 +130,13 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		case pool == nil:
 		case to == hs.self:
 			pool.takenOver = pool.takenOver && !hs.members.wasAlone // the mesh may know more of the key
-		case !m.wasHome(hs.self, k):
-		case pool.limit.Slots > 0:
+		case m.stayedAt(to, k):
+		case pool.limit.Slots > 0: // a successor passes on what it was told, because the former home may be unreachable
 			if to.cooperates && m.sent+len(all) < maxHandovers {
 				all = append(all, hs.holdings(now, k, pool, to)...)
 			}
 			hs.keepSilentHolders(k, pool)
+		case !m.wasHome(hs.self, k):
 		case pool.limit.durable() && !hs.self.retired: // there are many such keys, so the new home asks for those it needs
 		case m.sent+len(all) < maxHandovers:
 			if handover := hs.giveUp(now, k, pool); handover.Missing >= 1 {
@@ -182,6 +183,11 @@ func (pool *keyPool) leasedTokens(now time.Duration, orderly bool) (tokens float
 
 func (m *move) wasHome(self *peer, k Key) bool {
 	return slices.ContainsFunc(m.from, func(last *membership) bool { return last.homeOf(k) == self })
+}
+
+// stayedAt reports whether a node has been the home of k throughout the move.
+func (m *move) stayedAt(home *peer, k Key) bool {
+	return !slices.ContainsFunc(m.from, func(last *membership) bool { return last.homeOf(k) != home })
 }
 
 // resendHandovers queues again what is due. It returns when to call it next, or next if

@@ -2,7 +2,6 @@ package quota
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -186,7 +185,9 @@ type membership struct {
 	retired          bool          // this node is not among the live nodes, because it leaves
 	cooperative      bool          // all live nodes cooperate: see Member
 
-	// Standing shares are divided among this many nodes until sharesGrowAt: see delayShares.
+	// This node has no standing shares until sharesBeginAt, and they are divided among knownForShares nodes until
+	// sharesGrowAt: see delayShares.
+	sharesBeginAt  time.Duration
 	knownForShares int
 	sharesGrowAt   time.Duration
 
@@ -268,12 +269,12 @@ func (members *membership) delayShares(now time.Duration, last *membership) {
 		members.knownForShares = last.knownForShares
 		members.sharesGrowAt = last.sharesGrowAt
 	}
-	before := last.known
+	members.sharesBeginAt = last.sharesBeginAt
 	if last.known == 1 || !last.cooperative {
-		before = math.MaxInt32
+		members.sharesBeginAt = now + 2*leaseTTL
 	}
-	if before > members.known && members.known > 1 && members.cooperative {
-		members.knownForShares = max(members.knownForShares, before)
+	if last.known > members.known {
+		members.knownForShares = max(members.knownForShares, last.known)
 		members.sharesGrowAt = now + 2*leaseTTL
 	}
 	members.knownForShares = max(members.knownForShares, members.known)

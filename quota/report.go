@@ -129,6 +129,9 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	if g.Seq <= e.ackSeq || g.Seq > e.seq {
 		return false // late, repeated, or not an answer to a report of this entry
 	}
+	if e.released && g.Released {
+		g.Seq = e.seq // the later reports only repeat the release
+	}
 	if e.slots == nil {
 		if g.Count > e.admitted || g.Count < e.charged {
 			return false

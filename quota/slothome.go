@@ -181,7 +181,7 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 // keeps the traffic low. en is locked.
 func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membership) {
 	s := en.slots
-	if s == nil || !s.hasNewsForSuccessors(now, members.retired) {
+	if s == nil || !s.hasNewsForSuccessors(now, members) {
 		return
 	}
 	for _, to := range members.successors(en.key, maxSuccessors) {
@@ -195,11 +195,11 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 
 // hasNewsForSuccessors reports whether tellSuccessors has something to send. A node that has left repeats its count
 // often, because the other nodes take its silence for the end of its process: see hasEnded.
-func (s *slotLease) hasNewsForSuccessors(now time.Duration, hasLeft bool) bool {
+func (s *slotLease) hasNewsForSuccessors(now time.Duration, members *membership) bool {
 	switch {
 	case s.used == 0:
 		return s.toldCount > 0
-	case s.used == s.toldCount && !hasLeft:
+	case s.used == s.toldCount && s.toldAt > members.lastChangeAt && !members.retired:
 		return now-s.toldAt >= successorRefresh
 	default:
 		return now-s.toldAt >= slowReportGap

@@ -443,3 +443,56 @@ func TestANewHomeDoesNotLetRequestsWaitInVainForASuspectNode(t *testing.T) {
 		t.Error("the only request of the tenant is rejected")
 	}
 }
+
+// A round trip takes longer than the period in which a release is repeated.
+func TestAnIdleKeyCausesNoTrafficBetweenDistantNodes(t *testing.T) {
+	l := slots(200)
+	m := newMesh(t, 3, l)
+	m.delay = func(*rand.Rand) time.Duration { return 55 * ms }
+	a := ask(l, "acme")
+	node := m.notHome(a)
+	m.fill(node, a, 1)
+	m.release(node, a)
+	m.run(5 * time.Second)
+	sent := 0
+	m.cut = func(int, int) bool {
+		sent++
+		return false
+	}
+	m.run(5 * time.Second)
+	if sent > 0 {
+		t.Errorf("the nodes have sent %d datagrams", sent)
+	}
+}
+
+func TestADepartureDoesNotDelayTheStandingShareOfANewNode(t *testing.T) {
+	l := slots(200)
+	m := newMesh(t, 4, l)
+	m.leave(0)
+	m.run(4 * time.Second)
+	m.join(0)
+	m.run(2500 * ms)
+	m.leave(1)
+	m.run(time.Second)
+	if d := m.take(0, ask(l, "acme")); d.Verdict != quota.Allow {
+		t.Errorf("the verdict is %v, want an admission without a wait", d.Verdict)
+	}
+}
+
+// The new home has not been told of the slots, and the node that has been told is the first to ask it for a slot.
+func TestASuccessorPassesTheSlotsOfASilentHomeOnToTheNewHome(t *testing.T) {
+	l := slots(12)
+	a := ask(l, "acme")
+	home := newMesh(t, 3, l).home(a)
+	for _, told := range []int{(home + 1) % 3, (home + 2) % 3} {
+		m := newMesh(t, 3, l)
+		m.cut = func(from, to int) bool { return from == home && to != told }
+		m.fill(home, a, 12)
+		m.run(2 * time.Second)
+		m.cut = func(from, to int) bool { return from == home || to == home }
+		m.setState(home, quota.Failed)
+		if got := m.takeAll(told, a); got != 0 {
+			t.Errorf("%d slots are given out although a silent node uses all of them", got)
+		}
+	}
+}

@@ -33,7 +33,7 @@ func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *member
 	s.share = l.standingShare(members.known, members.cooperative)
 	s.moving = now-members.lastChangeAt < 3*leaseTTL // a pool may begin to learn for 2*leaseTTL, and learns for leaseTTL
 	switch {
-	case members.retired:
+	case members.retired, now < members.sharesBeginAt:
 		s.reserved = 0
 	case now < members.sharesGrowAt:
 		s.reserved = l.standingShare(members.knownForShares, members.cooperative)

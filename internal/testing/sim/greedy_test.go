@@ -199,12 +199,32 @@ func (p *connectionPool) judge(held *heldRequest) {
 	if p.mayGuess && p.tr.answersMayBeLate(held.since.Add(-time.Second), held.since) {
 		most += max(p.limit/10, len(p.tr.shape.nodes)-1) // each node without an answer may take at least one slot
 	}
+	most += p.unannounced(held.node)
 	if p.tr.hasRestartedAlone(held.node) {
 		most = max(most, p.limit+p.limit/len(p.tr.shape.nodes))
 	}
 	if len(p.open) > most {
 		p.tr.broken(noExcess, held, "%d requests are in progress, and a limit of %d allows %d", len(p.open), p.limit, most)
 	}
+}
+
+// announceTime is how long a node may take to tell the other nodes that it uses another slot.
+const announceTime = 2 * time.Second
+
+// unannounced returns how many of the open requests a node can't know of, although they got their slots from the
+// undivided limit. They began just before their node was cut off from that node, or while a third node still reached
+// both. p.mu is locked.
+func (p *connectionPool) unannounced(node int) (count int) {
+	for _, h := range p.open {
+		isCutOff := func(t *truth) bool { return !t.exchangeAnswers(h.node, node) }
+		isUndivided := func(t *truth) bool { return !isCutOff(t) || t.haveGoBetween(h.node, node) }
+		told := h.since.Add(announceTime)
+		wasNeverTold := told.Before(time.Now()) && p.tr.model.always(told, time.Now(), isCutOff)
+		if wasNeverTold && p.tr.model.always(h.since, h.since, isUndivided) && !isUndivided(p.tr.model.now()) {
+			count++
+		}
+	}
+	return count
 }
 
 // dailyQuota is a limit per day that an operator changes, and its users. A new user begins every ten seconds, and
