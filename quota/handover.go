@@ -135,7 +135,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			if to.cooperates && m.sent+len(all) < maxHandovers {
 				all = append(all, hs.holdings(now, k, pool, to)...)
 			}
-			hs.keepSilentHolders(k, pool)
+			hs.becomeSuccessor(k, pool)
 		case !m.wasHome(hs.self, k):
 		case pool.limit.durable() && !hs.self.retired: // there are many such keys, so the new home asks for those it needs
 		case m.sent+len(all) < maxHandovers:
@@ -301,6 +301,7 @@ func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from NodeID, m
 	mesh := hs.meshState(now, key)
 	budget := pool.budget(&mesh)
 	pool.fillPool(now, budget)
+	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part
 	missing := min(m.Missing, l.Burst+pool.maxDebt(budget))
 	pool.bucket.tokens = max(pool.bucket.tokens-missing, -pool.maxDebt(budget))
 	pool.charged += int64(math.Ceil(missing))

@@ -200,3 +200,21 @@ func TestAHomeThatIsCutOffAsItJoinsLearnsOfTheSlotsOnTheOtherSide(t *testing.T) 
 		}
 	}
 }
+
+func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
+	l := rate("l", 0.1, 30)
+	m := newMesh(t, 4, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	node := (home + 1) % 4
+	lost := (home + 2) % 4
+	m.cut = func(from, to int) bool { return from == lost || to == lost }
+	m.setState(lost, quota.Failed)
+	m.run(4 * time.Second)
+	m.spend(node, a)
+	m.engines[home].Retire(m.now)
+	m.run(time.Second)
+	if got := m.spend((home+3)%4, a); got > 1 {
+		t.Errorf("%d more requests are admitted after the handover", got)
+	}
+}

@@ -102,7 +102,8 @@ func (pool *keyPool) slotNeeds() (needed, unmet float64) {
 
 // updateSlotsUsedUp decides whether the requests for a key need more slots than there are. Old reports can't show
 // that, because the client may have moved its requests from one node to another. So only the reports count that
-// were sent after the shortage began, and askForSlots has the other holders report again.
+// were sent after the shortage began, and askForSlots has the other holders report again. Slots that have just been
+// handed over don't count either, because their node is about to report how many of them it needs.
 func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
 	if needed, _ := pool.slotNeeds(); needed <= budget {
 		pool.usedUp = false
@@ -116,8 +117,11 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 	}
 	confirmed := 0.0
 	for i := range pool.holders {
-		if holder := &pool.holders[i]; holder == reporter || holder.leased && !pool.isOutdated(holder, mesh) {
+		switch holder := &pool.holders[i]; {
+		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
+		case holder.silent && now < holder.reportedAt+maxWait/2:
+			confirmed -= holder.rate
 		}
 	}
 	pool.usedUp = pool.usedUp || confirmed > budget
@@ -178,10 +182,15 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 
 // tellSuccessors sends the number of slots that this node uses to the nodes that would become the next homes of the
 // key. They hold the slots back if they take over while this node is silent too. Short requests are left out, which
-// keeps the traffic low. en is locked.
+// keeps the traffic low. When the key has moved, any count is sent, because the former home keeps
+// the last count that it has seen. en is locked.
 func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membership) {
 	s := en.slots
-	if s == nil || !s.hasNewsForSuccessors(now, members) {
+	if s == nil {
+		return
+	}
+	hasMoved := en.homeNode != nil && en.homeNode != members.homeOf(en.key) && s.toldAt <= members.lastChangeAt
+	if !hasMoved && !s.hasNewsForSuccessors(now, members) {
 		return
 	}
 	for _, to := range members.successors(en.key, maxSuccessors) {
@@ -232,9 +241,16 @@ func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peer) (al
 	return all
 }
 
-// keepSilentHolders reduces the pool of a key that has moved to what a successor knows. The new home may fail before it
-// gets the holdings, and silent nodes can't tell this node of their slots again.
-func (hs *homes) keepSilentHolders(k Key, pool *keyPool) {
+// becomeSuccessor reduces the pool of a key that has moved to what a successor knows, which is the slots that other
+// nodes use. The key may return before these nodes have sent their counts to this node again.
+func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
+	for i := range pool.holders {
+		if holder := &pool.holders[i]; holder.leased {
+			holder.leased = false
+			holder.silent = holder.charged > 0 && holder.node != hs.self.id
+			holder.rate = float64(holder.charged)
+		}
+	}
 	pool.holders = slices.DeleteFunc(pool.holders, func(holder leaseholder) bool { return !holder.silent })
 	pool.takenOver = false
 	pool.updateSums()

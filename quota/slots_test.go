@@ -496,3 +496,58 @@ func TestASuccessorPassesTheSlotsOfASilentHomeOnToTheNewHome(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastNodeHasNoStandingShareBesideADrainingNode(t *testing.T) {
+	l := slots(40)
+	m := newMesh(t, 2, l)
+	a := ask(l, "acme")
+	m.fill(0, a, 40)
+	m.run(2 * time.Second)
+	m.engines[0].Retire(m.now)
+	m.run(500 * ms)
+	if m.acquire(1, a) {
+		t.Error("a slot is given out although the draining node uses all of them")
+	}
+}
+
+// The leaving home hands over its whole lease, which includes spare slots.
+func TestTheSpareSlotsOfALeavingHomeDoNotUseUpTheKey(t *testing.T) {
+	l := slots(10)
+	a := ask(l, "acme")
+	for phase := range 10 {
+		m := newMesh(t, 2, l)
+		home := m.home(a)
+		m.fill(home, a, 8)
+		m.fill(1-home, a, 2)
+		m.run(time.Duration(phase) * 10 * ms)
+		for range 3 {
+			m.release(home, a)
+		}
+		m.engines[home].Retire(m.now)
+		m.poll(home)
+		m.run(15 * ms)
+		if !m.acquire(1-home, a) {
+			t.Errorf("phase %d: the eighth request is rejected, and the limit is ten", phase)
+		}
+	}
+}
+
+func TestAFormerHomeRemembersTheSlotsInUseIfItIsCutOffAsTheKeyMoves(t *testing.T) {
+	l := slots(12)
+	a := ask(l, "acme")
+	home := newMesh(t, 3, l).home(a)
+	for _, holder := range []int{(home + 1) % 3, (home + 2) % 3} {
+		m, _ := meshWithoutHome(t, a, l)
+		survivor := 3 - home - holder
+		m.fill(holder, a, 12)
+		m.run(2 * time.Second)
+		m.cut = func(int, int) bool { return true }
+		m.join(home)
+		m.run(time.Second)
+		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+		m.run(4 * time.Second)
+		if got := m.takeAll(survivor, a); got != 0 {
+			t.Errorf("%d slots are given out although a silent node uses all of them", got)
+		}
+	}
+}

@@ -36,7 +36,7 @@ func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *member
 	case members.retired, now < members.sharesBeginAt:
 		s.reserved = 0
 	case now < members.sharesGrowAt:
-		s.reserved = l.standingShare(members.knownForShares, members.cooperative)
+		s.reserved = min(s.share, l.standingShare(members.knownForShares, members.cooperative))
 	default:
 		s.reserved = s.share
 	}

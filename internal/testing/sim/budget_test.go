@@ -88,7 +88,8 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	allowed := tokenBudget + int(tokenBudget*x.ended.Sub(began).Hours()/24) + 1
 	isHealthy := b.tr.wasHealthy(began, x.ended)
 	if !isHealthy {
-		allowed *= 2 // a crash may lose the last counts, and nodes without an answer take their shares
+		allowed *= 2                                                     // a crash may lose the last counts, and nodes without an answer take their shares
+		allowed += len(b.tr.shape.nodes) * (mostTokens - reservedTokens) // the last requests of each count cost more than they reserved
 	}
 	switch {
 	case x.status == http.StatusOK && least+reservedTokens > allowed:
