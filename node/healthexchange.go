@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
@@ -22,6 +23,10 @@ const (
 	healthInterval = 100 * time.Millisecond // how often the reports of other nodes are applied
 	loadInterval   = time.Second            // how often this node sends its spare capacity and a heartbeat
 	rttInterval    = 5 * time.Second        // how often round-trip times are read again, at most; they change all the time
+
+	// planningDelay is how long the report of a node takes to affect the choice of regions. The health exchange and the
+	// data plane each pass it on at their next tick.
+	planningDelay = healthInterval + pause.Interval + 20*time.Millisecond
 )
 
 // healthExchange publishes the endpoint health and spare capacity of this node, and passes

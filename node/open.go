@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/bans"
@@ -69,7 +71,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 
 	g.createDataPlane()
 	g.availability = newAvailability(g.self, g.routes, g.plane, g.report, g.rotation)
-	g.availability.prepareStart(catchUp, &g.members, func(ctx context.Context) { g.limitMesh.introduceTo(ctx, g.limiter) }, g.useStates)
+	g.availability.prepareStart(catchUp, &g.members, g.awaitPeers, g.useStates)
 	g.routes.Start(g.tableHooks())
 	g.tableListeners.start(g.plane, g.report.publish)
 	g.connectEnrollment(enrollment)
@@ -240,4 +242,14 @@ func (g *gateway) close() {
 		g.mesh.Close()
 	}
 	g.self.close()
+}
+
+// awaitPeers returns when the limiter knows the other nodes, and the data plane can send requests to their regions.
+func (g *gateway) awaitPeers(ctx context.Context) {
+	g.limitMesh.introduceTo(ctx, g.limiter)
+	region := g.self.cfg.Node.Region
+	isElsewhere := func(info memberInfo) bool { return info.alive() && info.member.Node && info.member.Region != region }
+	if slices.ContainsFunc(g.members.all(), isElsewhere) {
+		loop.Pause(ctx, planningDelay)
+	}
 }

@@ -26,9 +26,9 @@ func newAvailability(self *localNode, routes *table.Routes, plane *dataplane.Ser
 }
 
 // prepareStart creates the parts that decide when a starting node is ready. useStates becomes startup.apply.
-func (a *availability) prepareStart(states *catchUp, members *members, awaitLimiter func(context.Context), useStates func() string) {
+func (a *availability) prepareStart(states *catchUp, members *members, awaitPeers func(context.Context), useStates func() string) {
 	a.discovery = a.newTableDiscovery(states, members)
-	a.startup = a.newStartup(states, awaitLimiter, useStates)
+	a.startup = a.newStartup(states, awaitPeers, useStates)
 }
 
 // ready implements Node.Ready.
@@ -95,15 +95,15 @@ func (a *availability) newTableDiscovery(states *catchUp, members *members) *tab
 	}
 }
 
-// newStartup returns what decides when this node is ready. awaitLimiter and apply are those of startup.
-func (a *availability) newStartup(states *catchUp, awaitLimiter func(context.Context), apply func() string) *startup {
+// newStartup returns what decides when this node is ready. awaitPeers and apply are those of startup.
+func (a *availability) newStartup(states *catchUp, awaitPeers func(context.Context), apply func() string) *startup {
 	return &startup{
 		settled: a.routes.Settled(), states: states, restarted: a.routes.Table().Version() > 0, apply: apply, log: a.self.log,
 		isServed:  func() bool { return a.routes.Table() == a.routes.Store().Table() },
 		checkLost: func() error { return states.table.CheckLost(a.self.cfg.DataDir) },
 		done:      make(chan struct{}), delayed: make(chan struct{}),
 
-		awaitLimiter: awaitLimiter,
+		awaitPeers: awaitPeers,
 	}
 }
 

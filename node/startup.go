@@ -28,7 +28,7 @@ type startup struct {
 	apply     func() string // puts the states into use, and returns why a listener is not open, or ""
 	log       zerolog.Logger
 
-	awaitLimiter func(context.Context) // returns when the limiter knows the other nodes
+	awaitPeers func(context.Context) // returns when the limiter and the data plane know the other nodes
 
 	done    chan struct{} // closed when everything is in place
 	delayed chan struct{} // closed when that will not happen soon
@@ -58,7 +58,7 @@ func (s *startup) run(ctx context.Context) error {
 	}
 	for !s.isServed() && loop.Pause(ctx, time.Millisecond) {
 	}
-	s.awaitLimiter(ctx)
+	s.awaitPeers(ctx)
 	for why := s.apply(); why != ""; why = s.apply() {
 		s.reason.Store(&why)
 		if markDelayed(); !loop.Pause(ctx, time.Second) {

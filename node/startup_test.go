@@ -48,7 +48,7 @@ func TestANodeIsReadyOnlyWhenEverythingIsInPlace(t *testing.T) {
 					checkLost: func() error { return nil },
 					done:      make(chan struct{}), delayed: make(chan struct{}),
 
-					awaitLimiter: func(context.Context) {},
+					awaitPeers: func(context.Context) {},
 				}
 				go s.run(t.Context())
 				if time.Sleep(tt.ready - time.Millisecond); isClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
