@@ -202,7 +202,7 @@ func TestAHomeThatIsCutOffAsItJoinsLearnsOfTheSlotsOnTheOtherSide(t *testing.T) 
 }
 
 func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
-	l := rate("l", 0.1, 30)
+	l := rate("l", 2, 120)
 	m := newMesh(t, 4, l)
 	a := ask(l, "acme")
 	home := m.home(a)
@@ -211,10 +211,12 @@ func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 	m.cut = func(from, to int) bool { return from == lost || to == lost }
 	m.setState(lost, quota.Failed)
 	m.run(4 * time.Second)
-	m.spend(node, a)
+	began := m.now
+	admitted := len(m.load(2*time.Second, only(node, 500), a))
 	m.engines[home].Retire(m.now)
 	m.run(time.Second)
-	if got := m.spend((home+3)%4, a); got > 1 {
-		t.Errorf("%d more requests are admitted after the handover", got)
+	admitted += len(m.load(2*time.Second, only((home+3)%4, 500), a))
+	if most := 105 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+		t.Errorf("%d requests are admitted, and this side's part of the limit allows %d", admitted, most)
 	}
 }
