@@ -77,9 +77,12 @@ func (tr *traffic) answersMayBeLate(from, to time.Time) bool {
 	}
 	for a := range tr.shape.nodes {
 		for b := range a {
-			isKeptAlive := func(t *truth) bool { return !t.exchangeAnswers(a, b) && t.haveGoBetween(a, b) }
+			isUndetected := func(t *truth) bool {
+				isStarting := t.nodes[a] == nodeStarting || t.nodes[b] == nodeStarting // it may be told that the other is alive
+				return !t.exchangeAnswers(a, b) && (isStarting || t.haveGoBetween(a, b))
+			}
 			if tr.model.ended(from.Add(-silenceTime), to, func(t *truth) bool { return t.exchangeAnswers(a, b) }) ||
-				slices.ContainsFunc(tr.model.between(from.Add(-silenceTime), to), isKeptAlive) {
+				slices.ContainsFunc(tr.model.between(from.Add(-silenceTime), to), isUndetected) {
 				return true
 			}
 		}
