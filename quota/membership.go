@@ -130,7 +130,7 @@ func (p *peer) countReport(now time.Duration) {
 	}
 }
 
-// forgetSilence forgets the reports that the peer has not answered, because it has answered or restarted since.
+// forgetSilence forgets the reports that the peer's earlier process has not answered.
 func (p *peer) forgetSilence() {
 	p.silent = false
 	p.unanswered = 0

@@ -39,7 +39,7 @@ type Datagram struct {
 type outbox struct {
 	reports       [urgencies][]*entry
 	replies       [urgencies][]recipient
-	grants        map[recipient]wire.Grant // the newest answer for each; a RECALL has none
+	grants        map[recipient]pendingGrant // the newest answer for each; a RECALL has none
 	handovers     []pendingHandover
 	inquiries     []pendingInquiry
 	farewells     []NodeID // nodes that are to get LEAVING
@@ -56,6 +56,11 @@ type outbox struct {
 type recipient struct {
 	node NodeID
 	key  Key
+}
+
+type pendingGrant struct {
+	urgency urgency // of the most urgent queue that has the recipient
+	wire.Grant
 }
 
 type pendingCall struct {
@@ -76,17 +81,24 @@ type pendingAnswer struct {
 // maxReplies bounds each queue of replies. Nodes report again if an answer is dropped.
 const maxReplies = 1 << 14
 
-// queueGrant queues an answer. It replaces an older one for the same recipient.
+// queueGrant queues an answer. It replaces an older answer for the same recipient. An urgent answer does not
+// wait in the place of a routine answer, because a busy home may not get to its routine answers at all.
 func (o *outbox) queueGrant(u urgency, a recipient, g wire.Grant) {
-	_, waits := o.grants[a]
-	if !waits && len(o.replies[u]) == maxReplies {
-		return
-	}
-	o.grants[a] = g
-	if !waits {
+	older, waits := o.grants[a]
+	switch {
+	case (!waits || u < older.urgency) && len(o.replies[u]) < maxReplies:
+		o.grants[a] = pendingGrant{u, g}
 		o.replies[u] = append(o.replies[u], a)
 		o.queued++
+	case waits:
+		o.grants[a] = pendingGrant{older.urgency, g}
 	}
+}
+
+// hasReply reports whether a queued reply is still to be sent. A more urgent queue may have sent it already.
+func (o *outbox) hasReply(u urgency, a recipient) bool {
+	_, waits := o.grants[a]
+	return waits || u == recalls
 }
 
 // hasRoomForCall reports whether a call or its answer can be sent without delay. Calls leave half of the

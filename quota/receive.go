@@ -113,7 +113,7 @@ func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Gra
 	case !en.applyGrant(now, from, g, members):
 		return
 	case from != e.self:
-		from.forgetSilence()
+		from.unanswered = 0
 		trip := now - sentAt(g.Seq)
 		from.sample(trip)
 		e.roundTrips.sample(trip)

@@ -40,7 +40,7 @@ func requirements() []requirement {
 		{"8 hop 2 s, 2R, N=50: over 1 s <= 3 %, total >= -5 %, converged <= 0.8 s", []string{"hop-2R-N50"}, func(r result) string { return all(r) + fmt.Sprintf(", %.2f s", r.converged) }, func(r result) bool { return r.overShort <= 3 && r.totalLow >= -5 && r.converged <= 0.8 }},
 		{"9 same, 30 % loss: over 1 s <= 5 %, total >= -8 %", []string{"loss30-hop-N50"}, all, func(r result) bool { return r.overShort <= 5 && r.totalLow >= -8 }},
 		{"10 hop 2 s, 0.5R, N=50: refused <= 1.5 %", []string{"hop-0.5R-N50"}, refused, func(r result) bool { return r.refused <= 1.5 }},
-		{"11 flash 0 to 10R, N=10/50/200: over 1 s <= 10 %, 10 s <= 1 %", []string{"flash-10R-N10", "flash-10R-N50", "flash-10R-N200"}, over, func(r result) bool { return r.overShort <= 10 && r.overLong <= 1 }},
+		{"11 flash 0 to 10R, N=10/50/200/1000: over 1 s <= 10 %, 10 s <= 1 %", []string{"flash-10R-N10", "flash-10R-N50", "flash-10R-N200", "flash-10R-N1000"}, over, func(r result) bool { return r.overShort <= 10 && r.overLong <= 1 }},
 		{"12 hot node crashes (90 %), N=10: over 0, under 10 s <= 25 %, converged <= 3 s", []string{"crash-skew-N10"}, recovery, func(r result) bool { return r.overShort <= 0 && r.under <= 25 && r.converged <= 3 }},
 		{"13 any of 10 equal nodes crashes (the home too): under 10 s <= 25 %, converged <= 5 s", anyOf10("crash-equal"), recovery, func(r result) bool { return r.under <= 25 && r.converged <= 5 }},
 		{"the process of any of 3 equal nodes is killed: over 1 s <= 3 %, total within -2..+1 %, converged <= 3 s", []string{"killed-N3-0", "killed-N3-1", "killed-N3-2"}, func(r result) string { return all(r) + fmt.Sprintf(", %.2f s", r.converged) }, func(r result) bool {
