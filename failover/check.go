@@ -128,8 +128,8 @@ func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
 }
 
 // ThirdNeeded reports whether the third checker has to check too, because the first two
-// disagree or one of them is silent. It also checks an endpoint that is down, which then stays
-// out of service when one of the first two leaves.
+// disagree or one of them is silent. The third checker also checks an endpoint that is down, so
+// that the endpoint stays out of service when one of the first two leaves.
 func ThirdNeeded(first, second NodeReport) bool {
 	return first.Silent || second.Silent || first.Check != second.Check || first.Check == CheckDown
 }

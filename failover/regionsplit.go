@@ -139,7 +139,7 @@ func effectiveHealth(regions []Region) []float64 {
 // requests.
 func otherRegionServes(regions []Region, effective []float64, recoveries map[string]RegionRecovery, i int) bool {
 	for j, r := range regions {
-		if h, level := recoveries[r.Name], effective[j]; j != i && level > 0 && (!h.Seen || h.Level > 0) {
+		if h, level := recoveries[r.Name], effective[j]; j != i && level > 0 && (j == 0 || r.Room > 0) && (!h.Seen || h.Level > 0) {
 			return true
 		}
 	}

@@ -342,4 +342,9 @@ func TestARegionKeepsItsRequestsIfNoOtherRegionOffersAnyCapacity(t *testing.T) {
 	if !similarRate(got.Shares, 1, 0) || got.Refused != 0 {
 		t.Errorf("%+v; want all requests to stay", got)
 	}
+	_, recoveries := failover.SplitByRegion(start, own(100), []failover.Region{well("eu", 0), us}, nil)
+	got, _ = failover.SplitByRegion(start.Add(time.Second), own(100), []failover.Region{well("eu", 0.5), us}, recoveries)
+	if !similarRate(got.Shares, 1, 0) {
+		t.Errorf("%+v; want all requests to return at once", got)
+	}
 }

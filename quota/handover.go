@@ -162,6 +162,9 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		return handover
 	}
 	delete(hs.byKey, k)
+	if pool.recovery().othersPart == 0 { // a partition may have begun since the last report
+		pool.divideBurst(&mesh)
+	}
 	handover.Seq = sequenceAt(now)
 	// A pool that started empty also lacks tokens that no request has used.
 	handover.Missing = min(pool.capacity()-pool.bucket.tokens-pool.leasedTokens(now, mesh.changesInOrder), float64(pool.charged))

@@ -41,11 +41,16 @@ func (pool *keyPool) endLearning() {
 }
 
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has
-// just joined may be about to hear of further nodes, so it waits for introductionTime too. Suspect nodes
-// will hardly answer, so the pool stops waiting for them while the waiting requests can still be served.
+// just joined may be about to hear of further nodes, so it waits for introductionTime too.
+//
+// A suspect node is unlikely to answer. The pool waits for it for only half of maxWait, so that waiting requests do not
+// time out. That does not apply to a node that is known to use slots, because its lease may cover more of them.
 func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 	waitsForSuspects := now < pool.recovery().learningSince+maxWait/2
-	isAwaited := func(p *peer) bool { return (p.state == Alive || waitsForSuspects) && pool.awaitsReportOf(p) }
+	isAwaited := func(p *peer) bool {
+		holder := pool.holderOf(p.id)
+		return (p.state == Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
+	}
 	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) {
 		pool.endLearning()
 	}

@@ -225,7 +225,7 @@ func (e *entry) slotHandover(now time.Duration, to *peer, slots int64) pendingHa
 // unreachable nodes. A node that has left or ended is left out, because the new home might never learn of that.
 func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peer) (all []pendingHandover) {
 	mesh := hs.meshState(now, k)
-	mesh.standIn = false // it was the home until now
+	mesh.standIn = false // the new home is to judge how long slots are kept
 	pool.expireLeases(now, &mesh)
 	for i := range pool.holders {
 		holder := &pool.holders[i]
@@ -247,7 +247,8 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			holder.leased = false
-			holder.silent = holder.charged > 0 && holder.node != hs.self.id
+			p := hs.peers[holder.node]
+			holder.silent = holder.charged > 0 && p != nil && p != hs.self && p.cooperates // an older node would never correct its count
 			holder.rate = float64(holder.charged)
 		}
 	}

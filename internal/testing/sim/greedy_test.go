@@ -212,11 +212,19 @@ func (p *connectionPool) judge(held *heldRequest) {
 const announceTime = 2 * time.Second
 
 // unannounced returns how many of the open requests a node can't know of, although they got their slots from the
-// undivided limit. They began just before their node was cut off from that node, or while a third node still reached
-// both. p.mu is locked.
+// undivided limit. They began just before their node was cut off from that node's side, or while a third node still
+// reached both. The result is at most the side's share of the limit. p.mu is locked.
 func (p *connectionPool) unannounced(node int) (count int) {
+	var side []int
+	for other, state := range p.tr.model.now().nodes {
+		if state != nodeStopped && p.tr.model.now().exchangeAnswers(node, other) {
+			side = append(side, other)
+		}
+	}
 	for _, h := range p.open {
-		isCutOff := func(t *truth) bool { return !t.exchangeAnswers(h.node, node) }
+		isCutOff := func(t *truth) bool {
+			return !slices.ContainsFunc(side, func(other int) bool { return t.exchangeAnswers(h.node, other) })
+		}
 		isUndivided := func(t *truth) bool { return !isCutOff(t) || t.haveGoBetween(h.node, node) }
 		told := h.since.Add(announceTime)
 		wasNeverTold := told.Before(time.Now()) && p.tr.model.always(told, time.Now(), isCutOff)
@@ -224,7 +232,7 @@ func (p *connectionPool) unannounced(node int) (count int) {
 			count++
 		}
 	}
-	return count
+	return min(count, p.limit*len(side)/len(p.tr.shape.nodes))
 }
 
 // dailyQuota is a limit per day that an operator changes, and its users. A new user begins every ten seconds, and

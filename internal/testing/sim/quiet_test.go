@@ -91,11 +91,12 @@ func (tr *traffic) useLittle(r *rand.Rand) {
 		x := tr.send(request{node: node, path: "/idle", headers: []string{"X-User: " + string(rune('a'+r.IntN(8)))}})
 		hasJoined := !tr.model.always(x.began.Add(-joinTime), x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
 		wasAlone := slices.ContainsFunc(tr.model.between(x.began.Add(-joinTime), x.ended), (*truth).hasOneNode)
+		hasMetOthers := tr.model.ended(x.began.Add(-joinTime), x.ended, (*truth).hasOneNode)
 		switch {
-		case hasJoined, wasAlone:
+		case hasJoined, hasMetOthers:
 		case x.status == http.StatusTooManyRequests:
 			tr.broken(noFalseRejection, x, "it is the tenant's only request, and the node's share of the limit is unused")
-		case x.took() > 20*time.Millisecond && tr.wasHealthy(x.began, x.ended):
+		case x.took() > 20*time.Millisecond && !wasAlone && tr.wasHealthy(x.began, x.ended):
 			tr.broken(noFalseRejection, x, "the node has a standing share of the limit, and need not ask another node")
 		}
 	})
