@@ -85,7 +85,7 @@ func New(now time.Duration, cfg Config) *Engine {
 	e.outbox.budget = bucket{tokens: e.outbox.rate / 4}
 	e.outbox.flushedAt = -coalesceFor
 	e.outbox.openDatagrams = make(map[NodeID]int)
-	e.outbox.grants = make(map[recipient]pendingGrant)
+	e.outbox.grants = make(map[recipient]wire.Grant)
 	e.homes = newHomes(self, peers, &e.roundTrips, cfg.MaxKeys)
 	e.setMembership(newMembership(0, peers, &membership{period: cfg.SyncEvery, liveFraction: 1, previousFraction: 1, lastFailureAt: -2 * leaseTTL}))
 	return e

@@ -11,11 +11,11 @@ import (
 type urgency int
 
 const (
-	replyUrgent    urgency = iota // answers to starving nodes, and to releases
+	replyUrgent    urgency = iota // answers to reports
 	reportWaiting                 // reports of keys at which requests wait
 	reportRelease                 // releases
 	reportStarving                // reports of keys that denied requests
-	routine                       // all other reports and answers
+	routine                       // all other reports
 	recalls                       // last, because they only speed up reports that come anyway
 	urgencies
 )
@@ -39,7 +39,7 @@ type Datagram struct {
 type outbox struct {
 	reports       [urgencies][]*entry
 	replies       [urgencies][]recipient
-	grants        map[recipient]pendingGrant // the newest answer for each; a RECALL has none
+	grants        map[recipient]wire.Grant // the newest answer for each; a RECALL has none
 	handovers     []pendingHandover
 	inquiries     []pendingInquiry
 	farewells     []NodeID // nodes that are to get LEAVING
@@ -56,11 +56,6 @@ type outbox struct {
 type recipient struct {
 	node NodeID
 	key  Key
-}
-
-type pendingGrant struct {
-	urgency urgency // of the most urgent queue that has the recipient
-	wire.Grant
 }
 
 type pendingCall struct {
@@ -81,24 +76,18 @@ type pendingAnswer struct {
 // maxReplies bounds each queue of replies. Nodes report again if an answer is dropped.
 const maxReplies = 1 << 14
 
-// queueGrant queues an answer. It replaces an older answer for the same recipient. An urgent answer does not
-// wait in the place of a routine answer, because a busy home may not get to its routine answers at all.
-func (o *outbox) queueGrant(u urgency, a recipient, g wire.Grant) {
-	older, waits := o.grants[a]
-	switch {
-	case (!waits || u < older.urgency) && len(o.replies[u]) < maxReplies:
-		o.grants[a] = pendingGrant{u, g}
-		o.replies[u] = append(o.replies[u], a)
-		o.queued++
-	case waits:
-		o.grants[a] = pendingGrant{older.urgency, g}
-	}
-}
-
-// hasReply reports whether a queued reply is still to be sent. A more urgent queue may have sent it already.
-func (o *outbox) hasReply(u urgency, a recipient) bool {
+// queueGrant queues an answer. It replaces an older answer for the same recipient. All answers share one queue. A
+// busy home would otherwise never answer some nodes, which would then take it for unreachable and use their shares.
+func (o *outbox) queueGrant(a recipient, g wire.Grant) {
 	_, waits := o.grants[a]
-	return waits || u == recalls
+	if !waits && len(o.replies[replyUrgent]) == maxReplies {
+		return
+	}
+	o.grants[a] = g
+	if !waits {
+		o.replies[replyUrgent] = append(o.replies[replyUrgent], a)
+		o.queued++
+	}
 }
 
 // hasRoomForCall reports whether a call or its answer can be sent without delay. Calls leave half of the

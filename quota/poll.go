@@ -123,9 +123,7 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 		n := 0
 		for ; n < len(o.replies[u]) && o.budget.tokens >= 0; n++ {
 			a := o.replies[u][n]
-			if o.hasReply(u, a) {
-				o.write(out, h, a.node, func(b []byte) []byte { return o.writeReply(u, a, b) })
-			}
+			o.write(out, h, a.node, func(b []byte) []byte { return o.writeReply(u, a, b) })
 		}
 		o.queued -= n
 		o.replies[u] = dropFirst(o.replies[u], n)

@@ -136,7 +136,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 			return
 		}
 		if node != e.self.id {
-			e.outbox.queueGrant(replyUrgent, recipient{node, k}, g)
+			e.outbox.queueGrant(recipient{node, k}, g)
 		} else if en := e.table.find(k); en != nil {
 			e.applyGrant(now, en, e.self, g, members)
 		}

@@ -45,11 +45,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 			g, recall, ok := e.homes.answer(now, from, h.Incarnation, &m.Report)
 			e.recall(now, recall, Key(m.Report.Key))
 			if ok {
-				u := routine
-				if m.Report.Starving || g.Released {
-					u = replyUrgent
-				}
-				e.outbox.queueGrant(u, recipient{from.id, Key(g.Key)}, g)
+				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
 				e.askAround(now, &m.Report, members)
 			}

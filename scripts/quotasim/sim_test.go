@@ -10,7 +10,8 @@ import (
 // the command uses.
 func TestRequirementsAreMet(t *testing.T) {
 	slow := func(name string) bool {
-		return strings.HasSuffix(name, "N200") || strings.HasPrefix(name, "crash-equal") && !strings.HasSuffix(name, "-3")
+		isLarge := strings.HasSuffix(name, "N200") || strings.HasSuffix(name, "N1000")
+		return isLarge || strings.HasPrefix(name, "crash-equal") && !strings.HasSuffix(name, "-3")
 	}
 	one, two := newRuns(1, 1), newRuns(1, 2)
 	for _, w := range requirements() {
