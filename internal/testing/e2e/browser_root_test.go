@@ -35,8 +35,12 @@ type tab struct {
 
 // startBrowser starts a headless Chromium with a profile of its own. The name
 // gw.example.com is this machine.
+//
+// A test with a browser must not be parallel. Chromium aborts its requests whenever a network address of the
+// machine changes, and the tests with network namespaces add and remove addresses.
 func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
+	t.Setenv("MESHGW_TEST_USES_A_BROWSER", "1") // Setenv panics in a parallel test.
 	flags := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP gw.example.com 127.0.0.1"), chromedp.UserDataDir(t.TempDir()), chromedp.WSURLReadTimeout(time.Minute))
@@ -69,8 +73,8 @@ func openTab(browser context.Context, t *testing.T, address string, width, heigh
 	return p
 }
 
-// listen keeps what the page complains of. That a request failed is none: some
-// are meant to.
+// listen keeps what the page complains of. A failed request does not count, because some are meant to fail,
+// unless the browser has aborted it after a change of the network.
 func (p *tab) listen(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,6 +88,10 @@ func (p *tab) listen(event any) {
 	case *log.EventEntryAdded:
 		if e.Entry.Source != log.EntrySourceNetwork {
 			p.complaints = append(p.complaints, e.Entry.Text)
+		}
+	case *network.EventLoadingFailed:
+		if e.ErrorText == "net::ERR_NETWORK_CHANGED" {
+			p.complaints = append(p.complaints, e.ErrorText)
 		}
 	case *network.EventRequestWillBeSent:
 		if u, err := url.Parse(e.Request.URL); err == nil {

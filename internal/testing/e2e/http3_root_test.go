@@ -25,7 +25,6 @@ import (
 )
 
 func TestChromiumUsesHTTP3UnlessUDPIsBlocked(t *testing.T) {
-	t.Parallel()
 	w := newWorld(t)
 	identity := pki.ForHosts(t, "gw.example.com")
 	cert, key := w.save("cert.pem", identity.CertPEM()), w.save("key.pem", identity.KeyPEM())

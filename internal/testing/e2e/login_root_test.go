@@ -19,7 +19,6 @@ import (
 )
 
 func TestLoginWithAnOpenIDConnectProvider(t *testing.T) {
-	t.Parallel()
 	s := startLoginSite(t)
 	for _, step := range []struct {
 		name string

@@ -321,7 +321,6 @@ func dialPostgres(t *testing.T, addr string) net.Conn {
 }
 
 func TestThePageShowsAReplicaAsStandby(t *testing.T) {
-	t.Parallel()
 	answering := func(status int) net.Addr {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		t.Cleanup(s.Close)
