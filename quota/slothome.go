@@ -102,8 +102,8 @@ func (pool *keyPool) slotNeeds() (needed, unmet float64) {
 
 // updateSlotsUsedUp decides whether the requests for a key need more slots than there are. Old reports can't show
 // that, because the client may have moved its requests from one node to another. So only the reports count that
-// were sent after the shortage began, and askForSlots has the other holders report again. Slots that have just been
-// handed over don't count either, because their node is about to report how many of them it needs.
+// were sent after the shortage began, and askForSlots has the other holders report again. Slots that were handed over
+// don't count at first, or while the pool learns, because their node is about to report how many of them it needs.
 func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
 	if needed, _ := pool.slotNeeds(); needed <= budget {
 		pool.usedUp = false
@@ -120,7 +120,7 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 		switch holder := &pool.holders[i]; {
 		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
-		case holder.silent && now < holder.reportedAt+maxWait/2:
+		case holder.silent && (pool.isLearning(now) || now < holder.reportedAt+maxWait/2):
 			confirmed -= holder.rate
 		}
 	}

@@ -551,3 +551,41 @@ func TestAFormerHomeRemembersTheSlotsInUseIfItIsCutOffAsTheKeyMoves(t *testing.T
 		}
 	}
 }
+
+// The new home is told that another node holds slots. That node has given them back, but hears of the new home late.
+func TestALearningHomeDoesNotTakeOldHoldingsForAShortage(t *testing.T) {
+	l := slots(10)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	m.leave(home)
+	m.run(5 * time.Second)
+	informed, late := (home+1)%3, (home+2)%3
+	m.fill(late, a, 9)
+	m.run(2 * time.Second)
+	m.cut = func(from, _ int) bool { return from == late }
+	for range 9 {
+		m.release(late, a)
+	}
+	m.run(500 * ms)
+
+	m.join(home)
+	var tickets []quota.Ticket
+	for range 4 {
+		d := m.take(informed, a)
+		if d.Verdict == quota.Deny {
+			t.Fatal("a request is rejected before the new home has heard from all nodes")
+		}
+		if d.Verdict == quota.Wait {
+			tickets = append(tickets, d.Ticket)
+		}
+		m.run(60 * ms)
+	}
+	m.cut = func(int, int) bool { return false }
+	m.run(time.Second)
+	for _, ticket := range tickets {
+		if d, _ := m.answer(informed, ticket); d.Verdict != quota.Allow {
+			t.Error("a request is rejected although the tenant uses 4 of 10 slots")
+		}
+	}
+}
