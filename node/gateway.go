@@ -133,6 +133,9 @@ func (g *gateway) publishTables() {
 // crash. It also deletes the reports of a member that Serf has removed.
 func (g *gateway) memberChanged(m gossip.Member, change gossip.Change) {
 	loop.Wake(g.peers.changed)
+	if change == gossip.Joined && !m.Self {
+		loop.Wake(g.report.peerJoined)
+	}
 	g.limiter.MembersChanged()
 	g.automatic.membersChanged()
 	for _, id := range g.peers.gone.update(m.Name, change, g.members.roster.Nodes()) {
@@ -291,6 +294,7 @@ func (g *gateway) loops() []func(context.Context) {
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, g.mesh.Mesh) },
 		g.routes.Run, g.states.Run, g.availability.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
+		g.report.introduce,
 		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.members, &g.drift) },
 		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },
 		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },

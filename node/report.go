@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -16,6 +19,8 @@ type selfReport struct {
 	listeners func() string // for clients, as in roster.Node
 	routes    func() roster.Routes
 	push      func() // sends the report to the mesh soon
+
+	peerJoined chan struct{} // wakes introduce
 
 	phase  atomic.Pointer[roster.Phase]
 	weight atomic.Int64
@@ -43,6 +48,8 @@ func newSelfReport(self *localNode, members *members, routes *table.Routes, addr
 		routes:    routes.Report,
 		push:      push,
 		tallied:   func() bool { return understood(members.all()) >= roster.Tallies },
+
+		peerJoined: make(chan struct{}, 1),
 	}
 	r.phase.Store(new(roster.Starting))
 	r.load.Store(&roster.Load{})
@@ -89,6 +96,27 @@ func (r *selfReport) publish() {
 	} else if r.set(node) {
 		r.push()
 	}
+}
+
+// memberListDelay is how long it may take to add the rest of a member list after its first member.
+const memberListDelay = 5 * time.Millisecond
+
+// introduce pushes the report when this node has found its first peers. Gossip rounds could take seconds to spread it,
+// during which the nodes would disagree about the homes of keys.
+func (r *selfReport) introduce(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-r.peerJoined:
+	}
+	if !loop.Pause(ctx, memberListDelay) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.set(r.build()) {
+		r.roster.RepeatSelf()
+	}
+	r.push()
 }
 
 // onlyTableChanged reports whether a new report differs from the last one by the served table, besides the load, which

@@ -65,6 +65,13 @@ func (r *Roster) SetSelf(n Node) (changed bool) {
 	return changed
 }
 
+// RepeatSelf gives this node's report a new version, so that it is sent again.
+func (r *Roster) RepeatSelf() {
+	if value, ok := r.reports.Get(r.self); ok {
+		r.reports.Put(r.self, r.reports.Version(r.self), value)
+	}
+}
+
 // HasSelf reports whether this node's report is still there. Another node deletes it when
 // Serf has removed this node from its member list.
 func (r *Roster) HasSelf() bool {

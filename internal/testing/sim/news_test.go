@@ -2,8 +2,10 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -43,6 +45,41 @@ func TestNewsInALargeMesh(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The nodes agree on the homes of keys only when all of them have the report of the new process.
+func TestAllNodesGetTheReportOfARestartedNodeAsItJoins(t *testing.T) {
+	const oneWay = 20 * time.Millisecond
+	bubble(t, scenario{seed: 1, nodes: 12, profile: "wan"}, func(w *world) {
+		w.net.Delay(oneWay, 0)
+		restarted := w.machines[11]
+		restarted.stop()
+		time.Sleep(5 * time.Second)
+		startedAt := time.Now().Truncate(time.Second)
+		w.machines[0].process.host.Slow(200 * time.Millisecond) // a distant seed prolongs the start
+		near := w.machines[1:11]
+		restarted.start()
+
+		listedAs := func(at *machine) api.MeshNode {
+			members := at.process.node.Mesh().Members
+			return members[slices.IndexFunc(members, func(m api.MeshNode) bool { return m.Node.Name == restarted.name })]
+		}
+		hasJoined := func(at *machine) bool { return listedAs(at).Status == api.MemberAlive }
+		w.took("the node joins", time.Now(), 5*time.Second, func() error {
+			if !slices.ContainsFunc(near, hasJoined) {
+				return errors.New("no other node lists it as alive")
+			}
+			return nil
+		})
+		w.took("all have its report", time.Now(), 3*oneWay, func() error {
+			for _, m := range near {
+				if listedAs(m).Node.StartedAt.Before(startedAt) {
+					return fmt.Errorf("%s does not", m.name)
+				}
+			}
+			return nil
+		})
+	})
 }
 
 // took fails the scenario unless why returns nil at most limit after began.
