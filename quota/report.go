@@ -145,9 +145,6 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 		e.reportedWaiting = 0 // requests that still wait need another report
 	}
 	e.ackSeq, e.answered, e.released = g.Seq, true, false
-	if g.Released && g.Seq == e.seq && e.slots != nil {
-		e.slots.noteAllAnswered(e.seq)
-	}
 	if g.Released || now > e.leaseEnd() {
 		return true
 	}

@@ -26,17 +26,11 @@ type slotLease struct {
 	toldCount int64         // the slots in use that tellSuccessors last sent,
 	toldAt    time.Duration // and when; also when the node began to use slots
 
-	// A late answer must not bring back slots that the home has leased to another node. For
-	// example, a node reports that it wants 10 slots, and then that it wants 2. If the first
-	// answer arrives only now, the node may use 2 of the 10 slots in it. So the least that
-	// was wanted in unanswered reports is remembered.
-	minWanted     int64 // in the reports from minWantedFrom on
-	prevMinWanted int64 // in those before
-	minWantedFrom int64 // sequence number
+	unanswered unansweredWants
 }
 
 func newSlotLease() *slotLease {
-	return &slotLease{minWanted: math.MaxInt64, prevMinWanted: math.MaxInt64, standingSlots: standingSlots{retained: math.MaxInt64}}
+	return &slotLease{standingSlots: standingSlots{retained: math.MaxInt64}}
 }
 
 // available reports whether cost more requests may be in flight. While the home is unreachable,
@@ -113,9 +107,9 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	r.Count, r.Base, r.Want = s.used, 0, max(want, s.used)
 	s.leased = min(s.leased, r.Want)
 	if r.Release { // the home reserves the standing share again
-		s.minWanted = min(s.minWanted, s.usable())
+		s.unanswered.add(r.Seq, s.usable())
 	} else {
-		s.minWanted = min(s.minWanted, r.Want)
+		s.unanswered.add(r.Seq, r.Want)
 	}
 	s.confirmed = min(s.confirmed, s.used)
 	s.reportShare(r, e.isLeased)
@@ -123,24 +117,11 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	s.peak, s.denied = s.used, 0
 }
 
-// noteAllAnswered forgets what was wanted in the reports up to seq, because no answer to them can count any more.
-func (s *slotLease) noteAllAnswered(seq int64) {
-	s.minWanted = math.MaxInt64
-	s.prevMinWanted = math.MaxInt64
-	s.minWantedFrom = seq + 1
-}
-
 func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
-	s.leased, s.owed, s.crowded = int64(g.Rate), max(0, int64(-g.Tokens)), g.Crowded
-	switch {
-	case g.Seq == e.seq: // no later report is unanswered
-		s.noteAllAnswered(e.seq)
-	case g.Seq >= s.minWantedFrom:
-		s.leased = min(s.leased, s.minWanted)
-		s.minWanted, s.prevMinWanted, s.minWantedFrom = math.MaxInt64, s.minWanted, e.seq+1
-	default:
-		s.leased = min(s.leased, s.minWanted, s.prevMinWanted)
-	}
+	s.unanswered.forgetUpTo(g.Seq)
+	s.leased = min(int64(g.Rate), s.unanswered.least())
+	s.owed = max(0, int64(-g.Tokens))
+	s.crowded = g.Crowded
 	s.confirmed = min(g.Count, s.leased)
 	s.retained = s.leased
 	e.rate = float32(s.leased)

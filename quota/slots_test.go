@@ -589,3 +589,23 @@ func TestALearningHomeDoesNotTakeOldHoldingsForAShortage(t *testing.T) {
 		}
 	}
 }
+
+// The node keeps reporting while its requests wait, so no answer is the answer to its latest report.
+func TestAnOlderReportForFewSlotsDoesNotDelayALargerLease(t *testing.T) {
+	l := slots(14) // too small for standing shares
+	m := newMesh(t, 3, l)
+	m.delay = func(*rand.Rand) time.Duration { return 80 * ms }
+	a := ask(l, "acme")
+	node := m.notHome(a)
+	tickets := []quota.Ticket{m.take(node, a).Ticket}
+	m.run(30 * ms)
+	for range 5 {
+		tickets = append(tickets, m.take(node, a).Ticket)
+	}
+	m.run(200 * ms)
+	for i, ticket := range tickets {
+		if d, ok := m.answer(node, ticket); !ok || d.Verdict != quota.Allow {
+			t.Errorf("request %d has no slot after a round trip", i+1)
+		}
+	}
+}
