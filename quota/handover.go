@@ -166,8 +166,10 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		pool.divideBurst(&mesh)
 	}
 	handover.Seq = sequenceAt(now)
-	// A pool that started empty also lacks tokens that no request has used.
-	handover.Missing = min(pool.capacity()-pool.bucket.tokens-pool.leasedTokens(now, mesh.changesInOrder), float64(pool.charged))
+	handover.Missing = pool.capacity() - pool.bucket.tokens - pool.leasedTokens(now, mesh.changesInOrder)
+	if !pool.followsFailure { // a pool that started empty also lacks tokens that no request has used
+		handover.Missing = min(handover.Missing, float64(pool.charged))
+	}
 	handover.Missing += pool.movingOverdraft(now)
 	return handover
 }

@@ -251,3 +251,23 @@ func TestARestartedHomeIsNotAvoidedForTheSilenceOfItsEarlierProcess(t *testing.T
 		}
 	}
 }
+
+func TestABurstIsNotRefilledAgainWhenACrashedHomeReturns(t *testing.T) {
+	l := rate("l", 30.0/60, 30)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	user := (home + 1) % 3
+	m.spend(home, a)
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.setRefused(home)
+	if got := len(m.load(5*time.Second, only(user, 100), a)); got < 10 || got > 18 {
+		t.Fatalf("%d requests are admitted after the crash, want one node's share of the burst", got)
+	}
+	m.cut = func(int, int) bool { return false }
+	m.join(home)
+	m.run(5 * time.Second)
+	if got := m.spend(user, a); got > 4 { // the rate has refilled three tokens
+		t.Errorf("%d more requests are admitted after the return of the home", got)
+	}
+}

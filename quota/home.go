@@ -12,18 +12,19 @@ import (
 // keyPool is the pool of a key at its home node: one bucket, and the nodes that hold leases
 // from it. A node may have 200,000 pools, so each is kept small.
 type keyPool struct {
-	limit         *Limit
-	bucket        bucket         // unused by concurrency limits
-	auditBucket   bucket         // what a single bucket for the whole mesh would have left
-	leasedRate    float64        // sum over all leases, tokens/s or slots
-	demand        float64        // sum over all leases
-	liveHolders   int16          // nodes with a lease
-	silentHolders int16          // nodes whose lease expired without being released
-	usedUp        bool           // requests exceed the limit: see updateUsedUp and updateSlotsUsedUp
-	takenOver     bool           // this node has begun to serve the key as its home
-	holders       []leaseholder  // by node
-	recovering    *recovery      // nil in normal operation
-	firstHolder   [1]leaseholder // initial storage of holders: most keys are used at one node at a time
+	limit          *Limit
+	bucket         bucket         // unused by concurrency limits
+	auditBucket    bucket         // what a single bucket for the whole mesh would have left
+	leasedRate     float64        // sum over all leases, tokens/s or slots
+	demand         float64        // sum over all leases
+	liveHolders    int16          // nodes with a lease
+	silentHolders  int16          // nodes whose lease expired without being released
+	usedUp         bool           // requests exceed the limit: see updateUsedUp and updateSlotsUsedUp
+	takenOver      bool           // this node has begun to serve the key as its home
+	followsFailure bool           // the pool began just after a failure, which may have lost the count of the former home
+	holders        []leaseholder  // by node
+	recovering     *recovery      // nil in normal operation
+	firstHolder    [1]leaseholder // initial storage of holders: most keys are used at one node at a time
 
 	lastReport time.Duration
 	charged    int64 // tokens, in total; only grows
@@ -146,6 +147,7 @@ func (mesh *meshState) isReachable(id NodeID) bool {
 // the burst, and leases that nodes report are continued. Slots in use are reported by their holders.
 func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := fullKeyPool(now, l)
+	pool.followsFailure = !mesh.noRecentFailure
 	if claim > 0 || mesh.standIn || !mesh.noRecentFailure || l.Slots > 0 && !mesh.noRecentChange && !mesh.cooperative {
 		pool.startRecovery().oldLeasesUntil, pool.bucket.tokens = now+leaseTTL, 0
 		if l.Slots == 0 { // nodes may admit their initial tokens without an answer
