@@ -90,6 +90,7 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	if !isHealthy {
 		allowed *= 2                                                     // a crash may lose the last counts, and nodes without an answer take their shares
 		allowed += len(b.tr.shape.nodes) * (mostTokens - reservedTokens) // the last requests of each count cost more than they reserved
+		allowed += b.lostInFurtherCrashes(user, began, x.ended)
 	}
 	switch {
 	case x.status == http.StatusOK && least+reservedTokens > allowed:
@@ -97,6 +98,22 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	case x.status == http.StatusTooManyRequests && isHealthy && most < tokenBudget*4/5 && b.tr.servedThroughout(x):
 		b.tr.broken(noFalseRejection, x, "at most %d of %d tokens were used or reserved", most, tokenBudget)
 	}
+}
+
+// recordTime is how long the use of a long quota may be known only to the node that keeps the count.
+const recordTime = 10*time.Second + settlingTime
+
+// lostInFurtherCrashes returns the tokens that a user has used just before each crash in a period, except the first.
+func (b *budgets) lostInFurtherCrashes(user int, from, to time.Time) (tokens int) {
+	crashes := b.tr.model.crashes(from, to)
+	for _, crashedAt := range crashes[min(1, len(crashes)):] {
+		for _, call := range b.calls[user] {
+			if x := call.result; x != nil && x.status == http.StatusOK && x.began.Before(crashedAt) && x.ended.After(crashedAt.Add(-recordTime)) {
+				tokens += call.tokens
+			}
+		}
+	}
+	return tokens
 }
 
 // charged returns the bounds of what the user's other calls had been charged when the gateway decided on a call.

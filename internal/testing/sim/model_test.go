@@ -148,3 +148,17 @@ func (m *model) ended(from, to time.Time, holds func(*truth) bool) bool {
 	}
 	return false
 }
+
+// crashes returns the moments at which nodes have crashed from one time to another.
+func (m *model) crashes(from, to time.Time) (moments []time.Time) {
+	states := m.between(from, to)
+	for i := 1; i < len(states); i++ {
+		for node, state := range states[i].nodes {
+			if state == nodeCrashed && states[i-1].nodes[node] != nodeCrashed {
+				moments = append(moments, states[i].since)
+				break
+			}
+		}
+	}
+	return moments
+}
