@@ -130,6 +130,7 @@ func (e *Engine) applyRecall(now time.Duration, k Key) {
 	en.mu.Lock()
 	defer en.mu.Unlock()
 	if !en.evicted && en.slots != nil && !en.limit.queues() {
+		en.slots.recalled = true
 		e.reportExactly(en)
 		return
 	}

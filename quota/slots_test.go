@@ -609,3 +609,26 @@ func TestAnOlderReportForFewSlotsDoesNotDelayALargerLease(t *testing.T) {
 		}
 	}
 }
+
+// With fewer nodes, the limit becomes large enough for standing shares. The home hears of the departure late.
+func TestANewStandingShareIsCededIfTheKeyIsUsedUp(t *testing.T) {
+	l := slots(15)
+	m := newMesh(t, 4, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	quiet, leaving := (home+1)%4, (home+2)%4
+	m.fill(home, a, 15)
+	hasLeft := func(j int) quota.MemberState {
+		return map[int]quota.MemberState{leaving: quota.Left}[j]
+	}
+	m.members(quiet, hasLeft)
+	m.run(3 * time.Second)
+	m.members(home, hasLeft)
+	for range 16 {
+		m.take(home, a)
+		m.run(50 * ms)
+	}
+	if m.acquire(quiet, a) {
+		t.Error("a slot is given out although the home uses all of them")
+	}
+}
