@@ -21,7 +21,7 @@ type keyPool struct {
 	silentHolders  int16          // nodes whose lease expired without being released
 	usedUp         bool           // requests exceed the limit: see updateUsedUp and updateSlotsUsedUp
 	takenOver      bool           // this node has begun to serve the key as its home
-	followsFailure bool           // the pool began just after a failure, which may have lost the count of the former home
+	followsFailure bool           // the key has moved here just after a failure, which may have lost its count
 	holders        []leaseholder  // by node
 	recovering     *recovery      // nil in normal operation
 	firstHolder    [1]leaseholder // initial storage of holders: most keys are used at one node at a time
@@ -147,7 +147,6 @@ func (mesh *meshState) isReachable(id NodeID) bool {
 // the burst, and leases that nodes report are continued. Slots in use are reported by their holders.
 func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := fullKeyPool(now, l)
-	pool.followsFailure = !mesh.noRecentFailure
 	if claim > 0 || mesh.standIn || !mesh.noRecentFailure || l.Slots > 0 && !mesh.noRecentChange && !mesh.cooperative {
 		pool.startRecovery().oldLeasesUntil, pool.bucket.tokens = now+leaseTTL, 0
 		if l.Slots == 0 { // nodes may admit their initial tokens without an answer
@@ -161,6 +160,13 @@ func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *ke
 		pool.startRecovery().needsRecords, pool.bucket.tokens = true, 0
 	}
 	return pool
+}
+
+// assumeLostCount limits a new pool to the excess that is allowed during a failure, because the former home may
+// have given out the whole burst.
+func (pool *keyPool) assumeLostCount() {
+	pool.followsFailure = true
+	pool.bucket.tokens = min(pool.bucket.tokens, max(1, pool.limit.mostGuessed(1)))
 }
 
 // fullKeyPool returns a full pool without leases.

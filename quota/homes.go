@@ -127,6 +127,9 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 			claim = 0 // the former home hands over what is missing
 		}
 		pool = newKeyPool(now, l, claim, mesh)
+		if !mesh.noRecentFailure && hs.members.hasMovedTo(hs.self, key, now) {
+			pool.assumeLostCount()
+		}
 		hs.byKey[key] = pool
 	}
 	hs.restorePool(now, key, pool, mesh)
