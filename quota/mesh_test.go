@@ -219,3 +219,25 @@ func (m *mesh) home(a quota.Ask) int {
 func (m *mesh) notHome(a quota.Ask) int { return (m.home(a) + 1) % len(m.engines) }
 
 func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
+
+// send sends requests at node i with a gap between them, and returns how many were admitted, also after a wait.
+func (m *mesh) send(i int, a quota.Ask, requests int, gap time.Duration) (admitted int) {
+	var tickets []quota.Ticket
+	for range requests {
+		d := m.take(i, a)
+		if d.Verdict == quota.Allow {
+			admitted++
+		}
+		if d.Verdict == quota.Wait {
+			tickets = append(tickets, d.Ticket)
+		}
+		m.run(gap)
+	}
+	m.run(600 * ms)
+	for _, ticket := range tickets {
+		if d, ok := m.answer(i, ticket); ok && d.Verdict == quota.Allow {
+			admitted++
+		}
+	}
+	return admitted
+}

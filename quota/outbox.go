@@ -7,16 +7,14 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// urgency is the order in which messages are sent when the byte budget is short.
+// urgency is the order in which reports are sent when the byte budget is short.
 type urgency int
 
 const (
-	replyUrgent    urgency = iota // answers to reports
-	reportWaiting                 // reports of keys at which requests wait
+	reportWaiting  urgency = iota // reports of keys at which requests wait
 	reportRelease                 // releases
 	reportStarving                // reports of keys that denied requests
 	routine                       // all other reports
-	recalls                       // last, because they only speed up reports that come anyway
 	urgencies
 )
 
@@ -38,8 +36,9 @@ type Datagram struct {
 // Engine.loopMu guards it.
 type outbox struct {
 	reports       [urgencies][]*entry
-	replies       [urgencies][]recipient
-	grants        map[recipient]wire.Grant // the newest answer for each; a RECALL has none
+	grantOrder    []recipient
+	grants        map[recipient]wire.Grant // the newest answer for each
+	recalls       []recipient
 	handovers     []pendingHandover
 	inquiries     []pendingInquiry
 	farewells     []NodeID // nodes that are to get LEAVING
@@ -48,6 +47,7 @@ type outbox struct {
 	budget        bucket // bytes
 	rate          float64
 	flushedAt     time.Duration
+	reportsLead   bool           // in this flush, the reports of waiting requests go before the grants
 	openDatagrams map[NodeID]int // index of the datagram in Output that still has room
 	queued        int            // messages in all queues
 }
@@ -80,12 +80,12 @@ const maxReplies = 1 << 14
 // busy home would otherwise never answer some nodes, which would then take it for unreachable and use their shares.
 func (o *outbox) queueGrant(a recipient, g wire.Grant) {
 	_, waits := o.grants[a]
-	if !waits && len(o.replies[replyUrgent]) == maxReplies {
+	if !waits && len(o.grantOrder) == maxReplies {
 		return
 	}
 	o.grants[a] = g
 	if !waits {
-		o.replies[replyUrgent] = append(o.replies[replyUrgent], a)
+		o.grantOrder = append(o.grantOrder, a)
 		o.queued++
 	}
 }
@@ -124,8 +124,8 @@ func (o *outbox) writeCalls(out *Output, h wire.Header) {
 }
 
 func (o *outbox) queueRecall(a recipient) {
-	if len(o.replies[recalls]) < maxReplies {
-		o.replies[recalls] = append(o.replies[recalls], a)
+	if len(o.recalls) < maxReplies {
+		o.recalls = append(o.recalls, a)
 		o.queued++
 	}
 }
@@ -167,14 +167,28 @@ func (o *outbox) writeMoves(out *Output, h wire.Header) {
 	o.farewells = nil
 }
 
-// writeReply removes the reply to a from the queue and appends it to b.
-func (o *outbox) writeReply(u urgency, a recipient, b []byte) []byte {
-	if u == recalls {
-		return wire.AppendRecall(b, uint64(a.key))
+// writeGrants writes the queued answers to reports, as far as the byte budget allows.
+func (o *outbox) writeGrants(out *Output, h wire.Header) {
+	n := 0
+	for ; n < len(o.grantOrder) && o.budget.tokens >= 0; n++ {
+		to := o.grantOrder[n]
+		g := o.grants[to]
+		delete(o.grants, to)
+		o.write(out, h, to.node, g.Append)
 	}
-	g := o.grants[a]
-	delete(o.grants, a)
-	return g.Append(b)
+	o.queued -= n
+	o.grantOrder = dropFirst(o.grantOrder, n)
+}
+
+// writeRecalls writes the queued recalls, as far as the byte budget allows.
+func (o *outbox) writeRecalls(out *Output, h wire.Header) {
+	n := 0
+	for ; n < len(o.recalls) && o.budget.tokens >= 0; n++ {
+		to := o.recalls[n]
+		o.write(out, h, to.node, func(b []byte) []byte { return wire.AppendRecall(b, uint64(to.key)) })
+	}
+	o.queued -= n
+	o.recalls = dropFirst(o.recalls, n)
 }
 
 // queueReport queues the next report of e, which is locked.
@@ -217,7 +231,11 @@ func (o *outbox) startFlush(now time.Duration) bool {
 	o.budget.fill(now, o.rate, o.rate/4)
 	o.flushedAt = now
 	clear(o.openDatagrams)
-	return o.budget.tokens >= 0
+	if o.budget.tokens < 0 {
+		return false
+	}
+	o.reportsLead = !o.reportsLead // by turns, so that neither can starve the other
+	return true
 }
 
 // write appends a message to the open datagram for to, or to a new one.

@@ -119,24 +119,27 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 	h := wire.Header{Node: uint64(e.self.id), Incarnation: e.self.incarnation}
 	o.writeCalls(out, h)
 	left := reportsPerFlush
-	for u := range urgencies {
-		n := 0
-		for ; n < len(o.replies[u]) && o.budget.tokens >= 0; n++ {
-			a := o.replies[u][n]
-			o.write(out, h, a.node, func(b []byte) []byte { return o.writeReply(u, a, b) })
-		}
-		o.queued -= n
-		o.replies[u] = dropFirst(o.replies[u], n)
-
-		n = 0 // only those queued now: answers to this node itself may queue more
-		for queued := min(left, len(o.reports[u])); n < queued && o.budget.tokens >= 0; n++ {
-			e.sendReport(now, out, h, o.reports[u][n], members)
-		}
-		left -= n
-		o.queued -= n
-		o.reports[u] = dropFirst(o.reports[u], n)
+	if o.reportsLead {
+		left -= e.sendReports(now, out, h, reportWaiting, left, members)
 	}
+	o.writeGrants(out, h)
+	for u := range urgencies {
+		left -= e.sendReports(now, out, h, u, left, members)
+	}
+	o.writeRecalls(out, h) // they only speed up reports that come anyway
 	o.writeMoves(out, h)
+}
+
+// sendReports sends up to most reports of one urgency, as far as the byte budget allows, and returns their number. It
+// sends only those that are queued now, because answers to this node itself may queue more.
+func (e *Engine) sendReports(now time.Duration, out *Output, h wire.Header, u urgency, most int, members *membership) (n int) {
+	o := &e.outbox
+	for queued := min(most, len(o.reports[u])); n < queued && o.budget.tokens >= 0; n++ {
+		e.sendReport(now, out, h, o.reports[u][n], members)
+	}
+	o.queued -= n
+	o.reports[u] = dropFirst(o.reports[u], n)
+	return n
 }
 
 // sendReport makes the report of en and sends it to the home.
