@@ -167,11 +167,19 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	}
 	handover.Seq = sequenceAt(now)
 	handover.Missing = pool.capacity() - pool.bucket.tokens - pool.leasedTokens(now, mesh.changesInOrder)
-	if !pool.followsFailure { // a pool that started empty also lacks tokens that no request has used
+	if !pool.handsOverLostCount(hs.members.homeOf(k)) { // a pool that started empty also lacks tokens that no request has used
 		handover.Missing = min(handover.Missing, float64(pool.charged))
 	}
 	handover.Missing += pool.movingOverdraft(now)
 	return handover
+}
+
+// handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
+// receiver was only unreachable, and still has the real count. It also does not if the client has left a fifth or
+// more of its tokens unused since the failure, because such a client has probably not used them before either.
+func (pool *keyPool) handsOverLostCount(to *peer) bool {
+	hasSurvived := to.hasFailed && to.incarnation == to.failedAs
+	return pool.followsFailure && !hasSurvived && 4*pool.bucket.tokens < float64(pool.charged)
 }
 
 // leasedTokens returns the tokens of the leases that the new home does not adopt. It charges what the nodes have used

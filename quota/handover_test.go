@@ -285,3 +285,42 @@ func TestTheCrashOfAHomeLetsALimitPerMinuteBeExceededByATenthAtMost(t *testing.T
 		t.Errorf("%d requests are admitted in ten seconds, want at most %d", got, refilled+tenth)
 	}
 }
+
+// The interim home does not know the count, but the home that was cut off still has it.
+func TestABurstIsNotChargedTwiceWhenAPartitionEnds(t *testing.T) {
+	l := rate("l", 1, 60)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	user := (home + 1) % 3
+	m.send(user, a, 30, 10*ms)
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.setState(home, quota.Failed)
+	m.members(home, func(int) quota.MemberState { return quota.Failed })
+	m.send(user, a, 15, 300*ms)
+	m.cut = func(int, int) bool { return false }
+	for i := range 3 {
+		m.members(i, func(int) quota.MemberState { return quota.Alive })
+	}
+	m.run(20 * time.Second)
+	if got := m.send(user, a, 25, 10*ms); got != 25 {
+		t.Errorf("%d of 25 requests are admitted after the partition", got)
+	}
+}
+
+func TestAQuietClientHasItsBurstWhenACrashedHomeReturns(t *testing.T) {
+	l := rate("l", 1, 60)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	user := (home + 1) % 3
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.setRefused(home)
+	m.send(user, a, 3, 1500*ms)
+	m.cut = func(int, int) bool { return false }
+	m.join(home)
+	m.send(user, a, 10, 1500*ms)
+	if got := m.send(user, a, 40, 10*ms); got != 40 {
+		t.Errorf("%d of 40 requests are admitted after the return of the home", got)
+	}
+}

@@ -39,6 +39,7 @@ type peer struct {
 	state       MemberState
 	refused     bool // as in Member
 	failedAt    time.Duration
+	failedAs    uint32        // the incarnation that has failed
 	backBy      time.Duration // it has left in good order, and may be restarting until then
 	hasFailed   bool          // it has failed, and not left since
 	silent      bool          // it stopped to report or to answer, and nothing was heard of it since
@@ -69,6 +70,7 @@ func (p *peer) setState(now time.Duration, state MemberState) {
 	case state == p.state:
 	case state == Failed:
 		p.failedAt = now
+		p.failedAs = p.incarnation
 	case state == Left && p.state == Alive:
 		p.backBy = now + restartTime
 	}
