@@ -139,7 +139,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		case !m.wasHome(hs.self, k):
 		case pool.limit.durable() && !hs.self.retired: // there are many such keys, so the new home asks for those it needs
 		case m.sent+len(all) < maxHandovers:
-			if handover := hs.giveUp(now, k, pool); handover.Missing >= 1 {
+			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 {
 				all = append(all, pendingHandover{to.id, handover})
 			}
 		}

@@ -324,3 +324,20 @@ func TestAQuietClientHasItsBurstWhenACrashedHomeReturns(t *testing.T) {
 		t.Errorf("%d of 40 requests are admitted after the return of the home", got)
 	}
 }
+
+// A tiny part of the token has refilled by the time of the handover.
+func TestASingleUseOfALongQuotaIsKeptWhenTheHomeLeaves(t *testing.T) {
+	l := rate("l", 5.0/86400, 5)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	for _, e := range m.engines {
+		e.NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+	}
+	home := m.home(a)
+	user := (home + 1) % 3
+	m.send(user, a, 1, time.Second)
+	m.leave(home)
+	if got := m.spend(user, a); got != 4 {
+		t.Errorf("%d requests are admitted of a quota of 5 after one was used, want 4", got)
+	}
+}
