@@ -175,11 +175,12 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 }
 
 // handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
-// receiver was only unreachable, and still has the real count. It also does not if the client has left a fifth or
-// more of its tokens unused since the failure, because such a client has probably not used them before either.
+// receiver was only unreachable, and still has the real count. It also does not if the client has left more than a
+// fifth of its tokens unused since the failure, because such a client has probably not used them before either.
 func (pool *keyPool) handsOverLostCount(to *peer) bool {
 	hasSurvived := to.hasFailed && to.incarnation == to.failedAs
-	return pool.followsFailure && !hasSurvived && 4*pool.bucket.tokens < float64(pool.charged)
+	spare := pool.bucket.tokens - 2 // a slow limit can collect two tokens between the requests of a greedy client
+	return pool.followsFailure && !hasSurvived && 4*spare <= float64(pool.charged)
 }
 
 // leasedTokens returns the tokens of the leases that the new home does not adopt. It charges what the nodes have used
