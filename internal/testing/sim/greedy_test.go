@@ -211,9 +211,13 @@ func (p *connectionPool) judge(held *heldRequest) {
 // announceTime is how long a node may take to tell the other nodes that it uses another slot.
 const announceTime = 2 * time.Second
 
+// toldNodes is how many nodes get the count of a node's slots: the node that keeps the count, and its six successors.
+const toldNodes = 7
+
 // unannounced returns how many of the open requests a node can't know of, although they got their slots from the
 // undivided limit. They began just before their node was cut off from that node's side, or while a third node still
-// reached both. The result is at most the side's share of the limit. p.mu is locked.
+// reached both. In a large mesh, a small side may also have none of the nodes that were told.
+// The result is at most the side's share of the limit. p.mu is locked.
 func (p *connectionPool) unannounced(node int) (count int) {
 	var side []int
 	for other, state := range p.tr.model.now().nodes {
@@ -228,7 +232,8 @@ func (p *connectionPool) unannounced(node int) (count int) {
 		isUndivided := func(t *truth) bool { return !isCutOff(t) || t.haveGoBetween(h.node, node) }
 		told := h.since.Add(announceTime)
 		wasNeverTold := told.Before(time.Now()) && p.tr.model.always(told, time.Now(), isCutOff)
-		if wasNeverTold && p.tr.model.always(h.since, h.since, isUndivided) && !isUndivided(p.tr.model.now()) {
+		mayBeLeftOut := len(p.tr.shape.nodes)-len(side) >= toldNodes
+		if (wasNeverTold || mayBeLeftOut) && p.tr.model.always(h.since, h.since, isUndivided) && !isUndivided(p.tr.model.now()) {
 			count++
 		}
 	}
