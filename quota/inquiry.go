@@ -123,7 +123,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve
 	needed, unmet := pool.slotNeeds()
-	if unmet == 0 && pool.leasedRate <= room {
+	if pool.leasedRate+unmet <= room { // the holders get what they lack with their next reports
 		return false
 	}
 	for i := range pool.holders {

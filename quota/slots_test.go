@@ -632,3 +632,29 @@ func TestANewStandingShareIsCededIfTheKeyIsUsedUp(t *testing.T) {
 		t.Error("a slot is given out although the home uses all of them")
 	}
 }
+
+// Requests wait until the new home has heard from all nodes. There is room for them, so no slots are recalled.
+func TestANodeKeepsItsStandingShareWhenTheHomeReturns(t *testing.T) {
+	l := slots(200)
+	a := ask(l, "acme")
+	for delay := 5 * ms; delay < 80*ms; delay += 3 * ms {
+		m := newMesh(t, 3, l)
+		home := m.home(a)
+		quiet := (home + 1) % 3
+		m.leave(home)
+		m.run(5 * time.Second)
+		m.delay = func(*rand.Rand) time.Duration { return delay }
+		m.join(home)
+		for range 20 { // more than a standing share
+			m.take((home+2)%3, a)
+		}
+		m.run(30 * ms)
+		for range 50 {
+			m.run(10 * ms)
+			if m.take(quiet, a).Verdict != quota.Allow {
+				t.Fatalf("with a delay of %v, a request within the standing share is not admitted at once", delay)
+			}
+			m.release(quiet, a)
+		}
+	}
+}
