@@ -110,6 +110,7 @@ func (tr *traffic) joinNode(r *rand.Rand) {
 	}
 	m.dir = filepath.Join(tr.dir, fmt.Sprintf("%s.new%d", m.name, m.starts))
 	tr.log.logf("%s gets an empty disk", m.name)
+	tr.model.change(func(t *truth) { t.newNodeAt = time.Now() })
 	tr.start(m)
 }
 

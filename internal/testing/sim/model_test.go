@@ -51,7 +51,12 @@ type truth struct {
 
 	loss     float64       // the share of the datagrams that are lost
 	lateness time.Duration // the longest time by which a datagram is late
+
+	newNodeAt time.Time // when a node last started with an empty disk
 }
+
+// hasPromptNetwork reports whether no datagram is lost or late.
+func (t *truth) hasPromptNetwork() bool { return t.loss == 0 && t.lateness == 0 }
 
 // regionsConnected reports whether traffic flows between two regions.
 func (t *truth) regionsConnected(a, b int) bool { return !t.cuts[[2]int{a, b}] }
@@ -68,7 +73,7 @@ func (t *truth) nodesConnected(a, b int) bool {
 // the states of servers.
 func (t *truth) isHealthy() bool {
 	hasFailedNode := slices.Contains(t.nodes, nodeCrashed) || slices.Contains(t.nodes, nodePaused)
-	return !hasFailedNode && !slices.Contains(t.isolated, true) && len(t.cuts) == 0 && t.loss == 0 && t.lateness == 0
+	return !hasFailedNode && !slices.Contains(t.isolated, true) && len(t.cuts) == 0 && t.hasPromptNetwork()
 }
 
 // model is the history of a scenario. It is safe for concurrent use.

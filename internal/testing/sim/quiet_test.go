@@ -75,9 +75,25 @@ func (tr *traffic) useSlots(r *rand.Rand, clients int) {
 }
 
 func (tr *traffic) expectAdmission(x *exchange) {
-	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) {
+	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) && !tr.waitedForNewNode(x) {
 		tr.broken(noFalseRejection, x, "the tenant uses at most 80 %% of its limit, and the mesh is healthy")
 	}
+}
+
+// longestWait is how long a request waits for a count that moves.
+const longestWait = 500 * time.Millisecond
+
+// waitedForNewNode reports whether a request has waited in vain while a new node joined a mesh with the wan profile.
+// Such a node knows only its seeds. The other nodes hear of it by gossip, whose rounds are 500 ms apart.
+func (tr *traffic) waitedForNewNode(x *exchange) bool {
+	isJoining := x.ended.Sub(tr.model.now().newNodeAt) < 2*time.Second
+	return tr.scenario.profile == "wan" && isJoining && x.took() >= longestWait
+}
+
+// countsMayMove reports whether a node has started so recently that it may still be learning its counts. If answers are
+// late during that time, a request is rejected instead of risking an excess.
+func (tr *traffic) countsMayMove(x *exchange) bool {
+	return !tr.model.always(x.began.Add(-joinTime), x.ended, func(t *truth) bool { return !slices.Contains(t.nodes, nodeStarting) })
 }
 
 // useLittle starts a client that sends one request at a time, for one of several tenants with large limits. A node's
@@ -94,6 +110,7 @@ func (tr *traffic) useLittle(r *rand.Rand) {
 		hasMetOthers := tr.model.ended(x.began.Add(-joinTime), x.ended, (*truth).hasOneNode)
 		switch {
 		case hasJoined, hasMetOthers:
+		case tr.countsMayMove(x) && !tr.model.always(x.began.Add(-joinTime), x.ended, (*truth).hasPromptNetwork):
 		case x.status == http.StatusTooManyRequests:
 			tr.broken(noFalseRejection, x, "it is the tenant's only request, and the node's share of the limit is unused")
 		case x.took() > 20*time.Millisecond && !wasAlone && tr.wasHealthy(x.began, x.ended):

@@ -72,7 +72,7 @@ const silenceTime = 30 * time.Second
 // answersMayBeLate reports whether a node may have waited in vain for another node's answer from one time to another.
 // That ends when the mesh has declared the unreachable nodes failed, even though the fault lasts.
 func (tr *traffic) answersMayBeLate(from, to time.Time) bool {
-	if !tr.model.always(from.Add(-2*time.Second), to, func(t *truth) bool { return t.loss == 0 && t.lateness == 0 }) {
+	if !tr.model.always(from.Add(-2*time.Second), to, (*truth).hasPromptNetwork) {
 		return true
 	}
 	for a := range tr.shape.nodes {
