@@ -196,7 +196,21 @@ func (c *clientConns) drain(by time.Time) bool {
 // everything. It reports whether all have by the given time. With unused, it also closes those of clients
 // that have only just connected.
 func (c *clientConns) finish(by time.Time, unused bool) bool {
-	for left := c.all(); ; time.Sleep(drainPoll) {
+	return finishAll(c.all(), by, unused)
+}
+
+// openedSince returns the open connections that are not among the earlier ones.
+func (c *clientConns) openedSince(earlier []*clientConn) []*clientConn {
+	isEarlier := make(map[*clientConn]bool, len(earlier))
+	for _, conn := range earlier {
+		isEarlier[conn] = true
+	}
+	return slices.DeleteFunc(c.all(), func(conn *clientConn) bool { return isEarlier[conn] })
+}
+
+// finishAll is finish for some connections. It modifies left.
+func finishAll(left []*clientConn, by time.Time, unused bool) bool {
+	for ; ; time.Sleep(drainPoll) {
 		now, busy := time.Now(), false
 		left = slices.DeleteFunc(left, func(conn *clientConn) bool {
 			ended, waits := conn.leave(now, unused)

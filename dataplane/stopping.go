@@ -42,12 +42,16 @@ func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
 		}
 		setAccepting(lns, true) // one of those that came meanwhile takes long
 	}
+	earlier := s.clients.all()
 	if left := slices.DeleteFunc(slices.Clone(lns), func(ln Listener) bool { return ln.Kept }); len(left) > 0 {
 		setAccepting(left, true) // to close it would disconnect those who wait
 		time.Sleep(2 * drainPoll)
 	}
 	for _, ln := range lns {
 		_ = ln.Close()
+	}
+	if least := time.Now().Add(doorClosed); by.Before(least) { // long requests have left no time for the last clients
+		finishAll(s.clients.openedSince(earlier), least, true)
 	}
 	return by
 }
