@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/internal/pacing"
@@ -48,14 +49,18 @@ func mostUnread(t *testing.T, p *pacing.Pacer, requests int) int64 {
 		t.Fatal(err)
 	}
 	defer r.Close()
+	arrived := make(chan struct{})
 	var all sync.WaitGroup
 	for range requests {
 		all.Go(func() {
+			<-arrived
 			p.Wait(1)
 			_, _ = w.Write([]byte{0})
 		})
 	}
+	synctest.Wait()
 	go func() {
+		close(arrived)
 		all.Wait()
 		_ = w.Close()
 	}()
@@ -70,10 +75,13 @@ func mostUnread(t *testing.T, p *pacing.Pacer, requests int) int64 {
 
 func TestResponsesAreReadBeforeAllRequestsOfABurstBegin(t *testing.T) {
 	const requests, goal = 1000, 128
-	p := busyPacer(t, 1)
-	if got := leastOf(goal, func() int64 { return mostUnread(t, p, requests) }); got > goal {
-		t.Errorf("%d of %d responses were unread at one time, want at most %d", got, requests, goal)
-	}
+	// The Pacer stops pacing after a late poll. In virtual time no poll is late, however busy the machine is.
+	synctest.Test(t, func(t *testing.T) {
+		p := busyPacer(t, 1)
+		if got := leastOf(goal, func() int64 { return mostUnread(t, p, requests) }); got > goal {
+			t.Errorf("%d of %d responses were unread at one time, want at most %d", got, requests, goal)
+		}
+	})
 }
 
 func TestWorkThatNeverEndsDoesNotHoldBackEachBatch(t *testing.T) {
