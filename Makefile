@@ -72,17 +72,18 @@ test-long: ## what make test leaves out: all tests with real processes, and the 
 # failover and the simulation, it runs the tests that are marked //test:race. race-e2e runs the tests with processes.
 UNRACED := /(cmd/meshgw|cmd/meshgw-kubernetes/internal/(derive|ingress|policy)|internal/testing/(e2e|sim|scalesim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
+RACE := -race -exec '"$(CURDIR)/scripts/race-test"'
 .PHONY: race
 race race-e2e: CGO_ENABLED := 1
 race: ## the short tests of all five programs under the race detector (needs a C compiler)
-	$(GO_TEST) -race -short $$($(TESTED) | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
-	tests=$$(scripts/marked-tests race quota failover) && $(GO_TEST) -race -run "$$tests" ./quota ./failover
-	tests=$$(scripts/marked-tests race internal/testing/sim) && $(GO_TEST) -race -short -run "$$tests" ./internal/testing/sim
-	cd scripts && $(GO_TEST) -race -short ./bench ./chaosrunner
+	$(GO_TEST) $(RACE) -short $$($(TESTED) | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
+	tests=$$(scripts/marked-tests race quota failover) && $(GO_TEST) $(RACE) -run "$$tests" ./quota ./failover
+	tests=$$(scripts/marked-tests race internal/testing/sim) && $(GO_TEST) $(RACE) -short -run "$$tests" ./internal/testing/sim
+	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaosrunner
 
 .PHONY: race-e2e
 race-e2e: ## real processes under the race detector (minutes)
-	go test -race -p 1 -parallel 1 -timeout 60m ./internal/testing/e2e ./cmd/meshgw-docker ./cmd/meshgw-events ./cmd/meshgw-xds ./cmd/meshgw-kubernetes/...
+	go test $(RACE) -p 1 -parallel 1 -timeout 60m ./internal/testing/e2e ./cmd/meshgw-docker ./cmd/meshgw-events ./cmd/meshgw-xds ./cmd/meshgw-kubernetes/...
 
 .PHONY: test-http2
 test-http2: ## the tests with processes that are marked //test:http2, with HTTP/2 clients (minutes)
