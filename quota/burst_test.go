@@ -219,3 +219,21 @@ func TestARequestThatHasStoppedWaitingDoesNotUseUpTheKey(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaseThatArrivesLateIsGivenBack(t *testing.T) {
+	l := rate("l", 2, 120)
+	l.Isolated = 0 // the request is rejected, so the node has nothing more to report
+	m := newMesh(t, 2, l)
+	m.delay = func(*rand.Rand) time.Duration { return 500 * ms }
+	a := ask(l, "client")
+	home := m.home(a)
+	m.send(m.notHome(a), a, 1, 0)
+	m.run(3 * time.Second)
+	m.delay = func(*rand.Rand) time.Duration { return ms }
+	m.afterStep = func() {
+		if silent := m.engines[home].Silent(); len(silent) > 0 {
+			t.Fatalf("the home takes the nodes %v for silent, and holds back their shares", silent)
+		}
+	}
+	m.send(home, a, 1, 0)
+}

@@ -58,14 +58,11 @@ func (e *Engine) visitWoken(now time.Duration, members *membership) {
 	e.visiting = e.table.drainWoken(e.visiting)
 	e.visitEach(func(en *entry) {
 		en.wakePending = false
-		if !en.scheduled {
-			en.scheduled = true
-			after := members.period
-			if !en.isLeased && en.hasInitialTokens(members) {
-				after = rareUseAfter + wheel.Step // the wheel can be early by one step
-			}
-			e.wheel.Add(en, now+after)
+		after := members.period
+		if !en.isLeased && en.hasInitialTokens(members) {
+			after = rareUseAfter + wheel.Step // the wheel can be early by one step
 		}
+		e.schedule(en, now+after)
 		if en.slots != nil && en.hasWaiters() {
 			en.fill(now, members)
 			e.serveWaiting(now, en, members)
@@ -82,11 +79,18 @@ func (e *Engine) visitDue(now time.Duration, members *membership) {
 	e.visitEach(func(en *entry) {
 		en.scheduled = false
 		if after := en.visit(now, members); after > 0 {
-			en.scheduled = true
-			e.wheel.Add(en, now+after)
+			e.schedule(en, now+after)
 		}
 		e.serveWaiting(now, en, members)
 	})
+}
+
+// schedule plans a visit of en, unless one is planned already. en is locked.
+func (e *Engine) schedule(en *entry, at time.Duration) {
+	if !en.scheduled {
+		en.scheduled = true
+		e.wheel.Add(en, at)
+	}
 }
 
 // visitEach calls visit for each entry of visiting, locked, and queues its report if one is due
@@ -164,9 +168,8 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	r := en.makeReport(now, to)
 	e.tellSuccessors(now, en, members)
 	tiny := len(members.live) > 1 && en.limit.Rate/float64(members.known)*members.period.Seconds() < 0.5
-	if !en.scheduled && to != e.self { // to check whether it was answered
-		en.scheduled = true
-		e.wheel.Add(en, now+idlePeriods*members.period)
+	if to != e.self { // to check whether it was answered
+		e.schedule(en, now+idlePeriods*members.period)
 	}
 	en.mu.Unlock()
 	if to != e.self {

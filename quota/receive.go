@@ -114,8 +114,12 @@ func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Gra
 		from.sample(trip)
 		e.roundTrips.sample(trip)
 	}
+	if en.isLeased { // a late lease may find the key idle, and must still be given back
+		e.schedule(en, now+members.period)
+	}
 	e.serveWaiting(now, en, members)
-	if en.giveSpareBack(now); en.reportDue {
+	en.giveSpareBack(now)
+	if en.reportDue {
 		e.outbox.queueReport(en)
 	}
 }
