@@ -14,7 +14,7 @@ const (
 )
 
 // A census is how many members another node counts while it cannot reach all of them. A node that joins during a
-// partition never hears of the nodes on the other side. Without a census, it would give its own side the whole limit.
+// partition hears of few or none of the nodes on the other side. Without a census, it would give its own side too much.
 // The message is a handover without a key or a limit, whose Seq is the number.
 type census struct {
 	known int
@@ -23,14 +23,14 @@ type census struct {
 
 // sendCensus tells some nodes how many members this node counts, if it misses any of them itself.
 func (e *Engine) sendCensus(now time.Duration, members *membership) {
-	if members.reachable == members.known || members.usesCensus || members.retired || now < e.nextCensus {
+	if members.reachable == members.counted || members.retired || now < e.nextCensus {
 		return
 	}
 	e.nextCensus = now + censusInterval
 	self := slices.Index(members.live, e.self)
 	for i := 1; i < min(len(members.live), censusReaders+1); i++ {
 		if p := members.live[(self+i)%len(members.live)]; p.cooperates && p.state == Alive {
-			e.outbox.queueHandovers([]pendingHandover{{p.id, wire.Handover{Seq: int64(members.known)}}})
+			e.outbox.queueHandovers([]pendingHandover{{p.id, wire.Handover{Seq: int64(members.counted)}}})
 		}
 	}
 }
@@ -44,16 +44,20 @@ func (e *Engine) receiveCensus(now time.Duration, from *peer, m *wire.Handover) 
 	}
 }
 
-// largestCensus returns the most members that another node counts. It returns 0 if this node has seen a node fail,
-// because it then knows as much as the others.
+// largestCensus returns the most members that another node counts. It returns 0 if this node has seen as many nodes,
+// because it may then be the first to know that a failed node's process has ended.
 func largestCensus(now time.Duration, peers map[NodeID]*peer) (known int) {
+	seen := 0
 	for _, p := range peers {
-		if p.failedWithin(now, forgetFailed) {
-			return 0
+		if p.live() || p.failedWithin(now, forgetFailed) {
+			seen++
 		}
 		if now < p.census.until {
 			known = max(known, p.census.known)
 		}
+	}
+	if known <= seen {
+		return 0
 	}
 	return known
 }

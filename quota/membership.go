@@ -176,8 +176,8 @@ type membership struct {
 	live             []*peer  // by id
 	salts            []uint64 // of live, for rendezvous hashing
 	reachable        int      // live nodes that are not suspect
-	known            int      // live nodes, and failed ones that still count; at least 1
-	usesCensus       bool     // known is what another node counts
+	counted          int      // live nodes, and failed ones that still count; at least 1
+	known            int      // counted, or the larger census of another node
 	liveFraction     float64  // see divide
 	restarting       *peer    // see findRestarting; nil while all nodes can be reached
 	previousFraction float64  // in force until fractionRisesAt, if it is lower
@@ -216,11 +216,8 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 	for _, p := range members.live {
 		members.salts = append(members.salts, mix(uint64(p.id)))
 	}
-	members.known = countKnown(now, len(members.live), peers)
-	if told := largestCensus(now, peers); told > members.known {
-		members.known = told
-		members.usesCensus = true
-	}
+	members.counted = countKnown(now, len(members.live), peers)
+	members.known = max(members.counted, largestCensus(now, peers))
 	members.divide(now, peers, last)
 	members.previousFraction, members.fractionRisesAt, members.lastChangeAt, members.lastFailureAt = members.liveFraction, now, last.lastChangeAt, last.lastFailureAt
 	changed := differences(members.live, last.live)

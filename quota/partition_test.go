@@ -157,7 +157,14 @@ func TestANodeThatJoinsDuringAPartitionLeavesTheOtherSideItsShare(t *testing.T) 
 	if got := admitted(); got > 550 {
 		t.Errorf("%d requests were admitted in ten seconds, and the limit allows 550", got)
 	}
-	m.engines[side[1]].SetMembers(m.now, reached) // the operator removes the other nodes
+	far := quota.Member{ID: quota.NodeID((newcomer+2)%4 + 1), State: quota.Failed, Cooperates: true}
+	m.engines[newcomer].SetMembers(m.now, append(slices.Clone(reached), far))
+	if got := admitted(); got > 550 {
+		t.Errorf("%d requests were admitted after the new node saw one of two nodes fail, and the limit allows 550", got)
+	}
+	for _, i := range side { // the operator removes the other nodes
+		m.engines[i].SetMembers(m.now, reached)
+	}
 	if got := admitted(); got < 700 {
 		t.Errorf("%d requests were admitted after one side got the whole limit", got)
 	}
