@@ -126,6 +126,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	now -= e.epoch
 	missing := maps.Clone(e.peers)
 	delete(missing, e.self.id)
+	var crashed []*peer
 	for _, m := range members {
 		delete(missing, m.ID)
 		if m.ID == e.self.id {
@@ -150,6 +151,9 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		if p.retired {
 			m.State = Left // the membership may not know yet
 		}
+		if p.live() && m.State == Failed && m.Refused {
+			crashed = append(crashed, p)
+		}
 		p.setState(now, m.State)
 		p.hasFailed = p.state == Failed || p.hasFailed && p.state != Left
 	}
@@ -158,11 +162,14 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		delete(e.peers, id)
 	}
 	e.refreshMembership(now)
+	for _, p := range crashed {
+		e.announceCrash(p)
+	}
 }
 
 // Silent returns the nodes that stopped to report or to answer without leaving, and were not heard of since. If the
 // address of one refuses connections, its process has ended: then the caller does not have to wait for the membership, and
-// sets Failed and Refused.
+// sets Failed and Refused. The other nodes are then told, and return that node as silent too.
 func (e *Engine) Silent() (all []NodeID) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()

@@ -53,7 +53,8 @@ type peer struct {
 	unansweredSince time.Duration // when the first of them was sent
 	avoidUntil      time.Duration // it did not answer: other nodes act as home until then
 
-	census census // the last that it has sent
+	census         census // the last that it has sent
+	crashAnnounced bool   // another node has told all nodes that its process has ended
 
 	heardAt time.Duration // when its last datagram arrived
 	pings   int           // sent since then: see watch
@@ -135,6 +136,7 @@ func (p *peer) countReport(now time.Duration) {
 // forgetSilence forgets the reports that the peer's earlier process has not answered.
 func (p *peer) forgetSilence() {
 	p.silent = false
+	p.crashAnnounced = false
 	p.unanswered = 0
 	p.avoidUntil = 0
 }

@@ -31,6 +31,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 		return nil
 	}
 	from.silent = false
+	from.crashAnnounced = false
 	from.heardAt = now
 	from.pings = 0
 	if h.Incarnation > from.incarnation {
@@ -81,8 +82,12 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 // the same datagram is answered.
 func (e *Engine) receiveHoldings(now time.Duration, from *peer, msgs []wire.Message) {
 	for i := range msgs {
-		if msgs[i].Kind == wire.KindHolding {
-			e.homes.receiveHandover(now, from, &msgs[i].Handover)
+		switch m := &msgs[i]; {
+		case m.Kind != wire.KindHolding:
+		case isCrash(&m.Handover):
+			e.receiveCrash(&m.Handover)
+		default:
+			e.homes.receiveHandover(now, from, &m.Handover)
 		}
 	}
 }
