@@ -98,7 +98,7 @@ func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members
 	formerHome := members.successors(k, 1)
 	for _, p := range members.live {
 		if pool.limit.Slots == 0 && slices.Contains(formerHome, p) || pool.limit.Slots > 0 && pool.awaitsReportOf(p) {
-			e.inquire(now, p, k, pool.limit)
+			e.inquire(now, p, k, pool)
 			asked = true
 		}
 	}
@@ -139,16 +139,16 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 	for _, p := range mesh.live {
 		holder := pool.holderOf(p.id)
 		if holder != nil && holder.silent || reserve > 0 && (holder == nil || !holder.leased) {
-			e.inquire(now, p, k, pool.limit)
+			e.inquire(now, p, k, pool)
 			asked = true
 		}
 	}
 	return asked
 }
 
-// inquire sends an inquiry to a node, which may be this node.
-func (e *Engine) inquire(now time.Duration, p *peer, k Key, l *Limit) {
-	q := wire.Inquiry{Key: uint64(k), Limit: uint64(l.id())}
+// inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
+func (e *Engine) inquire(now time.Duration, p *peer, k Key, pool *keyPool) {
+	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: !pool.isLearning(now)}
 	switch {
 	case p == e.self:
 		e.answerInquiry(now, p, &q)
@@ -177,6 +177,7 @@ func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
 		en.mu.Lock()
 		defer en.mu.Unlock()
 		if !en.evicted && en.key == k {
+			en.slots.recalled = en.slots.recalled || q.Recall
 			e.reportExactly(en)
 		}
 		e.repeatHoldings(now, from, k)

@@ -22,7 +22,7 @@ type slotLease struct {
 	answeredAt time.Duration // when the last lease arrived
 	confirmed  int64         // slots in use that the home knows of, and holds back if this node becomes silent
 	exact      bool          // the next report asks for no spare slots, because the home has asked for it
-	recalled   bool          // the home has asked with a recall, so it is short of slots
+	recalled   bool          // the home has asked because it is short of slots
 
 	toldCount int64         // the slots in use that tellSuccessors last sent,
 	toldAt    time.Duration // and when; also when the node began to use slots
@@ -92,7 +92,7 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	want = max(want, s.share)
 	if s.exact {
 		want = need
-		if s.moving && !s.recalled { // a new home only wants to know what is in use
+		if !s.recalled { // a new home only wants to know what is in use
 			want = max(need, s.usable())
 		}
 		s.exact = false

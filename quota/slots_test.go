@@ -658,3 +658,25 @@ func TestANodeKeepsItsStandingShareWhenTheHomeReturns(t *testing.T) {
 		}
 	}
 }
+
+func TestAStandingShareSurvivesTheInquiryOfAHomeThatTakesOverLate(t *testing.T) {
+	l := slots(200)
+	for offset := range 2 { // one of the two remaining nodes is the new home
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		gone := m.home(a)
+		early := (gone + 1 + offset) % 3
+		late := (gone + 2 - offset) % 3
+		hasLeft := func(j int) quota.MemberState {
+			return map[int]quota.MemberState{gone: quota.Left}[j]
+		}
+		m.members(early, hasLeft)
+		m.run(6 * time.Second)
+		m.members(late, hasLeft)
+		m.take(late, a)
+		m.run(50 * ms)
+		if d := m.take(early, a); d.Verdict != quota.Allow {
+			t.Errorf("got %v for a request within the standing share of node %d", d.Verdict, early+1)
+		}
+	}
+}

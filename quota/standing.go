@@ -26,12 +26,10 @@ type standingSlots struct {
 	share    int64 // see Limit.standingShare
 	retained int64 // the node has ceded all slots above this number
 	reserved int64 // the part of share that the home has had time to reserve
-	moving   bool  // keys have just got new homes, which ask every node about its slots
 }
 
 func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *membership) {
 	s.share = l.standingShare(members.known, members.cooperative)
-	s.moving = now-members.lastChangeAt < 3*leaseTTL // a pool may begin to learn for 2*leaseTTL, and learns for leaseTTL
 	switch {
 	case members.retired, now < members.sharesBeginAt:
 		s.reserved = 0

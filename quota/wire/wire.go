@@ -87,7 +87,7 @@ const (
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
 	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated
+	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall
 	flagClaim    = 0x20 // in LEASE: crowded
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
@@ -249,13 +249,18 @@ func (h *Handover) Append(b []byte) []byte {
 // An Inquiry is the message INQUIRY, with which the home of a key asks another node what it knows of
 // the key. Nodes before version 0.5.0 do not know it.
 type Inquiry struct {
-	Key   uint64
-	Limit uint64
+	Key    uint64
+	Limit  uint64
+	Recall bool // the home is short of slots, so the node is to cede its standing share
 }
 
 // Append appends the encoding of q.
 func (q *Inquiry) Append(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint64(append(b, byte(KindInquiry)), q.Key)
+	k := byte(KindInquiry)
+	if q.Recall {
+		k |= flagStarving
+	}
+	b = binary.LittleEndian.AppendUint64(append(b, k), q.Key)
 	return binary.LittleEndian.AppendUint64(b, q.Limit)
 }
 
@@ -329,7 +334,7 @@ func (d *decoder) message() (m Message, known bool) {
 	case KindHandover, KindHolding:
 		m.Handover = d.handover(m.Kind, key)
 	case KindInquiry:
-		m.Inquiry = Inquiry{Key: key, Limit: d.u64()}
+		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
 	case KindCall:
 		m.Call = d.call(k, key)
 	case KindAnswer:
