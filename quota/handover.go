@@ -126,8 +126,13 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 	for _, k := range keys {
 		to := hs.members.homeOf(k)
 		pool := hs.byKey[k]
+		if pool == nil {
+			continue
+		}
+		if pool.limit.Slots > 0 && to.state == Suspect && m.sent+len(all) < maxHandovers {
+			all = append(all, hs.holdingsForNextHome(now, k, pool)...)
+		}
 		switch {
-		case pool == nil:
 		case to == hs.self:
 			pool.takenOver = pool.takenOver && !hs.members.wasAlone // the mesh may know more of the key
 		case m.stayedAt(to, k):

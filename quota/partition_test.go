@@ -227,3 +227,35 @@ func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 		t.Errorf("%d requests are admitted, and this side's part of the limit allows %d", admitted, most)
 	}
 }
+
+// The restarted node takes the home for failed, while its neighbor still waits for gossip to say so.
+func TestANodeThatRestartsEarlyInAPartitionLearnsOfTheSlotsOnTheOtherSide(t *testing.T) {
+	l := &quota.Limit{Name: "l", Slots: 40, Hold: quota.HoldAuto, Isolated: 0.5}
+	for offset := range 2 { // one node of the side is the next home
+		m := newMesh(t, 4, l)
+		a := ask(l, "client")
+		home := m.home(a)
+		restarted := (home + 1 + offset) % 4
+		neighbor := (home + 2 - offset) % 4
+		user := (home + 3) % 4
+		m.fill(user, a, 40)
+		m.run(2 * time.Second)
+		side := []int{restarted, neighbor}
+		m.cut = func(from, to int) bool { return slices.Contains(side, from) != slices.Contains(side, to) }
+		view := func(i int, far, ofRestarted quota.MemberState) {
+			m.members(i, func(j int) quota.MemberState {
+				return map[int]quota.MemberState{home: far, user: far, restarted: ofRestarted}[j]
+			})
+		}
+		view(neighbor, quota.Suspect, quota.Left)
+		m.run(5 * time.Second)
+		m.incs[restarted]++
+		m.boot(restarted)
+		view(restarted, quota.Failed, quota.Alive)
+		view(neighbor, quota.Suspect, quota.Alive)
+		m.run(4 * time.Second)
+		if got := m.send(restarted, a, 40, 100*ms); got > 4 {
+			t.Errorf("node %d admits %d requests, and all 40 slots are in use", restarted+1, got)
+		}
+	}
+}

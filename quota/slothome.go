@@ -241,6 +241,16 @@ func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peer) (al
 	return all
 }
 
+// holdingsForNextHome returns the holdings for the node that will replace a suspect home. If that node has just
+// started, it knows of no slots, and may already take the home for failed.
+func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool *keyPool) []pendingHandover {
+	next := hs.members.highestRanked(k, func(p *peer) bool { return p.state == Alive })
+	if next == nil || next == hs.self || !next.cooperates {
+		return nil
+	}
+	return hs.holdings(now, k, pool, next)
+}
+
 // becomeSuccessor reduces the pool of a key that has moved to what a successor knows, which is the slots that other
 // nodes use. The key may return before these nodes have sent their counts to this node again.
 func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
