@@ -341,3 +341,32 @@ func TestASingleUseOfALongQuotaIsKeptWhenTheHomeLeaves(t *testing.T) {
 		t.Errorf("%d requests are admitted of a quota of 5 after one was used, want 4", got)
 	}
 }
+
+func TestAReportThatOvertakesAFarewellDoesNotEmptyTheBurst(t *testing.T) {
+	l := rate("l", 10, 100)
+	for _, used := range []int{1, 40} {
+		for offset := range 2 { // one of the two remaining nodes is the new home
+			m := newMesh(t, 3, l)
+			a := ask(l, "acme")
+			home := m.home(a)
+			user := (home + 1 + offset) % 3
+			other := (home + 2 - offset) % 3
+			began := m.now
+			admitted := m.send(user, a, used, 0)
+			m.cut = func(from, to int) bool { return from == home && to == other }
+			m.engines[home].Retire(m.now)
+			m.poll(home)
+			m.run(20 * ms)
+			m.cut = func(int, int) bool { return false } // the repeated farewell arrives
+			admitted += m.send(user, a, 2, 50*ms)
+			admitted += m.send(user, a, 78-used, ms)
+			if admitted != 80 {
+				t.Errorf("%d used before: node %d admits %d of 80 requests", used, user+1, admitted)
+			}
+			admitted += m.send(user, a, 200, ms)
+			if most := 100 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+				t.Errorf("%d used before: node %d admits %d requests, want at most %d", used, user+1, admitted, most)
+			}
+		}
+	}
+}

@@ -37,6 +37,7 @@ type recovery struct {
 	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
 	silentRate     float64       // sum of rates of leases that expired without being released
 	adoptedRate    float64       // leased by another home that may still be serving the key
+	assumedUsed    float64       // tokens that a stand-in has left out of its new pool: see dropAssumedUse
 	healingRate    float64       // leased by the other side of a partition that has just healed
 	reserved       float64       // tokens of a long quota that the other sides of a partition may use
 	othersPart     float64       // the part of the burst that belongs to those sides, if the limit is not a long quota
@@ -158,8 +159,23 @@ func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *ke
 	}
 	if l.durable() {
 		pool.startRecovery().needsRecords, pool.bucket.tokens = true, 0
+	} else if mesh.standIn && mesh.liveFraction == 1 {
+		pool.startRecovery().assumedUsed = l.Burst - pool.bucket.tokens
 	}
 	return pool
+}
+
+// dropAssumedUse fills a pool that has just begun as a stand-in, when it turns out that the home has left in good order.
+// A report has then only overtaken the home's farewell, and the handover says what was really used.
+func (pool *keyPool) dropAssumedUse(now time.Duration) {
+	rec := pool.recovering
+	if rec == nil || rec.assumedUsed <= 0 || now >= rec.oldLeasesUntil {
+		return
+	}
+	pool.bucket.tokens = min(pool.bucket.tokens+rec.assumedUsed, pool.capacity())
+	pool.usedUp = false
+	rec.assumedUsed = 0
+	rec.oldLeasesUntil = 0
 }
 
 // assumeLostCount limits a new pool to the excess that is allowed during a failure, because the former home may
@@ -420,6 +436,9 @@ func (pool *keyPool) applyReport(now time.Duration, from NodeID, incarnation uin
 // adoptLease continues a lease that a former home granted. Usage up to now was charged
 // there.
 func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
+	if pool.recovering != nil { // an orderly handover would not include this use
+		pool.recovering.assumedUsed -= float64(max(0, r.Count-max(holder.charged, r.Base)))
+	}
 	holder.charged = max(holder.charged, r.Count)
 	holder.tokens, holder.rate, holder.reportedAt, holder.leased, holder.silent = 0, r.Claim, now, true, false
 	pool.updateSums()

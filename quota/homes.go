@@ -133,6 +133,9 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		hs.byKey[key] = pool
 	}
 	hs.restorePool(now, key, pool, mesh)
+	if mesh.changesInOrder && !mesh.standIn {
+		pool.dropAssumedUse(now)
+	}
 	if !pool.takenOver && !mesh.standIn {
 		hs.takeOver(now, key, pool)
 	}
