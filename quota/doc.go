@@ -33,6 +33,7 @@
 //	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
 //	heldcall                       calls that wait until a new home knows what their key has used
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
+//	early                          datagrams that arrive before their sender is known
 //	outbox                         messages, and their order when traffic is limited
 //	waitqueue                      requests that wait for the home
 //	account, local                 costs that are charged after a request; saved counts of limits with scope node

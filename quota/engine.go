@@ -35,6 +35,7 @@ type Engine struct {
 	outbox          outbox
 	move            move
 	handoverRetries []handoverBatch // by time
+	early           []earlyDatagram
 	heldCalls       []heldCall
 	handedOver      map[Key][]pendingHandover // the handovers in handoverRetries
 	ownReports      []ownReport
@@ -165,6 +166,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	for _, p := range crashed {
 		e.announceCrash(p)
 	}
+	e.receiveEarly(now)
 }
 
 // Silent returns the nodes that stopped to report or to answer without leaving, and were not heard of since. If the

@@ -28,6 +28,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.visitWoken(now, members)
 	e.visitDue(now, members)
 	e.endLingering(now)
+	e.expireEarly(now)
 	e.pingQuietPeers(now, members)
 	e.sendCensus(now, members)
 	e.flush(now, out, members)

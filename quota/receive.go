@@ -13,7 +13,10 @@ var ErrMalformed = wire.ErrMalformed
 func (e *Engine) Receive(now time.Duration, data []byte) error {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	now -= e.epoch
+	return e.receive(now-e.epoch, data)
+}
+
+func (e *Engine) receive(now time.Duration, data []byte) error {
 	h, msgs, invalid, err := wire.Decode(data, e.messages[:0])
 	e.stats.Malformed += uint64(invalid)
 	if err != nil {
@@ -25,6 +28,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 	switch {
 	case from == nil || from == e.self:
 		e.stats.Strangers++
+		e.keepEarly(now, h, data)
 		return nil
 	case h.Incarnation < from.incarnation:
 		e.stats.Stale++
@@ -35,7 +39,8 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 	from.heardAt = now
 	from.pings = 0
 	if h.Incarnation > from.incarnation {
-		e.stats.Ahead++ // dropped: accepting a forged incarnation would lock out the real node
+		e.stats.Ahead++ // accepting a forged incarnation would lock out the real node
+		e.keepEarly(now, h, data)
 		return nil
 	}
 	e.receiveHoldings(now, from, msgs)
