@@ -170,9 +170,14 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	if pool.recovery().othersPart == 0 { // a partition may have begun since the last report
 		pool.divideBurst(&mesh)
 	}
+	includesLostCount := pool.handsOverLostCount(hs.members.homeOf(k))
+	if includesLostCount { // the nodes that have just returned may have used their part of the burst before they crashed
+		mesh.liveFraction = hs.members.liveFraction
+		pool.divideBurst(&mesh)
+	}
 	handover.Seq = sequenceAt(now)
 	handover.Missing = pool.capacity() - pool.bucket.tokens - pool.leasedTokens(now, mesh.changesInOrder)
-	if !pool.handsOverLostCount(hs.members.homeOf(k)) { // a pool that started empty also lacks tokens that no request has used
+	if !includesLostCount { // a pool that started empty also lacks tokens that no request has used
 		handover.Missing = min(handover.Missing, float64(pool.charged))
 	}
 	handover.Missing += pool.movingOverdraft(now)

@@ -370,3 +370,32 @@ func TestAReportThatOvertakesAFarewellDoesNotEmptyTheBurst(t *testing.T) {
 		}
 	}
 }
+
+func TestABurstIsNotRefilledWhenACrashedMajorityReturns(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	a := ask(l, "acme")
+	for _, undetected := range []time.Duration{0, 5 * time.Second} { // in that time, the survivor becomes a stand-in
+		m := newMesh(t, 3, l)
+		survivor := m.notHome(a)
+		m.spend(m.home(a), a)
+		began := m.now
+		m.cut = func(int, int) bool { return true }
+		admitted := len(m.load(undetected, only(survivor, 100), a))
+		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+		admitted += len(m.load(7*time.Second, only(survivor, 100), a))
+		m.cut = func(int, int) bool { return false }
+		crashed := []int{(survivor + 1) % 3, (survivor + 2) % 3}
+		for _, i := range crashed {
+			m.incs[i]++
+		}
+		for _, i := range crashed {
+			m.boot(i)
+		}
+		m.members(survivor, func(int) quota.MemberState { return quota.Alive })
+		m.run(4 * time.Second)
+		admitted += m.spend(crashed[0], a)
+		if most := 3 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+			t.Errorf("undetected for %v: %d more requests are admitted, want at most %d", undetected, admitted, most)
+		}
+	}
+}

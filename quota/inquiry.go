@@ -13,10 +13,13 @@ import (
 func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	members := hs.members
 	pool.takenOver = true
-	if !members.cooperative || !members.hasMovedTo(hs.self, k, now) {
+	if !members.hasMovedTo(hs.self, k, now) {
 		return
 	}
-	if pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
+	if !members.noRecentFailure(now) { // the pool may have begun earlier, as a stand-in
+		pool.followsFailure = true
+	}
+	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
 	}
 }
