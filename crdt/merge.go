@@ -154,7 +154,10 @@ func (m *Map) decode(data []byte, keep func(Entry) bool) (in *incoming, err erro
 				in.skip(r.key, r.id, nil)
 				continue
 			case err != nil:
-				in.skip(r.key, r.id, fmt.Errorf("value of %q: %w", r.key, err))
+				if in.left.Entries == 0 { // only the first error is reported, and there may be a million
+					err = fmt.Errorf("value of %q: %w", r.key, err)
+				}
+				in.skip(r.key, r.id, err)
 				continue
 			}
 		}
