@@ -1,19 +1,26 @@
 package quota
 
-import "github.com/meshgw/meshgw/quota/wire"
+import (
+	"slices"
 
-// announceCrash tells all live nodes that the process of p has ended, unless another node has already done so.
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// crashNeighbors is how many of the following nodes are all told of a crash. Beyond them, the gaps grow, so that a node
+// tells fewer than 50 of 1,000 nodes.
+const crashNeighbors = 8
+
+// announceCrash tells other nodes that the process of p has ended. They do the same when they have confirmed it.
 //
 // A node that exchanges no messages with p would otherwise wait for gossip, which can take half a minute. Meanwhile, the
 // nodes would disagree about the homes of keys and the size of the standing shares. The message is a holding without
 // a key or a limit, whose holder is p.
 func (e *Engine) announceCrash(p *peer) {
-	if p.crashAnnounced {
-		return
-	}
 	m := wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}
-	for _, to := range e.membership.Load().live {
-		if to != e.self && to.cooperates {
+	live := e.membership.Load().live
+	self := slices.Index(live, e.self)
+	for i := 1; i < len(live); i += 1 + i/crashNeighbors {
+		if to := live[(self+i)%len(live)]; to.cooperates {
 			e.outbox.queueHandovers([]pendingHandover{{to.id, m}})
 		}
 	}
@@ -26,6 +33,5 @@ func (e *Engine) receiveCrash(m *wire.Handover) {
 	p := e.peers[NodeID(m.Holder.Node)]
 	if p != nil && p != e.self && p.incarnation == m.Holder.Incarnation {
 		p.silent = true
-		p.crashAnnounced = true
 	}
 }

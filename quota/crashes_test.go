@@ -2,7 +2,9 @@ package quota_test
 
 import (
 	"slices"
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/quota"
 )
@@ -17,18 +19,24 @@ func (m *mesh) findCrash(node int, incarnation uint32) {
 	m.poll(node)
 }
 
-func TestAllNodesProbeANodeWhoseCrashOneOfThemHasFound(t *testing.T) {
-	m := newMesh(t, 5)
+func TestAllNodesLearnOfACrashInTwoRoundsOfProbes(t *testing.T) {
+	m := newMesh(t, 60)
 	m.findCrash(1, 0)
-	m.run(20 * ms)
-	for i := 2; i < len(m.engines); i++ {
-		if got := m.engines[i].Silent(); !slices.Equal(got, []quota.NodeID{1}) {
-			t.Errorf("node %d probes the nodes %v, want node 1", i+1, got)
-		}
-		m.findCrash(i, 0)
+	if len(m.inFlight) > 25 {
+		t.Errorf("the node that finds the crash sends %d datagrams, want at most 25", len(m.inFlight))
 	}
-	if len(m.inFlight) > 0 {
-		t.Errorf("the nodes that were told of the crash send %d datagrams, want none", len(m.inFlight))
+	told := map[int]bool{1: true}
+	for range 2 {
+		m.run(20 * ms)
+		for i, e := range m.engines {
+			if slices.Equal(e.Silent(), []quota.NodeID{1}) {
+				told[i] = true
+				m.findCrash(i, 0)
+			}
+		}
+	}
+	if len(told) != 59 {
+		t.Errorf("%d of 59 nodes know of the crash", len(told))
 	}
 }
 
@@ -40,5 +48,71 @@ func TestTheCrashOfAnEarlierProcessIsIgnored(t *testing.T) {
 	m.run(20 * ms)
 	if got := m.engines[2].Silent(); len(got) > 0 {
 		t.Errorf("the nodes %v are probed, want none", got)
+	}
+}
+
+func TestABurstIsNotRefilledWhenACrashedMajorityReturns(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	a := ask(l, "acme")
+	for _, undetected := range []time.Duration{0, 5 * time.Second} { // in that time, the survivor becomes a stand-in
+		m := newMesh(t, 3, l)
+		survivor := m.notHome(a)
+		m.spend(m.home(a), a)
+		began := m.now
+		m.cut = func(int, int) bool { return true }
+		admitted := len(m.load(undetected, only(survivor, 100), a))
+		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+		admitted += len(m.load(7*time.Second, only(survivor, 100), a))
+		m.cut = func(int, int) bool { return false }
+		crashed := []int{(survivor + 1) % 3, (survivor + 2) % 3}
+		for _, i := range crashed {
+			m.incs[i]++
+		}
+		for _, i := range crashed {
+			m.boot(i)
+		}
+		m.members(survivor, func(int) quota.MemberState { return quota.Alive })
+		m.run(4 * time.Second)
+		admitted += m.spend(crashed[0], a)
+		if most := 3 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+			t.Errorf("undetected for %v: %d more requests are admitted, want at most %d", undetected, admitted, most)
+		}
+	}
+}
+
+func TestABurstIsNotRefilledWhenCrashedNodesReturnOneByOne(t *testing.T) {
+	const nodes = 5
+	l := rate("l", 0.5, 30)
+	for k := range 12 { // some keys move several times
+		m := newMesh(t, nodes, l)
+		a := ask(l, "c"+strconv.Itoa(k))
+		survivor := m.notHome(a)
+		m.spend(m.home(a), a)
+		began := m.now
+		running := []int{survivor}
+		state := func(i int) quota.MemberState {
+			if slices.Contains(running, i) {
+				return quota.Alive
+			}
+			return quota.Failed
+		}
+		m.cut = func(from, to int) bool { return state(from) == quota.Failed || state(to) == quota.Failed }
+		m.members(survivor, state)
+		admitted := len(m.load(7*time.Second, only(survivor, 100), a))
+		for len(running) < nodes {
+			next := (survivor + len(running)) % nodes
+			running = append(running, next)
+			m.restartAlone(next)
+			for _, i := range running {
+				m.members(i, state)
+				m.poll(i)
+			}
+			admitted += len(m.load(time.Second, only(survivor, 100), a))
+		}
+		m.run(4 * time.Second)
+		admitted += m.spend(m.home(a), a)
+		if most := 3 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+			t.Errorf("key %d: %d more requests are admitted, want at most %d", k, admitted, most)
+		}
 	}
 }

@@ -16,9 +16,7 @@ func TestANewHomeAnswersTheReportsThatArrivedBeforeItKnewTheirSenders(t *testing
 	m.setState(home, quota.Left)
 	m.run(4 * time.Second)
 	m.send(user, a, 50, 0)
-	m.incs[home]++
-	m.engines[home] = quota.New(m.now, quota.Config{Self: quota.NodeID(home + 1), Incarnation: m.incs[home]})
-	m.engines[home].Configure(m.now, m.limits)
+	m.restartAlone(home)
 	m.setState(home, quota.Alive)
 	m.poll(user)
 	m.run(20 * ms)
@@ -34,5 +32,30 @@ func TestANewHomeAnswersTheReportsThatArrivedBeforeItKnewTheirSenders(t *testing
 	}
 	if got := m.send(home, a, 100, ms); got > 53 {
 		t.Errorf("%d more requests are admitted after 51 of a burst of 100", got)
+	}
+}
+
+func TestAKeyStaysUsedUpIfItsNewHomeMeetsTheFormerHomeLast(t *testing.T) {
+	l := rate("l", 2, 100)
+	for offset := range 2 { // one of the two other nodes is the former home
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		home := m.home(a)
+		user := (home + 1 + offset) % 3
+		m.leave(home)
+		m.run(4 * time.Second)
+		m.spend((home+2-offset)%3, a)
+		m.restartAlone(home)
+		m.setState(home, quota.Alive)
+		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(user + 1), Cooperates: true}})
+		meetsAllAt := m.now + 150*ms
+		m.afterStep = func() {
+			if m.now == meetsAllAt {
+				m.members(home, func(int) quota.MemberState { return quota.Alive })
+			}
+		}
+		if got := m.send(user, a, 100, 0); got > 4 {
+			t.Errorf("node %d admits %d requests, and at most 4 tokens have refilled", user+1, got)
+		}
 	}
 }

@@ -128,6 +128,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	missing := maps.Clone(e.peers)
 	delete(missing, e.self.id)
 	var crashed []*peer
+	hasRestarted := false
 	for _, m := range members {
 		delete(missing, m.ID)
 		if m.ID == e.self.id {
@@ -142,6 +143,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			}
 		}
 		if p.incarnation != m.Incarnation {
+			hasRestarted = hasRestarted || p.live()
 			p.forgetSilence()
 			p.recentCalls = nil
 			p.retired = false
@@ -163,6 +165,9 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		delete(e.peers, id)
 	}
 	e.refreshMembership(now)
+	if hasRestarted && len(e.move.keys) == 0 { // no key moves, but that node has lost the holdings
+		e.beginMove(e.membership.Load())
+	}
 	for _, p := range crashed {
 		e.announceCrash(p)
 	}

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -83,6 +84,7 @@ func (e *Engine) retire(now time.Duration) {
 	}
 	e.self.retired = true
 	e.refreshMembership(now)
+	e.homes.sortByUse(now, e.move.keys)
 	for len(e.move.keys) > 0 {
 		e.continueMove(now)
 	}
@@ -107,6 +109,38 @@ func (e *Engine) retire(now time.Duration) {
 		}
 	}
 	e.sendBatch(now, batch)
+}
+
+// sortByUse puts those keys first whose loss would allow the largest excess. Handovers leave in this order, within the
+// traffic budget, and only up to maxHandovers.
+func (hs *homes) sortByUse(now time.Duration, keys []Key) {
+	type keyUse struct {
+		key Key
+		use float64
+	}
+	all := make([]keyUse, len(keys))
+	for i, k := range keys {
+		all[i] = keyUse{k, hs.useAtStake(now, k)}
+	}
+	slices.SortFunc(all, func(a, b keyUse) int { return cmp.Compare(b.use, a.use) })
+	for i := range all {
+		keys[i] = all[i].key
+	}
+}
+
+// useAtStake estimates which part of a key's limit would be given out again without a handover.
+func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
+	pool := hs.byKey[k]
+	_, isUnrecorded := hs.unrecorded[k]
+	switch {
+	case pool == nil || pool.limit.durable() && !isUnrecorded:
+		return 0
+	case pool.limit.Slots > 0:
+		return 1
+	default:
+		refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
+		return 1 - (pool.bucket.tokens+refilled)/pool.limit.Burst
+	}
 }
 
 // receiveLeaving stops using a node as a home.
@@ -323,6 +357,9 @@ func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from NodeID, m
 	rec.handovers = append(rec.handovers[max(0, len(rec.handovers)-maxHandoverIDs+1):], id)
 	rec.handoversUntil = now + 2*handoverLastRetry
 	mesh := hs.meshState(now, key)
+	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
+		pool.followsFailure = true
+	}
 	budget := pool.budget(&mesh)
 	pool.fillPool(now, budget)
 	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part

@@ -9,7 +9,7 @@ import (
 )
 
 // takeOver begins to serve a key as its home. If the key has just moved here, the pool first has to learn what
-// is in use. A node that leaves hands over its rate limits unasked, so only a node that joins asks about those.
+// is in use. A node that leaves hands over its rate limits unasked, so it is only asked if its farewell is missing.
 func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	members := hs.members
 	pool.takenOver = true
@@ -21,7 +21,23 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	}
 	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
+	} else if hs.leftWithoutFarewell(now, k) != nil {
+		pool.startLearning(now)
+		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime // its process may have ended
 	}
+}
+
+// leftWithoutFarewell returns the former home of k if only gossip has said that it left. Its handover may be lost too.
+func (hs *homes) leftWithoutFarewell(now time.Duration, k Key) *peer {
+	if !hs.members.changesInOrder(now) {
+		return nil
+	}
+	for _, id := range hs.members.departed {
+		if p := hs.peers[id]; p != nil && p.state == Left && p.cooperates && !p.retired && rank(id, k) > rank(hs.self.id, k) {
+			return p
+		}
+	}
+	return nil
 }
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
@@ -98,6 +114,10 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 
 // askWhatIsInUse asks the nodes that a learning pool waits for.
 func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members *membership) (asked bool) {
+	if p := e.homes.leftWithoutFarewell(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
+		e.inquire(now, p, k, pool)
+		return true
+	}
 	formerHome := members.successors(k, 1)
 	for _, p := range members.live {
 		if pool.limit.Slots == 0 && slices.Contains(formerHome, p) || pool.limit.Slots > 0 && pool.awaitsReportOf(p) {
@@ -190,7 +210,11 @@ func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
 		e.sendBatch(now, handoverBatch{all: []pendingHandover{{from.id, e.homes.giveUp(now, k, pool)}}})
 		return
 	}
-	e.outbox.queueHandovers([]pendingHandover{{from.id, e.lastHandover(q)}})
+	// A node that has just started may not know the former home yet. No other node may tell it that the key is unused.
+	formerHome := members.highestRanked(k, func(p *peer) bool { return p != from && p.state == Alive })
+	if formerHome == e.self || members.retired || len(e.handedOver[k]) > 0 {
+		e.outbox.queueHandovers([]pendingHandover{{from.id, e.lastHandover(q)}})
+	}
 }
 
 // repeatHoldings sends the holdings of a key again that were just handed over, because they may have been lost. While

@@ -53,8 +53,7 @@ type peer struct {
 	unansweredSince time.Duration // when the first of them was sent
 	avoidUntil      time.Duration // it did not answer: other nodes act as home until then
 
-	census         census // the last that it has sent
-	crashAnnounced bool   // another node has told all nodes that its process has ended
+	census census // the last that it has sent
 
 	heardAt time.Duration // when its last datagram arrived
 	pings   int           // sent since then: see watch
@@ -136,7 +135,6 @@ func (p *peer) countReport(now time.Duration) {
 // forgetSilence forgets the reports that the peer's earlier process has not answered.
 func (p *peer) forgetSilence() {
 	p.silent = false
-	p.crashAnnounced = false
 	p.unanswered = 0
 	p.avoidUntil = 0
 }
@@ -360,8 +358,7 @@ func (members *membership) successors(k Key, n int) []*peer {
 
 // hasMovedTo reports whether another node may have been the home of k until a moment ago.
 func (members *membership) hasMovedTo(self *peer, k Key, now time.Duration) bool {
-	rank := func(id NodeID) uint64 { return mix(uint64(k) ^ mix(uint64(id))) }
-	outranks := func(id NodeID) bool { return rank(id) > rank(self.id) }
+	outranks := func(id NodeID) bool { return rank(id, k) > rank(self.id, k) }
 	return now-members.lastChangeAt < 2*leaseTTL && (members.wasAlone || slices.ContainsFunc(members.departed, outranks))
 }
 
@@ -381,6 +378,9 @@ func (members *membership) highestRanked(k Key, eligible func(*peer) bool) (best
 	}
 	return best
 }
+
+// rank returns the weight that highestRanked would give a node, which need not be live.
+func rank(id NodeID, k Key) uint64 { return mix(uint64(k) ^ mix(uint64(id))) }
 
 // mix is the finalizer of SplitMix64: every bit of x affects every bit of the result.
 func mix(x uint64) uint64 {

@@ -60,6 +60,13 @@ func (m *mesh) boot(i int) {
 	m.next[i] = m.now
 }
 
+// restartAlone replaces a node with a new process that knows no other node yet.
+func (m *mesh) restartAlone(i int) {
+	m.incs[i]++
+	m.engines[i] = quota.New(m.now, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
+	m.engines[i].Configure(m.now, m.limits)
+}
+
 // change replaces the limits at all nodes.
 func (m *mesh) change(limits ...*quota.Limit) {
 	m.limits = limits

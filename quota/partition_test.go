@@ -231,7 +231,9 @@ func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 // The restarted node takes the home for failed, while its neighbor still waits for gossip to say so.
 func TestANodeThatRestartsEarlyInAPartitionLearnsOfTheSlotsOnTheOtherSide(t *testing.T) {
 	l := &quota.Limit{Name: "l", Slots: 40, Hold: quota.HoldAuto, Isolated: 0.5}
-	for offset := range 2 { // one node of the side is the next home
+	for run := range 4 {
+		offset := run % 2                                                // one node of the side is the next home
+		whileDown := []quota.MemberState{quota.Left, quota.Alive}[run/2] // nobody notices a quick restart
 		m := newMesh(t, 4, l)
 		a := ask(l, "client")
 		home := m.home(a)
@@ -247,7 +249,7 @@ func TestANodeThatRestartsEarlyInAPartitionLearnsOfTheSlotsOnTheOtherSide(t *tes
 				return map[int]quota.MemberState{home: far, user: far, restarted: ofRestarted}[j]
 			})
 		}
-		view(neighbor, quota.Suspect, quota.Left)
+		view(neighbor, quota.Suspect, whileDown)
 		m.run(5 * time.Second)
 		m.incs[restarted]++
 		m.boot(restarted)

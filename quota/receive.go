@@ -35,7 +35,6 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		return nil
 	}
 	from.silent = false
-	from.crashAnnounced = false
 	from.heardAt = now
 	from.pings = 0
 	if h.Incarnation > from.incarnation {

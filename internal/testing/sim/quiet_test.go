@@ -96,7 +96,8 @@ func (tr *traffic) waitedForNewNode(x *exchange) bool {
 // wasWaitingAtAStart reports whether a request has waited in vain, and a node started in the meantime. The move of its
 // count then had only the rest of the wait, and the rule "no excess" comes first.
 func (tr *traffic) wasWaitingAtAStart(x *exchange) bool {
-	return x.took() >= longestWait && tr.model.ended(x.began, x.ended, func(t *truth) bool { return !slices.Contains(t.nodes, nodeStarting) })
+	hasStarted := tr.model.ended(x.began, x.ended, func(t *truth) bool { return !slices.Contains(t.nodes, nodeStarting) })
+	return hasStarted && x.took() >= longestWait && len(tr.shape.regions) > 1
 }
 
 // countsMayMove reports whether a node has started so recently that it may still be learning its counts. If answers are

@@ -1,0 +1,88 @@
+package quota_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+func TestAReportThatOvertakesAFarewellDoesNotEmptyTheBurst(t *testing.T) {
+	l := rate("l", 10, 100)
+	for _, used := range []int{1, 40} {
+		for offset := range 2 { // one of the two remaining nodes is the new home
+			m := newMesh(t, 3, l)
+			a := ask(l, "acme")
+			home := m.home(a)
+			user := (home + 1 + offset) % 3
+			other := (home + 2 - offset) % 3
+			began := m.now
+			admitted := m.send(user, a, used, 0)
+			m.cut = func(from, to int) bool { return from == home && to == other }
+			m.engines[home].Retire(m.now)
+			m.poll(home)
+			m.run(20 * ms)
+			m.cut = func(int, int) bool { return false } // the repeated farewell arrives
+			admitted += m.send(user, a, 2, 50*ms)
+			admitted += m.send(user, a, 78-used, ms)
+			if admitted != 80 {
+				t.Errorf("%d used before: node %d admits %d of 80 requests", used, user+1, admitted)
+			}
+			admitted += m.send(user, a, 200, ms)
+			if most := 100 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+				t.Errorf("%d used before: node %d admits %d requests, want at most %d", used, user+1, admitted, most)
+			}
+		}
+	}
+}
+
+func TestAKeyStaysUsedUpIfGossipIsFasterThanItsHandover(t *testing.T) {
+	l := rate("l", 2, 100)
+	for _, before := range []time.Duration{0, 50 * ms} { // requests in this time make the next home a stand-in
+		for offset := range 2 { // one of the two remaining nodes is the new home
+			m := newMesh(t, 3, l)
+			a := ask(l, "acme")
+			home := m.home(a)
+			user := (home + 1 + offset) % 3
+			m.spend(home, a)
+			m.run(time.Second)
+			m.cut = func(from, to int) bool { return from == home && to != user }
+			m.engines[home].Retire(m.now)
+			m.poll(home)
+			m.run(20 * ms)
+			m.cut = func(int, int) bool { return false }
+			m.load(before, only(user, 100), a)
+			m.setState(home, quota.Left)
+			if got := m.send(user, a, 400, ms); got > 6 {
+				t.Errorf("node %d admits %d requests, and at most 6 tokens have refilled", user+1, got)
+			}
+		}
+	}
+}
+
+func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
+	daily := rate("daily", 1000.0/86400, 1000)
+	l := rate("l", 0.5, 30)
+	m := newMesh(t, 2, daily, l)
+	m.engines[0].NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+	for k := range 60_000 {                                // the first node is the home of more keys than it hands over
+		m.take(0, ask(daily, strconv.Itoa(k)))
+		m.step()
+	}
+	var usedUp []quota.Ask
+	for k := 0; len(usedUp) < 8; k++ {
+		if a := ask(l, strconv.Itoa(k)); m.home(a) == 0 {
+			m.send(0, a, 30, 0)
+			usedUp = append(usedUp, a)
+		}
+	}
+	m.engines[0].Retire(m.now)
+	m.poll(0)
+	m.run(20 * ms)
+	for _, a := range usedUp {
+		if got := m.send(1, a, 30, 0); got > 4 {
+			t.Errorf("%d requests are admitted, and at most 4 tokens have refilled", got)
+		}
+	}
+}
