@@ -75,10 +75,7 @@ func (tr *traffic) useSlots(r *rand.Rand, clients int) {
 }
 
 func (tr *traffic) expectAdmission(x *exchange) {
-	if x.status != http.StatusTooManyRequests || tr.waitedForNewNode(x) || tr.wasWaitingAtAStart(x) {
-		return
-	}
-	if tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) {
+	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) && !tr.waitedForNewNode(x) {
 		tr.broken(noFalseRejection, x, "the tenant uses at most 80 %% of its limit, and the mesh is healthy")
 	}
 }
@@ -91,13 +88,6 @@ const longestWait = 500 * time.Millisecond
 func (tr *traffic) waitedForNewNode(x *exchange) bool {
 	isJoining := x.ended.Sub(tr.model.now().newNodeAt) < 2*time.Second
 	return tr.scenario.profile == "wan" && isJoining && x.took() >= longestWait
-}
-
-// wasWaitingAtAStart reports whether a request has waited in vain, and a node started in the meantime. The move of its
-// count then had only the rest of the wait, and the rule "no excess" comes first.
-func (tr *traffic) wasWaitingAtAStart(x *exchange) bool {
-	hasStarted := tr.model.ended(x.began, x.ended, func(t *truth) bool { return !slices.Contains(t.nodes, nodeStarting) })
-	return hasStarted && x.took() >= longestWait && len(tr.shape.regions) > 1
 }
 
 // countsMayMove reports whether a node has started so recently that it may still be learning its counts. If answers are
