@@ -6,8 +6,8 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// crashNeighbors is how many of the following nodes are all told of a crash. Beyond them, the gaps grow, so that a node
-// tells fewer than 50 of 1,000 nodes.
+// crashNeighbors is how many nodes after this node, in the order of their IDs, are told of a crash. Beyond them, more
+// and more nodes are skipped, so that a node tells fewer than 50 of 1,000 nodes.
 const crashNeighbors = 8
 
 // announceCrash tells other nodes that the process of p has ended. They do the same when they have confirmed it.
@@ -28,7 +28,8 @@ func (e *Engine) announceCrash(p *peer) {
 
 func isCrash(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Holder.Node != 0 }
 
-// receiveCrash has the node probed. It does not count as failed yet, because a firewall may refuse only the sender.
+// receiveCrash marks the node as silent, so that the caller probes it. The node does not count as failed yet, because
+// a firewall may refuse only the sender.
 func (e *Engine) receiveCrash(m *wire.Handover) {
 	p := e.peers[NodeID(m.Holder.Node)]
 	if p != nil && p != e.self && p.incarnation == m.Holder.Incarnation {

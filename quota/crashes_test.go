@@ -10,8 +10,8 @@ import (
 )
 
 // findCrash tells a node that the address of the first node refuses connections.
-func (m *mesh) findCrash(node int, incarnation uint32) {
-	all := []quota.Member{{ID: 1, Incarnation: incarnation, State: quota.Failed, Refused: true, Cooperates: true}}
+func (m *mesh) findCrash(node int) {
+	all := []quota.Member{{ID: 1, State: quota.Failed, Refused: true, Cooperates: true}}
 	for i := 1; i < len(m.engines); i++ {
 		all = append(all, quota.Member{ID: quota.NodeID(i + 1), Cooperates: true})
 	}
@@ -21,7 +21,7 @@ func (m *mesh) findCrash(node int, incarnation uint32) {
 
 func TestAllNodesLearnOfACrashInTwoRoundsOfProbes(t *testing.T) {
 	m := newMesh(t, 60)
-	m.findCrash(1, 0)
+	m.findCrash(1)
 	if len(m.inFlight) > 25 {
 		t.Errorf("the node that finds the crash sends %d datagrams, want at most 25", len(m.inFlight))
 	}
@@ -31,7 +31,7 @@ func TestAllNodesLearnOfACrashInTwoRoundsOfProbes(t *testing.T) {
 		for i, e := range m.engines {
 			if slices.Equal(e.Silent(), []quota.NodeID{1}) {
 				told[i] = true
-				m.findCrash(i, 0)
+				m.findCrash(i)
 			}
 		}
 	}
@@ -44,7 +44,7 @@ func TestTheCrashOfAnEarlierProcessIsIgnored(t *testing.T) {
 	m := newMesh(t, 3)
 	m.incs[0]++
 	m.members(2, func(int) quota.MemberState { return quota.Alive })
-	m.findCrash(1, 0)
+	m.findCrash(1)
 	m.run(20 * ms)
 	if got := m.engines[2].Silent(); len(got) > 0 {
 		t.Errorf("the nodes %v are probed, want none", got)

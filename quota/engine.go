@@ -165,7 +165,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		delete(e.peers, id)
 	}
 	e.refreshMembership(now)
-	if hasRestarted && len(e.move.keys) == 0 { // no key moves, but that node has lost the holdings
+	if hasRestarted && len(e.move.keys) == 0 { // no key moves, but a restarted node needs the holdings again
 		e.beginMove(e.membership.Load())
 	}
 	for _, p := range crashed {

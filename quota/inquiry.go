@@ -23,7 +23,8 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 		pool.startLearning(now)
 	} else if hs.leftWithoutFarewell(now, k) != nil {
 		pool.startLearning(now)
-		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime // its process may have ended
+		// The former home may have exited, so the pool waits only for the first repetition of the handover.
+		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime
 	}
 }
 
