@@ -29,6 +29,7 @@
 //	crashes                        how all nodes learn of a crash that one of them has found
 //	census                         how a node that joins during a partition learns of the other side
 //	slots, slothome, standing      concurrency limits at a node and at the home; standing shares
+//	offer                          how free slots reach the requests that wait for them
 //	queue, spare                   queues of concurrency limits
 //	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
 //	heldcall                       calls that wait until a new home knows what their key has used

@@ -147,7 +147,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve
 	needed, unmet := pool.slotNeeds()
-	if pool.leasedRate+unmet <= room { // the holders get what they lack with their next reports
+	if pool.leasedRate+unmet <= room { // the free slots are enough
 		return false
 	}
 	for i := range pool.holders {

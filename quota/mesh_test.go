@@ -27,7 +27,8 @@ type mesh struct {
 	answers  map[quota.Ticket]quota.Decision // for requests that waited, by node<<32|ticket
 	next     []time.Duration                 // when each node polls again
 
-	afterStep func() // optional
+	afterStep func()                           // optional
+	distance  func(from, to int) time.Duration // optional; it is added to delay
 }
 
 type packet struct {
@@ -105,7 +106,11 @@ func (m *mesh) poll(i int) {
 		if m.cut(i, to) || m.rng.Float64() < m.loss {
 			continue
 		}
-		m.inFlight = append(m.inFlight, packet{m.now + m.delay(m.rng), i, to, slices.Clone(d.Data)})
+		arrival := m.now + m.delay(m.rng)
+		if m.distance != nil {
+			arrival += m.distance(i, to)
+		}
+		m.inFlight = append(m.inFlight, packet{arrival, i, to, slices.Clone(d.Data)})
 	}
 	for _, r := range out.Resolved {
 		m.answers[quota.Ticket(i)<<32|r.Ticket] = r.Decision

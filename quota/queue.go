@@ -97,10 +97,8 @@ func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64
 	return slots, owed, crowded
 }
 
-// offerSlot leases a free slot to the node that is furthest behind, by a second answer to its last report: to ask for a
-// new one would leave the slot unused for another round trip. node is 0 if there is no slot, or nobody waits for it. A node
-// that has not reported since heardSince may be dead, and gets none.
-func (pool *keyPool) offerSlot(k Key, budget float64, heardSince time.Duration) (node NodeID, g wire.Grant) {
+// offerInTurn is nextOffer for a queue. It leases one free slot to the node that is furthest behind.
+func (pool *keyPool) offerInTurn(k Key, budget float64, heardSince time.Duration) (node NodeID, g wire.Grant) {
 	if budget-pool.leasedRate < 1 {
 		return 0, g
 	}
@@ -120,35 +118,4 @@ func (pool *keyPool) offerSlot(k Key, budget float64, heardSince time.Duration) 
 		Key: uint64(k), Seq: next.seq, Count: next.charged, Rate: next.rate,
 		Saturated: next.rate < float64(next.demand), Crowded: pool.demand > budget,
 	}
-}
-
-// offerSlots leases the free slots of a queue to nodes at which requests wait, after a report on k was answered.
-func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
-	pool := e.homes.byKey[k]
-	if pool == nil || !pool.limit.queues() || now < pool.recovery().oldLeasesUntil {
-		return
-	}
-	mesh := e.homes.meshState(now, k)
-	budget := pool.budget(&mesh)
-	for {
-		node, g := pool.offerSlot(k, budget, now-idlePeriods*members.period)
-		if node == 0 {
-			return
-		}
-		if node != e.self.id {
-			e.outbox.queueGrant(recipient{node, k}, g)
-		} else if en := e.table.find(k); en != nil {
-			e.applyGrant(now, en, e.self, g, members)
-		}
-	}
-}
-
-// takeOffer takes the slots of a second answer to the last report: see offerSlot. It reports whether g is one. The answers
-// may come in any order, since the home takes no slot back before the next report.
-func (e *entry) takeOffer(homeNode *peer, g *wire.Grant) bool {
-	if e.slots == nil || !e.isLeased || g.Seq != e.seq || g.Seq != e.ackSeq || homeNode != e.homeNode || int64(g.Rate) <= e.slots.leased {
-		return false
-	}
-	e.slots.leased, e.rate, e.saturated, e.slots.crowded = int64(g.Rate), float32(g.Rate), g.Saturated, g.Crowded
-	return true
 }

@@ -105,6 +105,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 		r.Claim = max(r.Claim, float64(e.rate)) // also if it has ended: the former home still holds it back for this node
 	}
 	if e.slots != nil {
+		e.slots.noteRecipient(&r, homeNode)
 		e.slots.markStandingClaim(&r)
 	}
 	if e.releaseDue {

@@ -58,11 +58,28 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	}
 	pool.leasedRate += holder.rate
 	g.Rate = holder.rate
+	g.Tokens = min(g.Tokens, -min(holder.rate, pool.excessSlots(now, budget)))
 	if !pool.isLearning(now) && !pool.usedUp {
-		needed, unmet := pool.slotNeeds()
-		g.Level = min(max(0, (budget-needed+unmet)/float64(pool.limit.Slots)), 1)
+		g.Level = pool.slotLevel(budget)
 	}
 	return g, recall, true
+}
+
+// excessSlots returns by how many slots the leases exceed the budget, for example after the limit was lowered. Every
+// holder owes that many, so it gives them back as its requests end. While the requests fit into the budget, it is zero,
+// because askForSlots then gets enough spare slots back.
+func (pool *keyPool) excessSlots(now time.Duration, budget float64) float64 {
+	isScarce := pool.usedUp || pool.limit.queues() && pool.demand > budget
+	if !isScarce || pool.isLearning(now) {
+		return 0
+	}
+	return max(0, pool.leasedRate-math.Ceil(budget))
+}
+
+// slotLevel returns the part of the limit that no request uses or is about to use.
+func (pool *keyPool) slotLevel(budget float64) float64 {
+	needed, unmet := pool.slotNeeds()
+	return min(max(0, (budget-needed+unmet)/float64(pool.limit.Slots)), 1)
 }
 
 // noteSlotReport replaces what the home knows of a holder, and takes its lease back. reportsNeed is false
@@ -285,6 +302,9 @@ func (pool *keyPool) noteSlotsOf(now time.Duration, from *peer, m *wire.Handover
 	used := math.Floor(m.Missing)
 	*holder = leaseholder{
 		node: holder.node, incarnation: owner.Incarnation, silent: used > 0, seq: m.Seq, charged: int64(used), rate: used, reportedAt: now - m.Age,
+	}
+	if used == 0 { // the node may have an unused lease, so a learning pool must not take this for its report
+		holder.reportedAt -= leaseTTL
 	}
 	pool.updateSums()
 }

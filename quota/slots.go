@@ -15,7 +15,7 @@ type slotLease struct {
 	used   int64 // requests in flight here
 	peak   int64 // highest used since the last report
 	denied int64 // slots denied since the last report
-	owed   int64 // slots of the lease that other nodes wait for: see divideQueue
+	owed   int64 // slots of the lease that the home wants back: see divideQueue and excessSlots
 	spareSlots
 	standingSlots
 
@@ -28,6 +28,7 @@ type slotLease struct {
 	toldAt    time.Duration // and when; also when the node began to use slots
 
 	unanswered unansweredWants
+	reportedTo *peer // the home that got the last report
 }
 
 func newSlotLease() *slotLease {
@@ -117,6 +118,15 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	s.reportShare(r, e.isLeased)
 	e.rate = float32(s.leased)
 	s.peak, s.denied = s.used, 0
+}
+
+// noteRecipient records which home gets r. A new home sets aside only the slots that r claims, so an answer of the
+// former home that is still on its way must not add any.
+func (s *slotLease) noteRecipient(r *wire.Report, homeNode *peer) {
+	if s.reportedTo != nil && s.reportedTo != homeNode {
+		s.unanswered.add(r.Seq, min(r.Want, int64(r.Claim)))
+	}
+	s.reportedTo = homeNode
 }
 
 func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {

@@ -1,0 +1,155 @@
+package quota_test
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+// A slotClient sends one request after the other, each to a random node.
+type slotClient struct {
+	node    int
+	ticket  quota.Ticket // not zero while its request waits
+	hasSlot bool
+	nextAt  time.Duration // when its request ends, or its next request begins
+}
+
+// A slotTenant is a group of clients that share a concurrency limit.
+type slotTenant struct {
+	mesh    *mesh
+	ask     quota.Ask
+	nodes   []int
+	clients []slotClient
+
+	inUse, peak, rejected int
+}
+
+func (s *slotTenant) step() {
+	m := s.mesh
+	for i := range s.clients {
+		switch c := &s.clients[i]; {
+		case c.ticket != 0:
+			if d, ok := m.answer(c.node, c.ticket); ok {
+				s.decide(c, d)
+			}
+		case m.now < c.nextAt:
+		case c.hasSlot:
+			m.release(c.node, s.ask)
+			c.hasSlot = false
+			s.inUse--
+		default:
+			c.node = s.nodes[m.rng.IntN(len(s.nodes))]
+			s.decide(c, m.take(c.node, s.ask))
+		}
+	}
+	s.peak = max(s.peak, s.inUse)
+}
+
+func (s *slotTenant) decide(c *slotClient, d quota.Decision) {
+	c.ticket = 0
+	switch d.Verdict {
+	case quota.Wait:
+		c.ticket = d.Ticket
+	case quota.Allow:
+		c.hasSlot = true
+		c.nextAt = s.mesh.now + time.Duration(s.mesh.rng.IntN(3000))*ms
+		s.inUse++
+	default:
+		c.nextAt = s.mesh.now + 100*ms
+		s.rejected++
+	}
+}
+
+// placeInRegions puts the nodes into up to four regions, with round trips of 20 to 160 ms between them.
+func (m *mesh) placeInRegions() {
+	var oneWay [4][4]time.Duration
+	for a := range oneWay {
+		for b := range a {
+			oneWay[a][b] = time.Duration(10+m.rng.IntN(70)) * ms
+			oneWay[b][a] = oneWay[a][b]
+		}
+	}
+	regions := make([]int, len(m.engines))
+	for i := range regions {
+		regions[i] = m.rng.IntN(len(oneWay))
+	}
+	m.delay = func(*rand.Rand) time.Duration { return ms }
+	m.distance = func(from, to int) time.Duration { return oneWay[regions[from]][regions[to]] }
+}
+
+// joinGradually starts a node. Each other node hears of it after the time that it takes to connect and send a message.
+func (m *mesh) joinGradually(joiner int) {
+	m.incs[joiner]++
+	m.boot(joiner)
+	for passed := time.Duration(0); passed < 250*ms; passed += ms {
+		for i := range m.engines {
+			if passed == 3*m.distance(joiner, i) {
+				m.members(i, func(int) quota.MemberState { return quota.Alive })
+			}
+		}
+		m.step()
+	}
+}
+
+// restartOfTheHome runs clients while the home of their key restarts in good order.
+func restartOfTheHome(t *testing.T, seed uint64, l *quota.Limit, clients int) *slotTenant {
+	t.Helper()
+	m := newMesh(t, 3+int(seed%5), l)
+	m.rng = newRand(seed)
+	m.placeInRegions()
+	s := &slotTenant{mesh: m, ask: ask(l, "acme"), clients: make([]slotClient, clients)}
+	home := m.home(s.ask)
+	for i := range m.engines {
+		if i != home {
+			s.nodes = append(s.nodes, i)
+		}
+	}
+	m.afterStep = s.step
+	m.run(time.Duration(m.rng.IntN(3000)) * ms)
+	m.leave(home)
+	m.run(100*ms + time.Duration(m.rng.IntN(4000))*ms) // a restart takes longer than a round trip
+	m.joinGradually(home)
+	m.run(time.Second)
+	return s
+}
+
+func TestSlotsAreNotGivenOutTwiceWhileTheHomeRestartsInAnotherRegion(t *testing.T) {
+	seeds := uint64(1500)
+	if testing.Short() {
+		seeds = 50
+	}
+	for name, wait := range map[string]time.Duration{"without a queue": quota.HoldAuto, "with a queue": 10 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range seeds {
+				l := slots(5 + int64(seed%26))
+				l.Hold = wait
+				if s := restartOfTheHome(t, seed, l, int(l.Slots)*(4+int(seed%7))/4); s.peak > int(l.Slots) {
+					t.Errorf("seed %d: %d of %d slots were in use", seed, s.peak, l.Slots)
+				}
+			}
+		})
+	}
+}
+
+func TestALoweredLimitAppliesToATenantThatKeepsAllSlotsBusy(t *testing.T) {
+	for _, wait := range []time.Duration{quota.HoldAuto, 10 * time.Second} {
+		before := slots(30)
+		before.Hold = wait
+		after := *before
+		after.Slots = 10
+		m := newMesh(t, 3, before)
+		s := &slotTenant{mesh: m, ask: ask(before, "acme"), nodes: []int{0, 1, 2}, clients: make([]slotClient, 100)}
+		m.afterStep = s.step
+		m.run(3 * time.Second)
+		m.change(&after)
+		s.ask = ask(&after, "acme")
+		m.run(4 * time.Second) // the requests from before the change end
+		s.peak = 0
+		m.run(3 * time.Second)
+		if s.peak != 10 {
+			t.Errorf("with a wait of %v, up to %d slots are in use, want 10", wait, s.peak)
+		}
+	}
+}
