@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/api"
 )
 
 // A request is a request without a body to one node.
@@ -80,6 +82,19 @@ func (tr *traffic) roundTrip(x *exchange) error {
 	x.status = resp.StatusCode
 	x.header = resp.Header
 	return resp.Body.Close()
+}
+
+// adminClient returns a client of a node's admin API that keeps working when the node restarts.
+func (tr *traffic) adminClient(node int) *api.Client {
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return tr.operator.Dial(ctx, addr) },
+	}
+	client, err := api.New(net.JoinHostPort(tr.shape.nodes[node].ip, adminPort), "", &http.Client{Transport: transport})
+	if err != nil {
+		panic(err) // the address is well-formed
+	}
+	return client
 }
 
 // servingNode returns a random node to which a load balancer would send a request now.

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -50,7 +49,8 @@ func lifetimesRule(tr *traffic, r *rand.Rand) rule {
 		spec.Upstreams = append(spec.Upstreams, routetable.Upstream{Name: name + "-set", Endpoints: []routetable.Endpoint{{URL: "set+http://" + name}}})
 		spec.Routes = append(spec.Routes, routetable.Route{Name: name + "-set", Upstream: name + "-set", Match: []routetable.Match{{Path: "/set/" + name}}})
 	}
-	l := newLessor(tr, r.IntN(len(tr.shape.nodes)))
+	keeper := r.IntN(len(tr.shape.nodes))
+	l := &lessor{tr: tr, keeper: keeper, client: tr.adminClient(keeper)}
 	tr.log.logf("n%d keeps the sets with a lifetime", l.keeper+1)
 	return rule{objects: spec, start: func() {
 		serve(func(http.ResponseWriter, *http.Request) {})
@@ -67,18 +67,6 @@ func lifetimesRule(tr *traffic, r *rand.Rand) rule {
 			}
 		})
 	}}
-}
-
-func newLessor(tr *traffic, keeper int) *lessor {
-	transport := &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return tr.operator.Dial(ctx, addr) },
-	}
-	client, err := api.New(net.JoinHostPort(tr.shape.nodes[keeper].ip, adminPort), "", &http.Client{Transport: transport})
-	if err != nil {
-		tr.t.Fatal(err)
-	}
-	return &lessor{tr: tr, keeper: keeper, client: client}
 }
 
 // update changes the lease, and returns the result.

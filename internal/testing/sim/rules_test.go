@@ -46,6 +46,7 @@ func allRules() []namedRule {
 		{"backups", backupsRule},
 		{"lifetimes", lifetimesRule},
 		{"resumption", resumptionRule},
+		{"totals", totalsRule},
 	}
 }
 
