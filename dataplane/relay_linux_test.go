@@ -225,8 +225,9 @@ func TestTheIdleTimeoutResetsAStalledUpload(t *testing.T) {
 	t.Parallel()
 	addr, accept := acceptingEndpoint(t)
 	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(addr), "", "timeouts: {idle: 500ms}")).listenTCP(t, nil)
-	c, server := g.dial(t), accept()
-	go c.Write(make([]byte, 64<<20))
+	c := g.dial(t)
+	go io.Copy(c, zeros{}) // allocating the whole upload could take longer than the timeout
+	server := accept()
 	g.awaitLog(t, `"status":200,"error":"upstream_timeout"`)
 	wantReset(t, server)
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
 // file keeps what is written to it; while held, it takes nothing.
@@ -96,6 +98,7 @@ func TestAFileThatTakesNothingMakesNobodyWait(t *testing.T) {
 		t.Errorf("dropped %d events and %d requests", events, requests)
 	}
 	f.hold.Unlock()
+	poll.Until(t, "the buffered lines are written", func() bool { return len(f.lines())+int(requests) > lines })
 	stop()
 	written := f.lines()
 	if len(written)+int(requests) != lines+1 || !strings.Contains(strings.Join(written, ""), "isolated") {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // service takes events. It can go away and come back.
@@ -42,7 +42,7 @@ func startService(t *testing.T, answer func(w http.ResponseWriter, body string))
 
 func (s *service) start() {
 	s.t.Helper()
-	l, err := net.Listen("tcp", s.address)
+	l, err := rig.Listen(s.address)
 	if err != nil {
 		s.t.Fatal(err)
 	}

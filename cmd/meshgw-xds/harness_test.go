@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // startNode starts a node and waits until it serves. To form a mesh, pass --join.
@@ -89,7 +89,7 @@ func startServers(t *testing.T, names ...string) []*server {
 // start listens at the address that it had before, if it had one.
 func (s *server) start(t *testing.T) {
 	t.Helper()
-	ln, err := net.Listen("tcp", s.address)
+	ln, err := rig.Listen(s.address)
 	if err != nil {
 		t.Fatal(err)
 	}

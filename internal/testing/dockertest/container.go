@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // Config describes a container.
@@ -94,7 +96,7 @@ func (c *Container) Start() {
 }
 
 func (c *Container) listen(port int) {
-	listener, err := net.Listen("tcp", net.JoinHostPort(c.address, strconv.Itoa(port)))
+	listener, err := rig.Listen(net.JoinHostPort(c.address, strconv.Itoa(port)))
 	if err != nil {
 		c.engine.tb.Error(err)
 		return

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,6 +60,7 @@ func TestLogToolsReadTheCombinedFormat(t *testing.T) {
 	})
 
 	found := strings.Fields(runLogTool(t, "fail2ban-regex", "--out", "ip", file, "nginx-botsearch"))
+	slices.Sort(found) // a request is logged after its response, so the next request can be logged first
 	if got, want := strings.Join(found, " "), "192.0.2.7 2001:db8::7"; got != want {
 		t.Errorf("fail2ban finds %q, want %q", got, want)
 	}

@@ -75,7 +75,7 @@ func (f *function) run() {
 	if f.runs || f.ended {
 		return
 	}
-	ln, err := net.Listen("tcp", f.addr)
+	ln, err := rig.Listen(f.addr)
 	if err != nil {
 		f.t.Error(err)
 		return

@@ -52,3 +52,22 @@ func isFree(port int) bool {
 	_ = udp.Close()
 	return true
 }
+
+// Listen returns a TCP listener whose address is free as soon as it is closed. An ordinary listener can outlive its
+// Close, because a process that a parallel test is starting inherits the socket for a moment.
+func Listen(addr string) (net.Listener, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return promptListener{l.(*net.TCPListener)}, nil
+}
+
+type promptListener struct{ *net.TCPListener }
+
+func (l promptListener) Close() error {
+	if raw, err := l.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
+	}
+	return l.TCPListener.Close()
+}
