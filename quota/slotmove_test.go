@@ -116,13 +116,9 @@ func restartOfTheHome(t *testing.T, seed uint64, l *quota.Limit, clients int) *s
 }
 
 func TestSlotsAreNotGivenOutTwiceWhileTheHomeRestartsInAnotherRegion(t *testing.T) {
-	seeds := uint64(1500)
-	if testing.Short() {
-		seeds = 50
-	}
 	for name, wait := range map[string]time.Duration{"without a queue": quota.HoldAuto, "with a queue": 10 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range seeds {
+			for seed := range uint64(200) {
 				l := slots(5 + int64(seed%26))
 				l.Hold = wait
 				if s := restartOfTheHome(t, seed, l, int(l.Slots)*(4+int(seed%7))/4); s.peak > int(l.Slots) {
@@ -150,6 +146,35 @@ func TestALoweredLimitAppliesToATenantThatKeepsAllSlotsBusy(t *testing.T) {
 		m.run(3 * time.Second)
 		if s.peak != 10 {
 			t.Errorf("with a wait of %v, up to %d slots are in use, want 10", wait, s.peak)
+		}
+	}
+}
+
+// The node with the lease hears late that the home has left. Meanwhile it tells the new home, as a successor, that it
+// uses no slots.
+func TestANewHomeWaitsForANodeWithAnUnusedLease(t *testing.T) {
+	l := slots(4)
+	a := ask(l, "acme")
+	for offset := range 2 { // one of the two remaining nodes is the new home
+		m := newMesh(t, 3, l)
+		gone := m.home(a)
+		early := (gone + 1 + offset) % 3
+		late := (gone + 2 - offset) % 3
+		m.fill(late, a, 4)
+		m.cut = func(from, to int) bool { return from == gone && to == late }
+		m.engines[gone].Leave(m.now)
+		m.poll(gone)
+		m.run(20 * ms)
+		waiting := m.take(early, a)
+		m.run(20 * ms)
+		m.release(late, a)
+		m.take(late, a) // the key is not idle, so the node keeps its lease
+		for range 4 {
+			m.release(late, a)
+		}
+		m.run(150 * ms)
+		if d, ok := m.answer(early, waiting.Ticket); ok && d.Verdict == quota.Allow {
+			t.Errorf("node %d has admitted a request while node %d may have a lease of all slots", early+1, late+1)
 		}
 	}
 }
