@@ -154,10 +154,11 @@ func checkLossIsLogged(t *testing.T, resetAfter time.Duration) {
 
 func TestANodeThatStopsAcceptsClientsUntilTheLastRequestHasEnded(t *testing.T) {
 	t.Parallel()
-	release := make(chan struct{})
+	held, release := context.WithCancel(t.Context())
+	defer release()
 	up := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
 		if strings.HasPrefix(head, "GET /slow") {
-			<-release
+			<-held.Done()
 		}
 		return okay(head, c, r)
 	})
@@ -174,7 +175,7 @@ func TestANodeThatStopsAcceptsClientsUntilTheLastRequestHasEnded(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	close(release)
+	release()
 	if a, body, _ := slow.answer("GET"); a.StatusCode != 200 || body != "ok" || !a.Close {
 		t.Errorf("the request from before: %+v %q", a, body)
 	}
