@@ -79,6 +79,8 @@ type gateway struct {
 	regionLinks *links.Links
 
 	publishMu sync.Mutex // held from reading the tables until the data plane serves them
+
+	releaseRequests func() // set by serve: see limits.Limiter.HoldRequests
 }
 
 // secretsChanged has upstreams and credentials use the secrets as they are now.
@@ -221,6 +223,8 @@ func (g *gateway) planeConfig() dataplane.Config {
 // order. admin and loops run beside them.
 func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, loops ...func(context.Context)) error {
 	group, inner := errgroup.WithContext(context.WithoutCancel(ctx))
+	g.releaseRequests = g.limiter.HoldRequests(longestHold)
+	defer g.releaseRequests()
 	plane := startTask(inner, group, func(ctx context.Context) error { return g.plane.Serve(ctx, g.ports.forRequests...) })
 	limiter := startTask(inner, group, func(ctx context.Context) error { g.limiter.Run(ctx); return nil })
 	mesh := startTask(inner, group, func(ctx context.Context) error {

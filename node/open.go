@@ -247,6 +247,7 @@ func (g *gateway) close() {
 // awaitPeers returns when the limiter knows the other nodes, and the data plane can send requests to their regions.
 func (g *gateway) awaitPeers(ctx context.Context) {
 	g.limitMesh.introduceTo(ctx, g.limiter)
+	g.releaseRequests()
 	region := g.self.cfg.Node.Region
 	isElsewhere := func(info memberInfo) bool { return info.alive() && info.member.Node && info.member.Region != region }
 	if slices.ContainsFunc(g.members.all(), isElsewhere) {

@@ -40,6 +40,9 @@ const (
 	// A new node has nothing to fall back on, and keeps trying.
 	statesTimeout = 30 * time.Second
 	startupRetry  = 250 * time.Millisecond
+
+	// longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.
+	longestHold = 5 * time.Second
 )
 
 // run returns when everything is in place or ctx ends. An error ends the node.

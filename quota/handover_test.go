@@ -341,3 +341,20 @@ func TestASingleUseOfALongQuotaIsKeptWhenTheHomeLeaves(t *testing.T) {
 		t.Errorf("%d requests are admitted of a quota of 5 after one was used, want 4", got)
 	}
 }
+
+func TestAQuietClientOfALargeRateLimitDoesNotWaitWhileItsHomeReturns(t *testing.T) {
+	l := rate("l", 1000, 1000)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	m.leave(home)
+	m.run(5 * time.Second)
+	m.distance = func(int, int) time.Duration { return 60 * ms }
+	m.join(home)
+	for request := range 50 {
+		if d := m.take((home+1)%3, a); d.Verdict != quota.Allow {
+			t.Fatalf("got %v for request %d", d.Verdict, request)
+		}
+		m.run(15 * ms)
+	}
+}

@@ -112,6 +112,7 @@ type meshState struct {
 	standIn         bool // this node is not the home, but answers because some node cannot reach the home
 	period          time.Duration
 	roundTrip       time.Duration // the mean to other nodes; 0 if it was never measured
+	self            *peer
 	peers           map[NodeID]*peer
 	audit           *audit
 	live            []*peer

@@ -80,7 +80,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 	return meshState{
 		liveFraction: members.fractionInForce(now), fractionRising: members.fractionRising(now), known: members.known,
 		noRecentFailure: members.noRecentFailure(now), noRecentChange: members.noRecentChange(now), maybePartition: members.maybePartition(now),
-		standIn: members.homeOf(k) != hs.self, period: members.period, peers: hs.peers, audit: hs.audit,
+		standIn: members.homeOf(k) != hs.self, period: members.period, self: hs.self, peers: hs.peers, audit: hs.audit,
 		live: members.live, reachable: members.reachable, cooperative: members.cooperative, changesInOrder: members.changesInOrder(now),
 		unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
 		meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
@@ -109,8 +109,9 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 	if pool.charged != charged && l.durable() {
 		hs.unrecorded[key] = struct{}{}
 	}
-	if mesh.standIn && g.Tokens < 1 && g.Rate == 0 && !g.Released {
-		ok = false // the home may have tokens; without an answer, the node goes by what it last had
+	keepsInitialTokens := l.Slots == 0 && pool.isLearning(now) && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
+	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {
+		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
 }

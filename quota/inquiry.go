@@ -53,6 +53,12 @@ func (pool *keyPool) isLearning(now time.Duration) bool {
 	return pool.recovering != nil && now < pool.recovering.learningUntil
 }
 
+// isLearning reports whether this node is the home of k, and still has to learn what is in use.
+func (hs *homes) isLearning(now time.Duration, k Key) bool {
+	pool := hs.byKey[k]
+	return pool != nil && pool.isLearning(now) && hs.members.homeOf(k) == hs.self
+}
+
 func (pool *keyPool) endLearning() {
 	pool.takenOver = true
 	if pool.recovering != nil {

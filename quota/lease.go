@@ -116,7 +116,7 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	switch {
 	case l.Slots > 0:
 		e.slots.updateShare(now, l, members)
-	case l.Local || l.Open && !e.isLeased:
+	case l.Local || l.Open && e.homeUnreachable(now):
 		e.bucket.fill(now, l.Rate, l.Burst)
 	case e.isLeased:
 		e.bucket.fill(now, float64(e.rate), float64(e.size))
@@ -203,7 +203,11 @@ func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused flo
 	}
 	if s := e.slots; s != nil {
 		isLate := now-s.answeredAt >= l.longestWait()/2 && !e.homeUnreachable(now)
-		return isLate && !l.queues() && s.used+cost <= s.promised()+int64(math.Ceil(e.shareOfFreeSlots(members)))
+		most := s.promised() + int64(math.Ceil(e.shareOfFreeSlots(members)))
+		if l.Open {
+			most = l.Slots
+		}
+		return isLate && !l.queues() && s.used+cost <= most
 	}
 	if e.homeUnreachable(now) && !l.refillsSlowly() {
 		return false // fill now provides the node's share
@@ -211,6 +215,9 @@ func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused flo
 	unused := min(float64(e.poolLevel)*l.Burst, mostUnused)
 	share := min(l.Isolated*unused/float64(members.known), max(l.mostGuessed(members.known), float64(cost)))
 	share = max(share, min(unused, 1))
+	if l.Open {
+		share = unused
+	}
 	return l.Isolated > 0 && float64(e.admitted-e.charged+cost) <= share
 }
 

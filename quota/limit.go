@@ -63,6 +63,11 @@ func (l *Limit) mostGuessed(nodes int) float64 {
 	return guessedPart * (l.Burst + guessSeconds*l.Rate) / float64(nodes)
 }
 
+// isolatedSlots returns one node's share of the slots, reduced by Isolated.
+func (l *Limit) isolatedSlots(nodes int) int64 {
+	return int64(l.Isolated * float64(l.Slots) / float64(nodes))
+}
+
 // longestWait returns how long a request may wait for the home.
 func (l *Limit) longestWait() time.Duration {
 	if l.Hold < 0 {

@@ -11,6 +11,7 @@ const (
 	slowReportGap = 500 * time.Millisecond  // between two reports of a key whose lease is more than it needs
 	demandTau     = 200 * time.Millisecond  // time constant of the average of demand
 	rareUseAfter  = 20 * time.Millisecond   // a key with no second request in this time needs no lease, if its bucket is nearly full
+	keepForRetry  = 10 * time.Second        // see awaitsRetry
 	idlePeriods   = 3                       // periods without a request after which a lease is given back
 
 	headroom         = 0.5   // a lease's rate is demand * (1 + headroom)

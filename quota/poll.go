@@ -79,11 +79,20 @@ func (e *Engine) visitDue(now time.Duration, members *membership) {
 	e.visiting = e.wheel.Advance(now, e.visiting)
 	e.visitEach(func(en *entry) {
 		en.scheduled = false
+		e.refreshSlotLimit(en)
 		if after := en.visit(now, members); after > 0 {
 			e.schedule(en, now+after)
 		}
 		e.serveWaiting(now, en, members)
 	})
+}
+
+// refreshSlotLimit gives a changed concurrency limit to an entry. Usually the next request does that, but a lease or a
+// queue can outlast the last request by long. en is locked.
+func (e *Engine) refreshSlotLimit(en *entry) {
+	if en.slots != nil {
+		en.limit = cmp.Or(e.homes.limits[en.limit.id()], en.limit)
+	}
 }
 
 // schedule plans a visit of en, unless one is planned already. en is locked.
@@ -159,9 +168,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 		en.mu.Unlock()
 		return
 	}
-	if en.slots != nil { // an idle key may keep its lease for long, and only requests bring a changed limit
-		en.limit = cmp.Or(e.homes.limits[en.limit.id()], en.limit)
-	}
+	e.refreshSlotLimit(en)
 	en.fill(now, members)
 	if e.leaving && (en.slots == nil || en.slots.used == 0) {
 		en.releaseDue = true
@@ -207,6 +214,8 @@ func (e *Engine) answerOwn(now time.Duration, en *entry, r *wire.Report, members
 	if ok {
 		e.applyGrant(now, en, e.self, g, members)
 		e.offerSlots(now, en.key, members)
+	}
+	if ok || e.homes.isLearning(now, en.key) {
 		e.askAround(now, r, members)
 	}
 }

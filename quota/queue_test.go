@@ -248,3 +248,23 @@ func TestAQuietNodeGetsItsTurnAtAQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestALoweredLimitAppliesToTheQueueOfOneNode(t *testing.T) {
+	before := &quota.Limit{Name: "l", Slots: 4, Hold: 10 * time.Second, Local: true}
+	m := newMesh(t, 1, before)
+	a := ask(before, "acme")
+	for range 8 {
+		m.take(0, a)
+	}
+	after := *before
+	after.Slots = 1
+	m.change(&after)
+	m.run(time.Second)
+	for range 4 {
+		m.release(0, a)
+	}
+	m.run(time.Second)
+	if len(m.answers) != 1 {
+		t.Errorf("%d requests have left the queue, want 1", len(m.answers))
+	}
+}

@@ -52,6 +52,8 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 			if ok {
 				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
+			}
+			if ok || e.homes.isLearning(now, Key(m.Report.Key)) {
 				e.askAround(now, &m.Report, members)
 			}
 		case wire.KindLease, wire.KindReleased:

@@ -184,7 +184,7 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 		return members.period
 	}
 	if e.isLeased {
-		return e.visitLeased(now, idle, members.period)
+		return e.visitLeased(now, idle && !e.awaitsRetry(now, members), members.period)
 	}
 	return e.visitUnleased(now, idle, members)
 }

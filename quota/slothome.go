@@ -58,22 +58,23 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	}
 	pool.leasedRate += holder.rate
 	g.Rate = holder.rate
-	g.Tokens = min(g.Tokens, -min(holder.rate, pool.excessSlots(now, budget)))
+	g.Tokens = min(g.Tokens, -pool.excessSlots(now, holder, budget))
 	if !pool.isLearning(now) && !pool.usedUp {
 		g.Level = pool.slotLevel(budget)
 	}
 	return g, recall, true
 }
 
-// excessSlots returns by how many slots the leases exceed the budget, for example after the limit was lowered. Every
-// holder owes that many, so it gives them back as its requests end. While the requests fit into the budget, it is zero,
-// because askForSlots then gets enough spare slots back.
-func (pool *keyPool) excessSlots(now time.Duration, budget float64) float64 {
+// excessSlots returns a holder's part of the slots by which the leases exceed the budget, for example after the limit
+// was lowered. The holder gives them back as its requests end. While the requests fit into the budget, the result is
+// zero, because askForSlots then gets enough spare slots back.
+func (pool *keyPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
+	excess := pool.leasedRate - math.Ceil(max(0, budget))
 	isScarce := pool.usedUp || pool.limit.queues() && pool.demand > budget
-	if !isScarce || pool.isLearning(now) {
+	if excess <= 0 || !isScarce || pool.isLearning(now) {
 		return 0
 	}
-	return max(0, pool.leasedRate-math.Ceil(budget))
+	return math.Ceil(excess * holder.rate / pool.leasedRate)
 }
 
 // slotLevel returns the part of the limit that no request uses or is about to use.
@@ -141,7 +142,22 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 			confirmed -= holder.rate
 		}
 	}
-	pool.usedUp = pool.usedUp || confirmed > budget
+	pool.usedUp = pool.usedUp || confirmed > budget && now >= pool.recovery().shortSince+pool.timeToConfirm(mesh)
+}
+
+// timeToConfirm returns how long a shortage must last before the key counts as used up. Several holders never report
+// at the same moment, so a client with short requests can appear in more than one of the latest reports.
+func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
+	if pool.liveHolders < 2 {
+		return 0
+	}
+	for i := range pool.holders {
+		holder := &pool.holders[i]
+		if p := mesh.peers[holder.node]; p != nil && p != mesh.self && holder.leased {
+			longest = max(longest, p.timeout())
+		}
+	}
+	return min(longest, maxWait/2)
 }
 
 // isOutdated reports whether a holder's last report may have been sent before the present shortage began.

@@ -39,9 +39,9 @@ func newSlotLease() *slotLease {
 // a node has the slots that the home holds back for it, or its share of the slots that were last free.
 func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *membership) bool {
 	l := e.limit
-	isolatedShare := int64(l.Isolated * float64(l.Slots) / float64(members.known))
+	isolatedShare := l.isolatedSlots(members.known)
 	switch {
-	case l.Local || l.Open && !e.isLeased:
+	case l.Local || l.Open && e.homeUnreachable(now):
 		return s.used+cost <= l.Slots
 	case e.isLeased:
 		return s.used+cost <= s.leased-s.owed
@@ -52,6 +52,13 @@ func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *
 	default: // other requests wait for the home's answer
 		return s.used+cost <= s.usable()
 	}
+}
+
+// awaitsRetry reports whether an idle key keeps its lease. If requests may not wait and the node has no share, only a
+// rejected request fetches a lease, which must still be there when the client tries again.
+func (e *entry) awaitsRetry(now time.Duration, members *membership) bool {
+	l := e.limit
+	return l.Slots > 0 && l.Hold == 0 && l.isolatedSlots(members.known) == 0 && now-e.lastRequest < keepForRetry
 }
 
 // shareOfFreeSlots returns this node's share of the slots that were free at the home's last answer, reduced by
@@ -87,7 +94,7 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	if e.limit.queues() {
 		r.Demand = float64(want)
 	}
-	if e.demand.rate > 0 && !s.crowded {
+	if (e.demand.rate > 0 || e.limit.Hold == 0) && !s.crowded { // without a wait, only a spare slot admits the next request
 		want += max(1, s.peak/4)
 	}
 	want = max(want, s.share)

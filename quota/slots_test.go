@@ -2,6 +2,7 @@ package quota_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -677,6 +678,36 @@ func TestAStandingShareSurvivesTheInquiryOfAHomeThatTakesOverLate(t *testing.T) 
 		m.run(50 * ms)
 		if d := m.take(early, a); d.Verdict != quota.Allow {
 			t.Errorf("got %v for a request within the standing share of node %d", d.Verdict, early+1)
+		}
+	}
+}
+
+func TestASmallLimitWithoutAWaitAdmitsAClientThatRetries(t *testing.T) {
+	l := slots(5)
+	l.Hold = 0
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	for request := range 30 {
+		node := request % 3
+		if m.acquire(node, a) {
+			m.release(node, a)
+		} else if request >= 3 { // the first request at each node fetches the lease
+			t.Errorf("request %d is rejected, although no slot is in use", request)
+		}
+		m.run(time.Second)
+	}
+}
+
+func TestOnlyTheHomeListsAKeyWhoseSlotsAreInUse(t *testing.T) {
+	l := slots(20)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	m.fill(m.home(a), a, 5)
+	m.run(2 * time.Second)
+	for i, e := range m.engines {
+		isListed := len(slices.Collect(e.Homes(m.now))) > 0
+		if isHome := i == m.home(a); isListed != isHome {
+			t.Errorf("node %d lists the key: %v, want %v", i+1, isListed, isHome)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 // slots for each node that has no lease. It is zero if the limit is too small to give every node a slot, and for
 // limits that have their own rules for requests without a lease.
 func (l *Limit) standingShare(nodes int, cooperative bool) int64 {
-	if !cooperative || nodes == 1 || l.Local || l.Open || l.Hold == 0 || l.queues() {
+	if !cooperative || nodes == 1 || l.Local || l.Hold == 0 || l.queues() {
 		return 0
 	}
 	return int64(min(l.Isolated, standingPart)*float64(l.Slots)/float64(nodes) + epsilon)

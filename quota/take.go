@@ -174,7 +174,7 @@ func (e *entry) apply(now time.Duration, a *lockedAsk, verdict Verdict, members 
 	e.demand.add(now, a.cost, members.period)
 	e.maxCost = max(e.maxCost, clamp32(a.cost))
 	if a.verdict == Allow {
-		if e.available(now, a.cost, members) {
+		if e.slots != nil || e.available(now, a.cost, members) { // a request that fails open releases its slot too
 			e.spend(a.cost)
 		}
 		if e.runningLow(members) {

@@ -43,7 +43,8 @@ type Limiter struct {
 	names         map[quota.Key]string            // what a key counts, for people
 	nodes         map[quota.NodeID]string
 
-	namesFull atomic.Bool // names has reached maxNames once
+	namesFull atomic.Bool                   // names has reached maxNames once
+	released  atomic.Pointer[chan struct{}] // nil unless requests are held: see HoldRequests
 }
 
 // Mesh is what a Limiter needs of the mesh.
@@ -149,6 +150,7 @@ func (l *Limiter) wantsName(d *quota.Decision) bool {
 
 // Take implements dataplane.Limiter.
 func (l *Limiter) Take(asks []quota.Ask) quota.Decision {
+	l.awaitRelease(asks)
 	d := l.engine.Take(l.now(), asks)
 	d.First = l.wantsName(&d)
 	if d.Flush {

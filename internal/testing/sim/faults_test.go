@@ -48,6 +48,9 @@ func (tr *traffic) start(m *machine) {
 		t.poweredOff[m.index] = false
 	})
 	m.start()
+	for _, notify := range tr.onStart {
+		notify(m.index)
+	}
 	p := m.process
 	tr.goroutines.Go(func() {
 		for p.stopped() {

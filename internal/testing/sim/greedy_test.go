@@ -146,6 +146,16 @@ func (p *connectionPool) start(r *rand.Rand) {
 			p.connect(node)
 		}
 	})
+	p.tr.onStart = append(p.tr.onStart, p.reconnect)
+}
+
+// reconnect connects to a node that is not ready yet, as a client without a load balancer does.
+func (p *connectionPool) reconnect(node int) {
+	p.tr.clients.Go(func() {
+		for pause := time.Millisecond; pause < time.Second && p.tr.wait(pause); pause *= 3 {
+			p.connect(node)
+		}
+	})
 }
 
 func (p *connectionPool) connect(node int) {

@@ -82,15 +82,18 @@ func (c *tally) judge(node int) {
 	report, err := c.tr.adminClient(node).EndpointTraffic(ctx, true, "counted")
 	x.ended = time.Now()
 	x.err = err
-	var total uint64
+	var total, failed uint64
 	for _, e := range report.Endpoints {
 		total += e.TotalRequests - e.TotalErrors
+		failed += e.TotalErrors
 	}
 	least, most := c.bounds(x, report.Unanswered)
 	switch {
 	case !c.tr.servedThroughout(x):
 	case err != nil:
 		c.tr.broken("totals", x, "a node reports what it can find out during any fault")
+	case failed > 0 && c.tr.wasHealthy(time.Time{}, x.ended):
+		c.tr.broken("totals", x, "it counts %d errors, although nothing has failed", failed)
 	case total < least || total > most:
 		c.tr.broken("totals", x, "it counts %d successful requests, want %d to %d (unanswered: %v)", total, least, most, report.Unanswered)
 	}
@@ -117,12 +120,20 @@ func (c *tally) bounds(x *exchange, unanswered []api.Unanswered) (least, most ui
 // mustInclude reports whether the response to x must count a request. During a fault, the response may name the request's
 // node as unanswered instead. Two nodes may not know each other at all if one of them has started during the fault.
 func (c *tally) mustInclude(x *exchange, r receipt, unanswered []api.Unanswered) bool {
-	m := c.tr.model
-	bothServe := func(t *truth) bool { return t.nodes[r.node] == nodeServing && t.nodes[x.node] == nodeServing }
-	if c.tr.wasHealthy(x.began, x.ended) {
-		hasKeptRunning := m.always(r.began, x.ended, func(t *truth) bool { return t.nodes[r.node] == nodeServing })
-		return hasKeptRunning && m.always(x.began.Add(-joinTime), x.ended, bothServe)
+	hasServed := func(node int, since time.Time) bool {
+		return c.tr.model.always(since, x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
+	}
+	if r.node == x.node {
+		return hasServed(r.node, r.began)
 	}
 	isNamed := slices.ContainsFunc(unanswered, func(u api.Unanswered) bool { return u.Node == fmt.Sprint("n", r.node+1) })
-	return !isNamed && m.always(time.Time{}, x.ended, bothServe)
+	if isNamed && !c.tr.wasHealthy(x.began, x.ended) {
+		return false
+	}
+	healthyAt := x.began
+	for !c.tr.wasHealthy(healthyAt, healthyAt) {
+		healthyAt = healthyAt.Add(-joinTime)
+	}
+	metAt := healthyAt.Add(-joinTime)
+	return hasServed(r.node, r.began) && hasServed(r.node, metAt) && hasServed(x.node, metAt)
 }

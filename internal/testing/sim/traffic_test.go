@@ -23,7 +23,8 @@ type traffic struct {
 	model   *model
 	servers []*server
 	clients sync.WaitGroup
-	done    chan struct{} // closed when the clients have to stop
+	done    chan struct{}    // closed when the clients have to stop
+	onStart []func(node int) // called when the process of a node has begun
 
 	identity *pki.Identity // that the nodes show to TLS clients
 }

@@ -1,6 +1,7 @@
 package quota_test
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ type slotTenant struct {
 	ask     quota.Ask
 	nodes   []int
 	clients []slotClient
+	longest time.Duration // that a request takes; the default is 3 s
 
 	inUse, peak, rejected int
 }
@@ -54,7 +56,7 @@ func (s *slotTenant) decide(c *slotClient, d quota.Decision) {
 		c.ticket = d.Ticket
 	case quota.Allow:
 		c.hasSlot = true
-		c.nextAt = s.mesh.now + time.Duration(s.mesh.rng.IntN(3000))*ms
+		c.nextAt = s.mesh.now + time.Duration(s.mesh.rng.Int64N(cmp.Or(s.longest.Milliseconds(), 3000)))*ms
 		s.inUse++
 	default:
 		c.nextAt = s.mesh.now + 100*ms
@@ -175,6 +177,21 @@ func TestANewHomeWaitsForANodeWithAnUnusedLease(t *testing.T) {
 		m.run(150 * ms)
 		if d, ok := m.answer(early, waiting.Ticket); ok && d.Verdict == quota.Allow {
 			t.Errorf("node %d has admitted a request while node %d may have a lease of all slots", early+1, late+1)
+		}
+	}
+}
+
+func TestShortRequestsThatMoveBetweenNodesAreNotRejected(t *testing.T) {
+	for seed := range uint64(20) {
+		l := slots(5 * int64(1+seed%4))
+		m := newMesh(t, 3, l)
+		m.rng = newRand(seed)
+		m.placeInRegions()
+		s := &slotTenant{mesh: m, ask: ask(l, "acme"), nodes: []int{0, 1, 2}, clients: make([]slotClient, l.Slots*4/5), longest: 60 * ms}
+		m.afterStep = s.step
+		m.run(5 * time.Second)
+		if s.rejected > 0 {
+			t.Errorf("seed %d: %d requests were rejected at 80 %% of the limit", seed, s.rejected)
 		}
 	}
 }
