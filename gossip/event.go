@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/serf/serf"
@@ -22,13 +23,26 @@ func (q *eventQueue) HandleEvent(e serf.Event) {
 // last seen, and takes milliseconds in a large mesh.
 const refreshInterval = 20 * time.Second
 
+// A returning node joins as "leaving" if Serf still has the message of its last departure. Serf corrects that with the
+// next message about the node, but sends no event. The statuses are therefore checked more often for a short time.
+const (
+	returnInterval = 20 * time.Millisecond
+	returnTimeout  = 2 * time.Second
+)
+
+func hasJoinedAsLeaving(e serf.Event) bool {
+	event, ok := e.(serf.MemberEvent)
+	isLeaving := func(m serf.Member) bool { return m.Status == serf.StatusLeaving }
+	return ok && event.Type == serf.EventMemberJoin && slices.ContainsFunc(event.Members, isLeaving)
+}
+
 // eventLoop processes Serf's events until ctx ends. It reads the member list once for a
 // burst of events, and also looks at it every second: Serf sends no event when it marks a
 // member as leaving or takes that back.
 func (m *membership) eventLoop(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var refreshed time.Time
+	var refreshed, returned time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -38,6 +52,9 @@ func (m *membership) eventLoop(ctx context.Context) {
 				m.refresh(s)
 				refreshed = now
 			}
+			if now.Sub(returned) >= returnTimeout {
+				tick.Reset(time.Second)
+			}
 		case e := <-m.events:
 			burst := []serf.Event{e}
 			for range len(m.events) {
@@ -45,6 +62,10 @@ func (m *membership) eventLoop(ctx context.Context) {
 			}
 			if s := m.serf.Load(); s != nil {
 				m.refresh(s)
+			}
+			if slices.ContainsFunc(burst, hasJoinedAsLeaving) {
+				returned = time.Now()
+				tick.Reset(returnInterval)
 			}
 			for _, e := range burst {
 				m.handleEvent(e)

@@ -16,3 +16,13 @@ func (m *Mesh) JoinByHand(addr string) error {
 	_, err := m.members.serf.Load().agent.Join([]string{addr}, false)
 	return err
 }
+
+// SerfStatus returns the status that `serf members` shows for a member, or "" if there is no such member.
+func (m *Mesh) SerfStatus(name string) string {
+	for _, member := range m.members.serf.Load().serf().Members() {
+		if member.Name == name {
+			return member.Status.String()
+		}
+	}
+	return ""
+}
