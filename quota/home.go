@@ -214,7 +214,7 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	if !l.Open {
 		r = min(whole, whole*usableShare(mesh.liveFraction, isolated)+rec.healingRate)
 	}
-	if mesh.standIn || mesh.maybePartition && rec.adoptedRate > 0 && !l.Open {
+	if !l.Open && (mesh.standIn || mesh.maybePartition && rec.adoptedRate > 0) {
 		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(len(mesh.live)) // the other home reserves these too
 		r = min(r, pool.standInBudget(whole, mesh)+float64(standing))
 	}

@@ -196,28 +196,29 @@ func (e *entry) hasInitialTokens(members *membership) bool {
 // may use its share of what it last knew to be unused, reduced by Limit.Isolated. That is at most
 // mostGuessed or one request, and at least one token or slot. Otherwise a busy home would have clients refused
 // that are far below their limit. mostUnused is what the node knows from other sources than the home's answers.
+// If the limit fails open, the node's share is the whole limit.
 func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused float64, members *membership) bool {
 	l := e.limit
 	if e.isUsedUp(now) {
 		return false
 	}
 	if s := e.slots; s != nil {
-		isLate := now-s.answeredAt >= l.longestWait()/2 && !e.homeUnreachable(now)
+		isLate := now-s.answeredAt >= l.longestWait()/2 && (l.Open || !e.homeUnreachable(now))
 		most := s.promised() + int64(math.Ceil(e.shareOfFreeSlots(members)))
 		if l.Open {
 			most = l.Slots
 		}
 		return isLate && !l.queues() && s.used+cost <= most
 	}
+	unused := min(float64(e.poolLevel)*l.Burst, mostUnused)
+	if l.Open {
+		return float64(e.admitted-e.charged+cost) <= unused+l.Rate*(now-sentAt(e.ackSeq)).Seconds()
+	}
 	if e.homeUnreachable(now) && !l.refillsSlowly() {
 		return false // fill now provides the node's share
 	}
-	unused := min(float64(e.poolLevel)*l.Burst, mostUnused)
 	share := min(l.Isolated*unused/float64(members.known), max(l.mostGuessed(members.known), float64(cost)))
 	share = max(share, min(unused, 1))
-	if l.Open {
-		share = unused
-	}
 	return l.Isolated > 0 && float64(e.admitted-e.charged+cost) <= share
 }
 

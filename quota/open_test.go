@@ -57,3 +57,20 @@ func TestRequestsThatHaveFailedOpenCountAfterThePartition(t *testing.T) {
 		t.Error("a request is admitted while 20 requests use a limit of 10")
 	}
 }
+
+func TestALimitThatFailsOpenAdmitsAQuietClientWhileItsHomeHangs(t *testing.T) {
+	for name, l := range map[string]*quota.Limit{"concurrency": slots(10), "rate": rate("l", 100, 100)} {
+		l.Open = true
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		node := m.notHome(a)
+		m.cut = func(int, int) bool { return true }
+		for request := range 250 {
+			if !m.acquire(node, a) {
+				t.Fatalf("%s: request %d is rejected", name, request)
+			}
+			m.release(node, a)
+			m.run(20 * ms)
+		}
+	}
+}

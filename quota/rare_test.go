@@ -169,3 +169,26 @@ func TestIdleKeyOfASmallLimitSavesNoTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuotaWithoutAWaitAdmitsAQuietClientUntilItIsUsedUp(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		for _, gap := range []time.Duration{150 * ms, 250 * ms, 600 * ms, 2 * time.Second} {
+			l := rate("l", 50.0/86400, 50)
+			l.Hold = 0
+			m := newMesh(t, nodes, l)
+			a := ask(l, "acme")
+			admitted := 0
+			for request := range 80 {
+				if m.acquire(request%nodes, a) {
+					admitted++
+				} else if request < 40 {
+					t.Fatalf("%d nodes, one request in %v: request %d is rejected", nodes, gap, request)
+				}
+				m.run(gap)
+			}
+			if admitted > 50 {
+				t.Errorf("%d nodes, one request in %v: %d requests were admitted, want at most 50", nodes, gap, admitted)
+			}
+		}
+	}
+}

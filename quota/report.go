@@ -162,6 +162,9 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	e.perRequest = g.Rate == 0
 	e.size = float32(max(g.Tokens, float64(e.maxCost)) + g.Rate*2*members.period.Seconds())
 	e.fallbackTokens = float32(math.Floor(initialTokens(e.limit, members.known)*g.Level + epsilon))
+	if e.limit.Hold == 0 && g.Level*e.limit.Burst >= float64(members.known) { // the next request can't wait for a token
+		e.fallbackTokens = max(e.fallbackTokens, 1)
+	}
 	if g.Deny > 0 {
 		e.denyUntil = now + g.Deny
 	}
