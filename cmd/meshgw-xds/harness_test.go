@@ -71,6 +71,8 @@ type server struct {
 	name, address string
 	grpc          *grpc.Server
 	checked       atomic.Int64 // when the first health check since its start was good, in Unix nanoseconds
+	holdsCalls    atomic.Bool  // whether calls get no response
+	held          atomic.Int64 // the number of those calls
 }
 
 // startServers starts servers with these names.
@@ -104,6 +106,10 @@ func (s *server) start(t *testing.T) {
 		if method, _ := grpc.MethodFromServerStream(stream); method == "/grpc.health.v1.Health/Check" {
 			s.checked.CompareAndSwap(0, time.Now().UnixNano())
 			answer = []byte{8, 1} // SERVING
+		} else if s.holdsCalls.Load() {
+			s.held.Add(1)
+			<-stream.Context().Done()
+			return stream.Context().Err()
 		}
 		return stream.SendMsg(&answer)
 	}))

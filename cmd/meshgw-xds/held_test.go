@@ -47,10 +47,13 @@ type load struct {
 	failed []error
 }
 
+// callers is the number of calls that a load can have in flight.
+const callers = 8
+
 // startLoad makes 480 calls a second.
 func startLoad(c *grpc.ClientConn) *load {
 	l := &load{stop: make(chan struct{})}
-	for range 8 {
+	for range callers {
 		l.wait.Go(func() {
 			tick := time.NewTicker(time.Second / 60)
 			defer tick.Stop()
@@ -139,6 +142,36 @@ func (f *feeder) awaitEndpoints(t *testing.T, upstream, region string, n int) {
 	})
 }
 
+// killTogether kills servers at what is one moment for the callers. On a busy machine the servers take a while to stop,
+// and a caller could otherwise lose a call to each of them.
+func (l *load) killTogether(servers []*server) {
+	l.mu.Lock() // each caller waits here after its current call
+	defer l.mu.Unlock()
+	var dying sync.WaitGroup
+	for _, s := range servers {
+		dying.Go(s.grpc.Stop)
+	}
+	dying.Wait()
+}
+
+// killDuringCalls kills one server after another, each while all callers wait for its response. These calls can always
+// be retried. gRPC does not retry a call whose response has begun, or a retry that meets a second closing connection.
+func (l *load) killDuringCalls(t *testing.T, servers []*server) {
+	t.Helper()
+	for _, s := range servers {
+		s.holdsCalls.Store(true)
+		poll.NoError(t, "all callers wait for "+s.name, func() error {
+			if held := s.held.Load(); held < callers {
+				return fmt.Errorf("%d of them do", held)
+			}
+			return nil
+		})
+		s.grpc.Stop()
+		s.holdsCalls.Store(false)
+		l.awaitMore(t, 100)
+	}
+}
+
 func TestNearEndpointsDieAndComeBack(t *testing.T) {
 	t.Parallel()
 	for retries, most := range map[string]int{"": 15, "retries: {attempts: 3}, ": 0} {
@@ -152,11 +185,11 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 			awaitAnswer(t, c, "eu-")
 			l := startLoad(c)
 			l.awaitMore(t, 100)
-			var dying sync.WaitGroup
-			for _, s := range all[:3] {
-				dying.Go(s.grpc.Stop)
+			if retries == "" {
+				l.killTogether(all[:3])
+			} else {
+				l.killDuringCalls(t, all[:3])
 			}
-			dying.Wait()
 			awaitAnswer(t, c, "us-")
 			poll.NoError(t, "the node knows that they are dead", func() error {
 				upstreams, err := n.Admin.Upstreams(t.Context())
