@@ -358,3 +358,26 @@ func TestAQuietClientOfALargeRateLimitDoesNotWaitWhileItsHomeReturns(t *testing.
 		m.run(15 * ms)
 	}
 }
+
+// The new home has not written or received any record before the handover.
+func TestTheLastRecordOfAFormerHomeIsNotChargedAfterItsHandover(t *testing.T) {
+	l := rate("l", 20.0/86400, 20)
+	a := ask(l, "acme")
+	m := newMesh(t, 2, l)
+	home := m.home(a)
+	other := m.notHome(a)
+	wall := func() time.Time { return time.Unix(1e9, 0).Add(m.now) }
+	m.engines[other].NewRecords(m.now, wall(), nil)
+	m.send(other, a, 10, 50*ms)
+	m.engines[home].Leave(m.now) // it keeps running while it drains
+	m.poll(home)
+	m.send(other, a, 1, 2*time.Second)
+	m.engines[other].NewRecords(m.now, wall(), nil)
+	m.run(10 * time.Second) // records that have ended are deleted
+	for _, r := range m.engines[home].NewRecords(m.now, wall(), nil) {
+		m.engines[other].MergeRecord(m.now, wall(), r)
+	}
+	if got := m.spend(other, a); got != 9 {
+		t.Errorf("%d admitted of a quota of 20 after 11 were used, want 9", got)
+	}
+}

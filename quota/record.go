@@ -83,6 +83,7 @@ func (all records) taken(k Key, wallTime time.Time, l *Limit) (most float64) {
 func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
+	e.homes.wallClock = wallClock{now - e.epoch, wallTime}
 	keys, steps := e.homes.unrecorded, 0
 	e.homes.unrecorded = make(map[Key]struct{})
 	for k := range keys {
@@ -128,7 +129,6 @@ func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 
 // newRecord returns the record of k; false if it has not changed or its pool is gone.
 func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
-	hs.wallClock = wallClock{now, wallTime}
 	pool := hs.byKey[k]
 	if pool == nil {
 		return r, false
