@@ -2,6 +2,7 @@ package quota
 
 import (
 	"slices"
+	"time"
 
 	"github.com/meshgw/meshgw/quota/wire"
 )
@@ -13,10 +14,9 @@ const crashNeighbors = 8
 // announceCrash tells other nodes that the process of p has ended. They do the same when they have confirmed it.
 //
 // A node that exchanges no messages with p would otherwise wait for gossip, which can take half a minute. Meanwhile, the
-// nodes would disagree about the homes of keys and the size of the standing shares. The message is a holding without
-// a key or a limit, whose holder is p.
+// nodes would disagree about the homes of keys and the size of the standing shares.
 func (e *Engine) announceCrash(p *peer) {
-	m := wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}
+	m := crashOf(p)
 	live := e.membership.Load().live
 	self := slices.Index(live, e.self)
 	for i := 1; i < len(live); i += 1 + i/crashNeighbors {
@@ -26,13 +26,47 @@ func (e *Engine) announceCrash(p *peer) {
 	}
 }
 
+// tellOfOwnCrash tells a restarted node that its previous process ended without leaving. No other node has taken over
+// its keys in between, so it would take the lack of handovers to mean that they are unused.
+func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
+	if e.membership.Load().hasJustJoined(now) { // its first news of p may have been outdated
+		return
+	}
+	e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(p)}})
+}
+
+// crashOf returns the message about a crash, which is a holding without a key or a limit.
+func crashOf(p *peer) wire.Handover {
+	return wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}
+}
+
 func isCrash(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Holder.Node != 0 }
 
 // receiveCrash marks the node as silent, so that the caller probes it. The node does not count as failed yet, because
 // a firewall may refuse only the sender.
-func (e *Engine) receiveCrash(m *wire.Handover) {
-	p := e.peers[NodeID(m.Holder.Node)]
-	if p != nil && p != e.self && p.incarnation == m.Holder.Incarnation {
+func (e *Engine) receiveCrash(now time.Duration, m *wire.Handover) {
+	switch p := e.peers[NodeID(m.Holder.Node)]; {
+	case p == e.self:
+		if m.Holder.Incarnation < p.incarnation {
+			e.homes.noteOwnCrash(now)
+		}
+	case p != nil && p.incarnation == m.Holder.Incarnation:
 		p.silent = true
+	}
+}
+
+// noteOwnCrash notes that the counts of this node's previous process are lost. It ignores late news, which can come
+// from a node that was cut off during an orderly restart.
+func (hs *homes) noteOwnCrash(now time.Duration) {
+	if hs.countsLostUntil == 0 && hs.members.hasJustJoined(now) {
+		hs.countsLostUntil = now + 2*leaseTTL
+	}
+}
+
+// limitAfterOwnCrash leaves a pool no more tokens than it would have at another node that had taken it over after the
+// crash. It waits until the pool has learned, so that a handover is not charged in addition.
+func (hs *homes) limitAfterOwnCrash(now time.Duration, pool *keyPool) {
+	if l := pool.limit; now < hs.countsLostUntil && l.Slots == 0 && !l.durable() && !pool.isLearning(now) {
+		pool.assumeLostCount()
 	}
 }

@@ -116,3 +116,28 @@ func TestABurstIsNotRefilledWhenCrashedNodesReturnOneByOne(t *testing.T) {
 		}
 	}
 }
+
+// A service manager restarts a crashed process before any other node has noticed the crash.
+func TestABurstIsNotRefilledWhenTheHomeIsBackAtOnce(t *testing.T) {
+	l := rate("l", 1, 60)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	m.placeInRegions()
+	m.spend(m.notHome(a), a)
+	m.joinGradually(m.home(a))
+	if got := m.send(m.notHome(a), a, 60, 20*ms); got < 7 || got > 9 {
+		t.Errorf("%d requests were admitted after the crash, want 7 and those that have refilled since", got)
+	}
+}
+
+func TestAnUnusedBurstIsKeptWhenTheHomeRestartsInGoodOrder(t *testing.T) {
+	l := rate("l", 1, 60)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	m.placeInRegions()
+	m.leave(m.home(a))
+	m.joinGradually(m.home(a))
+	if got := m.send(m.notHome(a), a, 48, 20*ms); got != 48 {
+		t.Errorf("%d of 48 requests were admitted", got)
+	}
+}

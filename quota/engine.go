@@ -141,6 +141,8 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			if m.RTT > 0 {
 				p.sample(m.RTT)
 			}
+		} else if p.live() && p.incarnation < m.Incarnation && m.Cooperates {
+			e.tellOfOwnCrash(now, p)
 		}
 		if p.incarnation != m.Incarnation {
 			hasRestarted = hasRestarted || p.live()

@@ -26,6 +26,7 @@ type homes struct {
 	unknownLimits uint64 // reports on limits that are not configured here
 
 	recordHandovers recentHandovers
+	countsLostUntil time.Duration // see limitAfterOwnCrash
 
 	poolSearch, recordSearch search // for what evictIdle and pruneRecords delete
 }
@@ -140,6 +141,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 	if !pool.takenOver && !mesh.standIn {
 		hs.takeOver(now, key, pool)
 	}
+	hs.limitAfterOwnCrash(now, pool)
 	return pool
 }
 

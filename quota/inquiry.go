@@ -189,11 +189,10 @@ func (e *Engine) inquire(now time.Duration, p *peer, k Key, pool *keyPool) {
 
 // answerInquiry tells the home of a key what this node knows of it: the slots that it uses, even if there are
 // none, or the tokens that were missing from the pool while this node was the home. A node that does not yet
-// consider the sender to be the home does not answer, and is asked again. An empty inquiry asks only for a sign
-// of life, and gets an empty handover.
+// consider the sender to be the home does not answer, and is asked again.
 func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
-	if *q == (wire.Inquiry{}) {
-		e.outbox.queueHandovers([]pendingHandover{{to: from.id}})
+	if q.Key == 0 {
+		e.answerPing(from, q)
 		return
 	}
 	members := e.membership.Load()

@@ -55,8 +55,9 @@ type peer struct {
 
 	census census // the last that it has sent
 
-	heardAt time.Duration // when its last datagram arrived
-	pings   int           // sent since then: see watch
+	heardAt  time.Duration // when its last datagram arrived
+	pings    int           // sent since then: see watch
+	pingedAt time.Duration // zero if it was never pinged
 
 	roundTrip
 }
@@ -322,6 +323,11 @@ func differences(a, b []*peer) (changed []*peer) {
 // leases of former homes have ended.
 func (members *membership) noRecentChange(now time.Duration) bool {
 	return members.known == 1 || now-members.lastChangeAt >= 2*leaseTTL
+}
+
+// hasJustJoined reports whether this node was alone before the recent changes.
+func (members *membership) hasJustJoined(now time.Duration) bool {
+	return members.wasAlone && !members.noRecentChange(now)
 }
 
 // noRecentFailure is noRecentChange, except that nodes which joined or left do not count:

@@ -261,3 +261,18 @@ func TestANodeThatRestartsEarlyInAPartitionLearnsOfTheSlotsOnTheOtherSide(t *tes
 		}
 	}
 }
+
+// The stand-in starts in debt and does not answer for a while. The next node must not stand in as well.
+func TestOnlyOneNodeStandsInForAHomeThatIsCutOff(t *testing.T) {
+	l := rate("l", 10, 100)
+	a := ask(l, "client")
+	for seed := range uint64(10) {
+		m := newMesh(t, 5, l)
+		m.rng = newRand(seed)
+		admitted := m.load(2*time.Second, func(int) float64 { return 1 }, a)
+		admitted = append(admitted, m.overloadDuringCut(12*time.Second, []int{m.home(a)}, a)...)
+		if got := maxInWindow(admitted, 10*time.Second); got > 220 {
+			t.Errorf("seed %d: %d requests were admitted in ten seconds, and the limit allows 200", seed, got)
+		}
+	}
+}

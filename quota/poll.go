@@ -181,7 +181,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	en.mu.Unlock()
 	if to != e.self {
-		to.countReport(now)
+		e.awaitAnswer(now, to, Key(r.Key), members)
 		e.outbox.write(out, h, to.id, r.Append)
 		return
 	}

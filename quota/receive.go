@@ -52,6 +52,7 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 			if ok {
 				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
+				e.pingEvery(now, from, measureInterval)
 			}
 			if ok || e.homes.isLearning(now, Key(m.Report.Key)) {
 				e.askAround(now, &m.Report, members)
@@ -63,10 +64,13 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		case wire.KindRecall:
 			e.applyRecall(now, Key(m.Key))
 		case wire.KindHandover:
-			if isCensus(&m.Handover) {
+			switch {
+			case isCensus(&m.Handover):
 				e.receiveCensus(now, from, &m.Handover)
 				members = e.membership.Load()
-			} else {
+			case isPong(&m.Handover):
+				from.receivePong(now, &m.Handover)
+			default:
 				e.homes.receiveHandover(now, from, &m.Handover)
 			}
 		case wire.KindHolding:
@@ -91,7 +95,7 @@ func (e *Engine) receiveHoldings(now time.Duration, from *peer, msgs []wire.Mess
 		switch m := &msgs[i]; {
 		case m.Kind != wire.KindHolding:
 		case isCrash(&m.Handover):
-			e.receiveCrash(&m.Handover)
+			e.receiveCrash(now, &m.Handover)
 		default:
 			e.homes.receiveHandover(now, from, &m.Handover)
 		}

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -40,7 +41,16 @@ func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Durati
 	if now < pool.recovery().handoversUntil { // requests have waited while the key moved
 		return most
 	}
-	return min(mesh.roundTrip, most)
+	delay := mesh.roundTrip
+	for i := range pool.holders {
+		p := mesh.peers[pool.holders[i].node]
+		if p == nil || p == mesh.self || !p.cooperates || !pool.holders[i].leased {
+			continue
+		}
+		// The report, the lease and the next report each travel one way. The first ping may still be on its way too.
+		delay = max(delay, cmp.Or(time.Duration(p.mean.Load())*3/2, most))
+	}
+	return min(delay, most)
 }
 
 // unmetTokens returns how many tokens the waiting requests at all holders lack.

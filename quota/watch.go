@@ -3,8 +3,6 @@ package quota
 import (
 	"slices"
 	"time"
-
-	"github.com/meshgw/meshgw/quota/wire"
 )
 
 const (
@@ -53,7 +51,7 @@ func (e *Engine) pingQuietPeers(now time.Duration, members *membership) {
 				p.silent = true
 				w.unanswering++
 			}
-			e.outbox.queueInquiry(p.id, wire.Inquiry{})
+			e.ping(now, p)
 		}
 	}
 }
