@@ -80,7 +80,8 @@ func startServers(t *testing.T, names ...string) []*server {
 	t.Helper()
 	var all []*server
 	for _, name := range names {
-		s := &server{name: name, address: "127.0.0.1:0"}
+		// No other test may get the port while the server is stopped.
+		s := &server{name: name, address: fmt.Sprint("127.0.0.1:", rig.FreePort(t))}
 		s.start(t)
 		t.Cleanup(func() { s.grpc.Stop() })
 		all = append(all, s)
@@ -88,14 +89,13 @@ func startServers(t *testing.T, names ...string) []*server {
 	return all
 }
 
-// start listens at the address that it had before, if it had one.
+// start starts the server, or starts it again at the same address.
 func (s *server) start(t *testing.T) {
 	t.Helper()
 	ln, err := rig.Listen(s.address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.address = ln.Addr().String()
 	s.checked.Store(0)
 	s.grpc = grpc.NewServer(grpc.ForceServerCodec(grpctest.Plain{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		var message []byte
