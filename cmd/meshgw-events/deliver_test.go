@@ -40,8 +40,9 @@ func TestDeliveredInOrderByKey(t *testing.T) {
 		const whole = `{"specversion":"1.0","id":"9","source":"s","type":"t","data":1}`
 		p.post("/publish/orders", whole, "Content-Type: application/cloudevents+json").want(t, 202, "")
 		p.post("/publish/orders", "binary", "Ce-Specversion: 1.0", "Ce-Id: caf%C3%A9", "Ce-Source: s", "Ce-Type: t", "Traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").want(t, 202, "")
-		for _, d := range s.waitFor(82)[80:] {
+		for _, d := range s.waitFor(82) {
 			switch {
+			case d.key != "" && d.body != whole && d.body != "binary": // an earlier event, which may arrive twice when the second copy joins
 			case d.body == whole && d.header.Get("Content-Type") == "application/cloudevents+json" && d.id == "":
 			case d.body == "binary" && d.id == "caf%C3%A9" && d.header.Get("Content-Type") == "" && strings.HasPrefix(d.header.Get("Traceparent"), "00-0af7"):
 			default:
