@@ -56,7 +56,7 @@ func TestASessionResumesAtAnotherNode(t *testing.T) {
 func TestAClientLearnsOfACrashFromTheNextProcess(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	n := s.start("a")
+	n := s.start("a", "--https", fmt.Sprint("127.0.0.1:", rig.FreePort(t))) // no other test gets the port in between
 	config := s.trusting()
 	config.NextProtos = []string{"h3"}
 	conn, err := quic.DialAddr(t.Context(), n.Listen.HTTPS, config, nil)
