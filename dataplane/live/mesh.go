@@ -15,6 +15,10 @@ type Mesh struct {
 	HTTPOnly  map[string]bool          // the nodes that are too old to relay TCP connections
 	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
 
+	// Doubted has the gateways that gossip has just marked as failed, but that View and Links still include. Upstreams
+	// with a strict health check treat them as lost.
+	Doubted map[string]bool
+
 	// LostRegions has the regions in which nodes have failed and no node is alive.
 	LostRegions map[string]bool
 

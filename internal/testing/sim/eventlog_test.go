@@ -68,11 +68,12 @@ func (s *eventLog) beforeFailure() string {
 	return joinLines(s.lines[:s.failedAt], s.failedAt-recent)
 }
 
-// joinLines joins the lines, and leaves out the nodes' lines before the index nodesFrom.
+// joinLines joins the lines, and leaves out the nodes' lines before the index nodesFrom. It keeps those about
+// failed members, which often explain a wrong response several seconds later.
 func joinLines(lines []logLine, nodesFrom int) string {
 	var text strings.Builder
 	for i, line := range lines {
-		if !line.ofNode || i >= nodesFrom {
+		if !line.ofNode || i >= nodesFrom || strings.Contains(line.text, `"member failed"`) {
 			text.WriteString(line.text + "\n")
 		}
 	}

@@ -35,7 +35,12 @@ const warmUp = 5 * time.Second
 // playWithClients runs the scenario with clients that a seed chooses.
 func playWithClients(t *testing.T, seed uint64) {
 	t.Helper()
-	s := drawShape(generator(seed, "shape"))
+	withTraffic(t, seed, drawShape(generator(seed, "shape")), (*traffic).play)
+}
+
+// withTraffic starts the servers and the nodes of a shape, and calls play when the mesh has formed.
+func withTraffic(t *testing.T, seed uint64, s *shape, play func(*traffic)) {
+	t.Helper()
 	inBubble(t, s.scenario(seed), func(w *world) {
 		tr := &traffic{world: w, shape: s, model: newModel(s), done: make(chan struct{})}
 		w.log.logf("%v", s)
@@ -47,7 +52,7 @@ func playWithClients(t *testing.T, seed uint64) {
 			tr.start(m)
 		}
 		if w.within(time.Minute, "all see all", w.allSeeAll) {
-			tr.play()
+			play(tr)
 		}
 	})
 }
