@@ -97,6 +97,7 @@ func New(now time.Duration, cfg Config) *Engine {
 func (e *Engine) Configure(now time.Duration, limits []*Limit) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
+	e.holdShares(now-e.epoch, limits)
 	if !e.homes.configure(limits) {
 		return
 	}

@@ -193,6 +193,7 @@ type membership struct {
 	sharesBeginAt  time.Duration
 	knownForShares int
 	sharesGrowAt   time.Duration
+	heldShares     map[string]heldShare // by the name of an edited limit: see holdShares
 
 	// These describe the changes that led up to lastChangeAt.
 	wasAlone bool     // this node knew no other node, so it has just joined
@@ -269,6 +270,7 @@ func (members *membership) delayShares(now time.Duration, last *membership) {
 		members.knownForShares = last.knownForShares
 		members.sharesGrowAt = last.sharesGrowAt
 	}
+	members.heldShares = last.heldShares
 	members.sharesBeginAt = last.sharesBeginAt
 	if last.known == 1 || !last.cooperative {
 		members.sharesBeginAt = now + 2*leaseTTL

@@ -38,6 +38,44 @@ func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *member
 	default:
 		s.reserved = s.share
 	}
+	if held, ok := members.heldShares[l.Name]; ok && now < held.until {
+		s.reserved = min(s.reserved, held.share)
+	}
+}
+
+// A heldShare is the standing share from before an edit of a limit.
+type heldShare struct {
+	share int64
+	until time.Duration
+}
+
+// holdShares keeps the former standing share of each limit whose shares grow by more than its slots, as they do when
+// its queue is removed. The homes may have leased these slots, and need time to reserve them.
+func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
+	members := *e.membership.Load()
+	held := map[string]heldShare{}
+	for name, h := range members.heldShares {
+		if now < h.until {
+			held[name] = h
+		}
+	}
+	for _, to := range limits {
+		from := e.homes.limits[to.id()]
+		if from == nil {
+			continue
+		}
+		share := from.standingShare(members.known, members.cooperative)
+		growth := to.standingShare(members.known, members.cooperative) - share
+		if growth*int64(members.known) <= max(0, to.Slots-from.Slots) {
+			continue
+		}
+		if earlier, ok := held[to.Name]; ok {
+			share = min(share, earlier.share)
+		}
+		held[to.Name] = heldShare{share: share, until: now + 2*leaseTTL}
+	}
+	members.heldShares = held
+	e.setMembership(&members)
 }
 
 // usable returns how many slots the node may use without a lease.

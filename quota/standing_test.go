@@ -1,0 +1,39 @@
+package quota_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+func TestAnEditThatEnlargesTheStandingSharesAddsNoSlots(t *testing.T) {
+	for name, undo := range map[string]func(*quota.Limit){
+		"the queue is removed":    func(l *quota.Limit) { l.Hold = 10 * time.Second },
+		"when_isolated is raised": func(l *quota.Limit) { l.Isolated = 0.05 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(30) {
+				after := slots(60)
+				before := *after
+				undo(&before)
+				m := newMesh(t, 4, &before)
+				m.rng = newRand(seed)
+				m.placeInRegions()
+				clients := make([]slotClient, 48+seed)
+				s := &slotTenant{mesh: m, ask: ask(&before, "acme"), nodes: []int{0}, clients: clients, longest: time.Hour}
+				m.afterStep = s.step
+				m.run(3 * time.Second)
+				m.change(after)
+				s.ask = ask(after, "acme")
+				m.run(time.Duration(seed%3) * 2 * time.Second)
+				s.nodes = []int{1, 2, 3}
+				s.clients = append(s.clients, make([]slotClient, 30)...)
+				m.run(5 * time.Second)
+				if s.peak != 60 {
+					t.Errorf("seed %d: up to %d slots were in use, want 60", seed, s.peak)
+				}
+			}
+		})
+	}
+}
