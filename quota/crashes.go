@@ -27,9 +27,9 @@ func (e *Engine) announceCrash(p *peer) {
 }
 
 // tellOfOwnCrash tells a restarted node that its previous process ended without leaving. No other node has taken over
-// its keys in between, so it would take the lack of handovers to mean that they are unused.
+// its keys in between, or the keys were handed back as if it still had their counts. It would take them for unused.
 func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
-	if e.membership.Load().hasJustJoined(now) { // its first news of p may have been outdated
+	if e.membership.Load().hasJustJoined(now) && !p.isTheProcessThatFailed() { // its first news of p may have been outdated
 		return
 	}
 	e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(p)}})

@@ -117,6 +117,32 @@ func TestABurstIsNotRefilledWhenCrashedNodesReturnOneByOne(t *testing.T) {
 	}
 }
 
+// The last node first takes the returning home for the old process, which would still have its counts.
+func TestABurstIsNotRefilledWhenTheNewsOfARestartIsLate(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	a := ask(l, "acme")
+	m := newMesh(t, 2, l)
+	home, survivor := m.home(a), m.notHome(a)
+	isAlive := func(int) quota.MemberState { return quota.Alive }
+	m.spend(home, a)
+	began := m.now
+	m.cut = func(int, int) bool { return true }
+	m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+	admitted := len(m.load(7*time.Second, only(survivor, 100), a))
+	m.cut = func(int, int) bool { return false }
+	m.members(survivor, isAlive)
+	m.incs[home]++
+	m.boot(home)
+	m.poll(survivor)
+	m.run(80 * ms)
+	m.members(survivor, isAlive)
+	m.run(time.Second)
+	admitted += m.spend(home, a)
+	if most := 4 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+		t.Errorf("%d more requests are admitted, want at most %d", admitted, most)
+	}
+}
+
 // A service manager restarts a crashed process before any other node has noticed the crash.
 func TestABurstIsNotRefilledWhenTheHomeIsBackAtOnce(t *testing.T) {
 	l := rate("l", 1, 60)

@@ -222,7 +222,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 // receiver was only unreachable, and still has the real count. It also does not if the client has left more than a
 // fifth of its tokens unused since the failure, because such a client has probably not used them before either.
 func (pool *keyPool) handsOverLostCount(to *peer) bool {
-	hasSurvived := to.hasFailed && to.incarnation == to.failedAs
+	hasSurvived := to.isTheProcessThatFailed()
 	spare := pool.bucket.tokens - 2 // a slow limit can collect two tokens between the requests of a greedy client
 	return pool.followsFailure && !hasSurvived && 4*spare <= float64(pool.charged)
 }

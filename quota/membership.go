@@ -65,6 +65,9 @@ type peer struct {
 // live reports whether the peer is alive, as far as the membership knows.
 func (p *peer) live() bool { return p.state == Alive || p.state == Suspect }
 
+// isTheProcessThatFailed reports whether the peer has been marked as failed, and is not known to have restarted since.
+func (p *peer) isTheProcessThatFailed() bool { return p.hasFailed && p.incarnation == p.failedAs }
+
 // setState changes the state of the peer, and notes when it failed or left.
 func (p *peer) setState(now time.Duration, state MemberState) {
 	switch {
