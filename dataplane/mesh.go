@@ -13,11 +13,6 @@ type Mesh live.Mesh
 // endpoints itself and decides alone.
 func (s *Server) SetMesh(m *Mesh) { s.regions.Mesh.Store((*live.Mesh)(m)) }
 
-// LinkAnswers reports whether the link to a gateway of another region is in use and has not failed.
-func (s *Server) LinkAnswers(gateway, address string) bool {
-	return s.regions.LinkAnswers(gateway, address)
-}
-
 // CheckPartners returns the nodes that check endpoints together with this one, each with the shortest interval of
 // these checks.
 func (s *Server) CheckPartners() map[string]time.Duration {

@@ -291,7 +291,6 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 func (g *gateway) loops() []func(context.Context) {
 	health := healthExchange{
 		health: g.health, mesh: g.mesh.Mesh, plane: g.plane, members: g.members, self: g.report.state, trials: g.trials.Holders,
-		linkAnswers: g.plane.LinkAnswers,
 	}
 	if g.enrollment != nil {
 		health.revoked = g.enrollment.Shunned

@@ -40,8 +40,6 @@ type healthExchange struct {
 	trials  func() map[string]string // see dataplane.Mesh
 	revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
 
-	linkAnswers func(gateway, address string) bool // see dataplane.Server.LinkAnswers
-
 	known      *dataplane.Mesh // the last snapshot
 	knownAt    time.Time
 	knownOf    [3]uint64 // revisions of what it was made of
@@ -126,28 +124,23 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.shunned, x.known = name, nil
 		}
 	}
-	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
-		!x.hasDoubtEnded(now) {
+	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) {
 		return false
 	}
-	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
+	x.known, x.knownAt, x.knownOf = x.meshSnapshot(), now, of
 	return true
 }
 
 // meshSnapshot returns what the data plane needs to know about the live nodes.
-func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
+func (x *healthExchange) meshSnapshot() *dataplane.Mesh {
 	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, HTTPOnly: map[string]bool{}, Trials: x.trials()}
-	m.Doubted = map[string]bool{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
 	x.understood = understood(all)
 	peers := make([]failover.Peer, 0, len(all))
 	for _, info := range all {
-		if x.isDoubted(now, info) {
-			m.Doubted[info.member.Name] = true
-			m.Words += xxhash.Sum64String(info.member.Name)
-		} else if !info.alive() || info.member.Self || info.report.ID == "" {
+		if !info.alive() || info.member.Self || info.report.ID == "" {
 			continue
 		}
 		report, rtt := info.report, info.member.RTT

@@ -26,8 +26,16 @@ func (e *Engine) announceCrash(p *peer) {
 	}
 }
 
-// tellOfOwnCrash tells a restarted node that its previous process ended without leaving. No other node has taken over
-// its keys in between, or the keys were handed back as if it still had their counts. It would take them for unused.
+// mayLackHandovers reports whether the handovers to a node that has restarted may leave out the counts that it has lost.
+// They do if the node still counts as alive. They may if several nodes return together, because the nodes then disagree
+// about the homes, and about the part of each burst that a handover refers to.
+func (e *Engine) mayLackHandovers(now time.Duration, p *peer) bool {
+	members := e.membership.Load()
+	return p.live() || p.state == Failed && (members.reachable < members.known-1 || !members.noRecentFailure(now))
+}
+
+// tellOfOwnCrash tells a restarted node that its previous process ended without leaving. Without this message, the node
+// would treat its keys as unused.
 func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
 	if e.membership.Load().hasJustJoined(now) && !p.isTheProcessThatFailed() { // its first news of p may have been outdated
 		return

@@ -143,6 +143,38 @@ func TestABurstIsNotRefilledWhenTheNewsOfARestartIsLate(t *testing.T) {
 	}
 }
 
+// The nodes of a region find each other first. The survivor hears of them one by one, and of their restarts last.
+func TestABurstIsNotRefilledWhenACrashedRegionReturns(t *testing.T) {
+	const survivor, first = 0, 1
+	l := rate("l", 0.5, 30)
+	for k := range 24 {
+		m := newMesh(t, 4, l)
+		a := ask(l, "c"+strconv.Itoa(k))
+		m.spend(m.home(a), a)
+		began := m.now
+		m.cut = func(int, int) bool { return true }
+		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
+		admitted := len(m.load(7*time.Second, only(survivor, 100), a))
+		m.cut = func(int, int) bool { return false }
+		m.incs = []uint32{0, 1, 1, 1}
+		for i := first; i < 4; i++ {
+			m.boot(i)
+		}
+		m.run(100 * ms)
+		m.incs = make([]uint32, 4)
+		m.members(survivor, func(i int) quota.MemberState { return map[int]quota.MemberState{2: quota.Failed, 3: quota.Failed}[i] })
+		m.poll(survivor)
+		m.run(250 * ms)
+		m.incs = []uint32{0, 1, 1, 1}
+		m.members(survivor, func(int) quota.MemberState { return quota.Alive })
+		m.run(time.Second)
+		admitted += m.spend(m.home(a), a)
+		if most := 4 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
+			t.Errorf("key %d: %d more requests are admitted, want at most %d", k, admitted, most)
+		}
+	}
+}
+
 // A service manager restarts a crashed process before any other node has noticed the crash.
 func TestABurstIsNotRefilledWhenTheHomeIsBackAtOnce(t *testing.T) {
 	l := rate("l", 1, 60)

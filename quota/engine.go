@@ -142,7 +142,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			if m.RTT > 0 {
 				p.sample(m.RTT)
 			}
-		} else if p.live() && p.incarnation < m.Incarnation && m.Cooperates {
+		} else if p.incarnation < m.Incarnation && m.Cooperates && e.mayLackHandovers(now, p) {
 			e.tellOfOwnCrash(now, p)
 		}
 		if p.incarnation != m.Incarnation {

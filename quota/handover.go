@@ -269,6 +269,19 @@ type handoverID struct {
 	seq  int64
 }
 
+// isMisdirected reports whether the handover of a rate limit has to be passed on to the key's home. Nodes that start
+// together can know each other before the former home knows all of them.
+func (e *Engine) isMisdirected(now time.Duration, from *peer, m *wire.Handover) bool {
+	members := e.homes.members
+	l := e.homes.limits[limitID(m.Limit)]
+	if !members.hasJustJoined(now) || l == nil || l.Slots > 0 || l.durable() || m.Missing == 0 {
+		return false
+	}
+	home := members.homeOf(Key(m.Key))
+	isPassedOn := len(e.handedOver[Key(m.Key)]) > 0 // this node was the home when the first copy arrived
+	return home != e.self && home != from && home.state == Alive && !isPassedOn
+}
+
 // receiveHandover processes what a former home knows of a key.
 func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover) {
 	l := hs.limits[limitID(m.Limit)]

@@ -1,6 +1,7 @@
 package quota_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -379,5 +380,33 @@ func TestTheLastRecordOfAFormerHomeIsNotChargedAfterItsHandover(t *testing.T) {
 	}
 	if got := m.spend(other, a); got != 9 {
 		t.Errorf("%d admitted of a quota of 20 after 11 were used, want 9", got)
+	}
+}
+
+// The new nodes know each other before the former home has heard of the second one.
+func TestACountReachesItsHomeWhenTwoNodesJoinTogether(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	for k := range 24 {
+		m := newMesh(t, 3, l)
+		a := ask(l, "c"+strconv.Itoa(k))
+		m.leave(1)
+		m.leave(2)
+		m.members(0, func(int) quota.MemberState { return quota.Left })
+		m.run(5 * time.Second)
+		m.spend(0, a)
+		began := m.now
+		m.run(2 * time.Second)
+		m.incs = []uint32{0, 1, 1}
+		m.boot(1)
+		m.boot(2)
+		m.members(0, func(i int) quota.MemberState { return map[int]quota.MemberState{2: quota.Left}[i] })
+		m.poll(0)
+		m.run(250 * ms)
+		m.members(0, func(int) quota.MemberState { return quota.Alive })
+		m.run(6 * time.Second)
+		admitted := m.spend(m.home(a), a)
+		if refilled := int(l.Rate * (m.now - began).Seconds()); admitted < refilled-1 || admitted > refilled+1 {
+			t.Errorf("key %d: %d more requests are admitted, want the %d that have refilled", k, admitted, refilled)
+		}
 	}
 }

@@ -70,6 +70,8 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 				members = e.membership.Load()
 			case isPong(&m.Handover):
 				from.receivePong(now, &m.Handover)
+			case e.isMisdirected(now, from, &m.Handover):
+				e.outbox.queueHandovers([]pendingHandover{{members.homeOf(Key(m.Handover.Key)).id, m.Handover}})
 			default:
 				e.homes.receiveHandover(now, from, &m.Handover)
 			}

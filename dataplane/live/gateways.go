@@ -45,7 +45,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	if g.planner.link != nil {
 		names, offers = mesh.View.UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
 			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) &&
-				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node]) && (!u.IsStrict() || !mesh.Doubted[node])
+				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node])
 		})
 	}
 	for i, name := range names {

@@ -26,11 +26,6 @@ func (p *Planner) newMonitor() *reach.Monitor {
 // Close stops watching the links to remote gateways.
 func (p *Planner) Close() { p.links.Close() }
 
-// LinkAnswers reports whether the link to a remote gateway is being watched and has not failed.
-func (p *Planner) LinkAnswers(gateway, address string) bool {
-	return p.links.Answers(reach.Gateway{Name: gateway, Address: address})
-}
-
 // revision returns a number that changes when the mesh or the reachability of a remote gateway changes.
 func (p *Planner) revision() uint64 { return p.Mesh.Load().Words + p.links.Revision() }
 

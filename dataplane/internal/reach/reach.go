@@ -89,14 +89,6 @@ func (m *Monitor) Fault(g Gateway) error {
 	return nil
 }
 
-// Answers reports whether a gateway is being watched and has no fault.
-func (m *Monitor) Answers(g Gateway) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	l := m.links[g]
-	return l != nil && l.fault == nil
-}
-
 // Watch has a gateway watched for the next few seconds.
 func (m *Monitor) Watch(now time.Time, g Gateway) {
 	m.mu.Lock()
