@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -12,28 +13,28 @@ import (
 func TestHowLongAFailedNodeStaysAGateway(t *testing.T) {
 	for name, tt := range map[string]struct {
 		region, shunned string
-		linkAnswers     bool
 		want            time.Duration
 	}{
-		"its link answers":         {region: "us", linkAnswers: true, want: 10 * time.Second},
-		"its link does not answer": {region: "us", want: 2 * time.Second},
-		"it is in this region":     {region: "eu", linkAnswers: true},
-		"it has been revoked":      {region: "us", linkAnswers: true, shunned: "a"},
+		"it is in another region": {region: "us", want: 3 * time.Second},
+		"it is in this region":    {region: "eu"},
+		"it has been revoked":     {region: "us", shunned: "a"},
 	} {
 		failed := member("a", api.MemberFailed)
 		failed.Addr = "10.0.0.1:7946"
 		failed.Failed = time.Now()
 		report := roster.Node{Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
 		x := healthExchange{
-			health:      health.New("id-b", 1, "eu"),
-			members:     testMembers(t, map[string]roster.Node{"a": report}, failed, member("b", api.MemberAlive)),
-			self:        func() roster.Node { return roster.Node{Name: "b", Region: "eu"} },
-			trials:      func() map[string]string { return nil },
-			revoked:     func() string { return tt.shunned },
-			linkAnswers: func(string, string) bool { return tt.linkAnswers },
+			health:  health.New("id-b", 1, "eu"),
+			members: testMembers(t, map[string]roster.Node{"a": report}, failed, member("b", api.MemberAlive)),
+			self:    func() roster.Node { return roster.Node{Name: "b", Region: "eu"} },
+			trials:  func() map[string]string { return nil },
+			revoked: func() string { return tt.shunned },
 		}
 		for age := time.Duration(0); age < time.Minute; age += healthInterval {
 			x.updateMesh(failed.Failed.Add(age))
+			if slices.Contains(x.known.View.ReportsOn(time.Now(), "app", "http://app", tt.region, 0).Checkers, "a") {
+				t.Fatalf("%s: after %v, the failed node is still expected to check endpoints", name, age)
+			}
 			if isGateway := x.known.Links["a"] != ""; isGateway != (age < tt.want) {
 				t.Errorf("%s: after %v, being a gateway is %v, but it should last %v", name, age, isGateway, tt.want)
 				break

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -124,23 +125,28 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.shunned, x.known = name, nil
 		}
 	}
-	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) {
+	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
+		!x.hasDoubtEnded(now) {
 		return false
 	}
-	x.known, x.knownAt, x.knownOf = x.meshSnapshot(), now, of
+	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
 	return true
 }
 
-// meshSnapshot returns what the data plane needs to know about the live nodes.
-func (x *healthExchange) meshSnapshot() *dataplane.Mesh {
+// meshSnapshot returns what the data plane needs to know about the live nodes and the doubted gateways.
+func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, HTTPOnly: map[string]bool{}, Trials: x.trials()}
+	m.Doubted = map[string]time.Time{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
 	x.understood = understood(all)
 	peers := make([]failover.Peer, 0, len(all))
 	for _, info := range all {
-		if !info.alive() || info.member.Self || info.report.ID == "" {
+		if isDoubted(now, info, own.Region) {
+			m.Doubted[info.member.Name] = info.member.Failed
+			m.Words += xxhash.Sum64String(info.member.Name)
+		} else if !info.alive() || info.member.Self || info.report.ID == "" {
 			continue
 		}
 		report, rtt := info.report, info.member.RTT
@@ -160,6 +166,10 @@ func (x *healthExchange) meshSnapshot() *dataplane.Mesh {
 		}
 	}
 	m.LostRegions = lostRegions(all)
+	if len(m.Doubted) > 0 {
+		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
+		peers = slices.DeleteFunc(peers, func(p failover.Peer) bool { return !m.Doubted[p.ID].IsZero() })
+	}
 	x.living = len(peers) + 1
 	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
 	return m

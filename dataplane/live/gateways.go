@@ -43,7 +43,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	var names []string
 	var offers []failover.Gateway
 	if g.planner.link != nil {
-		names, offers = mesh.View.UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
+		names, offers = mesh.viewFor(u).UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
 			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) &&
 				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node])
 		})
@@ -81,7 +81,7 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		if e.Address.Region != g.region {
 			continue
 		}
-		reports := mesh.View.ReportsOn(now, u.Name, e.Address.URL, g.region, endpoint.CheckInterval(u.Service))
+		reports := mesh.viewFor(u).ReportsOn(now, u.Name, e.Address.URL, g.region, endpoint.CheckInterval(u.Service))
 		level := priorityLevel(&e.Address)
 		weights[level] = append(weights[level], e.Address.Weight)
 		decisions[level] = append(decisions[level], reports.Decide(true))

@@ -120,7 +120,7 @@ func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint
 		u.IsStrict() && (e.Local || u.Direct): // a strict check must not depend on the reports of other nodes
 		e.UpdateHealth(now, u.Service, p.alone, 0)
 	default:
-		e.UpdateHealth(now, u.Service, mesh.View, mesh.Words)
+		e.UpdateHealth(now, u.Service, mesh.viewFor(u), mesh.Words)
 	}
 	e.State.EndPause(now)
 	if (e.Local || u.Direct) && e.State.ProbeDue(now, reason) {

@@ -15,13 +15,23 @@ type Mesh struct {
 	HTTPOnly  map[string]bool          // the nodes that are too old to relay TCP connections
 	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
 
-	// Doubted has the gateways that gossip has just marked as failed, but that View and Links still include. Upstreams
-	// with a strict health check treat them as lost.
-	Doubted map[string]bool
+	// Doubted has the gateways that gossip has just marked as failed, with the time of that failure. They may still
+	// refute it, so Links and ViewWithDoubted include them. ViewWithDoubted is nil if there are none.
+	Doubted         map[string]time.Time
+	ViewWithDoubted *failover.View
 
 	// LostRegions has the regions in which nodes have failed and no node is alive.
 	LostRegions map[string]bool
 
 	// SharedStickyName is set while a live node is too old to read the sticky cookie of each upstream by its own name.
 	SharedStickyName bool
+}
+
+// viewFor returns the nodes that count for an upstream. A doubted gateway is of no use to a direct upstream, and a strict
+// upstream must not rely on its health reports.
+func (m *Mesh) viewFor(u *Upstream) *failover.View {
+	if m.ViewWithDoubted == nil || u.Direct || u.IsStrict() {
+		return m.View
+	}
+	return m.ViewWithDoubted
 }

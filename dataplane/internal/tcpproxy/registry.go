@@ -182,7 +182,7 @@ func (g *Registry) EnforceStrict(now time.Time, mesh *live.Mesh) {
 
 // violation returns why a strict check ends the group's connections, or nil.
 func (in *group) violation(now time.Time, mesh *live.Mesh) error {
-	isAlive := mesh.Links[in.key.Gateway] != "" && !mesh.Doubted[in.key.Gateway]
+	isAlive := mesh.Links[in.key.Gateway] != "" && mesh.Doubted[in.key.Gateway].IsZero()
 	in.sawGateway = in.sawGateway || isAlive
 	switch {
 	case !in.service.IsStrict():
