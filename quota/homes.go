@@ -142,6 +142,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		hs.takeOver(now, key, pool)
 	}
 	hs.limitAfterOwnCrash(now, pool)
+	hs.limitWithoutHandover(now, pool)
 	return pool
 }
 

@@ -66,6 +66,20 @@ func (pool *keyPool) endLearning() {
 	}
 }
 
+// limitWithoutHandover treats the count of a rate limit as lost if the former home has not answered during a partition.
+// A node that has just joined knows of the partition only from the census of its side.
+func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
+	hasTimedOut := pool.recovering != nil && pool.recovering.learningUntil != 0 && !pool.isLearning(now)
+	if l := pool.limit; !hasTimedOut || l.Slots > 0 || l.durable() || !hs.members.cooperative {
+		return
+	}
+	pool.endLearning()
+	missesNodes := func(p *peer) bool { return now < p.census.until }
+	if hs.members.liveFraction < 1 || slices.ContainsFunc(hs.members.live, missesNodes) {
+		pool.assumeLostCount()
+	}
+}
+
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has
 // just joined may be about to hear of further nodes, so it waits for introductionTime too.
 //
