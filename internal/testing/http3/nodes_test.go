@@ -18,8 +18,10 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/programs"
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
@@ -56,7 +58,9 @@ func TestASessionResumesAtAnotherNode(t *testing.T) {
 func TestAClientLearnsOfACrashFromTheNextProcess(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	n := s.start("a", "--https", fmt.Sprint("127.0.0.1:", rig.FreePort(t))) // no other test gets the port in between
+	node := s.config("a", "--https", fmt.Sprint("127.0.0.1:", rig.FreePort(t))) // no other test gets the port in between
+	node.Program = programs.Build(t, programs.Meshgw)                           // a second build could outlast the idle timeout
+	n := nodetest.Start(t, node)
 	config := s.trusting()
 	config.NextProtos = []string{"h3"}
 	conn, err := quic.DialAddr(t.Context(), n.Listen.HTTPS, config, nil)
@@ -64,7 +68,7 @@ func TestAClientLearnsOfACrashFromTheNextProcess(t *testing.T) {
 	_, err = conn.AcceptUniStream(t.Context()) // the node has completed the handshake too
 	check(t, err)
 	n.Kill()
-	s.start("a", "--https", n.Listen.HTTPS)
+	nodetest.Start(t, node)
 	stream, err := conn.OpenStream()
 	if err == nil {
 		stream.Write(make([]byte, 100))
