@@ -52,9 +52,11 @@ func cachingMesh(t *testing.T) (w *world, c *catalog, a, b *process) {
 	return w, c, a, b
 }
 
+// This test does not run in parallel. All its connections must open within the ten seconds that a request waits for the
+// fetch of another request.
+//
 //test:http2
 func TestAThousandRequestsForAColdURLCauseOneFetchPerNode(t *testing.T) {
-	t.Parallel()
 	_, c, a, b := cachingMesh(t)
 	const each = 1000
 	c.hold.Lock()
