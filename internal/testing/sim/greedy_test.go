@@ -128,12 +128,13 @@ type connectionPool struct {
 
 // A heldRequest is a request that the service has received and not answered.
 type heldRequest struct {
+	path  string
 	node  int
 	since time.Time
 }
 
 func (h *heldRequest) String() string {
-	return fmt.Sprintf("GET /greedy-slots at n%d was admitted", h.node+1)
+	return fmt.Sprintf("GET %s at n%d was admitted", h.path, h.node+1)
 }
 
 func (p *connectionPool) start(r *rand.Rand) {
@@ -180,7 +181,7 @@ func (p *connectionPool) knowsLimitIsFull(node int) bool {
 // serve is the service. It holds each request until its node or the scenario ends.
 func (p *connectionPool) serve(_ http.ResponseWriter, req *http.Request) {
 	node, _ := strconv.Atoi(req.Header.Get("X-Node"))
-	held := &heldRequest{node: node, since: time.Now()}
+	held := &heldRequest{path: req.URL.Path, node: node, since: time.Now()}
 	p.judge(held)
 	select {
 	case <-req.Context().Done():
@@ -260,7 +261,7 @@ type dailyQuota struct {
 	used   map[string]int
 }
 
-// A quotaChange is an amount per day, and when it was applied.
+// A quotaChange is the amount of a limit, and when it was applied.
 type quotaChange struct {
 	amount int
 	at     time.Time

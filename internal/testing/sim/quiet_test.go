@@ -27,7 +27,7 @@ func quietRule(tr *traffic, r *rand.Rand) rule {
 			time.Sleep(hold)
 		})
 		tr.useRate(r, 0.8*float64(rate), 0.8*float64(burst))
-		tr.useSlots(r, slots*4/5)
+		tr.useSlots(r, "/quiet-slots", slots*4/5)
 		tr.useLittle(r)
 	}}
 }
@@ -58,13 +58,13 @@ func (tr *traffic) useRate(r *rand.Rand, rate, burst float64) {
 }
 
 // useSlots starts clients that each have one request in progress nearly all the time.
-func (tr *traffic) useSlots(r *rand.Rand, clients int) {
+func (tr *traffic) useSlots(r *rand.Rand, path string, clients int) {
 	nodes := spread{r.Uint64()}
 	for range clients {
 		tr.repeat(r, 50*time.Millisecond, func(r *rand.Rand) {
 			hold := time.Duration(r.Int64N(int64(4 * time.Second)))
 			if node, ok := nodes.node(tr, r); ok {
-				x := tr.send(request{node: node, path: "/quiet-slots", headers: []string{"X-Hold: " + hold.String()}})
+				x := tr.send(request{node: node, path: path, headers: []string{"X-Hold: " + hold.String()}})
 				tr.expectAdmission(x)
 				if x.status != http.StatusOK {
 					tr.wait(time.Second)

@@ -47,6 +47,7 @@ func allRules() []namedRule {
 		{"lifetimes", lifetimesRule},
 		{"resumption", resumptionRule},
 		{"totals", totalsRule},
+		{"edits", editsRule},
 	}
 }
 
