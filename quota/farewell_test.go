@@ -86,3 +86,26 @@ func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatLeavesWhileItIsCutOffKeepsItsSlotsForTheDrain(t *testing.T) {
+	l := slots(12)
+	for leaving := range 3 { // it is the home, the next home, or neither
+		m := newMesh(t, 3, l)
+		a := ask(l, "acme")
+		other := (leaving + 1) % 3
+		m.fill(leaving, a, 12)
+		m.run(2 * time.Second)
+		m.cut = func(from, to int) bool { return from == leaving || to == leaving }
+		m.run(3 * time.Second)
+		m.engines[leaving].Retire(m.now)
+		m.setState(leaving, quota.Left) // gossip has found a way around the cut
+		if got := m.send(other, a, 30, time.Second); got != 0 {
+			t.Errorf("%d slots are given out while node %d may use all of them", got, leaving+1)
+			continue
+		}
+		m.run(7 * time.Second)
+		if got := m.send(other, a, 12, 0); got != 12 {
+			t.Errorf("%d slots are given out after the drain of node %d, want 12", got, leaving+1)
+		}
+	}
+}

@@ -41,6 +41,7 @@ type peer struct {
 	failedAt    time.Duration
 	failedAs    uint32        // the incarnation that has failed
 	backBy      time.Duration // it has left in good order, and may be restarting until then
+	leftAt      time.Duration // when it left as a live node; zero if it was removed after a failure
 	hasFailed   bool          // it has failed, and not left since
 	silent      bool          // it stopped to report or to answer, and nothing was heard of it since
 	servesCalls bool          // as in Member
@@ -75,10 +76,20 @@ func (p *peer) setState(now time.Duration, state MemberState) {
 	case state == Failed:
 		p.failedAt = now
 		p.failedAs = p.incarnation
+		p.leftAt = 0
 	case state == Left && p.state == Alive:
 		p.backBy = now + restartTime
+		p.leftAt = now
+	case state == Left && p.state == Suspect:
+		p.leftAt = now
 	}
 	p.state = state
+}
+
+// mayDrainUnheard reports whether a peer that has left may still serve requests, although its reports don't arrive.
+// That is the case if only gossip has told of its departure, because gossip can go around a cut between two nodes.
+func (p *peer) mayDrainUnheard(now time.Duration) bool {
+	return p.cooperates && !p.retired && p.heardAt < p.leftAt && now < p.leftAt+drainTime
 }
 
 // answersCalls reports whether the peer can be expected to answer a call within wait. A call whose

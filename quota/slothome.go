@@ -189,7 +189,7 @@ func (mesh *meshState) hasEnded(now time.Duration, holder *leaseholder) bool {
 	case p == nil || p.incarnation != holder.incarnation:
 		return true
 	case p.state == Left: // it reports for as long as it drains
-		return now > holder.reportedAt+leaseTTL
+		return now > holder.reportedAt+leaseTTL && !p.mayDrainUnheard(now)
 	default: // see countKnown
 		return p.refused && (mesh.liveFraction > 0.5 || !p.failedWithin(now, forgetDead))
 	}
