@@ -25,7 +25,7 @@
 //	lease, report, demand          a key at a node that uses it: tokens, and what it reports
 //	homes, home, grant, audit      a key at its home: reports in, leases out
 //	usedup, inquiry                when a key counts as used up; what a home asks other nodes
-//	watch                          how the home of a busy rate limit notices nodes that are cut off
+//	watch                          how the home of a busy limit notices nodes that are cut off
 //	ping                           signs of life, which also measure round trips
 //	crashes                        how all nodes learn of a crash that one of them has found
 //	census                         how a node that joins during a partition learns of the other side

@@ -224,8 +224,10 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	case pool.silentHolders == 1: // probably a crash
 		r -= isolated * whole / float64(mesh.known)
 	}
-	if mesh.unanswering > 0 && l.Slots == 0 && !l.Open {
-		r = min(r, whole*usableShare(float64(max(1, mesh.reachable-mesh.unanswering))/float64(mesh.known), isolated))
+	if mesh.unanswering > 0 && !l.Open {
+		answering := float64(max(1, mesh.reachable-mesh.unanswering)) / float64(mesh.known)
+		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(mesh.unanswering) // standingReserve still includes these
+		r = min(r, whole*usableShare(answering, isolated)+float64(standing))
 	}
 	return r
 }

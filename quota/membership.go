@@ -56,7 +56,7 @@ type peer struct {
 
 	census census // the last that it has sent
 
-	heardAt  time.Duration // when its last datagram arrived
+	heardAt  time.Duration // when the last datagram of its present process arrived, or zero
 	pings    int           // sent since then: see watch
 	pingedAt time.Duration // zero if it was never pinged
 
@@ -150,6 +150,7 @@ func (p *peer) countReport(now time.Duration) {
 // forgetSilence forgets the reports that the peer's earlier process has not answered.
 func (p *peer) forgetSilence() {
 	p.silent = false
+	p.heardAt = 0
 	p.unanswered = 0
 	p.avoidUntil = 0
 }

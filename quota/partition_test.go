@@ -41,7 +41,8 @@ func TestACutOffNodeExceedsAConcurrencyLimitByATenthAtMost(t *testing.T) {
 	a := ask(l, "client")
 	home := m.home(a)
 	m.cut = func(from, to int) bool { return from == home || to == home }
-	inProgress := len(m.load(6*time.Second, func(int) float64 { return 100 }, a))
+	// The home fills the limit before it notices the cut.
+	inProgress := len(m.load(6*time.Second, func(int) float64 { return 400 }, a))
 	if inProgress > 220 || inProgress < 180 {
 		t.Errorf("%d requests are in progress, and the limit is 200", inProgress)
 	}
