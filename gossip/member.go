@@ -174,7 +174,7 @@ func (m *membership) refresh(s *serfInstance) {
 	m.refreshMu.Lock()
 	defer m.refreshMu.Unlock()
 	now, old := time.Now(), m.list.Load()
-	next := newMemberList(old, m.cfg.Name, s.serf().Members(), now)
+	next := newMemberList(old, m.cfg.Name, m.withoutStaleFailures(s.serf().Members(), now), now)
 	for _, member := range next.members {
 		if !member.Self && member.Node {
 			m.knownPeers.record(member, now)
@@ -188,6 +188,21 @@ func (m *membership) refresh(s *serfInstance) {
 	if next.lacksPeerOf(old) {
 		m.peerMissing.notify()
 	}
+}
+
+// withoutStaleFailures marks failed members as alive while this node has just started. Nodes that restart together
+// can meet each other first, and then hear of the departures of their former processes. Serf takes such a departure for
+// a failure until the member refutes it. This node can't have detected a real failure so soon.
+func (m *membership) withoutStaleFailures(members []serf.Member, now time.Time) []serf.Member {
+	if now.Sub(m.startedAt) >= 2*m.timing.probeInterval {
+		return members
+	}
+	for i := range members {
+		if members[i].Status == serf.StatusFailed {
+			members[i].Status = serf.StatusAlive
+		}
+	}
+	return members
 }
 
 // withRTT returns the members with their round-trip times.
