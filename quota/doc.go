@@ -30,11 +30,13 @@
 //	crashes                        how all nodes learn of a crash that one of them has found
 //	census                         how a node that joins during a partition learns of the other side
 //	slots, slothome, standing      concurrency limits at a node and at the home; standing shares
+//	holdings                       how successors and new homes learn which slots are in use
 //	offer                          how free slots reach the requests that wait for them
 //	queue, spare                   queues of concurrency limits
 //	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
 //	heldcall                       calls that wait until a new home knows what their key has used
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
+//	arrival                        how a handover is charged once, or passed on
 //	early                          datagrams that arrive before their sender is known
 //	outbox                         messages, and their order when traffic is limited
 //	waitqueue                      requests that wait for the home

@@ -206,6 +206,9 @@ func (e *Engine) refreshMembership(now time.Duration) {
 	if !slices.Equal(members.live, last.live) {
 		e.beginMove(last)
 	}
+	if members.retired && last.retired { // a node that has just joined has missed the farewell
+		e.sendBatch(now, handoverBatch{farewells: farewellsTo(differences(members.live, last.live))})
+	}
 }
 
 func (e *Engine) hasLivePeer() bool {

@@ -103,12 +103,18 @@ func (e *Engine) retire(now time.Duration) {
 			en.mu.Unlock()
 		}
 	}
-	for _, p := range members.live {
+	batch.farewells = farewellsTo(slices.Concat(members.live, members.draining))
+	e.sendBatch(now, batch)
+}
+
+// farewellsTo returns those of the nodes that understand a farewell.
+func farewellsTo(nodes []*peer) (ids []NodeID) {
+	for _, p := range nodes {
 		if p.cooperates {
-			batch.farewells = append(batch.farewells, p.id)
+			ids = append(ids, p.id)
 		}
 	}
-	e.sendBatch(now, batch)
+	return ids
 }
 
 // sortByUse puts those keys first whose loss would allow the largest excess. Handovers leave in this order, within the
@@ -168,19 +174,47 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		}
 		switch {
 		case to == hs.self:
-			pool.takenOver = pool.takenOver && !hs.members.wasAlone // the mesh may know more of the key
+			if hs.members.wasAlone && !pool.isMoving(now) { // the mesh may know more of the key
+				pool.takenOver = false
+			}
 		case m.stayedAt(to, k):
 		case pool.limit.Slots > 0: // a successor passes on what it was told, because the former home may be unreachable
 			if to.cooperates && m.sent+len(all) < maxHandovers {
 				all = append(all, hs.holdings(now, k, pool, to)...)
 			}
 			hs.becomeSuccessor(k, pool)
-		case !m.wasHome(hs.self, k):
-		case pool.limit.durable() && !hs.self.retired: // there are many such keys, so the new home asks for those it needs
+		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
 		case m.sent+len(all) < maxHandovers:
+			inherited := hs.inheritedRecords(now, k, to)
+			if pool.limit.durable() && !hs.self.retired && len(inherited) == 0 {
+				continue // there are many such keys, so the new home asks for those it needs
+			}
+			all = append(all, inherited...)
 			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 {
 				all = append(all, pendingHandover{to.id, handover})
 			}
+		}
+	}
+	return all
+}
+
+// isMoving reports whether the count of a rate limit has just been handed over. It then follows the key to any further
+// home, even if this node has never been the home.
+func (pool *keyPool) isMoving(now time.Duration) bool { return now < pool.recovery().handoversUntil }
+
+func (pool *keyPool) noteMove(now time.Duration) {
+	pool.startRecovery().handoversUntil = now + 2*handoverLastRetry
+}
+
+// inheritedRecords returns the recent records of the earlier homes of a long quota. This node's handover includes their
+// usage, so the new home must have them first. It would otherwise charge them again when they arrive by gossip.
+func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peer) (all []pendingHandover) {
+	for _, r := range hs.records[k] {
+		if r.Home != hs.self.id && to.cooperates && hs.wallClock.at(now).Sub(r.At) < 2*leaseTTL {
+			all = append(all, pendingHandover{to.id, wire.Handover{
+				Key: uint64(k), Limit: r.Limit, Seq: r.Charged, Missing: float64(r.Taken),
+				Holder: wire.Header{Node: uint64(r.Home), Incarnation: r.Incarnation},
+			}})
 		}
 	}
 	return all
@@ -194,6 +228,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	pool.fillPool(now, pool.budget(&mesh))
 	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id())}
 	if pool.limit.durable() {
+		pool.noteMove(now) // the new home may be leaving too
 		handover.Seq = pool.charged
 		if !pool.recovery().needsRecords {
 			handover.Missing = pool.taken(now)
@@ -209,13 +244,20 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		mesh.liveFraction = hs.members.liveFraction
 		pool.divideBurst(&mesh)
 	}
-	handover.Seq = sequenceAt(now)
+	handover.Seq = hs.nextHandoverSeq(now)
 	handover.Missing = pool.capacity() - pool.bucket.tokens - pool.leasedTokens(now, mesh.changesInOrder)
 	if !includesLostCount { // a pool that started empty also lacks tokens that no request has used
 		handover.Missing = min(handover.Missing, float64(pool.charged))
 	}
 	handover.Missing += pool.movingOverdraft(now)
 	return handover
+}
+
+// nextHandoverSeq returns a new sequence number. The time is not enough, because a node may hand over several parts of
+// one count at once.
+func (hs *homes) nextHandoverSeq(now time.Duration) int64 {
+	hs.handoverSeq = max(hs.handoverSeq+1, sequenceAt(now))
+	return hs.handoverSeq
 }
 
 // handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
@@ -261,122 +303,4 @@ func (e *Engine) resendHandovers(now, next time.Duration) time.Duration {
 		return next
 	}
 	return min(next, e.handoverRetries[0].at)
-}
-
-// handoverID identifies a handover, to charge repeated ones only once.
-type handoverID struct {
-	from NodeID
-	seq  int64
-}
-
-// isMisdirected reports whether the handover of a rate limit has to be passed on to the key's home. Nodes that start
-// together can know each other before the former home knows all of them.
-func (e *Engine) isMisdirected(now time.Duration, from *peer, m *wire.Handover) bool {
-	members := e.homes.members
-	l := e.homes.limits[limitID(m.Limit)]
-	if !members.hasJustJoined(now) || l == nil || l.Slots > 0 || l.durable() || m.Missing == 0 {
-		return false
-	}
-	home := members.homeOf(Key(m.Key))
-	isPassedOn := len(e.handedOver[Key(m.Key)]) > 0 // this node was the home when the first copy arrived
-	return home != e.self && home != from && home.state == Alive && !isPassedOn
-}
-
-// receiveHandover processes what a former home knows of a key.
-func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover) {
-	l := hs.limits[limitID(m.Limit)]
-	key := Key(m.Key)
-	if l == nil || l.Local {
-		return
-	}
-	if m.Holder.Node != 0 && l.Slots == 0 {
-		return
-	}
-	if l.durable() {
-		hs.receiveRecord(now, from, m)
-		return
-	}
-	pool := hs.byKey[key]
-	if pool == nil {
-		if !hs.makeRoom(now) {
-			return
-		}
-		pool = fullKeyPool(now, l)
-		hs.byKey[key] = pool
-	}
-	if l.Slots > 0 {
-		pool.noteSlotsOf(now, from, m)
-		return
-	}
-	hs.chargeHandover(now, pool, from.id, m)
-}
-
-// receiveRecord merges the handover of a long quota as a record of its sender. The same usage is then not
-// charged again when the record itself arrives by gossip.
-func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) {
-	isRepeated := hs.recordHandovers.add(now, Key(m.Key), handoverID{from.id, m.Seq})
-	wallTime := hs.wallClock.at(now)
-	taken := math.Round(m.Missing)
-	hs.mergeRecord(now, wallTime, Record{
-		Key: Key(m.Key), Limit: m.Limit, Home: from.id, Incarnation: from.incarnation,
-		Charged: m.Seq, Taken: int64(taken), At: wallTime,
-	})
-	pool := hs.byKey[Key(m.Key)]
-	if pool == nil {
-		return
-	}
-	if !isRepeated || pool.isLearning(now) { // a repetition would undo the refunds since the first handover
-		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
-		pool.noteSurplus(now, taken-pool.limit.Burst)
-	}
-	pool.endLearning()
-}
-
-// recentHandovers remembers the latest handover of each long quota for as long as it may be repeated. The pool can't
-// do that, because it may be created between two repetitions.
-type recentHandovers struct {
-	byKey map[Key]handoverID
-	until time.Duration
-}
-
-func (r *recentHandovers) add(now time.Duration, k Key, id handoverID) (isRepeated bool) {
-	r.expire(now)
-	if r.byKey == nil {
-		r.byKey = make(map[Key]handoverID)
-	}
-	isRepeated = r.byKey[k] == id
-	if len(r.byKey) < 2*maxHandovers {
-		r.byKey[k] = id
-	}
-	r.until = now + 2*handoverLastRetry
-	return isRepeated
-}
-
-func (r *recentHandovers) expire(now time.Duration) {
-	if now >= r.until {
-		r.byKey = nil
-	}
-}
-
-// chargeHandover charges what a former home reports as missing. The pool can go below
-// zero, as this node may have granted tokens already.
-func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from NodeID, m *wire.Handover) {
-	l, key := pool.limit, Key(m.Key)
-	pool.endLearning()
-	rec, id := pool.startRecovery(), handoverID{from, m.Seq}
-	if slices.Contains(rec.handovers, id) {
-		return
-	}
-	rec.handovers = append(rec.handovers[max(0, len(rec.handovers)-maxHandoverIDs+1):], id)
-	rec.handoversUntil = now + 2*handoverLastRetry
-	mesh := hs.meshState(now, key)
-	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
-		pool.followsFailure = true
-	}
-	budget := pool.budget(&mesh)
-	pool.fillPool(now, budget)
-	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part
-	missing := min(m.Missing, l.Burst+pool.maxDebt(budget))
-	pool.bucket.tokens = max(pool.bucket.tokens-missing, -pool.maxDebt(budget))
-	pool.charged += int64(math.Ceil(missing))
 }

@@ -81,7 +81,7 @@ func TestNewKeyHasItsBurstWhileAMeshStarts(t *testing.T) {
 	for i := range m.engines {
 		m.setState(i, quota.Alive)
 	}
-	if got := m.spend(m.home(a), a); got != 10 {
+	if got := m.send(m.home(a), a, 20, ms); got != 10 {
 		t.Errorf("%d admitted, want 10", got)
 	}
 }

@@ -17,10 +17,10 @@ type heldCall struct {
 	until time.Duration
 }
 
-// mustHold reports whether this node has just joined, and still has to learn what the key of a call has used. Its
+// mustHold reports whether this node is a new home, and still has to learn what the key of a call has used. Its
 // records of a long quota can be seconds old, so it would give the latest use out again.
 func (e *Engine) mustHold(now time.Duration, call *wire.Call) bool {
-	if members := e.homes.members; !members.wasAlone || !members.changesInOrder(now) || len(e.heldCalls) >= maxWaiters {
+	if !e.homes.members.changesInOrder(now) || len(e.heldCalls) >= maxWaiters {
 		return false
 	}
 	pool, _ := e.homes.poolOfCall(now, call)

@@ -45,8 +45,8 @@ type recovery struct {
 	needsRecords   bool          // a long quota whose records are not applied yet
 	hasMovedExcess bool          // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
 	hasHoldings    bool          // a former home has named holders, which this node may not know: see holdings
-	handovers      []handoverID  // recently received,
-	handoversUntil time.Duration // and remembered until then
+	leftHolders    []NodeID      // those of them that have left the mesh
+	handoversUntil time.Duration // see isMoving
 	overdraft      overdraft
 	surplus        overdraft     // tokens that were used beyond a lowered burst
 	learningSince  time.Duration // see startLearning
@@ -116,6 +116,7 @@ type meshState struct {
 	peers           map[NodeID]*peer
 	audit           *audit
 	live            []*peer
+	draining        []*peer
 	reachable       int  // as in membership
 	unanswering     int  // as in watch
 	cooperative     bool // as in membership
@@ -322,7 +323,7 @@ func (pool *keyPool) releaseSilent(now time.Duration, mesh *meshState) {
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
 		case !holder.silent:
-		case pool.recovery().hasHoldings && mesh.peers[holder.node] == nil && now <= holder.reportedAt+forgetFailed:
+		case mesh.peers[holder.node] == nil && pool.keepsSlotsOfStranger(now, holder):
 		case pool.limit.Slots > 0 && mesh.hasEnded(now, holder):
 			holder.silent, holder.rate = false, 0
 		case undecided:

@@ -25,7 +25,8 @@ type homes struct {
 	audit         *audit
 	unknownLimits uint64 // reports on limits that are not configured here
 
-	recordHandovers recentHandovers
+	received        recentHandovers
+	handoverSeq     int64         // of the last handover of a rate limit that was sent
 	countsLostUntil time.Duration // see limitAfterOwnCrash
 
 	poolSearch, recordSearch search // for what evictIdle and pruneRecords delete
@@ -83,7 +84,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 		noRecentFailure: members.noRecentFailure(now), noRecentChange: members.noRecentChange(now), maybePartition: members.maybePartition(now),
 		standIn: members.homeOf(k) != hs.self, period: members.period, self: hs.self, peers: hs.peers, audit: hs.audit,
 		live: members.live, reachable: members.reachable, cooperative: members.cooperative, changesInOrder: members.changesInOrder(now),
-		unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
+		draining: members.draining, unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
 		meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
 	}
 }
@@ -149,7 +150,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 // evictIdle checks up to most keys and deletes those that have a full pool and no users: a new
 // pool would be the same. The order of the map varies, so each call checks other keys.
 func (hs *homes) evictIdle(now time.Duration, most int) {
-	hs.recordHandovers.expire(now)
+	hs.received.expire(now)
 	if hs.most = max(hs.most, len(hs.byKey)); len(hs.byKey) < hs.most/8 { // a Go map never shrinks
 		hs.most, hs.byKey, hs.records = 0, maps.Collect(maps.All(hs.byKey)), maps.Collect(maps.All(hs.records))
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // takeOver begins to serve a key as its home. If the key has just moved here, the pool first has to learn what
-// is in use. A node that leaves hands over its rate limits unasked, so it is only asked if its farewell is missing.
+// is in use. A node that leaves hands over its rate limits unasked, so it is only asked if that may be late.
 func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	members := hs.members
 	pool.takenOver = true
@@ -21,24 +21,34 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	}
 	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
-	} else if hs.leftWithoutFarewell(now, k) != nil {
+	} else if hs.lateFormerHome(now, k) != nil {
 		pool.startLearning(now)
 		// The former home may have exited, so the pool waits only for the first repetition of the handover.
 		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime
 	}
 }
 
-// leftWithoutFarewell returns the former home of k if only gossip has said that it left. Its handover may be lost too.
-func (hs *homes) leftWithoutFarewell(now time.Duration, k Key) *peer {
+// lateFormerHome returns the former home of k if it has left, and its handover may still be on its way. If only gossip
+// has said that it left, the handover may be lost. If its successor has left too, the handover may take a detour.
+func (hs *homes) lateFormerHome(now time.Duration, k Key) (first *peer) {
 	if !hs.members.changesInOrder(now) {
 		return nil
 	}
+	mayBeLate := false
 	for _, id := range hs.members.departed {
-		if p := hs.peers[id]; p != nil && p.state == Left && p.cooperates && !p.retired && rank(id, k) > rank(hs.self.id, k) {
-			return p
+		p := hs.peers[id]
+		if p == nil || p.state != Left || !p.cooperates || rank(id, k) < rank(hs.self.id, k) {
+			continue
+		}
+		mayBeLate = first != nil || !p.retired
+		if first == nil || rank(id, k) > rank(first.id, k) {
+			first = p
 		}
 	}
-	return nil
+	if !mayBeLate {
+		return nil
+	}
+	return first
 }
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
@@ -85,13 +95,15 @@ func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 //
 // A suspect node is unlikely to answer. The pool waits for it for only half of maxWait, so that waiting requests do not
 // time out. That does not apply to a node that is known to use slots, because its lease may cover more of them.
+// A draining node gets the same short time, because it may have exited.
 func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 	waitsForSuspects := now < pool.recovery().learningSince+maxWait/2
 	isAwaited := func(p *peer) bool {
 		holder := pool.holderOf(p.id)
 		return (p.state == Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
 	}
-	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) {
+	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) &&
+		(!waitsForSuspects || !slices.ContainsFunc(mesh.draining, pool.awaitsReportOf)) {
 		pool.endLearning()
 	}
 }
@@ -135,12 +147,12 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 
 // askWhatIsInUse asks the nodes that a learning pool waits for.
 func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members *membership) (asked bool) {
-	if p := e.homes.leftWithoutFarewell(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
+	if p := e.homes.lateFormerHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
 		e.inquire(now, p, k, pool)
 		return true
 	}
 	formerHome := members.successors(k, 1)
-	for _, p := range members.live {
+	for _, p := range slices.Concat(members.live, members.draining) {
 		if pool.limit.Slots == 0 && slices.Contains(formerHome, p) || pool.limit.Slots > 0 && pool.awaitsReportOf(p) {
 			e.inquire(now, p, k, pool)
 			asked = true
@@ -226,14 +238,29 @@ func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
 		e.repeatHoldings(now, from, k)
 		return
 	}
-	if pool := e.homes.byKey[k]; pool != nil {
-		e.sendBatch(now, handoverBatch{all: []pendingHandover{{from.id, e.homes.giveUp(now, k, pool)}}})
+	e.answerWithCount(now, from, q)
+}
+
+// answerWithCount answers an inquiry about a rate limit.
+func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry) {
+	members := e.homes.members
+	k := Key(q.Key)
+	pool := e.homes.byKey[k]
+	mayLackCount := now < members.metOthersAt+maxWait/2 // the node before this one may not have handed over yet
+	if pool != nil && !(mayLackCount && pool.isLearning(now)) {
+		all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.id, e.homes.giveUp(now, k, pool)})
+		e.sendBatch(now, handoverBatch{all: all})
 		return
 	}
 	// A node that has just started may not know the former home yet. No other node may tell it that the key is unused.
 	formerHome := members.highestRanked(k, func(p *peer) bool { return p != from && p.state == Alive })
-	if formerHome == e.self || members.retired || len(e.handedOver[k]) > 0 {
-		e.outbox.queueHandovers([]pendingHandover{{from.id, e.lastHandover(q)}})
+	switch sent := e.handedOver[k]; {
+	case len(sent) > 0 && sent[0].to == from.id: // it may have been lost
+		e.outbox.queueHandovers(sent)
+	case mayLackCount:
+	case len(sent) > 0 && now < members.lastChangeAt+maxWait/2: // the node that got it is about to pass it on
+	case len(sent) > 0, formerHome == e.self, members.retired:
+		e.outbox.queueHandovers([]pendingHandover{{from.id, wire.Handover{Key: q.Key, Limit: q.Limit}}})
 	}
 }
 
@@ -248,15 +275,6 @@ func (e *Engine) repeatHoldings(now time.Duration, to *peer, k Key) {
 			e.outbox.queueHandovers([]pendingHandover{handover})
 		}
 	}
-}
-
-// lastHandover returns the handover of a key if it is still being repeated, because it may have been lost.
-// Otherwise it returns a handover that says that no tokens are missing.
-func (e *Engine) lastHandover(q *wire.Inquiry) wire.Handover {
-	if sent := e.handedOver[Key(q.Key)]; len(sent) > 0 {
-		return sent[0].Handover
-	}
-	return wire.Handover{Key: q.Key, Limit: q.Limit}
 }
 
 // reportExactly queues a report that gives back all slots that requests don't need now. en is locked.

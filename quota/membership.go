@@ -190,6 +190,7 @@ type membership struct {
 	period time.Duration // Config.SyncEvery
 
 	live             []*peer  // by id
+	draining         []*peer  // they have left, but were running a moment ago, and may still serve requests
 	salts            []uint64 // of live, for rendezvous hashing
 	reachable        int      // live nodes that are not suspect
 	counted          int      // live nodes, and failed ones that still count; at least 1
@@ -200,6 +201,7 @@ type membership struct {
 	fractionRisesAt  time.Duration
 	lastChangeAt     time.Duration // of live
 	lastFailureAt    time.Duration // when a node last failed, or returned after that
+	metOthersAt      time.Duration // when this process first knew another live node, or zero
 	retired          bool          // this node is not among the live nodes, because it leaves
 	cooperative      bool          // all live nodes cooperate: see Member
 
@@ -228,8 +230,13 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 		if p.state == Alive {
 			members.reachable++
 		}
+		if p.state == Left && p.cooperates && p.leftAt > 0 && now < max(p.leftAt, p.heardAt)+leaseTTL {
+			members.draining = append(members.draining, p)
+		}
 	}
-	slices.SortFunc(members.live, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
+	byID := func(a, b *peer) int { return cmp.Compare(a.id, b.id) }
+	slices.SortFunc(members.live, byID)
+	slices.SortFunc(members.draining, byID)
 	for _, p := range members.live {
 		members.salts = append(members.salts, mix(uint64(p.id)))
 	}
@@ -237,6 +244,10 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 	members.known = max(members.counted, largestCensus(now, peers))
 	members.divide(now, peers, last)
 	members.previousFraction, members.fractionRisesAt, members.lastChangeAt, members.lastFailureAt = members.liveFraction, now, last.lastChangeAt, last.lastFailureAt
+	members.metOthersAt = last.metOthersAt
+	if members.metOthersAt == 0 && len(members.live) > 1 {
+		members.metOthersAt = max(now, 1)
+	}
 	changed := differences(members.live, last.live)
 	if now-last.lastChangeAt < 2*leaseTTL {
 		members.wasAlone = last.wasAlone

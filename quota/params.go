@@ -55,7 +55,7 @@ const (
 	handoverRetry     = 300 * time.Millisecond // a handover is sent three times: at once, and after each of these times
 	handoverLastRetry = 1200 * time.Millisecond
 	maxHandovers      = 1 << 14 // sent per change of the membership
-	maxHandoverIDs    = 8       // remembered per key, to recognize repeated handovers
+	maxHandoverIDs    = 1 << 17 // remembered, to recognize repeated handovers
 
 	maxSuccessors    = 6               // nodes that are told of the slots that a node uses: see tellSuccessors
 	successorRefresh = 5 * time.Second // they are told again this often

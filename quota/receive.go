@@ -44,11 +44,13 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 	}
 	e.receiveHoldings(now, from, msgs)
 	members := e.membership.Load()
+	var misdirected []wire.Handover
 	for i := range msgs {
 		switch m := &msgs[i]; m.Kind {
 		case wire.KindReport, wire.KindRelease:
 			g, recall, ok := e.homes.answer(now, from, h.Incarnation, &m.Report)
 			e.recall(now, recall, Key(m.Report.Key))
+			e.relaySlots(from, wire.Handover{Key: m.Report.Key, Limit: m.Report.Limit, Seq: m.Report.Seq, Missing: float64(m.Report.Count)})
 			if ok {
 				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
@@ -70,10 +72,12 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 				members = e.membership.Load()
 			case isPong(&m.Handover):
 				from.receivePong(now, &m.Handover)
-			case e.isMisdirected(now, from, &m.Handover):
-				e.outbox.queueHandovers([]pendingHandover{{members.homeOf(Key(m.Handover.Key)).id, m.Handover}})
+			case e.homes.isMisdirected(from, &m.Handover):
+				misdirected = append(misdirected, m.Handover)
+			case e.isPremature(now, from, &m.Handover):
 			default:
 				e.homes.receiveHandover(now, from, &m.Handover)
+				e.relaySlots(from, m.Handover)
 			}
 		case wire.KindHolding:
 		case wire.KindInquiry:
@@ -87,6 +91,7 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 			e.receiveAnswer(now, from, &m.Answer)
 		}
 	}
+	e.passOn(now, from, misdirected)
 	return nil
 }
 

@@ -38,7 +38,7 @@ func (pool *keyPool) updateUsedUp(now time.Duration, budget float64, mesh *meshS
 // during that time, so it then has fewer tokens than the client may expect. Requests wait for these tokens.
 func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Duration {
 	most := pool.limit.longestWait() / 2
-	if now < pool.recovery().handoversUntil { // requests have waited while the key moved
+	if pool.isMoving(now) { // requests have waited while the key moved
 		return most
 	}
 	delay := mesh.roundTrip

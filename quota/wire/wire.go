@@ -87,7 +87,7 @@ const (
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
 	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall
+	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HOLDING: the holder has left
 	flagClaim    = 0x20 // in LEASE: crowded
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
@@ -145,9 +145,11 @@ type Handover struct {
 	Missing float64
 
 	// With a Holder, this is the message HOLDING: Missing is the number of slots that the holder last reported in use,
-	// Age ago and with Seq. Nodes before version 0.5.0 do not know this message.
-	Holder Header
-	Age    time.Duration
+	// Age ago and with Seq. For a long quota, it is the handover of an earlier home.
+	// Nodes before version 0.5.0 do not know this message.
+	Holder  Header
+	Age     time.Duration
+	HasLeft bool // the holder has left the mesh, and finishes its requests
 }
 
 // A Header identifies the sender, because gossip does not tell the receiver who sent a
@@ -234,7 +236,11 @@ func (h *Handover) Append(b []byte) []byte {
 	if h.Holder.Node != 0 {
 		kind = KindHolding
 	}
-	b = binary.LittleEndian.AppendUint64(append(b, byte(kind)), h.Key)
+	k := byte(kind)
+	if h.HasLeft {
+		k |= flagStarving
+	}
+	b = binary.LittleEndian.AppendUint64(append(b, k), h.Key)
 	b = binary.LittleEndian.AppendUint64(b, h.Limit)
 	b = appendCount(b, h.Seq, maxSeq)
 	b = appendCount(b, thousandths(h.Missing+0.0005), maxAmount)
@@ -333,6 +339,7 @@ func (d *decoder) message() (m Message, known bool) {
 		m.Grant = d.grant(k, key)
 	case KindHandover, KindHolding:
 		m.Handover = d.handover(m.Kind, key)
+		m.Handover.HasLeft = m.Kind == KindHolding && k&flagStarving != 0
 	case KindInquiry:
 		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
 	case KindCall:

@@ -1,0 +1,164 @@
+package quota
+
+import (
+	"math"
+	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// handoverID identifies a handover and its repetitions.
+type handoverID struct {
+	key  Key
+	from NodeID
+	seq  int64
+}
+
+// recentHandovers remembers the handovers of rate limits for as long as they may be repeated. A pool can't do that,
+// because it may be created or handed over between two repetitions.
+type recentHandovers struct {
+	seen  map[handoverID]bool
+	until time.Duration
+}
+
+// add reports whether a handover has arrived before. If there is no room to remember it, it counts as repeated, so
+// that it can't be charged three times.
+func (r *recentHandovers) add(now time.Duration, from *peer, m *wire.Handover) (isRepeated bool) {
+	r.expire(now)
+	id := handoverID{Key(m.Key), from.id, m.Seq}
+	if r.seen[id] || len(r.seen) >= maxHandoverIDs {
+		return true
+	}
+	if r.seen == nil {
+		r.seen = make(map[handoverID]bool)
+	}
+	r.seen[id] = true
+	r.until = now + 2*handoverLastRetry
+	return false
+}
+
+func (r *recentHandovers) expire(now time.Duration) {
+	if now >= r.until {
+		r.seen = nil
+	}
+}
+
+// isMisdirected reports whether the handover of a rate limit has to be passed on to the key's home. That happens when
+// several nodes join or leave together, and the sender does not know of all these changes. If the sender itself seems
+// to be the home, its farewell is about to arrive, so only a node that leaves sends the handover back.
+func (hs *homes) isMisdirected(from *peer, m *wire.Handover) bool {
+	l := hs.limits[limitID(m.Limit)]
+	if l == nil || l.Slots > 0 || l.durable() || m.Missing == 0 {
+		return false
+	}
+	home := hs.members.homeOf(Key(m.Key))
+	return home != hs.self && (home != from || hs.members.retired) && home.state == Alive
+}
+
+// passOn sends misdirected handovers to the homes of their keys, as handovers of this node. It leaves out those that
+// it has passed on or charged before. It runs at the end of a datagram, whose farewell may have changed the homes.
+func (e *Engine) passOn(now time.Duration, from *peer, misdirected []wire.Handover) {
+	hs := &e.homes
+	var batch handoverBatch
+	for _, m := range misdirected {
+		switch {
+		case !hs.isMisdirected(from, &m):
+			hs.receiveHandover(now, from, &m)
+		case !hs.received.add(now, from, &m):
+			m.Seq = hs.nextHandoverSeq(now)
+			batch.all = append(batch.all, pendingHandover{hs.members.homeOf(Key(m.Key)).id, m})
+		}
+	}
+	e.sendBatch(now, batch)
+}
+
+// isPremature reports whether a handover adds nothing to a rate limit's count, while the count itself is on its way
+// back from a node that has left. Such a handover must not end the learning.
+func (e *Engine) isPremature(now time.Duration, from *peer, m *wire.Handover) bool {
+	k := Key(m.Key)
+	l := e.homes.limits[limitID(m.Limit)]
+	sent := e.handedOver[k]
+	if l == nil || l.Slots > 0 || len(sent) == 0 {
+		return false
+	}
+	to := e.peers[sent[0].to]
+	isReturning := to != nil && to.state == Left && now < to.leftAt+maxWait/2
+	return isReturning && (m.Missing == 0 || e.homes.received.seen[handoverID{k, from.id, m.Seq}])
+}
+
+// receiveHandover processes what a former home knows of a key.
+func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover) {
+	l := hs.limits[limitID(m.Limit)]
+	key := Key(m.Key)
+	if l == nil || l.Local {
+		return
+	}
+	if m.Holder.Node != 0 && l.Slots == 0 {
+		hs.mergeHandover(now, m.Holder, m) // see inheritedRecords
+		return
+	}
+	if l.durable() {
+		hs.receiveRecord(now, from, m)
+		return
+	}
+	pool := hs.byKey[key]
+	if pool == nil {
+		if !hs.makeRoom(now) {
+			return
+		}
+		pool = fullKeyPool(now, l)
+		hs.byKey[key] = pool
+	}
+	if l.Slots > 0 {
+		pool.noteSlotsOf(now, from, m)
+		return
+	}
+	hs.chargeHandover(now, pool, from, m)
+}
+
+// receiveRecord merges the handover of a long quota as a record of its sender. The same usage is then not
+// charged again when the record itself arrives by gossip.
+func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) {
+	isRepeated := hs.received.add(now, from, m)
+	hs.mergeHandover(now, wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}, m)
+	taken := math.Round(m.Missing)
+	pool := hs.byKey[Key(m.Key)]
+	if pool == nil {
+		return
+	}
+	if !isRepeated || pool.isLearning(now) { // a repetition would undo the refunds since the first handover
+		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
+		pool.noteSurplus(now, taken-pool.limit.Burst)
+		pool.noteMove(now)
+	}
+	pool.endLearning()
+}
+
+func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Handover) {
+	wallTime := hs.wallClock.at(now)
+	hs.mergeRecord(now, wallTime, Record{
+		Key: Key(m.Key), Limit: m.Limit, Home: NodeID(home.Node), Incarnation: home.Incarnation,
+		Charged: m.Seq, Taken: int64(math.Round(m.Missing)), At: wallTime,
+	})
+}
+
+// chargeHandover charges what a former home reports as missing. The pool can go below
+// zero, as this node may have granted tokens already.
+func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peer, m *wire.Handover) {
+	l, key := pool.limit, Key(m.Key)
+	pool.endLearning()
+	if hs.received.add(now, from, m) {
+		return
+	}
+	pool.noteMove(now)
+	mesh := hs.meshState(now, key)
+	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
+		pool.followsFailure = true
+	}
+	budget := pool.budget(&mesh)
+	pool.fillPool(now, budget)
+	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part
+	missing := min(m.Missing, l.Burst+pool.maxDebt(budget))
+	pool.bucket.tokens = max(pool.bucket.tokens-missing, -pool.maxDebt(budget))
+	pool.charged += int64(math.Ceil(missing))
+}

@@ -1,0 +1,179 @@
+package quota_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+// batch is a mesh in which several nodes join or leave at almost the same time. The first two nodes stay.
+type batch struct {
+	*mesh
+	joining, leaving []int
+	changesAt        []time.Duration   // by node
+	knowsAt          [][]time.Duration // when gossip tells a node of the change of another node
+}
+
+const (
+	stayingNodes = 2
+	batchBegins  = 12 * time.Second
+)
+
+func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) *batch {
+	t.Helper()
+	b := &batch{mesh: newMesh(t, stayingNodes+joins+departures, l)}
+	b.rng = newRand(seed)
+	b.distance = func(from, to int) time.Duration { return time.Duration((from+to)%2*int(seed%2)) * 30 * ms }
+	upTo := func(d time.Duration) time.Duration { return time.Duration(b.rng.Int64N(int64(d/ms))) * ms }
+	spread := []time.Duration{ms, 30 * ms, 300 * ms}[seed%3]
+	for i := range b.engines {
+		b.changesAt = append(b.changesAt, batchBegins+upTo(spread))
+		if i >= stayingNodes+joins {
+			b.leaving = append(b.leaving, i)
+		} else if i >= stayingNodes {
+			b.joining = append(b.joining, i)
+		}
+	}
+	b.knowsAt = make([][]time.Duration, len(b.engines))
+	for i := range b.engines {
+		for j := range b.engines {
+			at := b.changesAt[j] + ms + upTo(50*ms)
+			if slices.Contains(b.leaving, j) {
+				at += 300 * ms
+			}
+			b.knowsAt[i] = append(b.knowsAt[i], at)
+		}
+	}
+	b.cut = func(from, to int) bool { return !b.isRunning(from) || !b.isRunning(to) }
+	for i := range b.engines {
+		b.updateMembers(i)
+	}
+	b.afterStep = b.applyChanges
+	b.run(4 * time.Second)
+	return b
+}
+
+func (b *batch) isRunning(i int) bool {
+	if slices.Contains(b.joining, i) {
+		return b.now >= b.changesAt[i]
+	}
+	return i < stayingNodes || b.now < b.changesAt[i]+time.Second
+}
+
+func (b *batch) wallTime() time.Time { return time.Unix(1e9, 0).Add(b.now) }
+
+func (b *batch) updateMembers(i int) {
+	b.members(i, func(j int) quota.MemberState {
+		isKnown := b.now >= b.knowsAt[i][j]
+		if slices.Contains(b.joining, j) && !isKnown || slices.Contains(b.leaving, j) && isKnown {
+			return quota.Left
+		}
+		return quota.Alive
+	})
+	b.next[i] = b.now
+}
+
+func (b *batch) applyChanges() {
+	for i := range b.engines {
+		isDue := b.now == b.changesAt[i]
+		if isDue && slices.Contains(b.joining, i) {
+			b.restartAlone(i)
+			b.engines[i].NewRecords(b.now, b.wallTime(), nil) // sets the wall clock
+		}
+		if isDue && slices.Contains(b.leaving, i) {
+			b.engines[i].Retire(b.now)
+		}
+		if isDue || slices.Contains(b.knowsAt[i], b.now) {
+			b.updateMembers(i)
+		}
+		hasSeenJoin := slices.ContainsFunc(b.joining, func(j int) bool { return b.now == b.knowsAt[i][j]+100*ms })
+		if hasSeenJoin || b.now%(7*time.Second) == 0 {
+			b.gossipRecords(b.engines[i])
+		}
+	}
+}
+
+// gossipRecords sends the records of long quotas to all nodes, as a node does regularly and after each join.
+func (b *batch) gossipRecords(from *quota.Engine) {
+	from.NewRecords(b.now, b.wallTime(), nil)
+	for _, r := range from.Records(nil) {
+		for _, to := range b.engines {
+			to.MergeRecord(b.now, b.wallTime(), r)
+		}
+	}
+}
+
+func TestCountsMoveExactlyOnceWhenSeveralNodesJoinAndLeaveTogether(t *testing.T) {
+	for _, l := range []*quota.Limit{rate("per minute", 0.7, 40), rate("per day", 40.0/86400, 40)} {
+		for _, change := range []struct{ joins, departures int }{{4, 0}, {0, 2}, {0, 4}, {1, 1}, {2, 2}} {
+			t.Run(fmt.Sprintf("%s, %+v", l.Name, change), func(t *testing.T) {
+				t.Parallel()
+				for seed := range uint64(250) {
+					b := newBatch(t, l, change.joins, change.departures, seed)
+					a := ask(l, strconv.FormatUint(seed, 10))
+					began := b.now
+					admitted := b.send(0, a, 20, ms)
+					b.run(batchBegins - b.now)
+					requests := []int{0, 10, 200}[b.rng.IntN(3)] // an idle, a quiet or a greedy client
+					during := b.send(b.rng.IntN(stayingNodes), a, requests, 400*ms/time.Duration(max(1, requests)))
+					if during < requests && requests <= 10 {
+						t.Errorf("seed %d: %d of %d requests are admitted during the change", seed, during, requests)
+					}
+					b.run(4 * time.Second)
+					admitted += during + b.spend(0, a)
+					allowed := int(l.Burst + l.Rate*(b.now-began).Seconds())
+					// A long quota may count the requests twice that arrive during the move.
+					if admitted < allowed-max(2, requests) || admitted > allowed+int(6*l.Rate) {
+						t.Errorf("seed %d, %d requests during the change: %d are admitted in all, want %d", seed, requests, admitted, allowed)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestDrainingNodesKeepTheirSlotsWhenSeveralNodesLeaveTogether(t *testing.T) {
+	l := slots(8)
+	for seed := range uint64(100) {
+		b := newBatch(t, l, 0, 4, seed)
+		a := ask(l, strconv.FormatUint(seed, 10))
+		b.fill(b.leaving[0], a, 4)
+		b.fill(b.leaving[1], a, 4)
+		b.run(batchBegins - b.now)
+		if got := b.send(0, a, 100, 4*ms); got != 0 {
+			t.Errorf("seed %d: %d slots are given out although the draining nodes use all of them", seed, got)
+		}
+	}
+}
+
+// Gossip does not tell a new node of the nodes that have left. They may or may not hear of the new node.
+func TestADrainingNodeKeepsItsSlotsWhenANewNodeBecomesTheHome(t *testing.T) {
+	l := slots(8)
+	a := ask(l, "acme")
+	for _, hearsOfJoin := range []bool{false, true} {
+		m, home := meshWithoutHome(t, a, l)
+		draining, other := (home+1)%3, (home+2)%3
+		m.fill(draining, a, 8)
+		m.engines[draining].Retire(m.now)
+		m.run(2 * time.Second)
+		m.cut = func(int, int) bool { return false }
+		m.restartAlone(home)
+		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(other + 1), Cooperates: true}})
+		m.members(other, func(int) quota.MemberState { return quota.Alive })
+		if hearsOfJoin {
+			m.members(draining, func(int) quota.MemberState { return quota.Alive })
+		}
+		if got := m.send(other, a, 100, 200*ms); got != 0 {
+			t.Fatalf("hears of the join: %v; %d slots are given out although the draining node uses all of them", hearsOfJoin, got)
+		}
+		m.cut = func(from, _ int) bool { return from == draining }
+		m.run(2 * time.Second)
+		if got := m.send(other, a, 8, ms); got != 8 {
+			t.Errorf("hears of the join: %v; %d slots are given out after the node has exited, want 8", hearsOfJoin, got)
+		}
+	}
+}
