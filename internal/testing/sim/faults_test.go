@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -24,6 +25,8 @@ func (tr *traffic) faults() []event {
 		{weight: 4, do: tr.breakServersOfRegion},
 		{weight: 5, do: tr.repair},
 		{weight: 4, orderly: true, do: tr.restartNode},
+		{weight: 2, orderly: true, do: tr.restartBatch},
+		{weight: 1, orderly: true, do: tr.restartOverlapping},
 		{weight: 1, orderly: true, do: tr.stopNode},
 		{weight: 2, orderly: true, do: tr.joinNode},
 		{weight: 2, orderly: true, do: tr.rollOut},
@@ -94,6 +97,52 @@ func (tr *traffic) restartNode(r *rand.Rand) {
 		time.Sleep(time.Duration(r.Int64N(int64(2 * time.Second))))
 		tr.start(m)
 	}
+}
+
+// restartBatch restarts half of the nodes of a healthy mesh at almost the same time.
+func (tr *traffic) restartBatch(r *rand.Rand) {
+	if !tr.wasHealthy(time.Now(), time.Now()) {
+		return
+	}
+	var batch []*machine
+	var stopping sync.WaitGroup
+	for range len(tr.up()) / 2 {
+		if m := tr.oneIn(r, nodeServing); m != nil {
+			batch = append(batch, m)
+			stopping.Go(func() { tr.stop(m) })
+			time.Sleep(time.Duration(1+r.IntN(50)) * time.Millisecond)
+		}
+	}
+	stopping.Wait()
+	for _, m := range batch {
+		time.Sleep(time.Duration(r.IntN(50)) * time.Millisecond)
+		tr.startBesideOthers(m)
+	}
+}
+
+// restartOverlapping restarts two nodes of a healthy mesh. The first node starts while the second node drains.
+func (tr *traffic) restartOverlapping(r *rand.Rand) {
+	first := tr.oneIn(r, nodeServing)
+	if first == nil || len(tr.up()) < 4 || !tr.wasHealthy(time.Now(), time.Now()) {
+		return
+	}
+	tr.stop(first)
+	second := tr.oneIn(r, nodeServing)
+	if second == nil {
+		return
+	}
+	var stopping sync.WaitGroup
+	stopping.Go(func() { tr.stop(second) })
+	time.Sleep(time.Duration(r.Int64N(int64(3 * time.Second))))
+	tr.startBesideOthers(first)
+	stopping.Wait()
+	tr.startBesideOthers(second)
+}
+
+// startBesideOthers starts a node while other nodes start or stop too.
+func (tr *traffic) startBesideOthers(m *machine) {
+	tr.model.change(func(t *truth) { t.batchAt = time.Now() })
+	tr.start(m)
 }
 
 func (tr *traffic) stopNode(r *rand.Rand) {

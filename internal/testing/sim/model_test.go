@@ -53,6 +53,7 @@ type truth struct {
 	lateness time.Duration // the longest time by which a datagram is late
 
 	newNodeAt time.Time // when a node last started with an empty disk
+	batchAt   time.Time // when a node last started while other nodes started or stopped
 }
 
 // hasPromptNetwork reports whether no datagram is lost or late.

@@ -75,7 +75,8 @@ func (tr *traffic) useSlots(r *rand.Rand, path string, clients int) {
 }
 
 func (tr *traffic) expectAdmission(x *exchange) {
-	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) && !tr.waitedForNewNode(x) {
+	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) &&
+		!tr.waitedForNewNode(x) && !tr.waitedForBatch(x) {
 		tr.broken(noFalseRejection, x, "the tenant uses at most 80 %% of its limit, and the mesh is healthy")
 	}
 }
@@ -88,6 +89,12 @@ const longestWait = 500 * time.Millisecond
 func (tr *traffic) waitedForNewNode(x *exchange) bool {
 	isJoining := x.ended.Sub(tr.model.now().newNodeAt) < 2*time.Second
 	return tr.scenario.profile == "wan" && isJoining && x.took() >= longestWait
+}
+
+// waitedForBatch reports whether a request has waited in vain while several nodes restarted. A count can then move
+// several times in a row.
+func (tr *traffic) waitedForBatch(x *exchange) bool {
+	return x.ended.Sub(tr.model.now().batchAt) < 2*time.Second && x.took() >= longestWait
 }
 
 // countsMayMove reports whether a node has started so recently that it may still be learning its counts. If answers are
