@@ -177,3 +177,22 @@ func TestADrainingNodeKeepsItsSlotsWhenANewNodeBecomesTheHome(t *testing.T) {
 		}
 	}
 }
+
+func TestANewHomeDoesNotWaitForANodeThatHasExited(t *testing.T) {
+	l := slots(8)
+	m := newMesh(t, 4, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	exited := (home + 1) % 4
+	m.engines[exited].Retire(m.now)
+	m.poll(exited)
+	m.cut = func(from, _ int) bool { return from == exited }
+	m.run(time.Second)
+	m.engines[home].Retire(m.now)
+	m.poll(home)
+	m.run(20 * ms)
+	began := m.now
+	if !m.acquire((home+2)%4, a) || m.now-began > 150*ms {
+		t.Errorf("the request was not admitted within 150ms, but decided after %v", m.now-began)
+	}
+}

@@ -102,8 +102,10 @@ func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 		holder := pool.holderOf(p.id)
 		return (p.state == Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
 	}
-	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) &&
-		(!waitsForSuspects || !slices.ContainsFunc(mesh.draining, pool.awaitsReportOf)) {
+	isDraining := func(p *peer) bool { // with slots in use, it would have sent its count lately
+		return waitsForSuspects && pool.recovery().learningSince < p.heardAt+slowReportGap+mesh.period && pool.awaitsReportOf(p)
+	}
+	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
 		pool.endLearning()
 	}
 }
