@@ -82,10 +82,16 @@ func (g *greedyBucket) judge(x *exchange) {
 		if float64(count) > most && g.tr.answersMayBeLate(from, x.ended) {
 			most = max(most, limit+float64(g.nodesThatWaited(from)))
 		}
-		if float64(count) > most {
+		if float64(count) > most && g.tr.model.always(from, x.ended, (*truth).hasProcess) {
 			g.tr.broken(noExcess, x, "%d requests were admitted in %v, and the limit allows %.1f: %s", count, period, most, g.history(from))
 		}
 	}
+}
+
+// hasProcess reports whether any node runs. Otherwise the counts of limits per second or per minute are gone, because
+// they are not saved.
+func (t *truth) hasProcess() bool {
+	return slices.ContainsFunc(t.nodes, func(s nodeState) bool { return s != nodeCrashed && s != nodeStopped })
 }
 
 // history lists the requests that have been admitted since a time. g.mu is locked.
