@@ -122,7 +122,11 @@ func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) 
 	isRepeated := hs.received.add(now, from, m)
 	hs.mergeHandover(now, wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}, m)
 	taken := math.Round(m.Missing)
-	pool := hs.byKey[Key(m.Key)]
+	k := Key(m.Key)
+	pool := hs.byKey[k]
+	if mesh := hs.meshState(now, k); pool == nil && !mesh.standIn { // a later pool would ask for this handover again
+		pool = hs.poolOf(now, k, hs.limits[limitID(m.Limit)], 0, &mesh)
+	}
 	if pool == nil {
 		return
 	}

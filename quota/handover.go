@@ -184,12 +184,10 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			}
 			hs.becomeSuccessor(k, pool)
 		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
+		case pool.limit.durable() && !hs.self.retired && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8):
+			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
 		case m.sent+len(all) < maxHandovers:
-			inherited := hs.inheritedRecords(now, k, to)
-			if pool.limit.durable() && !hs.self.retired && len(inherited) == 0 {
-				continue // there are many such keys, so the new home asks for those it needs
-			}
-			all = append(all, inherited...)
+			all = append(all, hs.inheritedRecords(now, k, to)...)
 			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 {
 				all = append(all, pendingHandover{to.id, handover})
 			}
@@ -228,7 +226,9 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	pool.fillPool(now, pool.budget(&mesh))
 	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id())}
 	if pool.limit.durable() {
-		pool.noteMove(now) // the new home may be leaving too
+		if hs.self.retired { // the new home may be leaving too
+			pool.noteMove(now)
+		}
 		handover.Seq = pool.charged
 		if !pool.recovery().needsRecords {
 			handover.Missing = pool.taken(now)

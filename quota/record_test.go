@@ -144,3 +144,19 @@ func TestATokenThatWasUsedAsAQuotaWasLoweredCountsWhenItIsRaised(t *testing.T) {
 		t.Errorf("%d more requests are admitted after 10 of 17", got)
 	}
 }
+
+func TestANewHomeNeedNotAskForALongQuotaThatIsInUse(t *testing.T) {
+	l := rate("l", 20.0/86400, 20)
+	a := ask(l, "acme")
+	m, home := meshWithoutHome(t, a, l)
+	m.send((home+1)%3, a, 8, 10*ms)
+	m.join(home)
+	m.engines[home].NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+	m.poll((home + 1) % 3)
+	m.poll((home + 2) % 3)
+	m.run(20 * ms)
+	m.cut = func(int, int) bool { return true }
+	if got := m.send(home, a, 20, ms); got != 12 {
+		t.Errorf("%d requests are admitted of a quota of 20 after 8 were used, want 12", got)
+	}
+}
