@@ -51,6 +51,7 @@ const (
 	forgetUnreported = 60 * time.Second // a node deletes an idle key this late if the home never confirmed its use
 
 	introductionTime = 50 * time.Millisecond // a node that joins hears of the other nodes within about this time
+	catchUpTime      = 30 * time.Second      // and has fetched their records within this time
 
 	handoverRetry     = 300 * time.Millisecond // a handover is sent three times: at once, and after each of these times
 	handoverLastRetry = 1200 * time.Millisecond

@@ -160,6 +160,10 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	if taken == 0 {
 		return false
 	}
+	if now < catchUpTime && r.At.Before(wallTime.Add(-now)) {
+		// The record is older than this process, so later records and handovers include it, as restorePool assumes.
+		taken = max(0, taken-hs.records.taken(r.Key, wallTime, l))
+	}
 	old, added := hs.records.merge(r)
 	if pool := hs.byKey[r.Key]; added && pool != nil {
 		mesh := hs.meshState(now, r.Key)

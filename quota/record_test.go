@@ -160,3 +160,23 @@ func TestANewHomeNeedNotAskForALongQuotaThatIsInUse(t *testing.T) {
 		t.Errorf("%d requests are admitted of a quota of 20 after 8 were used, want 12", got)
 	}
 }
+
+// A new node can get the handover of a key before it has fetched the records of the mesh.
+func TestOldRecordsAreNotChargedAfterAHandoverThatIncludesThem(t *testing.T) {
+	l := rate("l", 20.0/86400, 20)
+	a := ask(l, "acme")
+	m, home := meshWithoutHome(t, a, l)
+	wallTime := time.Unix(1e9, 0)
+	old := quota.Record{Key: a.Key, Limit: l.RecordID(), Home: 99, Charged: 6, Taken: 6, At: wallTime.Add(-time.Minute)}
+	for _, e := range m.engines {
+		e.MergeRecord(m.now, wallTime, old)
+	}
+	m.send((home+1)%3, a, 2, 10*ms)
+	m.join(home)
+	m.engines[home].NewRecords(m.now, wallTime, nil) // sets the wall clock
+	m.send(home, a, 1, 0)
+	m.engines[home].MergeRecord(m.now, wallTime, old)
+	if got := m.spend(home, a); got != 11 {
+		t.Errorf("%d requests are admitted of a quota of 20 after 9 were used, want 11", got)
+	}
+}
