@@ -36,6 +36,8 @@ type health struct {
 	earlyAt    time.Time // start of the latest check that ran early because requests piled up
 	ownCheckAt time.Time // start of the latest check that this node ran without being assigned
 	loggedLast failover.Status
+	failedAt   time.Time // when the reports last said that the checks fail
+	failure    string    // the reason that they gave
 }
 
 // Evaluation says when the reports of the mesh were last evaluated, and what they were
@@ -89,7 +91,7 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 			h.check = failover.Check{} // another node checks the endpoint now
 			e.forgetFault(checked)
 		}
-		e.State.ApplyDecision(now, reports.Decide(e.State.NeverAnswered()))
+		e.State.ApplyDecision(now, h.keepFailure(now, spec, reports, reports.Decide(e.State.NeverAnswered())))
 		if reports.AnyCheck(failover.CheckUp) {
 			e.State.PassFirstCheck(now)
 		}
@@ -101,6 +103,22 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 	if due {
 		e.node.Spawn(func() { e.runCheck(spec) })
 	}
+}
+
+// keepFailure keeps an unhealthy endpoint out of use while other nodes take over its checks and have no result yet.
+// health.mu is held.
+func (h *health) keepFailure(now time.Time, spec *routetable.HealthCheck, reports failover.EndpointReports, d failover.Decision) failover.Decision {
+	switch {
+	case d.Checks:
+		h.failedAt = now
+		h.failure = d.Reason
+	case spec == nil || reports.AnyCheck(failover.CheckUp):
+		h.failedAt = time.Time{}
+	case now.Sub(h.failedAt) < time.Duration(spec.UnhealthyAfter)*time.Duration(spec.Interval+spec.Timeout):
+		d.Checks = true
+		d.Reason = h.failure
+	}
+	return d
 }
 
 // isUsedDirectly reports whether this node would connect to the endpoint itself to balance requests. A node checks no

@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+func TestAnUnhealthyEndpointStaysOutOfUseWhileAnotherNodeTakesOverItsChecks(t *testing.T) {
+	const client, checker = 0, 1
+	const near, far = time.Millisecond / 2, 30 * time.Millisecond
+	s := &shape{
+		regions: []string{"ap", "eu"}, profile: "lan", largeMesh: 64,
+		nodes:   []place{client: {0, "10.0.0.1"}, checker: {1, "10.0.0.2"}},
+		servers: []place{{1, "10.1.1.1"}, {1, "10.1.1.2"}},
+		latency: [][]time.Duration{{near, far}, {far, near}},
+	}
+	withTraffic(t, 1, s, func(tr *traffic) {
+		var objects routetable.Spec
+		v := &service{name: "remote", checked: true, direct: true}
+		tr.addService(&objects, v).Endpoints[1].Backup = true // so that no retry hides an error of the first endpoint
+		if err := tr.applyAt(tr.machines[client], &objects, api.ApplyOptions{}); err != nil {
+			tr.log.fail("the upstream is not applied: %v", err)
+		}
+		tr.pass(warmUp)
+		tr.servers[0].become(serverFailing)
+		tr.pass(15 * time.Second)
+		tr.repeat(generator(1, "client"), 10*time.Millisecond, func(*rand.Rand) {
+			if x := tr.send(v.request(client)); x.status != http.StatusOK {
+				tr.broken("failover", x, "the other endpoint is healthy")
+			}
+		})
+		tr.stop(tr.machines[checker])
+		tr.pass(20 * time.Second)
+		close(tr.done)
+		tr.clients.Wait()
+	})
+}
