@@ -50,6 +50,9 @@ type Config struct {
 	OnChange func(Member, Change)
 	// OnMove is called when Addr has changed. It must not block. It may be nil.
 	OnMove func()
+	// OnLeaveCommand is called when `serf leave` arrives, before this node leaves. If it is set, Run does not return
+	// ErrLeft, but continues as it does after Leave. See also LeftByCommand.
+	OnLeaveCommand func()
 }
 
 // ErrLeft is returned by Run after `serf leave` was used on this node.
@@ -75,6 +78,8 @@ type Mesh struct {
 	leaving      chan struct{} // closed by Leave
 	leaveOnce    sync.Once
 	left         chan struct{} // closed when this node has left, or Run has returned
+
+	leftByCommand chan struct{}
 }
 
 // New returns the mesh of one node. It starts nothing: Listen opens the ports, and Run
@@ -85,6 +90,7 @@ func New(cfg Config, states map[string]State, log zerolog.Logger) (*Mesh, error)
 		return nil, err
 	}
 	m := &Mesh{localNode: local, started: make(chan struct{}), leaving: make(chan struct{}), left: make(chan struct{})}
+	m.leftByCommand = make(chan struct{})
 	m.members = newMembership(local)
 	m.address = newOwnAddress(local, m.members)
 	m.calls = newCalls(local, m.members)

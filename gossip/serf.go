@@ -188,7 +188,13 @@ func (m *Mesh) startSerf(socks *serfSockets) (*serfInstance, error) {
 		return nil, errors.New("memberlist did not call our delegate: this version of memberlist is not supported")
 	}
 	if socks.rpc != nil {
-		s.ipc = agent.NewAgentIPC(a, m.cfg.RPCAuth, boundRPC(socks.rpc, m.cfg.RPCAuth != ""), out, monitor, false)
+		listener := boundRPC(socks.rpc, m.cfg.RPCAuth != "")
+		if m.cfg.OnLeaveCommand != nil {
+			command := m.newLeaveCommand(s)
+			listener = leaveListener{listener, command}
+			out = io.MultiWriter(command, out)
+		}
+		s.ipc = agent.NewAgentIPC(a, m.cfg.RPCAuth, listener, out, monitor, false)
 	}
 	m.members.refresh(s)
 	m.members.serf.Store(s)

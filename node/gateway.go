@@ -166,7 +166,8 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 			g.report.publish()
 			g.addresses.moved()
 		},
-		Network: g.self.env.Gossip,
+		OnLeaveCommand: func() { g.limiter.Retire() },
+		Network:        g.self.env.Gossip,
 	}
 }
 
@@ -229,10 +230,8 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	limiter := startTask(inner, group, func(ctx context.Context) error { g.limiter.Run(ctx); return nil })
 	mesh := startTask(inner, group, func(ctx context.Context) error {
 		err := g.mesh.Run(ctx)
-		if errors.Is(err, gossip.ErrLeft) {
-			g.self.log.Info().Msg("left the mesh because of serf leave")
-			g.limiter.Retire()
-			g.availability.drainForStop(ctx)
+		if errors.Is(err, gossip.ErrLeft) { // Serf has stopped before the departure was complete
+			g.drainAfterLeaving(ctx)
 		}
 		return err
 	})
@@ -253,7 +252,9 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 			g.availability.drainForStop(inner)
 			g.limiter.Retire()
 			g.mesh.Leave() // before the plane ends: it takes seconds, in which clients are still accepted
-		case <-mesh.done: // by serf leave
+		case <-g.mesh.LeftByCommand():
+			g.drainAfterLeaving(ctx)
+		case <-mesh.done:
 		case <-inner.Done():
 		}
 		plane.stop()
@@ -285,6 +286,11 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 		err = nil
 	}
 	return err
+}
+
+func (g *gateway) drainAfterLeaving(ctx context.Context) {
+	g.self.log.Info().Msg("left the mesh because of serf leave")
+	g.availability.drainForStop(ctx)
 }
 
 // loops returns the parts that need no special order at the end.

@@ -64,7 +64,7 @@ const (
 	forgetFailed = 10 * time.Minute // how long a failed node counts as a member when the limit is divided,
 	forgetDead   = time.Minute      // or, if its address refuses connections: see countKnown
 	restartTime  = 2 * time.Minute  // how long a node that has left may be about to return: see findRestarting
-	drainTime    = 35 * time.Second // how long a node with the default settings may serve requests after it has left
+	drainTime    = 35 * time.Second // how long a node with the default settings may serve requests after `serf leave`
 
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -128,6 +129,39 @@ func TestAfterSerfLeaveANodeServesUntilLoadBalancersKnow(t *testing.T) {
 	})
 	if got, err := p.get("/"); err != nil || got.status != http.StatusOK {
 		t.Errorf("a request got %v, %v", got.status, err)
+	}
+}
+
+func TestSerfLeaveKeepsTheCountsOfLimits(t *testing.T) {
+	t.Parallel()
+	const keys = 12 // so that each node is almost certainly the home of some
+	var routes strings.Builder
+	routes.WriteString("limits: [{name: l, rate: 5/d, key: [route]}]\nroutes:\n")
+	for k := range keys {
+		fmt.Fprintf(&routes, "- {name: r%d, match: [{path: /%d}], limits: [l], respond: {status: 200}}\n", k, k)
+	}
+	w := newWorld(t)
+	a := w.start("a", "--routes", w.save("routes.yaml", []byte(routes.String())))
+	b := w.start("b", "--join", a.listen.Gossip, "--drain", "1h")
+	allSee(t, 5*time.Second, a, b)
+	admitted := make([]int, keys)
+	send := func(p *process, requests int) {
+		for i := range keys * requests {
+			got, err := p.get(fmt.Sprint("/", i%keys))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got.status == http.StatusOK {
+				admitted[i%keys]++
+			}
+		}
+	}
+	send(a, 2)
+	wantIn(t, "leave", b.serf("leave"), "Graceful leave complete")
+	send(b, 1) // it still serves while it drains
+	send(a, 5)
+	if slices.Max(admitted) != 5 {
+		t.Errorf("the keys got %v requests, and the limit is 5", admitted)
 	}
 }
 
