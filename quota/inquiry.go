@@ -249,7 +249,7 @@ func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry)
 	k := Key(q.Key)
 	pool := e.homes.byKey[k]
 	mayLackCount := now < members.metOthersAt+maxWait/2 // the node before this one may not have handed over yet
-	if pool != nil && !(mayLackCount && pool.isLearning(now)) {
+	if pool != nil && (!mayLackCount || !pool.isLearning(now)) {
 		all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.id, e.homes.giveUp(now, k, pool)})
 		e.sendBatch(now, handoverBatch{all: all})
 		return
