@@ -181,6 +181,9 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve
 	needed, unmet := pool.slotNeeds()
+	if mesh.fractionRising && unmet == 0 { // the budget still leaves out the shares of the nodes that have just returned
+		room = float64(pool.limit.Slots) - pool.recovery().silentRate - reserve
+	}
 	if pool.leasedRate+unmet <= room { // the free slots are enough
 		return false
 	}

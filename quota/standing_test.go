@@ -37,3 +37,22 @@ func TestAnEditThatEnlargesTheStandingSharesAddsNoSlots(t *testing.T) {
 		})
 	}
 }
+
+// For three seconds after a partition, the home has only its reduced part of the limit, which is less than all shares.
+func TestAHomeKeepsItsStandingShareWhenAPartitionReturnsAtOnce(t *testing.T) {
+	l := slots(200)
+	m := newMesh(t, 5, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.members(home, func(int) quota.MemberState { return quota.Failed })
+	m.run(15 * time.Second)
+	m.members(home, func(int) quota.MemberState { return quota.Alive })
+	for i := range 6 {
+		if !m.acquire(home, a) {
+			t.Fatalf("request %d is rejected, although it is the only one in progress", i+1)
+		}
+		m.release(home, a)
+		m.run(450 * ms)
+	}
+}
