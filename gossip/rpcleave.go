@@ -55,21 +55,35 @@ func (l leaveListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return leaveConn{c, l.command}, nil
+	return &leaveConn{Conn: c, command: l.command}, nil
 }
 
 type leaveConn struct {
 	net.Conn
 
-	command *leaveCommand
+	command  *leaveCommand
+	hasAsked atomic.Bool // the command has arrived on this connection
 }
 
-// Write implements net.Conn. After the command, it closes the connection, as Serf's shutdown would.
-func (c leaveConn) Write(b []byte) (int, error) {
+// leaveRequest is the part of a request's header that names the command, in MessagePack.
+const leaveRequest = "\xa7Command\xa5leave"
+
+// Read implements net.Conn.
+func (c *leaveConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if bytes.Contains(b[:n], []byte(leaveRequest)) {
+		c.hasAsked.Store(true)
+	}
+	return n, err
+}
+
+// Write implements net.Conn. It also waits after the refusal of a second command, because the RPC would shut Serf down then too.
+func (c *leaveConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	if l := c.command; l.hasBegun.Load() && l.hasLeft() {
-		l.onAnswer()
-		_ = c.Close()
+	if l := c.command; c.hasAsked.Load() && l.hasBegun.Load() {
+		if l.hasLeft() {
+			l.onAnswer()
+		}
 		<-l.stopping
 	}
 	return n, err

@@ -253,7 +253,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 			g.limiter.Retire()
 			g.mesh.Leave() // before the plane ends: it takes seconds, in which clients are still accepted
 		case <-g.mesh.LeftByCommand():
-			g.drainAfterLeaving(ctx)
+			g.drainAfterLeaving(inner)
 		case <-mesh.done:
 		case <-inner.Done():
 		}

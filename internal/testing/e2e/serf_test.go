@@ -127,6 +127,8 @@ func TestAfterSerfLeaveANodeServesUntilLoadBalancersKnow(t *testing.T) {
 		}
 		return nil
 	})
+	p.terminate() // as a service manager does after its stop command
+	time.Sleep(time.Second)
 	if got, err := p.get("/"); err != nil || got.status != http.StatusOK {
 		t.Errorf("a request got %v, %v", got.status, err)
 	}
@@ -157,7 +159,15 @@ func TestSerfLeaveKeepsTheCountsOfLimits(t *testing.T) {
 		}
 	}
 	send(a, 2)
-	wantIn(t, "leave", b.serf("leave"), "Graceful leave complete")
+	answers := make(chan string, 2)
+	for range 2 { // Serf refuses the second command while the first one runs
+		go func() {
+			out, _ := w.try("serf", "leave", "-rpc-addr="+b.listen.RPC)
+			answers <- out
+		}()
+	}
+	wantIn(t, "leave", <-answers+<-answers, "Graceful leave complete")
+	wantIn(t, "a repeated leave", b.serf("leave"), "Graceful leave complete")
 	send(b, 1) // it still serves while it drains
 	send(a, 5)
 	if slices.Max(admitted) != 5 {
