@@ -110,7 +110,8 @@ func (tr *traffic) isKnownToBeLost(l *lookup, node int) bool {
 	return node != l.server && tr.model.always(l.began.Add(-detection), l.ended, func(t *truth) bool {
 		side := t.sideOf(l.server)
 		isLost := !slices.Contains(side, node)
-		return isLost && t.nodes[l.server] == nodeServing && 2*len(side) > len(t.nodes) && t.loss == 0 && t.lateness == 0
+		answering := slices.DeleteFunc(side, func(other int) bool { return t.nodes[other] == nodePaused })
+		return isLost && t.nodes[l.server] == nodeServing && 2*len(answering) > len(t.nodes) && t.loss == 0 && t.lateness == 0
 	})
 }
 
