@@ -85,6 +85,9 @@ func (m members) now() *membersAt {
 	next := &membersAt{at: now, of: of, all: make([]memberInfo, len(known))}
 	for i, member := range known {
 		next.all[i] = memberInfo{member: member, report: cmp.Or(m.roster.Find(member.Name), noReport)}
+		if member.Self && !m.roster.IsSelf(next.all[i].report) { // it is from before this node lost its disk
+			next.all[i].report = noReport
+		}
 	}
 	next.served = servedTables(next.all)
 	next.forLimits = sync.OnceValue(func() []limits.Member { return limitMembers(next.all) })

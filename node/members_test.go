@@ -153,3 +153,12 @@ func TestThreeNodesOfEachRegionMeasureThePeersOfALargeMesh(t *testing.T) {
 		}
 	}
 }
+
+// The mesh still has the report of the node that had this name before its disk was emptied.
+func TestANodeDoesNotShareLimitsWithItsPredecessor(t *testing.T) {
+	self := gossip.Member{Name: "a", Node: true, Self: true, Status: api.MemberAlive}
+	m := testMembers(t, map[string]roster.Node{"a": {}}, self)
+	if got := m.now().forLimits(); len(got) != 0 {
+		t.Errorf("the limiter knows %+v before the node has made its own report", got)
+	}
+}

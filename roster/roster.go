@@ -79,6 +79,9 @@ func (r *Roster) HasSelf() bool {
 	return ok
 }
 
+// IsSelf reports whether n is a report of this node, and not of an earlier node with the same name.
+func (r *Roster) IsSelf(n *Node) bool { return n.ID == r.self }
+
 // dropFormer deletes the report of id if it has this node's name under another ID.
 func (r *Roster) dropFormer(id string) {
 	name := r.name.Load()
