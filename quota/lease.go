@@ -116,6 +116,9 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	switch {
 	case l.Slots > 0:
 		e.slots.updateShare(now, l, members)
+		if e.homeUnreachable(now) {
+			e.slots.regainShare()
+		}
 	case l.Local || l.Open && e.homeUnreachable(now):
 		e.bucket.fill(now, l.Rate, l.Burst)
 	case e.isLeased:

@@ -103,6 +103,7 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 		if !s.recalled { // a new home only wants to know what is in use
 			want = max(need, s.usable())
 		}
+		s.isScarce = s.isScarce || s.recalled
 		s.exact = false
 		s.recalled = false
 	}
@@ -143,5 +144,6 @@ func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
 	s.crowded = g.Crowded
 	s.confirmed = min(g.Count, s.leased)
 	s.retained = s.leased
+	s.isScarce = s.leased < max(s.share, 1) && (s.isScarce || g.Saturated || g.Level > 0) // a learning home sends no level
 	e.rate = float32(s.leased)
 }

@@ -26,6 +26,7 @@ type standingSlots struct {
 	share    int64 // see Limit.standingShare
 	retained int64 // the node has ceded all slots above this number
 	reserved int64 // the part of share that the home has had time to reserve
+	isScarce bool  // the home has needed the share for other nodes
 }
 
 func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *membership) {
@@ -81,6 +82,14 @@ func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 // usable returns how many slots the node may use without a lease.
 func (s *standingSlots) usable() int64 {
 	return min(s.reserved, s.retained)
+}
+
+// regainShare gives the share to a node that can't reach the home, and has only ceded the share because it had none
+// yet. The node is then no worse off than a node that has never used the key.
+func (s *standingSlots) regainShare() {
+	if s.retained == 0 && !s.isScarce {
+		s.retained = math.MaxInt64
+	}
 }
 
 // reportShare cedes the slots that r does not ask for. A node without a lease claims the rest of its share,

@@ -56,3 +56,27 @@ func TestAHomeKeepsItsStandingShareWhenAPartitionReturnsAtOnce(t *testing.T) {
 		m.run(450 * ms)
 	}
 }
+
+// A node has no share in its first three seconds, so its first reports claim none.
+func TestANodeThatIsCutOffJustAfterItsStartGetsItsStandingShare(t *testing.T) {
+	l := slots(200)
+	a := ask(l, "acme")
+	for usedElsewhere, want := range map[int]int{0: 13, 200: 0} {
+		m := newMesh(t, 3, l)
+		home := m.home(a)
+		node := (home + 1) % 3
+		m.send(home, a, usedElsewhere, 10*ms)
+		m.restartAlone(node)
+		m.setState(node, quota.Alive)
+		m.members(node, func(int) quota.MemberState { return quota.Alive })
+		if usedElsewhere > 0 {
+			m.send(node, a, 1, ms) // the node learns that the key is used up
+		}
+		m.cut = func(from, to int) bool { return from == node || to == node }
+		got := m.send(node, a, 1, 5*time.Second)
+		got += m.send(node, a, 12, ms)
+		if got != want {
+			t.Errorf("%d slots are used elsewhere: the node admits %d requests, want %d", usedElsewhere, got, want)
+		}
+	}
+}
