@@ -9,9 +9,15 @@ import (
 
 // handoverID identifies a handover and its repetitions.
 type handoverID struct {
-	key  Key
-	from NodeID
-	seq  int64
+	key       Key
+	from      NodeID
+	seq       int64
+	missing   float32 // the handovers of a long quota can have the same seq
+	isPartial bool
+}
+
+func idOfHandover(from *peer, m *wire.Handover) handoverID {
+	return handoverID{Key(m.Key), from.id, m.Seq, float32(m.Missing), m.IsPartial}
 }
 
 // recentHandovers remembers the handovers of rate limits for as long as they may be repeated. A pool can't do that,
@@ -25,7 +31,7 @@ type recentHandovers struct {
 // that it can't be charged three times.
 func (r *recentHandovers) add(now time.Duration, from *peer, m *wire.Handover) (isRepeated bool) {
 	r.expire(now)
-	id := handoverID{Key(m.Key), from.id, m.Seq}
+	id := idOfHandover(from, m)
 	if r.seen[id] || len(r.seen) >= maxHandoverIDs {
 		return true
 	}
@@ -48,7 +54,7 @@ func (r *recentHandovers) expire(now time.Duration) {
 // to be the home, its farewell is about to arrive, so only a node that leaves sends the handover back.
 func (hs *homes) isMisdirected(from *peer, m *wire.Handover) bool {
 	l := hs.limits[limitID(m.Limit)]
-	if l == nil || l.Slots > 0 || l.durable() || m.Missing == 0 {
+	if l == nil || l.Slots > 0 || l.durable() && !hs.members.cooperative || m.Missing == 0 && !m.IsPartial {
 		return false
 	}
 	home := hs.members.homeOf(Key(m.Key))
@@ -61,12 +67,23 @@ func (e *Engine) passOn(now time.Duration, from *peer, misdirected []wire.Handov
 	hs := &e.homes
 	var batch handoverBatch
 	for _, m := range misdirected {
+		k := Key(m.Key)
+		home := hs.members.homeOf(k)
 		switch {
 		case !hs.isMisdirected(from, &m):
 			hs.receiveHandover(now, from, &m)
-		case !hs.received.add(now, from, &m):
+		case hs.received.add(now, from, &m):
+		case hs.limits[limitID(m.Limit)].durable():
+			hs.mergeHandover(now, wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}, &m)
+			m.Seq = 0
+			if pool := hs.byKey[k]; pool != nil {
+				m.Seq = pool.charged
+			}
+			batch.all = append(batch.all, hs.inheritedRecords(now, k, home)...)
+			batch.all = append(batch.all, pendingHandover{home.id, m})
+		default:
 			m.Seq = hs.nextHandoverSeq(now)
-			batch.all = append(batch.all, pendingHandover{hs.members.homeOf(Key(m.Key)).id, m})
+			batch.all = append(batch.all, pendingHandover{home.id, m})
 		}
 	}
 	e.sendBatch(now, batch)
@@ -83,7 +100,7 @@ func (e *Engine) isPremature(now time.Duration, from *peer, m *wire.Handover) bo
 	}
 	to := e.peers[sent[0].to]
 	isReturning := to != nil && to.state == Left && now < to.leftAt+maxWait/2
-	return isReturning && (m.Missing == 0 || e.homes.received.seen[handoverID{k, from.id, m.Seq}])
+	return isReturning && (m.Missing == 0 || e.homes.received.seen[idOfHandover(from, m)])
 }
 
 // receiveHandover processes what a former home knows of a key.
@@ -124,7 +141,9 @@ func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) 
 	taken := math.Round(m.Missing)
 	k := Key(m.Key)
 	pool := hs.byKey[k]
-	if mesh := hs.meshState(now, k); pool == nil && !mesh.standIn { // a later pool would ask for this handover again
+	if home := hs.members.homeOf(k); home == hs.self || home == from { // the sender's farewell follows
+		mesh := hs.meshState(now, k)
+		mesh.standIn = false
 		pool = hs.poolOf(now, k, hs.limits[limitID(m.Limit)], 0, &mesh)
 	}
 	if pool == nil {
@@ -135,7 +154,9 @@ func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) 
 		pool.noteSurplus(now, taken-pool.limit.Burst)
 		pool.noteMove(now)
 	}
-	pool.endLearning()
+	if !m.IsPartial {
+		pool.endLearning()
+	}
 }
 
 func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Handover) {
@@ -150,7 +171,9 @@ func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Hand
 // zero, as this node may have granted tokens already.
 func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peer, m *wire.Handover) {
 	l, key := pool.limit, Key(m.Key)
-	pool.endLearning()
+	if !m.IsPartial {
+		pool.endLearning()
+	}
 	if hs.received.add(now, from, m) {
 		return
 	}

@@ -30,6 +30,7 @@ func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) 
 	b.distance = func(from, to int) time.Duration { return time.Duration((from+to)%2*int(seed%2)) * 30 * ms }
 	upTo := func(d time.Duration) time.Duration { return time.Duration(b.rng.Int64N(int64(d/ms))) * ms }
 	spread := []time.Duration{ms, 30 * ms, 300 * ms}[seed%3]
+	gossipTime := []time.Duration{50 * ms, 120 * ms}[seed/6%2]
 	for i := range b.engines {
 		b.changesAt = append(b.changesAt, batchBegins+upTo(spread))
 		if i >= stayingNodes+joins {
@@ -41,7 +42,7 @@ func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) 
 	b.knowsAt = make([][]time.Duration, len(b.engines))
 	for i := range b.engines {
 		for j := range b.engines {
-			at := b.changesAt[j] + ms + upTo(50*ms)
+			at := b.changesAt[j] + ms + upTo(gossipTime)
 			if slices.Contains(b.leaving, j) {
 				at += 300 * ms
 			}
@@ -107,29 +108,53 @@ func (b *batch) gossipRecords(from *quota.Engine) {
 	}
 }
 
+// checkCountDuringBatch uses half of a burst before the change, and then behaves as a client that the seed chooses.
+func checkCountDuringBatch(t *testing.T, b *batch, l *quota.Limit, seed uint64) {
+	t.Helper()
+	a := ask(l, strconv.FormatUint(seed, 10))
+	began := b.now
+	allowed := func() int { return int(l.Burst + l.Rate*(b.now-began).Seconds()) }
+	admitted := b.send(0, a, 20, ms)
+	client := []struct {
+		name       string
+		requests   int
+		delay, gap time.Duration
+	}{
+		{"idle", 0, 0, 0},
+		{"quiet", 10, 0, 40 * ms},
+		{"greedy", 200, 0, 2 * ms},
+		{"bursty", 60, time.Duration(b.rng.IntN(100)) * ms, 0},
+	}[b.rng.IntN(4)]
+	first := b.rng.IntN(stayingNodes)
+	perNode := []int{1, 20, 200}[b.rng.IntN(3)] // requests before the client turns to the next node
+	nodeFor := func(request int) int { return (first + request/perNode) % stayingNodes }
+	b.run(batchBegins + client.delay - b.now)
+	during := b.sendAt(nodeFor, a, client.requests, client.gap)
+	admitted += during
+	if client.name == "quiet" && during < client.requests || admitted > allowed()+int(6*l.Rate) {
+		t.Errorf("seed %d: %d requests of a %s client are admitted during the change", seed, during, client.name)
+	}
+	b.run(4 * time.Second)
+	admitted += b.spend(0, a)
+	lost := 2
+	switch {
+	case l.Name == "per day": // a long quota may count the requests twice that arrive during the move
+		lost = client.requests
+	case client.requests > 0: // both homes may charge the requests of one round trip
+		lost = max(lost, during)
+	}
+	if admitted < allowed()-lost || admitted > allowed()+int(6*l.Rate) {
+		t.Errorf("seed %d: %d requests of a %s client are admitted in all, want %d", seed, admitted, client.name, allowed())
+	}
+}
+
 func TestCountsMoveExactlyOnceWhenSeveralNodesJoinAndLeaveTogether(t *testing.T) {
 	for _, l := range []*quota.Limit{rate("per minute", 0.7, 40), rate("per day", 40.0/86400, 40)} {
 		for _, change := range []struct{ joins, departures int }{{4, 0}, {0, 2}, {0, 4}, {1, 1}, {2, 2}} {
 			t.Run(fmt.Sprintf("%s, %+v", l.Name, change), func(t *testing.T) {
 				t.Parallel()
-				for seed := range uint64(250) {
-					b := newBatch(t, l, change.joins, change.departures, seed)
-					a := ask(l, strconv.FormatUint(seed, 10))
-					began := b.now
-					admitted := b.send(0, a, 20, ms)
-					b.run(batchBegins - b.now)
-					requests := []int{0, 10, 200}[b.rng.IntN(3)] // an idle, a quiet or a greedy client
-					during := b.send(b.rng.IntN(stayingNodes), a, requests, 400*ms/time.Duration(max(1, requests)))
-					if during < requests && requests <= 10 {
-						t.Errorf("seed %d: %d of %d requests are admitted during the change", seed, during, requests)
-					}
-					b.run(4 * time.Second)
-					admitted += during + b.spend(0, a)
-					allowed := int(l.Burst + l.Rate*(b.now-began).Seconds())
-					// A long quota may count the requests twice that arrive during the move.
-					if admitted < allowed-max(2, requests) || admitted > allowed+int(6*l.Rate) {
-						t.Errorf("seed %d, %d requests during the change: %d are admitted in all, want %d", seed, requests, admitted, allowed)
-					}
+				for seed := range uint64(1000) {
+					checkCountDuringBatch(t, newBatch(t, l, change.joins, change.departures, seed), l, seed)
 				}
 			})
 		}

@@ -64,7 +64,9 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 	}
 	for _, handover := range batch.all {
 		k := Key(handover.Key)
-		others := slices.DeleteFunc(e.handedOver[k], func(h pendingHandover) bool { return h.Holder == handover.Holder })
+		others := slices.DeleteFunc(e.handedOver[k], func(h pendingHandover) bool {
+			return h.Holder == handover.Holder && h.IsPartial == handover.IsPartial
+		})
 		e.handedOver[k] = append(others, handover)
 	}
 	e.outbox.queueHandovers(batch.all)
@@ -188,7 +190,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
 		case m.sent+len(all) < maxHandovers:
 			all = append(all, hs.inheritedRecords(now, k, to)...)
-			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 {
+			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 || handover.IsPartial {
 				all = append(all, pendingHandover{to.id, handover})
 			}
 		}
@@ -224,11 +226,13 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
 	pool.fillPool(now, pool.budget(&mesh))
-	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id())}
+	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id()), IsPartial: !pool.hasCount(now)}
 	if pool.limit.durable() {
-		if hs.self.retired { // the new home may be leaving too
+		if hs.self.retired { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
 		}
+		pool.endLearning()
+		pool.takenOver = false
 		handover.Seq = pool.charged
 		if !pool.recovery().needsRecords {
 			handover.Missing = pool.taken(now)
@@ -245,7 +249,11 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		pool.divideBurst(&mesh)
 	}
 	handover.Seq = hs.nextHandoverSeq(now)
-	handover.Missing = pool.capacity() - pool.bucket.tokens - pool.leasedTokens(now, mesh.changesInOrder)
+	leased := pool.leasedTokens(now, mesh.changesInOrder)
+	if mesh.changesInOrder && leased > max(1, pool.limit.mostGuessed(1)) { // the holders must report to the new home first
+		handover.IsPartial = true
+	}
+	handover.Missing = pool.capacity() - pool.bucket.tokens - leased
 	if !includesLostCount { // a pool that started empty also lacks tokens that no request has used
 		handover.Missing = min(handover.Missing, float64(pool.charged))
 	}

@@ -435,3 +435,26 @@ func TestABurstIsNotRefilledWhenANewHomeCannotReachTheFormerHome(t *testing.T) {
 		t.Errorf("%d more requests are admitted, want at most %d", admitted, most)
 	}
 }
+
+// The former home's answer is still on its way when the node first reports to the new home.
+func TestABurstJustBeforeAJoinIsChargedOnce(t *testing.T) {
+	l := rate("l", 8, 32)
+	a := ask(l, "acme")
+	for joinAfter := 100 * ms; joinAfter < 400*ms; joinAfter += 10 * ms {
+		for offset := 1; offset <= 2; offset++ {
+			m, home := meshWithoutHome(t, a, l)
+			m.distance = func(int, int) time.Duration { return 50 * ms }
+			joinAt := m.now + joinAfter
+			m.afterStep = func() {
+				if m.now == joinAt {
+					m.cut = func(int, int) bool { return false }
+					m.join(home)
+				}
+			}
+			node := (home + offset) % 3
+			if got := m.send(node, a, 24, 0) + m.send(node, a, 4, 100*ms); got != 28 {
+				t.Errorf("join after %v: node %d admits %d of 28 requests", joinAfter, node, got)
+			}
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // takeOver begins to serve a key as its home. If the key has just moved here, the pool first has to learn what
-// is in use. A node that leaves hands over its rate limits unasked, so it is only asked if that may be late.
+// is in use.
 func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	members := hs.members
 	pool.takenOver = true
@@ -21,32 +21,27 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	}
 	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
-	} else if hs.lateFormerHome(now, k) != nil {
+	} else if hs.departedHome(now, k) != nil {
 		pool.startLearning(now)
 		// The former home may have exited, so the pool waits only for the first repetition of the handover.
 		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime
 	}
 }
 
-// lateFormerHome returns the former home of k if it has left, and its handover may still be on its way. If only gossip
-// has said that it left, the handover may be lost. If its successor has left too, the handover may take a detour.
-func (hs *homes) lateFormerHome(now time.Duration, k Key) (first *peer) {
+// departedHome returns the former home of k if it has just left. Its handover may be lost, or may have gone to a node
+// that has left too, or to a node that this node does not know yet.
+func (hs *homes) departedHome(now time.Duration, k Key) (first *peer) {
 	if !hs.members.changesInOrder(now) {
 		return nil
 	}
-	mayBeLate := false
 	for _, id := range hs.members.departed {
 		p := hs.peers[id]
 		if p == nil || p.state != Left || !p.cooperates || rank(id, k) < rank(hs.self.id, k) {
 			continue
 		}
-		mayBeLate = first != nil || !p.retired
 		if first == nil || rank(id, k) > rank(first.id, k) {
 			first = p
 		}
-	}
-	if !mayBeLate {
-		return nil
 	}
 	return first
 }
@@ -68,6 +63,10 @@ func (hs *homes) isLearning(now time.Duration, k Key) bool {
 	pool := hs.byKey[k]
 	return pool != nil && pool.isLearning(now) && hs.members.homeOf(k) == hs.self
 }
+
+// hasCount reports whether the pool knows all that was used of its key. During an orderly change, only one pool of the
+// mesh does, and only that pool gives out tokens.
+func (pool *keyPool) hasCount(now time.Duration) bool { return pool.takenOver && !pool.isLearning(now) }
 
 func (pool *keyPool) endLearning() {
 	pool.takenOver = true
@@ -149,7 +148,7 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 
 // askWhatIsInUse asks the nodes that a learning pool waits for.
 func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members *membership) (asked bool) {
-	if p := e.homes.lateFormerHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
+	if p := e.homes.departedHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
 		e.inquire(now, p, k, pool)
 		return true
 	}
@@ -248,25 +247,39 @@ func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
 
 // answerWithCount answers an inquiry about a rate limit.
 func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry) {
-	members := e.homes.members
 	k := Key(q.Key)
 	pool := e.homes.byKey[k]
-	mayLackCount := now < members.metOthersAt+maxWait/2 // the node before this one may not have handed over yet
-	if pool != nil && (!mayLackCount || !pool.isLearning(now)) {
-		all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.id, e.homes.giveUp(now, k, pool)})
-		e.sendBatch(now, handoverBatch{all: all})
+	hasSentCount := false
+	for _, h := range e.repeatHandovers(from, k) {
+		hasSentCount = hasSentCount || h.Holder.Node == 0 && !h.IsPartial
+	}
+	if (pool == nil || !pool.hasCount(now)) && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
 		return
 	}
-	// A node that has just started may not know the former home yet. No other node may tell it that the key is unused.
-	formerHome := members.highestRanked(k, func(p *peer) bool { return p != from && p.state == Alive })
-	switch sent := e.handedOver[k]; {
-	case len(sent) > 0 && sent[0].to == from.id: // it may have been lost
-		e.outbox.queueHandovers(sent)
-	case mayLackCount:
-	case len(sent) > 0 && now < members.lastChangeAt+maxWait/2: // the node that got it is about to pass it on
-	case len(sent) > 0, formerHome == e.self, members.retired:
+	if pool == nil {
 		e.outbox.queueHandovers([]pendingHandover{{from.id, wire.Handover{Key: q.Key, Limit: q.Limit}}})
+		return
 	}
+	pool.endLearning()
+	all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.id, e.homes.giveUp(now, k, pool)})
+	e.sendBatch(now, handoverBatch{all: all})
+}
+
+// mayCountBeElsewhere reports whether a third node may be about to hand over the count of k to its new home.
+func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peer) bool {
+	members := e.homes.members
+	if now < members.metOthersAt+maxWait/2 { // the node before this one may not have handed over yet
+		return true
+	}
+	if p := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+maxWait/2 {
+		return true
+	}
+	if len(e.handedOver[k]) > 0 { // the node that got it passes it on
+		return now < members.lastChangeAt+maxWait/2
+	}
+	// A home that has just started may not know the former home yet.
+	former := members.highestRanked(k, func(p *peer) bool { return p != home && p.state == Alive })
+	return former != nil && rank(former.id, k) > rank(e.self.id, k)
 }
 
 // repeatHoldings sends the holdings of a key again that were just handed over, because they may have been lost. While
@@ -275,11 +288,18 @@ func (e *Engine) repeatHoldings(now time.Duration, to *peer, k Key) {
 	if pool := e.homes.byKey[k]; pool != nil && to != e.self && !e.homes.members.noRecentChange(now) {
 		e.outbox.queueHandovers(e.homes.holdings(now, k, pool, to))
 	}
+	e.repeatHandovers(to, k)
+}
+
+// repeatHandovers sends again what was just handed over to a node, because it may have been lost.
+func (e *Engine) repeatHandovers(to *peer, k Key) (repeated []pendingHandover) {
 	for _, handover := range e.handedOver[k] {
 		if handover.to == to.id {
-			e.outbox.queueHandovers([]pendingHandover{handover})
+			repeated = append(repeated, handover)
 		}
 	}
+	e.outbox.queueHandovers(repeated)
+	return repeated
 }
 
 // reportExactly queues a report that gives back all slots that requests don't need now. en is locked.

@@ -234,20 +234,25 @@ func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
 
 // send sends requests at node i with a gap between them, and returns how many were admitted, also after a wait.
 func (m *mesh) send(i int, a quota.Ask, requests int, gap time.Duration) (admitted int) {
-	var tickets []quota.Ticket
-	for range requests {
-		d := m.take(i, a)
+	return m.sendAt(func(int) int { return i }, a, requests, gap)
+}
+
+// sendAt is like send, but nodeFor chooses the node for each request.
+func (m *mesh) sendAt(nodeFor func(request int) int, a quota.Ask, requests int, gap time.Duration) (admitted int) {
+	tickets := map[int]quota.Ticket{}
+	for request := range requests {
+		d := m.take(nodeFor(request), a)
 		if d.Verdict == quota.Allow {
 			admitted++
 		}
 		if d.Verdict == quota.Wait {
-			tickets = append(tickets, d.Ticket)
+			tickets[request] = d.Ticket
 		}
 		m.run(gap)
 	}
 	m.run(600 * ms)
-	for _, ticket := range tickets {
-		if d, ok := m.answer(i, ticket); ok && d.Verdict == quota.Allow {
+	for request, ticket := range tickets {
+		if d, ok := m.answer(nodeFor(request), ticket); ok && d.Verdict == quota.Allow {
 			admitted++
 		}
 	}

@@ -168,6 +168,11 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 		en.mu.Unlock()
 		return
 	}
+	if until := en.formerHomeAnswersBy(to, members); now < until && !e.leaving {
+		e.schedule(en, until)
+		en.mu.Unlock()
+		return
+	}
 	e.refreshSlotLimit(en)
 	en.fill(now, members)
 	if e.leaving && (en.slots == nil || en.slots.used == 0) {

@@ -80,6 +80,18 @@ func (e *entry) reportWaiters(now time.Duration) {
 	}
 }
 
+// formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The
+// report would otherwise repeat the tokens that this answer confirms, and both homes would charge them. The result is
+// zero if there are too few tokens to matter.
+func (e *entry) formerHomeAnswersBy(home *peer, members *membership) time.Duration {
+	former := e.homeNode
+	hasMoved := former != nil && former != home && former.state == Alive && e.reportedAt() <= members.lastChangeAt+sequenceTick
+	if !hasMoved || e.seq == e.ackSeq || float64(e.admitted-e.charged) <= max(1, guessedPart*e.limit.Burst) {
+		return 0
+	}
+	return e.reportedAt() + min(time.Duration(former.mean.Load())+minWait, maxWait/2)
+}
+
 // makeReport returns the next report to homeNode. If a release is due, it ends the lease.
 func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 	e.demand.estimate(now)
@@ -125,8 +137,11 @@ func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 }
 
 // applyGrant processes the home's answer to a report. It returns false for a late,
-// repeated or invalid one, which changes nothing.
+// repeated or invalid one, which grants nothing.
 func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, members *membership) bool {
+	if e.released && e.slots == nil && g.Seq <= e.ackSeq && e.charged < g.Count && g.Count <= e.admitted {
+		e.confirmWithoutLevel(g.Count) // the release may go to a new home, which must not charge these tokens again
+	}
 	if g.Seq <= e.ackSeq || g.Seq > e.seq {
 		return false // late, repeated, or not an answer to a report of this entry
 	}
@@ -137,8 +152,8 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 		if g.Count > e.admitted || g.Count < e.charged {
 			return false
 		}
-		if g.Released { // it has no Level: subtract the usage from the last one
-			e.poolLevel = max(0, e.poolLevel-float32(float64(g.Count-e.charged)/e.limit.Burst))
+		if g.Released {
+			e.confirmWithoutLevel(g.Count)
 		}
 		e.charged = g.Count
 	}
@@ -171,6 +186,12 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	return true
 }
 
+// confirmWithoutLevel notes that a home has charged count tokens in all, and subtracts the new ones from the last level.
+func (e *entry) confirmWithoutLevel(count int64) {
+	e.poolLevel = max(0, e.poolLevel-float32(float64(count-e.charged)/e.limit.Burst))
+	e.charged = count
+}
+
 // visit runs once in a period for a key in use. It decides whether a report is due, and
 // returns when to visit the key again; 0 means after the next request.
 func (e *entry) visit(now time.Duration, members *membership) time.Duration {
@@ -182,6 +203,10 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 		return members.period
 	}
 	idle := now-e.lastRequest >= idlePeriods*members.period && (e.slots == nil || e.slots.used == 0)
+	if e.isLeased && e.admitted > e.charged && members.changesInOrder(now) && e.homeNode != members.homeOf(e.key) {
+		e.reportDue = true // the new home would give these tokens out again: see leasedTokens
+		return members.period
+	}
 	if e.isLeased && e.reportedAt() <= members.lastChangeAt && e.homeNode != members.homeOf(e.key) {
 		e.reportDue = now >= e.denyUntil // the new home must learn of the lease
 		return members.period

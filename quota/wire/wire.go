@@ -87,7 +87,7 @@ const (
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
 	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HOLDING: the holder has left
+	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: the holder has left
 	flagClaim    = 0x20 // in LEASE: crowded
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
@@ -143,6 +143,10 @@ type Handover struct {
 	Limit   uint64
 	Seq     int64 // the same when the message is repeated
 	Missing float64
+
+	// IsPartial means that more tokens may be missing than the sender knows of. The new home charges the handover,
+	// and keeps waiting. Nodes before version 0.5.0 ignore this flag.
+	IsPartial bool
 
 	// With a Holder, this is the message HOLDING: Missing is the number of slots that the holder last reported in use,
 	// Age ago and with Seq. For a long quota, it is the handover of an earlier home.
@@ -237,7 +241,7 @@ func (h *Handover) Append(b []byte) []byte {
 		kind = KindHolding
 	}
 	k := byte(kind)
-	if h.HasLeft {
+	if h.HasLeft || h.IsPartial {
 		k |= flagStarving
 	}
 	b = binary.LittleEndian.AppendUint64(append(b, k), h.Key)
@@ -339,6 +343,7 @@ func (d *decoder) message() (m Message, known bool) {
 		m.Grant = d.grant(k, key)
 	case KindHandover, KindHolding:
 		m.Handover = d.handover(m.Kind, key)
+		m.Handover.IsPartial = m.Kind == KindHandover && k&flagStarving != 0
 		m.Handover.HasLeft = m.Kind == KindHolding && k&flagStarving != 0
 	case KindInquiry:
 		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
