@@ -16,6 +16,7 @@ type batch struct {
 	joining, leaving []int
 	changesAt        []time.Duration   // by node
 	knowsAt          [][]time.Duration // when gossip tells a node of the change of another node
+	gossipTime       time.Duration     // the longest time that this takes for a join
 }
 
 const (
@@ -30,7 +31,7 @@ func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) 
 	b.distance = func(from, to int) time.Duration { return time.Duration((from+to)%2*int(seed%2)) * 30 * ms }
 	upTo := func(d time.Duration) time.Duration { return time.Duration(b.rng.Int64N(int64(d/ms))) * ms }
 	spread := []time.Duration{ms, 30 * ms, 300 * ms}[seed%3]
-	gossipTime := []time.Duration{50 * ms, 120 * ms}[seed/6%2]
+	b.gossipTime = []time.Duration{50 * ms, 120 * ms}[seed/6%2]
 	for i := range b.engines {
 		b.changesAt = append(b.changesAt, batchBegins+upTo(spread))
 		if i >= stayingNodes+joins {
@@ -42,7 +43,7 @@ func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) 
 	b.knowsAt = make([][]time.Duration, len(b.engines))
 	for i := range b.engines {
 		for j := range b.engines {
-			at := b.changesAt[j] + ms + upTo(gossipTime)
+			at := b.changesAt[j] + ms + upTo(b.gossipTime)
 			if slices.Contains(b.leaving, j) {
 				at += 300 * ms
 			}
@@ -219,5 +220,19 @@ func TestANewHomeDoesNotWaitForANodeThatHasExited(t *testing.T) {
 	began := m.now
 	if !m.acquire((home+2)%4, a) || m.now-began > 150*ms {
 		t.Errorf("the request was not admitted within 150ms, but decided after %v", m.now-began)
+	}
+}
+
+func TestANewKeyIsAdmittedWhileADistantNodeJoinsOrLeaves(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	for joins := range 2 {
+		for seed := range uint64(600) {
+			b := newBatch(t, l, joins, 1-joins, seed)
+			b.distance = func(int, int) time.Duration { return (500*ms - b.gossipTime) / 7 } // three round trips fit into the wait
+			b.run(b.changesAt[stayingNodes] - 80*ms + time.Duration(b.rng.IntN(200))*ms - b.now)
+			if !b.acquire(0, ask(l, strconv.FormatUint(seed, 10))) {
+				t.Errorf("seed %d, %d joins: the first request is rejected", seed, joins)
+			}
+		}
 	}
 }

@@ -43,6 +43,20 @@ func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
 	e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(p)}})
 }
 
+// noteReplacement handles a live node that disappears while others appear. It has then crashed, and has returned with
+// an empty disk and a new ID before the crash was noticed. A node that has only just appeared itself may be outdated news.
+func (e *Engine) noteReplacement(now time.Duration, gone *peer, added []*peer) {
+	if !gone.live() || now < e.homes.members.lastChangeAt+leaseTTL {
+		return
+	}
+	for _, p := range added {
+		if p.live() && p.cooperates {
+			gone.hasFailed = true
+			e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(&peer{id: p.id})}})
+		}
+	}
+}
+
 // crashOf returns the message about a crash, which is a holding without a key or a limit.
 func crashOf(p *peer) wire.Handover {
 	return wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}

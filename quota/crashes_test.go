@@ -199,3 +199,36 @@ func TestAnUnusedBurstIsKeptWhenTheHomeRestartsInGoodOrder(t *testing.T) {
 		t.Errorf("%d of 48 requests were admitted", got)
 	}
 }
+
+// The crashed node returns at once with an empty disk, and thus under a new ID.
+func TestABurstIsNotRefilledWhenACrashedNodeIsReplacedAtOnce(t *testing.T) {
+	const crashed, replacement = 2, 3
+	l := rate("l", 1, 60)
+	for k := range 40 {
+		m := newMesh(t, 4, l)
+		a := ask(l, strconv.Itoa(k))
+		m.leaveOut(replacement)
+		m.run(4 * time.Second)
+		m.spend(0, a)
+		m.restartAlone(replacement)
+		m.leaveOut(crashed)
+		if got := m.send(0, a, 60, 20*ms); got > 9 {
+			t.Errorf("key %d: %d requests are admitted after the crash, want at most 7 and the refill", k, got)
+		}
+	}
+}
+
+// leaveOut makes a node unreachable, and removes it from the lists of members.
+func (m *mesh) leaveOut(node int) {
+	m.cut = func(from, to int) bool { return from == node || to == node }
+	var members []quota.Member
+	for i := range m.engines {
+		if i != node {
+			members = append(members, quota.Member{ID: quota.NodeID(i + 1), Incarnation: m.incs[i], Cooperates: true})
+		}
+	}
+	for i, e := range m.engines {
+		e.SetMembers(m.now, members)
+		m.next[i] = m.now
+	}
+}

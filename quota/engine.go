@@ -128,7 +128,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	now -= e.epoch
 	missing := maps.Clone(e.peers)
 	delete(missing, e.self.id)
-	var crashed []*peer
+	var crashed, added []*peer
 	hasRestarted := false
 	for _, m := range members {
 		delete(missing, m.ID)
@@ -139,6 +139,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		if p == nil {
 			p = &peer{id: m.ID, state: m.State, failedAt: now}
 			e.peers[m.ID] = p
+			added = append(added, p)
 			if m.RTT > 0 {
 				p.sample(m.RTT)
 			}
@@ -164,6 +165,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		p.hasFailed = p.state == Failed || p.hasFailed && p.state != Left
 	}
 	for id, p := range missing {
+		e.noteReplacement(now, p, added)
 		p.state = Left
 		delete(e.peers, id)
 	}
@@ -205,6 +207,7 @@ func (e *Engine) refreshMembership(now time.Duration) {
 	e.setMembership(members)
 	if !slices.Equal(members.live, last.live) {
 		e.beginMove(last)
+		e.redirectWaiters(last, members)
 	}
 	if members.retired && last.retired { // a node that has just joined has missed the farewell
 		e.sendBatch(now, handoverBatch{farewells: farewellsTo(differences(members.live, last.live))})

@@ -85,6 +85,7 @@ func (e *Engine) retire(now time.Duration) {
 		return
 	}
 	e.self.retired = true
+	e.outbox.farewell.FollowsChange = now < e.homes.members.lastChangeAt+handoverLastRetry
 	e.refreshMembership(now)
 	e.homes.sortByUse(now, e.move.keys)
 	for len(e.move.keys) > 0 {
@@ -152,11 +153,12 @@ func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
 }
 
 // receiveLeaving stops using a node as a home.
-func (e *Engine) receiveLeaving(now time.Duration, from *peer) {
+func (e *Engine) receiveLeaving(now time.Duration, from *peer, m wire.Leaving) {
 	if from.retired {
 		return
 	}
 	from.retired = true
+	from.farewell = m
 	from.setState(now, Left)
 	from.hasFailed = false
 	e.refreshMembership(now)

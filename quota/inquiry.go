@@ -21,29 +21,30 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	}
 	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
-	} else if hs.departedHome(now, k) != nil {
+	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || p != nil && pool.isMoving(now) {
 		pool.startLearning(now)
 		// The former home may have exited, so the pool waits only for the first repetition of the handover.
 		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime
 	}
 }
 
-// departedHome returns the former home of k if it has just left. Its handover may be lost, or may have gone to a node
-// that has left too, or to a node that this node does not know yet.
-func (hs *homes) departedHome(now time.Duration, k Key) (first *peer) {
+// departedHome returns the former home of k if it has just left. Its handover usually arrives with its farewell. It may
+// be late if the farewell is missing, or if it has gone to a node that has left too, or that this node does not know yet.
+func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate bool) {
 	if !hs.members.changesInOrder(now) {
-		return nil
+		return nil, false
 	}
 	for _, id := range hs.members.departed {
 		p := hs.peers[id]
 		if p == nil || p.state != Left || !p.cooperates || rank(id, k) < rank(hs.self.id, k) {
 			continue
 		}
+		mayBeLate = first != nil || !p.retired || p.farewell.FollowsChange
 		if first == nil || rank(id, k) > rank(first.id, k) {
 			first = p
 		}
 	}
-	return first
+	return first, mayBeLate
 }
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
@@ -148,7 +149,7 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 
 // askWhatIsInUse asks the nodes that a learning pool waits for.
 func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members *membership) (asked bool) {
-	if p := e.homes.departedHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
+	if p, _ := e.homes.departedHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
 		e.inquire(now, p, k, pool)
 		return true
 	}
@@ -271,7 +272,7 @@ func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peer) bool 
 	if now < members.metOthersAt+maxWait/2 { // the node before this one may not have handed over yet
 		return true
 	}
-	if p := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+maxWait/2 {
+	if p, _ := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+maxWait/2 {
 		return true
 	}
 	if len(e.handedOver[k]) > 0 { // the node that got it passes it on

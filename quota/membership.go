@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // NodeID identifies a node, also after restarts and changes of its address.
@@ -47,6 +49,7 @@ type peer struct {
 	servesCalls bool          // as in Member
 	cooperates  bool          // as in Member
 	retired     bool          // this incarnation has announced that it leaves
+	farewell    wire.Leaving  // that announcement
 	recentCalls *recentCalls  // nil until it sends a call
 	busyUntil   time.Duration // it gets too many calls, and is sent none until then
 

@@ -42,6 +42,7 @@ type outbox struct {
 	handovers     []pendingHandover
 	inquiries     []pendingInquiry
 	farewells     []NodeID // nodes that are to get LEAVING
+	farewell      wire.Leaving
 	calls         []pendingCall
 	answers       []pendingAnswer
 	budget        bucket // bytes
@@ -159,7 +160,7 @@ func (o *outbox) writeMoves(out *Output, h wire.Header) {
 		o.write(out, h, o.handovers[handovers].to, o.handovers[handovers].Append)
 	}
 	for _, to := range o.farewells {
-		o.write(out, h, to, wire.AppendLeaving)
+		o.write(out, h, to, o.farewell.Append)
 	}
 	o.queued -= inquiries + handovers + len(o.farewells)
 	o.inquiries = dropFirst(o.inquiries, inquiries)

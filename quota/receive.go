@@ -83,7 +83,7 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		case wire.KindInquiry:
 			e.answerInquiry(now, from, &m.Inquiry)
 		case wire.KindLeaving:
-			e.receiveLeaving(now, from)
+			e.receiveLeaving(now, from, m.Leaving)
 			members = e.membership.Load()
 		case wire.KindCall:
 			e.receiveCall(now, from, &m.Call)

@@ -148,6 +148,29 @@ func (e *Engine) ExcusePause(from, now time.Duration) {
 	}
 }
 
+// redirectWaiters reports at once on the keys that have moved while requests wait, because the former home will not answer.
+func (e *Engine) redirectWaiters(last, members *membership) {
+	var keys []Key
+	e.waitMu.Lock()
+	for _, w := range e.waitQueue.waiting {
+		for i := range w.asks {
+			if w.asked == nil && w.taken&(1<<i) == 0 {
+				keys = append(keys, w.asks[i].Key)
+			}
+		}
+	}
+	e.waitMu.Unlock()
+	slices.Sort(keys)
+	for _, k := range slices.Compact(keys) {
+		if en := e.table.find(k); en != nil && last.homeOf(k) != members.homeOf(k) {
+			en.mu.Lock()
+			en.reportDue = true
+			e.outbox.queueReport(en)
+			en.mu.Unlock()
+		}
+	}
+}
+
 // serveWaiting gives available tokens to the requests that wait at en, in order. en is
 // locked.
 func (e *Engine) serveWaiting(now time.Duration, en *entry, members *membership) {

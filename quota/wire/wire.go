@@ -87,7 +87,7 @@ const (
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
 	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: the holder has left
+	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: has left; in LEAVING: follows a change
 	flagClaim    = 0x20 // in LEASE: crowded
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
@@ -274,10 +274,19 @@ func (q *Inquiry) Append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(b, q.Limit)
 }
 
-// AppendLeaving appends the message LEAVING: the sender is no longer the home of any key. Nodes before
+// A Leaving is the message LEAVING: the sender is no longer the home of any key. Nodes before
 // version 0.5.0 do not know it.
-func AppendLeaving(b []byte) []byte {
-	return binary.LittleEndian.AppendUint64(append(b, byte(KindLeaving)), 0)
+type Leaving struct {
+	FollowsChange bool // another node has just joined or left, so counts may have gone to a node that the receiver does not expect
+}
+
+// Append appends the encoding of l.
+func (l Leaving) Append(b []byte) []byte {
+	k := byte(KindLeaving)
+	if l.FollowsChange {
+		k |= flagStarving
+	}
+	return binary.LittleEndian.AppendUint64(append(b, k), 0)
 }
 
 // A Message is one message of a datagram.
@@ -290,6 +299,7 @@ type Message struct {
 	Call     Call     // CALL
 	Answer   Answer   // ANSWER
 	Inquiry  Inquiry  // INQUIRY
+	Leaving  Leaving  // LEAVING
 }
 
 // Decode reads a datagram into msgs. Messages with a value out of bounds are dropped and
@@ -347,6 +357,8 @@ func (d *decoder) message() (m Message, known bool) {
 		m.Handover.HasLeft = m.Kind == KindHolding && k&flagStarving != 0
 	case KindInquiry:
 		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
+	case KindLeaving:
+		m.Leaving.FollowsChange = k&flagStarving != 0
 	case KindCall:
 		m.Call = d.call(k, key)
 	case KindAnswer:

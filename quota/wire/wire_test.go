@@ -183,7 +183,7 @@ func FuzzRecord(f *testing.F) {
 
 func TestInquiryAndLeavingAreDecoded(t *testing.T) {
 	q := Inquiry{Key: 3, Limit: 4, Recall: true}
-	_, msgs, _, err := Decode(AppendLeaving(q.Append(Header{1, 1}.Append(nil))), nil)
+	_, msgs, _, err := Decode(Leaving{}.Append(q.Append(Header{1, 1}.Append(nil))), nil)
 	if err != nil || len(msgs) != 2 || msgs[0] != (Message{Kind: KindInquiry, Inquiry: q}) || msgs[1].Kind != KindLeaving {
 		t.Errorf("got %+v, %v", msgs, err)
 	}

@@ -160,15 +160,26 @@ func (tr *traffic) joinNode(r *rand.Rand) {
 	if m == nil || m.index < tr.seeds() { // a seed keeps its disk, so that the table cannot be lost
 		return
 	}
+	tr.startWithEmptyDisk(m)
+}
+
+func (tr *traffic) startWithEmptyDisk(m *machine) {
 	m.dir = filepath.Join(tr.dir, fmt.Sprintf("%s.new%d", m.name, m.starts))
 	tr.log.logf("%s gets an empty disk", m.name)
 	tr.model.change(func(t *truth) { t.newNodeAt = time.Now() })
 	tr.start(m)
 }
 
+// crashNode ends a node's process. In a healthy mesh, the node may return at once without its data, as a container does.
 func (tr *traffic) crashNode(r *rand.Rand) {
-	if m := tr.oneIn(r, nodeServing); m != nil {
-		tr.crash(m, r.IntN(2) == 0)
+	m := tr.oneIn(r, nodeServing)
+	if m == nil {
+		return
+	}
+	isReplaced := r.IntN(3) == 0 && m.index >= tr.seeds() && tr.wasHealthy(time.Now(), time.Now())
+	tr.crash(m, r.IntN(2) == 0)
+	if isReplaced {
+		tr.startWithEmptyDisk(m)
 	}
 }
 
