@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -23,8 +24,15 @@ const (
 // them, but they may still serve on the other side of a partition. The limiter therefore counts them as failed nodes.
 // It does the same with members that became unreachable before their first report arrived.
 type absentPeers struct {
+	countFor time.Duration // after a peer was last seen
+
 	mu    sync.Mutex // guards peers
 	peers []gossip.Peer
+}
+
+// newAbsentPeers returns an empty list. forgetAfter is the setting forget_failed_after, or zero.
+func newAbsentPeers(forgetAfter time.Duration) *absentPeers {
+	return &absentPeers{countFor: min(absentFor, cmp.Or(forgetAfter, absentFor))}
 }
 
 // find checks the candidates, and keeps those that were seen recently and whose addresses do not answer.
@@ -34,7 +42,7 @@ func (a *absentPeers) find(ctx context.Context, candidates []gossip.Peer, answer
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	for _, p := range candidates {
-		if !p.Left.IsZero() || time.Since(p.Seen) >= absentFor {
+		if !p.Left.IsZero() || time.Since(p.Seen) >= a.countFor {
 			continue
 		}
 		probes.Go(func() {
@@ -58,7 +66,7 @@ func (a *absentPeers) addTo(members []limits.Member) []limits.Member {
 	defer a.mu.Unlock()
 	a.peers = slices.DeleteFunc(a.peers, func(p gossip.Peer) bool {
 		isBack := slices.ContainsFunc(members, func(m limits.Member) bool { return m.Name == p.Name })
-		return isBack || time.Since(p.Seen) >= absentFor
+		return isBack || time.Since(p.Seen) >= a.countFor
 	})
 	members = slices.Clip(members)
 	for _, p := range a.peers {

@@ -133,7 +133,7 @@ func (g *gateway) createParts() (err error) {
 	g.peers = newPeerSaver(self, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, &g.members, g.report)
 
-	g.limitMesh = limitMesh{self: self, mesh: g.mesh, members: &g.members, absent: new(absentPeers)}
+	g.limitMesh = limitMesh{self: self, mesh: g.mesh, members: &g.members, absent: newAbsentPeers(self.cfg.Gossip.ForgetFailedAfter)}
 	g.limiter = limits.New(self.identity, g.limitMesh, g.limitState, self.log)
 	g.members.onArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
