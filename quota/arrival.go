@@ -127,6 +127,9 @@ func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover
 		hs.byKey[key] = pool
 	}
 	if l.Slots > 0 {
+		if holder := NodeID(m.Holder.Node); holder != 0 && hs.peers[holder] == nil {
+			pool.startRecovery().hasStrangers = true
+		}
 		pool.noteSlotsOf(now, from, m)
 		return
 	}

@@ -232,3 +232,22 @@ func (m *mesh) leaveOut(node int) {
 		m.next[i] = m.now
 	}
 }
+
+func TestARemovedNodeLosesItsSlotsAfterTheKeyHasMoved(t *testing.T) {
+	l := slots(8)
+	a := ask(l, "acme")
+	m, home := meshWithoutHome(t, a, l)
+	for _, removed := range []int{(home + 1) % 3, (home + 2) % 3} {
+		m.fill(removed, a, 8)
+		m.run(time.Second)
+		m.cut = func(from, to int) bool { return from == removed || to == removed }
+		m.join(home)
+		m.run(5 * time.Second)
+		m.leaveOut(removed)
+		m.run(5 * time.Second)
+		if got := m.send(home, a, 8, ms); got != 8 {
+			t.Errorf("%d slots are free after the removal of node %d, want 8", got, removed)
+		}
+		m, _ = meshWithoutHome(t, a, l)
+	}
+}

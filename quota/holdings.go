@@ -90,7 +90,7 @@ func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder
 	if pool.hasLeft(holder.node) {
 		return now <= holder.reportedAt+leaseTTL
 	}
-	return pool.recovery().hasHoldings && now <= holder.reportedAt+forgetFailed
+	return pool.recovery().hasStrangers && now <= holder.reportedAt+forgetFailed
 }
 
 func (pool *keyPool) hasLeft(node NodeID) bool {
@@ -132,10 +132,10 @@ func (pool *keyPool) noteSlotsOf(now time.Duration, from *peer, m *wire.Handover
 	owner := wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}
 	if m.Holder.Node != 0 {
 		owner = m.Holder
-		pool.startRecovery().hasHoldings = true
 	}
 	if m.HasLeft && !pool.hasLeft(NodeID(owner.Node)) {
-		pool.recovering.leftHolders = append(pool.recovering.leftHolders, NodeID(owner.Node))
+		rec := pool.startRecovery()
+		rec.leftHolders = append(rec.leftHolders, NodeID(owner.Node))
 	}
 	holder, _ := pool.findHolder(NodeID(owner.Node))
 	if holder.incarnation > owner.Incarnation || holder.incarnation == owner.Incarnation && (holder.leased || m.Seq <= holder.seq) {

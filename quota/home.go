@@ -44,8 +44,8 @@ type recovery struct {
 	localShare     float64       // part of a long quota that this side may use, 0..1
 	needsRecords   bool          // a long quota whose records are not applied yet
 	hasMovedExcess bool          // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
-	hasHoldings    bool          // a former home has named holders, which this node may not know: see holdings
-	leftHolders    []NodeID      // those of them that have left the mesh
+	hasStrangers   bool          // a former home has named holders that this node did not know: see holdings
+	leftHolders    []NodeID      // holders that have left the mesh, according to holdings
 	handoversUntil time.Duration // see isMoving
 	overdraft      overdraft
 	surplus        overdraft     // tokens that were used beyond a lowered burst
