@@ -49,6 +49,7 @@ func (tr *traffic) start(m *machine) {
 	tr.change(func(t *truth) {
 		t.nodes[m.index] = nodeStarting
 		t.poweredOff[m.index] = false
+		t.startAt = time.Now()
 	})
 	m.start()
 	for _, notify := range tr.onStart {

@@ -52,6 +52,7 @@ type truth struct {
 	loss     float64       // the share of the datagrams that are lost
 	lateness time.Duration // the longest time by which a datagram is late
 
+	startAt   time.Time // when a node last started
 	newNodeAt time.Time // when a node last started with an empty disk
 	batchAt   time.Time // when a node last started while other nodes started or stopped
 }

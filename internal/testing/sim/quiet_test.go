@@ -85,10 +85,12 @@ func (tr *traffic) expectAdmission(x *exchange) {
 const longestWait = 500 * time.Millisecond
 
 // waitedForNewNode reports whether a request has waited in vain while a new node joined a mesh with the wan profile.
-// Such a node knows only its seeds. The other nodes hear of it by gossip, whose rounds are 500 ms apart.
+// Such a node knows only its seeds. The other nodes hear of it by gossip, whose rounds are 500 ms apart. That also
+// applies to a restarted node in a mesh of ten or more nodes, because it does not contact all of them itself.
 func (tr *traffic) waitedForNewNode(x *exchange) bool {
 	isJoining := x.ended.Sub(tr.model.now().newNodeAt) < 2*time.Second
-	return tr.scenario.profile == "wan" && isJoining && x.took() >= longestWait
+	isRejoining := len(tr.shape.nodes) >= 10 && x.ended.Sub(tr.model.now().startAt) < 2*time.Second
+	return tr.scenario.profile == "wan" && (isJoining || isRejoining) && x.took() >= longestWait
 }
 
 // waitedForBatch reports whether a request has waited in vain while several nodes restarted. A count can then move
