@@ -125,14 +125,15 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	if e.waitQueue.isFull(false) {
 		return d, false
 	}
-	w := e.waitQueue.add(now, now+wait, 0, []Ask{ask})
+	w := e.waitQueue.add(now, now+min(wait, minCallGap), 0, []Ask{ask})
+	w.latest = now + wait
 	w.asked, w.askedAt, call.ID = home, now, uint64(w.ticket)
 	if isHeld {
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, now + maxHold})
 	} else {
 		e.outbox.queueCall(home.id, call)
 	}
-	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.until + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
+	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.latest + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
 }
 
 // asCall returns the message for a call, without its ID.
@@ -151,7 +152,7 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 		return false
 	case home == e.self:
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, now}) // the next Poll serves it
-	case home.answersCalls(now, w.until-now) && e.outbox.hasRoomForCall(now):
+	case home.answersCalls(now, w.latest-now) && e.outbox.hasRoomForCall(now):
 		e.outbox.queueCall(home.id, call)
 	default:
 		return false
@@ -159,6 +160,19 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 	w.asked = home
 	w.askedAt = now
 	return true
+}
+
+// repeatCall sends a call again whose answer is overdue, as long as the home would recognize it.
+func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
+	gap := max(minCallGap, time.Duration(w.asked.mean.Load())+minWait)
+	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
+	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= maxRecentCalls || !e.outbox.hasRoomForCall(now) {
+		return
+	}
+	call := w.asks[0].asCall()
+	call.ID = uint64(w.ticket)
+	e.outbox.queueCall(w.asked.id, call)
+	w.repeatedAt = now
 }
 
 // receiveAnswer resolves the call that an answer is for, unless the answer is late or repeated.
@@ -172,7 +186,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
 		return
 	}
-	if from != e.self {
+	if from != e.self { // a repeated call makes the sample too long, which is safe
 		from.sample(now - w.askedAt)
 		e.roundTrips.sample(now - w.askedAt)
 	}

@@ -6,28 +6,44 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// recentCalls has the IDs of a node's latest calls, so that a repeated datagram is charged once.
-type recentCalls [256]uint64
+// recentCalls has a node's latest calls by their IDs, so that a repeated call is charged once.
+type recentCalls [maxRecentCalls]struct {
+	id     uint64
+	answer wire.Answer // it has another ID while the call is held
+}
+
+const maxRecentCalls = 256
 
 // receiveCall answers the call of another node.
 func (e *Engine) receiveCall(now time.Duration, from *peer, call *wire.Call) {
 	if from.recentCalls == nil {
 		from.recentCalls = new(recentCalls)
 	}
-	seen := &from.recentCalls[call.ID%uint64(len(from.recentCalls))]
-	if *seen == call.ID {
+	seen := &from.recentCalls[call.ID%maxRecentCalls]
+	if seen.id == call.ID {
+		if seen.answer.ID == call.ID && e.outbox.hasRoomForCall(now) {
+			e.outbox.queueAnswer(from.id, seen.answer)
+		}
 		return
 	}
-	*seen = call.ID
+	seen.id = call.ID
 	if !e.outbox.hasRoomForCall(now) { // many nodes together can send more calls than one node can answer
-		e.outbox.queueAnswer(from.id, wire.Answer{Key: call.Key, ID: call.ID, Declined: true, Busy: true})
+		e.sendAnswer(from, wire.Answer{Key: call.Key, ID: call.ID, Declined: true, Busy: true})
 		return
 	}
 	if e.mustHold(now, call) {
 		e.heldCalls = append(e.heldCalls, heldCall{from, *call, now + maxHold})
 		return
 	}
-	e.outbox.queueAnswer(from.id, e.serveCall(now, call))
+	e.sendAnswer(from, e.serveCall(now, call))
+}
+
+// sendAnswer queues an answer, and keeps it in case the call is repeated.
+func (e *Engine) sendAnswer(to *peer, answer wire.Answer) {
+	if to.recentCalls != nil {
+		to.recentCalls[answer.ID%maxRecentCalls].answer = answer
+	}
+	e.outbox.queueAnswer(to.id, answer)
 }
 
 // serveCall decides on a call as the home of its key. It declines the call if this node is not the

@@ -40,7 +40,7 @@ func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 		if held.from == e.self {
 			e.receiveAnswer(now, e.self, &answer)
 		} else {
-			e.outbox.queueAnswer(held.from.id, answer)
+			e.sendAnswer(held.from, answer)
 		}
 		return true
 	})

@@ -74,6 +74,9 @@ const (
 // matters little, and a message for each call would cost much.
 const MaxCallRate = 100.0
 
+// minCallGap is the shortest time after which a call without an answer is sent again.
+const minCallGap = 100 * time.Millisecond
+
 // busyPause is how long a node sends no calls to a home that has answered that it is busy.
 const busyPause = time.Second
 

@@ -3,6 +3,7 @@ package quota_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -166,6 +167,23 @@ func TestANodeAdmitsOneReservationWithoutAnAnswer(t *testing.T) {
 	for i, want := range []quota.Verdict{quota.Allow, quota.Deny} {
 		if d := m.charge(node, a, quota.ChargeReservation, 100); d.Verdict != want {
 			t.Errorf("reservation %d got %v, want %v", i+1, d.Verdict, want)
+		}
+	}
+}
+
+func TestAReservationIsAdmittedAndChargedOnceWhenDatagramsAreLost(t *testing.T) {
+	l := rate("l", 6000.0/86400, 6000)
+	m := newMesh(t, 4, l)
+	m.distance = func(int, int) time.Duration { return 30 * ms }
+	m.loss = 0.02
+	for k := range 300 {
+		a := ask(l, strconv.Itoa(k))
+		a.Charge = quota.ChargeReservation
+		a.Cost = 1900
+		for i := range 4 {
+			if got := m.acquire(i, a); got != (i < 3) {
+				t.Errorf("key %d: reservation %d of 1,900 tokens is admitted: %v", k, i+1, got)
+			}
 		}
 	}
 }

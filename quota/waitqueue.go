@@ -21,8 +21,9 @@ type waiter struct {
 	timedOut bool // no home answered in time
 	answer   Decision
 
-	asked   *peer // the home that was sent a call; nil if the request waits for leases
-	askedAt time.Duration
+	asked      *peer // the home that was sent a call; nil if the request waits for leases
+	askedAt    time.Duration
+	repeatedAt time.Duration // see repeatCall
 }
 
 // costAt is what the request costs at k.
@@ -215,9 +216,14 @@ func (e *Engine) collectResolved(now, next time.Duration, out *Output) time.Dura
 	var overdue []*waiter
 	e.waitMu.Lock()
 	next = e.waitQueue.expire(now, next, &overdue)
+	lastTicket := e.waitQueue.last
 	e.waitMu.Unlock()
 	e.settleResolved(now, out)
 	for _, w := range overdue { // one by one, because each may use up what the node can admit without an answer
+		if w.asked != nil {
+			e.repeatCall(now, w, lastTicket)
+			continue
+		}
 		if e.waitsLonger(now, w) {
 			continue
 		}
