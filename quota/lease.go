@@ -197,7 +197,7 @@ func (e *entry) hasInitialTokens(members *membership) bool {
 
 // mayAdmitUnanswered reports whether cost may be charged though the home did not answer in time. Each node
 // may use its share of what it last knew to be unused, reduced by Limit.Isolated. That is at most
-// mostGuessed or one request, and at least one token or slot. Otherwise a busy home would have clients refused
+// mostGuessed or one request, and at least one request. Otherwise a busy home would have clients refused
 // that are far below their limit. mostUnused is what the node knows from other sources than the home's answers.
 // If the limit fails open, the node's share is the whole limit.
 func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused float64, members *membership) bool {
@@ -221,7 +221,7 @@ func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused flo
 		return false // fill now provides the node's share
 	}
 	share := min(l.Isolated*unused/float64(members.known), max(l.mostGuessed(members.known), float64(cost)))
-	share = max(share, min(unused, 1))
+	share = max(share, min(unused, float64(cost)))
 	return l.Isolated > 0 && float64(e.admitted-e.charged+cost) <= share
 }
 

@@ -161,7 +161,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	en.mu.Lock()
 	en.reportQueued = false
 	to := members.reachableHome(en.key, now)
-	if en.slots != nil { // another node would not know which slots are in use
+	if !en.mayUseStandIn(now, members) {
 		to = members.homeOf(en.key)
 	}
 	if en.evicted || to == nil {

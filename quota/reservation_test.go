@@ -187,3 +187,31 @@ func TestAReservationIsAdmittedAndChargedOnceWhenDatagramsAreLost(t *testing.T) 
 		}
 	}
 }
+
+func TestOneReservationIsAdmittedWhileTheHomeDoesNotAnswer(t *testing.T) {
+	l := rate("l", 6000.0/86400, 6000)
+	a := ask(l, "acme")
+	m := newMesh(t, 4, l)
+	node := m.notHome(a)
+	m.cut = func(int, int) bool { return true }
+	a.Charge = quota.ChargeReservation
+	a.Cost = 1000
+	if got := m.send(node, a, 5, 300*ms); got != 1 {
+		t.Errorf("%d reservations are admitted, want 1", got)
+	}
+}
+
+// After a second without answers, the node reports to a stand-in.
+func TestUnusedKeysGetAReservationWhileTheirHomeIsPaused(t *testing.T) {
+	l := rate("l", 500, 30000)
+	m := newMesh(t, 4, l)
+	m.cut = func(from, to int) bool { return from == 3 || to == 3 }
+	for k := range 80 {
+		a := ask(l, strconv.Itoa(k))
+		a.Charge = quota.ChargeReservation
+		a.Cost = 5000
+		if !m.acquire(0, a) {
+			t.Errorf("key %d: the first reservation is rejected", k)
+		}
+	}
+}
