@@ -153,7 +153,7 @@ func TestALineIsWrittenSoon(t *testing.T) {
 	for _, say := range []string{"one", "two", "three"} {
 		log.Events.Info().Msg(say)
 		for began := time.Now(); ; time.Sleep(time.Millisecond) {
-			if strings.Contains(f.lines()[len(f.lines())-1], say) {
+			if lines := f.lines(); strings.Contains(lines[len(lines)-1], say) {
 				break
 			}
 			if time.Since(began) > 10*time.Second {
