@@ -197,7 +197,7 @@ func (e *entry) hasInitialTokens(members *membership) bool {
 
 // mayAdmitUnanswered reports whether cost may be charged though the home did not answer in time. Each node
 // may use its share of what it last knew to be unused, reduced by Limit.Isolated. That is at most
-// mostGuessed or one request, and at least one request. Otherwise a busy home would have clients refused
+// mostGuessed, but always enough for one request. Otherwise a busy home would have clients refused
 // that are far below their limit. mostUnused is what the node knows from other sources than the home's answers.
 // If the limit fails open, the node's share is the whole limit.
 func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused float64, members *membership) bool {
