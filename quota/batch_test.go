@@ -17,6 +17,7 @@ type batch struct {
 	changesAt        []time.Duration   // by node
 	knowsAt          [][]time.Duration // when gossip tells a node of the change of another node
 	gossipTime       time.Duration     // the longest time that this takes for a join
+	recordTime       time.Duration     // how much later the records of a node arrive
 }
 
 const (
@@ -26,7 +27,7 @@ const (
 
 func newBatch(t *testing.T, l *quota.Limit, joins, departures int, seed uint64) *batch {
 	t.Helper()
-	b := &batch{mesh: newMesh(t, stayingNodes+joins+departures, l)}
+	b := &batch{mesh: newMesh(t, stayingNodes+joins+departures, l), recordTime: 100 * ms}
 	b.rng = newRand(seed)
 	b.distance = func(from, to int) time.Duration { return time.Duration((from+to)%2*int(seed%2)) * 30 * ms }
 	upTo := func(d time.Duration) time.Duration { return time.Duration(b.rng.Int64N(int64(d/ms))) * ms }
@@ -92,7 +93,7 @@ func (b *batch) applyChanges() {
 		if isDue || slices.Contains(b.knowsAt[i], b.now) {
 			b.updateMembers(i)
 		}
-		hasSeenJoin := slices.ContainsFunc(b.joining, func(j int) bool { return b.now == b.knowsAt[i][j]+100*ms })
+		hasSeenJoin := slices.ContainsFunc(b.joining, func(j int) bool { return b.now == b.knowsAt[i][j]+b.recordTime })
 		if hasSeenJoin || b.now%(7*time.Second) == 0 {
 			b.gossipRecords(b.engines[i])
 		}

@@ -104,7 +104,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	home := members.homeOf(ask.Key)
 	call := ask.asCall()
 	wait := ask.Limit.longestWait()
-	isHeld := home == e.self && wait > maxHold && e.mustHold(now, &call)
+	isHeld := home == e.self && wait > minWait && e.mustHold(now, &call)
 	switch {
 	case e.leaving || ask.Limit.Open && members.fractionInForce(now) < 0.5:
 		return d, false
@@ -129,7 +129,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	w.latest = now + wait
 	w.asked, w.askedAt, call.ID = home, now, uint64(w.ticket)
 	if isHeld {
-		e.heldCalls = append(e.heldCalls, heldCall{home, call, now + maxHold})
+		e.heldCalls = append(e.heldCalls, heldCall{home, call, now})
 	} else {
 		e.outbox.queueCall(home.id, call)
 	}
@@ -151,19 +151,24 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 	case home == w.asked || e.leaving:
 		return false
 	case home == e.self:
-		e.heldCalls = append(e.heldCalls, heldCall{home, call, now}) // the next Poll serves it
+		e.heldCalls = append(e.heldCalls, heldCall{home, call, w.since}) // the next Poll serves it
 	case home.answersCalls(now, w.latest-now) && e.outbox.hasRoomForCall(now):
 		e.outbox.queueCall(home.id, call)
 	default:
 		return false
 	}
 	w.asked = home
+	w.isDeclined = false
 	w.askedAt = now
 	return true
 }
 
-// repeatCall sends a call again whose answer is overdue, as long as the home would recognize it.
+// repeatCall sends a call again whose answer is overdue, as long as the home would recognize it. A declined call
+// goes to the new home as soon as this node knows of it.
 func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
+	if w.isDeclined && e.askNewHome(now, w) {
+		return
+	}
 	gap := max(minCallGap, time.Duration(w.asked.mean.Load())+minWait)
 	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
 	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= maxRecentCalls || !e.outbox.hasRoomForCall(now) {
@@ -180,13 +185,16 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	if answer.Busy {
 		from.busyUntil = now + busyPause
 	}
+	if isMoveNotice(answer) {
+		e.movesUntil = now + answer.RetryAfter
+	}
 	e.waitMu.Lock()
 	w := e.waitQueue.waiting[Ticket(answer.ID)]
 	e.waitMu.Unlock()
 	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
 		return
 	}
-	if from != e.self { // a repeated call makes the sample too long, which is safe
+	if from != e.self && w.since >= e.movesUntil { // a repeated call makes the sample too long, which is safe
 		from.sample(now - w.askedAt)
 		e.roundTrips.sample(now - w.askedAt)
 	}
@@ -195,6 +203,9 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	case !answer.Declined:
 		d = e.applyAnswer(now, ask, from, answer)
 	case e.askNewHome(now, w):
+		return
+	case isMoveNotice(answer):
+		w.isDeclined = true
 		return
 	case ask.Charge == ChargeReservation && float64(ask.Cost) > e.homes.mostUnused(now, ask.Key, ask.Limit):
 		// The estimate for a key without recent requests would be a full pool.
@@ -281,7 +292,7 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 // settleCall completes the outcome of a call that has waited, for its home or for a lease.
 func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	ask := w.asks[0]
-	if w.asked != nil && w.asked != e.self && w.timedOut {
+	if w.asked != nil && w.asked != e.self && w.timedOut && !w.isDeclined {
 		w.asked.silent = true // further calls use leases until the home is heard again
 	}
 	switch {
@@ -289,5 +300,8 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 		e.decideLate(now, w)
 	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && !ask.isFreeIfDenied():
 		w.answer = e.callByEstimate(now, ask)
+		if ask.Cost >= 0 && e.waitsForMove(now, w, &ask) {
+			w.answer = decisionOf(ask.Limit, &wire.Answer{RetryAfter: time.Second})
+		}
 	}
 }

@@ -27,15 +27,22 @@ func (e *Engine) receiveCall(now time.Duration, from *peer, call *wire.Call) {
 		return
 	}
 	seen.id = call.ID
+	seen.answer = wire.Answer{}
 	if !e.outbox.hasRoomForCall(now) { // many nodes together can send more calls than one node can answer
 		e.sendAnswer(from, wire.Answer{Key: call.Key, ID: call.ID, Declined: true, Busy: true})
 		return
 	}
 	if e.mustHold(now, call) {
-		e.heldCalls = append(e.heldCalls, heldCall{from, *call, now + maxHold})
+		e.heldCalls = append(e.heldCalls, heldCall{from, *call, now})
+		e.outbox.queueAnswer(from.id, moveNotice(call.Key, 0))
+		e.pingEvery(now, from, minCallGap)
 		return
 	}
-	e.sendAnswer(from, e.serveCall(now, call))
+	answer := e.serveCall(now, call)
+	if isMoveNotice(&answer) { // this node may be the home when the call is repeated
+		seen.id = 0
+	}
+	e.sendAnswer(from, answer)
 }
 
 // sendAnswer queues an answer, and keeps it in case the call is repeated.
@@ -47,10 +54,14 @@ func (e *Engine) sendAnswer(to *peer, answer wire.Answer) {
 }
 
 // serveCall decides on a call as the home of its key. It declines the call if this node is not the
-// home, does not know the limit yet, or has no room for the key.
+// home, does not know the limit yet, or has no room for the key. While the count moves, it allows only refunds.
 func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	hs, key := &e.homes, Key(call.Key)
 	pool, mesh := hs.poolOfCall(now, call)
+	awaitsCount := hs.awaitsCount(now, key, limitID(call.Limit), true)
+	if awaitsCount && (pool == nil || call.Plain) {
+		return moveNotice(call.Key, call.ID)
+	}
 	if pool == nil {
 		return wire.Answer{Key: call.Key, ID: call.ID, Declined: true}
 	}
@@ -66,6 +77,9 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 				e.recall(now, pool.holders[i].node, key) // the answer to its report ends its lease
 			}
 		}
+	}
+	if awaitsCount && call.Cost >= 0 {
+		answer = wire.Answer{RetryAfter: time.Second}
 	}
 	answer.Key, answer.ID = call.Key, call.ID
 	return answer

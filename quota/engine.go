@@ -37,6 +37,7 @@ type Engine struct {
 	handoverRetries []handoverBatch // by time
 	early           []earlyDatagram
 	heldCalls       []heldCall
+	movesUntil      time.Duration             // another node has said that counts are moving at least until then
 	handedOver      map[Key][]pendingHandover // the handovers in handoverRetries
 	ownReports      []ownReport
 	lingering       []lingering    // by time

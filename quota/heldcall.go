@@ -7,14 +7,11 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// maxHold is how long a home holds a call. The rest of the caller's wait is left for the call's own round trip.
-const maxHold = maxWait / 2
-
 // heldCall is a call that has reached a new home before that home knows what the key has used.
 type heldCall struct {
 	from  *peer
 	call  wire.Call
-	until time.Duration
+	since time.Duration
 }
 
 // mustHold reports whether this node is a new home, and still has to learn what the key of a call has used. Its
@@ -27,14 +24,27 @@ func (e *Engine) mustHold(now time.Duration, call *wire.Call) bool {
 	return pool != nil && pool.isLearning(now)
 }
 
+// holdUntil returns the latest time at which an answer still reaches the caller during its wait.
+func (e *Engine) holdUntil(held *heldCall, l *Limit) time.Duration {
+	trip := time.Duration(held.from.mean.Load())
+	if held.from == e.self {
+		trip = 0
+	} else if trip == 0 { // the ping has not been answered yet
+		trip = l.longestWait() / 2
+	}
+	return held.since + l.longestWait() - trip - minWait
+}
+
 // serveHeldCalls answers the held calls whose pools have learned or whose time is over, and asks the former homes
 // about the other calls. It returns when to call it again, or next if that is earlier.
 func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 	e.heldCalls = slices.DeleteFunc(e.heldCalls, func(held heldCall) bool {
-		key := Key(held.call.Key)
-		if pool := e.homes.byKey[key]; pool != nil && pool.isLearning(now) && now < held.until {
-			e.askAround(now, &wire.Report{Key: held.call.Key}, e.homes.members)
-			return false
+		if key := Key(held.call.Key); e.homes.isLearning(now, key) {
+			if until := e.holdUntil(&held, e.homes.byKey[key].limit); now < until {
+				e.askAround(now, &wire.Report{Key: held.call.Key}, e.homes.members)
+				next = min(next, until, now+minReportGap)
+				return false
+			}
 		}
 		answer := e.serveCall(now, &held.call)
 		if held.from == e.self {
@@ -44,9 +54,8 @@ func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 		}
 		return true
 	})
-	if len(e.heldCalls) > 0 {
-		return min(next, now+minReportGap)
+	if len(e.heldCalls) == 0 {
+		e.heldCalls = nil
 	}
-	e.heldCalls = nil
 	return next
 }

@@ -55,6 +55,8 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
 				e.pingEvery(now, from, measureInterval)
+			} else if e.homes.awaitsCount(now, Key(m.Report.Key), limitID(m.Report.Limit), false) {
+				e.outbox.queueAnswer(from.id, moveNotice(m.Report.Key, 0))
 			}
 			if ok || e.homes.isLearning(now, Key(m.Report.Key)) {
 				e.askAround(now, &m.Report, members)

@@ -24,6 +24,7 @@ type waiter struct {
 	asked      *peer // the home that was sent a call; nil if the request waits for leases
 	askedAt    time.Duration
 	repeatedAt time.Duration // see repeatCall
+	isDeclined bool          // asked has answered that the count is moving
 }
 
 // costAt is what the request costs at k.
@@ -292,7 +293,7 @@ func (e *Engine) decideLate(now time.Duration, w *waiter) {
 		en.mu.Lock()
 		en.fill(now, members)
 		cost := w.costAt(en.key)
-		ok := en.mayAdmitUnanswered(now, cost, e.homes.mostUnused(now, en.key, en.limit), members)
+		ok := !e.waitsForMove(now, w, &w.asks[i]) && en.mayAdmitUnanswered(now, cost, e.homes.mostUnused(now, en.key, en.limit), members)
 		if ok {
 			en.spend(cost)
 			en.dequeue(w)

@@ -1,0 +1,90 @@
+package quota_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+// newSlowJoin returns a mesh that one node joins. That node knows the others at once, but they take up to gossipTime
+// to hear of it. The seed chooses the distance between the nodes.
+func newSlowJoin(t *testing.T, l *quota.Limit, gossipTime time.Duration, seed uint64) *batch {
+	t.Helper()
+	b := newBatch(t, l, 1, 0, seed)
+	b.distance = func(int, int) time.Duration { return time.Duration(seed%5) * 20 * ms }
+	b.recordTime = []time.Duration{100 * ms, gossipTime}[seed%2]
+	joiner := b.joining[0]
+	for i := range stayingNodes {
+		b.knowsAt[i][joiner] = b.changesAt[joiner] + time.Duration(1+b.rng.Int64N(int64(gossipTime/ms)))*ms
+	}
+	return b
+}
+
+// runIntoJoin runs until a random time within a period after the join.
+func (b *batch) runIntoJoin(period time.Duration) {
+	b.run(b.changesAt[b.joining[0]] + time.Duration(b.rng.Int64N(int64(period))) - b.now)
+}
+
+var kindsOfCharge = map[string]quota.Ask{
+	"a request":          {Cost: 1},
+	"a plain call":       {Cost: 1, Charge: quota.ChargeCall},
+	"a call with a cost": {Cost: 100, Charge: quota.ChargeCall},
+	"a reservation":      {Cost: 100, Charge: quota.ChargeReservation},
+}
+
+func TestAUsedUpKeyStaysUsedUpWhileGossipAnnouncesANewNode(t *testing.T) {
+	for name, kind := range kindsOfCharge {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := daily()
+			for seed := range uint64(1000) {
+				b := newSlowJoin(t, l, time.Second, seed)
+				a := ask(l, strconv.FormatUint(seed, 10))
+				b.charge(0, a, quota.ChargeReservation, 1000)
+				b.runIntoJoin(time.Second)
+				node := b.rng.IntN(len(b.engines))
+				a.Charge = kind.Charge
+				a.Cost = kind.Cost
+				if got := b.send(node, a, 1+b.rng.IntN(30), 40*ms); got > 0 {
+					t.Errorf("seed %d: node %d admits %d", seed, node, got)
+				}
+			}
+		})
+	}
+}
+
+func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
+	for name, kind := range kindsOfCharge {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := daily()
+			for seed := range uint64(1000) {
+				b := newSlowJoin(t, l, time.Second, seed)
+				a := ask(l, strconv.FormatUint(seed, 10))
+				b.charge(0, a, quota.ChargeReservation, 500)
+				b.runIntoJoin(time.Second)
+				began := b.now
+				node := b.rng.IntN(len(b.engines))
+				isAdmitted := b.charge(node, a, kind.Charge, kind.Cost).Verdict == quota.Allow
+				countsAlways := kind.Charge == quota.ChargeCall && kind.Cost > 1
+				if !isAdmitted && b.now-began < 450*ms {
+					t.Errorf("seed %d: node %d rejects it after only %v", seed, node, b.now-began)
+				}
+				want := int64(500)
+				if isAdmitted || countsAlways {
+					want -= kind.Cost
+				}
+				least := want
+				if b.now-began >= 500*ms || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
+					least -= kind.Cost
+				}
+				b.run(5 * time.Second)
+				if got := b.charge(0, a, quota.ChargeCall, 0).Remaining; got > want || got < least {
+					t.Errorf("seed %d: node %d, admitted: %v; %d tokens are left, want %d", seed, node, isAdmitted, got, want)
+				}
+			}
+		})
+	}
+}
