@@ -104,7 +104,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	home := members.homeOf(ask.Key)
 	call := ask.asCall()
 	wait := ask.Limit.longestWait()
-	isHeld := home == e.self && wait > minWait && e.mustHold(now, &call)
+	isHeld := home == e.self && wait > 0 && e.mustHold(now, &call)
 	switch {
 	case e.leaving || ask.Limit.Open && members.fractionInForce(now) < 0.5:
 		return d, false
@@ -194,7 +194,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
 		return
 	}
-	if from != e.self && w.since >= e.movesUntil { // a repeated call makes the sample too long, which is safe
+	if from != e.self && !w.isAbandoned && w.since >= e.movesUntil { // a repeated call makes the sample too long, which is safe
 		from.sample(now - w.askedAt)
 		e.roundTrips.sample(now - w.askedAt)
 	}
@@ -204,7 +204,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 		d = e.applyAnswer(now, ask, from, answer)
 	case e.askNewHome(now, w):
 		return
-	case isMoveNotice(answer):
+	case isMoveNotice(answer) && ask.Limit.needsCount(true):
 		w.isDeclined = true
 		return
 	case ask.Charge == ChargeReservation && float64(ask.Cost) > e.homes.mostUnused(now, ask.Key, ask.Limit):
@@ -292,16 +292,19 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 // settleCall completes the outcome of a call that has waited, for its home or for a lease.
 func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	ask := w.asks[0]
-	if w.asked != nil && w.asked != e.self && w.timedOut && !w.isDeclined {
+	missedMove := w.timedOut && !w.isAbandoned && e.waitsForMove(now, w, &ask)
+	if w.asked != nil && w.asked != e.self && w.timedOut && !missedMove {
 		w.asked.silent = true // further calls use leases until the home is heard again
 	}
 	switch {
+	case w.asked != nil && (missedMove || w.isCanceled):
+		e.keepDelivering(now, *w)
 	case w.timedOut && ask.isFreeIfDenied():
 		e.decideLate(now, w)
 	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && !ask.isFreeIfDenied():
 		w.answer = e.callByEstimate(now, ask)
-		if ask.Cost >= 0 && e.waitsForMove(now, w, &ask) {
-			w.answer = decisionOf(ask.Limit, &wire.Answer{RetryAfter: time.Second})
-		}
+	}
+	if missedMove {
+		w.answer = decisionDuringMove(&ask)
 	}
 }

@@ -54,12 +54,11 @@ func (e *Engine) sendAnswer(to *peer, answer wire.Answer) {
 }
 
 // serveCall decides on a call as the home of its key. It declines the call if this node is not the
-// home, does not know the limit yet, or has no room for the key. While the count moves, it allows only refunds.
+// home, does not know the limit yet, or has no room for the key. It also declines a call that has to wait for a move.
 func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	hs, key := &e.homes, Key(call.Key)
 	pool, mesh := hs.poolOfCall(now, call)
-	awaitsCount := hs.awaitsCount(now, key, limitID(call.Limit), true)
-	if awaitsCount && (pool == nil || call.Plain) {
+	if hs.awaitsCount(now, key, limitID(call.Limit), true) {
 		return moveNotice(call.Key, call.ID)
 	}
 	if pool == nil {
@@ -77,9 +76,6 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 				e.recall(now, pool.holders[i].node, key) // the answer to its report ends its lease
 			}
 		}
-	}
-	if awaitsCount && call.Cost >= 0 {
-		answer = wire.Answer{RetryAfter: time.Second}
 	}
 	answer.Key, answer.ID = call.Key, call.ID
 	return answer

@@ -234,7 +234,8 @@ func (e *Engine) setMembership(members *membership) {
 func (e *Engine) Cancel(t Ticket) {
 	e.waitMu.Lock()
 	defer e.waitMu.Unlock()
-	if w := e.waitQueue.waiting[t]; w != nil {
+	if w := e.waitQueue.waiting[t]; w != nil && !w.isAbandoned {
+		w.isCanceled = true
 		e.waitQueue.resolve(w, Decision{Verdict: Deny, Limit: w.asks[0].Limit})
 	}
 }

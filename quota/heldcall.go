@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -24,8 +25,12 @@ func (e *Engine) mustHold(now time.Duration, call *wire.Call) bool {
 	return pool != nil && pool.isLearning(now)
 }
 
-// holdUntil returns the latest time at which an answer still reaches the caller during its wait.
+// holdUntil returns the latest time at which an answer still reaches the caller during its wait. A call that
+// counts even if it is rejected is held until the pool has learned: see keepDelivering.
 func (e *Engine) holdUntil(held *heldCall, l *Limit) time.Duration {
+	if !held.call.Plain && l.needsCount(true) {
+		return math.MaxInt64
+	}
 	trip := time.Duration(held.from.mean.Load())
 	if held.from == e.self {
 		trip = 0

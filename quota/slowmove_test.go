@@ -67,17 +67,18 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 				b.runIntoJoin(time.Second)
 				began := b.now
 				node := b.rng.IntN(len(b.engines))
-				isAdmitted := b.charge(node, a, kind.Charge, kind.Cost).Verdict == quota.Allow
+				d := b.charge(node, a, kind.Charge, kind.Cost)
+				isAdmitted := d.Verdict == quota.Allow
 				countsAlways := kind.Charge == quota.ChargeCall && kind.Cost > 1
-				if !isAdmitted && b.now-began < 450*ms {
-					t.Errorf("seed %d: node %d rejects it after only %v", seed, node, b.now-began)
+				if !isAdmitted && (b.now-began < 500*ms || d.RetryAfter > time.Second) {
+					t.Errorf("seed %d: node %d rejects it after only %v, for %v", seed, node, b.now-began, d.RetryAfter)
 				}
 				want := int64(500)
 				if isAdmitted || countsAlways {
 					want -= kind.Cost
 				}
 				least := want
-				if b.now-began >= 500*ms || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
+				if !isAdmitted && !countsAlways || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
 					least -= kind.Cost
 				}
 				b.run(5 * time.Second)
@@ -87,4 +88,55 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCostsAndRefundsReachTheNewHomeAfterTheirWait(t *testing.T) {
+	l := daily()
+	for seed := range uint64(2000) {
+		b := newSlowJoin(t, l, time.Second, seed)
+		a := ask(l, strconv.FormatUint(seed, 10))
+		b.charge(0, a, quota.ChargeReservation, 500)
+		b.runIntoJoin(time.Second)
+		node := b.rng.IntN(len(b.engines))
+		a.Charge = quota.ChargeCallAlways
+		a.Cost = []int64{1200, -300}[b.rng.IntN(2)]
+		ticket := b.take(node, a).Ticket
+		b.run(time.Duration(b.rng.IntN(1000)) * ms)
+		b.engines[node].Cancel(ticket)
+		b.poll(node)
+		b.run(5 * time.Second)
+		b.charge(0, a, quota.ChargeCallAlways, -a.Cost)
+		if got := b.charge(0, a, quota.ChargeCall, 0).Remaining; got != 500 {
+			t.Errorf("seed %d: %d tokens are left after a cost of %d at node %d was reversed, want 500", seed, got, a.Cost, node)
+		}
+	}
+}
+
+func TestAUsedUpKeyStaysUsedUpWhileItsHomeDeclinesCalls(t *testing.T) {
+	l := daily()
+	a := ask(l, "acme")
+	check := func(t *testing.T, m *mesh, home int) {
+		t.Helper()
+		if d := m.charge((home+1)%3, a, quota.ChargeCall, 1); d.Verdict != quota.Deny {
+			t.Errorf("the call got %v", d.Verdict)
+		}
+	}
+	t.Run("the new home does not know the limit yet", func(t *testing.T) {
+		m, home := meshWithoutHome(t, a, l)
+		m.charge((home+2)%3, a, quota.ChargeCall, 1000)
+		m.join(home)
+		m.engines[home].Configure(m.now, nil)
+		check(t, m, home)
+	})
+	t.Run("the farewell is lost", func(t *testing.T) {
+		m := newMesh(t, 3, l)
+		home := m.home(a)
+		m.charge(home, a, quota.ChargeCall, 1000)
+		m.cut = func(int, int) bool { return true }
+		m.engines[home].Retire(m.now)
+		m.poll(home)
+		m.run(10 * ms)
+		m.cut = func(int, int) bool { return false }
+		check(t, m, home)
+	})
 }

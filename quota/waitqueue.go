@@ -21,10 +21,12 @@ type waiter struct {
 	timedOut bool // no home answered in time
 	answer   Decision
 
-	asked      *peer // the home that was sent a call; nil if the request waits for leases
-	askedAt    time.Duration
-	repeatedAt time.Duration // see repeatCall
-	isDeclined bool          // asked has answered that the count is moving
+	asked       *peer // the home that was sent a call; nil if the request waits for leases
+	askedAt     time.Duration
+	repeatedAt  time.Duration // see repeatCall
+	isDeclined  bool          // asked has answered that the count is moving
+	isCanceled  bool
+	isAbandoned bool // the caller has got an outcome already: see keepDelivering
 }
 
 // costAt is what the request costs at k.
@@ -233,6 +235,11 @@ func (e *Engine) collectResolved(now, next time.Duration, out *Output) time.Dura
 		e.waitMu.Unlock()
 		e.settleResolved(now, out)
 	}
+	e.waitMu.Lock()
+	defer e.waitMu.Unlock()
+	if len(e.waitQueue.waiting) > 0 { // keepDelivering may have added a call
+		return min(next, e.waitQueue.earliest)
+	}
 	return next
 }
 
@@ -251,7 +258,9 @@ func (e *Engine) settleResolved(now time.Duration, out *Output) {
 		if w.answer.Verdict == Deny {
 			e.table.refundAll(w)
 		}
-		out.Resolved = append(out.Resolved, Resolved{Ticket: w.ticket, Decision: w.answer})
+		if !w.isAbandoned {
+			out.Resolved = append(out.Resolved, Resolved{Ticket: w.ticket, Decision: w.answer})
+		}
 	}
 }
 
@@ -268,7 +277,7 @@ func (e *Engine) waitsLonger(now time.Duration, w *waiter) (longer bool) {
 			continue
 		}
 		en.mu.Lock()
-		hopeless := en.isUsedUp(now) || en.homeUnreachable(now)
+		hopeless := en.isUsedUp(now) || en.homeUnreachable(now) && !e.waitsForMove(now, w, &w.asks[i])
 		admissible := en.slots == nil && !en.limit.refillsSlowly() && !members.changesInOrder(now) &&
 			en.mayAdmitUnanswered(now, w.costAt(en.key), e.homes.mostUnused(now, en.key, en.limit), members)
 		queues := en.limit.queues()
@@ -290,10 +299,14 @@ func (e *Engine) decideLate(now time.Duration, w *waiter) {
 		if w.taken&(1<<i) != 0 || en == nil {
 			continue
 		}
+		if e.waitsForMove(now, w, &w.asks[i]) {
+			w.answer = decisionDuringMove(&w.asks[i])
+			return
+		}
 		en.mu.Lock()
 		en.fill(now, members)
 		cost := w.costAt(en.key)
-		ok := !e.waitsForMove(now, w, &w.asks[i]) && en.mayAdmitUnanswered(now, cost, e.homes.mostUnused(now, en.key, en.limit), members)
+		ok := en.mayAdmitUnanswered(now, cost, e.homes.mostUnused(now, en.key, en.limit), members)
 		if ok {
 			en.spend(cost)
 			en.dequeue(w)
