@@ -294,7 +294,8 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	ask := w.asks[0]
 	missedMove := w.timedOut && !w.isAbandoned && e.waitsForMove(now, w, &ask)
 	if w.asked != nil && w.asked != e.self && w.timedOut && !missedMove {
-		w.asked.silent = true // further calls use leases until the home is heard again
+		w.asked.silent = true
+		w.asked.missedCall = true // further calls use leases until the home is heard again
 	}
 	switch {
 	case w.asked != nil && (missedMove || w.isCanceled):

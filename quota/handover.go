@@ -85,7 +85,7 @@ func (e *Engine) retire(now time.Duration) {
 		return
 	}
 	e.self.retired = true
-	e.outbox.farewell.FollowsChange = now < e.homes.members.lastChangeAt+handoverLastRetry
+	e.outbox.farewell.MayLackCounts = now < e.homes.members.lastChangeAt+handoverLastRetry
 	e.refreshMembership(now)
 	e.homes.sortByUse(now, e.move.keys)
 	for len(e.move.keys) > 0 {

@@ -29,7 +29,7 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 }
 
 // departedHome returns the former home of k if it has just left. Its handover usually arrives with its farewell. It may
-// be late if the farewell is missing, or if it has gone to a node that has left too, or that this node does not know yet.
+// be late if the farewell is missing or says so, or if it has gone to a node that has left too.
 func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate bool) {
 	if !hs.members.changesInOrder(now) {
 		return nil, false
@@ -39,7 +39,7 @@ func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate 
 		if p == nil || p.state != Left || !p.cooperates || rank(id, k) < rank(hs.self.id, k) {
 			continue
 		}
-		mayBeLate = first != nil || !p.retired || p.farewell.FollowsChange
+		mayBeLate = first != nil || !p.retired || p.farewell.MayLackCounts
 		if first == nil || rank(id, k) > rank(first.id, k) {
 			first = p
 		}

@@ -52,6 +52,7 @@ type peer struct {
 	farewell    wire.Leaving  // that announcement
 	recentCalls *recentCalls  // nil until it sends a call
 	busyUntil   time.Duration // it gets too many calls, and is sent none until then
+	missedCall  bool          // it has not answered a call, and was not heard since
 
 	unanswered      int           // reports sent since its last answer
 	unansweredSince time.Duration // when the first of them was sent
@@ -98,7 +99,7 @@ func (p *peer) mayDrainUnheard(now time.Duration) bool {
 // answersCalls reports whether the peer can be expected to answer a call within wait. A call whose
 // answer comes too late is charged twice: at the home, and by the node's next report.
 func (p *peer) answersCalls(now, wait time.Duration) bool {
-	return p.servesCalls && !p.silent && now >= p.busyUntil && wait > time.Duration(p.mean.Load())*3/2
+	return p.servesCalls && !p.missedCall && now >= p.busyUntil && wait > time.Duration(p.mean.Load())*3/2
 }
 
 // failedWithin reports whether the peer has failed, and not longer than d ago.
@@ -153,6 +154,7 @@ func (p *peer) countReport(now time.Duration) {
 // forgetSilence forgets the reports that the peer's earlier process has not answered.
 func (p *peer) forgetSilence() {
 	p.silent = false
+	p.missedCall = false
 	p.heardAt = 0
 	p.unanswered = 0
 	p.avoidUntil = 0
@@ -401,7 +403,9 @@ func (members *membership) hasMovedTo(self *peer, k Key, now time.Duration) bool
 
 // changesInOrder reports whether nodes have just joined or left, and hand over all that they know.
 func (members *membership) changesInOrder(now time.Duration) bool {
-	return members.cooperative && !members.noRecentChange(now) && members.noRecentFailure(now)
+	// The last node still asks the node that left, unless it has just joined. It would then wait for a live node.
+	involvesOthers := members.known > 1 || len(members.departed) > 0 && !members.wasAlone
+	return members.cooperative && involvesOthers && now-members.lastChangeAt < 2*leaseTTL && now-members.lastFailureAt >= 2*leaseTTL
 }
 
 // highestRanked returns the eligible node with the highest random weight for k

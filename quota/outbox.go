@@ -160,7 +160,9 @@ func (o *outbox) writeMoves(out *Output, h wire.Header) {
 		o.write(out, h, o.handovers[handovers].to, o.handovers[handovers].Append)
 	}
 	for _, to := range o.farewells {
-		o.write(out, h, to, o.farewell.Append)
+		farewell := o.farewell
+		farewell.MayLackCounts = farewell.MayLackCounts || handovers < len(o.handovers) || out.hasFullDatagram(to)
+		o.write(out, h, to, farewell.Append)
 	}
 	o.queued -= inquiries + handovers + len(o.farewells)
 	o.inquiries = dropFirst(o.inquiries, inquiries)
@@ -242,7 +244,7 @@ func (o *outbox) startFlush(now time.Duration) bool {
 // write appends a message to the open datagram for to, or to a new one.
 func (o *outbox) write(out *Output, h wire.Header, to NodeID, write func([]byte) []byte) {
 	i, ok := o.openDatagrams[to]
-	if !ok || len(out.Datagrams[i].Data)+wire.MaxMessage > MaxDatagram {
+	if !ok || out.Datagrams[i].isFull() {
 		i = out.next()
 		out.Datagrams[i].To = to
 		out.Datagrams[i].Data = h.Append(out.Datagrams[i].Data[:0])
@@ -263,6 +265,13 @@ type Output struct {
 
 func (o *Output) reset() {
 	o.Datagrams, o.Resolved = o.Datagrams[:0], o.Resolved[:0]
+}
+
+func (d *Datagram) isFull() bool { return len(d.Data)+wire.MaxMessage > MaxDatagram }
+
+// hasFullDatagram reports whether a further message to a node travels apart from some of the earlier messages.
+func (o *Output) hasFullDatagram(to NodeID) bool {
+	return slices.ContainsFunc(o.Datagrams, func(d Datagram) bool { return d.To == to && d.isFull() })
 }
 
 // next returns the index of one more datagram, with a reused buffer if there is one.

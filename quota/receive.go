@@ -35,6 +35,7 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		return nil
 	}
 	from.silent = false
+	from.missedCall = false
 	from.heardAt = now
 	from.pings = 0
 	if h.Incarnation > from.incarnation {

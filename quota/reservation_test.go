@@ -215,3 +215,24 @@ func TestUnusedKeysGetAReservationWhileTheirHomeIsPaused(t *testing.T) {
 		}
 	}
 }
+
+func TestAHomeStillGetsCallsAfterItsOwnLeaseHasExpired(t *testing.T) {
+	l := daily()
+	other := rate("other", 100, 100)
+	m := newMesh(t, 2, l, other)
+	leased := ask(other, "acme")
+	caller := m.home(leased)
+	home := 1 - caller
+	a := ask(l, "0")
+	for k := 1; m.home(a) != home; k++ {
+		a = ask(l, strconv.Itoa(k))
+	}
+	m.charge(home, a, quota.ChargeCallAlways, 1200)
+	m.load(time.Second, func(int) float64 { return 20 }, leased)
+	m.cut = func(int, int) bool { return true }
+	m.send(caller, leased, 40, 50*ms)
+	m.cut = func(int, int) bool { return false }
+	if d := m.charge(caller, a, quota.ChargeCall, 0); d.Verdict != quota.Deny {
+		t.Errorf("the check of an overdrawn key got %v", d.Verdict)
+	}
+}

@@ -140,3 +140,23 @@ func TestAUsedUpKeyStaysUsedUpWhileItsHomeDeclinesCalls(t *testing.T) {
 		check(t, m, home)
 	})
 }
+
+func TestUsedUpKeysStayUsedUpWhenAFarewellOvertakesTheirHandover(t *testing.T) {
+	for _, l := range []*quota.Limit{daily(), rate("l", 1000.0/60, 1000)} {
+		m := newMesh(t, 2, l)
+		const keys = 200
+		for k := range keys {
+			m.charge(1, ask(l, strconv.Itoa(k)), quota.ChargeReservation, 1000)
+		}
+		m.run(100 * ms)
+		m.engines[1].Retire(m.now)
+		m.poll(1)
+		m.inFlight = m.inFlight[len(m.inFlight)-1:] // only the datagram with the farewell arrives
+		m.run(20 * ms)
+		for k := range keys {
+			if d := m.charge(0, ask(l, strconv.Itoa(k)), quota.ChargeReservation, 500); d.Verdict != quota.Deny {
+				t.Fatalf("at %.2f tokens a second, key %d got %v", l.Rate, k, d.Verdict)
+			}
+		}
+	}
+}

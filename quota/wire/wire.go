@@ -277,13 +277,15 @@ func (q *Inquiry) Append(b []byte) []byte {
 // A Leaving is the message LEAVING: the sender is no longer the home of any key. Nodes before
 // version 0.5.0 do not know it.
 type Leaving struct {
-	FollowsChange bool // another node has just joined or left, so counts may have gone to a node that the receiver does not expect
+	// MayLackCounts says that not all of the receiver's counts are in this datagram. Either they did not fit, or another
+	// node has just joined or left, so that they may have gone to that node.
+	MayLackCounts bool
 }
 
 // Append appends the encoding of l.
 func (l Leaving) Append(b []byte) []byte {
 	k := byte(KindLeaving)
-	if l.FollowsChange {
+	if l.MayLackCounts {
 		k |= flagStarving
 	}
 	return binary.LittleEndian.AppendUint64(append(b, k), 0)
@@ -358,7 +360,7 @@ func (d *decoder) message() (m Message, known bool) {
 	case KindInquiry:
 		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
 	case KindLeaving:
-		m.Leaving.FollowsChange = k&flagStarving != 0
+		m.Leaving.MayLackCounts = k&flagStarving != 0
 	case KindCall:
 		m.Call = d.call(k, key)
 	case KindAnswer:
