@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/wire"
 )
 
 func TestAnEditThatEnlargesTheStandingSharesAddsNoSlots(t *testing.T) {
@@ -78,5 +79,37 @@ func TestANodeThatIsCutOffJustAfterItsStartGetsItsStandingShare(t *testing.T) {
 		if got != want {
 			t.Errorf("%d slots are used elsewhere: the node admits %d requests, want %d", usedElsewhere, got, want)
 		}
+	}
+}
+
+// The home of a key has just restarted too. It asks the node what it uses, and later has to learn again.
+func TestANodeThatHasAskedForNoSlotsGetsItsStandingShareWhenItIsCutOff(t *testing.T) {
+	l := slots(200)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	node := (home + 1) % 3
+	m.restartAlone(node)
+	m.members(node, func(int) quota.MemberState { return quota.Alive })
+	m.cut = func(int, int) bool { return true }
+	receive := func(message func([]byte) []byte) {
+		if err := m.engines[node].Receive(m.now, message(wire.Header{Node: uint64(home + 1)}.Append(nil))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, level := range []float64{1, 0} {
+		m.run(10 * ms)
+		receive((&wire.Inquiry{Key: uint64(a.Key), Limit: l.RecordID()}).Append)
+		var out quota.Output
+		m.engines[node].Poll(m.now, &out)
+		_, sent, _, err := wire.Decode(out.Datagrams[0].Data, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		receive((&wire.Grant{Key: uint64(a.Key), Seq: sent[0].Report.Seq, Level: level}).Append)
+	}
+	m.run(6 * time.Second)
+	if !m.acquire(node, a) {
+		t.Error("the only request is rejected")
 	}
 }
