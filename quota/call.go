@@ -164,13 +164,13 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 }
 
 // repeatCall sends a call again whose answer is overdue, as long as the home would recognize it. A declined call
-// goes to the new home as soon as this node knows of it.
+// goes to the new home as soon as this node knows of it. So does an overdue call whose home has left.
 func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
-	if w.isDeclined && e.askNewHome(now, w) {
-		return
-	}
 	gap := max(minCallGap, time.Duration(w.asked.mean.Load())+minWait)
 	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
+	if (w.isDeclined || isOverdue && w.asked.state == Left) && e.askNewHome(now, w) {
+		return
+	}
 	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= maxRecentCalls || !e.outbox.hasRoomForCall(now) {
 		return
 	}

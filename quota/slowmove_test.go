@@ -160,3 +160,19 @@ func TestUsedUpKeysStayUsedUpWhenAFarewellOvertakesTheirHandover(t *testing.T) {
 		}
 	}
 }
+
+func TestACallGoesToTheNewHomeIfTheFormerHomeHasExited(t *testing.T) {
+	l := daily()
+	a := ask(l, "acme")
+	for offset := 1; offset < 3; offset++ {
+		m := newMesh(t, 3, l)
+		m.distance = func(int, int) time.Duration { return 35 * ms }
+		home := m.home(a)
+		m.engines[home].Leave(m.now)
+		m.poll(home)
+		m.cut = func(from, _ int) bool { return from == home }
+		if d := m.charge((home+offset)%3, a, quota.ChargeReservation, 100); d.Verdict != quota.Allow {
+			t.Errorf("node %d: the first reservation got %v", offset, d.Verdict)
+		}
+	}
+}
