@@ -153,6 +153,8 @@ func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) 
 		return
 	}
 	if !isRepeated || pool.isLearning(now) { // a repetition would undo the refunds since the first handover
+		hs.adoptCount(now, pool, m)
+		pool.hasOwnUse = true
 		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
 		pool.noteSurplus(now, taken-pool.limit.Burst)
 		pool.noteMove(now)

@@ -69,6 +69,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	hs.watch.noteUse(now, pool)
 	if pool.charged != charged && pool.limit.durable() {
 		hs.unrecorded[key] = struct{}{}
+		pool.hasOwnUse = true
 	}
 	if !wasOverdrawn && pool.overdrawn(now) > 0 {
 		for i := range pool.holders {

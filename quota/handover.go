@@ -188,11 +188,12 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			}
 			hs.becomeSuccessor(k, pool)
 		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
-		case pool.limit.durable() && !hs.self.retired && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8):
+		case pool.limit.durable() && !hs.self.retired && hs.refunded(now, k, pool) == 0 && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8):
 			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
+			pool.hasOwnUse = false
 		case m.sent+len(all) < maxHandovers:
 			all = append(all, hs.inheritedRecords(now, k, to)...)
-			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 || handover.IsPartial {
+			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 || handover.IsPartial || len(hs.records[k]) > 0 {
 				all = append(all, pendingHandover{to.id, handover})
 			}
 		}
@@ -223,7 +224,7 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peer) (all []pen
 }
 
 // giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays,
-// because its last record may not have been written yet.
+// because its last record may not have been published yet.
 func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
@@ -233,8 +234,13 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		if hs.self.retired { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
 		}
+		if _, ok := hs.unrecorded[k]; ok && !hs.wallClock.wallTime.IsZero() { // a later record would include the new home's use
+			hs.newRecord(now, hs.wallClock.at(now), k)
+		}
+		handover.Refunded = hs.refunded(now, k, pool)
 		pool.endLearning()
 		pool.takenOver = false
+		pool.hasOwnUse = false
 		handover.Seq = pool.charged
 		if !pool.recovery().needsRecords {
 			handover.Missing = pool.taken(now)

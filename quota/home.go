@@ -22,6 +22,7 @@ type keyPool struct {
 	usedUp         bool           // requests exceed the limit: see updateUsedUp and updateSlotsUsedUp
 	takenOver      bool           // this node has begun to serve the key as its home
 	followsFailure bool           // the key has moved here just after a failure, which may have lost its count
+	hasOwnUse      bool           // a long quota was charged or handed over to this node since it last moved away: see adoptCount
 	holders        []leaseholder  // by node
 	recovering     *recovery      // nil in normal operation
 	firstHolder    [1]leaseholder // initial storage of holders: most keys are used at one node at a time

@@ -110,6 +110,7 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 	hs.watch.noteUse(now, pool)
 	if pool.charged != charged && l.durable() {
 		hs.unrecorded[key] = struct{}{}
+		pool.hasOwnUse = true
 	}
 	keepsInitialTokens := l.Slots == 0 && pool.isLearning(now) && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
 	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {

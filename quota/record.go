@@ -127,7 +127,7 @@ func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	return e.homes.mergeRecord(now-e.epoch, wallTime, r)
 }
 
-// newRecord returns the record of k; false if it has not changed or its pool is gone.
+// newRecord returns the record of k; false if it is outdated or its pool is gone.
 func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
 	pool := hs.byKey[k]
 	if pool == nil {
@@ -143,8 +143,11 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 		Key: k, Limit: uint64(pool.limit.id()), Home: hs.self.id, Incarnation: hs.self.incarnation,
 		Charged: pool.charged, Taken: int64(math.Round(taken)), At: wallTime.Truncate(time.Second),
 	}
-	_, ok = hs.records.merge(r)
-	return r, ok
+	old, added := hs.records.merge(r)
+	if !added {
+		return old, old.Charged == r.Charged // giveUp has written it
+	}
+	return r, true
 }
 
 func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
@@ -157,7 +160,7 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 		r.At = wallTime
 	}
 	taken := r.taken(wallTime, l)
-	if taken == 0 {
+	if taken == 0 && !slices.ContainsFunc(hs.records[r.Key], func(o Record) bool { return o.sameHome(&r) }) { // a refund can end a record
 		return false
 	}
 	if now < catchUpTime && r.At.Before(wallTime.Add(-now)) {

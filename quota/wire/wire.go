@@ -10,7 +10,7 @@
 //	LEASE    seq, count, tokens, rate, deny, u8 level
 //	RELEASED seq, count
 //	RECALL
-//	HANDOVER u64 limit, seq, missing
+//	HANDOVER u64 limit, seq, missing, [refunded]
 //	CALL     u64 limit, id, cost
 //	ANSWER   id, remaining, retry after, next token
 //	INQUIRY  u64 limit
@@ -87,8 +87,8 @@ const (
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
 	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: has left; in LEAVING: follows a change
-	flagClaim    = 0x20 // in LEASE: crowded
+	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: has left; in LEAVING: may lack counts
+	flagClaim    = 0x20 // in LEASE: crowded; in HANDOVER: refunded follows
 	flagEntryID  = 0x40
 	flagUnknown  = 0x80
 )
@@ -147,6 +147,10 @@ type Handover struct {
 	// IsPartial means that more tokens may be missing than the sender knows of. The new home charges the handover,
 	// and keeps waiting. Nodes before version 0.5.0 ignore this flag.
 	IsPartial bool
+
+	// Refunded is by how many tokens the records of a long quota exceed Missing, because they were written before a
+	// refund. It must be zero for nodes before version 0.5.0.
+	Refunded int64
 
 	// With a Holder, this is the message HOLDING: Missing is the number of slots that the holder last reported in use,
 	// Age ago and with Seq. For a long quota, it is the handover of an earlier home.
@@ -244,10 +248,17 @@ func (h *Handover) Append(b []byte) []byte {
 	if h.HasLeft || h.IsPartial {
 		k |= flagStarving
 	}
+	hasRefunded := kind == KindHandover && h.Refunded > 0
+	if hasRefunded {
+		k |= flagClaim
+	}
 	b = binary.LittleEndian.AppendUint64(append(b, k), h.Key)
 	b = binary.LittleEndian.AppendUint64(b, h.Limit)
 	b = appendCount(b, h.Seq, maxSeq)
 	b = appendCount(b, thousandths(h.Missing+0.0005), maxAmount)
+	if hasRefunded {
+		b = appendCount(b, h.Refunded, maxAmount)
+	}
 	if kind == KindHandover {
 		return b
 	}
@@ -357,6 +368,9 @@ func (d *decoder) message() (m Message, known bool) {
 		m.Handover = d.handover(m.Kind, key)
 		m.Handover.IsPartial = m.Kind == KindHandover && k&flagStarving != 0
 		m.Handover.HasLeft = m.Kind == KindHolding && k&flagStarving != 0
+		if m.Kind == KindHandover && k&flagClaim != 0 {
+			m.Handover.Refunded = d.uvarint(maxAmount)
+		}
 	case KindInquiry:
 		m.Inquiry = Inquiry{Key: key, Limit: d.u64(), Recall: k&flagStarving != 0}
 	case KindLeaving:

@@ -88,7 +88,7 @@ func TestAnyValuesCanBeEncodedAndDecoded(t *testing.T) {
 			Seq: number("seq"), Count: number("count"), Deny: time.Duration(number("deny")),
 			Tokens: anyFloat(rt, "tokens"), Rate: anyFloat(rt, "rate"), Level: anyFloat(rt, "level"), Released: rapid.Bool().Draw(rt, "released"),
 		}
-		h := Handover{Seq: number("seq"), Missing: anyFloat(rt, "missing")}
+		h := Handover{Seq: number("seq"), Refunded: number("refunded"), Missing: anyFloat(rt, "missing")}
 		data := AppendRecall(h.Append(g.Append(r.Append(Header{1, 1}.Append(nil)))), 7)
 		if _, msgs, odd, err := Decode(data, nil); err != nil || odd > 0 || len(msgs) != 4 {
 			rt.Errorf("%d of 4 entries read, %d left out, %v", len(msgs), odd, err)

@@ -1,0 +1,36 @@
+package quota
+
+import (
+	"math"
+	"time"
+
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// refunded returns by how many tokens the records of a long quota exceed its use. A former home's last record includes
+// the reservations that were open at the time, and that home never hears of their refunds.
+func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
+	if !hs.members.cooperative {
+		return 0
+	}
+	mesh := hs.meshState(now, k)
+	mesh.standIn = false
+	pool.fillPool(now, pool.budget(&mesh))
+	return int64(max(0, math.Round(hs.records.taken(k, hs.wallClock.at(now), pool.limit)-pool.taken(now))))
+}
+
+// adoptCount gives a pool the refunds that a handover includes. It does so only if the pool has all that it knows from
+// records. Use that the records show beyond the refunds still counts, because the former home has not heard of it.
+func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m *wire.Handover) {
+	_, isUnrecorded := hs.unrecorded[Key(m.Key)]
+	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.cooperative || !hs.members.noRecentFailure(now) {
+		return
+	}
+	recorded := hs.records.taken(Key(m.Key), hs.wallClock.at(now), pool.limit)
+	taken := math.Round(max(m.Missing, recorded-float64(m.Refunded)))
+	unused := max(0, pool.limit.Burst-taken)
+	pool.bucket = bucket{unused * pool.recovery().localShare, now}
+	if pool.recovering != nil { // see reserveForOthers
+		pool.recovering.reserved = unused - pool.bucket.tokens
+	}
+}
