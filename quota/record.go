@@ -171,7 +171,11 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	if pool := hs.byKey[r.Key]; added && pool != nil {
 		mesh := hs.meshState(now, r.Key)
 		pool.fillPool(now, pool.budget(&mesh))
-		pool.bucket.tokens = max(0, pool.bucket.tokens-min(taken, float64(r.Charged-old.Charged)))
+		left := pool.bucket.tokens - min(taken, float64(r.Charged-old.Charged))
+		pool.bucket.tokens = max(0, left)
+		if rec := pool.recovering; rec != nil && left < 0 { // after a partition, records arrive before the reserve returns
+			rec.reserved = max(0, rec.reserved+left)
+		}
 	}
 	return added
 }

@@ -180,3 +180,21 @@ func TestOldRecordsAreNotChargedAfterAHandoverThatIncludesThem(t *testing.T) {
 		t.Errorf("%d requests are admitted of a quota of 20 after 9 were used, want 11", got)
 	}
 }
+
+func TestAHomeCountsAllThatTheOtherSideOfAPartitionHasUsed(t *testing.T) {
+	l := daily()
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	m.members(home, func(int) quota.MemberState { return quota.Failed })
+	m.run(40 * time.Second)
+	m.charge(home, a, quota.ChargeReservation, 100)
+	m.members(home, func(int) quota.MemberState { return quota.Alive })
+	wall := time.Unix(1_800_000_000, 0)
+	other := quota.NodeID(m.notHome(a) + 1)
+	m.engines[home].MergeRecord(m.now, wall, quota.Record{Key: a.Key, Limit: l.RecordID(), Home: other, Charged: 600, Taken: 600, At: wall})
+	m.run(15 * time.Second)
+	if got := m.charge(home, a, quota.ChargeCall, 0).Remaining; got != 300 {
+		t.Errorf("%d of 1,000 tokens are left after the sides have used 100 and 600", got)
+	}
+}
