@@ -44,8 +44,8 @@ func (e *Engine) holdUntil(held *heldCall, l *Limit) time.Duration {
 // about the other calls. It returns when to call it again, or next if that is earlier.
 func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 	e.heldCalls = slices.DeleteFunc(e.heldCalls, func(held heldCall) bool {
-		if key := Key(held.call.Key); e.homes.isLearning(now, key) {
-			if until := e.holdUntil(&held, e.homes.byKey[key].limit); now < until {
+		if pool, _ := e.homes.poolOfCall(now, &held.call); pool != nil && pool.isLearning(now) {
+			if until := e.holdUntil(&held, pool.limit); now < until {
 				e.askAround(now, &wire.Report{Key: held.call.Key}, e.homes.members)
 				next = min(next, until, now+minReportGap)
 				return false

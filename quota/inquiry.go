@@ -23,8 +23,13 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 		pool.startLearning(now)
 	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || p != nil && pool.isMoving(now) {
 		pool.startLearning(now)
-		// The former home may have exited, so the pool waits only for the first repetition of the handover.
-		pool.recovering.learningUntil = members.lastChangeAt + handoverRetry + introductionTime
+		// The former home may have exited, so the pool waits only for the first repetition of the handover. If the
+		// count matters more, a later pool asks for as long, until the last repetition.
+		until := members.lastChangeAt + handoverRetry
+		if pool.limit.needsCount(true) {
+			until = min(now+handoverRetry, members.lastChangeAt+handoverLastRetry)
+		}
+		pool.recovering.learningUntil = until + introductionTime
 	}
 }
 

@@ -141,21 +141,51 @@ func TestAUsedUpKeyStaysUsedUpWhileItsHomeDeclinesCalls(t *testing.T) {
 	})
 }
 
+const busyKeys = 200
+
+// busyMesh returns two nodes that have so many used-up keys that a handover needs several datagrams.
+func busyMesh(t *testing.T, l *quota.Limit) *mesh {
+	t.Helper()
+	m := newMesh(t, 2, l)
+	for k := range busyKeys {
+		m.charge(1, ask(l, strconv.Itoa(k)), quota.ChargeReservation, int64(l.Burst))
+	}
+	m.run(100 * ms)
+	return m
+}
+
 func TestUsedUpKeysStayUsedUpWhenAFarewellOvertakesTheirHandover(t *testing.T) {
 	for _, l := range []*quota.Limit{daily(), rate("l", 1000.0/60, 1000)} {
-		m := newMesh(t, 2, l)
-		const keys = 200
-		for k := range keys {
-			m.charge(1, ask(l, strconv.Itoa(k)), quota.ChargeReservation, 1000)
+		for _, lossTime := range []time.Duration{20 * ms, 400 * ms} {
+			m := busyMesh(t, l)
+			m.engines[1].Retire(m.now)
+			m.poll(1)
+			m.inFlight = m.inFlight[len(m.inFlight)-1:] // only the datagram with the farewell arrives
+			m.loss = 1
+			m.run(lossTime)
+			m.loss = 0
+			for k := range busyKeys {
+				if d := m.charge(0, ask(l, strconv.Itoa(k)), quota.ChargeReservation, 500); d.Verdict != quota.Deny {
+					t.Fatalf("at %.2f tokens a second and after %v of loss, key %d got %v", l.Rate, lossTime, k, d.Verdict)
+				}
+			}
 		}
-		m.run(100 * ms)
-		m.engines[1].Retire(m.now)
-		m.poll(1)
-		m.inFlight = m.inFlight[len(m.inFlight)-1:] // only the datagram with the farewell arrives
-		m.run(20 * ms)
-		for k := range keys {
-			if d := m.charge(0, ask(l, strconv.Itoa(k)), quota.ChargeReservation, 500); d.Verdict != quota.Deny {
-				t.Fatalf("at %.2f tokens a second, key %d got %v", l.Rate, k, d.Verdict)
+	}
+}
+
+func TestAnUnusedKeyIsAdmittedWhileABusyHomeLeaves(t *testing.T) {
+	l := daily()
+	for name, kind := range kindsOfCharge {
+		for seed := range 100 {
+			m := busyMesh(t, l)
+			m.distance = func(int, int) time.Duration { return 35 * ms }
+			m.engines[1].Retire(m.now)
+			m.poll(1)
+			hasExited := seed%2 == 0
+			m.cut = func(int, int) bool { return hasExited }
+			m.run(time.Duration(seed*seed/7) * ms)
+			if d := m.charge(0, ask(l, strconv.Itoa(busyKeys+seed)), kind.Charge, kind.Cost); d.Verdict != quota.Allow {
+				t.Errorf("seed %d: %s got %v", seed, name, d.Verdict)
 			}
 		}
 	}
