@@ -194,7 +194,8 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
 		return
 	}
-	if from != e.self && !w.isAbandoned && w.since >= e.movesUntil { // a repeated call makes the sample too long, which is safe
+	mayHaveBeenHeld := w.isAbandoned || w.since < e.movesUntil
+	if from != e.self && !mayHaveBeenHeld { // a repeated call makes the sample too long, which is safe
 		from.sample(now - w.askedAt)
 		e.roundTrips.sample(now - w.askedAt)
 	}

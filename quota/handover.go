@@ -188,7 +188,8 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			}
 			hs.becomeSuccessor(k, pool)
 		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
-		case pool.limit.durable() && !hs.self.retired && hs.refunded(now, k, pool) == 0 && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8):
+		case pool.limit.durable() && !hs.self.retired && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8) &&
+			hs.refunded(now, k, pool) == 0:
 			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
 			pool.hasOwnUse = false
 		case m.sent+len(all) < maxHandovers:
@@ -252,7 +253,9 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		pool.divideBurst(&mesh)
 	}
 	includesLostCount := pool.handsOverLostCount(hs.members.homeOf(k))
-	if includesLostCount { // the nodes that have just returned may have used their part of the burst before they crashed
+	// Nodes that have just returned enlarge this side's part of the burst, but add no tokens. They may have used their
+	// part before they crashed or left.
+	if includesLostCount || mesh.changesInOrder && mesh.fractionRising {
 		mesh.liveFraction = hs.members.liveFraction
 		pool.divideBurst(&mesh)
 	}

@@ -277,3 +277,41 @@ func TestOnlyOneNodeStandsInForAHomeThatIsCutOff(t *testing.T) {
 		}
 	}
 }
+
+// The side's part of the burst grows when the node returns. That makes room for more tokens, but adds none.
+func TestAHomeThatRestartsDuringAPartitionGetsNoNewTokens(t *testing.T) {
+	l := rate("l", 2, 120)
+	a := ask(l, "acme")
+	m := newMesh(t, 5, l)
+	home := m.home(a)
+	isCutOff := func(node int) bool { return node == (home+1)%5 }
+	setHome := func(state quota.MemberState) {
+		for i := range m.engines {
+			m.members(i, func(j int) quota.MemberState {
+				switch {
+				case isCutOff(i) != isCutOff(j):
+					return quota.Failed
+				case j == home:
+					return state
+				}
+				return quota.Alive
+			})
+			m.poll(i)
+		}
+	}
+	m.cut = func(from, to int) bool { return isCutOff(from) != isCutOff(to) }
+	m.engines[home].Leave(m.now)
+	m.poll(home)
+	m.run(time.Second)
+	setHome(quota.Left)
+	m.run(15 * time.Second)
+	node := (home + 2) % 5
+	m.send(node, a, 600, 50*ms)
+	m.restartAlone(home)
+	began := m.now
+	setHome(quota.Alive)
+	got := m.send(node, a, 100, 50*ms)
+	if most := int(l.Rate*(m.now-began).Seconds()) + 2; got > most {
+		t.Errorf("%d requests for a used-up key are admitted, want at most %d", got, most)
+	}
+}

@@ -144,7 +144,8 @@ func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
 	s.crowded = g.Crowded
 	s.confirmed = min(g.Count, s.leased)
 	s.retained = s.leased
-	hasPlenty := g.Level > 0.5                                                                          // the lease is only small because the node has asked for little
+	// If the home has plenty of slots, the lease is only small because the node has asked for little.
+	hasPlenty := g.Level > 0.5
 	s.isScarce = s.leased < max(s.share, 1) && !hasPlenty && (s.isScarce || g.Saturated || g.Level > 0) // a learning home sends no level
 	e.rate = float32(s.leased)
 }
