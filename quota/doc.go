@@ -35,6 +35,8 @@
 //	queue, spare                   queues of concurrency limits
 //	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
 //	heldcall                       calls that wait until a new home knows what their key has used
+//	movenotice                     requests whose count is still moving at the end of their wait
+//	refund                         refunds that the records of former homes do not show
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
 //	arrival                        how a handover is charged once, or passed on
 //	early                          datagrams that arrive before their sender is known
