@@ -23,6 +23,7 @@ type View struct {
 	regions    map[string]*regionNodes
 	wanted     map[string]map[string]float64 // sums of Load.Wanted by upstream and region
 	heartbeats *Heartbeats                   // nil = all are replicated
+	alone      *View                         // see WhileCutOff
 }
 
 // regionNodes has the live nodes of a region.
@@ -61,6 +62,22 @@ func (v *View) WithHeartbeats(h *Heartbeats) *View {
 	next := *v
 	next.heartbeats = h
 	return &next
+}
+
+// WhileCutOff returns the view of a node that gets no new reports, although other nodes still count as alive.
+func (v *View) WhileCutOff() *View {
+	next := *v
+	next.alone = NewView(v.self, nil)
+	return &next
+}
+
+// ForDirectUse returns the view for the endpoints that this node connects to itself. A node that is cut off is the only
+// node in that view, so it checks all of these endpoints.
+func (v *View) ForDirectUse() *View {
+	if v.alone != nil {
+		return v.alone
+	}
+	return v
 }
 
 func (v *View) add(p Peer) {

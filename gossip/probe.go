@@ -61,10 +61,21 @@ func (m *membership) probe(ctx context.Context, s *serfInstance, name string) bo
 	return false
 }
 
+// HearsNobody reports whether packets have stopped arriving. A connected node gets at least the answer to its own probe
+// in each probe interval. A node that is cut off knows this within seconds, but can take a minute to mark all other
+// nodes as failed.
+func (m *Mesh) HearsNobody(now time.Time) bool {
+	p := &m.members.packetTimes
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.latest.IsZero() && now.Sub(p.latest) > 2*m.members.timing.probeInterval
+}
+
 // packetTimes records when the last packet came from each address.
 type packetTimes struct {
-	mu   sync.Mutex // guards last
-	last map[netip.AddrPort]time.Time
+	mu     sync.Mutex // guards last and latest
+	last   map[netip.AddrPort]time.Time
+	latest time.Time // from any address
 }
 
 // maxPacketTimes limits the memory that unauthenticated senders can use.
@@ -82,6 +93,7 @@ func (p *packetTimes) record(now time.Time, from net.Addr) {
 		p.last = map[netip.AddrPort]time.Time{}
 	}
 	p.last[key] = now
+	p.latest = now
 }
 
 // since returns the time since the last packet from addr; negative if none is remembered.

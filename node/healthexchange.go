@@ -45,6 +45,7 @@ type healthExchange struct {
 	knownAt    time.Time
 	knownOf    [3]uint64 // revisions of what it was made of
 	shunned    string    // the result of revoked that it was made of
+	isCutOff   bool      // whether it was made while no other node was heard
 	understood int       // see the function understood
 	living     int       // nodes, this one included
 
@@ -125,6 +126,10 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.shunned, x.known = name, nil
 		}
 	}
+	if isCutOff := x.mesh.HearsNobody(now); isCutOff != x.isCutOff {
+		x.isCutOff = isCutOff
+		x.known = nil
+	}
 	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
 		!x.hasDoubtEnded(now) {
 		return false
@@ -165,14 +170,25 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 			m.SharedStickyName = true
 		}
 	}
+	if x.isCutOff {
+		m.Words = ^m.Words
+	}
 	m.LostRegions = lostRegions(all)
 	if len(m.Doubted) > 0 {
-		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
+		m.ViewWithDoubted = x.viewOf(own, peers)
 		peers = slices.DeleteFunc(peers, func(p failover.Peer) bool { return !m.Doubted[p.ID].IsZero() })
 	}
 	x.living = len(peers) + 1
-	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
+	m.View = x.viewOf(own, peers)
 	return m
+}
+
+func (x *healthExchange) viewOf(own failover.Peer, peers []failover.Peer) *failover.View {
+	view := failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
+	if x.isCutOff {
+		return view.WhileCutOff()
+	}
+	return view
 }
 
 // sharesStickyName reports whether a node of that build uses one default name for the sticky cookies of all upstreams.

@@ -161,6 +161,9 @@ func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bo
 // reports returns what the nodes of the region report on the endpoint. This node's own
 // report gets the result of its latest check, which the mesh may not know yet.
 func (e *Endpoint) reports(now time.Time, service *routetable.Service, view *failover.View, check failover.Check) failover.EndpointReports {
+	if e.isUsedDirectly(service) {
+		view = view.ForDirectUse()
+	}
 	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), CheckInterval(service))
 	for i := range reports.Witnesses {
 		if own := &reports.Witnesses[i]; own.ID == reports.Self {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"testing"
@@ -36,6 +37,44 @@ func TestAnUnhealthyEndpointStaysOutOfUseWhileAnotherNodeTakesOverItsChecks(t *t
 		})
 		tr.stop(tr.machines[checker])
 		tr.pass(20 * time.Second)
+		close(tr.done)
+		tr.clients.Wait()
+	})
+}
+
+// Three nodes check an endpoint, so the other nodes of the region depend on their reports.
+func TestANodeThatIsCutOffChecksItsEndpointsItself(t *testing.T) {
+	s := &shape{
+		regions: []string{"eu"}, profile: "lan", largeMesh: 64,
+		servers: []place{{0, "10.1.0.1"}, {0, "10.1.0.2"}},
+		latency: [][]time.Duration{{time.Millisecond / 2}},
+	}
+	for i := range 6 {
+		s.nodes = append(s.nodes, place{0, fmt.Sprintf("10.0.0.%d", i+1)})
+	}
+	withTraffic(t, 1, s, func(tr *traffic) {
+		var objects routetable.Spec
+		v := &service{name: "local", checked: true}
+		tr.addService(&objects, v).Endpoints[1].Backup = true
+		if err := tr.applyAt(tr.machines[0], &objects, api.ApplyOptions{}); err != nil {
+			tr.log.fail("the upstream is not applied: %v", err)
+		}
+		tr.pass(warmUp)
+		tr.change(func(t *truth) {
+			for node := range s.nodes {
+				t.isolated[node] = true
+			}
+		})
+		tr.servers[0].become(serverHung)
+		tr.pass(10 * time.Second)
+		for node := range s.nodes {
+			tr.clients.Go(func() {
+				if x := tr.send(v.request(node)); x.status != http.StatusOK || x.took() > longestDelay {
+					tr.broken("failover", x, "the other endpoint is healthy")
+				}
+			})
+		}
+		tr.pass(time.Minute)
 		close(tr.done)
 		tr.clients.Wait()
 	})
