@@ -1,6 +1,9 @@
 package failover
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Peer is a live node with its reports. Verdicts and Loads of an earlier incarnation do
 // not count.
@@ -23,7 +26,8 @@ type View struct {
 	regions    map[string]*regionNodes
 	wanted     map[string]map[string]float64 // sums of Load.Wanted by upstream and region
 	heartbeats *Heartbeats                   // nil = all are replicated
-	alone      *View                         // see WhileCutOff
+	unreached  []string                      // see WithUnreached
+	alone      *View                         // has only this node; nil if all nodes are reached
 }
 
 // regionNodes has the live nodes of a region.
@@ -64,20 +68,30 @@ func (v *View) WithHeartbeats(h *Heartbeats) *View {
 	return &next
 }
 
-// WhileCutOff returns the view of a node that gets no new reports, although other nodes still count as alive.
-func (v *View) WhileCutOff() *View {
+// WithUnreached returns a view that knows which live nodes this node can't reach. Their reports may be outdated.
+func (v *View) WithUnreached(nodes []string) *View {
+	if len(nodes) == 0 {
+		return v
+	}
 	next := *v
+	next.unreached = nodes
 	next.alone = NewView(v.self, nil)
 	return &next
 }
 
-// ForDirectUse returns the view for the endpoints that this node connects to itself. A node that is cut off is the only
-// node in that view, so it checks all of these endpoints.
-func (v *View) ForDirectUse() *View {
-	if v.alone != nil {
-		return v.alone
+// IfCutOffFrom returns a view with only this node if it reaches at most half of an endpoint's checkers. In that
+// view, the node checks the endpoint itself. Otherwise the result is nil.
+func (v *View) IfCutOffFrom(checkers []string) *View {
+	reached := 0
+	for _, id := range checkers {
+		if !slices.Contains(v.unreached, id) {
+			reached++
+		}
 	}
-	return v
+	if 2*reached > len(checkers) {
+		return nil
+	}
+	return v.alone
 }
 
 func (v *View) add(p Peer) {

@@ -62,13 +62,18 @@ func (m *membership) probe(ctx context.Context, s *serfInstance, name string) bo
 }
 
 // HearsNobody reports whether packets have stopped arriving. A connected node gets at least the answer to its own probe
-// in each probe interval. A node that is cut off knows this within seconds, but can take a minute to mark all other
-// nodes as failed.
+// in each probe interval.
 func (m *Mesh) HearsNobody(now time.Time) bool {
 	p := &m.members.packetTimes
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.latest.IsZero() && now.Sub(p.latest) > 2*m.members.timing.probeInterval
+}
+
+// MissesAnswers reports whether this node's recent probes suggest that it can't reach a part of the mesh.
+func (m *Mesh) MissesAnswers() bool {
+	s := m.members.serf.Load()
+	return s != nil && s.serf().Memberlist().GetHealthScore() > 0
 }
 
 // packetTimes records when the last packet came from each address.

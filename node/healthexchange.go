@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -45,13 +46,14 @@ type healthExchange struct {
 	knownAt    time.Time
 	knownOf    [3]uint64 // revisions of what it was made of
 	shunned    string    // the result of revoked that it was made of
-	isCutOff   bool      // whether it was made while no other node was heard
+	missing    []string  // the unreached nodes that it was made of
 	understood int       // see the function understood
 	living     int       // nodes, this one included
 
 	requests uint64    // received until usedAt
 	usedAt   time.Time // when one was last seen
 
+	unreached unreachedNodes
 	reporting failover.Reporting
 	loads     failover.LoadSender
 	breakers  failover.OpenBreakers
@@ -59,6 +61,9 @@ type healthExchange struct {
 
 // run exchanges health until ctx ends.
 func (x *healthExchange) run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { x.unreached.watch(ctx, x.mesh) })
 	var reported time.Time
 	var former formerNodes
 	cleaned := time.Now()
@@ -67,6 +72,7 @@ func (x *healthExchange) run(ctx context.Context) {
 			cleaned = now
 			x.cleanFormerNodes(&former)
 		}
+		x.noteIsolation(now)
 		if changed := x.updateMesh(now); changed {
 			x.plane.SetMesh(x.known)
 		}
@@ -126,8 +132,8 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.shunned, x.known = name, nil
 		}
 	}
-	if isCutOff := x.mesh.HearsNobody(now); isCutOff != x.isCutOff {
-		x.isCutOff = isCutOff
+	if missing := x.unreached.names(); !slices.Equal(missing, x.missing) {
+		x.missing = missing
 		x.known = nil
 	}
 	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
@@ -136,6 +142,17 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 	}
 	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
 	return true
+}
+
+// noteIsolation marks all other nodes as unreached if this node hears nobody. That is faster than pinging them.
+func (x *healthExchange) noteIsolation(now time.Time) {
+	if x.living > 1 && x.mesh.HearsNobody(now) {
+		for _, info := range x.members.all() {
+			if info.alive() && !info.member.Self {
+				x.unreached.add(now, info.member.Name)
+			}
+		}
+	}
 }
 
 // meshSnapshot returns what the data plane needs to know about the live nodes and the doubted gateways.
@@ -170,25 +187,15 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 			m.SharedStickyName = true
 		}
 	}
-	if x.isCutOff {
-		m.Words = ^m.Words
-	}
+	m.Words += xxhash.Sum64String(strings.Join(x.missing, "/"))
 	m.LostRegions = lostRegions(all)
 	if len(m.Doubted) > 0 {
-		m.ViewWithDoubted = x.viewOf(own, peers)
+		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(x.missing)
 		peers = slices.DeleteFunc(peers, func(p failover.Peer) bool { return !m.Doubted[p.ID].IsZero() })
 	}
 	x.living = len(peers) + 1
-	m.View = x.viewOf(own, peers)
+	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(x.missing)
 	return m
-}
-
-func (x *healthExchange) viewOf(own failover.Peer, peers []failover.Peer) *failover.View {
-	view := failover.NewView(own, peers).WithHeartbeats(&x.health.Partners)
-	if x.isCutOff {
-		return view.WhileCutOff()
-	}
-	return view
 }
 
 // sharesStickyName reports whether a node of that build uses one default name for the sticky cookies of all upstreams.

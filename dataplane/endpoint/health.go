@@ -36,6 +36,7 @@ type health struct {
 	earlyAt    time.Time // start of the latest check that ran early because requests piled up
 	ownCheckAt time.Time // start of the latest check that this node ran without being assigned
 	loggedLast failover.Status
+	wasFailing bool      // the reports of the last evaluation have ruled the endpoint out
 	failedAt   time.Time // when the reports last said that the checks fail
 	failure    string    // the reason that they gave
 }
@@ -108,9 +109,12 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 // keepFailure keeps an unhealthy endpoint out of use while other nodes take over its checks and have no result yet.
 // health.mu is held.
 func (h *health) keepFailure(now time.Time, spec *routetable.HealthCheck, reports failover.EndpointReports, d failover.Decision) failover.Decision {
+	if h.wasFailing { // the last evaluation may be long ago if the process was paused
+		h.failedAt = now
+	}
+	h.wasFailing = d.Checks
 	switch {
 	case d.Checks:
-		h.failedAt = now
 		h.failure = d.Reason
 	case spec == nil || reports.AnyCheck(failover.CheckUp):
 		h.failedAt = time.Time{}
@@ -161,10 +165,10 @@ func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bo
 // reports returns what the nodes of the region report on the endpoint. This node's own
 // report gets the result of its latest check, which the mesh may not know yet.
 func (e *Endpoint) reports(now time.Time, service *routetable.Service, view *failover.View, check failover.Check) failover.EndpointReports {
-	if e.isUsedDirectly(service) {
-		view = view.ForDirectUse()
-	}
 	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), CheckInterval(service))
+	if alone := view.IfCutOffFrom(reports.Checkers); alone != nil && service.Check != nil && e.isUsedDirectly(service) {
+		return e.reports(now, service, alone, check)
+	}
 	for i := range reports.Witnesses {
 		if own := &reports.Witnesses[i]; own.ID == reports.Self {
 			own.Check = check.Verdict

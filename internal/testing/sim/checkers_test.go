@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -44,13 +45,22 @@ func TestAnUnhealthyEndpointStaysOutOfUseWhileAnotherNodeTakesOverItsChecks(t *t
 
 // Three nodes check an endpoint, so the other nodes of the region depend on their reports.
 func TestANodeThatIsCutOffChecksItsEndpointsItself(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { checkHungEndpointInSplitRegion(t, 1, 10*time.Second) })
+	t.Run("in a pair", func(t *testing.T) { checkHungEndpointInSplitRegion(t, 2, 14*time.Second) })
+}
+
+// checkHungEndpointInSplitRegion splits eight nodes into groups while an endpoint begins to hang.
+func checkHungEndpointInSplitRegion(t *testing.T, groupSize int, detection time.Duration) {
+	t.Helper()
 	s := &shape{
 		regions: []string{"eu"}, profile: "lan", largeMesh: 64,
 		servers: []place{{0, "10.1.0.1"}, {0, "10.1.0.2"}},
 		latency: [][]time.Duration{{time.Millisecond / 2}},
 	}
-	for i := range 6 {
+	groups := map[string]int{} // by address, from 1
+	for i := range 8 {
 		s.nodes = append(s.nodes, place{0, fmt.Sprintf("10.0.0.%d", i+1)})
+		groups[s.nodes[i].ip] = 1 + i/groupSize
 	}
 	withTraffic(t, 1, s, func(tr *traffic) {
 		var objects routetable.Spec
@@ -60,13 +70,11 @@ func TestANodeThatIsCutOffChecksItsEndpointsItself(t *testing.T) {
 			tr.log.fail("the upstream is not applied: %v", err)
 		}
 		tr.pass(warmUp)
-		tr.change(func(t *truth) {
-			for node := range s.nodes {
-				t.isolated[node] = true
-			}
-		})
 		tr.servers[0].become(serverHung)
-		tr.pass(10 * time.Second)
+		tr.net.SetPaths(func(from, to string) meshtest.Path {
+			return meshtest.Path{Blocked: groups[from] > 0 && groups[to] > 0 && groups[from] != groups[to]}
+		})
+		tr.pass(detection)
 		for node := range s.nodes {
 			tr.clients.Go(func() {
 				if x := tr.send(v.request(node)); x.status != http.StatusOK || x.took() > longestDelay {
