@@ -63,5 +63,8 @@ func (u *unreachedNodes) forgetBefore(t time.Time) {
 func (u *unreachedNodes) names() []string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if len(u.missedAt) == 0 { // the usual case allocates nothing
+		return nil
+	}
 	return slices.Sorted(maps.Keys(u.missedAt))
 }
