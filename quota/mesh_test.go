@@ -1,6 +1,7 @@
 package quota_test
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -54,9 +55,7 @@ func newMesh(tb testing.TB, n int, limits ...*quota.Limit) *mesh {
 }
 
 func (m *mesh) boot(i int) {
-	at := m.now + m.offset[i]
-	m.engines[i] = quota.New(at, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
-	m.engines[i].Configure(at, m.limits)
+	m.newEngine(i)
 	m.members(i, func(int) quota.MemberState { return quota.Alive })
 	m.next[i] = m.now
 }
@@ -64,8 +63,15 @@ func (m *mesh) boot(i int) {
 // restartAlone replaces a node with a new process that knows no other node yet.
 func (m *mesh) restartAlone(i int) {
 	m.incs[i]++
-	m.engines[i] = quota.New(m.now, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
-	m.engines[i].Configure(m.now, m.limits)
+	m.newEngine(i)
+}
+
+// newEngine replaces the engine of a node. It deletes the former engine's answers, because the tickets begin again.
+func (m *mesh) newEngine(i int) {
+	at := m.now + m.offset[i]
+	m.engines[i] = quota.New(at, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
+	m.engines[i].Configure(at, m.limits)
+	maps.DeleteFunc(m.answers, func(t quota.Ticket, _ quota.Decision) bool { return t>>32 == quota.Ticket(i) })
 }
 
 // change replaces the limits at all nodes.
