@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"cmp"
 	"math"
 	"time"
 
@@ -87,11 +86,14 @@ func (e *Engine) visitDue(now time.Duration, members *membership) {
 	})
 }
 
-// refreshSlotLimit gives a changed concurrency limit to an entry. Usually the next request does that, but a lease or a
-// queue can outlast the last request by long. en is locked.
+// refreshSlotLimit gives a changed concurrency limit to an entry, which then reports. Usually the next request does that,
+// but a lease or a queue can outlast the last request by long. en is locked.
 func (e *Engine) refreshSlotLimit(en *entry) {
-	if en.slots != nil {
-		en.limit = cmp.Or(e.homes.limits[en.limit.id()], en.limit)
+	if en.slots == nil {
+		return
+	}
+	if l := e.homes.limits[en.limit.id()]; l != nil && l != en.limit {
+		en.rescale(l)
 	}
 }
 
@@ -180,7 +182,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	r := en.makeReport(now, to)
 	e.tellSuccessors(now, en, members)
-	tiny := len(members.live) > 1 && en.limit.Rate/float64(members.known)*members.period.Seconds() < 0.5
+	hasFewTokens := en.slots == nil && len(members.live) > 1 && en.limit.Rate/float64(members.known)*members.period.Seconds() < 0.5
 	if to != e.self { // to check whether it was answered
 		e.schedule(en, now+idlePeriods*members.period)
 	}
@@ -190,7 +192,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 		e.outbox.write(out, h, to.id, r.Append)
 		return
 	}
-	if trip := time.Duration(e.roundTrips.mean.Load()); tiny && trip > 0 {
+	if trip := time.Duration(e.roundTrips.mean.Load()); hasFewTokens && trip > 0 {
 		// Answered after a round trip: otherwise the home would get every scarce token
 		// first.
 		e.ownReports = append(e.ownReports, ownReport{now + trip, en, r})

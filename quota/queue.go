@@ -114,8 +114,9 @@ func (pool *keyPool) offerInTurn(k Key, budget float64, heardSince time.Duration
 	}
 	next.rate++
 	pool.leasedRate++
+	isScarce := pool.demand > budget
 	return next.node, wire.Grant{
 		Key: uint64(k), Seq: next.seq, Count: next.charged, Rate: next.rate,
-		Saturated: next.rate < float64(next.demand), Crowded: pool.demand > budget,
+		Saturated: isScarce && next.rate < float64(next.demand), Crowded: isScarce,
 	}
 }

@@ -46,8 +46,9 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 		pool.updateLead(holder, had, passed, budget, wasIdle)
 		holder.rate, owed, g.Crowded = pool.divideQueue(holder, want, kept, budget)
 		g.Tokens = -owed
-		g.Saturated = holder.rate < float64(holder.demand)
-		if g.Saturated && r.Starving {
+		lacksSlots := holder.rate < float64(holder.demand)
+		g.Saturated = lacksSlots && pool.demand > budget
+		if lacksSlots && r.Starving {
 			recall = pool.recallCandidate(now, holder, budget)
 		}
 	} else {

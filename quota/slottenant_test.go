@@ -3,6 +3,7 @@ package quota_test
 import (
 	"cmp"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -193,5 +194,20 @@ func TestShortRequestsThatMoveBetweenNodesAreNotRejected(t *testing.T) {
 		if s.rejected > 0 {
 			t.Errorf("seed %d: %d requests were rejected at 80 %% of the limit", seed, s.rejected)
 		}
+	}
+}
+
+func TestTheHomeGivesItselfASlotWithoutWaitingForARoundTrip(t *testing.T) {
+	l := slots(4)
+	m := newMesh(t, 3, l)
+	m.distance = func(int, int) time.Duration { return 70 * ms }
+	a := ask(l, "acme")
+	home := m.home(a)
+	for i := range 10 { // the node measures round trips with the keys of other homes
+		m.acquire(home, ask(l, strconv.Itoa(i)))
+	}
+	began := m.now
+	if !m.acquire(home, a) || m.now-began > 20*ms {
+		t.Errorf("the request was not admitted within 20ms, but decided after %v", m.now-began)
 	}
 }
