@@ -57,6 +57,25 @@ func (e *Engine) noteReplacement(now time.Duration, gone *peer, added []*peer) {
 	}
 }
 
+// reportLostCounts reports on the keys that a failure has moved, if this node knows that most of their burst is used.
+// A new home assumes a lost count only for the keys that it hears of soon after the failure: see assumeLostCount.
+func (e *Engine) reportLostCounts(now time.Duration, last, members *membership) {
+	if members.lastFailureAt != now {
+		return
+	}
+	for i := range e.table.shards {
+		for _, en := range e.table.shards[i].entries() {
+			en.mu.Lock()
+			isMostlyUsed := en.slots == nil && !en.limit.Local && !en.limit.durable() && en.estimatePool(now) < en.limit.Burst/2
+			if isMostlyUsed && last.homeOf(en.key) != members.homeOf(en.key) {
+				en.reportDue = true
+				e.outbox.queueReport(en)
+			}
+			en.mu.Unlock()
+		}
+	}
+}
+
 // crashOf returns the message about a crash, which is a holding without a key or a limit.
 func crashOf(p *peer) wire.Handover {
 	return wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}

@@ -251,3 +251,23 @@ func TestARemovedNodeLosesItsSlotsAfterTheKeyHasMoved(t *testing.T) {
 		m, _ = meshWithoutHome(t, a, l)
 	}
 }
+
+func TestAUsedUpBurstIsNotRefilledIfItsClientPausesDuringTheTakeover(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	for name, used := range map[string]int{"used up": 30, "hardly used": 3} {
+		t.Run(name, func(t *testing.T) {
+			m := newMesh(t, 3, l)
+			a := ask(l, "acme")
+			home := m.home(a)
+			m.send(m.notHome(a), a, used, 20*ms)
+			m.cut = func(from, to int) bool { return from == home || to == home }
+			m.setState(home, quota.Failed)
+			m.run(5 * time.Second)
+			admitted := m.spend((home+2)%3, a)
+			unused := int(l.Burst) - used
+			if admitted > unused+7 || admitted < unused*3/4 {
+				t.Errorf("%d more requests are admitted, although %d tokens were left", admitted, unused)
+			}
+		})
+	}
+}

@@ -209,6 +209,7 @@ func (e *Engine) refreshMembership(now time.Duration) {
 	if !slices.Equal(members.live, last.live) {
 		e.beginMove(last)
 		e.redirectWaiters(last, members)
+		e.reportLostCounts(now, last, members)
 	}
 	if members.retired && last.retired { // a node that has just joined has missed the farewell
 		e.sendBatch(now, handoverBatch{farewells: farewellsTo(differences(members.live, last.live))})

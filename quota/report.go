@@ -233,7 +233,7 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 	case e.rarelyUsed(now, members):
 		e.reportDue, e.releaseDue = true, true
 		return 0
-	case !noRequests || e.admitted > e.charged || e.slots != nil && (e.slots.used > 0 || e.seq > e.ackSeq && !e.released):
+	case !noRequests || e.admitted > e.charged || e.slots != nil && e.slots.used > 0 || e.seq > e.ackSeq && !e.released:
 		e.reportDue = now >= e.denyUntil
 		if idle && now-e.lastRequest > leaseTTL { // neither answers nor requests
 			if now-e.lastRequest > forgetUnreported {

@@ -284,9 +284,15 @@ func (e *entry) timeUntil(now time.Duration, cost int64, members *membership) ti
 	case l.Local || e.homeUnreachable(now):
 	case !e.answered:
 		return 0 // the home will answer soon
-	default: // estimate the pool from its last level
-		then := float64(e.poolLevel)*l.Burst - float64(e.admitted-e.charged)
-		left = max(left, min(then+l.Rate*max(0, now-sentAt(e.ackSeq)).Seconds(), l.Burst))
+	default:
+		left = max(left, e.estimatePool(now))
 	}
 	return fromSeconds(max(0, float64(cost)-left) / rate)
+}
+
+// estimatePool returns how many tokens the pool has if no other node has used the key since the home's last answer.
+func (e *entry) estimatePool(now time.Duration) float64 {
+	l := e.limit
+	then := float64(e.poolLevel)*l.Burst - float64(e.admitted-e.charged)
+	return min(then+l.Rate*max(0, now-sentAt(e.ackSeq)).Seconds(), l.Burst)
 }
