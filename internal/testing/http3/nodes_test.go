@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+	quichttp3 "github.com/quic-go/quic-go/http3"
 
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
@@ -95,7 +96,11 @@ func TestChangesAndADrainFailNoRequest(t *testing.T) {
 		client := s.client(config)
 		clients.Go(func() {
 			for ; !isOver.Load(); served.Add(1) {
-				if _, err := s.post(client, n.Listen.HTTPS, 20<<10); err != nil {
+				_, err := s.post(client, n.Listen.HTTPS, 20<<10)
+				if isClosedByClient(err) {
+					_, err = s.post(client, n.Listen.HTTPS, 20<<10)
+				}
+				if err != nil {
 					t.Error(err)
 				}
 			}
@@ -112,6 +117,13 @@ func TestChangesAndADrainFailNoRequest(t *testing.T) {
 	}
 	check(t, n.Admin.Drain(t.Context()))
 	poll.Until(t, "the clients keep opening new connections", func() bool { return handshakes.Load() > 10*connections })
+}
+
+// isClosedByClient reports whether the client has closed its own connection under a request. The client of quic-go
+// does that if GOAWAY arrives after it has opened a stream, but before it counts that stream as active.
+func isClosedByClient(err error) bool {
+	closed, ok := errors.AsType[*quichttp3.Error](err)
+	return ok && !closed.Remote && closed.ErrorCode == quichttp3.ErrCodeNoError
 }
 
 func TestAStoppingNodeFinishesAnUpload(t *testing.T) {
