@@ -146,6 +146,12 @@ func (mesh *meshState) isReachable(id NodeID) bool {
 	return p != nil && p.state == Alive
 }
 
+// isCutOff reports whether a node is suspect or has failed.
+func (mesh *meshState) isCutOff(id NodeID) bool {
+	p := mesh.peers[id]
+	return p != nil && (p.state == Suspect || p.state == Failed)
+}
+
 // newKeyPool returns the pool of a key whose home this node has just become. If another node
 // may have been the home and could not hand over, the pool starts with one node's part of
 // the burst, and leases that nodes report are continued. Slots in use are reported by their holders.

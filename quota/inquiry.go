@@ -184,7 +184,7 @@ func (e *Engine) askForTokens(now time.Duration, k Key, pool *keyPool) (asked bo
 func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked bool) {
 	mesh := e.homes.meshState(now, k)
 	reserve := pool.standingReserve(&mesh)
-	room := pool.budget(&mesh) - reserve
+	room := pool.budget(&mesh) - reserve + pool.sharesOutsideBudget(&mesh)
 	needed, unmet := pool.slotNeeds()
 	if mesh.fractionRising && unmet == 0 { // the budget still leaves out the shares of the nodes that have just returned
 		room = float64(pool.limit.Slots) - pool.recovery().silentRate - reserve

@@ -136,3 +136,15 @@ func (pool *keyPool) standingReserve(mesh *meshState) float64 {
 	}
 	return float64(share * nodes)
 }
+
+// sharesOutsideBudget returns how many of the leased slots are the standing shares of nodes that count as unreachable.
+// At the end of a partition, the reports of such nodes arrive before the budget includes their shares again.
+func (pool *keyPool) sharesOutsideBudget(mesh *meshState) (slots float64) {
+	share := float64(pool.limit.standingShare(mesh.known, mesh.cooperative))
+	for i := range pool.holders {
+		if holder := &pool.holders[i]; holder.leased && mesh.isCutOff(holder.node) {
+			slots += min(holder.rate, share)
+		}
+	}
+	return slots
+}

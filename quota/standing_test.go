@@ -113,3 +113,26 @@ func TestANodeThatHasAskedForNoSlotsGetsItsStandingShareWhenItIsCutOff(t *testin
 		t.Error("the only request is rejected")
 	}
 }
+
+// The reports of the other nodes arrive while the home still takes them for unreachable.
+func TestNodesKeepTheirStandingSharesWhenAPartitionEndsForAMoment(t *testing.T) {
+	l := slots(200)
+	m := newMesh(t, 5, l)
+	a := ask(l, "acme")
+	home := m.home(a)
+	isCutOff := true
+	m.cut = func(from, to int) bool { return isCutOff && (from == home || to == home) }
+	m.members(home, func(int) quota.MemberState { return quota.Suspect })
+	others := []int{(home + 1) % 5, (home + 2) % 5, (home + 3) % 5, (home + 4) % 5}
+	for _, node := range others {
+		m.fill(node, a, 1)
+	}
+	isCutOff = false
+	m.run(1200 * ms)
+	isCutOff = true
+	for _, node := range others {
+		if got := m.send(node, a, 4, ms); got != 4 {
+			t.Errorf("node %d admits %d of 4 requests, although its standing share is 8", node+1, got)
+		}
+	}
+}
