@@ -124,7 +124,24 @@ func (e *Engine) ForgetRecord(r Record) {
 func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	return e.homes.mergeRecord(now-e.epoch, wallTime, r)
+	isNew := e.homes.mergeRecord(now-e.epoch, wallTime, r)
+	if isNew {
+		e.homes.recordSum(now-e.epoch, r.Key)
+	}
+	return isNew
+}
+
+// recordSum has the home write a new record if its pool has counted more than any record shows. After a partition, only
+// the pool has the sum of what both sides have used, but the next home would go by the largest record.
+func (hs *homes) recordSum(now time.Duration, k Key) {
+	pool := hs.byKey[k]
+	if pool == nil || !pool.hasOwnUse || hs.members.homeOf(k) != hs.self {
+		return
+	}
+	if _, ok := hs.unrecorded[k]; !ok && pool.taken(now) >= hs.records.taken(k, hs.wallClock.at(now), pool.limit)+1-epsilon {
+		pool.charged++ // a record replaces another only if its count is higher
+		hs.unrecorded[k] = struct{}{}
+	}
 }
 
 // newRecord returns the record of k; false if it is outdated or its pool is gone.

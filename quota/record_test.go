@@ -198,3 +198,26 @@ func TestAHomeCountsAllThatTheOtherSideOfAPartitionHasUsed(t *testing.T) {
 		t.Errorf("%d of 1,000 tokens are left after the sides have used 100 and 600", got)
 	}
 }
+
+func TestTheUseOfBothSidesOfAPartitionSurvivesARestart(t *testing.T) {
+	l := daily()
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	wall := time.Unix(1_800_000_000, 0)
+	m.charge(home, a, quota.ChargeReservation, 100)
+	m.engines[home].NewRecords(m.now, wall, nil)
+	other := quota.NodeID(m.notHome(a) + 1)
+	m.engines[home].MergeRecord(m.now, wall, quota.Record{Key: a.Key, Limit: l.RecordID(), Home: other, Charged: 300, Taken: 300, At: wall})
+	m.engines[home].NewRecords(m.now, wall, nil)
+	saved := m.engines[home].Records(nil)
+	m.incs[home]++
+	m.boot(home)
+	for _, r := range saved {
+		m.engines[home].MergeRecord(m.now, wall, r)
+	}
+	m.run(4 * time.Second)
+	if got := m.charge(home, a, quota.ChargeCall, 0).Remaining; got != 600 {
+		t.Errorf("%d of 1,000 tokens are left after the sides have used 100 and 300", got)
+	}
+}
