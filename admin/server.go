@@ -243,6 +243,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	post("/v1/chaos/clock", withBody(s.clock))
 	post("/v1/nodes/{name}/drain", s.rotate(true))
 	post("/v1/nodes/{name}/undrain", s.rotate(false))
+	if node, ok := s.node.(FailedMemberLister); ok {
+		get("/v1/mesh/failed", listFailedMembers(node))
+	}
 	if node, ok := s.node.(MemberRemover); ok {
 		post("/v1/nodes/{name}/remove", removeMember(node))
 	}

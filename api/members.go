@@ -5,6 +5,12 @@ import (
 	"net/url"
 )
 
+// FailedMembers returns the failed members, including those that only other nodes list because they failed before the
+// client's node joined. Nodes before version 0.5.0 do not have this call.
+func (c *Client) FailedMembers(ctx context.Context) ([]Member, error) {
+	return get[[]Member](ctx, c, "/v1/mesh/failed", nil)
+}
+
 // RemoveNode removes a member that has failed or left from the member list of all nodes, and
 // returns the member as it was last known. The error is a *Problem with status 409 if the
 // member is alive.

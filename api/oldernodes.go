@@ -28,7 +28,7 @@ func versionOfPath(path string) string {
 		return false
 	}
 	switch {
-	case under("/v1/certificates/forget"):
+	case under("/v1/certificates/forget", "/v1/mesh/failed"):
 		return "0.5.0"
 	case under("/v1/features/"), under("/v1/nodes/") && strings.HasSuffix(path, "/remove"):
 		return "0.4.0"

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -25,9 +26,18 @@ func newMeshCalls(self *localNode, mesh *meshRef, members *members) *meshCalls {
 // the results by node name. Failed nodes are called too: they may be unreachable only for
 // gossip. See gossip.Config.Services.
 func (c *meshCalls) callAll(ctx context.Context, service string, request []byte) []calls.Result {
+	return c.callByStatus(ctx, service, request, api.MemberAlive, api.MemberFailed)
+}
+
+// callLive is like callAll, but does not wait for failed nodes.
+func (c *meshCalls) callLive(ctx context.Context, service string, request []byte) []calls.Result {
+	return c.callByStatus(ctx, service, request, api.MemberAlive)
+}
+
+func (c *meshCalls) callByStatus(ctx context.Context, service string, request []byte, statuses ...string) []calls.Result {
 	var nodes []calls.Node
 	for _, m := range c.mesh.Members() { // sorted by name
-		if m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
+		if m.Node && slices.Contains(statuses, m.Status) {
 			nodes = append(nodes, calls.Node{Name: m.Name, Region: m.Region, Alive: m.Status == api.MemberAlive})
 		}
 	}

@@ -140,6 +140,8 @@ func (n *Node) services() map[string]gossip.Service {
 		endpointService: n.serveEndpoint,
 		acmeService:     func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
+		failedMembersService: func([]byte) ([]byte, error) { return json.Marshal(n.ownFailedMembers()) },
+
 		removeKeyService: n.serveRemoveKey,
 		challengeService: func(q []byte) ([]byte, error) { return n.dns.serveChallenges(q) },
 

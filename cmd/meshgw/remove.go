@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,8 +21,9 @@ trying to reconnect to them, and commands such as 'routes apply --wait all' and
 'keys rotate' no longer wait for them. If one of the members can't be removed, the
 command still removes the others, and exits with status 1.
 
-With --failed, the command removes every member that the node at --admin lists as failed.
-Don't use it during a network partition, when running nodes are listed as failed too.
+With --failed, the command removes every failed member, including those that failed before
+the node at --admin joined. Don't use it during a network partition, when running nodes are
+listed as failed too.
 
 Without --revoke, a running node can't be removed, and a removed node joins again if it is
 started again.
@@ -57,20 +59,29 @@ while they keep serving. All of them must be running, and must have been set up 
 }
 
 func removeFailed(cmd *cobra.Command, client *api.Client) error {
-	mesh, err := client.Mesh(cmd.Context())
+	members, err := client.FailedMembers(cmd.Context())
+	if isTooOld(err) {
+		members, err = listedMembers(cmd.Context(), client)
+	}
 	if err != nil {
 		return err
 	}
 	var names []string
-	for _, member := range mesh.Members {
+	for _, member := range members {
 		if member.Status == api.MemberFailed {
-			names = append(names, member.Node.Name)
+			names = append(names, member.Name)
 		}
 	}
 	if len(names) == 0 {
 		printf(cmd.OutOrStdout(), "no member has failed\n")
 	}
 	return removeNodes(cmd, client, names)
+}
+
+// listedMembers returns the members that the client's node lists itself.
+func listedMembers(ctx context.Context, client *api.Client) ([]api.Member, error) {
+	status, err := client.Status(ctx)
+	return status.Members, err
 }
 
 // removeNodes removes the members one after the other. It continues if the node refuses to remove a member, and stops

@@ -216,6 +216,10 @@ func nodeCalls() []call {
 		{pattern: "POST /v1/nodes/{name}/drain", id: "drainNode", result: api.Node{}, params: name, statuses: remote, about: "Take the named node out of rotation."},
 		{pattern: "POST /v1/nodes/{name}/undrain", id: "undrainNode", result: api.Node{}, params: name, statuses: remote, about: "Put the named node back into rotation."},
 		{
+			pattern: "GET /v1/mesh/failed", id: "listFailedMembers", result: []api.Member{},
+			about: "List the failed members. The node also asks the other nodes, which know the members that failed before it joined.",
+		},
+		{
 			pattern: "POST /v1/nodes/{name}/remove", id: "removeNode", result: api.Member{}, params: name, about: "Remove a node that has failed or left from the mesh.",
 			statuses: statuses{404: unknown, 409: "The node is alive.", 503: "The removal may not have reached the other nodes."},
 		},

@@ -95,3 +95,35 @@ func TestStatusShowsTheVersionAndCommitThatTheProgramPrints(t *testing.T) {
 		t.Errorf("got %q, %v, want the text %q", out, err, version)
 	}
 }
+
+func TestANodeRemovesMembersThatFailedBeforeItJoined(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	all := []*process{a}
+	for _, name := range []string{"b", "c", "d"} {
+		all = append(all, w.start(name, "--join", a.listen.Gossip))
+	}
+	allSee(t, 30*time.Second, all...)
+	for _, p := range all[1:] {
+		p.kill()
+	}
+	listsAsFailed := func(count int) func() error {
+		return func() error {
+			if out, err := a.typed("meshgw members"); err != nil || strings.Count(out, " failed ") != count {
+				return fmt.Errorf("exit code %d: %s", exitCode(err), out)
+			}
+			return nil
+		}
+	}
+	eventually(t, time.Minute, "three nodes are listed as failed", listsAsFailed(3))
+	replacement := w.start("e", "--join", a.listen.Gossip)
+	if out, err := replacement.typed("meshgw remove b"); err != nil || out != "b was removed from the mesh\n" {
+		t.Errorf("got %q, %v, want b removed", out, err)
+	}
+	out, err := replacement.typed("meshgw remove --failed")
+	if err != nil || !strings.HasSuffix(out, "c was removed from the mesh\nd was removed from the mesh\n") {
+		t.Errorf("got %q, %v, want c and d removed", out, err)
+	}
+	eventually(t, time.Minute, "no node is listed as failed", listsAsFailed(0))
+}
