@@ -235,6 +235,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		if hs.self.retired { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
 		}
+		hs.chargeLeases(k, pool)
 		if _, ok := hs.unrecorded[k]; ok && !hs.wallClock.wallTime.IsZero() { // a later record would include the new home's use
 			hs.newRecord(now, hs.wallClock.at(now), k)
 		}
@@ -270,6 +271,17 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	}
 	handover.Missing += pool.movingOverdraft(now)
 	return handover
+}
+
+// chargeLeases counts the leased tokens of a long quota as used, so that the handover and the last record include them.
+func (hs *homes) chargeLeases(k Key, pool *keyPool) {
+	for i := range pool.holders {
+		if holder := &pool.holders[i]; holder.tokens >= 1-epsilon {
+			pool.charged += int64(holder.tokens + epsilon)
+			holder.tokens = 0
+			hs.unrecorded[k] = struct{}{}
+		}
+	}
 }
 
 // nextHandoverSeq returns a new sequence number. The time is not enough, because a node may hand over several parts of

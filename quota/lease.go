@@ -56,7 +56,7 @@ func (e *entry) calls() *callState {
 type tokenLease struct {
 	isLeased   bool
 	saturated  bool  // more reports would not help: see wire.Grant
-	perRequest bool  // the lease has single tokens and no rate
+	isPrepaid  bool  // all unreported tokens came from the lease, so the home has taken them out of its pool
 	released   bool  // the lease was given back, and the home has not answered yet
 	credit     int32 // tokens that were charged and given back, such as for requests that another limit denied later; spent first
 
@@ -161,8 +161,12 @@ func (e *entry) spend(cost int64) {
 		e.credit = 0
 		e.bucket.tokens -= float64(cost)
 		e.admitted += cost
+		e.isPrepaid = e.isPrepaid && e.isLeased && e.bucket.has(0) && e.seq == e.ackSeq // a report gives unused tokens back
 	}
 }
+
+// isPerRequest reports whether a lease has single tokens and no rate.
+func (e *entry) isPerRequest() bool { return e.slots == nil && e.rate == 0 }
 
 // refund gives cost back. As the home may have charged it already, it becomes credit for
 // the next request here.

@@ -180,6 +180,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	if e.leaving && (en.slots == nil || en.slots.used == 0) {
 		en.releaseDue = true
 	}
+	en.skipPrepaid(now, to, members)
 	r := en.makeReport(now, to)
 	e.tellSuccessors(now, en, members)
 	hasFewTokens := en.slots == nil && len(members.live) > 1 && en.limit.Rate/float64(members.known)*members.period.Seconds() < 0.5

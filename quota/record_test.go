@@ -1,6 +1,7 @@
 package quota_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -219,5 +220,24 @@ func TestTheUseOfBothSidesOfAPartitionSurvivesARestart(t *testing.T) {
 	m.run(4 * time.Second)
 	if got := m.charge(home, a, quota.ChargeCall, 0).Remaining; got != 600 {
 		t.Errorf("%d of 1,000 tokens are left after the sides have used 100 and 300", got)
+	}
+}
+
+// A node reports a request of a long quota up to 300 ms after it has admitted it.
+func TestRequestsJustBeforeAMoveAreCountedOnce(t *testing.T) {
+	l := rate("l", 40.0/86400, 40)
+	for seed := range uint64(200) {
+		joins := int(seed / 12 % 2)
+		b := newBatch(t, l, joins, 1-joins, seed)
+		a := ask(l, strconv.FormatUint(seed, 10))
+		b.run(b.changesAt[stayingNodes] - 100*ms - time.Duration(b.rng.IntN(300))*ms - b.now)
+		for node := range stayingNodes {
+			b.take(node, a)
+		}
+		b.run(4 * time.Second)
+		b.gossipRecords(b.engines[stayingNodes])
+		if got := b.spend(0, a); got != 38 {
+			t.Errorf("seed %d, %d joins: %d more requests are admitted after 2 of 40", seed, joins, got)
+		}
 	}
 }

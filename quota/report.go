@@ -100,6 +100,14 @@ func (e *entry) formerHomeAnswersBy(home *peer, members *membership) time.Durati
 	return e.reportedAt() + min(time.Duration(former.mean.Load())+minWait, maxWait/2)
 }
 
+// skipPrepaid keeps a new home from charging the tokens of a long quota that came from the former home's lease. The
+// former home has charged them when it handed the key over: see chargeLeases.
+func (e *entry) skipPrepaid(now time.Duration, home *peer, members *membership) {
+	if e.isPrepaid && e.limit.durable() && e.homeNode != home && e.homeNode.cooperates && members.changesInOrder(now) {
+		e.confirmWithoutLevel(e.admitted)
+	}
+}
+
 // makeReport returns the next report to homeNode. If a release is due, it ends the lease.
 func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 	e.demand.estimate(now)
@@ -182,7 +190,7 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	}
 	since := max(0, now-sentAt(g.Seq)).Seconds()
 	e.bucket = bucket{g.Tokens + g.Rate*since - float64(e.admitted-g.Count), now}
-	e.perRequest = g.Rate == 0
+	e.isPrepaid = e.bucket.has(0)
 	e.size = float32(max(g.Tokens, float64(e.maxCost)) + g.Rate*2*members.period.Seconds())
 	e.fallbackTokens = float32(math.Floor(initialTokens(e.limit, members.known)*g.Level + epsilon))
 	if e.limit.Hold == 0 && g.Level*e.limit.Burst >= float64(members.known) { // the next request can't wait for a token

@@ -279,7 +279,7 @@ func (e *entry) timeUntil(now time.Duration, cost int64, members *membership) ti
 	l, left := e.limit, e.bucket.tokens
 	rate := l.Rate // tokens/s that the next node to report can get
 	switch {
-	case e.isLeased && !e.perRequest:
+	case e.isLeased && !e.isPerRequest():
 		rate = max(float64(e.rate), l.Rate/float64(members.known))
 	case l.Local || e.homeUnreachable(now):
 	case !e.answered:

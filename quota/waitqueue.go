@@ -445,7 +445,7 @@ func (e *entry) mayWait(now time.Duration) bool {
 
 // isUsedUp reports whether the home has said that asking for more is in vain.
 func (e *entry) isUsedUp(now time.Duration) bool {
-	return now < e.denyUntil || e.isLeased && !e.perRequest && e.saturated
+	return now < e.denyUntil || e.isLeased && !e.isPerRequest() && e.saturated
 }
 
 // maxWaiting is how many requests may wait: many only if the home probably has enough
