@@ -134,6 +134,7 @@ func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover
 		return
 	}
 	hs.chargeHandover(now, pool, from, m)
+	hs.limitAfterOwnCrash(now, pool)
 }
 
 // receiveRecord merges the handover of a long quota as a record of its sender. The same usage is then not
@@ -162,6 +163,7 @@ func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) 
 	if !m.IsPartial {
 		pool.endLearning()
 	}
+	hs.recordSum(now, k)
 }
 
 func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Handover) {

@@ -57,17 +57,27 @@ func (e *Engine) noteReplacement(now time.Duration, gone *peer, added []*peer) {
 	}
 }
 
-// reportLostCounts reports on the keys that a failure has moved, if this node knows that most of their burst is used.
-// A new home assumes a lost count only for the keys that it hears of soon after the failure: see assumeLostCount.
-func (e *Engine) reportLostCounts(now time.Duration, last, members *membership) {
-	if members.lastFailureAt != now {
+// informRestarted handles nodes that have a new process although they still counted as alive. No key moves, but these
+// nodes have lost the holdings and the counts of their keys.
+func (e *Engine) informRestarted(now time.Duration, restarted []*peer) {
+	if len(restarted) == 0 {
 		return
 	}
+	members := e.membership.Load()
+	if len(e.move.keys) == 0 {
+		e.beginMove(members)
+	}
+	e.reportLostCounts(now, func(k Key) bool { return slices.Contains(restarted, members.homeOf(k)) })
+}
+
+// reportLostCounts reports on the keys whose counts may be lost, if this node knows that most of their burst is used.
+// A home assumes a lost count only for the keys that it hears of soon after the failure: see assumeLostCount.
+func (e *Engine) reportLostCounts(now time.Duration, mayBeLost func(Key) bool) {
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
 			isMostlyUsed := en.slots == nil && !en.limit.Local && !en.limit.durable() && en.estimatePool(now) < en.limit.Burst/2
-			if isMostlyUsed && last.homeOf(en.key) != members.homeOf(en.key) {
+			if isMostlyUsed && mayBeLost(en.key) {
 				en.reportDue = true
 				e.outbox.queueReport(en)
 			}

@@ -271,3 +271,20 @@ func TestAUsedUpBurstIsNotRefilledIfItsClientPausesDuringTheTakeover(t *testing.
 		})
 	}
 }
+
+func TestAUsedUpBurstIsNotRefilledIfItsClientPausesWhileTheHomeCrashesAndRestarts(t *testing.T) {
+	l := rate("l", 0.5, 30)
+	for seed := range uint64(30) {
+		m := newMesh(t, 3, l)
+		m.rng = newRand(seed)
+		m.placeInRegions()
+		a := ask(l, strconv.FormatUint(seed, 10))
+		home := m.home(a)
+		m.send((home+1+int(seed%2))%3, a, 30, 20*ms)
+		m.joinGradually(home)
+		m.run(5 * time.Second)
+		if got := m.spend(home, a); got > 8 {
+			t.Errorf("seed %d: %d more requests are admitted, want at most 8", seed, got)
+		}
+	}
+}

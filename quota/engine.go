@@ -129,8 +129,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	now -= e.epoch
 	missing := maps.Clone(e.peers)
 	delete(missing, e.self.id)
-	var crashed, added []*peer
-	hasRestarted := false
+	var crashed, added, restarted []*peer
 	for _, m := range members {
 		delete(missing, m.ID)
 		if m.ID == e.self.id {
@@ -148,7 +147,9 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			e.tellOfOwnCrash(now, p)
 		}
 		if p.incarnation != m.Incarnation {
-			hasRestarted = hasRestarted || p.live()
+			if p.live() {
+				restarted = append(restarted, p)
+			}
 			p.forgetSilence()
 			p.recentCalls = nil
 			p.retired = false
@@ -171,9 +172,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 		delete(e.peers, id)
 	}
 	e.refreshMembership(now)
-	if hasRestarted && len(e.move.keys) == 0 { // no key moves, but a restarted node needs the holdings again
-		e.beginMove(e.membership.Load())
-	}
+	e.informRestarted(now, restarted)
 	for _, p := range crashed {
 		e.announceCrash(p)
 	}
@@ -209,7 +208,9 @@ func (e *Engine) refreshMembership(now time.Duration) {
 	if !slices.Equal(members.live, last.live) {
 		e.beginMove(last)
 		e.redirectWaiters(last, members)
-		e.reportLostCounts(now, last, members)
+		if members.lastFailureAt == now {
+			e.reportLostCounts(now, func(k Key) bool { return last.homeOf(k) != members.homeOf(k) })
+		}
 	}
 	if members.retired && last.retired { // a node that has just joined has missed the farewell
 		e.sendBatch(now, handoverBatch{farewells: farewellsTo(differences(members.live, last.live))})

@@ -54,11 +54,11 @@ func (e *entry) calls() *callState {
 
 // tokenLease is what a node may admit for a key without asking its home.
 type tokenLease struct {
-	isLeased   bool
-	saturated  bool  // more reports would not help: see wire.Grant
-	isPrepaid  bool  // all unreported tokens came from the lease, so the home has taken them out of its pool
-	released   bool  // the lease was given back, and the home has not answered yet
-	credit     int32 // tokens that were charged and given back, such as for requests that another limit denied later; spent first
+	isLeased  bool
+	saturated bool  // more reports would not help: see wire.Grant
+	isPrepaid bool  // all unreported tokens came from the lease, so the home has taken them out of its pool
+	released  bool  // the lease was given back, and the home has not answered yet
+	credit    int32 // tokens that were charged and given back, such as for requests that another limit denied later; spent first
 
 	bucket         bucket        // tokens of the lease or, without a lease, what may be admitted before the home answers
 	rate           float32       // tokens/s that flow into the lease

@@ -203,23 +203,40 @@ func TestAHomeCountsAllThatTheOtherSideOfAPartitionHasUsed(t *testing.T) {
 func TestTheUseOfBothSidesOfAPartitionSurvivesARestart(t *testing.T) {
 	l := daily()
 	a := ask(l, "acme")
-	m := newMesh(t, 3, l)
-	home := m.home(a)
-	wall := time.Unix(1_800_000_000, 0)
-	m.charge(home, a, quota.ChargeReservation, 100)
-	m.engines[home].NewRecords(m.now, wall, nil)
-	other := quota.NodeID(m.notHome(a) + 1)
-	m.engines[home].MergeRecord(m.now, wall, quota.Record{Key: a.Key, Limit: l.RecordID(), Home: other, Charged: 300, Taken: 300, At: wall})
-	m.engines[home].NewRecords(m.now, wall, nil)
-	saved := m.engines[home].Records(nil)
-	m.incs[home]++
-	m.boot(home)
-	for _, r := range saved {
-		m.engines[home].MergeRecord(m.now, wall, r)
-	}
-	m.run(4 * time.Second)
-	if got := m.charge(home, a, quota.ChargeCall, 0).Remaining; got != 600 {
-		t.Errorf("%d of 1,000 tokens are left after the sides have used 100 and 300", got)
+	for _, recordsArriveAfter := range []time.Duration{0, time.Second} { // before or after the handover
+		m := &changingMesh{batch: batch{mesh: newMesh(t, 3, l)}}
+		m.gossipAllRecords()
+		home := m.home(a)
+		other := (home + 1) % 3
+		m.cut = func(from, to int) bool { return from == home || to == home }
+		m.members(home, func(int) quota.MemberState { return quota.Failed })
+		m.setState(home, quota.Failed)
+		m.run(15 * time.Second)
+		m.charge(home, a, quota.ChargeReservation, 100)
+		m.charge(other, a, quota.ChargeReservation, 300)
+		m.engines[home].NewRecords(m.now, m.wallTime(), nil)
+		m.cut = func(int, int) bool { return false }
+		for i := range m.engines {
+			m.members(i, func(int) quota.MemberState { return quota.Alive })
+		}
+		m.run(recordsArriveAfter)
+		m.gossipAllRecords()
+		m.run(10 * time.Second)
+		m.gossipAllRecords()
+		saved := m.engines[home].Records(nil)
+		for i := range m.engines {
+			m.incs[i]++
+		}
+		for i := range m.engines {
+			m.boot(i)
+			for _, r := range saved {
+				m.engines[i].MergeRecord(m.now, m.wallTime(), r)
+			}
+		}
+		m.run(4 * time.Second)
+		if got := m.charge(home, a, quota.ChargeCall, 0).Remaining; got != 600 {
+			t.Errorf("records arrive after %v: %d of 1,000 tokens are left after the sides have used 100 and 300", recordsArriveAfter, got)
+		}
 	}
 }
 
