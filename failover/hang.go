@@ -17,13 +17,16 @@ func (e *Endpoint) HangsSince(begun time.Time) bool {
 
 // SetStalled takes a remote gateway out of service while this node cannot reach it, or puts it back in service.
 func (e *Endpoint) SetStalled(now time.Time, isStalled bool) {
-	if wasStalled := e.gate.Load()&gateStalled != 0; wasStalled == isStalled {
+	if e.IsStalled() == isStalled {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.applyCause(causeStalled, now, isStalled, "the gateway cannot be reached")
 }
+
+// IsStalled reports whether e is a remote gateway that this node cannot reach.
+func (e *Endpoint) IsStalled() bool { return e.gate.Load()&gateStalled != 0 }
 
 // HasWaiting reports whether any request waits for a response header.
 func (e *Endpoint) HasWaiting() bool { return e.waiting.Load() > 0 }

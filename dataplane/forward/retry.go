@@ -24,6 +24,8 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoin
 			fw.Metrics.Retries.Inc()
 			return e
 		}
+	case f.outcome == failover.Stalled && hasLostLastGateway(x):
+		x.Attempt.Unsent++
 	}
 	return fw.retry(x, f)
 }

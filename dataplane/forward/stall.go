@@ -66,7 +66,14 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 // mayRetryStall reports whether the route allows a retry of the request if its endpoint hangs.
 func mayRetryStall(x *exchange.Exchange) bool {
 	retries := &x.Target.Retries
-	return x.HasRetryLeft() && retries.On.Has(routetable.RetryStalled) && repeatable(x).After(failover.Stalled, retries.NamesOn)
+	hasRetry := x.HasRetryLeft() || hasLostLastGateway(x)
+	return hasRetry && retries.On.Has(routetable.RetryStalled) && repeatable(x).After(failover.Stalled, retries.NamesOn)
+}
+
+// hasLostLastGateway reports whether the last retry of a request has gone to a gateway that can't be reached any more.
+// That attempt does not count, because the gateways of a lost region are not all found at the same moment.
+func hasLostLastGateway(x *exchange.Exchange) bool {
+	return !x.HasRetryLeft() && x.Target.Retries.Attempts > 1 && x.Attempt.Unsent < maxUnsent && x.Attempt.Endpoint.State.IsStalled()
 }
 
 // hasAlternative reports whether the request may leave its current endpoint, and a healthy endpoint could take it.

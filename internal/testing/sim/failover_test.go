@@ -5,7 +5,11 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // failoverRule checks that a node's GET requests succeed if it can reach a healthy endpoint, directly or through
@@ -71,5 +75,40 @@ func (tr *traffic) hasUndetectableFault(v *service, x *exchange, ways []way) boo
 		return !tr.model.always(x.began, x.ended, func(t *truth) bool {
 			return t.servers[w.server] != serverHung && t.servers[w.server] != serverFailing
 		})
+	})
+}
+
+func TestARequestIsRetriedUntilItFindsAGatewayThatIsNotLost(t *testing.T) {
+	const client = 0
+	const near, far = time.Millisecond / 2, 30 * time.Millisecond
+	s := &shape{
+		regions: []string{"ap", "eu", "us"}, profile: "lan", largeMesh: 64,
+		nodes:   []place{client: {0, "10.0.0.1"}, {1, "10.0.0.2"}, {1, "10.0.0.3"}, {1, "10.0.0.4"}, {2, "10.0.0.5"}},
+		servers: []place{{1, "10.1.1.1"}, {2, "10.1.2.1"}},
+		latency: [][]time.Duration{{near, far, far}, {far, near, far}, {far, far, near}},
+	}
+	withTraffic(t, 1, s, func(tr *traffic) {
+		var objects routetable.Spec
+		v := &service{name: "remote", regions: []int{1, 2}}
+		tr.addService(&objects, v)
+		if err := tr.applyAt(tr.machines[client], &objects, api.ApplyOptions{}); err != nil {
+			tr.log.fail("the upstream is not applied: %v", err)
+		}
+		tr.pass(warmUp)
+		tr.repeat(generator(1, "client"), 20*time.Millisecond, func(*rand.Rand) {
+			tr.clients.Go(func() {
+				if x := tr.send(v.request(client)); x.status != http.StatusOK || x.took() > gatewayDetection+longestDelay {
+					tr.broken("failover", x, "another region is healthy")
+				}
+			})
+		})
+		tr.pass(warmUp)
+		for _, gateway := range []int{1, 2, 3} {
+			tr.change(func(t *truth) { t.nodes[gateway] = nodePaused })
+			tr.pass(time.Second)
+		}
+		tr.pass(5 * time.Second)
+		close(tr.done)
+		tr.clients.Wait()
 	})
 }
