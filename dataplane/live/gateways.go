@@ -30,6 +30,9 @@ type regionGateways struct {
 	endpointOf map[*failover.Endpoint]*endpoint.Endpoint
 	former     []*endpoint.Endpoint // gateways that were replaced while requests were waiting for them
 
+	reachableSince reachableSince // only for upstreams with affinity
+	backups        []string       // gateways that get a request only if no other gateway can take it
+
 	access       failover.Access // whether the remote gateways can be reached
 	freeCapacity float64         // requests/s
 
@@ -48,12 +51,23 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node])
 		})
 	}
+	isLost := func(name string) bool {
+		return g.planner.links.Fault(reach.Gateway{Name: name, Address: mesh.Links[name]}) != nil
+	}
 	for i, name := range names {
-		if g.planner.links.Fault(reach.Gateway{Name: name, Address: mesh.Links[name]}) != nil {
+		if isLost(name) {
 			offers[i].Ready = false // so that a reachable gateway is used even if it is draining
 		}
 	}
-	if weights := failover.GatewayWeights(offers); g.balancer == nil || !slices.Equal(g.names, names) || !slices.Equal(g.weights, weights) || g.outdated(mesh, u) {
+	weights := failover.GatewayWeights(offers)
+	var backups []string
+	if u.Sticky != nil || u.Balance == routetable.ConsistentHash {
+		g.reachableSince = g.reachableSince.next(now, slices.DeleteFunc(slices.Clone(names), isLost))
+		backups = g.reachableSince.backups(now, names, weights)
+	}
+	isUnchanged := slices.Equal(g.names, names) && slices.Equal(g.weights, weights) && slices.Equal(g.backups, backups)
+	if g.balancer == nil || !isUnchanged || g.outdated(mesh, u) {
+		g.backups = backups
 		g.replace(u, mesh, names, weights)
 	}
 	for _, e := range g.endpointOf {
@@ -140,7 +154,11 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 		e.Pool.Resize(u.MaxConnections * max(1, len(u.Endpoints)))
 		e.Pool.AllowStreams(endpoint.MaxStreams(u.Service) * max(1, len(u.Endpoints)))
 		g.endpointOf[e.State] = e
-		candidates = append(candidates, failover.Candidate{Endpoint: e.State, Weight: weights[i]})
+		candidate := failover.Candidate{Endpoint: e.State, Weight: weights[i]}
+		if slices.Contains(g.backups, name) {
+			candidate.Priority = 1
+		}
+		candidates = append(candidates, candidate)
 	}
 	for _, gone := range before {
 		gone.Retire()

@@ -6,8 +6,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -80,5 +82,48 @@ func (tr *traffic) judgeAffinity(v *service, x *exchange, server int, since time
 	ways := slices.DeleteFunc(v.ways(tr.shape, x.node), func(w way) bool { return w.server != server })
 	if w, ok := tr.model.workingWay(x, ways, since); ok && !tr.model.isDetecting(x, ways) {
 		tr.broken("affinity", x, "it belongs to %s, which the node could reach through n%d", tr.shape.servers[server].ip, w.gateway+1)
+	}
+}
+
+// A gateway that loses its network takes all endpoints for unhealthy, and finds them healthy again one at a time.
+func TestSessionsStayOnTheirEndpointsWhenAGatewayComesBack(t *testing.T) {
+	const client, gateway = 0, 1
+	const near, far = time.Millisecond / 2, 30 * time.Millisecond
+	for seed := range uint64(4) {
+		s := &shape{
+			regions: []string{"ap", "eu"}, profile: "lan", largeMesh: 4, // in a large mesh, a gateway does not report its own capacity
+			nodes: []place{
+				client: {0, "10.0.0.1"}, gateway: {1, "10.0.0.2"}, {1, "10.0.0.3"},
+				{0, "10.0.0.4"}, {0, "10.0.0.5"}, {0, "10.0.0.6"}, {0, "10.0.0.7"},
+			},
+			servers: []place{{1, "10.1.1.1"}, {1, "10.1.1.2"}, {1, "10.1.1.3"}},
+			latency: [][]time.Duration{{near, far}, {far, near}},
+		}
+		withTraffic(t, seed, s, func(tr *traffic) {
+			var objects routetable.Spec
+			v := &service{name: "sticky", checked: true}
+			tr.addService(&objects, v).Balance = &routetable.Balance{Sticky: &routetable.Sticky{}}
+			if err := tr.applyAt(tr.machines[client], &objects, api.ApplyOptions{}); err != nil {
+				tr.log.fail("the upstream is not applied: %v", err)
+			}
+			tr.pass(2 * warmUp)
+			tr.model.begin()
+			var sessions []*exchange
+			for range 6 {
+				sessions = append(sessions, tr.send(v.request(client)))
+			}
+			tr.change(func(t *truth) { t.nodes[gateway] = nodePaused })
+			tr.pass(time.Duration(8000+1700*seed) * time.Millisecond)
+			tr.change(func(t *truth) { t.nodes[gateway] = nodeServing })
+			for _, first := range sessions {
+				cookie, _, _ := strings.Cut(first.header.Get("Set-Cookie"), ";")
+				tr.repeat(generator(seed, cookie), 20*time.Millisecond, func(*rand.Rand) {
+					tr.judgeAffinity(v, tr.send(v.request(client, "Cookie: "+cookie)), first.server, recovery)
+				})
+			}
+			tr.pass(12 * time.Second)
+			close(tr.done)
+			tr.clients.Wait()
+		})
 	}
 }
