@@ -40,7 +40,7 @@ func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
 	if e.membership.Load().hasJustJoined(now) && !p.isTheProcessThatFailed() { // its first news of p may have been outdated
 		return
 	}
-	e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(p)}})
+	e.sendBatch(now, handoverBatch{all: []pendingHandover{{p.id, crashOf(p)}}}) // p drops it until it knows this node
 }
 
 // noteReplacement handles a live node that disappears while others appear. It has then crashed, and has returned with
@@ -111,6 +111,9 @@ func (e *Engine) receiveCrash(now time.Duration, m *wire.Handover) {
 func (hs *homes) noteOwnCrash(now time.Duration) {
 	if hs.countsLostUntil == 0 && hs.members.hasJustJoined(now) {
 		hs.countsLostUntil = now + 2*leaseTTL
+		for _, pool := range hs.byKey {
+			hs.limitAfterOwnCrash(now, pool)
+		}
 	}
 }
 

@@ -281,6 +281,8 @@ func TestAUsedUpBurstIsNotRefilledIfItsClientPausesWhileTheHomeCrashesAndRestart
 		a := ask(l, strconv.FormatUint(seed, 10))
 		home := m.home(a)
 		m.send((home+1+int(seed%2))%3, a, 30, 20*ms)
+		deafUntil := m.now + time.Duration(seed%3)*500*ms // a starting node drops the datagrams of unknown nodes
+		m.cut = func(_, to int) bool { return to == home && m.now < deafUntil }
 		m.joinGradually(home)
 		m.run(5 * time.Second)
 		if got := m.spend(home, a); got > 8 {
