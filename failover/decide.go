@@ -27,7 +27,7 @@ type Decision struct {
 	Reason string // for people; empty if the endpoint is usable
 
 	// Reached is set with Peers if timeouts or resets have opened all those breakers. The endpoint accepts
-	// connections, so it remains a last resort.
+	// connections, so it remains a last resort. It is also set if the deciding node has yet to try the endpoint.
 	Reached bool
 }
 
@@ -42,14 +42,21 @@ func (d Decision) Out() bool { return d.Peers || d.Checks }
 // fault, so only that node stops using the endpoint. A node whose own breaker is open
 // is not bound by the others, because some node must probe. neverAnswered says that
 // self has had no response of the endpoint since it started, so that its closed breaker
-// does not count as a vote for it.
+// does not count as a vote for it. The endpoint then remains a last resort, because self
+// may never get to vote otherwise. Against failed connections, its own passed health
+// check counts as a response.
 //
 // Health checks rule out the endpoint if two checkers report a failure, or the only one
 // that reports does.
 func Decide(self string, neverAnswered bool, reports []NodeReport, checkers []string) Decision {
 	var d Decision
-	if reason, out := breakersOpen(self, neverAnswered, reports); out {
-		d.Peers, d.Reason, d.Reached = true, reason, !slices.ContainsFunc(reports, NodeReport.cannotConnect)
+	cannotConnect := slices.ContainsFunc(reports, NodeReport.cannotConnect)
+	passesOwnCheck := slices.ContainsFunc(reports, func(w NodeReport) bool { return w.ID == self && w.Check == CheckUp })
+	if reason, out := breakersOpen(self, neverAnswered && (!cannotConnect || !passesOwnCheck), reports); out {
+		_, isCertain := breakersOpen(self, false, reports)
+		d.Peers = true
+		d.Reason = reason
+		d.Reached = !cannotConnect || !isCertain
 	}
 	if reason, out := checksFailed(reports, checkers); out {
 		d.Checks, d.Reason = true, reason

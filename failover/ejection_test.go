@@ -257,3 +257,17 @@ func TestAnEndpointThatOtherNodesCanConnectToIsALastResort(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIdleNodeUsesAnEndpointThatOnlyTheOtherNodeCannotReach(t *testing.T) {
+	for ownCheck, isUsable := range map[failover.CheckVerdict]bool{failover.CheckUp: true, failover.CheckUnknown: false} {
+		there, here := old(1)[0], old(1)
+		respond(start, there, 5, failover.Outcome{Kind: failover.ConnectFailed})
+		verdict, _ := there.Verdict("up", failover.Check{})
+		reports := []failover.NodeReport{{ID: "there", Open: verdict.Open, Reason: verdict.Reason}, {ID: "here", Check: ownCheck}}
+		here[0].ApplyDecision(start, failover.Decide("here", true, reports, nil))
+		_, err := failover.NewBalancer(failover.RoundRobin, candidates(here)).Pick(start, 0, nil)
+		if here[0].Usable() != isUsable || err != nil {
+			t.Errorf("with the own check %v, the endpoint is %v and Pick returns %v", ownCheck, here[0].State(start), err)
+		}
+	}
+}
