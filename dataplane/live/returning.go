@@ -10,10 +10,10 @@ const returnTime = 10 * time.Second
 type reachableSince map[string]time.Time
 
 // next returns the record for the gateways that are reachable now.
-func (last reachableSince) next(now time.Time, reachable []string) reachableSince {
+func (r reachableSince) next(now time.Time, reachable []string) reachableSince {
 	next := make(reachableSince, len(reachable))
 	for _, name := range reachable {
-		since, ok := last[name]
+		since, ok := r[name]
 		if !ok {
 			since = now
 		}

@@ -93,8 +93,13 @@ func TestSessionsStayOnTheirEndpointsWhenAGatewayComesBack(t *testing.T) {
 		s := &shape{
 			regions: []string{"ap", "eu"}, profile: "lan", largeMesh: 4, // in a large mesh, a gateway does not report its own capacity
 			nodes: []place{
-				client: {0, "10.0.0.1"}, gateway: {1, "10.0.0.2"}, {1, "10.0.0.3"},
-				{0, "10.0.0.4"}, {0, "10.0.0.5"}, {0, "10.0.0.6"}, {0, "10.0.0.7"},
+				client:  {0, "10.0.0.1"},
+				gateway: {1, "10.0.0.2"},
+				{1, "10.0.0.3"},
+				{0, "10.0.0.4"},
+				{0, "10.0.0.5"},
+				{0, "10.0.0.6"},
+				{0, "10.0.0.7"},
 			},
 			servers: []place{{1, "10.1.1.1"}, {1, "10.1.1.2"}, {1, "10.1.1.3"}},
 			latency: [][]time.Duration{{near, far}, {far, near}},
