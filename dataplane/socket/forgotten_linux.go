@@ -22,3 +22,13 @@ func IsForgotten(raw syscall.RawConn) (forgotten bool) {
 	})
 	return forgotten
 }
+
+// DropUnsent makes the kernel discard the data that the peer has not acknowledged, when the socket is closed.
+func DropUnsent(raw syscall.RawConn) {
+	if raw == nil {
+		return
+	}
+	_ = raw.Control(func(fd uintptr) { // fails only if the socket is closed already
+		_ = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+	})
+}

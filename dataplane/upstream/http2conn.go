@@ -51,6 +51,7 @@ func (c *HTTP2Conn) StopReuse() { c.conn.Leave() }
 // exchanges end with an error then.
 func (c *HTTP2Conn) CloseIfForgotten() {
 	if socket.IsForgotten(c.socket) {
+		socket.DropUnsent(c.socket) // the requests are sent again, and must not arrive later if the network recovers
 		_ = c.Close()
 	}
 }
