@@ -109,3 +109,19 @@ func TestANodeThatLeavesWhileItIsCutOffKeepsItsSlotsForTheDrain(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatStoodInEarlierTakesOverTheWholeBurst(t *testing.T) {
+	l := rate("l", 2, 100)
+	a := ask(l, "acme")
+	m := newMesh(t, 3, l)
+	home := m.home(a)
+	m.cut = func(from, to int) bool { return from == home || to == home }
+	m.load(5*time.Second, only((home+1)%3, 2), a)
+	m.cut = func(int, int) bool { return false }
+	m.run(20 * time.Second)
+	m.send(home, a, 10, ms)
+	m.leave(home)
+	if got := m.spend((home+1)%3, a); got < 90 {
+		t.Errorf("%d requests are admitted after 10 of 100 tokens were used", got)
+	}
+}

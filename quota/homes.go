@@ -163,7 +163,7 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 		}
 		if now-pool.lastReport > forgetIdleHome {
 			mesh := hs.meshState(now, k)
-			if _, ok := pool.evictionCost(now, &mesh); ok && hs.isLikeNew(now, k, pool) {
+			if _, ok := pool.evictionCost(now, &mesh); ok && (hs.isLikeNew(now, k, pool) || pool.hasStoodIn(&mesh)) {
 				delete(hs.byKey, k)
 			}
 		}
@@ -174,6 +174,12 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 // contain an overdraft that the pool has forgiven.
 func (hs *homes) isLikeNew(now time.Duration, k Key, pool *keyPool) bool {
 	return pool.bucket.tokens >= pool.capacity() && (!pool.limit.durable() || hs.mostUnused(now, k, pool.limit) > pool.limit.Burst-1)
+}
+
+// hasStoodIn reports whether an idle pool is left over from a time in which the home did not answer. Such a pool
+// refills slowly, and a later handover would be charged to its few tokens.
+func (pool *keyPool) hasStoodIn(mesh *meshState) bool {
+	return mesh.standIn && mesh.liveFraction == 1 && mesh.noRecentChange && pool.limit.Slots == 0 && !pool.limit.durable()
 }
 
 // makeRoom makes room for one more key. Of a small sample of unused keys it deletes the
