@@ -111,6 +111,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/status": plain, "GET /v1/mesh": plain, "GET /v1/upstreams": plain, "GET /v1/caller": plain, "GET /v1/doctor": plain,
 		"GET /v1/keys": plain, "GET /v1/bans": plain, "GET /v1/endpoint-sets": plain, "GET /v1/secrets": plain, "GET /v1/certificates/replacement": plain,
 		"GET /v1/traffic": mesh, "GET /v1/traffic/history": mesh, "GET /v1/traffic/endpoints": mesh, "GET /v1/events": mesh,
+		"GET /v1/mesh/failed":    plain,
 		"GET /v1/endpoints":      {{target: "?url=set%2Bhttp://asleep"}},
 		"GET /v1/limits":         {{}, {target: "?mesh=1"}, {target: "?mesh=1&key=NEVER_apikey"}},
 		"GET /v1/requests/{id}":  {{target: "/v1/requests/marked"}, {target: "/v1/requests/marked?mesh=1"}},
