@@ -70,14 +70,15 @@ func (e *Engine) informRestarted(now time.Duration, restarted []*peer) {
 	e.reportLostCounts(now, func(k Key) bool { return slices.Contains(restarted, members.homeOf(k)) })
 }
 
-// reportLostCounts reports on the keys whose counts may be lost, if this node knows that most of their burst is used.
+// reportLostCounts reports on the idle keys whose counts may be lost, if this node knows that most of their burst is used.
 // A home assumes a lost count only for the keys that it hears of soon after the failure: see assumeLostCount.
 func (e *Engine) reportLostCounts(now time.Duration, mayBeLost func(Key) bool) {
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
 			isMostlyUsed := en.slots == nil && !en.limit.Local && !en.limit.durable() && en.estimatePool(now) < en.limit.Burst/2
-			if isMostlyUsed && mayBeLost(en.key) {
+			isIdle := now-en.lastRequest >= idlePeriods*e.cfg.SyncEvery // a busy key is reported anyway
+			if isMostlyUsed && isIdle && mayBeLost(en.key) {
 				en.reportDue = true
 				e.outbox.queueReport(en)
 			}
