@@ -19,6 +19,11 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 		return Decision{Verdict: Allow}
 	}
 	now -= e.epoch
+	for i := range asks {
+		if asks[i].Limit.startsFromRecords() {
+			e.startFromRecords(now, &asks[i])
+		}
+	}
 	switch asks[0].Charge {
 	case ChargeIfLeft:
 		return e.take(now, asks)
@@ -282,7 +287,7 @@ func (e *entry) timeUntil(now time.Duration, cost int64, members *membership) ti
 	case e.isLeased && !e.isPerRequest():
 		rate = max(float64(e.rate), l.Rate/float64(members.known))
 	case l.Local || e.homeUnreachable(now):
-	case !e.answered:
+	case !e.answered && !l.startsFromRecords():
 		return 0 // the home will answer soon
 	default:
 		left = max(left, e.estimatePool(now))

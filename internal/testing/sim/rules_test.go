@@ -48,6 +48,7 @@ func allRules() []namedRule {
 		{"resumption", resumptionRule},
 		{"totals", totalsRule},
 		{"edits", editsRule},
+		{"usedup", usedUpRule},
 	}
 }
 
