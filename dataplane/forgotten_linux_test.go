@@ -33,11 +33,33 @@ func dropPackets(t *testing.T, c net.Conn, drops bool) {
 }
 
 //test:long
-func TestARequestThatWasSentAgainDoesNotAlsoArriveOverItsFirstConnection(t *testing.T) {
+func TestAnAbandonedRequestDoesNotArriveWhenTheNetworkRecovers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the kernel's retransmissions; make test-long runs it")
 	}
 	t.Parallel()
+	for _, protocol := range []string{"http1", "h2c"} {
+		t.Run(protocol+", sent again", func(t *testing.T) {
+			t.Parallel()
+			status, arrivals := deleteDuringOutage(t, protocol, "60s")
+			if status != http.StatusOK || arrivals != 1 {
+				t.Errorf("got the status %d and %d requests at the service, want 200 and one request", status, arrivals)
+			}
+		})
+		t.Run(protocol+", timed out", func(t *testing.T) {
+			t.Parallel()
+			status, arrivals := deleteDuringOutage(t, protocol, "1500ms")
+			if status != http.StatusGatewayTimeout || arrivals != 0 {
+				t.Errorf("got the status %d and %d requests at the service, want 504 and no request", status, arrivals)
+			}
+		})
+	}
+}
+
+// deleteDuringOutage sends a request while the packets of the gateway's only connection to the service are lost. The
+// outage ends after the response. It returns how often the request has then arrived at the service.
+func deleteDuringOutage(t *testing.T, protocol, timeout string) (status int, arrivals int64) {
+	t.Helper()
 	var deletions atomic.Int64
 	conns := make(chan net.Conn, 10)
 	service := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -50,20 +72,24 @@ func TestARequestThatWasSentAgainDoesNotAlsoArriveOverItsFirstConnection(t *test
 			conns <- c
 		}
 	}
+	service.Config.Protocols = new(http.Protocols)
+	service.Config.Protocols.SetHTTP1(true)
+	service.Config.Protocols.SetUnencryptedHTTP2(true)
 	service.Start()
 	defer service.Close()
-	routes := `{upstreams: [{name: shop, endpoints: ["` + service.URL + `"]}], routes: [{name: shop, upstream: shop}]}`
+	routes := `{upstreams: [{name: shop, protocol: ` + protocol + `, endpoints: ["` + service.URL + `"]}],
+		routes: [{name: shop, upstream: shop, timeouts: {response: ` + timeout + `}}]}`
 	g := proxytest.Start(t, proxytest.Config{Routes: routes})
 	g.Get("/")
 	first := <-conns
 	dropPackets(t, first, true)
 	began := time.Now()
-	if response, err := g.Do(g.NewRequest(http.MethodDelete, "/", nil)); err != nil || response.Status != http.StatusOK {
-		t.Fatalf("got the status %d and the error %v, want 200", response.Status, err)
+	response, err := g.Do(g.NewRequest(http.MethodDelete, "/", nil))
+	if err != nil {
+		t.Fatal(err)
 	}
+	time.Sleep(100 * time.Millisecond) // an HTTP/2 connection is closed in the background
 	dropPackets(t, first, false)
 	time.Sleep(time.Since(began) + time.Second) // the time between retransmissions doubles
-	if got := deletions.Load(); got != 1 {
-		t.Errorf("the service got the request %d times, want once", got)
-	}
+	return response.Status, deletions.Load()
 }

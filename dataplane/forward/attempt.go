@@ -114,6 +114,7 @@ func (fw *Forwarder) discardResponse(x *exchange.Exchange) {
 // closeUpstream closes the connection of an attempt and ends its upload.
 func (fw *Forwarder) closeUpstream(x *exchange.Exchange) {
 	if x.Attempt.Conn != nil {
+		x.Attempt.Conn.DropUnsent()
 		_ = x.Attempt.Conn.Close()
 	}
 	if x.Attempt.HTTP2 != nil {

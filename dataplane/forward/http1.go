@@ -103,7 +103,6 @@ func (c http1Exchange) hasEnded() bool {
 
 func (c http1Exchange) checkConn() error {
 	if c.x.Attempt.Conn.IsForgotten() {
-		c.x.Attempt.Conn.DropUnsent()
 		return errForgotten
 	}
 	return nil

@@ -277,6 +277,9 @@ func (c *http2Exchange) Trailers() []message.Field { return c.stream.Trailers() 
 // Release releases stream and connection, whatever the state.
 func (c *http2Exchange) Release() {
 	if c.stream != nil {
+		if c.conn.Reads() == c.readsBefore {
+			c.conn.DropUnsent()
+		}
 		c.stream.Close(http2.Cancel)
 	}
 	if c.conn == nil {

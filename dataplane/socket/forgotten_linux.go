@@ -23,12 +23,17 @@ func IsForgotten(raw syscall.RawConn) (forgotten bool) {
 	return forgotten
 }
 
-// DropUnsent makes the kernel discard the data that the peer has not acknowledged, when the socket is closed.
-func DropUnsent(raw syscall.RawConn) {
+// DropUnsent checks whether the kernel is sending data again because the peer has not acknowledged it. If so, it makes
+// the kernel discard that data when the socket is closed, and returns true.
+func DropUnsent(raw syscall.RawConn) (drops bool) {
 	if raw == nil {
-		return
+		return false
 	}
 	_ = raw.Control(func(fd uintptr) { // fails only if the socket is closed already
-		_ = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err == nil && info.Retransmits > 0 {
+			drops = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}) == nil
+		}
 	})
+	return drops
 }

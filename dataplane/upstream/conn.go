@@ -267,8 +267,12 @@ func (c *Conn) ClosedWhileIdle() bool { return c.wasIdle && !c.received }
 // IsForgotten reports whether nothing that is sent arrives at the endpoint any more.
 func (c *Conn) IsForgotten() bool { return socket.IsForgotten(socket.Raw(socket.Unwrap(c.Conn))) }
 
-// DropUnsent keeps the request from arriving after the connection is closed, in case the network recovers.
-func (c *Conn) DropUnsent() { socket.DropUnsent(socket.Raw(socket.Unwrap(c.Conn))) }
+// DropUnsent keeps an unanswered request from arriving after the connection is closed, in case the network recovers.
+func (c *Conn) DropUnsent() {
+	if !c.received {
+		socket.DropUnsent(socket.Raw(socket.Unwrap(c.Conn)))
+	}
+}
 
 // Wrote reports whether the endpoint may have received a part of the request.
 func (c *Conn) Wrote() bool { return c.wrote }

@@ -47,6 +47,14 @@ func (c *HTTP2Conn) Release() { c.used.Store(int64(time.Since(c.opened))) }
 // on.
 func (c *HTTP2Conn) StopReuse() { c.conn.Leave() }
 
+// DropUnsent is called before an unanswered exchange is given up. If packets are being lost, the connection is reset
+// after its last exchange, so that the request does not arrive when the network recovers.
+func (c *HTTP2Conn) DropUnsent() {
+	if socket.DropUnsent(c.socket) {
+		c.StopReuse()
+	}
+}
+
 // CloseIfForgotten closes the connection if nothing that is sent arrives at the endpoint any more. Its
 // exchanges end with an error then.
 func (c *HTTP2Conn) CloseIfForgotten() {
