@@ -269,6 +269,7 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 	o, left := &en.calls().overdraft, float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
 	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.fractionInForce(now) == 1)
+	isTrusted = isTrusted && !en.exceedsShare(ask.Cost, members)
 	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isFreeIfDenied())
 	switch {
 	case taken > 0:

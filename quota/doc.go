@@ -36,7 +36,7 @@
 //	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
 //	heldcall                       calls that wait until a new home knows what their key has used
 //	movenotice                     requests whose count is still moving at the end of their wait
-//	nowait                         the first request for a long quota whose requests may not wait
+//	nowait                         first requests and calls for limits whose requests may not wait
 //	refund                         refunds that the records of former homes do not show
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
 //	arrival                        how a handover is charged once, or passed on

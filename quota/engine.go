@@ -28,7 +28,7 @@ type Engine struct {
 	waitMu    sync.Mutex // guards waitQueue; locked after all others
 	waitQueue waitQueue
 
-	loopMu          sync.Mutex // guards the fields below, which of all requests only calls use
+	loopMu          sync.Mutex // guards the fields below, which only calls and the requests of startFromRecords use
 	peers           map[NodeID]*peer
 	homes           homes
 	wheel           wheel.Wheel[*entry]

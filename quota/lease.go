@@ -80,7 +80,6 @@ func newEntry(now time.Duration, k Key, l *Limit, members *membership) *entry {
 		e.poolLevel = 1
 	case l.Local:
 		e.bucket.tokens = l.Burst
-	case l.startsFromRecords(): // see Engine.startFromRecords
 	default:
 		e.bucket.tokens, e.poolLevel = initialTokens(l, members.known), 1
 	}

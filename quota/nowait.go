@@ -6,22 +6,53 @@ import "time"
 // an unknown key of such a limit is unused, because the client would get a request after each pause and each restart.
 func (l *Limit) startsFromRecords() bool { return l.Hold == 0 && !l.Local && l.durable() }
 
-// startFromRecords creates the entry of a key that this node does not know, with what the key's records leave unused.
-// The entry has no tokens until then, so a concurrent request can't get ahead of the records.
+// startFromRecords reduces what this node assumes to be unused, until it has asked the home of the key. Every request
+// calls it before it is decided, so a concurrent request can't get ahead of the records.
 func (e *Engine) startFromRecords(now time.Duration, ask *Ask) {
-	if e.table.find(ask.Key) != nil {
-		return
-	}
-	e.loopMu.Lock()
-	unused := max(0, e.homes.mostUnused(now, ask.Key, ask.Limit))
-	e.loopMu.Unlock()
-
 	var room [1]lockedAsk
 	members := e.membership.Load()
 	en := e.table.lockEntries(now, []Ask{*ask}, members, room[:0])[0].entry
-	defer en.mu.Unlock()
-	if en.admitted == 0 && !en.answered {
-		en.poolLevel = float32(unused / en.limit.Burst)
-		en.bucket.tokens = min(unused, initialTokens(en.limit, members.known))
+	isGuess := en.neverReported()
+	en.mu.Unlock()
+	if !isGuess {
+		return
 	}
+
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	unused := max(0, e.homes.knownUnused(now, ask.Key, ask.Limit))
+	en.mu.Lock()
+	defer en.mu.Unlock()
+	if en.neverReported() {
+		en.poolLevel = min(en.poolLevel, float32(unused/ask.Limit.Burst))
+		en.bucket.tokens = min(en.bucket.tokens, unused)
+	}
+}
+
+// knownUnused returns how many tokens of a key are left, as far as this node can tell without asking another.
+//
+// A record can show more than the burst for two reasons. Each of the other nodes may have admitted a request too many,
+// which the pool takes out of its refill. Or the burst was lowered, and then the pool refills from empty. Only the first
+// reason may delay a request, so the excess counts up to one token for each other node.
+func (hs *homes) knownUnused(now time.Duration, k Key, l *Limit) float64 {
+	if pool := hs.byKey[k]; pool != nil && hs.members.homeOf(k) == hs.self && !pool.recovery().needsRecords {
+		mesh := hs.meshState(now, k)
+		pool.fillPool(now, pool.budget(&mesh))
+		return pool.bucket.tokens
+	}
+	mostTaken := int64(l.Burst) + int64(hs.members.known) - 1
+	unused := l.Burst
+	for _, r := range hs.records[k] {
+		r.Taken = min(r.Taken, mostTaken)
+		unused = min(unused, l.Burst-r.taken(hs.wallClock.at(now), l))
+	}
+	return unused
+}
+
+// exceedsShare reports whether a call that may not wait would take more than this node's share of the tokens that it
+// last knew to be unused. Without a lease, the other nodes may be counting on the same tokens. The first call is exempt.
+func (e *entry) exceedsShare(cost int64, members *membership) bool {
+	unreported := e.admitted - e.charged
+	share := float64(e.poolLevel) * e.limit.Burst / float64(members.known)
+	return e.limit.Hold == 0 && !e.isLeased && cost > 0 && unreported > 0 && float64(unreported+cost) > share
 }

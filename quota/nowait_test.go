@@ -3,6 +3,7 @@ package quota_test
 import (
 	"fmt"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -111,5 +112,99 @@ func TestAConcurrencyLimitWithoutAWaitIsExceededOnlyByTheSharesOfNodes(t *testin
 				t.Errorf("seed %d, when_isolated %v: %d slots are in use, want 24 to %d", seed, isolated, inUse, most)
 			}
 		}
+	}
+}
+
+func TestALoweredQuotaWithoutAWaitRefillsFromEmpty(t *testing.T) {
+	for node := range stayingNodes {
+		l := dailyWithoutWait(1000)
+		b := newBatch(t, l, 0, 0, 0)
+		b.send(0, ask(l, "acme"), 600, 50*ms)
+		b.run(longPause)
+		lowered := dailyWithoutWait(240) // one request every six minutes
+		b.change(lowered)
+		b.run(longPause)
+		if b.acquire(node, ask(lowered, "acme")) {
+			t.Errorf("node %d admits a request although nothing has refilled", node+1)
+		}
+		for range 3 {
+			b.run((stayingNodes + 1) * 6 * time.Minute)
+			if !b.acquire(node, ask(lowered, "acme")) {
+				t.Errorf("node %d rejects a request although tokens have refilled", node+1)
+			}
+		}
+	}
+}
+
+func TestNodesDoNotEachGiveOutTheRefillOfAQuotaWithoutAWait(t *testing.T) {
+	l := dailyWithoutWait(1000)
+	b := newBatch(t, l, 0, 0, 0)
+	a := ask(l, "acme")
+	b.spend(0, a)
+	const refilled = 30
+	admitted := 0
+	for range refilled {
+		b.run(time.Duration(float64(time.Second) / l.Rate))
+		admitted += b.askEveryNode(a)
+	}
+	if admitted < refilled-stayingNodes || admitted > refilled+stayingNodes {
+		t.Errorf("%d requests are admitted while %d tokens refill", admitted, refilled)
+	}
+}
+
+func TestTheHomeOfAQuotaWithoutAWaitAdmitsARequestAfterItsRetryTime(t *testing.T) {
+	l := dailyWithoutWait(480) // one request every three minutes
+	l.Burst = 2
+	b := newBatch(t, l, 0, 0, 0)
+	a := ask(l, "acme")
+	home := 1 - b.notHome(a)
+	for _, pause := range []time.Duration{longPause, time.Second} {
+		if !b.acquire(home, a) {
+			t.Fatal("a request within the burst is rejected")
+		}
+		b.run(pause)
+	}
+	d := b.take(home, a)
+	if d.Verdict != quota.Deny {
+		t.Fatalf("got %v, want a rejection", d.Verdict)
+	}
+	b.run(d.RetryAfter + time.Second)
+	if !b.acquire(home, a) {
+		t.Errorf("the request is rejected again after its retry time of %v", d.RetryAfter)
+	}
+}
+
+func TestConcurrentFirstRequestsWithoutAWaitAreNotToldToStayAway(t *testing.T) {
+	l := dailyWithoutWait(1000)
+	m := newMesh(t, 3, l)
+	var clients sync.WaitGroup
+	for range 4 {
+		clients.Go(func() {
+			for user := range 20000 {
+				if d := m.engines[0].Take(m.now, []quota.Ask{ask(l, strconv.Itoa(user))}); d.RetryAfter > time.Minute {
+					t.Errorf("a client with an unused quota is told to retry after %v", d.RetryAfter)
+					return
+				}
+			}
+		})
+	}
+	clients.Wait()
+}
+
+func TestCallsWithoutAWaitTakeOnlyTheShareOfANodeBeforeItHasALease(t *testing.T) {
+	l := dailyWithoutWait(1000)
+	b := newBatch(t, l, 0, 0, 0)
+	a := ask(l, "acme")
+	a.Charge = quota.ChargeCallAlways
+	a.Cost = 100
+	node := b.notHome(a)
+	admitted := 0
+	for range 12 {
+		if b.take(node, a).Verdict == quota.Allow {
+			admitted++
+		}
+	}
+	if want := 10 / stayingNodes; admitted != want {
+		t.Errorf("%d calls are admitted, want %d", admitted, want)
 	}
 }
