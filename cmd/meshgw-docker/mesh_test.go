@@ -38,9 +38,17 @@ func TestScalingAndReplacingFailsNoRequest(t *testing.T) {
 	previous := h.up("web-0", shopHosts)
 	h.await(shop, "web-0")
 	stop := h.load(shop)
+	responses := map[string]int{}
+	endLoad := func() {
+		for response, count := range stop() {
+			responses[response] += count
+		}
+	}
 	for i := 1; i <= 5; i++ {
 		next := h.up(fmt.Sprint("web-", i), shopHosts)
 		h.await(shop, next.Name)
+		endLoad() // a request that began before the node knew the new container could not be retried there
+		stop = h.load(shop)
 		previous.Stop()
 		previous.Remove()
 		previous = next
@@ -49,7 +57,8 @@ func TestScalingAndReplacingFailsNoRequest(t *testing.T) {
 			return err == nil && len(upstreams[0].Endpoints) == 1
 		})
 	}
-	wantOnly(t, stop(), "web-")
+	endLoad()
+	wantOnly(t, responses, "web-")
 	previous.Stop()
 	previous.Remove()
 	h.await(shop, "503")

@@ -78,7 +78,13 @@ func (v *Inventory) Note(now time.Time, e Event) {
 		}
 		signal, _ := strconv.Atoi(e.Actor.Attributes["signal"])
 		v.signals[id].sent[signal] = time.Unix(0, cmp.Or(e.TimeNano, now.UnixNano()))
-	case "start", "destroy":
+	case "start":
+		// A listing can show a new container before its event arrives, and that container must stay in service.
+		if v.signals[id] != nil {
+			delete(v.signals, id)
+			v.holds[hold{container: id}] = v.events
+		}
+	case "destroy":
 		delete(v.signals, id)
 		v.holds[hold{container: id}] = v.events
 	case "die", "pause":

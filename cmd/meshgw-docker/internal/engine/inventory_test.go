@@ -52,3 +52,26 @@ func TestARemovedContainerIsRememberedForAMinute(t *testing.T) {
 		t.Errorf("got %+v after a minute, want no containers", got)
 	}
 }
+
+func TestALateStartEventDoesNotTakeAListedContainerOut(t *testing.T) {
+	var v engine.Inventory
+	v.Replace(start, v.Mark(), running)
+	v.Note(start, event("start", nil))
+	if !v.Containers()[0].IsReady {
+		t.Error("the container is not ready after its start event")
+	}
+}
+
+func TestARestartedContainerWaitsForTheNextListing(t *testing.T) {
+	var v engine.Inventory
+	v.Note(start, event("kill", map[string]string{"signal": "15"}))
+	v.Replace(start, v.Mark(), running)
+	v.Note(start, event("start", nil))
+	if v.Containers()[0].IsReady {
+		t.Error("the container is ready with the listing from before its restart")
+	}
+	v.Replace(start, v.Mark(), running)
+	if !v.Containers()[0].IsReady {
+		t.Error("the container is not ready after the next listing")
+	}
+}
