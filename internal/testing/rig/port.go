@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"syscall"
 	"testing"
 )
@@ -17,6 +18,7 @@ const firstPort, portCount = 20000, 12000
 // do, because the port has to be known before anything listens on it.
 func FreePort(tb testing.TB) int {
 	tb.Helper()
+	awaitProbeFork()
 	start := rand.IntN(portCount)
 	for i := range portCount {
 		port := firstPort + (start+i)%portCount
@@ -34,6 +36,14 @@ func FreePort(tb testing.TB) int {
 	}
 	tb.Fatalf("no port from %d to %d is free", firstPort, firstPort+portCount-1)
 	return 0
+}
+
+// awaitProbeFork returns when package os has tested whether the kernel supports process handles. The package does that
+// once, at the first use of a process, with a fork that ignores syscall.ForkLock.
+func awaitProbeFork() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release()
+	}
 }
 
 func isFree(port int) bool {
