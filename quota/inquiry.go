@@ -39,18 +39,27 @@ func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate 
 	if !hs.members.changesInOrder(now) {
 		return nil, false
 	}
+	var formerHomes []*peer
 	for _, id := range hs.members.departed {
-		p := hs.peers[id]
-		if p == nil || p.state != Left || !p.cooperates || rank(id, k) < rank(hs.self.id, k) {
+		if p := hs.peers[id]; p != nil && p.state == Left && p.cooperates && rank(id, k) >= rank(hs.self.id, k) {
+			formerHomes = append(formerHomes, p)
+		}
+	}
+	for _, p := range formerHomes {
+		if slices.ContainsFunc(formerHomes, p.handedOverBefore) {
 			continue
 		}
 		mayBeLate = first != nil || !p.retired || p.farewell.MayLackCounts
-		if first == nil || rank(id, k) > rank(first.id, k) {
+		if first == nil || rank(p.id, k) > rank(first.id, k) {
 			first = p
 		}
 	}
 	return first, mayBeLate
 }
+
+// handedOverBefore reports whether the peer had repeated its handovers for the last time when a later node left. The
+// peer may have exited since, so only the later node is worth asking.
+func (p *peer) handedOverBefore(later *peer) bool { return p.leftAt+handoverLastRetry < later.leftAt }
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
 // For a rate limit the former home knows that. For a concurrency limit every node has to report its slots.
