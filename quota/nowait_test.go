@@ -66,6 +66,27 @@ func TestAQuotaWithoutAWaitSaysWhenTheNextRequestIsAllowed(t *testing.T) {
 	}
 }
 
+func TestTheLastRequestsOfAQuotaWithoutAWaitAreLeftAfterAPause(t *testing.T) {
+	const quotaSize = 20
+	l := dailyWithoutWait(quotaSize)
+	for nodes := 2; nodes <= 5; nodes++ {
+		for _, gap := range []time.Duration{150 * ms, 300 * ms, time.Second} {
+			m := newMesh(t, nodes, l)
+			a := ask(l, "acme")
+			admitted := m.sendAt(func(request int) int { return request % nodes }, a, 2*quotaSize, gap)
+			if admitted <= quotaSize-2*nodes {
+				t.Errorf("%d nodes, a request every %v: only %d requests are admitted", nodes, gap, admitted)
+			}
+			for ; admitted < quotaSize; admitted++ {
+				m.run(45 * time.Second)
+				if !m.acquire(m.notHome(a), a) {
+					t.Errorf("%d nodes, a request every %v: request %d is rejected after a pause", nodes, gap, admitted+1)
+				}
+			}
+		}
+	}
+}
+
 func TestARaisedQuotaWithoutAWaitAdmitsItsClientAgain(t *testing.T) {
 	l := dailyWithoutWait(10)
 	b := newBatch(t, l, 0, 0, 0)
