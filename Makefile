@@ -196,7 +196,7 @@ soak: ## random faults under load for MINUTES (default 10), as root
 
 SEEDS ?= 1000
 .PHONY: sim
-sim: ## whole meshes in virtual time with faults, SEEDS of them (default 1000; about an hour of CPU time)
+sim: ## whole meshes in virtual time with faults, SEEDS of them (default 1000; over two hours of CPU time)
 	tests=$$(scripts/marked-tests seeds internal/testing/sim) && MESHGW_SEEDS=$(SEEDS) go test -run "$$tests" -timeout 4h ./internal/testing/sim
 
 .PHONY: bench
