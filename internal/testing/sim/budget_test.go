@@ -95,7 +95,7 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	switch {
 	case x.status == http.StatusOK && least+reservedTokens > allowed:
 		b.tr.broken(noExcess, x, "at least %d tokens were used or reserved before, and the limit allows %d", least, allowed)
-	case b.tr.waitedForNewNode(x), b.tr.waitedForBatch(x):
+	case b.tr.waitedForSlowMove(x):
 	case x.status == http.StatusTooManyRequests && isHealthy && most < tokenBudget*4/5 && b.tr.servedThroughout(x):
 		b.tr.broken(noFalseRejection, x, "at most %d of %d tokens were used or reserved", most, tokenBudget)
 	}

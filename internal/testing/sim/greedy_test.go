@@ -330,7 +330,7 @@ func (q *dailyQuota) judge(user string, x *exchange) {
 	switch used := q.used[user]; {
 	case x.status == http.StatusOK && used > slices.Max(amounts):
 		q.tr.broken(noExcess, x, "it is the user's request number %d, and the quota is %v", used, amounts)
-	case x.status == http.StatusTooManyRequests && used < slices.Min(amounts)*4/5 && q.tr.servedThroughout(x) && !q.tr.waitedForBatch(x):
+	case x.status == http.StatusTooManyRequests && used < slices.Min(amounts)*4/5 && q.tr.servedThroughout(x) && !q.tr.waitedForSlowMove(x):
 		q.tr.broken(noFalseRejection, x, "the user has had %d requests, and the quota is %v", used, amounts)
 	}
 }

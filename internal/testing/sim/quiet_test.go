@@ -75,14 +75,19 @@ func (tr *traffic) useSlots(r *rand.Rand, path string, clients int) {
 }
 
 func (tr *traffic) expectAdmission(x *exchange) {
-	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) &&
-		!tr.waitedForNewNode(x) && !tr.waitedForBatch(x) {
+	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) && !tr.waitedForSlowMove(x) {
 		tr.broken(noFalseRejection, x, "the tenant uses at most 80 %% of its limit, and the mesh is healthy")
 	}
 }
 
 // longestWait is how long a request waits for a count that moves.
 const longestWait = 500 * time.Millisecond
+
+// waitedForSlowMove reports whether a request has waited in vain for a move that may take longer than longestWait.
+// The node then rejects the request instead of risking an excess.
+func (tr *traffic) waitedForSlowMove(x *exchange) bool {
+	return tr.waitedForNewNode(x) || tr.waitedForBatch(x)
+}
 
 // waitedForNewNode reports whether a request has waited in vain while a new node joined a mesh with the wan profile.
 // Such a node knows only its seeds. The other nodes hear of it by gossip, whose rounds are 500 ms apart. That also
