@@ -40,7 +40,7 @@ func TestANewKeyIsAdmittedWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
 	}
 }
 
-func TestACountIsKeptWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
+func TestNoCountIsGivenOutTwiceWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
 	for _, l := range []*quota.Limit{rate("per day", 20.0/86400, 20), rate("slow", 1.0/60, 20)} {
 		for gap := time.Duration(0); gap < 3*time.Second; gap += 325 * ms {
 			for key := range 120 {
