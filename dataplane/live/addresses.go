@@ -109,6 +109,15 @@ func (a *AddressBook) appendSet(all []routetable.Address, set routetable.Address
 	return all
 }
 
+// hasNodeOnlySet reports whether a service uses a set whose addresses in this region are only for one node. Other regions
+// know these addresses, but the other nodes of this region do not.
+func (a *AddressBook) hasNodeOnlySet(service *routetable.Service) bool {
+	isNodeOnly := func(part endpointset.Part) bool { return part.Region == a.node.Region && part.OnlyFor != "" }
+	return a.EndpointSets != nil && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
+		return address.Set && slices.ContainsFunc(a.EndpointSets.Find(address.Host), isNodeOnly)
+	})
+}
+
 // whyEmpty says why the name in an address stands for no endpoints; empty = it is none that might.
 func (a *AddressBook) whyEmpty(address routetable.Address) string {
 	switch {

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"crypto/tls"
 	"math"
 	"slices"
@@ -60,7 +61,7 @@ type RegionPlan struct {
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
 	affinity      *keyAffinity // nil if the shares alone decide
-	MaxConcurrent int          // requests at this region's usable endpoints
+	MaxConcurrent int          // requests at this region's usable endpoints; see also capacityInAdvance
 }
 
 // PlannedRegion is a region as seen by a RegionPlan.
@@ -107,7 +108,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	}
 	revision := p.revision() // read first, so that no change is missed
 	mesh, rates := p.Mesh.Load(), u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
-	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct, MaxConcurrent: u.maxConcurrent(now)}
+	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct, MaxConcurrent: cmp.Or(u.maxConcurrent(now), p.capacityInAdvance(u))}
 	order := u.failoverOrder(p.region, mesh)
 	regions := make([]failover.Region, 0, len(order))
 	plan.Regions = make([]PlannedRegion, 0, len(order))

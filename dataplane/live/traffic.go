@@ -2,10 +2,12 @@ package live
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -136,6 +138,16 @@ func (u *Upstream) maxConcurrent(now time.Time) int {
 		}
 	}
 	return max(sum, standby)
+}
+
+// capacityInAdvance returns how many concurrent requests a region without endpoints offers: those of one endpoint. Other
+// regions send nothing until they know of an endpoint here, and then they don't have to wait for the next load report.
+func (p *Planner) capacityInAdvance(u *Upstream) int {
+	isHere := func(e *endpoint.Endpoint) bool { return e.Address.Region == p.region }
+	if !u.Failover || u.Direct || slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.hasNodeOnlySet(u.Service) {
+		return 0
+	}
+	return u.MaxConnections
 }
 
 // inflight returns how many requests are in progress at this region's endpoints, without streams. Open TCP
