@@ -27,9 +27,12 @@ var (
 	dayClients = flag.Int("day.clients", 40, "how many clients it has")
 )
 
-// dayFinish is how long a node lets streams go on that never end: longer than any call takes,
-// also where there is little CPU.
-const dayFinish = "10s"
+// dayFinish is how long a stopping node lets streams go on that never end. Clients keep calling that node meanwhile, and
+// their last calls get only a sixth of this time. That has to be enough on a machine with little CPU.
+const dayFinish = "24s"
+
+// dayHang is the time after which a call, or a stream without its first message, counts as hanging.
+const dayHang = 10 * time.Second
 
 // grpcDay is what became of the calls of a day.
 type grpcDay struct {
@@ -78,7 +81,7 @@ func TestADayOfGRPC(t *testing.T) {
 		time.Sleep(*dayLasts / 12)
 		node := nodes[i%len(nodes)]
 		node.terminate()
-		if code := node.end(patience); code != 0 {
+		if code := node.end(2 * patience); code != 0 {
 			t.Errorf("%s ends with %d", node.name, code)
 		}
 		nodes[i%len(nodes)] = w.start(node.name, "--routes", routes, "--drain-finish", dayFinish, "--http", node.listen.HTTP)
@@ -136,10 +139,11 @@ func (d *grpcDay) call(c *grpc.ClientConn) {
 			return
 		case <-time.After(time.Duration(rand.Int64N(int64(pause)))):
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(context.Background(), dayHang)
 		in, out := []byte("a"), []byte(nil)
 		if err := c.Invoke(ctx, "/t.T/Echo", &in, &out); err != nil {
-			d.fail("a call fails", err)
+			d.fail(fmt.Sprintf("a call fails after %v", time.Since(began).Round(100*time.Millisecond)), err)
 		}
 		cancel()
 		d.calls.Add(1)
@@ -161,6 +165,9 @@ func (d *grpcDay) watch(c *grpc.ClientConn) {
 			_ = s.SendMsg(&[]byte{'a'}) // RecvMsg tells why it fails
 			_ = s.CloseSend()
 			err = s.RecvMsg(new([]byte))
+		}
+		if waited := time.Since(began); waited > dayHang {
+			d.fail("a stream hangs", fmt.Errorf("it had no message for %v", waited.Round(time.Second)))
 		}
 		if ctx.Err() != nil {
 			return
