@@ -109,13 +109,27 @@ func (a *AddressBook) appendSet(all []routetable.Address, set routetable.Address
 	return all
 }
 
-// hasNodeOnlySet reports whether a service uses a set whose addresses in this region are only for one node. Other regions
-// know these addresses, but the other nodes of this region do not.
-func (a *AddressBook) hasNodeOnlySet(service *routetable.Service) bool {
-	isNodeOnly := func(part endpointset.Part) bool { return part.Region == a.node.Region && part.OnlyFor != "" }
-	return a.EndpointSets != nil && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
-		return address.Set && slices.ContainsFunc(a.EndpointSets.Find(address.Host), isNodeOnly)
-	})
+// onlyNodes returns the nodes that can serve a service in a region, if all its addresses there are in sets that are only
+// for one node. It returns nil if any node of the region will do.
+func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nodes []string) {
+	for _, address := range service.Endpoints {
+		if !address.Set && address.Region == region {
+			return nil
+		}
+		if !address.Set || a.EndpointSets == nil || address.Region != "" && address.Region != region {
+			continue
+		}
+		for _, part := range a.EndpointSets.Find(address.Host) {
+			switch {
+			case part.Region != region:
+			case part.OnlyFor != "":
+				nodes = append(nodes, part.OnlyFor)
+			case len(part.Addresses) > 0:
+				return nil
+			}
+		}
+	}
+	return nodes
 }
 
 // whyEmpty says why the name in an address stands for no endpoints; empty = it is none that might.

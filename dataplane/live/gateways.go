@@ -46,9 +46,10 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	var names []string
 	var offers []failover.Gateway
 	if g.planner.link != nil {
+		only := g.planner.addresses.onlyNodes(u.Service, g.region)
 		names, offers = mesh.viewFor(u).UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
 			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) &&
-				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node])
+				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node]) && (only == nil || slices.Contains(only, node))
 		})
 	}
 	isLost := func(name string) bool {

@@ -61,7 +61,7 @@ type RegionPlan struct {
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
 	affinity      *keyAffinity // nil if the shares alone decide
-	MaxConcurrent int          // requests at this region's usable endpoints; see also capacityInAdvance
+	MaxConcurrent int          // requests at this region's usable endpoints, or at one endpoint if the region has none yet
 }
 
 // PlannedRegion is a region as seen by a RegionPlan.

@@ -142,9 +142,12 @@ func (u *Upstream) maxConcurrent(now time.Time) int {
 
 // capacityInAdvance returns how many concurrent requests a region without endpoints offers: those of one endpoint. Other
 // regions send nothing until they know of an endpoint here, and then they don't have to wait for the next load report.
+//
+// It is 0 if no requests are forwarded for u. It is also 0 if the region has addresses that are only for one node, because
+// other regions know of these already.
 func (p *Planner) capacityInAdvance(u *Upstream) int {
 	isHere := func(e *endpoint.Endpoint) bool { return e.Address.Region == p.region }
-	if !u.Failover || u.Direct || slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.hasNodeOnlySet(u.Service) {
+	if !u.Failover || u.Direct || slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.Service, p.region) != nil {
 		return 0
 	}
 	return u.MaxConnections

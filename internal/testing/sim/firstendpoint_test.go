@@ -84,19 +84,28 @@ func TestTheFirstEndpointOfARegionGetsRequestsBeforeTheNextLoadReport(t *testing
 	}
 }
 
-func TestANodeOffersNoCapacityForASetThatIsOnlyForItsNeighbour(t *testing.T) {
-	withTraffic(t, 1, distantRegions(64), func(tr *traffic) {
-		tr.applyUpstream(routetable.Endpoint{URL: "set+http://first"})
-		tr.pass(warmUp)
-		tr.writeSet(false)
-		tr.pass(warmUp)
-		both := tr.capacityOf("eu")
-		tr.writeSet(true)
-		tr.pass(warmUp)
-		if one := tr.capacityOf("eu"); both == 0 || one != both/2 {
-			tr.log.fail("the region offers %v requests/s with one node, and %v with both", one, both)
-		}
-	})
+func TestANodeOnlySetHasTheCapacityOfItsNodeAlone(t *testing.T) {
+	for size, largeMesh := range map[string]int{"small": 64, "large": 2} {
+		t.Run("in a "+size+" mesh", func(t *testing.T) {
+			withTraffic(t, 1, distantRegions(largeMesh), func(tr *traffic) {
+				tr.applyUpstream(routetable.Endpoint{URL: "set+http://first"})
+				tr.pass(3 * warmUp)
+				tr.writeSet(true)
+				tr.pass(firstUse)
+				early := tr.capacityOf("eu")
+				tr.pass(warmUp)
+				one := tr.capacityOf("eu")
+				tr.writeSet(false)
+				tr.pass(warmUp)
+				if both := tr.capacityOf("eu"); both == 0 || one != both/2 {
+					tr.log.fail("the region offers %v requests/s with one node, and %v with both", one, both)
+				}
+				if size == "small" && early != one { // a sum has the offers of all nodes until they report again
+					tr.log.fail("the region offers %v requests/s at first, and %v later", early, one)
+				}
+			})
+		})
+	}
 }
 
 // capacityOf returns the requests per second that the client's node expects a region to take.
