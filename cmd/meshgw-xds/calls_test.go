@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
 func TestAnUpstreamIsCalledInTheRegionOfTheClient(t *testing.T) {
@@ -90,9 +92,16 @@ func TestAnUnknownNameFailsAtOnceAndIsNamed(t *testing.T) {
 	_, err := call(c)
 	took := time.Since(begun)
 	t.Logf("the call failed after %v", took)
-	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), `"cart"`) || took > limit(100*time.Millisecond) {
+	if status.Code(err) != codes.Unavailable || took > limit(100*time.Millisecond) {
 		t.Errorf("got %v after %v", err, took)
 	}
+	// grpc-go first makes calls fail with a general message, and sets the reason a moment later.
+	poll.NoError(t, "an error with the unknown name", func() error {
+		if _, failure := call(c); status.Code(failure) != codes.Unavailable || !strings.Contains(failure.Error(), `"cart"`) {
+			return fmt.Errorf("the call returns %w", failure)
+		}
+		return nil
+	})
 	if !strings.Contains(f.Log(), `"upstreams":["cart"]`) {
 		t.Error("the log does not name the upstream that the table lacks")
 	}
