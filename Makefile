@@ -104,6 +104,11 @@ test-llm: ## token limits with llama-server and the SDKs of OpenAI, Anthropic, G
 	scripts/install-tools.sh node:nodejs npm:npm
 	go test -count=1 -timeout 30m -tags llm ./internal/testing/llm
 
+.PHONY: test-traefik
+test-traefik: ## compare the oracle of meshgw-docker's generated test with real Traefik (micromamba)
+	[ -x bin/traefik/bin/traefik ] || micromamba create --yes --quiet --prefix $(CURDIR)/bin/traefik --channel conda-forge 'traefik=3.7'
+	go test -count=1 -timeout 30m ./cmd/meshgw-docker -run TestTheOracleAgreesWithTraefik -traefik $(CURDIR)/bin/traefik/bin/traefik -draws 400
+
 # The results are discarded, so the compiler need not optimise them.
 CROSS := go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w'
 .PHONY: cross
@@ -289,7 +294,7 @@ ci-computing:
 	nice $(MAKE) test-dist fuzz-short lint apidiff build cross
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job.
-NIGHTLY := build test-full sim-full test-http2 test-sso test-llm race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
+NIGHTLY := build test-full sim-full test-http2 test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
 .PHONY: nightly
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
 	$(MAKE) --keep-going $(NIGHTLY)

@@ -3,6 +3,7 @@ module github.com/meshgw/meshgw
 go 1.26.0
 
 require (
+	github.com/BurntSushi/toml v1.6.0
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/coreos/go-oidc/v3 v3.22.0
 	github.com/gaissmai/bart v0.30.0

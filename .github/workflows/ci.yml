@@ -29,7 +29,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [build, test-full, sim-full, test-http2, test-sso, test-llm, race-e2e, fuzz, chaos, test-kubernetes, test-gateway-api, test-events-full, test-machines, vuln]
+        target: [build, test-full, sim-full, test-http2, test-sso, test-llm, test-traefik, race-e2e, fuzz, chaos, test-kubernetes, test-gateway-api, test-events-full, test-machines, vuln]
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # a chaos scenario runs the last release

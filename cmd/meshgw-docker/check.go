@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/routetable/routefile"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/engine"
+	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/traefik"
 )
 
@@ -48,8 +49,12 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 	if err != nil {
 		return err
 	}
+	noteSwarmTasks(p, inventory.Containers())
 	var report strings.Builder
 	if printsRoutes {
+		for i := range p.Table.Routes {
+			p.Table.Routes[i].Created = "" // it only ranks the containers by age, and is not a real date
+		}
 		file, err := routefile.EncodeYAML(&p.Table)
 		if err != nil {
 			return err
@@ -77,4 +82,15 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 		return err
 	}
 	return errors.New("some requests would not be served as the labels ask")
+}
+
+// noteSwarmTasks names the containers of Swarm services. Their deploy.labels belong to the service, so no container shows
+// them.
+func noteSwarmTasks(p *plan.Plan, containers []engine.Container) {
+	for i := range containers {
+		c := &containers[i]
+		if service := c.Labels["com.docker.swarm.service.name"]; service != "" && c.IsRunning {
+			p.Remark(c, "deploy.labels", "the labels of the Swarm service %s are not read; move them from deploy.labels to labels", service)
+		}
+	}
 }

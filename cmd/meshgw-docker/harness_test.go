@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,6 +24,8 @@ const (
 	sourceToken = "source-token-0123456789abcdef"
 	writeToken  = "write-token-0123456789abcdef"
 )
+
+var program = flag.String("program", os.Args[0], "the meshgw-docker to test, such as that of another release")
 
 // host is a machine with a node, a fake engine and meshgw-docker.
 type host struct {
@@ -72,7 +75,7 @@ func (h *host) meshgw(args ...string) string {
 
 func command(t *testing.T, engine *dockertest.Engine, args ...string) *exec.Cmd {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], args...)
+	cmd := exec.Command(*program, args...)
 	cmd.Env = []string{asProgram + "=1", "DOCKER_HOST=" + engine.Host, "MESHGW_TOKEN=" + sourceToken}
 	return cmd
 }

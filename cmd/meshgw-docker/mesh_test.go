@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,28 +98,28 @@ func TestThreeHostsServeEachOthersContainers(t *testing.T) {
 	for _, h := range hosts {
 		h.await(shop, "web-b")
 	}
-	poll.Until(t, "the set is empty", func() bool { return len(a.addresses("web.shop.docker")) == 0 })
+	poll.Until(t, "the set is empty", func() bool { return len(a.webSet().Addresses) == 0 })
 	for _, stop := range stops {
 		wantOnly(t, stop(), "web-")
 	}
 }
 
-// addresses returns the addresses of a set in the host's region.
-func (h *host) addresses(name string) []string {
+// webSet returns the endpoint set of the service web in the host's region.
+func (h *host) webSet() api.EndpointSet {
 	sets, _ := h.node.Admin.EndpointSets(h.t.Context())
 	for _, set := range sets {
-		if set.Name == name && set.Region == h.config.Name {
-			return set.Addresses
+		if strings.HasSuffix(set.Name, ".web.shop.docker") && set.Region == h.config.Name {
+			return set
 		}
 	}
-	return nil
+	return api.EndpointSet{}
 }
 
-func TestTheNewestLabelsWinOnAllHosts(t *testing.T) {
+func TestTheNewestLabelsWinOnAllHostsAndAnOutdatedRouteIsWithdrawn(t *testing.T) {
 	t.Parallel()
 	a := startHost(t, "a", nil).follow()
 	b := startHost(t, "b", a).follow()
-	a.up("web-a", shopHosts)
+	old := a.up("web-a", shopHosts)
 	b.await(shop, "web-a")
 	upLater := func(name string, created int64, labels ...string) *dockertest.Container {
 		cfg := replica(name, b.port, append(labels, shopHosts)...)
@@ -132,9 +133,75 @@ func TestTheNewestLabelsWinOnAllHosts(t *testing.T) {
 	a.awaitLog("web-a", "the host b has other labels")
 
 	upLater("web-b2", 1_900_000_001, "meshgw.route={match: [{path_prefix: /public}]}")
-	a.await(shop+"public", "web-a")
+	a.await(shop+"public", "web-b2")
+	b.await(shop+"admin", "web-a")
+	old.Stop()
 	a.await(shop+"admin", "404")
 	b.await(shop+"admin", "404")
+}
+
+func TestOneStackWithAHostNameForEachHostIsNotMerged(t *testing.T) {
+	t.Parallel()
+	a := startHost(t, "a", nil).follow()
+	b := startHost(t, "b", a).follow()
+	a.up("web-a", "meshgw.hosts=a.test", "meshgw.route={allow: {cidrs: [192.0.2.0/24]}}")
+	b.up("web-b", "meshgw.hosts=b.test")
+	for _, h := range []*host{a, b} {
+		h.await("http://a.test/", "403")
+		h.await("http://b.test/", "web-b")
+	}
+}
+
+func TestTheRouteOfAHostThatIsDownDoesNotServeAContainerWithOtherLabels(t *testing.T) {
+	t.Parallel()
+	a := startHost(t, "a", nil).follow()
+	b := startHost(t, "b", a).follow("--lifetime", "2s")
+	b.up("web-b", "meshgw.hosts=shop.test,old.test")
+	a.await("http://old.test/", "web-b")
+	b.program.Kill()
+	cfg := replica("web-a", a.port, shopHosts, "meshgw.route={allow: {cidrs: [192.0.2.0/24]}}")
+	cfg.Created = 1_900_000_000
+	a.Run(cfg)
+	a.await(shop, "403")
+	a.await("http://old.test/", "503")
+	a.awaitLog("web-a", "the host b is down")
+}
+
+func TestARollingUpdateThatChangesTheLabelsFailsNoRequest(t *testing.T) {
+	t.Parallel()
+	for name, labels := range map[string][]string{
+		"meshgw":  {shopHosts, "meshgw.route=max_body: %dMiB"},
+		"Traefik": {enable, router + "web.rule=Host(`shop.test`)", router + "web.middlewares=m", middleware + "m.headers.customRequestHeaders.X-Version=%d"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := startHost(t, "a", nil).follow("--traefik")
+			b := startHost(t, "b", a)
+			start := func(version int) *dockertest.Container {
+				own := strings.ReplaceAll(strings.Join(labels, "\n"), "%d", strconv.Itoa(version))
+				cfg := replica(fmt.Sprint("web-", version), a.port, strings.Split(own, "\n")...)
+				cfg.HasCheck = true
+				return a.Run(cfg)
+			}
+			previous := start(1)
+			previous.SetHealth("healthy")
+			b.await(shop, "web-1")
+			stops := []func() map[string]int{a.load(shop), b.load(shop)}
+			for version := 2; version <= 4; version++ {
+				next := start(version)
+				a.up(fmt.Sprint("mark", version), fmt.Sprintf("meshgw.hosts=%d.test", version))
+				b.await(fmt.Sprintf("http://%d.test/", version), fmt.Sprint("mark", version)) // the program has seen the unready container
+				next.SetHealth("healthy")
+				a.await(shop, next.Name)
+				b.await(shop, next.Name)
+				previous.Stop()
+				previous = next
+			}
+			for _, stop := range stops {
+				wantOnly(t, stop(), "web-")
+			}
+		})
+	}
 }
 
 func TestAnotherHostInTheSameRegionDoesNotUseThisHostsAddresses(t *testing.T) {
@@ -175,7 +242,7 @@ func TestDirectFailoverDoesNotUseTheAddressesOfAnotherHost(t *testing.T) {
 	a.up("web-1", shopHosts)
 	b.await(shop, "web-1")
 	b.node.Apply(`
-upstreams: [{name: direct, endpoints: ["set+http://web.shop.docker"], failover: {via: direct}}]
+upstreams: [{name: direct, endpoints: ["set+http://` + a.webSet().Name + `"], failover: {via: direct}}]
 routes: [{name: direct, hosts: [direct.test], upstream: direct}]`)
 	a.await("http://direct.test/", "web-1")
 	b.await("http://direct.test/", "503")
@@ -236,7 +303,7 @@ func TestAReusedAddressGetsNoRequestsAfterTheLifetime(t *testing.T) {
 	if other := h.up("other-1"); other.Address() != address {
 		t.Fatalf("got the address %s, want %s again", other.Address(), address)
 	}
-	poll.Until(t, "the set has expired", func() bool { return len(h.addresses("web.shop.docker")) == 0 })
+	poll.Until(t, "the set has expired", func() bool { return len(h.webSet().Addresses) == 0 })
 	h.await(shop, "503")
 
 	web.Start()

@@ -33,12 +33,13 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	all.Go(func() error { return watcher.Run(ctx) })
 	all.Go(func() error { publisher.Run(ctx); return nil })
 	all.Go(func() error {
-		for {
+		for failure := ""; ; {
 			select {
 			case <-watcher.Changed:
 			case <-ctx.Done():
 				return nil
 			}
+			failure = s.reloadTraefikFile(log, failure)
 			next, err := s.translate(host, watcher.Containers())
 			if err != nil {
 				return err

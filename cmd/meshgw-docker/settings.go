@@ -29,6 +29,7 @@ type settings struct {
 	plan         plan.Settings
 	readsTraefik bool
 	traefik      traefik.Settings
+	traefikFile  string
 
 	// These fields are set by complete.
 	node   *api.Client
@@ -49,6 +50,10 @@ func (s *settings) addFlags(root *cobra.Command) {
 	flags.BoolVar(&s.traefik.ExposedByDefault, "traefik-exposed-by-default", false, "serve containers that have Traefik's labels, even without traefik.enable=true")
 	flags.StringSliceVar(&s.traefik.DefaultEntryPoints, "traefik-default-entrypoints", nil, "`NAMES` of the entry points for routers that name none (default: https for routers with tls, and otherwise http)")
 	flags.StringToStringVar(&s.traefik.EntryPoints, "traefik-entrypoints", nil, "the listener for each of Traefik's entry points, as `NAME=LISTENER,...`; web and http mean http, and websecure, web-secure and https mean https")
+	flags.StringVar(&s.traefikFile, "traefik-file", "", "`PATH` of Traefik's dynamic configuration file or directory, which defines the middlewares that end in @file")
+	flags.StringVar(&s.traefik.TLS.CA, "traefik-root-ca", "", "`FILE` on the nodes, or secret:NAME, with the CAs that verify containers with server.scheme=https")
+	flags.StringVar(&s.traefik.TLS.ServerName, "traefik-server-name", "", "`NAME` for which the certificates of these containers are valid (default: the container's address)")
+	flags.BoolVar(&s.traefik.TLS.InsecureSkipVerify, "traefik-insecure-skip-verify", false, "accept any certificate from containers with server.scheme=https")
 }
 
 // complete checks the flags and the environment, and derives the other fields from them.
@@ -82,8 +87,20 @@ func (s *settings) complete() (err error) {
 	if s.lifetime < 2*time.Second || s.lifetime > 24*time.Hour {
 		return fmt.Errorf("--lifetime: %v is not between 2s and 24h", s.lifetime)
 	}
-	if !s.readsTraefik && (s.traefik.ExposedByDefault || len(s.traefik.EntryPoints)+len(s.traefik.DefaultEntryPoints) > 0) {
+	return s.completeTraefik()
+}
+
+func (s *settings) completeTraefik() (err error) {
+	hasEntryPoints := len(s.traefik.EntryPoints)+len(s.traefik.DefaultEntryPoints) > 0
+	hasTLS := s.traefik.TLS != routetable.UpstreamTLS{}
+	if !s.readsTraefik && (s.traefik.ExposedByDefault || hasEntryPoints || hasTLS || s.traefikFile != "") {
 		return errors.New("the flags that begin with --traefik- need --traefik")
+	}
+	if s.traefik.TLS.InsecureSkipVerify && s.traefik.TLS.CA != "" {
+		return errors.New("--traefik-root-ca cannot be combined with --traefik-insecure-skip-verify")
+	}
+	if s.traefik.File, err = readTraefikFile(s.traefikFile); err != nil {
+		return fmt.Errorf("--traefik-file: %w", err)
 	}
 	return nil
 }

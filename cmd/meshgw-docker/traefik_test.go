@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"encoding/base64"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/bcrypt"
@@ -20,7 +23,7 @@ const (
 )
 
 // startTraefikHost starts a host with the listener https. Its ACME server is a local server that issues nothing.
-func startTraefikHost(t *testing.T) *host {
+func startTraefikHost(t *testing.T, name string, seed *host) *host {
 	t.Helper()
 	acme := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(acme.Close)
@@ -29,12 +32,12 @@ func startTraefikHost(t *testing.T) *host {
 	if err := os.WriteFile(both, append(identity.CertPEM(), identity.KeyPEM()...), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return startHost(t, "a", nil, "--https", "127.0.0.1:0", "--tls-cert", both, "--tls-key", both, "--acme-directory", acme.URL)
+	return startHost(t, name, seed, "--https", "127.0.0.1:0", "--tls-cert", both, "--tls-key", both, "--acme-directory", acme.URL)
 }
 
 func TestTraefiksLabelsAreServed(t *testing.T) {
 	t.Parallel()
-	h := startTraefikHost(t)
+	h := startTraefikHost(t, "a", nil)
 	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Remote-User", "ann")
 		if r.Header.Get("Cookie") == "" {
@@ -110,4 +113,80 @@ func TestTraefiksLabelsAreServed(t *testing.T) {
 		}
 	}
 	h.awaitLog("file-1", "traefik.http.routers.file", "auth@file")
+}
+
+// site returns the labels of a router for NAME.test on the entry point web, followed by further labels.
+func site(name, middlewares string, labels ...string) []string {
+	prefix := router + name + "."
+	return append([]string{enable, prefix + "rule=Host(`" + name + ".test`)", prefix + "entrypoints=web", prefix + "middlewares=" + middlewares}, labels...)
+}
+
+func TestMiddlewaresBehaveAsInTraefikOrCloseTheirRouter(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, "a", nil, "--trusted-proxies", "127.0.0.0/8")
+	file := filepath.Join(t.TempDir(), "dynamic.yml")
+	writeFile := func(network string) {
+		text := "http:\n  middlewares:\n    guards: {chain: {middlewares: [office]}}\n    office: {ipAllowList: {sourceRange: [" + network + "]}}\n"
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	writeFile("192.0.2.0/24")
+	users := middleware + "users.basicauth.users=" + userLine(t, "ann")
+	h.up("file-1", site("file", "guards@file")...)
+	h.up("proxied-1", site("proxied", "secure", middleware+"secure.redirectscheme.scheme=https")...)
+	h.up("half-1", site("half", "secure", router+"other.rule=Host(`half.test`)", router+"other.entrypoints=unknown", router+"other.middlewares=users")...)
+	h.up("guess-1", site("guess", "rate,users", users, middleware+"rate.ratelimit.average=1")...)
+	h.up("forged-1", site("forged", "login,users", middleware+"login.headers.customRequestHeaders.Authorization=")...)
+	h.up("rewrite-1", site("rewrite", "v2", middleware+"v2.replacepathregex.regex=^/api/v1/(.*)", middleware+"v2.replacepathregex.replacement=/v2/$1")...)
+	h.up("narrow-1", enable, router+"narrow.rule=Host(`rewrite.test`) && PathPrefix(`/img`)", router+"narrow.middlewares=png",
+		middleware+`png.replacepathregex.regex=/(\w+)\.gif$`, middleware+"png.replacepathregex.replacement=/${1}.png")
+	h.up("moved-1", site("moved", "old,home,docs", middleware+"old.redirectregex.regex=^https?://([^/]+)/old/([0-9]+)/(.*)", middleware+"old.redirectregex.replacement=https://$1/new/$3?id=$2",
+		middleware+`home.redirectregex.regex=^https?://moved\.test/?$`, middleware+"home.redirectregex.replacement=/admin/",
+		middleware+"docs.redirectregex.regex=^http://moved.test(/docs.*)", middleware+"docs.redirectregex.replacement=https://docs.test${1}")...)
+	h.up("upload-1", site("upload", "again,small", middleware+"again.retry.attempts=4", middleware+"small.buffering.maxRequestBodyBytes=10")...)
+	h.up("shared-1", site("shared", "", "traefik.http.services.shared.loadbalancer.passhostheader=true")...)
+	h.up("private-1", site("private", "users", "traefik.http.services.private.loadbalancer.passhostheader=true")...)
+	h.up("borrow-1", site("borrow", "", router+"borrow.service=shared")...)
+	h.up("steal-1", site("steal", "", router+"steal.service=private")...)
+	h.up("pause-1", enable, router+"pause.rule=Host(`shared.test`)", router+"pause.priority=1000").Stop()
+	h.up("stopped-1", site("stopped", "")...).Stop()
+	h.follow("--traefik", "--traefik-file", file)
+	h.await("http://file.test/", "403")
+
+	const viaProxy = "X-Forwarded-Proto: https"
+	for _, test := range []struct{ url, send, want, header, value string }{
+		{url: "http://proxied.test/a", want: "307", header: "Location", value: "https://proxied.test/a"},
+		{url: "http://proxied.test/", send: viaProxy, want: "proxied-1"},
+		{url: "http://half.test/", send: viaProxy, want: "404"},
+		{url: "http://guess.test/", want: "503"},
+		{url: "http://forged.test/", want: "503"},
+		{url: "http://rewrite.test/api/v1/users?a=b", want: "rewrite-1", header: "X-Uri", value: "/v2/users?a=b"},
+		{url: "http://rewrite.test/a/api/v1/b.gif", want: "rewrite-1", header: "X-Uri", value: "/a/api/v1/b.gif"},
+		{url: "http://rewrite.test/img/a/b.gif", want: "narrow-1", header: "X-Uri", value: "/img/a/b.png"},
+		{url: "http://rewrite.test/img/b.jpg", want: "narrow-1", header: "X-Uri", value: "/img/b.jpg"},
+		{url: "http://moved.test/old/7/a/b", want: "307", header: "Location", value: "https://moved.test/new/a/b?id=7"},
+		{url: "http://moved.test/old/x/a", want: "moved-1"},
+		{url: "http://moved.test/", want: "307", header: "Location", value: "http://moved.test/admin/"},
+		{url: "http://moved.test/docs/a?b", want: "307", header: "Location", value: "https://docs.test/docs/a?b"},
+		{url: "http://upload.test/", want: "upload-1"},
+		{url: "http://borrow.test/", want: "shared-1"},
+		{url: "http://steal.test/", want: "503"},
+		{url: "http://shared.test/", want: "shared-1"},
+		{url: "http://stopped.test/", want: "503"},
+	} {
+		if got, header := h.get(test.url, cmp.Or(test.send, "Accept: */*")); got != test.want || header.Get(test.header) != test.value {
+			t.Errorf("%s: got %s with %q, want %s with %q", test.url, got, header.Get(test.header), test.want, test.value)
+		}
+	}
+	upload := newRequest(http.MethodPost, "http://upload.test/", nil)
+	upload.Body = io.NopCloser(strings.NewReader("more than ten bytes"))
+	if got := h.listeners().respond(t, upload); got != "413" {
+		t.Errorf("a large body got %s, want 413", got)
+	}
+	h.awaitLog("guess-1", "put ratelimit after it")
+
+	writeFile("127.0.0.0/8")
+	h.up("event-1") // otherwise the file is read again after ten seconds
+	h.await("http://file.test/", "file-1")
 }

@@ -244,7 +244,10 @@ func (c *Client) get(ctx context.Context, path string, into any) error {
 func (c *Client) open(ctx context.Context, path string) (io.ReadCloser, error) {
 	prefix := c.version.Load()
 	if prefix == nil {
-		response, err := c.send(ctx, "/_ping")
+		response, err := c.send(ctx, http.MethodHead, "/_ping") // a proxy for the socket may allow only one of the methods
+		if err != nil {
+			response, err = c.send(ctx, http.MethodGet, "/_ping")
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -255,15 +258,15 @@ func (c *Client) open(ctx context.Context, path string) (io.ReadCloser, error) {
 		}
 		c.version.Store(prefix)
 	}
-	response, err := c.send(ctx, *prefix+path)
+	response, err := c.send(ctx, http.MethodGet, *prefix+path)
 	if err != nil {
 		return nil, err
 	}
 	return response.Body, nil
 }
 
-func (c *Client) send(ctx context.Context, path string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+path, nil)
+func (c *Client) send(ctx context.Context, method, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, c.base+path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,8 @@ package engine_test
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -193,5 +195,24 @@ func TestAChangeThatTheListShowsAfterItsEventDoesNotWaitForThePeriodicListing(t 
 	poll.Until(t, "the container is ready again", func() bool { return slices.Equal(w.ready(), []string{"web"}) })
 	if took := time.Since(began); took >= 10*time.Second {
 		t.Errorf("the change took %v, so only the periodic listing has found it", took)
+	}
+}
+
+func TestAProxyMayAllowOnlyOneMethodForThePing(t *testing.T) {
+	for _, method := range []string{http.MethodHead, http.MethodGet} {
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/_ping" && r.Method != method {
+				w.WriteHeader(http.StatusForbidden)
+			}
+			_, _ = w.Write([]byte("[]"))
+		}))
+		t.Cleanup(proxy.Close)
+		client, err := engine.NewClient("tcp://" + proxy.Listener.Addr().String())
+		if err == nil {
+			_, err = client.List(t.Context(), func(map[string]string) bool { return true })
+		}
+		if err != nil {
+			t.Errorf("with only %s: %v", method, err)
+		}
 	}
 }

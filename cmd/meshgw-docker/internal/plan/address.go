@@ -13,41 +13,6 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/engine"
 )
 
-// Target says where a container listens.
-type Target struct {
-	Port         uint16
-	NetworkLabel string // the label that can name the container's network
-}
-
-// AddSet adds an endpoint set with the ready containers of s, and returns its name, which is the same on all hosts.
-// target returns false for a container that does not belong in the set.
-func (p *Plan) AddSet(s *Service, part string, target func(*engine.Container) (Target, bool)) string {
-	name := s.name + "." + s.project + ".docker"
-	if part != "" {
-		name = component(part) + "." + name
-	}
-	var all []string
-	for _, c := range s.Containers {
-		if !c.IsReady {
-			continue
-		}
-		t, ok := target(c)
-		if !ok {
-			continue
-		}
-		address, err := p.settings.address(c, c.Labels[t.NetworkLabel])
-		if err != nil {
-			p.Fault(c, t.NetworkLabel, "%v; the container gets no requests", err)
-			continue
-		}
-		all = append(all, netip.AddrPortFrom(address, t.Port).String())
-	}
-	slices.Sort(all)
-	p.Sets[name] = strings.Join(slices.Compact(all), " ")
-	p.Origins["endpoint-set/"+name] = Note{Container: s.Newest.Name, Label: labelService}
-	return name
-}
-
 // ParsePort parses the value of a label that names a port.
 func ParsePort(text string) (uint16, error) {
 	port, err := strconv.ParseUint(strings.TrimSpace(text), 10, 16)

@@ -1,6 +1,10 @@
 package plan
 
-import "github.com/meshgw/meshgw/routetable"
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable"
+)
 
 // Cache keeps the decoded labels of the previous plan, because decoding is most of a plan's cost and labels rarely
 // change. The zero value is empty. It is not safe for concurrent use.
@@ -13,6 +17,7 @@ type decoded struct {
 	route                 routetable.Route
 	upstream              routetable.Upstream
 	routeErr, upstreamErr error
+	digest                string // of the route, and of the protocol that the container speaks
 }
 
 // beginPlan forgets the labels that the last plan has not used.
@@ -23,10 +28,18 @@ func (c *Cache) beginPlan() {
 
 func (c *Cache) decode(name string, hosts []string, labels map[string]string) decoded {
 	key := labelTexts{name, labels[LabelHosts], labels[labelRoute], labels[labelUpstream]}
-	d, ok := c.previous[key]
+	d, ok := c.current[key]
+	if !ok {
+		d, ok = c.previous[key]
+	}
 	if !ok {
 		d.route, d.routeErr = decodeRoute(key.route, name, hosts)
 		d.upstream, d.upstreamErr = decodeUpstream(key.upstream, name)
+		shared := d.route // without the names, which differ between hosts
+		shared.Name = ""
+		shared.Upstream = ""
+		shared.Hosts = slices.Sorted(slices.Values(hosts))
+		d.digest = Digest(shared, scheme(&d.upstream), d.upstream.Protocol)
 	}
 	c.current[key] = d
 	return d

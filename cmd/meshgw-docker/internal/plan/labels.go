@@ -29,53 +29,67 @@ const (
 	labelService  = Prefix + "service"
 )
 
-// addLabels adds the route, the upstream and the set of a service. If a label is wrong, the route responds with 503,
-// because that label may have been meant to protect the service.
+// addLabels adds the route, the upstream and the sets of a service.
 func (p *Plan) addLabels(s *Service, cache *Cache) {
-	c := s.Newest
-	isValid := p.checkLabelNames(c)
+	name := p.Name(s, "")
+	newest, isValid := p.readLabels(s.Newest, name, cache)
+	for _, c := range s.Containers {
+		if !c.IsReady {
+			continue
+		}
+		// An outdated container stays in its own set, which serves requests until the nodes have the new route.
+		if own, ok := p.readLabels(c, name, cache); ok {
+			number, _ := port(c) // readLabels has checked it
+			p.Join(p.AddSet(s, "", own.digest), c, number, labelNetwork)
+			if own.digest != newest.digest {
+				p.NoteOutdated(s, c, LabelHosts)
+			}
+		}
+	}
+	hosts := newest.route.Hosts
+	if len(hosts) == 0 {
+		return
+	}
+	if !isValid { // the wrong label may have been meant to protect the service
+		p.AddRoute(s, LabelHosts, salvage(s.Newest.Labels[labelRoute], name, hosts))
+		return
+	}
+	set := p.AddSet(s, "", newest.digest)
+	newest.upstream.Endpoints = []routetable.Endpoint{{URL: "set+" + scheme(&newest.upstream) + "://" + set}}
+	if slices.Equal(hosts, []string{"*"}) { // a route on a plain TCP listener cannot have hosts
+		newest.route.Hosts = nil
+	}
+	p.AddUpstream(s, labelUpstream, newest.upstream)
+	p.AddRoute(s, LabelHosts, newest.route)
+	p.Origins[newest.route.ID().String()] = Note{Container: s.Newest.Name, Label: labelRoute}
+}
+
+// readLabels decodes the labels of a container and records their faults. If the container can't be served, only the
+// route's hosts are valid in the result.
+func (p *Plan) readLabels(c *engine.Container, name string, cache *Cache) (d decoded, canServe bool) {
+	canServe = p.checkLabelNames(c)
 	if _, ok := c.Labels[LabelHosts]; !ok {
 		for _, label := range []string{labelPort, labelRoute, labelUpstream} {
 			if _, ok := c.Labels[label]; ok {
 				p.Fault(c, label, "the label has no effect without %s", LabelHosts)
 			}
 		}
-		return
+		return d, false
 	}
 	hosts := p.hosts(c)
 	if len(hosts) == 0 {
-		return
+		return d, false
 	}
-	name := p.Name(s, "")
-	d := cache.decode(name, hosts, c.Labels)
+	d = cache.decode(name, hosts, c.Labels)
+	d.route.Hosts = hosts
 	_, portErr := port(c)
 	for i, err := range []error{d.routeErr, d.upstreamErr, portErr} {
 		if err != nil {
 			p.Fault(c, []string{labelRoute, labelUpstream, labelPort}[i], "%v; the service responds with 503", err)
-			isValid = false
+			canServe = false
 		}
 	}
-	if !isValid {
-		p.AddRoute(s, LabelHosts, salvage(c.Labels[labelRoute], name, hosts))
-		return
-	}
-	set := p.AddSet(s, "", func(c *engine.Container) (Target, bool) {
-		port, err := port(c)
-		if _, isExposed := c.Labels[LabelHosts]; !isExposed {
-			return Target{}, false
-		}
-		if err != nil {
-			p.Fault(c, labelPort, "%v; the container gets no requests", err)
-		}
-		return Target{Port: port, NetworkLabel: labelNetwork}, err == nil
-	})
-	d.upstream.Endpoints = []routetable.Endpoint{{URL: "set+" + scheme(&d.upstream) + "://" + set}}
-	if slices.Equal(hosts, []string{"*"}) { // a route on a plain TCP listener cannot have hosts
-		d.route.Hosts = nil
-	}
-	p.AddUpstream(s, labelUpstream, d.upstream)
-	p.AddRoute(s, LabelHosts, d.route)
-	p.Origins[d.route.ID().String()] = Note{Container: c.Name, Label: labelRoute}
+	return d, canServe
 }
 
 func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {

@@ -1,7 +1,8 @@
 // Package plan translates containers and their labels into the objects of a mesh. It does no I/O.
 //
-// service.go groups containers into services, labels.go reads the labels that begin with "meshgw.", address.go chooses a
-// container's address, and rivals.go compares the result with the routes of other hosts.
+// service.go groups containers into services, labels.go reads the labels that begin with "meshgw.", sets.go fills the
+// endpoint sets, address.go chooses a container's address, and rivals.go compares the result with the routes of other
+// hosts.
 package plan
 
 import (

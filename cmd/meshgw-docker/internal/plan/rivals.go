@@ -17,7 +17,9 @@ type Rivals map[string]map[string]*offer
 type offer struct {
 	created string
 	scopes  []string
-	content string // the objects, without the host's name and the creation time
+	hosts   []string // the host names of the routes
+	sets    []string // the endpoint sets of the upstreams
+	content string   // the objects, without the host's name and the creation time
 }
 
 // ReadRivals finds the objects of all hosts in the mesh's route table, which is in JSON.
@@ -28,6 +30,10 @@ func ReadRivals(document []byte) (Rivals, error) {
 			Hosts, Listeners []string
 			Match            []routetable.Match
 			Precedence       *int
+		}
+		Upstreams []struct {
+			Name      string
+			Endpoints []routetable.Endpoint
 		}
 	}
 	var objects struct{ Routes, Upstreams []map[string]any }
@@ -50,6 +56,13 @@ func ReadRivals(document []byte) (Rivals, error) {
 		}
 		o := rivals[service][host]
 		o.scopes = append(o.scopes, scopeOf(&routetable.Route{Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence}))
+		o.hosts = append(o.hosts, hostsOf(&routetable.Route{Hosts: r.Hosts})...)
+	}
+	for _, u := range scopes.Upstreams {
+		host, service := splitName(u.Name)
+		if o := rivals[service][host]; o != nil {
+			o.sets = append(o.sets, setsOf(u.Endpoints)...)
+		}
 	}
 	for _, object := range slices.Concat(objects.Routes, objects.Upstreams) {
 		host, service := splitName(fmt.Sprint(object["name"]))
@@ -70,67 +83,150 @@ func splitName(name string) (host, service string) {
 	return parts[0], parts[1] + "." + parts[2]
 }
 
-// Yield returns the plan's table without the routes that newer labels on another host have replaced, and notes about
-// these disagreements. The route table itself prefers the newer of two routes for the same requests. But if the newer
-// labels have other hosts or paths, the older route would keep serving what they no longer expose.
+// setsOf returns the names of the endpoint sets that endpoints refer to.
+func setsOf(endpoints []routetable.Endpoint) (sets []string) {
+	for _, e := range endpoints {
+		_, set, _ := strings.Cut(e.URL, "://")
+		sets = append(sets, set)
+	}
+	return sets
+}
+
+// Peers is what a host knows about the other hosts.
+type Peers struct {
+	Rivals  Rivals
+	Filled  map[string]bool // the endpoint sets that have addresses on another running host
+	Running []string        // the sources that are renewing their endpoint sets
+}
+
+// Yield returns the plan's table without the routes that would only hide another host's containers, and notes about
+// the routes of other hosts that hide this host's containers.
 //
-// As PreferReady does within a host, Yield also leaves out the route of a service without a ready container if another
-// host serves the same requests. filledSets names the mesh's endpoint sets that have addresses.
-func (p *Plan) Yield(rivals Rivals, filledSets []string) (*routetable.Spec, []Note) {
-	readyServices, servedScopes := rivals.served(component(p.settings.Host), filledSets)
+// A service keeps or loses all of its routes together, because one route can guard a part of another route's requests.
+func (p *Plan) Yield(peers Peers) (*routetable.Spec, []Note) {
+	own := component(p.settings.Host)
+	served := peers.servedScopes(own)
+	abandoned := peers.abandoned(p)
+	offers := p.offers()
+	isWithdrawn := map[*Service]bool{}
 	var notes []Note
+	for _, s := range p.Services {
+		ours := offers[s.id()]
+		if ours == nil {
+			continue
+		}
+		if !s.isReady() {
+			isCovered := !slices.ContainsFunc(ours.scopes, func(scope string) bool { return !served[scope] })
+			isWithdrawn[s] = !peers.serves(ours) && (isCovered || peers.hasReplaced(own, s.id(), ours))
+			continue
+		}
+		texts := peers.disagreements(own, s.id(), ours)
+		for _, host := range ours.hosts {
+			texts = append(texts, abandoned[host]...)
+		}
+		for _, text := range texts {
+			notes = append(notes, Note{Container: s.Newest.Name, Label: labelService, Text: text})
+		}
+	}
 	table := p.Table
-	table.Routes = slices.DeleteFunc(slices.Clone(table.Routes), func(r routetable.Route) bool {
-		host, service := splitName(r.Name)
-		if !p.owners[r.Name].isReady() && !readyServices[service] && servedScopes[scopeOf(&r)] {
-			return true
-		}
-		winner := newest(rivals[service], host, r.Created)
-		if winner == host {
-			return false
-		}
-		theirs := rivals[service][winner]
-		ours := rivals[service][host]
-		isReplaced := !slices.Contains(theirs.scopes, scopeOf(&r))
-		if isReplaced || ours != nil && ours.created == r.Created && ours.content != theirs.content {
-			note := p.Origins[r.ID().String()]
-			note.Text = fmt.Sprintf("the host %s has other labels for the service %s; they are newer, so they apply", winner, service)
-			notes = append(notes, note)
-		}
-		return isReplaced
-	})
+	table.Routes = slices.DeleteFunc(slices.Clone(table.Routes), func(r routetable.Route) bool { return isWithdrawn[p.owners[r.Name]] })
 	return &table, notes
 }
 
-// served returns the services that have a ready container, and the scopes of their routes on hosts other than own.
-func (r Rivals) served(own string, filledSets []string) (services, scopes map[string]bool) {
-	services = map[string]bool{}
-	scopes = map[string]bool{}
-	for _, set := range filledSets {
-		parts := strings.Split(set, ".") // [PART.]SERVICE.PROJECT.docker
-		last := len(parts) - 1
-		if last < 2 || parts[last] != "docker" {
-			continue
+// offers returns what the plan has for each service with routes. The offers have no content.
+func (p *Plan) offers() map[string]*offer {
+	offers := map[string]*offer{}
+	for _, r := range p.Table.Routes {
+		_, service := splitName(r.Name)
+		if offers[service] == nil {
+			offers[service] = &offer{created: r.Created}
 		}
-		service := parts[last-1] + "." + parts[last-2]
-		services[service] = true
-		for host, o := range r[service] {
+		o := offers[service]
+		o.scopes = append(o.scopes, scopeOf(&r))
+		o.hosts = append(o.hosts, hostsOf(&r)...)
+	}
+	for _, u := range p.Table.Upstreams {
+		if _, service := splitName(u.Name); offers[service] != nil {
+			offers[service].sets = append(offers[service].sets, setsOf(u.Endpoints)...)
+		}
+	}
+	return offers
+}
+
+// serves reports whether another host has a container for an offer.
+func (p *Peers) serves(o *offer) bool {
+	return slices.ContainsFunc(o.sets, func(set string) bool { return p.Filled[set] })
+}
+
+// servedScopes returns the scopes of the other hosts' routes that lead to a container.
+func (p *Peers) servedScopes(own string) map[string]bool {
+	scopes := map[string]bool{}
+	for _, offers := range p.Rivals {
+		for host, o := range offers {
+			if host == own || !p.serves(o) {
+				continue
+			}
 			for _, scope := range o.scopes {
-				scopes[scope] = scopes[scope] || host != own
+				scopes[scope] = true
 			}
 		}
 	}
-	return services, scopes
+	return scopes
 }
 
-// newest returns the host whose labels win. Like the route table, it breaks ties by name.
-func newest(offers map[string]*offer, own, created string) string {
-	winner := own
-	for _, host := range slices.Sorted(maps.Keys(offers)) {
-		if o := offers[host]; host != own && o.created+host+"." < created+winner+"." {
-			winner = host
-			created = o.created
+// hasReplaced reports whether another host has different labels for a service that are either newer than ours, or serve
+// one of our host names.
+func (p *Peers) hasReplaced(own, service string, ours *offer) bool {
+	for host, theirs := range p.Rivals[service] {
+		if host == own || overlap(theirs.sets, ours.sets) {
+			continue
+		}
+		if theirs.created < ours.created || (p.serves(theirs) && overlap(theirs.hosts, ours.hosts)) {
+			return true
 		}
 	}
-	return winner
+	return false
+}
+
+// disagreements describes the hosts whose different labels for a service win over ours.
+func (p *Peers) disagreements(own, service string, ours *offer) (texts []string) {
+	written := p.Rivals[service][own]
+	if written == nil || written.created != ours.created {
+		return nil
+	}
+	for _, host := range slices.Sorted(maps.Keys(p.Rivals[service])) {
+		theirs := p.Rivals[service][host]
+		wins := theirs.created+host+"." < ours.created+own+"." // like the route table, it breaks ties by name
+		if wins && theirs.content != written.content && overlap(theirs.hosts, ours.hosts) {
+			texts = append(texts, fmt.Sprintf("the host %s has other labels for the service %s; they are newer, so they win where both match", host, service))
+		}
+	}
+	return texts
+}
+
+// abandoned describes the routes without containers that no running host can withdraw, by host name.
+func (p *Peers) abandoned(own *Plan) map[string][]string {
+	isRunning := map[string]bool{component(own.settings.Host): true}
+	for _, source := range p.Running {
+		isRunning[component(source)] = true
+	}
+	texts := map[string][]string{}
+	for service, offers := range p.Rivals {
+		for host, o := range offers {
+			isServedHere := slices.ContainsFunc(o.sets, func(set string) bool { return own.Sets[set] != "" })
+			if isRunning[host] || len(o.sets) == 0 || isServedHere || p.serves(o) {
+				continue
+			}
+			text := fmt.Sprintf("the host %s is down, and no container has the labels of its routes for the service %s; "+
+				"the requests that these routes win get 503 until that host returns or you remove its routes", host, service)
+			for _, name := range o.hosts {
+				texts[name] = append(texts[name], text)
+			}
+		}
+	}
+	return texts
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(element string) bool { return slices.Contains(b, element) })
 }

@@ -30,9 +30,7 @@ type Service struct {
 
 func (s *Service) id() string { return s.project + "." + s.name }
 
-func (s *Service) isReady() bool {
-	return slices.ContainsFunc(s.Containers, func(c *engine.Container) bool { return c.IsReady })
-}
+func (s *Service) isReady() bool { return s.Newest.IsReady }
 
 // rankBase is the time from which a container's Unix creation time is subtracted. The route table prefers the route with
 // the earliest `created`, so the newest container's route wins. The result lies in the 22nd century.
@@ -81,11 +79,13 @@ func serviceOf(c *engine.Container) *Service {
 	return &Service{Newest: c, project: component(project), name: component(name)}
 }
 
-// CompareAge is positive if the labels of a win over those of b. Running containers come first, because Compose creates
-// a replacement before it stops the old container, and the replacement may never start.
+// CompareAge is positive if the labels of a win over those of b. Ready and running containers come first, because a
+// replacement is created before the old container stops, and the replacement may never become ready.
 func CompareAge(a, b *engine.Container) int {
 	rank := func(c *engine.Container) int {
 		switch {
+		case c.IsReady:
+			return 3
 		case c.IsRunning:
 			return 2
 		case c.IsRemoved:

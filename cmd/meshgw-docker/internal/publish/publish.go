@@ -25,45 +25,53 @@ type Publisher struct {
 	lifetime time.Duration
 	log      zerolog.Logger
 
-	plan                 atomic.Pointer[plan.Plan]
-	wakeSets, wakeRoutes chan struct{}
+	// A plan goes to the route loop only after its sets are written. A new route would otherwise begin without endpoints.
+	sets, routes inbox
+}
+
+// inbox has the latest plan for a loop.
+type inbox struct {
+	plan atomic.Pointer[plan.Plan]
+	wake chan struct{}
+}
+
+func (i *inbox) put(next *plan.Plan) {
+	if i.plan.Swap(next) != next {
+		loop.Wake(i.wake)
+	}
 }
 
 // New returns a Publisher whose endpoint sets have the given lifetime. source is the name of the client's token.
 func New(client *api.Client, source string, lifetime time.Duration, log zerolog.Logger) *Publisher {
-	return &Publisher{client: client, source: source, lifetime: lifetime, log: log, wakeSets: make(chan struct{}, 1), wakeRoutes: make(chan struct{}, 1)}
+	return &Publisher{client: client, source: source, lifetime: lifetime, log: log, sets: inbox{wake: make(chan struct{}, 1)}, routes: inbox{wake: make(chan struct{}, 1)}}
 }
 
 // Set replaces the plan, which must not be modified afterwards. It does not block.
-func (p *Publisher) Set(next *plan.Plan) {
-	p.plan.Store(next)
-	loop.Wake(p.wakeSets)
-	loop.Wake(p.wakeRoutes)
-}
+func (p *Publisher) Set(next *plan.Plan) { p.sets.put(next) }
 
 // Run writes until ctx ends. The routes then stay in the mesh, and the endpoint sets expire.
 func (p *Publisher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() {
-		p.repeat(ctx, "endpoint sets", p.wakeSets, min(time.Second, p.lifetime/4), newSetWriter(p).write)
+		p.repeat(ctx, "endpoint sets", &p.sets, min(time.Second, p.lifetime/4), newSetWriter(p).write)
 	})
-	running.Go(func() { p.repeat(ctx, "routes", p.wakeRoutes, compareEvery, newRouteWriter(p).write) })
+	running.Go(func() { p.repeat(ctx, "routes", &p.routes, compareEvery, newRouteWriter(p).write) })
 	running.Wait()
 }
 
 // repeat calls write for each new plan, and at least once in each interval. It logs each error and note when it appears.
-func (p *Publisher) repeat(ctx context.Context, what string, wake chan struct{}, interval time.Duration, write func(context.Context, *plan.Plan) ([]plan.Note, error)) {
+func (p *Publisher) repeat(ctx context.Context, what string, in *inbox, interval time.Duration, write func(context.Context, *plan.Plan) ([]plan.Note, error)) {
 	const timeout = 30 * time.Second // for a node that accepts connections but does not respond
 	var logged map[plan.Note]bool
 	failure := ""
 	for pause := interval; ; {
 		select {
-		case <-wake:
+		case <-in.wake:
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return
 		}
-		current := p.plan.Load()
+		current := in.plan.Load()
 		if current == nil {
 			continue
 		}

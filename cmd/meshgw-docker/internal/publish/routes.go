@@ -22,9 +22,8 @@ type routeWriter struct {
 	secrets source.Values
 
 	compared    time.Time
-	digest      string // of the table from which rivals were read
-	rivals      plan.Rivals
-	filledSets  []string // the names of the mesh's endpoint sets that have addresses
+	digest      string // of the table from which the rivals were read
+	peers       plan.Peers
 	hasRefusals bool
 	neighbour   string // another node in the region of this host's node
 }
@@ -43,7 +42,7 @@ func (w *routeWriter) write(ctx context.Context, current *plan.Plan) ([]plan.Not
 		}
 		w.compared = time.Now()
 	}
-	table, disagreements := current.Yield(w.rivals, w.filledSets)
+	table, disagreements := current.Yield(w.peers)
 	refused := map[string]string{}
 	if err := w.secrets.Put(ctx, current.Secrets, refused); err != nil {
 		return nil, err
@@ -70,8 +69,8 @@ func (w *routeWriter) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.filledSets = filled(sets)
-	if digest != w.digest || w.rivals == nil {
+	w.readPeers(&mesh, sets)
+	if digest != w.digest || w.peers.Rivals == nil {
 		if err := w.checkToken(&mesh, sets); err != nil {
 			return err
 		}
@@ -79,7 +78,7 @@ func (w *routeWriter) compare(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if w.rivals, err = plan.ReadRivals(document); err != nil {
+		if w.peers.Rivals, err = plan.ReadRivals(document); err != nil {
 			return err
 		}
 		w.digest = digest
@@ -97,14 +96,19 @@ func (w *routeWriter) compare(ctx context.Context) error {
 	return nil
 }
 
-// filled returns the names of the sets that have addresses.
-func filled(sets []api.EndpointSet) (names []string) {
+// readPeers finds the other hosts that are running, and their endpoint sets that have addresses.
+func (w *routeWriter) readPeers(mesh *api.Mesh, sets []api.EndpointSet) {
+	w.peers.Filled = map[string]bool{}
+	w.peers.Running = nil
 	for _, set := range sets {
-		if len(set.Addresses) > 0 {
-			names = append(names, set.Name)
+		if set.Source == w.source || !hasLiveNode(mesh, &set) {
+			continue
+		}
+		w.peers.Filled[set.Name] = w.peers.Filled[set.Name] || len(set.Addresses) > 0
+		if !slices.Contains(w.peers.Running, set.Source) {
+			w.peers.Running = append(w.peers.Running, set.Source)
 		}
 	}
-	return names
 }
 
 // checkToken fails if another host uses a token with the same name. The two hosts would delete each other's routes.

@@ -38,6 +38,7 @@ func (w *setWriter) write(ctx context.Context, current *plan.Plan) (notes []plan
 	if err := w.put(ctx, current, refused); err != nil {
 		return nil, err
 	}
+	w.routes.put(current)
 	if time.Since(w.renewed) < renewPause {
 		return refusals(current, refused), nil
 	}

@@ -43,6 +43,7 @@ func TestTLSIsOnInEachSpellingThatTraefikAccepts(t *testing.T) {
 		"tls;entrypoints=web,websecure": "https",
 		"tls=true":                      "https",
 		"tls.certresolver=le":           "https",
+		"tls=1":                         "http",
 		"tls=false":                     "http",
 		"tls=false;tls.certresolver=le": "http",
 	} {

@@ -14,38 +14,41 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 )
 
-// maxMiddlewares bounds the middlewares of a router, because chains can refer to each other.
-const maxMiddlewares = 100
-
 const trustedProxiesOnly = "X-Forwarded headers are trusted only from the node's --trusted-proxies"
 
-// chain applies the middlewares of a router to the route for one host and one listener.
+// chain applies the middlewares of a router to the route for one alternative of its rule and one listener.
 type chain struct {
 	*translator
-	router *router
-	host   string // empty for any host
+	router      *router
+	alternative *term
 
 	route             routetable.Route
 	path              pathChange
 	request, response map[string]string // the headers to set; an empty value removes the header
-	applied           int
-	detours           []detour
+
+	detours    []routetable.Route // they redirect some of the paths
+	redirected []routetable.Paths // the paths of the detours
 }
 
 // newChain returns a chain whose route has Traefik's defaults.
-func newChain(t *translator, r *router, host string, route routetable.Route) *chain {
+func newChain(t *translator, r *router, alternative *term, route routetable.Route) *chain {
 	route.MaxBody = new(routetable.Bytes(0))
 	route.EncodedSlashes = "same_route"
 	route.LeadingSlashes = "merge"
-	return &chain{translator: t, router: r, host: host, route: route, request: map[string]string{"x-real-ip": "${client.ip}"}, response: map[string]string{}}
+	return &chain{translator: t, router: r, alternative: alternative, route: route, request: map[string]string{"x-real-ip": "${client.ip}"}, response: map[string]string{}}
 }
 
 // finish returns the route for a branch of the paths.
 func (c *chain) finish(b branch) routetable.Route {
 	route := c.route
+	b.match.Exclude = slices.Concat(b.match.Exclude, c.redirected)
+	route.Match = []routetable.Match{c.alternative.narrowed(b.match)}
 	route.Rewrite = b.rewrite
 	route.ResponseHeaders = headerOps(c.response)
-	if route.Redirect == nil {
+	if route.Redirect != nil {
+		route.Retries = nil
+		route.BufferBody = 0
+	} else {
 		request := maps.Clone(c.request)
 		if b.stripped != "" {
 			request["x-forwarded-prefix"] = b.stripped
@@ -63,55 +66,30 @@ func (c *chain) finish(b branch) routetable.Route {
 	return route
 }
 
-// applyAll applies middlewares in order. No request gets past a redirect, so the middlewares after it do not matter.
-func (c *chain) applyAll(references []string) error {
-	for _, reference := range references {
+// applyAll applies the middlewares in order. No request gets past a redirect, so the middlewares after it do not matter.
+func (c *chain) applyAll() error {
+	for _, d := range c.router.middlewares {
+		if err := c.apply(d); err != nil {
+			return fmt.Errorf("the middleware %s: %w", d.name, err)
+		}
 		if c.route.Redirect != nil {
 			return nil
 		}
-		if c.applied++; c.applied > maxMiddlewares {
-			return fmt.Errorf("the router has more than %d middlewares, or a chain contains itself", maxMiddlewares)
-		}
-		d, err := c.find(localName(reference))
-		if err != nil {
-			return err
-		}
-		if members, isChain := d.options["chain.middlewares"]; isChain && len(d.options) == 1 {
-			err = c.applyAll(options{"": members}.takeList(""))
-		} else if err = c.apply(d); err != nil {
-			err = fmt.Errorf("the middleware %s: %w", d.name, err)
-		}
-		if err != nil {
-			return err
-		}
 	}
-	return nil
-}
-
-func (c *chain) find(name string) (definition, error) {
-	all := current(c.middlewares[name])
-	if len(all) == 0 {
-		return definition{}, fmt.Errorf("the middleware %s is not defined by a container's labels", name)
-	}
-	for _, other := range all[1:] {
-		if !maps.Equal(other.options, all[0].options) {
-			return definition{}, fmt.Errorf("the containers %s and %s define the middleware %s differently", all[0].owner.Newest.Name, other.owner.Newest.Name, name)
-		}
-	}
-	return all[0], nil
+	return c.router.chainErr
 }
 
 // apply applies one middleware. An unknown option is an error, because it may be part of the protection.
 func (c *chain) apply(d definition) (err error) {
 	kinds := d.options.split()
 	if len(kinds) != 1 {
-		return errors.New("it has several types")
+		return errors.New("it must have exactly one type")
 	}
 	kind := slices.Collect(maps.Keys(kinds))[0]
 	o := kinds[kind]
 	o.take("") // as in compress=true
 	switch kind {
-	case "stripprefix", "addprefix", "replacepath":
+	case "stripprefix", "addprefix", "replacepath", "replacepathregex":
 		err = c.changePath(kind, o)
 	case "redirectscheme":
 		err = c.redirectScheme(o)
@@ -127,6 +105,10 @@ func (c *chain) apply(d definition) (err error) {
 		err = c.forwardAuth(d, o)
 	case "ratelimit":
 		err = c.rateLimit(d, o)
+	case "retry":
+		err = c.retry(d, o)
+	case "buffering":
+		err = c.buffering(d, o)
 	case "compress":
 		c.route.Compress = new(routetable.Compress)
 	default:
@@ -138,7 +120,7 @@ func (c *chain) apply(d definition) (err error) {
 	return err
 }
 
-func (c *chain) changePath(kind string, o options) error {
+func (c *chain) changePath(kind string, o options) (err error) {
 	before := c.path
 	switch kind {
 	case "stripprefix":
@@ -149,11 +131,16 @@ func (c *chain) changePath(kind string, o options) error {
 	case "replacepath":
 		c.path.replacement = o.take("path")
 		return nil
+	case "replacepathregex":
+		c.path.pattern, err = parseSubstitution(strings.TrimSpace(o.take("regex")), strings.TrimSpace(o.take("replacement")))
+	}
+	if before.pattern != nil || (kind == "replacepathregex" && before.isSet()) {
+		return errors.New("replacepathregex cannot be combined with another change of the path")
 	}
 	if before.add != "" || before.replacement != "" || kind == "stripprefix" && len(before.strip) > 0 {
 		return errors.New("of several changes to the path, only stripprefix followed by addprefix is supported")
 	}
-	return nil
+	return err
 }
 
 func (c *chain) allow(o options) error {
@@ -161,44 +148,6 @@ func (c *chain) allow(o options) error {
 	c.route.Allow = &routetable.CIDRs{CIDRs: o.takeList("sourcerange")}
 	if hasList || len(c.route.Allow.CIDRs) == 0 {
 		return errors.New("a router needs exactly one list in sourcerange")
-	}
-	return nil
-}
-
-func (c *chain) basicAuth(d definition, o options) error {
-	users := o.takeList("users")
-	basic := &routetable.Basic{Realm: o.take("realm")}
-	if o.takeBool("removeheader") {
-		c.request["authorization"] = ""
-	}
-	if len(users) == 0 {
-		return errors.New("it has no users")
-	}
-	for _, user := range users {
-		_, hash, _ := strings.Cut(user, ":")
-		if !strings.HasPrefix(hash, "$2") && !strings.HasPrefix(hash, "$apr1$") {
-			return errors.New("a password is hashed with neither bcrypt nor MD5; in a Compose file, write each $ as $$")
-		}
-	}
-	basic.File = c.plan.AddSecret(d.owner, Prefix+"http.middlewares."+d.name, d.name, strings.Join(users, "\n")+"\n")
-	c.route.Auth = append(c.route.Auth, routetable.Auth{Basic: basic})
-	return nil
-}
-
-func (c *chain) forwardAuth(d definition, o options) error {
-	forward := &routetable.ForwardAuth{URL: o.take("address"), CopyHeaders: o.takeList("authresponseheaders")}
-	c.route.Auth = append(c.route.Auth, routetable.Auth{Forward: forward})
-	for _, name := range forward.CopyHeaders { // they replace what earlier middlewares have set or removed
-		delete(c.request, strings.ToLower(name))
-	}
-	if o.takeBool("trustforwardheader") {
-		c.remark(d, trustedProxiesOnly)
-	}
-	if o.take("maxresponsebodysize") != "" {
-		c.remark(d, "maxResponseBodySize is ignored, because the gateway has its own bound")
-	}
-	if c.path.isSet() {
-		return errors.New("it would get the client's path, although an earlier middleware changes the path")
 	}
 	return nil
 }
@@ -212,18 +161,51 @@ func (c *chain) rateLimit(d definition, o options) error {
 		return err
 	}
 	limit := routetable.Limit{
-		Name: c.plan.Name(c.router.owner, c.router.name+"-"+d.name),
+		Name: c.plan.Name(c.router.owner.service, c.router.name+"-"+d.name),
 		Rate: &routetable.Rate{N: average, Per: period}, Burst: new(max(burst, 1)), Key: []string{"client_ip"},
 	}
 	if err := plan.Explain(routetable.ValidateObject(&limit)); err != nil {
 		return err
 	}
-	c.plan.AddLimit(c.router.owner, c.router.label, limit)
+	c.plan.AddLimit(c.router.owner.service, c.router.label, limit)
 	c.route.Limits = append(c.route.Limits, limit.Name)
 	return nil
 }
 
+// retry repeats requests after network errors, as Traefik does by default.
+func (c *chain) retry(d definition, o options) error {
+	const maxAttempts = 10
+	attempts, err := strconv.Atoi(o.take("attempts"))
+	if o.take("initialinterval") != "" || attempts > maxAttempts {
+		c.remark(d, "the gateway makes at most 10 attempts, and ignores initialInterval")
+	}
+	if err != nil || attempts < 1 {
+		return errors.New("attempts must be a positive number")
+	}
+	c.route.Retries = &routetable.Retries{Attempts: min(attempts, maxAttempts), On: []string{"connect_failure", "reset"}}
+	return nil
+}
+
+// buffering limits and buffers the request's body. Responses are always streamed.
+func (c *chain) buffering(d definition, o options) error {
+	const defaultBuffer, maxBuffer = 1 << 20, 1 << 30
+	limit, limitErr := strconv.ParseInt(cmp.Or(o.take("maxrequestbodybytes"), "0"), 0, 64)
+	memory, memoryErr := strconv.ParseInt(cmp.Or(o.take("memrequestbodybytes"), "0"), 0, 64)
+	o.take("memresponsebodybytes")
+	if o.take("maxresponsebodybytes")+o.take("retryexpression") != "" {
+		c.remark(d, "maxResponseBodyBytes and retryExpression are ignored, because the gateway streams responses")
+	}
+	if earlier := int64(*c.route.MaxBody); limit > 0 && (earlier == 0 || limit < earlier) {
+		c.route.MaxBody = new(routetable.Bytes(limit))
+	}
+	c.route.BufferBody = routetable.Bytes(min(cmp.Or(int64(*c.route.MaxBody), max(memory, defaultBuffer)), maxBuffer))
+	return cmp.Or(limitErr, memoryErr)
+}
+
+// ownerOf returns the container that a middleware's notes and secrets belong to.
+func (c *chain) ownerOf(d definition) *container { return cmp.Or(d.owner, c.router.owner) }
+
 // remark records how a middleware differs from Traefik's.
 func (c *chain) remark(d definition, text string) {
-	c.plan.Remark(d.owner.Newest, Prefix+"http.middlewares."+d.name, "%s", text)
+	c.plan.Remark(c.ownerOf(d).Container, Prefix+"http.middlewares."+d.name, "%s", text)
 }

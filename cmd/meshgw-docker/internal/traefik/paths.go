@@ -1,12 +1,15 @@
 package traefik
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 type pathKind int
@@ -36,21 +39,49 @@ func (p path) match() routetable.Match {
 	case p.kind == exactPath:
 		return routetable.Match{Path: p.text}
 	case p.kind == pathPattern:
-		return routetable.Match{PathRegex: ".*(?:" + p.text + ").*"}
+		return routetable.Match{PathRegex: ".*(?:" + withEscapes(p.text) + ").*"}
 	case p.kind == pathPrefix && p.text != "/":
 		return routetable.Match{PathRegex: regexp.QuoteMeta(p.text) + ".*"}
 	}
 	return routetable.Match{PathPrefix: "/"}
 }
 
+// within returns a condition for the paths that match both p and a regular expression. A route has only one condition on
+// the path, so the paths outside p are excluded.
+func (p path) within(regex string) (routetable.Match, error) {
+	m := routetable.Match{PathRegex: regex}
+	fixed := ""
+	if compiled, err := regexp.Compile(regex); err == nil {
+		fixed, _ = compiled.LiteralPrefix()
+	}
+	if p.includes(path{pathPrefix, cmp.Or(fixed, "/")}) {
+		return m, nil
+	}
+	if p.kind == pathPattern || !canonical.IsPlainPath([]byte(p.text)) {
+		return m, errors.New("a middleware with a regular expression is not supported for this rule's path")
+	}
+	outside := `[^\s\S]` // nothing that follows a prefix is outside it
+	if p.kind == exactPath {
+		outside = ".+"
+	}
+	for i := len(p.text) - 1; i > 0; i-- { // the path ends here, differs here, or differs later
+		outside = fmt.Sprintf(`(?:|[^\x%02x].*|%s%s)`, p.text[i], regexp.QuoteMeta(p.text[i:i+1]), outside)
+	}
+	m.Exclude = []routetable.Paths{{PathRegex: "/" + outside}}
+	return m, nil
+}
+
 // pathChange is what a router's middlewares do to the path: they strip the first prefix that matches, and then add one.
 type pathChange struct {
 	strip       []string
 	add         string
-	replacement string // replaces the whole path instead
+	replacement string        // replaces the whole path instead
+	pattern     *substitution // replaces the paths that it matches instead
 }
 
-func (c *pathChange) isSet() bool { return len(c.strip) > 0 || c.add != "" || c.replacement != "" }
+func (c *pathChange) isSet() bool {
+	return len(c.strip) > 0 || c.add != "" || c.replacement != "" || c.pattern != nil
+}
 
 // branch is a part of the paths that a condition matches, with their rewrite.
 type branch struct {
@@ -65,6 +96,11 @@ func (c *pathChange) branches(p path) ([]branch, error) {
 	switch {
 	case c.replacement != "":
 		return []branch{{match: p.match(), rewrite: &routetable.Rewrite{Path: c.replacement}}}, nil
+	case c.pattern != nil:
+		matched, err := p.within(c.pattern.regex)
+		others := p.match()
+		others.Exclude = []routetable.Paths{{PathRegex: c.pattern.regex}}
+		return []branch{{match: matched, rewrite: &routetable.Rewrite{PathTemplate: c.pattern.result}}, {match: others}}, err
 	case len(c.strip) == 0 && c.add == "":
 		return []branch{{match: p.match()}}, nil
 	case p.kind == pathPattern:

@@ -1,6 +1,7 @@
 package traefik
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -47,10 +48,12 @@ func (c *chain) redirectScheme(o options) error {
 	return nil
 }
 
-var errRedirect = errors.New("a redirect must either keep every path and change the scheme or the host, or apply to fixed paths")
+var errRedirect = errors.New("the rule needs a host, and the expression needs a slash where the path begins, outside the groups that match the host")
 
-// redirectRegex supports the expressions that look only at the scheme and the host, and keep the path. Such an expression
-// has the same effect on every path, so one sample shows that effect. Other expressions must name fixed paths.
+// ignoresPath matches the expressions that look only at the scheme and the host.
+var ignoresPath = regexp.MustCompile(`^[^/]*:\\?/\\?/[^/]*/?\(\.[*+]\)\$?$`)
+
+// redirectRegex translates an expression for the route's scheme and host.
 func (c *chain) redirectRegex(d definition, o options) error {
 	pattern := o.take("regex")
 	replacement := o.take("replacement")
@@ -59,86 +62,82 @@ func (c *chain) redirectRegex(d definition, o options) error {
 	if err != nil {
 		return fmt.Errorf("regex: %w", err)
 	}
-	if c.host == "" || c.scheme() == "" {
+	host := c.alternative.host
+	if host == "" || isWildcard(host) || c.scheme() == "" {
 		return errRedirect
 	}
-	ignoresPath := regexp.MustCompile(`^\^[^/]*:\\?/\\?/[^/]*/?\(\.[*+]\)\$?$`)
-	if !ignoresPath.MatchString(pattern) {
-		c.remark(d, "the redirect looks only at the beginning of a request's path, and not at its query")
-		return c.redirectPaths(expression, replacement, status)
+	origin := c.scheme() + "://" + host
+	if ignoresPath.MatchString(strings.ReplaceAll(pattern, "[^/]", ".")) { // one sample shows its effect on every path
+		const sample = "/a/b?c=d"
+		target := expression.ReplaceAllString(origin+sample, replacement)
+		if target == origin+sample {
+			return nil
+		}
+		if to, err := url.Parse(target); err == nil && to.RequestURI() == sample {
+			c.route.Redirect = redirectTo(to, status)
+			return nil
+		}
 	}
-	const sample = "/a/b?c=d"
-	from := c.scheme() + "://" + c.host + sample
-	target := expression.ReplaceAllString(from, replacement)
-	if target == from {
-		return nil
+	c.remark(d, "the redirect looks only at the beginning of a request's path, and not at its query")
+	s, err := substituteURL(expression, replacement, origin)
+	if s == nil {
+		return err
 	}
-	to, err := url.Parse(target)
-	if err != nil || to.RequestURI() != sample {
-		return errRedirect
-	}
+	return c.addDetour(s, status)
+}
+
+func redirectTo(to *url.URL, status int) *routetable.Redirect {
 	port, _ := strconv.Atoi(to.Port()) // zero if there is none
-	c.route.Redirect = &routetable.Redirect{Scheme: to.Scheme, Host: to.Hostname(), Port: port, Status: status}
+	return &routetable.Redirect{Scheme: to.Scheme, Host: to.Hostname(), Port: port, Status: status}
+}
+
+// substituteURL divides an expression at the slash where the path begins. The part before that slash has the same result
+// for all requests to one origin. substituteURL returns nil without an error if that part does not match the origin.
+func substituteURL(expression *regexp.Regexp, replacement, origin string) (*substitution, error) {
+	pattern := expression.String()
+	for _, slash := range regexp.MustCompile(`(?:\((?:\?:)?)*\\?/`).FindAllStringIndex(pattern, -1) {
+		before, part := pattern[:slash[0]], pattern[slash[0]:]
+		head, headErr := regexp.Compile("(?:" + before + ")$")
+		if headErr != nil || !isSimple(expression) || regexp.MustCompile(`:(?:\\?/)?$`).MatchString(before) {
+			continue // the slash is inside a group or a class, or follows the scheme
+		}
+		found := head.FindStringSubmatchIndex(origin)
+		if found == nil {
+			return nil, nil //nolint:nilnil // the middleware has no effect on this origin
+		}
+		s := &substitution{result: origin[:found[0]]}
+		if strings.Contains(before, "(?i)") {
+			s.regex = "(?i)"
+		}
+		s.add(expression, part, replacement, head.FindStringSubmatch(origin), 1)
+		if strings.HasPrefix(part, "(") { // the group begins with a slash, and a route merges the two slashes
+			s.result = regexp.MustCompile(`^(\w+://[^/$]*)?\$`).ReplaceAllString(s.result, "$1/$$")
+		}
+		return s, nil
+	}
+	return nil, errRedirect
+}
+
+// addDetour adds a route that redirects some of the router's paths. It has the middlewares that came before it.
+func (c *chain) addDetour(s *substitution, status int) error {
+	if c.path.isSet() {
+		return errors.New("a redirect after a change of the path is not supported")
+	}
+	to, err := url.Parse(s.result)
+	if err != nil || to.Fragment != "" || strings.Contains(to.Host, "$") || (to.Host == "" && !strings.HasPrefix(to.Path, "/")) {
+		return errors.New("the replacement must be a URL or a path, with a slash between the host and a group of the path")
+	}
+	match, err := c.alternative.path.within(s.regex)
+	if err != nil {
+		return err
+	}
+	detour := *c
+	detour.route.Redirect = redirectTo(to, status)
+	detour.route.Redirect.PathTemplate = cmp.Or(to.EscapedPath(), "/")
+	if to.RawQuery != "" {
+		detour.route.Redirect.Query = &to.RawQuery
+	}
+	c.detours = append(c.detours, detour.finish(branch{match: match}))
+	c.redirected = append(c.redirected, routetable.Paths{PathRegex: s.regex})
 	return nil
-}
-
-// detour is a route that redirects some of a router's paths.
-type detour struct {
-	path  path
-	route routetable.Route
-}
-
-// redirectPaths adds a detour for each fixed path of an expression. The detour has the middlewares that came before it.
-func (c *chain) redirectPaths(expression *regexp.Regexp, replacement string, status int) error {
-	paths := fixedPaths(expression.String())
-	if len(paths) == 0 || c.path.isSet() {
-		return errRedirect
-	}
-	for _, p := range paths {
-		from := c.scheme() + "://" + c.host + p.text
-		target := expression.ReplaceAllString(from, replacement)
-		if target == from {
-			continue
-		}
-		to, err := url.Parse(target)
-		if err != nil || to.RawQuery+to.Fragment != "" || !strings.HasPrefix(to.Path, "/") || strings.Contains(to.Path, "$") {
-			return errRedirect
-		}
-		port, _ := strconv.Atoi(to.Port()) // zero if there is none
-		branched := *c
-		branched.route.Redirect = &routetable.Redirect{Scheme: to.Scheme, Host: to.Hostname(), Port: port, Status: status}
-		if p.kind == exactPath {
-			branched.route.Redirect.Path = to.EscapedPath()
-		} else {
-			branched.route.Redirect.PathTemplate = to.EscapedPath() + "$1"
-		}
-		c.detours = append(c.detours, detour{p, branched.finish(branch{})})
-	}
-	return nil
-}
-
-// match is like path.match, but captures the rest of the path for the redirect.
-func (d *detour) match() routetable.Match {
-	if d.path.kind == exactPath {
-		return d.path.match()
-	}
-	return routetable.Match{PathRegex: regexp.QuoteMeta(d.path.text) + "(.*)"}
-}
-
-// fixedPaths returns the paths of an expression such as https://(.*)/.well-known/(?:card|cal)dav, whose path is fixed
-// except for one choice of words. It returns nil for other expressions.
-func fixedPaths(pattern string) (paths []path) {
-	form := regexp.MustCompile(`^(?:[^/|]*://[^/|]*)?(/[\w/.-]*)(?:\((?:\?:)?([\w|-]+)\)([\w/.-]*))?(\$?)$`)
-	parts := form.FindStringSubmatch(strings.NewReplacer(`\/`, "/", `\.`, ".", "[^/]", ".").Replace(pattern))
-	if parts == nil {
-		return nil
-	}
-	kind := pathPrefix
-	if parts[4] != "" {
-		kind = exactPath
-	}
-	for word := range strings.SplitSeq(parts[2], "|") {
-		paths = append(paths, path{kind, parts[1] + word + parts[3]})
-	}
-	return paths
 }

@@ -2,19 +2,16 @@ package traefik
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 )
-
-// maxPriority is the highest priority that fits in a route's precedence, which is twice as large.
-const maxPriority = 499_999
 
 // router is a parsed router.
 type router struct {
@@ -22,190 +19,147 @@ type router struct {
 	label       string // the prefix of its labels
 	terms       []term
 	listeners   []string
+	priority    int64
 	precedence  int
+	usesTLS     bool
 	hasResolver bool
-	middlewares []string
 	service     string
 	err         error // why it responds with 503
+
+	middlewares []definition
+	chainErr    error    // the fault that follows the middlewares, if any
+	guards      []string // see guardsOf
+	restricts   bool     // it may keep requests from its container, so they must not get to another router
+
+	isEverywhere bool             // it names no entry points, so Traefik serves it on all of them
+	closedOn     map[string]error // why it responds with 503 on a listener
+
+	upgradesScheme bool // it redirects plain requests to the same URL with HTTPS
+	isProxied      bool // it is a copy for the requests whose TLS a load balancer has ended
 }
 
 // parseRouter returns nil for a router that gets no requests.
 func (t *translator) parseRouter(d definition) *router {
-	c := d.owner.Newest
+	c := d.owner
 	o := maps.Clone(d.options)
-	r := &router{definition: d, label: Prefix + "http.routers." + d.name, middlewares: o.takeList("middlewares"), service: localName(o.take("service"))}
-	rule := cmp.Or(o.take("rule"), "Host(`"+defaultName(c)+"`)")
-	var err error
-	if r.terms, err = parseRule(rule); err != nil {
-		t.plan.Fault(c, r.label+".rule", "%v; the router is left out", err)
+	r := &router{definition: d, label: Prefix + "http.routers." + d.name, service: localName(o.take("service")), closedOn: map[string]error{}}
+	r.middlewares, r.chainErr = t.resolve(c, o.takeList("middlewares"))
+	r.guards = guardsOf(r.middlewares, r.chainErr)
+	redirects := slices.ContainsFunc(r.middlewares, func(d definition) bool { return d.hasType("redirectregex") })
+	r.restricts = len(r.guards) > 0 || redirects || (r.service != "" && c.services[r.service] == nil)
+	if o.take("rule") == "" {
+		t.plan.Remark(c.Container, r.label, "the router has no rule, so it gets %s; Traefik's defaultRule is not read", c.ruleOf(d.name))
+	}
+	t.parseTerms(r)
+	r.priority, _ = strconv.ParseInt(o.take("priority"), 0, 64) // checkSpelling has checked it
+	r.priority = cmp.Or(r.priority, int64(len(c.ruleOf(d.name))))
+	var tls options
+	tls, r.usesTLS = o.takeSection("tls")
+	t.setListeners(r, t.entryPoints(o.takeList("entrypoints")))
+	if len(r.terms) == 0 || len(r.listeners) == 0 {
 		return nil
 	}
-	tls, usesTLS := o.takeSection("tls")
-	if !usesTLS {
-		clear(tls)
-	}
-	r.hasResolver = tls.take("certresolver") != ""
-	if name := tls.take("options"); name != "" && name != "default" {
-		r.err = fmt.Errorf("the TLS options %s are defined elsewhere, and may require client certificates", name)
-	}
-	if len(tls) > 0 {
-		t.plan.Remark(c, r.label+".tls", "certificates are requested for the hosts of the rule, and not for tls.domains")
-	}
-	if r.listeners = t.listeners(r, o.takeList("entrypoints"), usesTLS); len(r.listeners) == 0 {
-		return nil
-	}
-	r.precedence = 2 * t.priority(r, o.take("priority"), len(rule))
-	if usesTLS { // on an entry point with TLS, it wins over an equal router without TLS
-		r.precedence++
-	}
+	t.parseTLS(r, tls)
 	o.takeBelow("observability")
 	o.take("rulesyntax")
 	if len(o) > 0 {
 		r.err = fmt.Errorf("the option %s is not supported", o.keys()[0])
 	}
-	for _, other := range t.routers {
-		if other.name == d.name && c.IsRunning && other.owner.Newest.IsRunning && !maps.Equal(other.options, d.options) {
-			r.err = fmt.Errorf("the container %s defines the router differently", other.owner.Newest.Name)
-		}
-	}
 	return r
 }
 
-func (t *translator) priority(r *router, text string, ruleLength int) int {
-	priority, err := strconv.Atoi(cmp.Or(text, "0"))
-	if err != nil {
-		r.err = fmt.Errorf("the priority %q is not a number", text)
+// parseTerms keeps the alternatives of the rule that a route can match. If a router that restricts requests loses an
+// alternative, no route can take these requests, so the whole container is closed.
+func (t *translator) parseTerms(r *router) {
+	terms, err := parseRule(r.owner.ruleOf(r.name))
+	for _, alternative := range terms {
+		route := routetable.Route{Name: "rule", Hosts: []string{alternative.hostOrAny()}, Match: alternative.match()}
+		route = plan.StandIn(&route)
+		if invalid := plan.Explain(routetable.ValidateObject(&route)); invalid != nil {
+			err = invalid
+		} else {
+			r.terms = append(r.terms, alternative)
+		}
 	}
-	if priority > maxPriority || priority < -maxPriority {
-		t.plan.Remark(r.owner.Newest, r.label+".priority", "all priorities beyond %d count as equal", maxPriority)
+	switch {
+	case err == nil:
+	case r.restricts:
+		t.plan.Fault(r.owner.Container, r.label+".rule", "%v; all routers of the container respond with 503, because this router may guard them", err)
+		r.owner.isClosed = true
+	default:
+		t.plan.Fault(r.owner.Container, r.label+".rule", "%v; the router does not get these requests", err)
 	}
-	return max(-maxPriority, min(maxPriority, cmp.Or(priority, ruleLength)))
 }
 
-// listeners converts entry points. A router with TLS serves only HTTPS.
-func (t *translator) listeners(r *router, entryPoints []string, usesTLS bool) (listeners []string) {
-	if len(entryPoints) == 0 {
-		entryPoints = t.settings.DefaultEntryPoints
+func (t *translator) parseTLS(r *router, tls options) {
+	c := r.owner.Container
+	if !r.usesTLS {
+		if slices.Contains(r.listeners, "https") {
+			t.plan.Remark(c, r.label, "the router has no tls, so it is served as if Traefik's entry point provided the TLS, without that entry point's options and resolver")
+		}
+		return
 	}
-	if len(entryPoints) == 0 && usesTLS {
-		return []string{"https"}
+	r.hasResolver = tls.take("certresolver") != ""
+	if !r.hasResolver {
+		t.plan.Remark(c, r.label+".tls", "the router has no certresolver, and Traefik's certificates are not read: give the node a certificate for its hosts")
 	}
-	if len(entryPoints) == 0 {
-		t.plan.Remark(r.owner.Newest, r.label, "the router has neither entrypoints nor tls, so it is served only on the listener http, unless you set --traefik-default-entrypoints")
-		return []string{"http"}
+	name := tls.take("options")
+	if r.err = t.checkTLSOptions(name); r.err == nil && name != "" {
+		t.plan.Remark(c, r.label+".tls.options", "the node's TLS versions and ciphers apply instead of these options")
 	}
+	if len(tls) > 0 {
+		t.plan.Remark(c, r.label+".tls", "certificates are requested for the hosts of the rule, and not for tls.domains")
+	}
+}
+
+// checkTLSOptions fails if a router's TLS options may require client certificates.
+func (t *translator) checkTLSOptions(name string) error {
+	isDefault := name == "" || name == "default"
+	if isDefault {
+		name = "default" + fileSuffix
+	}
+	o, err := t.settings.File.find(tlsSection, name)
+	if err != nil && !isDefault {
+		return fmt.Errorf("the router may require client certificates, because %w", err)
+	}
+	if auth := maps.Clone(o).takeBelow("clientauth"); len(auth) > 0 && !strings.EqualFold(auth["clientauthtype"], "NoClientCert") {
+		return fmt.Errorf("the TLS options %s ask for client certificates, which is not supported", name)
+	}
+	return nil
+}
+
+// entryPoints returns the entry points that a router names, or else the default entry points.
+func (t *translator) entryPoints(named []string) []string {
+	if len(named) == 0 {
+		return t.settings.DefaultEntryPoints
+	}
+	return named
+}
+
+// listener returns the listener for an entry point, or "" if it is unknown.
+func (t *translator) listener(entryPoint string) string {
 	usual := map[string]string{"web": "http", "http": "http", "websecure": "https", "web-secure": "https", "https": "https"}
+	return cmp.Or(t.settings.EntryPoints[entryPoint], usual[entryPoint])
+}
+
+// setListeners converts entry points. A router with TLS serves only HTTPS.
+func (t *translator) setListeners(r *router, entryPoints []string) {
+	c := r.owner.Container
+	if len(entryPoints) == 0 {
+		r.isEverywhere = true
+		r.listeners = []string{"http"}
+		if r.usesTLS {
+			r.listeners = []string{"https"}
+		}
+	}
 	for _, name := range entryPoints {
-		switch listener := cmp.Or(t.settings.EntryPoints[name], usual[name]); {
+		switch listener := t.listener(name); {
 		case listener == "":
-			t.plan.Fault(r.owner.Newest, r.label+".entrypoints", "the router is not served on the entry point %s: name its listener with --traefik-entrypoints", name)
-		case listener == "http" && usesTLS:
-			t.plan.Remark(r.owner.Newest, r.label+".entrypoints", "the router has tls, so it is not served on the entry point %s", name)
-		case !slices.Contains(listeners, listener):
-			listeners = append(listeners, listener)
+			t.plan.Fault(c, r.label+".entrypoints", "the router is not served on the entry point %s: name its listener with --traefik-entrypoints", name)
+		case listener == "http" && r.usesTLS:
+			t.plan.Remark(c, r.label+".entrypoints", "the router has tls, so it is not served on the entry point %s", name)
+		case !slices.Contains(r.listeners, listener):
+			r.listeners = append(r.listeners, listener)
 		}
 	}
-	return listeners
-}
-
-// addRoutes adds a route for each alternative of the rule, each listener and each stripped prefix.
-func (t *translator) addRoutes(r *router, all []*router) {
-	count := 0
-	for _, alternative := range r.terms {
-		for _, listener := range r.listeners {
-			scope := routetable.Route{Hosts: hostsOf(r, &alternative, all), Listeners: []string{listener}, Precedence: new(r.precedence)}
-			if r.hasResolver && alternative.host != "" {
-				scope.TLS = "auto"
-			}
-			for _, route := range t.routesOrStandIn(r, &alternative, scope) {
-				count++
-				route.Name = t.plan.Name(r.owner, r.name+"-"+strconv.Itoa(count))
-				if err := plan.Explain(routetable.ValidateObject(&route)); err != nil {
-					t.plan.Fault(r.owner.Newest, r.label, "%v; the router is not served", err)
-					route = plan.StandIn(&route)
-				}
-				if plan.Explain(routetable.ValidateObject(&route)) == nil {
-					t.plan.AddRoute(r.owner, r.label, route)
-				}
-			}
-		}
-	}
-}
-
-// hostsOf returns the hosts of an alternative. The route table compares hosts before precedence, and Traefik does not.
-// An alternative for any host therefore also lists the hosts of the routers that it outranks.
-func hostsOf(r *router, alternative *term, all []*router) []string {
-	if alternative.host != "" {
-		return []string{alternative.host}
-	}
-	hosts := []string{"*"}
-	for _, other := range all {
-		for _, t := range other.terms {
-			isMatched := alternative.hostPattern == nil || alternative.hostPattern.MatchString(t.host)
-			if other.precedence < r.precedence && isMatched && routetable.IsHostPattern(t.host) && !slices.Contains(hosts, t.host) {
-				hosts = append(hosts, t.host)
-			}
-		}
-	}
-	return hosts
-}
-
-func (t *translator) routesOrStandIn(r *router, alternative *term, scope routetable.Route) []routetable.Route {
-	routes, err := t.routes(r, alternative, scope)
-	if err == nil {
-		return routes
-	}
-	t.plan.Fault(r.owner.Newest, r.label, "%v; the router responds with 503", err)
-	scope.Match = []routetable.Match{withPath(alternative.rest, alternative.path.match())}
-	if alternative.unsupported != "" && len(scope.Hosts) == 1 && alternative.host == "" {
-		scope.Precedence = new(-2 * maxPriority) // it matches far too much, so it yields to other routes without hosts
-	}
-	return []routetable.Route{plan.StandIn(&scope)}
-}
-
-func (t *translator) routes(r *router, alternative *term, scope routetable.Route) ([]routetable.Route, error) {
-	if r.err != nil {
-		return nil, r.err
-	}
-	if alternative.unsupported != "" {
-		return nil, fmt.Errorf("the rule has %s, which is not supported", alternative.unsupported)
-	}
-	c := newChain(t, r, alternative.host, scope)
-	if err := c.applyAll(r.middlewares); err != nil {
-		return nil, err
-	}
-	var routes []routetable.Route
-	for _, d := range c.detours {
-		if !alternative.path.includes(d.path) || alternative.path == d.path {
-			return nil, fmt.Errorf("the redirect of %s does not apply to just a part of the rule's paths, which is not supported", d.path.text)
-		}
-		d.route.Match = []routetable.Match{withPath(alternative.rest, d.match())}
-		routes = append(routes, d.route)
-	}
-	if c.route.Redirect != nil {
-		if c.path.isSet() {
-			return nil, errors.New("a redirect after a change of the path is not supported")
-		}
-		c.route.Match = []routetable.Match{withPath(alternative.rest, alternative.path.match())}
-		return append(routes, c.finish(branch{})), nil
-	}
-	branches, err := c.path.branches(alternative.path)
-	if err != nil {
-		return nil, err
-	}
-	if c.route.Upstream, err = t.upstream(r); err != nil {
-		return nil, err
-	}
-	for _, b := range branches {
-		c.route.Match = []routetable.Match{withPath(alternative.rest, b.match)}
-		routes = append(routes, c.finish(b))
-	}
-	return routes, nil
-}
-
-func withPath(m, path routetable.Match) routetable.Match {
-	m.Path = path.Path
-	m.PathPrefix = path.PathPrefix
-	m.PathRegex = path.PathRegex
-	return m
 }

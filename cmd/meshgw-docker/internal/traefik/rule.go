@@ -1,6 +1,7 @@
 package traefik
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -17,6 +18,9 @@ import (
 // maxTerms bounds the alternatives of a rule, whose number can grow exponentially with its length.
 const maxTerms = 256
 
+// proxyHeader matches the headers that Traefik replaces or removes before it evaluates a rule.
+var proxyHeader = regexp.MustCompile(`(?i)^(?:host|x-real-ip|x-forwarded-(?:for|host|method|port|prefix|proto|server|uri|tls-client-cert.*))$`)
+
 // term is one alternative of a rule. A request must meet all of its conditions.
 type term struct {
 	host string
@@ -26,6 +30,31 @@ type term struct {
 	// A term with an unsupported condition lacks that condition, so it matches more requests than Traefik's rule.
 	unsupported string
 	hostPattern *regexp.Regexp // narrows such a term to some hosts
+}
+
+func (t *term) hostOrAny() string { return cmp.Or(t.host, "*") }
+
+func (t *term) match() []routetable.Match { return []routetable.Match{t.narrowed(t.path.match())} }
+
+// narrowed returns the term's conditions with those on the path replaced by paths.
+func (t *term) narrowed(paths routetable.Match) routetable.Match {
+	m := t.rest
+	m.Path = paths.Path
+	m.PathPrefix = paths.PathPrefix
+	m.PathRegex = paths.PathRegex
+	m.Exclude = slices.Concat(m.Exclude, paths.Exclude)
+	return m
+}
+
+func isWildcard(host string) bool { return strings.HasPrefix(host, "*.") }
+
+// coversHost reports whether the term may match a host name or a wildcard. Traefik's wildcard matches one label.
+func (t *term) coversHost(host string) bool {
+	if t.host == "" {
+		return t.hostPattern == nil || isWildcard(host) || t.hostPattern.MatchString(host)
+	}
+	_, parent, _ := strings.Cut(host, ".")
+	return t.host == host || t.host == "*."+parent
 }
 
 // parseRule returns the alternatives of a rule. Rules have the syntax of Go expressions.
@@ -87,12 +116,15 @@ func matcher(call *ast.CallExpr) ([]term, error) {
 			args = append(args, text)
 		}
 	}
-	if name == nil || len(args) == 0 || len(args) != len(call.Args) {
+	if name == nil || len(args) == 0 || len(args) != len(call.Args) || slices.Contains(args, "") {
 		return nil, errors.New("the rule is malformed: a matcher needs arguments in backticks")
 	}
 	kind := strings.ToLower(name.Name)
+	isHeader := (kind == "header" || kind == "headers") && len(args) == 2
 	switch {
-	case (kind == "header" || kind == "headers") && len(args) == 2:
+	case isHeader && proxyHeader.MatchString(args[0]):
+		return []term{{unsupported: "a condition on the header " + args[0] + ", whose value a client could forge"}}, nil
+	case isHeader:
 		return []term{{rest: routetable.Match{Headers: []routetable.NameValue{{Name: args[0], Value: args[1]}}}}}, nil
 	case kind == "query" && len(args) == 2 && !strings.Contains(args[0], "="):
 		return []term{{rest: routetable.Match{Query: []routetable.NameValue{{Name: args[0], Value: args[1]}}}}}, nil
@@ -111,7 +143,9 @@ func matcher(call *ast.CallExpr) ([]term, error) {
 func condition(kind, arg string) (t term, isSupported bool) {
 	switch kind {
 	case "host":
-		t.host = strings.TrimSuffix(strings.ToLower(arg), ".")
+		if arg != "*" {
+			t.host = strings.TrimSuffix(strings.ToLower(arg), ".")
+		}
 		return t, true
 	case "hostregexp":
 		pattern := regexp.MustCompile(`\{\w+:(.*?)\}`).ReplaceAllString(arg, "$1") // the syntax of Traefik 2
@@ -119,7 +153,7 @@ func condition(kind, arg string) (t term, isSupported bool) {
 			return t, true
 		}
 		if !strings.Contains(pattern, "{") {
-			t.hostPattern, _ = regexp.Compile(pattern) // without a pattern, the term matches every host
+			t.hostPattern, _ = regexp.Compile("(?i)" + pattern) // without a pattern, the term matches every host
 		}
 	case "method":
 		t.rest.Methods = []string{strings.ToUpper(arg)}
@@ -151,8 +185,12 @@ func product(left, right []term) (all []term) {
 
 func intersect(a, b term) (both term, canMatch bool) {
 	both = a
-	if b.host != "" {
+	switch {
+	case b.host == "" || (a.host != "" && b.coversHost(a.host)):
+	case a.host == "" || a.coversHost(b.host):
 		both.host = b.host
+	default:
+		return both, false
 	}
 	if b.hostPattern != nil {
 		both.hostPattern = b.hostPattern
@@ -163,8 +201,8 @@ func intersect(a, b term) (both term, canMatch bool) {
 	if len(b.rest.Methods) > 0 {
 		both.rest.Methods = b.rest.Methods
 	}
-	both.rest.Headers = slices.Concat(a.rest.Headers, b.rest.Headers)
-	both.rest.Query = slices.Concat(a.rest.Query, b.rest.Query)
+	both.rest.Headers = both.join(a.rest.Headers, b.rest.Headers, strings.EqualFold)
+	both.rest.Query = both.join(a.rest.Query, b.rest.Query, func(x, y string) bool { return x == y })
 	both.rest.Exclude = slices.Concat(a.rest.Exclude, b.rest.Exclude)
 	switch {
 	case b.path.includes(a.path):
@@ -175,5 +213,19 @@ func intersect(a, b term) (both term, canMatch bool) {
 	default:
 		return both, false
 	}
-	return both, (a.host == "" || a.host == both.host) && (len(a.rest.Methods) == 0 || slices.Equal(a.rest.Methods, both.rest.Methods))
+	return both, len(a.rest.Methods) == 0 || slices.Equal(a.rest.Methods, both.rest.Methods)
+}
+
+// join combines conditions on values. A route can have only one condition for each name.
+func (t *term) join(a, b []routetable.NameValue, isSameName func(x, y string) bool) []routetable.NameValue {
+	all := slices.Clone(a)
+	for _, condition := range b {
+		i := slices.IndexFunc(all, func(known routetable.NameValue) bool { return isSameName(known.Name, condition.Name) })
+		if i < 0 {
+			all = append(all, condition)
+		} else if all[i].Value != condition.Value {
+			t.unsupported = "several conditions on " + condition.Name
+		}
+	}
+	return all
 }

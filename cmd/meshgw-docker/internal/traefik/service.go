@@ -5,89 +5,159 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/routetable"
 
-	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/engine"
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 )
 
-// upstream adds the upstream for a router's service, unless the plan has it, and returns its name.
-func (t *translator) upstream(r *router) (string, error) {
-	name := r.service
-	if name == "" {
-		if len(t.ownServices[r.owner]) != 1 {
-			return "", errors.New("the container has several services, and the router names none")
+// fillSets puts each ready container of a service in the sets of its own labels. An outdated container stays in its sets,
+// which serve requests until the nodes have the new routes. newest is nil if the service is not exposed.
+func (t *translator) fillSets(s *plan.Service, newest *container) {
+	for _, replica := range s.Containers {
+		if !replica.IsReady {
+			continue
 		}
-		name = t.ownServices[r.owner][0]
+		c := newest
+		if replica != s.Newest {
+			c = t.read(s, replica)
+		}
+		if c == nil || c.isClosed {
+			continue
+		}
+		if c != newest {
+			c.digest = t.digest(c)
+		}
+		if len(c.services) > 0 && (newest == nil || c.digest != newest.digest) {
+			t.plan.NoteOutdated(s, replica, Prefix+"http.routers")
+		}
+		for _, name := range slices.Sorted(maps.Keys(c.services)) {
+			t.join(definition{name, c.services[name], c})
+		}
 	}
-	definitions := t.definitionsOf(name, r.owner)
-	if len(definitions) == 0 {
-		return "", fmt.Errorf("the service %s is not defined by a container's labels", name)
-	}
-	u, scheme, err := t.parseService(definitions[0])
-	if err != nil {
-		return "", fmt.Errorf("the service %s: %w", name, err)
-	}
-	u.Name = t.plan.Name(r.owner, name)
-	if t.upstreams[u.Name] {
-		return u.Name, nil
-	}
-	for _, d := range definitions {
-		set := t.plan.AddSet(d.owner, name, func(c *engine.Container) (plan.Target, bool) { return t.target(c, name) })
-		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "set+" + scheme + "://" + set})
-	}
-	if err := plan.Explain(routetable.ValidateObject(&u)); err != nil {
-		return "", fmt.Errorf("the service %s: %w", name, err)
-	}
-	t.upstreams[u.Name] = true
-	t.plan.AddUpstream(r.owner, Prefix+"http.services."+name, u)
-	return u.Name, nil
 }
 
-// definitionsOf returns the definitions of a service. Like Traefik, it merges the services of one name. The owner's own
-// definition comes first, and stays while its containers are stopped, because other hosts may still run them.
-func (t *translator) definitionsOf(name string, owner *plan.Service) (all []definition) {
-	for _, d := range t.services[name] {
-		if d.owner == owner {
-			all = append(all, d)
-		}
+// addSet adds the endpoint set for a container's service, and returns its name.
+func (t *translator) addSet(d definition) string {
+	part := "" // a default name can differ between replicas
+	if d.owner.hasServices {
+		part = d.name
 	}
-	if len(all) == 0 {
-		return current(t.services[name])
-	}
-	for _, d := range t.services[name] {
-		if d.owner != owner && d.owner.Newest.IsRunning && maps.Equal(d.options, all[0].options) {
-			all = append(all, d)
-		}
-	}
-	return all
+	return t.plan.AddSet(d.owner.service, part, d.owner.digest)
 }
 
-// target returns the port of a service in one container. The default is the lowest exposed port.
-func (t *translator) target(c *engine.Container, service string) (plan.Target, bool) {
-	labels := labelsOf(c)
-	key := "http.services." + service + ".loadbalancer.server.port"
-	text := labels[key]
+// join adds a container to the set of one of its services. The default port is the lowest exposed port.
+func (t *translator) join(d definition) {
+	const key = "loadbalancer.server.port"
+	if !isPlainBalancer(d.options) {
+		return // the routers that use the service report it
+	}
+	c := d.owner.Container
+	text := d.options[key]
 	if text == "" && len(c.Ports) > 0 {
-		text = fmt.Sprint(c.Ports[0])
+		text = strconv.Itoa(c.Ports[0])
 	}
 	port, err := plan.ParsePort(text)
 	if text == "" {
 		err = errors.New("the label is needed, because the container exposes no TCP port")
 	}
 	if err != nil {
-		t.plan.Fault(c, Prefix+key, "%v; the container gets no requests", err)
+		t.plan.Fault(c, Prefix+"http.services."+d.name+"."+key, "%v; the container gets no requests", err)
+		return
 	}
-	return plan.Target{Port: port, NetworkLabel: Prefix + "docker.network"}, err == nil && t.isEnabled(labels)
+	t.plan.Join(t.addSet(d), c, port, Prefix+"docker.network")
+}
+
+// isPlainBalancer reports whether a service only sends requests to a port of its container.
+func isPlainBalancer(service options) bool {
+	others := maps.Clone(service)
+	return others.takeBelow("loadbalancer")["server.url"] == "" && len(others) == 0
+}
+
+// upstream adds the upstream for a router's service, unless the plan has it, and returns its name.
+func (t *translator) upstream(r *router) (string, error) {
+	name := r.service
+	if name == "" {
+		if len(r.owner.services) != 1 {
+			return "", errors.New("the container has several services, and the router names none")
+		}
+		name = slices.Collect(maps.Keys(r.owner.services))[0]
+	}
+	definitions, err := t.definitionsOf(name, r)
+	if err != nil {
+		return "", err
+	}
+	u, scheme, err := t.parseService(definitions[0])
+	if err != nil {
+		return "", fmt.Errorf("the service %s: %w", name, err)
+	}
+	u.Name = t.plan.Name(r.owner.service, name)
+	if t.upstreams[u.Name] {
+		return u.Name, nil
+	}
+	for _, d := range definitions {
+		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "set+" + scheme + "://" + t.addSet(d)})
+	}
+	if err := plan.Explain(routetable.ValidateObject(&u)); err != nil {
+		return "", fmt.Errorf("the service %s: %w", name, err)
+	}
+	t.upstreams[u.Name] = true
+	t.plan.AddUpstream(r.owner.service, Prefix+"http.services."+name, u)
+	return u.Name, nil
+}
+
+// definitionsOf returns the definitions of a service that a router may use. Traefik merges all services of one name, but
+// here another container joins only if its labels have the same routers, or none. The router's own container comes
+// first, and stays while it is stopped, because other hosts may still run it.
+func (t *translator) definitionsOf(name string, r *router) ([]definition, error) {
+	own, ok := r.owner.services[name]
+	if !ok {
+		return t.borrow(name, r)
+	}
+	all := []definition{{name, own, r.owner}}
+	for _, d := range t.services[name] {
+		isReplica := d.owner.digest == r.owner.digest || (r.owner.IsReady && !d.owner.hasRouters)
+		if d.owner != r.owner && d.owner.IsReady && isReplica && maps.Equal(d.options, own) {
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// borrow returns the definitions of another container's service. The router must have all guards that the container's own
+// routers put before that service.
+func (t *translator) borrow(name string, r *router) ([]definition, error) {
+	all := current(t.services[name])
+	if len(all) == 0 {
+		return nil, fmt.Errorf("the service %s is not defined by a container's labels", name)
+	}
+	if !r.owner.IsReady {
+		return nil, errClosed
+	}
+	for _, d := range all {
+		for _, router := range slices.Sorted(maps.Keys(d.owner.routers)) {
+			o := maps.Clone(d.owner.routers[router])
+			if service := localName(o["service"]); service != "" && service != name {
+				continue
+			}
+			if lacksAny(r.guards, guardsOf(t.resolve(d.owner, o.takeList("middlewares")))) || t.checkTLSOptions(o["tls.options"]) != nil {
+				return nil, fmt.Errorf("the service %s belongs to the container %s, whose router %s has a guard that this router lacks", name, d.owner.Name, router)
+			}
+		}
+	}
+	return all, nil
 }
 
 // parseService returns an upstream with Traefik's defaults, and the scheme of its endpoints.
 func (t *translator) parseService(d definition) (u routetable.Upstream, scheme string, err error) {
-	all := maps.Clone(d.options)
-	o := all.takeBelow("loadbalancer")
+	if !isPlainBalancer(d.options) {
+		return u, "", errors.New("only a load balancer for the container's own port is supported")
+	}
+	o := maps.Clone(d.options).takeBelow("loadbalancer")
 	none := new(routetable.Duration(0))
 	u.Balance = &routetable.Balance{Policy: "round_robin"}
 	u.Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(30 * time.Second)), Response: none, Request: none}
@@ -114,13 +184,41 @@ func (t *translator) parseService(d definition) (u routetable.Upstream, scheme s
 			UnhealthyAfter: 1, HealthyAfter: 1,
 		}
 	}
-	if len(all) > 0 || o["server.url"] != "" {
-		return u, "", errors.New("only a load balancer for the container's own port is supported")
+	if scheme == "https" {
+		u.TLS = t.upstreamTLS(d, o.take("serverstransport"))
 	}
 	for _, key := range o.keys() {
-		t.plan.Remark(d.owner.Newest, Prefix+"http.services."+d.name+".loadbalancer."+key, "the label is ignored")
+		t.plan.Remark(d.owner.Container, Prefix+"http.services."+d.name+".loadbalancer."+key, "the label is ignored")
 	}
 	return u, scheme, nil
+}
+
+// upstreamTLS returns how the node verifies a container that speaks HTTPS. A servers transport in the file can turn the
+// verification off, or name the server.
+func (t *translator) upstreamTLS(d definition, transportName string) *routetable.UpstreamTLS {
+	label := Prefix + "http.services." + d.name + ".loadbalancer."
+	tls := t.settings.TLS
+	if transportName != "" {
+		transport, err := t.settings.File.find(transportSection, transportName)
+		transport = maps.Clone(transport)
+		tls.ServerName = cmp.Or(transport.take("servername"), tls.ServerName)
+		if transport.takeBool("insecureskipverify") {
+			tls.InsecureSkipVerify = true
+			tls.CA = ""
+		}
+		if err != nil {
+			t.plan.Remark(d.owner.Container, label+"serverstransport", "the label is ignored, because %v", err)
+		}
+		for _, key := range transport.keys() {
+			t.plan.Remark(d.owner.Container, label+"serverstransport", "the option %s of %s is ignored", key, transportName)
+		}
+	}
+	if tls == (routetable.UpstreamTLS{}) {
+		t.plan.Fault(d.owner.Container, label+"server.scheme", "requests get 502 unless a public CA has issued the container's certificate for its IP address: "+
+			"set --traefik-root-ca and --traefik-server-name, or --traefik-insecure-skip-verify")
+		return nil
+	}
+	return &tls
 }
 
 // takeSticky returns the sticky sessions of a load balancer, or nil if it has none. It leaves the cookie's attributes in
