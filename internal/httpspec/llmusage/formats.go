@@ -1,7 +1,5 @@
 package llmusage
 
-import "bytes"
-
 // MaxCount is the largest value of one count. A larger number is read as this one, so that sums cannot overflow.
 const MaxCount = 1 << 40
 
@@ -14,17 +12,19 @@ type object uint8
 const (
 	otherObject    object = iota
 	eventObject           // the whole response, or one event of a stream
-	responseObject        // has a usage: "response" of OpenAI, "interaction" of Gemini, "x_groq", or a choice of Moonshot
+	responseObject        // has a usage: "response" of OpenAI, "interaction" of Gemini, "x_groq", "meta" of Cohere, or a choice of Moonshot
 	messageObject         // "message" in the first event of Anthropic's stream
 	usageObject
 	earlyUsageObject // the usage in a messageObject, which is sent before the output exists
 	choicesArray
 	iterationsArray // in a usage of Anthropic
 	iterationObject
+	detailsObject // the details of the input in a usage of OpenAI
+	timingsObject // of llama.cpp
 )
 
 // deepestObject is the depth of the deepest object that has counts.
-const deepestObject = 4
+const deepestObject = 5
 
 // key is a known key of an object.
 type key uint8
@@ -36,7 +36,14 @@ const (
 	messageKey
 	choicesKey
 	iterationsKey
+	detailsKey
+	timingsKey
 	backgroundKey
+	modelKey
+	errorKey
+	typeKey
+	textKey  // holds output, in any object
+	deltaKey // holds output in the responses of OpenAI, whose other events repeat that output
 
 	// The keys from here on have counts.
 	wholeInput
@@ -48,6 +55,16 @@ const (
 	thoughts
 	total
 	countedInput // the result of an operation that only counts tokens
+	geminiTotal  // the only count when a cache is created
+	cachedPart   // is included in the other counts of the input, unlike cacheReadInput
+	writtenPart  // is included in the other counts of the input, unlike cacheWriteInput
+
+	// The keys from here on are those of llama.cpp, which has them once for each prompt of a request.
+	evaluatedInput
+	predictedOutput
+	timedInput // without timedCachedInput
+	timedCachedInput
+	timedOutput
 	keys
 )
 
@@ -55,17 +72,46 @@ const longestKey = len("cache_creation_input_tokens")
 
 func (k key) isCount() bool { return k >= wholeInput }
 
+// hasOutput reports whether a string that is the value of k was written by the model. Ollama's text is "response".
+func (k key) hasOutput() bool { return k == textKey || k == deltaKey || k == responseKey }
+
 // key returns the meaning of a key in o.
 func (o object) key(name []byte) key {
+	switch string(name) {
+	case "content", "text", "thinking", "reasoning", "reasoning_content", "refusal", "arguments", "partial_json":
+		return textKey
+	case "delta":
+		return deltaKey
+	}
 	switch o {
 	case eventObject:
 		return eventKey(name)
 	case responseObject, messageObject:
 		switch string(name) {
-		case "usage":
+		case "usage", "billed_units":
 			return usageKey
 		case "background":
 			return backgroundKey
+		case "model":
+			return modelKey
+		case "error":
+			return errorKey
+		}
+	case detailsObject:
+		switch string(name) {
+		case "cached_tokens":
+			return cachedPart
+		case "cache_write_tokens":
+			return writtenPart
+		}
+	case timingsObject:
+		switch string(name) {
+		case "prompt_n":
+			return timedInput
+		case "cache_n":
+			return timedCachedInput
+		case "predicted_n":
+			return timedOutput
 		}
 	case usageObject, earlyUsageObject, iterationObject:
 		return countKey(name)
@@ -78,7 +124,7 @@ func eventKey(name []byte) key {
 	switch string(name) {
 	case "usage", "usageMetadata":
 		return usageKey
-	case "response", "interaction", "x_groq":
+	case "response", "interaction", "x_groq", "meta":
 		return responseKey
 	case "background":
 		return backgroundKey
@@ -92,6 +138,18 @@ func eventKey(name []byte) key {
 		return output
 	case "input_tokens", "totalTokens":
 		return countedInput
+	case "tokens_evaluated":
+		return evaluatedInput
+	case "tokens_predicted":
+		return predictedOutput
+	case "timings":
+		return timingsKey
+	case "model", "modelVersion":
+		return modelKey
+	case "error":
+		return errorKey
+	case "type", "object":
+		return typeKey
 	}
 	return otherKey
 }
@@ -114,16 +172,16 @@ func countKey(name []byte) key {
 		return thoughts
 	case "total_tokens":
 		return total
+	case "totalTokenCount":
+		return geminiTotal
+	case "cachedContentTokenCount", "total_cached_tokens", "prompt_cache_hit_tokens", "cached_tokens":
+		return cachedPart
+	case "prompt_tokens_details", "input_tokens_details":
+		return detailsKey
 	case "iterations":
 		return iterationsKey
 	}
 	return otherKey
-}
-
-// mayHaveCount reports whether text contains a part that each key with a count has. The parts begin with rare letters,
-// which makes the search fast.
-func mayHaveCount(text []byte) bool {
-	return bytes.Contains(text, []byte("ken")) || bytes.Contains(text, []byte("val_count"))
 }
 
 // child returns the role of the object that is the value of k in o, or an element of o.
@@ -139,6 +197,10 @@ func (o object) child(k key) object {
 		return responseObject
 	case k == messageKey:
 		return messageObject
+	case k == detailsKey:
+		return detailsObject
+	case k == timingsKey:
+		return timingsObject
 	}
 	return otherObject
 }
@@ -153,78 +215,4 @@ func (k key) array() object {
 	default:
 		return otherObject
 	}
-}
-
-// report is what a response has said so far.
-type report struct {
-	counts   [keys]int64 // the last value of each count, because streams repeat running totals
-	events   int64
-	reported int64 // the number of the last event with a count outside an earlyUsageObject, or zero
-
-	// iterations is the sum of the last iterationsArray. It includes compaction and advisors, which Anthropic leaves
-	// out of the other counts.
-	iterations Usage
-
-	// isBackground says that, according to the first event, the model keeps working after the response has ended.
-	isBackground bool
-}
-
-// set records a count. It ignores zero, which servers send in place of a count that they do not know or do not repeat.
-func (r *report) set(k key, count int64, in object) {
-	if count == 0 {
-		return
-	}
-	if in == iterationObject {
-		sum := &r.iterations.Input
-		if k == output {
-			sum = &r.iterations.Output
-		}
-		*sum = min(*sum+count, MaxCount)
-		return
-	}
-	r.counts[k] = count
-	if in != earlyUsageObject && k != countedInput {
-		r.reported = r.events
-	}
-}
-
-// Usage is the number of tokens in a request and in its response.
-type Usage struct {
-	Input, Output int64
-	Estimated     bool // the response has not reported its final usage
-}
-
-// Usage returns the usage so far. isComplete says that the whole body was scanned.
-//
-// If the input was not reported, it is estimatedInput. Without a final report, each event counts as one token of output.
-func (r *report) Usage(isComplete bool, estimatedInput int64) Usage {
-	c := &r.counts
-	u := Usage{Input: c[wholeInput] + c[toolInput], Output: c[output] + c[thoughts]}
-	if c[wholeInput] == 0 { // a proxy that translates between the APIs may report both forms
-		u.Input += c[uncachedInput] + c[cacheReadInput] + c[cacheWriteInput]
-	}
-	if u.Input == 0 { // some APIs for embeddings report only the total
-		u.Input = max(0, c[total]-u.Output)
-	}
-	u.Output = max(u.Output, c[total]-u.Input) // some providers count reasoning only in the total
-	u.Input = max(u.Input, r.iterations.Input)
-	u.Output = max(u.Output, r.iterations.Output)
-	if c[countedInput] > 0 && u == (Usage{}) && r.events == 1 {
-		return u // counting tokens uses none
-	}
-	// Clients may hang up as soon as they have the last event, before the body has ended. In Anthropic's stream,
-	// one more event follows the usage.
-	hasJustReported := u.Output > 0 && r.events-r.reported <= 1
-	if r.reported == 0 || !isComplete && !hasJustReported {
-		u.Output = max(u.Output, r.events)
-		if r.isBackground {
-			u.Output = max(u.Output, ExpectedOutput)
-		}
-		u.Estimated = true
-	}
-	if u.Input == 0 { // some servers report only the output
-		u.Input = estimatedInput
-		u.Estimated = true
-	}
-	return u
 }

@@ -1,5 +1,6 @@
 // Package llmusage reads how many tokens a language model has used from the body of its response. It knows the formats
-// of OpenAI's chat, embeddings and responses APIs, Anthropic, Gemini and Ollama.
+// of OpenAI's chat, embeddings and responses APIs, Anthropic, Gemini, Ollama and llama.cpp. It also reads
+// what a request may cost: see Request, Prompt and Operation.
 //
 // One scanner reads all of them, as a JSON document, a JSON array, lines of JSON or server-sent events. It tracks only
 // strings, the depth and the current keys, so it needs constant memory. It does not validate the JSON.
@@ -11,19 +12,33 @@ import "bytes"
 type Scanner struct {
 	report
 
-	state         state
-	isEventStream bool // a line has begun like a field of server-sent events
-	isInLine      bool // the current line has more than a carriage return
-	isCounted     bool // the current server-sent event is included in events
+	state     state
+	isInLine  bool // the current line has more than a carriage return
+	isCounted bool // the current server-sent event is included in events
 
 	depth   int                   // of the open objects and arrays, without an array around all events
 	objects [deepestObject]object // the open objects, by depth - 1
 
-	text    [longestKey]byte // the beginning of the last string
-	textLen int              // more than longestKey if the string cannot be a known key
-	hasText bool             // a string has ended, and a colon would make it a key
-	key     key              // the key whose value comes next
+	text    [longestModel]byte // the beginning of the last string
+	textLen int
+	hasText bool // a string has ended, and a colon would make it a key
+	key     key  // the key whose value comes next
 	number  int64
+
+	template   template
+	isLearning bool // learn is parsing a line, which may have further objects
+	found      findings
+}
+
+// findings says whether the event that is being parsed can become the template.
+type findings struct {
+	hasCount bool
+	outputs  int // the strings with output that are not empty
+
+	// The last of these strings has this key, and begins and ends that many bytes before the end of the piece.
+	key        key
+	start, end int
+	openedAt   int // the same as start, for the current string
 }
 
 type state uint8
@@ -110,19 +125,44 @@ func (s *Scanner) beginEvent(piece []byte) int {
 		s.events++
 		s.isCounted = s.isEventStream
 	}
-	if s.isEventStream && s.events > 1 {
-		// Most events after the first have only text. It is much faster to search them than to parse them.
-		end := bytes.IndexByte(piece, '\n')
-		if end > 0 && end+1 < len(piece) && piece[end+1] == '\n' && !mayHaveCount(piece[:end]) {
-			return end
-		}
+	if !s.isEventStream {
+		s.openEvent()
+		return 1
 	}
+	if size, text := s.template.match(piece); size > 0 {
+		s.addOutput(s.template.key, text)
+		return size - len(eventEnd)
+	}
+	s.openEvent()
+	end := bytes.IndexByte(piece[:min(len(piece), 2*longestTemplate)], '\n')
+	if end < 0 || !bytes.HasPrefix(piece[end:], []byte(eventEnd)) || s.isLearning {
+		return 1
+	}
+	s.learn(piece[:end+len(eventEnd)])
+	return end
+}
+
+const eventEnd = "\n\n"
+
+func (s *Scanner) openEvent() {
 	s.state = inJSON
 	s.depth = 1
 	s.objects[0] = eventObject
 	s.key = otherKey
 	s.hasText = false
-	return 1
+}
+
+// learn parses the line of an event after its opening brace. The event becomes the template if its only effect is one
+// string of output.
+func (s *Scanner) learn(event []byte) {
+	line := event[:len(event)-len(eventEnd)]
+	s.found = findings{}
+	s.isLearning = true
+	s.Scan(line[1:])
+	s.isLearning = false
+	if f := s.found; f.outputs == 1 && !f.hasCount && s.state == betweenEvents {
+		s.template.set(line[:len(line)-f.start], event[len(line)-f.end:], f.key)
+	}
 }
 
 func (s *Scanner) scanJSON(piece []byte) int {
@@ -136,7 +176,7 @@ func (s *Scanner) scanJSON(piece []byte) int {
 		case '"':
 			s.state = inString
 			s.textLen = 0
-			s.key = otherKey
+			s.found.openedAt = len(piece) - i - 1
 		case ':':
 			s.endKey()
 		case ',', '-':
@@ -149,6 +189,7 @@ func (s *Scanner) scanJSON(piece []byte) int {
 		default:
 			if s.key.isCount() && '0' <= c && c <= '9' {
 				s.state = inNumber
+				s.found.hasCount = true
 				s.number = int64(c - '0')
 			} else if s.key == backgroundKey && c == 't' && s.events == 1 {
 				s.isBackground = true
@@ -183,8 +224,11 @@ func (s *Scanner) open(bracket byte) {
 	if bracket == '{' {
 		inner = s.current().child(s.key)
 	}
-	if inner == iterationsArray { // a stream may repeat it
-		s.iterations = Usage{}
+	if inner == iterationsArray {
+		s.hasNewIterations = true
+	}
+	if s.key == errorKey && bracket == '{' {
+		s.hasError = true
 	}
 	if s.depth < len(s.objects) {
 		s.objects[s.depth] = inner
@@ -203,25 +247,26 @@ func (s *Scanner) close() {
 	}
 }
 
+// plainLength returns how many bytes of a string come before its end, an escape or a line feed.
+func plainLength(piece []byte) (n int) {
+	for n < len(piece) && piece[n] != '"' && piece[n] != '\\' && piece[n] != '\n' {
+		n++
+	}
+	return n
+}
+
 func (s *Scanner) scanString(piece []byte) int {
-	end := 0
-	for end < len(piece) && piece[end] != '"' && piece[end] != '\\' && piece[end] != '\n' {
-		end++
-	}
-	if s.textLen+end <= longestKey {
-		copy(s.text[s.textLen:], piece[:end])
-	}
-	s.textLen = min(s.textLen+end, longestKey+1)
+	end := plainLength(piece)
+	s.addOutput(s.key, end)
+	s.textLen += copy(s.text[s.textLen:], piece[:end])
 	if end == len(piece) {
 		return end
 	}
 	switch piece[end] {
 	case '"':
-		s.state = inJSON
-		s.hasText = true
+		s.endString(len(piece) - end)
 	case '\\':
 		s.state = inEscape
-		s.textLen = longestKey + 1
 	default: // a string cannot contain a line feed, so the event is malformed
 		s.state = betweenEvents
 		return end
@@ -229,11 +274,32 @@ func (s *Scanner) scanString(piece []byte) int {
 	return end + 1
 }
 
+// endString handles a closing quote that is the given number of bytes before the end of the piece.
+func (s *Scanner) endString(at int) {
+	if s.key.hasOutput() && s.textLen > 0 {
+		s.found.outputs++
+		s.found.key = s.key
+		s.found.start = s.found.openedAt
+		s.found.end = at
+	}
+	s.setText(s.key, s.text[:s.textLen])
+	s.state = inJSON
+	s.hasText = !s.key.hasOutput() // the model's text is never a key
+	s.key = otherKey
+}
+
 func (s *Scanner) scanEscape(c byte) int {
 	s.state = inString
 	if c == '\n' {
 		return 0
 	}
+	if c != 'u' { // its four digits count as one token
+		s.addOutput(s.key, 1)
+	}
+	if c != '/' { // some encoders escape the slash in a model's name, but no known key has an escape
+		c = '\\'
+	}
+	s.textLen += copy(s.text[s.textLen:], []byte{c})
 	return 1
 }
 

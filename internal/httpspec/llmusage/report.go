@@ -1,0 +1,164 @@
+package llmusage
+
+import "cmp"
+
+// Usage is the number of tokens in a request and in its response.
+type Usage struct {
+	Input, Output      int64
+	Cached, CacheWrite int64 // the parts of Input that were read from and written to the provider's cache
+	Estimated          bool  // the response has not reported its final usage
+}
+
+// longestModel is how many bytes of a model's name are kept. It holds a resource name of Vertex AI or an ARN of Bedrock.
+const longestModel = 160
+
+// report is what a response has said so far.
+type report struct {
+	counts        [keys]int64 // the last value of each count, because streams repeat running totals
+	events        int64
+	reported      int64 // the number of the last event with a count outside an earlyUsageObject, or zero
+	isEventStream bool  // a line has begun like a field of server-sent events
+
+	textBytes, deltaBytes int64 // the length of the output in the strings of textKey and of deltaKey
+
+	// iterations is the sum of the last iterationsArray. It includes compaction and advisors, which Anthropic leaves
+	// out of the other counts.
+	iterations       Usage
+	hasNewIterations bool // the next count of an iteration begins a new sum, because a stream may repeat the array
+
+	model    [longestModel]byte // the first model that the response has named
+	modelLen int
+
+	isBackground bool
+	hasError     bool
+}
+
+// Model returns the model that the response names, or the empty string.
+func (r *report) Model() string { return string(r.model[:r.modelLen]) }
+
+// IsEventStream reports whether the response consists of server-sent events.
+func (r *report) IsEventStream() bool { return r.isEventStream }
+
+// IsBackground reports whether, according to the first event, the model keeps working after the response has ended.
+func (r *report) IsBackground() bool { return r.isBackground }
+
+// Usage returns the usage so far. isComplete says that the whole body was scanned.
+//
+// If the input was not reported, it is estimatedInput. Without a final report, the output is estimated from the length
+// of its text, but is at least one token for each event. A response that has an error instead of any usage or output
+// has used nothing.
+func (r *report) Usage(isComplete bool, estimatedInput int64) Usage {
+	u := r.reportedUsage()
+	outputBytes := cmp.Or(r.deltaBytes, r.textBytes)
+	hasText := outputBytes > 0
+	hasOnlyCounted := r.counts[countedInput] > 0 && r.events == 1
+	hasOnlyFailed := r.hasError && !hasText
+	if u == (Usage{}) && (hasOnlyCounted || hasOnlyFailed) {
+		return u
+	}
+	// Clients may hang up as soon as they have the last event, before the body has ended. In Anthropic's stream,
+	// one more event follows the usage.
+	hasJustReported := u.Output > 0 && r.events-r.reported <= 1
+	lacksOutput := u.Output == 0 && hasText && r.events > 1
+	if r.reported == 0 || lacksOutput || (!isComplete && !hasJustReported) {
+		u.Output = max(u.Output, r.events, outputBytes/bytesPerToken)
+		if r.isBackground {
+			u.Output = max(u.Output, ExpectedOutput)
+		}
+		u.Estimated = true
+	}
+	if u.Input == 0 { // some servers report only the output
+		u.Input = estimatedInput
+		u.Estimated = true
+	}
+	return u
+}
+
+// reportedUsage combines the counts of all formats.
+func (r *report) reportedUsage() Usage {
+	c := &r.counts
+	u := Usage{Input: c[wholeInput] + c[toolInput], Output: c[output] + c[thoughts]}
+	if c[wholeInput] == 0 { // a proxy that translates between the APIs may report both forms
+		u.Input += c[uncachedInput] + c[cacheReadInput] + c[cacheWriteInput]
+	}
+	if u.Input == 0 { // some APIs for embeddings report only the total
+		u.Input = max(0, c[total]-u.Output)
+	}
+	u.Output = max(u.Output, c[total]-u.Input) // some providers count reasoning only in the total
+	u.Cached = max(c[cacheReadInput], c[cachedPart])
+	u.CacheWrite = max(c[cacheWriteInput], c[writtenPart])
+	switch {
+	case r.iterations.Input > u.Input:
+		u.Input = r.iterations.Input
+		u.Cached = r.iterations.Cached
+		u.CacheWrite = r.iterations.CacheWrite
+	case u == Usage{} && c[geminiTotal] > 0:
+		u.Input = c[geminiTotal]
+		u.CacheWrite = c[geminiTotal]
+	case u == Usage{}:
+		u.Input = max(c[evaluatedInput], c[timedInput]+c[timedCachedInput])
+		u.Output = max(c[predictedOutput], c[timedOutput])
+		u.Cached = c[timedCachedInput]
+	}
+	u.Output = max(u.Output, r.iterations.Output)
+	u.Cached = min(u.Cached, u.Input)
+	u.CacheWrite = min(u.CacheWrite, u.Input-u.Cached)
+	return u
+}
+
+// set records a count. It ignores zero, which servers send in place of a count that they do not know or do not repeat.
+func (r *report) set(k key, count int64, in object) {
+	if count == 0 {
+		return
+	}
+	if in == iterationObject {
+		r.addToIterations(k, count)
+		return
+	}
+	if k >= evaluatedInput && !r.isEventStream { // llama.cpp answers a list of prompts with an array of results
+		count = min(r.counts[k]+count, MaxCount)
+	}
+	r.counts[k] = count
+	if in != earlyUsageObject && in != detailsObject && k != countedInput {
+		r.reported = r.events
+	}
+}
+
+func (r *report) addToIterations(k key, count int64) {
+	if r.hasNewIterations {
+		r.hasNewIterations = false
+		r.iterations = Usage{}
+	}
+	add := func(sum *int64) { *sum = min(*sum+count, MaxCount) }
+	switch k {
+	case output:
+		add(&r.iterations.Output)
+	case cacheReadInput:
+		add(&r.iterations.Input)
+		add(&r.iterations.Cached)
+	case cacheWriteInput:
+		add(&r.iterations.Input)
+		add(&r.iterations.CacheWrite)
+	default:
+		add(&r.iterations.Input)
+	}
+}
+
+// addOutput counts bytes of a string that is the value of k.
+func (r *report) addOutput(k key, size int) {
+	if k == deltaKey {
+		r.deltaBytes += int64(size)
+	} else if k.hasOutput() {
+		r.textBytes += int64(size)
+	}
+}
+
+// setText records the string that is the value of k.
+func (r *report) setText(k key, text []byte) {
+	switch {
+	case k == modelKey && r.modelLen == 0:
+		r.modelLen = copy(r.model[:], text)
+	case k == errorKey && len(text) > 0, k == typeKey && string(text) == "error":
+		r.hasError = true
+	}
+}
