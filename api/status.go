@@ -251,6 +251,10 @@ type Limit struct {
 	WouldRefuse uint64 `json:"would_refuse,omitzero"` // The number of requests that the dry run would have rejected.
 
 	Cost string `json:"cost,omitempty"` // What the rate and the burst count, as in the route file. It is absent if they count requests.
+
+	Weighted         bool `json:"weighted,omitzero"`           // Whether the limit multiplies tokens by `weights`.
+	ReserveMaxTokens bool `json:"reserve_max_tokens,omitzero"` // Whether a request reserves the output that it allows.
+	IncludeUsage     bool `json:"include_usage,omitzero"`      // Whether the gateway asks for the usage of streams.
 }
 
 // Mesh is the list of all members, as one node knows them through gossip.

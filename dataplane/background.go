@@ -19,6 +19,11 @@ func (p proxy) ChooseTarget(x *exchange.Exchange) { p.server.forwarder.ChooseTar
 // PeekBody implements filter.Proxy.
 func (proxy) PeekBody(x *exchange.Exchange, limit int64) [][]byte { return forward.PeekBody(x, limit) }
 
+// EditBody implements filter.Proxy.
+func (proxy) EditBody(x *exchange.Exchange, start, end int64, text string) bool {
+	return forward.EditBody(x, start, end, text)
+}
+
 // Background implements filter.Proxy.
 func (p proxy) Background(from *exchange.Exchange, fields []message.Field, receive func(*exchange.Exchange) error) {
 	s, sub := p.server, &subrequest{server: p.server}

@@ -49,6 +49,9 @@ func (n *Node) limitStatus() []api.Limit {
 
 func describeLimit(r *routetable.LimitRule) api.Limit {
 	l := api.Limit{Name: r.Name, Burst: r.Burst, Concurrency: r.Concurrency, Scope: "mesh", Shadow: r.Shadow, Cost: r.Spec.Cost}
+	l.Weighted = r.Cost.Weights != nil
+	l.ReserveMaxTokens = r.Cost.ReserveMaxTokens
+	l.IncludeUsage = r.Cost.IncludeUsage
 	if r.Spec.Rate != nil {
 		l.Rate = r.Spec.Rate.String()
 	}

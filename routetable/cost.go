@@ -13,6 +13,10 @@ import (
 type Cost struct {
 	InputTokens, OutputTokens bool   // the limit counts these tokens of a language model
 	Header                    string // the response header with the cost, in lower case
+
+	Weights          *WeightTable // if nil, each token costs 1
+	ReserveMaxTokens bool
+	IncludeUsage     bool
 }
 
 // HasCost reports whether the limit counts something other than requests.
@@ -45,6 +49,9 @@ func (l *Limit) explicitBurst() *int64 {
 // compileCost adds the cost and the rates of tenants to a limit that is otherwise complete.
 func (r *LimitRule) compileCost(l *Limit) {
 	r.Cost, _ = parseCost(l.Cost)
+	r.Cost.Weights = compileWeights(l.Weights)
+	r.Cost.ReserveMaxTokens = l.ReserveMaxTokens
+	r.Cost.IncludeUsage = l.IncludeUsage
 	if len(l.TenantRates) == 0 {
 		return
 	}
@@ -54,18 +61,21 @@ func (r *LimitRule) compileCost(l *Limit) {
 		own.Name = l.Name + "@" + tenant // no other limit can have this name
 		own.Rate = &rate
 		own.TenantRates = nil
+		own.Weights = nil // all tenants share the compiled weights
 		if l.Burst != nil {
 			factor := rate.perSecond() / l.Rate.perSecond()
 			own.Burst = new(int64(min(max(1, math.Round(float64(*l.Burst)*factor)), maxCount)))
 		}
 		r.TenantRates[tenant] = compileLimit(&own)
+		r.TenantRates[tenant].Cost = r.Cost
 	}
 }
 
 func (r Rate) perSecond() float64 { return float64(r.N) / r.Per.Seconds() }
 
-// cost checks the keys cost and tenant_rates.
+// cost checks the key cost and the keys that depend on it.
 func (v *validator) cost(l *Limit) {
+	v.tokenKeys(l)
 	if l.Cost == "" {
 		if len(l.TenantRates) > 0 {
 			v.errorf("tenant_rates", "needs a limit with a cost: to limit the requests of one tenant, set limits in the tenant")
@@ -88,6 +98,25 @@ func (v *validator) cost(l *Limit) {
 		v.errorf("wait", "cannot be combined with cost: a request always waits for its reservation")
 	}
 	v.tenantRates(l)
+}
+
+// tokenKeys checks the keys that apply only to the tokens of a language model.
+func (v *validator) tokenKeys(l *Limit) {
+	const needsTokens = "needs a limit that counts tokens, such as cost: llm_tokens"
+	cost, _ := parseCost(l.Cost)
+	if l.ReserveMaxTokens && !cost.OutputTokens {
+		v.errorf("reserve_max_tokens", "needs a limit that counts output tokens: set cost to llm_tokens or llm_output_tokens")
+	}
+	if cost.InputTokens || cost.OutputTokens {
+		v.weights(l.Weights, cost)
+		return
+	}
+	if len(l.Weights) > 0 {
+		v.errorf("weights", needsTokens)
+	}
+	if l.IncludeUsage {
+		v.errorf("include_usage", needsTokens)
+	}
 }
 
 func (v *validator) tenantRates(l *Limit) {

@@ -52,6 +52,52 @@ func TestCostsAndCredentialsAreValidated(t *testing.T) {
 	}
 }
 
+func TestTheKeysOfABudgetAreValidated(t *testing.T) {
+	t.Parallel()
+	const tokens = "cost: llm_tokens, "
+	for _, c := range []struct{ keys, want string }{
+		{tokens + "reserve_max_tokens: true, include_usage: true, weights: [{model: '*', input: 0.000001, output: 0}]", ""},
+		{"cost: llm_input_tokens, weights: [{model: a, input: 1000000}]", ""},
+		{"weights: [{model: a, input: 1, output: 1}]", "weights (limit/l): needs a limit that counts tokens"},
+		{"cost: 'header:a', include_usage: true", "include_usage (limit/l): needs a limit that counts tokens"},
+		{"cost: llm_input_tokens, reserve_max_tokens: true", "needs a limit that counts output tokens"},
+		{tokens + "weights: [{model: '', input: 1, output: 1}]", "expected the name of a model"},
+		{tokens + "weights: [{model: a, input: 1}]", "weights[0].output (limit/l): expected a weight"},
+		{tokens + "weights: [{model: a, input: -1, output: 1}]", "expected a number from 0 to 1000000"},
+		{tokens + "weights: [{model: a, input: 1, output: 1000001}]", "expected a number from 0 to 1000000"},
+		{tokens + "weights: [{model: a, input: 1, cached_input: 0.0000003, output: 1}]", "at most six decimals"},
+		{tokens + "weights: [{model: 'a*', input: 1, output: 1}, {model: 'a-mini*', input: 1, output: 1}]", "put the narrower pattern first"},
+	} {
+		got := problemsIn(t, "limits: [{name: l, rate: 1099511627776/d, "+c.keys+"}]")
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
+			t.Errorf("%s\ngot %q, want %q", c.keys, got, c.want)
+		}
+	}
+}
+
+func TestTheFirstMatchingWeightsOrTheHighestWeightsApply(t *testing.T) {
+	t.Parallel()
+	table, _ := routetable.Compile(&routetable.Spec{Limits: []routetable.Limit{{
+		Name: "l", Cost: "llm_tokens", Rate: &routetable.Rate{N: 1, Per: time.Hour},
+		Weights: []routetable.Weight{
+			{Model: "*/large-*-mini", Input: new(0.07), Output: new(0.0)},
+			{Model: "*large-*", Input: new(3.0), CachedInput: new(0.3), CacheWrite: new(3.75), Output: new(15.0)},
+			{Model: "old", Input: new(1.0), Output: new(20.0)},
+		},
+	}}})
+	weights := table.Limits()[0].Cost.Weights
+	for model, want := range map[string]int64{
+		"org/large-2-mini": 21, "org/large-mini": 2205, "large-": 2205, "old": 2300, "models/old": 2300, "older": 2775, "OLD": 2775, "": 2775,
+	} {
+		if got := weights.For(model).Charge(100, 100, 100, 100); got != want {
+			t.Errorf("%q: got %d for 100 tokens of each kind, want %d", model, got, want)
+		}
+	}
+	if small, huge := weights.For("large-").Charge(0, 1, 0, 0), weights.For("").Charge(1<<62, 0, 0, 1<<62); small != 1 || huge != 1<<40 {
+		t.Errorf("got %d for a fraction and %d for a huge usage, want 1 and the largest burst", small, huge)
+	}
+}
+
 func TestTheBurstOfALimitWithACostFollowsItsRate(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -1118,6 +1118,41 @@ type Limit struct {
 	// The rates of particular tenants, by name, instead of `rate`. Their bursts change in proportion. It requires
 	// `cost`, and `tenant` in `key`.
 	TenantRates map[string]Rate `json:"tenant_rates,omitempty"`
+
+	// What one token costs, by model and by kind of token. The first entry that matches the model applies. A model that
+	// is unknown or matches no entry gets the highest weight of each kind. It requires a `cost` that counts tokens.
+	// Default: each token costs 1.
+	Weights []Weight `json:"weights,omitempty"`
+
+	// Reserves the output that the request allows with `max_tokens` or an equivalent, instead of 1,000 tokens. Such a
+	// request is rejected if its reservation exceeds `burst`. It requires a `cost` that counts output tokens.
+	ReserveMaxTokens bool `json:"reserve_max_tokens,omitempty"`
+
+	// Adds `stream_options.include_usage` to streamed requests for OpenAI's completions, so that they report their usage.
+	// A client that has not asked for the usage does not get the extra event. It requires a `cost` that counts tokens.
+	IncludeUsage bool `json:"include_usage,omitempty"`
+}
+
+// Weight says what one token of a language model costs. If the weights are prices in dollars per million tokens, the
+// limit counts millionths of a dollar. A weight is a number from 0 to 1000000 with at most six decimals.
+type Weight struct {
+	// The name of the model. Each `*` matches any text.
+	Model string `json:"model"`
+
+	// The weight of an input token that is neither read from the provider's cache nor written to it. It is required
+	// if the limit counts input tokens.
+	Input *float64 `json:"input,omitempty"`
+
+	// The weight of an input token that is read from the provider's cache.
+	// Default: the same as `input`.
+	CachedInput *float64 `json:"cached_input,omitempty"`
+
+	// The weight of an input token that is written to the provider's cache.
+	// Default: the same as `input`.
+	CacheWrite *float64 `json:"cache_write,omitempty"`
+
+	// The weight of an output token, including reasoning. It is required if the limit counts output tokens.
+	Output *float64 `json:"output,omitempty"`
 }
 
 // Descriptor selects the descriptors in Envoy's rate limit calls that a limit applies to.

@@ -27,7 +27,8 @@ function change(row, l) {
   const cells = row.cells;
   put(cells[0], l.name);
   const amounts = [l.rate && `${l.rate}, burst ${count(l.burst ?? 0)}`, l.cost && `cost ${l.cost}`, l.concurrency && `${count(l.concurrency)} concurrent`];
-  put(cells[1], amounts.filter(Boolean).join(", "));
+  const options = [l.weighted && "weighted", l.reserve_max_tokens && "reserves max_tokens", l.include_usage && "asks for usage"];
+  put(cells[1], [...amounts, ...options].filter(Boolean).join(", "));
   put(cells[2], l.scope);
   put(cells[3], count(l.tracked));
   put(cells[4], count(l.allowed));

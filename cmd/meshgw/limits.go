@@ -102,6 +102,9 @@ func limitText(l api.Limit) string {
 	if l.Cost != "" {
 		all = append(all, "cost "+l.Cost)
 	}
+	if l.Weighted {
+		all = append(all, "weighted")
+	}
 	if l.Concurrency > 0 {
 		all = append(all, fmt.Sprintf("%d concurrent", l.Concurrency))
 	}

@@ -152,6 +152,11 @@ type Usage struct {
 	HasCost                   bool  // a limit has taken the cost from a header
 	Cost                      int64 // of the first such limit
 	Estimated                 bool  // the response did not report some of these numbers
+
+	// These fields are set only if HasTokens is true.
+	Model                          string // from the response, or else from the request; empty if it is unknown
+	CachedTokens, CacheWriteTokens int64  // the parts of InputTokens that were read from and written to the provider's cache
+	Charged                        int64  // at the first limit with weights, or else at the first limit that counts tokens
 }
 
 // Reject sets the error response and returns false.

@@ -3,6 +3,7 @@ package forward
 import (
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -79,6 +80,29 @@ func PeekBody(x *exchange.Exchange, limit int64) [][]byte {
 	return body.pieces
 }
 
+// EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns false
+// unless the whole body is in memory, and the new body is within the route's max_body.
+func EditBody(x *exchange.Exchange, start, end int64, text string) bool {
+	growth := int64(len(text)) - (end - start)
+	switch body, isPeeked := x.Body.(*bufferedBody); {
+	case x.Body == nil && fitsMaxBody(x, x.Length+growth):
+		x.Buffered = slices.Concat(x.Buffered[:start], []byte(text), x.Buffered[end:])
+		x.Memory.Add(int64(cap(x.Buffered)))
+	case isPeeked && body.rest == nil && fitsMaxBody(x, body.size()+growth):
+		body.replace(start, end, text)
+	default:
+		return false
+	}
+	if x.Length != message.Chunked {
+		x.Length += growth
+	}
+	return true
+}
+
+func fitsMaxBody(x *exchange.Exchange, size int64) bool {
+	return x.Rule.MaxBody <= 0 || size <= x.Rule.MaxBody
+}
+
 // bufferedBody is a request body whose beginning is in memory. It returns each piece to the memory budget once the piece
 // has been read.
 type bufferedBody struct {
@@ -107,6 +131,27 @@ func (b *bufferedBody) fill(limit int64) (size int64, err error) {
 		size += int64(len(piece))
 	}
 	return size, err
+}
+
+func (b *bufferedBody) size() (size int64) {
+	for _, piece := range b.pieces {
+		size += int64(len(piece))
+	}
+	return size
+}
+
+// replace replaces a range of a body that has not been read yet. It copies only the pieces that the range touches.
+func (b *bufferedBody) replace(start, end int64, text string) {
+	for i, piece := range b.pieces {
+		size := int64(len(piece))
+		if start <= size && end >= 0 {
+			b.pieces[i] = slices.Concat(piece[:max(0, start)], []byte(text), piece[min(end, size):])
+			b.x.Memory.Add(int64(cap(b.pieces[i]) - cap(piece)))
+			text = ""
+		}
+		start -= size
+		end -= size
+	}
 }
 
 // Read implements io.Reader.

@@ -112,6 +112,10 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 // appendUsage appends what the limits with a cost have counted.
 func appendUsage(b []byte, u *exchange.Usage) []byte {
 	if u.HasTokens {
+		b = appendText(append(b, `,"model":`...), message.UnsafeBytes(u.Model))
+		b = strconv.AppendInt(append(b, `,"charged":`...), u.Charged, 10)
+		b = strconv.AppendInt(append(b, `,"cached_tokens":`...), u.CachedTokens, 10)
+		b = strconv.AppendInt(append(b, `,"cache_write_tokens":`...), u.CacheWriteTokens, 10)
 		b = strconv.AppendInt(append(b, `,"input_tokens":`...), u.InputTokens, 10)
 		b = strconv.AppendInt(append(b, `,"output_tokens":`...), u.OutputTokens, 10)
 	}

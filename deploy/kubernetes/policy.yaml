@@ -584,6 +584,13 @@ spec:
                           items:
                             type: string
                           type: array
+                        include_usage:
+                          description: Adds `stream_options.include_usage` to streamed
+                            requests for OpenAI's completions, so that they report
+                            their usage. A client that has not asked for the usage
+                            does not get the extra event. It requires a `cost` that
+                            counts tokens.
+                          type: boolean
                         key:
                           description: 'What the limit counts by. Each combination
                             of the listed values has its own count. `claim:NAME` is
@@ -600,6 +607,12 @@ spec:
                             every request.
                           pattern: ^([0-9]+/[smhd])$
                           type: string
+                        reserve_max_tokens:
+                          description: Reserves the output that the request allows
+                            with `max_tokens` or an equivalent, instead of 1,000 tokens.
+                            Such a request is rejected if its reservation exceeds
+                            `burst`. It requires a `cost` that counts output tokens.
+                          type: boolean
                         scope:
                           description: 'Whether the limit is enforced across the whole
                             mesh or by each node separately. Default: `mesh`.'
@@ -619,6 +632,47 @@ spec:
                             can wait up to `1m`, which queues the requests. Allowed:
                             `auto`, or a duration from `0` to `500ms`. Default: `auto`.'
                           type: string
+                        weights:
+                          description: 'What one token costs, by model and by kind
+                            of token. The first entry that matches the model applies.
+                            A model that is unknown or matches no entry gets the highest
+                            weight of each kind. It requires a `cost` that counts
+                            tokens. Default: each token costs 1.'
+                          items:
+                            description: Says what one token of a language model costs.
+                              If the weights are prices in dollars per million tokens,
+                              the limit counts millionths of a dollar. A weight is
+                              a number from 0 to 1000000 with at most six decimals.
+                            properties:
+                              cache_write:
+                                description: 'The weight of an input token that is
+                                  written to the provider''s cache. Default: the same
+                                  as `input`.'
+                                type: number
+                              cached_input:
+                                description: 'The weight of an input token that is
+                                  read from the provider''s cache. Default: the same
+                                  as `input`.'
+                                type: number
+                              input:
+                                description: The weight of an input token that is
+                                  neither read from the provider's cache nor written
+                                  to it. It is required if the limit counts input
+                                  tokens.
+                                type: number
+                              model:
+                                description: The name of the model. Each `*` matches
+                                  any text.
+                                type: string
+                              output:
+                                description: The weight of an output token, including
+                                  reasoning. It is required if the limit counts output
+                                  tokens.
+                                type: number
+                            required:
+                            - model
+                            type: object
+                          type: array
                         when_isolated:
                           description: 'The fraction of its share of the limit that
                             a node may use while it is cut off from most of the mesh.

@@ -29,7 +29,7 @@
 // without a body: 101, 204, 304 and the response to HEAD. A hook may reject the request by x.Result.Reject,
 // which skips the remaining hooks.
 //
-// A wrapper of x.Attempt.Body must keep the length of the body, and a hook must not change
+// A wrapper of x.Attempt.Body must keep the length of the body if that is known, and a hook must not change
 // x.Attempt.Response.Length, because the upstream's response is read by it. To change the length, return a
 // Response whose Stream reads x.Attempt.Body. A body that does not have its declared length is cut off,
 // and Finish gets an error. A body of known length may not be read up to io.EOF, so use the error of Finish

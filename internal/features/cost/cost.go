@@ -2,7 +2,8 @@
 //
 // The cost of a request is known only after its response. If it were only charged then, parallel requests would all be
 // admitted on the same remaining budget. So a request first reserves an estimate, and settles the difference when it
-// has ended. reservation.go has these two steps, and meter.go finds out what a request has cost.
+// has ended. reservation.go has these two steps. call.go makes the estimate for a language model, and meter.go finds
+// out what a request has cost.
 package cost
 
 import (
@@ -60,9 +61,11 @@ func (l *limits) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 		return nil, nil // this share of the split has a response of its own
 	}
 	m := &meter{limits: l, client: filter.HeadOf(x), hasTokens: slices.ContainsFunc(applicable, countsTokens)}
-	m.scanPrompt(x)
+	if m.hasTokens {
+		m.call.read(l.host.Proxy, x, applicable)
+	}
 	if x.Result.Problem == nil {
-		m.reservations = l.reserve(x, applicable, m.prompt.Tokens(x.Length))
+		m.reservations = l.reserve(x, applicable, &m.call)
 	}
 	if x.Result.Problem != nil {
 		filter.DropTarget(x)

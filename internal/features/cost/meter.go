@@ -2,11 +2,13 @@ package cost
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/httpspec/llmusage"
@@ -18,26 +20,14 @@ type meter struct {
 	client       filter.Head // the request as the client has sent it
 	reservations []reservation
 	hasTokens    bool // a limit counts tokens
-	prompt       llmusage.Prompt
+	call         call // is empty unless hasTokens is true
+
+	hasAskedForUsage bool // the gateway has added include_usage to the request
 
 	hasResponse bool
 	hasFailed   bool             // forwarding has failed, or the status is 400 or above
 	headerCosts map[string]int64 // the valid costs in the response, by header
 	body        scannedBody
-}
-
-// longestPrompt is how many bytes of a request are scanned. As text, they would be a million tokens.
-const longestPrompt = 4 << 20
-
-// scanPrompt finds the images and other files in a request, which use far fewer tokens than text of their size. It
-// rejects x if the body cannot be read.
-func (m *meter) scanPrompt(x *exchange.Exchange) {
-	if !m.hasTokens || x.Length != message.Chunked && x.Length <= llmusage.FileSize {
-		return
-	}
-	for _, piece := range m.limits.host.Proxy.PeekBody(x, longestPrompt) {
-		m.prompt.Scan(piece)
-	}
 }
 
 // begin asks for a response that can be scanned. The SDKs accept gzip, and providers compress even streams.
@@ -46,6 +36,7 @@ func (m *meter) begin(x *exchange.Exchange) {
 		head := m.client
 		head.Fields = message.Append(withoutAcceptEncoding(x.Fields), "accept-encoding", []byte("identity"))
 		head.ApplyTo(x)
+		m.askForUsage(x)
 	}
 }
 
@@ -80,6 +71,9 @@ func (m *meter) Response(x *exchange.Exchange) *filter.Response {
 	if m.hasTokens && isScannable(response.Fields) {
 		m.body.ResponseBody = x.Attempt.Body
 		x.Attempt.Body = &m.body
+		if m.hasAskedForUsage && !m.hasFailed {
+			return withholdUsage(x)
+		}
 	}
 	return nil
 }
@@ -106,9 +100,17 @@ func isScannable(fields []message.Field) bool {
 	if encoding, count := message.Named(fields, "content-encoding"); count > 0 && !message.EqualFold(encoding, "identity") {
 		return false
 	}
-	contentType, count := message.Find(fields, message.ContentType)
+	_, count := message.Find(fields, message.ContentType)
+	mediaType := mediaTypeOf(fields)
+	return count == 0 || bytes.Contains(mediaType, []byte("json")) || bytes.HasPrefix(mediaType, []byte(eventStream))
+}
+
+const eventStream = "text/event-stream"
+
+func mediaTypeOf(fields []message.Field) []byte {
+	contentType, _ := message.Find(fields, message.ContentType)
 	mediaType, _ := message.CutByte(bytes.ToLower(contentType), ';')
-	return count == 0 || bytes.Contains(mediaType, []byte("json")) || bytes.HasPrefix(mediaType, []byte("text/event-stream"))
+	return mediaType
 }
 
 // Finish implements filter.Hook.
@@ -116,14 +118,16 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 	if !m.hasResponse && !m.hasFailed { // Response was not called
 		m.client.ApplyTo(x)
 	}
+	if m.hasAskedForUsage {
+		x.Result.BytesIn = min(x.Result.BytesIn, m.call.request.Size()) // without the bytes that the gateway has added
+	}
 	isFree := m.hasFailed || x.Attempt.Endpoint == nil // unless the response reports a cost
 	usage := &exchange.Usage{}
 	if m.hasTokens {
-		m.countTokens(x, usage, isFree, err == nil || m.body.isWhole)
+		m.settleTokens(x, usage, m.countTokens(x, isFree, err == nil || m.body.isWhole))
 	}
 	for _, r := range m.reservations {
 		if countsTokens(r.limit) {
-			m.limits.settle(r, tokensAt(r.limit, usage.InputTokens, usage.OutputTokens))
 			continue
 		}
 		cost, isReported := m.headerCosts[r.limit.Cost.Header]
@@ -141,16 +145,55 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 	m.limits.metrics.count(x, usage, err != nil)
 }
 
-func (m *meter) countTokens(x *exchange.Exchange, usage *exchange.Usage, isFree, isComplete bool) {
-	usage.HasTokens = true
-	tokens := m.body.scanner.Usage(isComplete, m.prompt.Tokens(max(x.Length, x.Result.BytesIn)))
-	if m.hasResponse && m.body.ResponseBody == nil { // the response could not be scanned
-		tokens.Output = llmusage.ExpectedOutput
+// countTokens returns the tokens that the request has used. isFree says that only a reported usage counts.
+func (m *meter) countTokens(x *exchange.Exchange, isFree, isComplete bool) llmusage.Usage {
+	size := m.call.size
+	if size < 0 {
+		size = x.Result.BytesIn
 	}
-	if !tokens.Estimated || !isFree {
-		usage.InputTokens = tokens.Input
-		usage.OutputTokens = tokens.Output
-		usage.Estimated = tokens.Estimated
+	tokens := m.body.scanner.Usage(isComplete, m.call.prompt.Tokens(size))
+	isFreeOperation := m.call.isFree() && !m.body.scanner.IsEventStream() // only a running model sends events
+	if m.call.operation == llmusage.Update || (tokens.Estimated && (isFree || isFreeOperation)) {
+		return llmusage.Usage{}
+	}
+	isUnscanned := m.hasResponse && m.body.ResponseBody == nil
+	if tokens.Estimated && (isUnscanned || m.body.scanner.IsBackground()) {
+		tokens.Output = m.unseenOutput(tokens.Output)
+	}
+	return tokens
+}
+
+// unseenOutput returns the estimate for an output of which the gateway could read only the given tokens.
+func (m *meter) unseenOutput(seen int64) int64 {
+	for _, r := range m.reservations {
+		if tokens, isBounded := m.call.output(r.limit); isBounded {
+			return tokens
+		}
+	}
+	return max(seen, llmusage.ExpectedOutput)
+}
+
+// settleTokens charges tokens at the limits that count them, and records them in usage.
+func (m *meter) settleTokens(x *exchange.Exchange, usage *exchange.Usage, tokens llmusage.Usage) {
+	*usage = exchange.Usage{
+		HasTokens: true, InputTokens: tokens.Input, OutputTokens: tokens.Output, Estimated: tokens.Estimated,
+		Model: cmp.Or(m.body.scanner.Model(), m.call.model), CachedTokens: tokens.Cached, CacheWriteTokens: tokens.CacheWrite,
+	}
+	var logged *live.Limit
+	for _, r := range m.reservations {
+		if !countsTokens(r.limit) {
+			continue
+		}
+		amount := charge(r.limit, usage.Model, tokens)
+		m.limits.settle(r, amount)
+		isWeighted := r.limit.Cost.Weights != nil
+		if isWeighted {
+			m.limits.metrics.countCharge(x, r.limit, usage.Model, amount)
+		}
+		if logged == nil || (isWeighted && logged.Cost.Weights == nil) {
+			logged = r.limit
+			usage.Charged = amount
+		}
 	}
 }
 

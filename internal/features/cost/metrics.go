@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -20,13 +21,20 @@ const (
 )
 
 type metrics struct {
-	tokens, headerCost, estimates *prometheus.CounterVec
+	tokens, charged, headerCost, estimates *prometheus.CounterVec
 
-	owners sync.Map // has an owner as a key for all series that exist
+	owners  sync.Map // has an owner as a key for all series that exist
+	entries sync.Map // has an entry as a key for each series of charged
 }
 
 // owner is the route and the tenant of some series. The tenant is empty for requests without one.
 type owner struct{ route, tenant string }
+
+// entry has the labels of a series of charged. The model is a pattern in the limit's weights, or empty.
+type entry struct {
+	owner
+	limit, model string
+}
 
 func newMetrics() *metrics {
 	return &metrics{
@@ -34,6 +42,10 @@ func newMetrics() *metrics {
 			Name: "meshgw_llm_tokens_total",
 			Help: "Tokens of language models on routes that limit them, including estimates. The type is input or output.",
 		}, []string{"route", "tenant", "type"}),
+		charged: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "meshgw_llm_charged_total",
+			Help: "Weighted tokens that limits with weights have charged, including estimates. The model is the pattern of the entry that applied, or empty if the highest weights applied.",
+		}, []string{"route", "tenant", "limit", "model"}),
 		headerCost: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_header_cost_total",
 			Help: "Cost of requests on routes whose limits take it from a response header, including estimates. If a route has several such limits, the first counts.",
@@ -46,14 +58,28 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) all() []prometheus.Collector {
-	return []prometheus.Collector{m.tokens, m.headerCost, m.estimates}
+	return []prometheus.Collector{m.tokens, m.charged, m.headerCost, m.estimates}
 }
 
-func (m *metrics) count(x *exchange.Exchange, usage *exchange.Usage, isAborted bool) {
+func ownerOf(x *exchange.Exchange) owner {
 	o := owner{route: x.Rule.Name}
 	if x.Tenant != nil {
 		o.tenant = x.Tenant.Name
 	}
+	return o
+}
+
+// countCharge counts what a limit with weights has charged. The label is the pattern of the entry, and not the model
+// itself, so that clients cannot create series.
+func (m *metrics) countCharge(x *exchange.Exchange, l *live.Limit, model string, amount int64) {
+	name, _, _ := strings.Cut(l.Name, "@") // the limit of a tenant in tenant_rates is LIMIT@TENANT
+	e := entry{owner: ownerOf(x), limit: name, model: l.Cost.Weights.For(model).Model}
+	m.charged.WithLabelValues(e.route, e.tenant, e.limit, e.model).Add(float64(amount))
+	m.entries.LoadOrStore(e, nil)
+}
+
+func (m *metrics) count(x *exchange.Exchange, usage *exchange.Usage, isAborted bool) {
+	o := ownerOf(x)
 	if usage.HasTokens {
 		m.tokens.WithLabelValues(o.route, o.tenant, inputType).Add(float64(usage.InputTokens))
 		m.tokens.WithLabelValues(o.route, o.tenant, outputType).Add(float64(usage.OutputTokens))
@@ -70,8 +96,16 @@ func (m *metrics) count(x *exchange.Exchange, usage *exchange.Usage, isAborted b
 	m.owners.LoadOrStore(o, nil)
 }
 
-// prune deletes the series of routes and tenants that neither table has. onTrial may be nil.
+// prune deletes the series of routes, tenants and weights that neither table has. onTrial may be nil.
 func (m *metrics) prune(table, onTrial *routetable.Table) {
+	for key := range m.entries.Range {
+		e := key.(entry)
+		if e.existsIn(table) || (onTrial != nil && e.existsIn(onTrial)) {
+			continue
+		}
+		m.entries.Delete(e)
+		m.charged.DeleteLabelValues(e.route, e.tenant, e.limit, e.model)
+	}
 	for key := range m.owners.Range {
 		o := key.(owner)
 		if o.existsIn(table) || onTrial != nil && o.existsIn(onTrial) {
@@ -89,4 +123,10 @@ func (m *metrics) prune(table, onTrial *routetable.Table) {
 func (o owner) existsIn(t *routetable.Table) bool {
 	_, hasTenant := slices.BinarySearchFunc(t.Tenants(), o.tenant, func(r *routetable.TenantRule, name string) int { return strings.Compare(r.Name, name) })
 	return t.Rule(o.route) != nil && (hasTenant || o.tenant == "")
+}
+
+func (e entry) existsIn(t *routetable.Table) bool {
+	return e.owner.existsIn(t) && slices.ContainsFunc(t.Rule(e.route).Limits, func(l *routetable.LimitRule) bool {
+		return l.Name == e.limit && l.Cost.Weights != nil && l.Cost.Weights.Has(e.model)
+	})
 }

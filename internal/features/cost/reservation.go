@@ -1,13 +1,13 @@
 package cost
 
 import (
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/httpspec/llmusage"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -22,35 +22,24 @@ type reservation struct {
 	decision quota.Decision // for a shadow limit, the verdict can still be Wait
 }
 
-// estimate returns what a request reserves. A request that needed more than the burst would never be admitted.
-func estimate(l *live.Limit, inputTokens int64) int64 {
-	if !countsTokens(l) {
-		return 1
-	}
-	return min(tokensAt(l, inputTokens, llmusage.ExpectedOutput), int64(l.Quotas[0].Burst))
-}
-
-// tokensAt returns the tokens that a limit counts.
-func tokensAt(l *live.Limit, input, output int64) (sum int64) {
-	if l.Cost.InputTokens {
-		sum += input
-	}
-	if l.Cost.OutputTokens {
-		sum += output
-	}
-	return sum
-}
+// exceedsBurst reports whether the limit would deny the reservation even if nothing had been used.
+func (r *reservation) exceedsBurst() bool { return float64(r.ask.Cost) > r.ask.Limit.Burst }
 
 // reserve makes a reservation at each limit, and rejects x if a limit denies it. In both cases the caller must settle
 // all reservations.
-func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, inputTokens int64) []reservation {
+func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call) []reservation {
 	limiter := l.host.Proxy.Limiter()
 	all := make([]reservation, len(applicable))
 	for i, limit := range applicable { // before any wait, so that all home nodes are asked at the same time
 		q := limit.Quotas[0]
 		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
-		ask := quota.Ask{Limit: q, Key: limiter.Key(q, x.Scratch.LimitSubject), Cost: estimate(limit, inputTokens), Charge: quota.ChargeReservation}
-		all[i] = reservation{limit: limit, ask: ask, decision: limiter.Take([]quota.Ask{ask})}
+		ask := quota.Ask{Limit: q, Key: limiter.Key(q, x.Scratch.LimitSubject), Cost: c.estimate(limit), Charge: quota.ChargeReservation}
+		all[i] = reservation{limit: limit, ask: ask}
+		if all[i].exceedsBurst() {
+			all[i].decision = quota.Decision{Verdict: quota.Deny, Limit: q, RetryAfter: q.Window}
+			continue
+		}
+		all[i].decision = limiter.Take([]quota.Ask{ask})
 		if all[i].decision.First {
 			limiter.Name(ask.Key, x.LimitSubjectName(limit.Key))
 		}
@@ -64,7 +53,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, inputTo
 		}
 	}
 	if x.LimitDecision.Verdict == quota.Deny {
-		reject(x)
+		reject(x, all)
 		return all
 	}
 	for _, r := range all {
@@ -109,12 +98,16 @@ func partLeft(d quota.Decision) float64 {
 }
 
 // reject rejects a request that x.CostLimit has denied.
-func reject(x *exchange.Exchange) {
+func reject(x *exchange.Exchange, all []reservation) {
 	x.CostLimit.Counts.Refused.Add(1)
 	e := problem.Error{Code: problem.QuotaExceeded, Detail: "Rate limit exceeded: see Retry-After."}
 	if countsTokens(x.CostLimit) {
 		e.Detail = "Too few tokens are left for this request: see Retry-After."
-		if x.LimitDecision.RetryAfter > longestRetry {
+		isTooLarge := slices.ContainsFunc(all, func(r reservation) bool { return !r.limit.Shadow && r.exceedsBurst() })
+		if isTooLarge {
+			e.Detail = "This request could cost more than the limit ever allows at once: lower max_tokens, or shorten the prompt."
+		}
+		if isTooLarge || x.LimitDecision.RetryAfter > longestRetry {
 			e.Fields = message.Append(nil, "x-should-retry", []byte("false"))
 		}
 	}

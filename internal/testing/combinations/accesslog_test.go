@@ -16,6 +16,7 @@ type logLine struct {
 	Via       string `json:"via"` // the node of another region that has forwarded the request
 
 	OutputTokens int `json:"output_tokens"`
+	Charged      int `json:"charged"`
 	Cost         int `json:"cost"`
 }
 

@@ -203,6 +203,19 @@ func guards() []*entry {
 			p.header(p.send(p.request("completion").post("{}", false)), "ratelimit-policy", `user-ann";q=100000000;`)
 		},
 	}, {
+		Name:     "token-budget",
+		Feature:  "cost",
+		Route:    `limits: [budget]`,
+		Provides: "the token limit in the RateLimit headers",
+		Effect: func(p *probe) {
+			r := p.request("completions").post(`{"model":"small","max_tokens":1000,"stream":true}`, false)
+			r.path = strings.TrimSuffix(r.path, ".txt")
+			x := p.send(r)
+			p.expect(x.Body == lastEvent, "got the events %q, want no usage", x.Body)
+			p.header(x, "ratelimit-policy", "budget")
+			p.logged(x, "a charge of 80", func(line logLine) bool { return line.Charged == 80 })
+		},
+	}, {
 		Name:    "header-cost",
 		Feature: "cost",
 		Route:   `limits: [credits]`,

@@ -40,6 +40,12 @@ limits:
   - {name: generous, rate: 1000000/s, scope: node}
   - {name: tokens, rate: 1000000000/d, cost: llm_tokens}
   - {name: tiered, rate: 1000000000/d, key: [tenant], cost: llm_tokens, tenant_rates: {user-ann: 100000000/d, key-user-ann: 100000000/d}}
+  - name: budget
+    rate: 1000000000/d
+    cost: llm_tokens
+    weights: [{model: small, input: 2, output: 10}, {model: large, input: 20, output: 100}]
+    reserve_max_tokens: true
+    include_usage: true
   - {name: credits, rate: 1000000000/d, cost: "header:x-cost"}
 `
 

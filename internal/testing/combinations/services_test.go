@@ -148,6 +148,9 @@ func (s *services) forget() {
 	clear(s.calls)
 }
 
+// lastEvent ends a stream of completions.
+const lastEvent = "data: [DONE]\n\n"
+
 var pathParameter = regexp.MustCompile(`;[^/]*`)
 
 // content returns the body of the application's resources that are the same for all users.
@@ -197,6 +200,13 @@ func (s *services) serveApplication(w http.ResponseWriter, r *http.Request) {
 		h.Set("content-type", "application/json")
 		h.Set("x-cost", "3")
 		body = fmt.Sprintf(`{"text":%q,"usage":{"prompt_tokens":5,"completion_tokens":7}}`, body)
+	case "completions":
+		h.Set("cache-control", "private")
+		h.Set("content-type", "text/event-stream")
+		body = lastEvent
+		if strings.Contains(string(received), `"include_usage":true`) {
+			body = `data: {"choices":[],"usage":{"prompt_tokens":5,"completion_tokens":7}}` + "\n\n" + lastEvent
+		}
 	case "echo":
 		body = string(received)
 	case "grpc":

@@ -116,6 +116,10 @@ func (f logFields) addRequestLine(t *testing.T) {
 	f.add("cache", textField, "the access log")
 	f.add("input_tokens", numberField, "the access log") // only of requests that a limit with a cost has counted
 	f.add("output_tokens", numberField, "the access log")
+	f.add("cached_tokens", numberField, "the access log")
+	f.add("cache_write_tokens", numberField, "the access log")
+	f.add("charged", numberField, "the access log")
+	f.add("model", textField, "the access log")
 	f.add("cost", numberField, "the access log")
 	f.add("estimated", switchField, "the access log")
 }

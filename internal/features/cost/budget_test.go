@@ -1,0 +1,229 @@
+package cost_test
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const budget = `{name: budget, rate: 50000000/d, key: [tenant], cost: llm_tokens, reserve_max_tokens: true, include_usage: true, weights: [
+  {model: "large-*", input: 3, cached_input: 0.3, cache_write: 3.75, output: 15}, {model: "small-*", input: 0.25, output: 1.25}]}`
+
+func (g *gateway) post(path, body string) *http.Request {
+	return g.NewRequest(http.MethodPost, path, strings.NewReader(body), "X-Api-Key: acme")
+}
+
+// respondWith returns a service that always sends one body.
+func respondWith(body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		if strings.HasPrefix(body, "data:") {
+			w.Header().Set("Content-Type", "text/event-stream")
+		}
+		io.WriteString(w, body)
+	}
+}
+
+// padded returns a request with some keys after a prompt. The request is estimated at the given tokens.
+func padded(tokens int, keys string) string {
+	end := `",` + keys + `}`
+	return (`{"prompt":"` + strings.Repeat("one ", tokens))[:4*tokens-len(end)] + end
+}
+
+func TestAStreamWithOnlyAnErrorCostsNothing(t *testing.T) {
+	g := start(t, tokens, "limits: [tokens]", respondWith("data: {\"type\":\"error\",\"error\":{\"type\":\"overloaded_error\"}}\n\n"))
+	g.send(g.request("acme", "/v1/messages"))
+	g.expectUsed("tokens", 0)
+}
+
+func TestOnlyOperationsThatRunAModelAreCharged(t *testing.T) {
+	for name, c := range map[string]struct {
+		path, request, route, response string
+		want                           int
+	}{
+		"a free operation":             {path: "/tokenize", request: prompt, response: `{"tokens":[1]}`},
+		"an update of a stored call":   {path: "/v1/chat/completions/chatcmpl-1", request: `{"metadata":{"a":"b"}}`, response: usage},
+		"a cancellation":               {path: "/v1/responses/resp_1/cancel", response: `{"background":true}`},
+		"a free path with a usage":     {path: "/tokenize", request: prompt, response: usage, want: 5000},
+		"a free path with events":      {path: "/tokenize", request: prompt, response: textEvent, want: 101},
+		"a cancellation with a prompt": {path: "/v1/messages/cancel", request: `{"messages":[]}`, response: usage, want: 5000},
+		"a free path that is replaced": {path: "/tokenize", request: prompt, route: ", rewrite: {path: /completion}", response: `{}`, want: 101},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := start(t, tokens, "limits: [tokens]"+c.route, respondWith(c.response))
+			g.send(g.post(c.path, c.request))
+			g.expectUsed("tokens", c.want)
+		})
+	}
+}
+
+func TestAReservationFollowsTheModelAndTheAllowedOutput(t *testing.T) {
+	for name, c := range map[string]struct {
+		path, body string
+		want       int
+	}{
+		"a small model":       {body: padded(100, `"model":"small-1","max_tokens":4`), want: 30},
+		"a model in the path": {path: "/v1beta/models/small-1:generateContent", body: padded(100, `"generationConfig":{"maxOutputTokens":4}`), want: 30},
+		"no model":            {body: padded(100, `"max_tokens":4`), want: 360},
+		"an unlisted model":   {body: padded(100, `"model":"new","max_tokens":4`), want: 360},
+		"two models":          {body: padded(100, `"model":"small-1","model":"small-2","max_tokens":4`), want: 360},
+		"no bound":            {body: padded(100, `"model":"small-1"`), want: 1275},
+		"a prompt of 5 MB":    {body: padded(1_250_000, `"model":"small-1","max_tokens":4`), want: 312_505},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := start(t, budget, "limits: [budget]", respondWith(usage))
+			got := g.send(g.post(cmp.Or(c.path, "/"), c.body)).Header.Get("RateLimit")
+			if want := fmt.Sprintf(`"budget";r=%d;`, 50_000_000-c.want); !strings.HasPrefix(got, want) {
+				t.Errorf("got RateLimit: %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestARequestThatCouldExceedTheBurstIsRejected(t *testing.T) {
+	g := start(t, budget, "limits: [budget]", respondWith(usage))
+	got := g.send(g.post("/", `{"max_tokens":4000000}`))
+	if got.Status != http.StatusTooManyRequests || !strings.Contains(got.Body, "lower max_tokens") || got.Header.Get("X-Should-Retry") != "false" {
+		t.Errorf("got %d %v %s", got.Status, got.Header, got.Body)
+	}
+	g.expectUsed("budget", 0)
+}
+
+func TestABackgroundResponseCostsTheOutputThatItAllows(t *testing.T) {
+	g := start(t, budget, "limits: [budget]", respondWith(`{"background":true,"usage":null}`))
+	g.send(g.post("/v1/responses", padded(100, `"model":"large-1","max_output_tokens":20000`)))
+	g.expectUsed("budget", 300_300)
+}
+
+func TestTheChargeFollowsTheModelOfTheResponse(t *testing.T) {
+	const counts = `"usage":{"input_tokens":1000,"cache_read_input_tokens":90000,"cache_creation_input_tokens":2000,"output_tokens":312}}`
+	for _, c := range []struct {
+		response, model, entry string
+		want                   int
+	}{
+		{`{"model":"large-1",`, "large-1", "large-*", 42_180},
+		{`{"model":"small-2",`, "small-2", "small-*", 23_640},
+		{`{`, "small-1", "small-*", 23_640},
+		{`{"model":"new",`, "new", "", 42_180},
+	} {
+		t.Run(c.model, func(t *testing.T) {
+			g := start(t, tokens+", "+budget, "limits: [tokens, budget]", respondWith(c.response+counts))
+			g.send(g.post("/", `{"model":"small-1"}`))
+			g.expectUsed("budget", c.want)
+			g.expectUsed("tokens", 93_312)
+			want := fmt.Sprintf(`"model":%q,"charged":%d,"cached_tokens":90000,"cache_write_tokens":2000,"input_tokens":93000,`, c.model, c.want)
+			if !strings.Contains(g.log.String(), want) {
+				t.Errorf("the log lacks %s:\n%s", want, g.log)
+			}
+			if got := g.chargesByEntry(); len(got) != 1 || got[c.entry] != c.want {
+				t.Errorf("the metric has %v, want %d for %q", got, c.want, c.entry)
+			}
+			g.Apply(routes(tokens, "limits: [tokens]"))
+			if got := g.chargesByEntry(); len(got) != 0 {
+				t.Errorf("the metric has %v after the weights were deleted", got)
+			}
+		})
+	}
+}
+
+func (g *gateway) chargesByEntry() map[string]int {
+	families, err := g.Registry.Gather()
+	if err != nil {
+		g.tb.Fatal(err)
+	}
+	all := map[string]int{}
+	for _, family := range families {
+		if family.GetName() != "meshgw_llm_charged_total" {
+			continue
+		}
+		for _, series := range family.GetMetric() {
+			all[series.GetLabel()[1].GetValue()] = int(series.GetCounter().GetValue()) // the labels are sorted: limit, model, route, tenant
+		}
+	}
+	return all
+}
+
+const (
+	usageEvent = `data: {"choices":[],"usage":{"prompt_tokens":2000,"completion_tokens":3000}}` + "\n\n"
+	doneEvent  = "data: [DONE]\n\n"
+	asking     = `{name: tokens, rate: 100000000/d, cost: llm_tokens, include_usage: true}`
+)
+
+func TestTheGatewayAsksForTheUsageAndWithholdsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		tokens               int
+		isChunked, hasLength bool
+	}{
+		"a small request":           {tokens: 100},
+		"a large request":           {tokens: 50_000},
+		"a chunked request":         {tokens: 50_000, isChunked: true},
+		"an edit across two pieces": {tokens: 2049},
+		"a response with a length":  {tokens: 100, hasLength: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			body := padded(c.tokens, `"stream":true,"stream_options":{"include_usage":false}`)
+			g := start(t, asking, "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
+				if got, err := io.ReadAll(r.Body); string(got) != strings.Replace(body, "false", "true", 1) {
+					t.Errorf("the service got %d bytes that end in %s, and the error %v", len(got), got[max(0, len(got)-60):], err)
+				}
+				w.Header().Set("Content-Type", "text/event-stream")
+				if c.hasLength {
+					w.Header().Set("Content-Length", strconv.Itoa(len(textEvent+usageEvent+doneEvent)))
+				}
+				for _, piece := range []string{textEvent, usageEvent[:30], usageEvent[30:], doneEvent} {
+					flush(w, piece)
+				}
+			})
+			for range 2 { // the connections stay usable
+				r := g.post("/v1/chat/completions", body)
+				if c.isChunked {
+					r.ContentLength = -1
+				}
+				if got := g.send(r); got.Body != textEvent+doneEvent {
+					t.Errorf("got %d %q", got.Status, got.Body)
+				}
+			}
+			g.expectUsed("tokens", 10_000)
+		})
+	}
+}
+
+func TestOtherRequestsAndTheirResponsesAreUnchanged(t *testing.T) {
+	for name, c := range map[string]struct{ limit, path, body string }{
+		"the client asks itself": {asking, "/v1/chat/completions", `{"stream":true,"stream_options":{"include_usage":true}}`},
+		"no stream":              {asking, "/v1/chat/completions", `{"stream":false}`},
+		"another API":            {asking, "/v1/messages", `{"stream":true}`},
+		"without the key":        {tokens, "/v1/chat/completions", `{"stream":true}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := start(t, c.limit, "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
+				if got, _ := io.ReadAll(r.Body); string(got) != c.body {
+					t.Errorf("the service got %s", got)
+				}
+				respondWith(usageEvent)(w, r)
+			})
+			if got := g.send(g.post(c.path, c.body)); got.Body != usageEvent {
+				t.Errorf("got %d %q", got.Status, got.Body)
+			}
+		})
+	}
+}
+
+func TestWithholdingTheUsageDelaysNoEarlierEvent(t *testing.T) {
+	g := start(t, asking, "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		conn, _, _ := http.NewResponseController(w).Hijack()
+		defer conn.Close()
+		const response = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n%x\r\n%s\r\n"
+		fmt.Fprintf(conn, response, len(textEvent), textEvent, len(usageEvent), usageEvent)
+		bufio.NewReader(conn).ReadByte() // until the gateway hangs up
+	})
+	g.abort(g.post("/v1/chat/completions", `{"stream":true}`), 1)
+	g.expectUsed("tokens", 5000)
+}

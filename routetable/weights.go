@@ -1,0 +1,129 @@
+package routetable
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+const (
+	maxTokenWeight = 1_000_000 // as a price, one dollar for each token
+
+	// weightScale makes every valid weight a whole number. Sums of such numbers are exact, whereas a rounding error
+	// in 0.3 could add a whole unit to a charge that is rounded up.
+	weightScale = 1_000_000
+)
+
+// WeightTable is the compiled form of a limit's weights.
+type WeightTable struct {
+	entries []WeightRule
+	highest WeightRule
+}
+
+// WeightRule has the weights of the models that match one pattern.
+type WeightRule struct {
+	Model string // the pattern, or empty for the highest weights of a table
+
+	parts                                  []string // of the pattern, between its stars
+	input, cachedInput, cacheWrite, output float64  // multiplied by weightScale
+}
+
+// For returns the first entry that matches a model. If the model is empty or no entry matches, it returns the highest
+// weight of each kind. Gemini writes the same name with and without the prefix "models/", so the prefix is optional.
+func (t *WeightTable) For(model string) *WeightRule {
+	if model == "" {
+		return &t.highest
+	}
+	for i := range t.entries {
+		if e := &t.entries[i]; e.matches(model) || e.matches(strings.TrimPrefix(model, "models/")) {
+			return e
+		}
+	}
+	return &t.highest
+}
+
+// Has reports whether For can return an entry with this pattern.
+func (t *WeightTable) Has(pattern string) bool {
+	return pattern == "" || slices.ContainsFunc(t.entries, func(e WeightRule) bool { return e.Model == pattern })
+}
+
+// Charge returns the weighted sum of four kinds of tokens, rounded up. The result is at most the largest valid burst.
+func (r *WeightRule) Charge(uncachedInput, cachedInput, cacheWrite, output int64) int64 {
+	sum := float64(uncachedInput)*r.input + float64(cachedInput)*r.cachedInput + float64(cacheWrite)*r.cacheWrite + float64(output)*r.output
+	return int64(min(math.Ceil(sum/weightScale), maxCount))
+}
+
+func (r *WeightRule) matches(model string) bool {
+	rest, ok := strings.CutPrefix(model, r.parts[0])
+	if !ok || len(r.parts) == 1 {
+		return ok && rest == ""
+	}
+	last := len(r.parts) - 1
+	for _, part := range r.parts[1:last] {
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			return false
+		}
+	}
+	return strings.HasSuffix(rest, r.parts[last])
+}
+
+// compileWeights returns nil if there are no weights.
+func compileWeights(all []Weight) *WeightTable {
+	if len(all) == 0 {
+		return nil
+	}
+	t := &WeightTable{}
+	for _, w := range all {
+		input := valueOr(w.Input, 0)
+		e := WeightRule{
+			Model:       w.Model,
+			parts:       strings.Split(w.Model, "*"),
+			input:       scaled(input),
+			cachedInput: scaled(valueOr(w.CachedInput, input)),
+			cacheWrite:  scaled(valueOr(w.CacheWrite, input)),
+			output:      scaled(valueOr(w.Output, 0)),
+		}
+		t.entries = append(t.entries, e)
+		t.highest.input = max(t.highest.input, e.input)
+		t.highest.cachedInput = max(t.highest.cachedInput, e.cachedInput)
+		t.highest.cacheWrite = max(t.highest.cacheWrite, e.cacheWrite)
+		t.highest.output = max(t.highest.output, e.output)
+	}
+	return t
+}
+
+func scaled(weight float64) float64 { return math.Round(weight * weightScale) }
+
+// weights checks the weights of a limit that counts tokens.
+func (v *validator) weights(all []Weight, cost Cost) {
+	if len(all) == 0 || !v.Bounded("weights", len(all)) {
+		return
+	}
+	entries := compileWeights(all).entries
+	for i, w := range all {
+		field := check.Element("weights", i)
+		earlier := slices.IndexFunc(entries[:i], func(e WeightRule) bool { return e.matches(w.Model) })
+		switch {
+		case w.Model == "":
+			v.errorf(field+".model", "expected the name of a model, or a pattern such as \"large-*\"")
+		case earlier >= 0:
+			v.warnf(warnNoEffect, field+".model", "has no effect, because the earlier entry %q matches these models: put the narrower pattern first", all[earlier].Model)
+		}
+		v.weight(field+".input", w.Input, cost.InputTokens)
+		v.weight(field+".cached_input", w.CachedInput, false)
+		v.weight(field+".cache_write", w.CacheWrite, false)
+		v.weight(field+".output", w.Output, cost.OutputTokens)
+	}
+}
+
+func (v *validator) weight(field string, weight *float64, isRequired bool) {
+	switch {
+	case weight == nil && isRequired:
+		v.errorf(field, "expected a weight, because the limit counts these tokens: write 0 if they are free")
+	case weight == nil:
+	case *weight < 0 || *weight > maxTokenWeight || scaled(*weight)/weightScale != *weight:
+		v.errorf(field, "expected a number from 0 to %d with at most six decimals, got %v", maxTokenWeight, *weight)
+	}
+}
