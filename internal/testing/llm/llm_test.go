@@ -103,15 +103,31 @@ func TestTokenLimitsWithRealClientsAndARealServer(t *testing.T) {
 
 func startMesh(t *testing.T) *mesh {
 	t.Helper()
-	m := &mesh{meshgw: programs.Build(t, programs.Meshgw), clients: t.TempDir()}
-	check(t, os.CopyFS(m.clients, os.DirFS("testdata")))
-	check(t, rig.Run("", "npm", "install", "--prefix", m.clients, "--prefer-offline", "--no-package-lock", "--ignore-scripts", "--no-audit", "--no-fund"))
+	m := startNodes(t)
 	program := installLlama(t)
 	llama := startLlama(t, program)
 	embeddings := startLlama(t, program, "--embeddings", "--pooling", "mean")
 	mock := httptest.NewServer(http.HandlerFunc(serveGeminiAndOllama))
 	t.Cleanup(mock.Close)
 
+	m.command(t, serverKey+"\n", "secret", "put", "llama", "-", "--origin", llama, "--origin", embeddings)
+	hash := func(key string) [32]byte { return sha256.Sum256([]byte(key)) }
+	m.nodes[0].Apply(fmt.Sprintf(routes, llama, embeddings, mock.URL, hash("exact"), hash("parallel"), hash("aborting"), parallelBudget))
+	for _, n := range m.nodes {
+		poll.NoError(t, "each node has the credential", func() error {
+			_, err := get(t, "http://"+n.Listen.HTTP+"/props", "exact")
+			return err
+		})
+	}
+	return m
+}
+
+// startNodes installs the SDKs, and starts three nodes without routes.
+func startNodes(t *testing.T) *mesh {
+	t.Helper()
+	m := &mesh{meshgw: programs.Build(t, programs.Meshgw), clients: t.TempDir()}
+	check(t, os.CopyFS(m.clients, os.DirFS("testdata")))
+	check(t, rig.Run("", "npm", "install", "--prefix", m.clients, "--prefer-offline", "--no-package-lock", "--ignore-scripts", "--no-audit", "--no-fund"))
 	gossipKey := base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32])
 	for _, name := range []string{"a", "b", "c"} {
 		keyring := filepath.Join(t.TempDir(), "keys.json")
@@ -121,15 +137,6 @@ func startMesh(t *testing.T) *mesh {
 			args = append(args, "--join", m.nodes[0].Listen.Gossip)
 		}
 		m.nodes = append(m.nodes, nodetest.Start(t, nodetest.Config{Name: name, Program: m.meshgw, Args: args}))
-	}
-	m.command(t, serverKey+"\n", "secret", "put", "llama", "-", "--origin", llama, "--origin", embeddings)
-	hash := func(key string) [32]byte { return sha256.Sum256([]byte(key)) }
-	m.nodes[0].Apply(fmt.Sprintf(routes, llama, embeddings, mock.URL, hash("exact"), hash("parallel"), hash("aborting"), parallelBudget))
-	for _, n := range m.nodes {
-		poll.NoError(t, "each node has the credential", func() error {
-			_, err := get(t, "http://"+n.Listen.HTTP+"/props", "exact")
-			return err
-		})
 	}
 	return m
 }
@@ -225,13 +232,13 @@ func (m *mesh) awaitTokens(t *testing.T, tenant string, want usage) {
 // metric returns the sum of the series that begin with a pattern, over all nodes.
 func (m *mesh) metric(t *testing.T, pattern string) (sum int) {
 	t.Helper()
-	series := regexp.MustCompile(`(?m)^` + pattern + `.* (\d+)$`)
+	series := regexp.MustCompile(`(?m)^` + pattern + `.* ([\d.e+]+)$`)
 	for _, n := range m.nodes {
 		text, err := get(t, n.Admin.Base()+"/metrics", "")
 		check(t, err)
 		for _, found := range series.FindAllStringSubmatch(text, -1) {
-			value, _ := strconv.Atoi(found[1])
-			sum += value
+			value, _ := strconv.ParseFloat(found[1], 64)
+			sum += int(value)
 		}
 	}
 	return sum

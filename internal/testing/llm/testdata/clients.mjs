@@ -1,6 +1,7 @@
 // Calls models through gateways, and prints the usage that the SDKs have reported.
 // Usage: node clients.mjs SCENARIO GATEWAY_URL...
 // The name of the scenario is also its API key.
+import { rejects } from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import { GoogleGenAI } from "@google/genai";
 import { Ollama } from "ollama";
@@ -13,7 +14,8 @@ const total = { input: 0, output: 0, requests: 0, rejected: 0 };
 
 const openai = (gateway) => new OpenAI({ apiKey, baseURL: gateway + "/v1" });
 const anthropic = (gateway) => new Anthropic({ apiKey, baseURL: gateway });
-const gemini = (gateway) => new GoogleGenAI({ apiKey, httpOptions: { baseUrl: gateway } }).models;
+const google = (gateway) => new GoogleGenAI({ apiKey, httpOptions: { baseUrl: gateway } });
+const gemini = (gateway) => google(gateway).models;
 const ollama = (gateway) => new Ollama({ host: gateway, headers: { authorization: "Bearer " + apiKey } });
 
 function add(input, output) {
@@ -44,6 +46,26 @@ async function untilRejected(request) {
   }
 }
 
+// readChoices reads a stream like the examples of OpenAI, which fail on an event without choices.
+async function readChoices(stream) {
+  let text = "";
+  for await (const chunk of await stream) text += chunk.choices[0].delta.content ?? "";
+  return text;
+}
+
+async function callInParallel(max_tokens, model = "large") {
+  await Promise.all(Array.from({ length: 100 }, async (_, i) => {
+    try {
+      const client = openai(gateways[i % gateways.length]);
+      await readChoices(client.chat.completions.create({ model, messages, max_tokens, stream: true }, { maxRetries: 0 }));
+      total.requests++;
+    } catch (error) {
+      if (error.status !== 429) throw error;
+      total.rejected++;
+    }
+  }));
+}
+
 const scenarios = {
   async exact() {
     for (const gateway of gateways) {
@@ -69,6 +91,36 @@ const scenarios = {
       addChat(await client.chat.completions.create({ model, messages, max_tokens: 1100 }));
     })));
   },
+
+  // The mock of the providers has two models, and keeps the bill.
+  async priced() {
+    for (const gateway of gateways) {
+      for (const model of ["large", "small"]) {
+        const chat = { model, messages, max_tokens: 500 };
+        await openai(gateway).chat.completions.create(chat);
+        await readChoices(openai(gateway).chat.completions.create({ ...chat, stream: true }));
+        await openai(gateway).chat.completions.stream(chat).finalChatCompletion();
+        addChat(await last(openai(gateway).chat.completions.create({ ...chat, stream: true, stream_options: { include_usage: true } })));
+        await openai(gateway).responses.create({ model, input: "Hello" });
+        await last(openai(gateway).responses.create({ model, input: "Hello", stream: true }));
+        await openai(gateway).moderations.create({ input: "Hello" });
+        await anthropic(gateway).messages.create(chat);
+        await anthropic(gateway).messages.stream(chat).finalMessage();
+        await anthropic(gateway).messages.countTokens({ model, messages });
+        await gemini(gateway).generateContent({ model, contents: "Hello" });
+        await last(gemini(gateway).generateContentStream({ model, contents: "Hello" }));
+        await google(gateway).caches.create({ model, config: { contents: "Hello" } });
+        await ollama(gateway).chat({ model, messages });
+      }
+      const overloaded = { model: "overloaded", messages, max_tokens: 500, stream: true };
+      await rejects(last(anthropic(gateway).messages.create(overloaded)), /Overloaded/);
+      await rejects(last(openai(gateway).chat.completions.create(overloaded)), /Overloaded/);
+    }
+  },
+
+  greedy: () => callInParallel(16000),
+  modest: () => callInParallel(1),
+  rich: () => callInParallel(16000, "precious"),
 
   async aborting() {
     await untilRejected(async () => {
