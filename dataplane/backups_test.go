@@ -2,12 +2,15 @@ package dataplane_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
 )
@@ -114,5 +117,75 @@ func TestNoRequestFailsWhenTheEndpointDiesBeforeItsBackup(t *testing.T) {
 		if got := gateway.Get("/"); got.Body != "first" {
 			t.Fatalf("request %d got %d %q, want the first backup", i, got.Status, got.Body)
 		}
+	}
+}
+
+func TestABackupGetsNoRequestsDuringTheFirstCheckOfTheEndpoint(t *testing.T) {
+	t.Parallel()
+	backup := new(spare)
+	backup.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { backup.serve(w, r, "backup") }))
+	t.Cleanup(backup.Close)
+	failCheck := make(chan struct{})
+	gateway := proxytest.Start(t, proxytest.Config{
+		Routes: `{routes: [{name: app, upstream: app}], upstreams: [{name: app, health_check: {path: /health, interval: 1m, timeout: 1m},
+  endpoints: ["${SERVICE}", {url: "` + backup.URL + `", backup: true, skip_check: true}]}]}`,
+		Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/health" {
+				<-failCheck
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+			_, _ = fmt.Fprint(w, "main")
+		}),
+	})
+	for range 10 {
+		if got := gateway.Get("/").Body; got != "main" {
+			t.Errorf("got %q before the first check has ended, want main", got)
+		}
+	}
+	close(failCheck)
+	awaitService(t, gateway, "backup")
+}
+
+func TestAnUncheckedBackupKeepsServingItsMaintenancePage(t *testing.T) {
+	t.Parallel()
+	var checks atomic.Int64
+	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/health" {
+			checks.Add(1)
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = fmt.Fprint(w, "back soon")
+	}))
+	t.Cleanup(page.Close)
+	gateway := proxytest.Start(t, proxytest.Config{
+		Routes: `{routes: [{name: app, upstream: app}], upstreams: [{name: app, ` + eagerCheck + `,
+  endpoints: ["${SERVICE}", {url: "` + page.URL + `", backup: true, skip_check: true}]}]}`,
+		Service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "stack trace", http.StatusInternalServerError)
+		}),
+	})
+	awaitService(t, gateway, "back soon")
+	for i := range 30 { // more than a circuit breaker allows
+		if got := gateway.Get("/").Body; got != "back soon" {
+			t.Fatalf("request %d got %q, want the page", i, got)
+		}
+	}
+	if got := checks.Load(); got != 0 {
+		t.Errorf("the backup got %d checks, want none", got)
+	}
+}
+
+func TestAStrictConnectionWaitsForTheFirstCheckInsteadOfUsingTheBackup(t *testing.T) {
+	t.Parallel()
+	pass := make(chan struct{})
+	check := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-pass }))
+	t.Cleanup(check.Close)
+	endpoints := fmt.Sprintf(`{url: %s, check_port: %d}, {url: %s, backup: true, skip_check: true}`,
+		tcpURL(startTCPEndpoint(t, greeter("primary"))), check.Listener.Addr().(*net.TCPAddr).Port, tcpURL(startTCPEndpoint(t, greeter("backup"))))
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, endpoints, "health_check: {path: /, strict: true, interval: 1m, timeout: 1m}", "")).listenTCP(t, nil)
+	c := g.dial(t)
+	time.AfterFunc(200*time.Millisecond, func() { close(pass) }) // the result is the same if the check passes first
+	if got := c.line(); got != "primary" {
+		t.Errorf("the connection went to %q, want the primary", got)
 	}
 }

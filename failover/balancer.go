@@ -177,6 +177,8 @@ type choice struct {
 	key     uint64
 	tried   []*Endpoint
 	ignored uint32 // gate bits that don't count in a last resort; zero in a normal pick
+
+	takesUnchecked bool // endpoints without a result of their health check take part, unless the check is strict
 }
 
 // random returns the next random number.
@@ -190,6 +192,9 @@ func (ch *choice) random() uint64 {
 func (ch *choice) share(e *Endpoint) (share float64, probe bool) {
 	if slices.Contains(ch.tried, e) {
 		return 0, false
+	}
+	if ch.takesUnchecked && e.OnlyUnchecked() && !e.settings.Load().Strict {
+		return 1, false
 	}
 	gate := e.gate.Load()
 	if ch.ignored != 0 {
@@ -222,8 +227,22 @@ func (ch *choice) admits(e *Endpoint) (ok, probe bool) {
 	return share == 1 || share > 0 && fraction(ch.random()) < share, probe
 }
 
-// pick returns an endpoint of the first priority level that can take the request, or nil.
+// pick returns an endpoint of the first priority level that can take the request, or nil. An endpoint that has not been
+// checked yet has not failed, so it comes before the next level. If its check is strict, the result is nil.
 func (b *Balancer) pick(ch *choice) *Endpoint {
+	e := b.pickInLevel(ch)
+	if e != nil || b.nextPriority == nil {
+		return e
+	}
+	if !slices.ContainsFunc(b.candidates, func(c candidate) bool { return c.endpoint.HasNotFailed() && !slices.Contains(ch.tried, c.endpoint) }) {
+		return b.nextPriority.pick(ch)
+	}
+	ch.takesUnchecked = true
+	return b.pickInLevel(ch)
+}
+
+// pickInLevel is like pick, but ignores the later priority levels.
+func (b *Balancer) pickInLevel(ch *choice) *Endpoint {
 	if e := b.pickByPolicy(ch); e != nil {
 		return b.avoidQueue(ch, e)
 	}
@@ -239,9 +258,6 @@ func (b *Balancer) pick(ch *choice) *Endpoint {
 			return b.avoidQueue(ch, c.endpoint)
 		}
 		break
-	}
-	if b.nextPriority != nil {
-		return b.nextPriority.pick(ch)
 	}
 	return nil
 }

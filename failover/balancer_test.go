@@ -161,3 +161,36 @@ func TestWhoStandsInLineCountsLikeWhoIsServed(t *testing.T) {
 		t.Errorf("the endpoint with a line was chosen %d times of 1000", got[all[0]])
 	}
 }
+
+func TestABackupGetsNothingUntilTheEndpointBeforeItHasACheckResult(t *testing.T) {
+	t.Parallel()
+	for name, policy := range policies() {
+		for _, isStrict := range []bool{false, true} {
+			all := endpoints(3)
+			failed, unchecked, backup := all[0], all[1], all[2]
+			for _, e := range all {
+				e.Configure(failover.Settings{Checked: true, Strict: isStrict})
+				e.AwaitFirstCheck(start)
+				e.SetUnchecked(true)
+			}
+			failed.SetUnchecked(false)
+			backup.PassFirstCheck(start)
+			levels := candidates(all)
+			levels[2].Priority = 1
+			b := failover.NewBalancer(policy, levels)
+			want := unchecked
+			if isStrict {
+				want = nil
+			}
+			for key := range uint64(20) {
+				if got, _ := b.Pick(start, key, nil); got != want || !b.AwaitsCheck() {
+					t.Fatalf("%s, strict: %t: got the backup: %t, or another wrong endpoint", name, isStrict, got == backup)
+				}
+			}
+			unchecked.SetUnchecked(false)
+			if got, _ := b.Pick(start, 0, nil); got != backup || b.AwaitsCheck() {
+				t.Errorf("%s, strict: %t: the backup is not used after the other endpoints have failed", name, isStrict)
+			}
+		}
+	}
+}

@@ -10,6 +10,23 @@ func (e *Endpoint) AwaitFirstCheck(now time.Time) {
 	e.setCause(causeNew, now, "has not passed its first health check yet")
 }
 
+// SetUnchecked records whether an endpoint that awaits its first health check still has no result of a check. Until it has
+// a result, it has not failed, so a Balancer uses no endpoint of a later priority level in its place.
+func (e *Endpoint) SetUnchecked(isUnchecked bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.setGate(gateUnchecked, isUnchecked && e.IsNew())
+}
+
+// OnlyUnchecked reports whether the endpoint has no result of a health check yet, and nothing else speaks against it.
+func (e *Endpoint) OnlyUnchecked() bool {
+	return e.gate.Load()&(gateUnusable|gateUnchecked) == gateNew|gateUnchecked
+}
+
+// HasNotFailed reports whether the endpoint is Usable or OnlyUnchecked. It is also true at the moment at which a passed
+// check turns one into the other.
+func (e *Endpoint) HasNotFailed() bool { return e.OnlyUnchecked() || e.Usable() }
+
 // IsNew reports whether the endpoint still waits to pass its first health check.
 func (e *Endpoint) IsNew() bool { return e.gate.Load()&gateNew != 0 }
 
@@ -27,6 +44,7 @@ func (e *Endpoint) PassFirstCheck(now time.Time) {
 		e.beginSlowStart(now) // it has had no requests so far
 	}
 	e.clearCause(causeNew)
+	e.setGate(gateUnchecked, false)
 }
 
 // CheckClosesBreaker reports whether the breaker is open for a reason that a passing health check disproves: failed

@@ -18,6 +18,9 @@ type Settings struct {
 	Checked   bool          // the upstream has a health check
 	Strict    bool          // the endpoint is no last resort unless it has passed its health check
 
+	// IgnoresErrors says that error responses do not count against the breaker, because the endpoint is meant to send them.
+	IgnoresErrors bool
+
 	// MaxRequests is how many requests the endpoint takes before further ones wait in a queue. Zero means no limit.
 	MaxRequests int
 }
@@ -74,6 +77,7 @@ const (
 	gateTimedOut                        // the breaker opened because of timeouts
 	gatePaused                          // the breaker opened only briefly, because the endpoint is busy
 	gatePeersReached                    // the breakers of gatePeers opened although the endpoint accepts connections
+	gateUnchecked                       // with gateNew: no health check has had a result yet
 
 	gateBlocked        = gatePeers | gateChecks | gateEjected | gateUnreachable | gateNew
 	gateUnusable       = gateBlocked | gateBreaker | gateStalled
@@ -124,6 +128,7 @@ func (e *Endpoint) Configure(s Settings) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.clearCause(causeNew)
+		e.setGate(gateUnchecked, false)
 	}
 }
 
@@ -232,6 +237,10 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 // reportToBreaker passes an outcome to the breaker. It takes no lock for a success of a
 // healthy endpoint, by far the most common case.
 func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
+	if o.Kind == Unavailable && e.settings.Load().IgnoresErrors {
+		o.Kind = OK
+		o.Busy = false
+	}
 	gate := e.gate.Load()
 	if !o.Kind.Failed() && gate&(gateBreaker|gateFailing) == 0 {
 		return

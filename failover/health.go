@@ -67,6 +67,16 @@ func (b *Balancer) AnyUsable(tried []*Endpoint) bool {
 	return b.nextPriority != nil && b.nextPriority.AnyUsable(tried)
 }
 
+// AwaitsCheck reports whether a candidate has not been checked yet, and no candidate of the same or an earlier priority
+// level is usable.
+func (b *Balancer) AwaitsCheck() bool {
+	hasUnchecked := slices.ContainsFunc(b.candidates, func(c candidate) bool { return c.endpoint.OnlyUnchecked() })
+	if slices.ContainsFunc(b.candidates, func(c candidate) bool { return c.endpoint.Usable() }) {
+		return false
+	}
+	return hasUnchecked || (b.nextPriority != nil && b.nextPriority.AwaitsCheck())
+}
+
 // HealthOf is like Balancer.Health for endpoints of another region, given their weights
 // and what the nodes there have decided.
 func HealthOf(weights []int, decisions []Decision) (health, unchecked float64) {

@@ -35,7 +35,8 @@ type Address struct {
 	// It is compared before Priority.
 	Backup int
 
-	CheckPort int // the port of the health check; zero means the endpoint's own port
+	CheckPort int  // the port of the health check; zero means the endpoint's own port
+	SkipCheck bool // the upstream's health check does not apply to the endpoint
 
 	// Socket is the path of a unix socket, or empty for a TCP address. A socket has no Host or Port,
 	// and its HostPort is only used as the Host header of requests that have no other host.

@@ -52,6 +52,7 @@ func compileUpstream(u *Upstream) *Service {
 		a.Region, a.Weight = u.Endpoints[i].Region, valueOr(u.Endpoints[i].Weight, defaultWeight)
 		a.KeepSessions = u.Endpoints[i].KeepSessions
 		a.CheckPort = u.checkPort(&u.Endpoints[i])
+		a.SkipCheck = u.Endpoints[i].SkipCheck
 		if u.Endpoints[i].Backup {
 			backups++
 			a.Backup = backups

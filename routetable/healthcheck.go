@@ -77,6 +77,11 @@ func (v *validator) checkPorts(u *Upstream) {
 		switch isSocket := strings.HasPrefix(e.URL, socketPrefix); {
 		case e.CheckPort != 0 && u.HealthCheck == nil:
 			v.errorf(at+".check_port", "needs health_check")
+		case e.SkipCheck && e.CheckPort != 0:
+			v.errorf(at+".check_port", "cannot be combined with skip_check")
+		case e.SkipCheck && u.HealthCheck == nil && !e.Backup:
+			v.warnf(warnNoEffect, at+".skip_check", "has no effect, because the upstream has no health_check")
+		case e.SkipCheck:
 		case isSocket && e.CheckPort != 0:
 			v.errorf(at+".check_port", "a unix socket has no host at which this port could be checked")
 		case isSocket && h.Port != 0:

@@ -215,6 +215,10 @@ type Endpoint struct {
 	// The port for this endpoint's health check, instead of `health_check.port`. It requires `health_check`.
 	// Allowed: `1` to `65535`.
 	CheckPort int `json:"check_port,omitempty"`
+
+	// Exempts the endpoint from `health_check`, so that it counts as healthy. A backup with this key also stays in
+	// service while it responds with 502, 503 or 504, as a maintenance page does.
+	SkipCheck bool `json:"skip_check,omitempty"`
 }
 
 // Balance configures how a node chooses the endpoint for a request.

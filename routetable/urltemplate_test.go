@@ -72,6 +72,8 @@ func TestBackupsAndCheckOptionsAreValidated(t *testing.T) {
 		`endpoints: [{url: "http://10.0.0.1", region: eu}, {url: "http://10.0.0.2", region: us, backup: true}]`:       "region us has no other endpoint",
 		`endpoints: ["http://10.0.0.1", {url: "http://10.0.0.2", backup: true}], on_demand: {start: "http://a.test"}`: "cannot be combined with on_demand",
 		`endpoints: [{url: "http://10.0.0.1", check_port: 81}]`:                                                       "needs health_check",
+		`endpoints: [{url: "http://10.0.0.1", skip_check: true}]`:                                                     "has no health_check",
+		`endpoints: [{url: "http://10.0.0.1", skip_check: true, check_port: 81}], health_check: {path: /}`:            "cannot be combined with skip_check",
 		`endpoints: ["unix:/run/a.sock"], health_check: {path: /, port: 81}`:                                          "a unix socket has no host",
 		web + `health_check: {path: /, port: 81, tls: true}, tls: {server_name: a.test}`:                              "",
 		web + `health_check: {path: /, send: a, expect: b}`:                                                           "needs an upstream with protocol: tcp",

@@ -217,9 +217,10 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 	e.Pool.Resize(e.Connections(service.MaxConnections))
 	e.Pool.AllowStreams(MaxStreams(service))
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
-	settings := failover.Settings{Checked: service.Check != nil, Strict: service.IsStrict(), Breaker: failover.BreakerConfig{
+	settings := failover.Settings{Checked: service.Check != nil && !e.Address.SkipCheck, Strict: service.IsStrict(), Breaker: failover.BreakerConfig{
 		Off: !service.Breaker, Failures: service.ConsecutiveFailures, OpenFor: service.OpenFor,
 	}}
+	settings.IgnoresErrors = e.Address.SkipCheck && e.Address.Backup > 0
 	if service.Spec.MaxConnections > 0 { // the default limit leaves out streams, which the balancer counts
 		settings.MaxRequests = e.Connections(service.MaxConnections)
 	}
@@ -260,6 +261,7 @@ func (e *Endpoint) Fork() *Endpoint {
 	f.Created, f.health, f.State = now, &health{}, e.newState(now, e.State.Region())
 	if e.State.IsNew() {
 		f.State.AwaitFirstCheck(now)
+		f.State.SetUnchecked(e.State.OnlyUnchecked())
 	}
 	return &f
 }

@@ -78,7 +78,7 @@ func (e *Endpoint) IsHealthDue(now time.Time) bool {
 // changes with them.
 func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view *failover.View, revision uint64) {
 	h, spec := e.health, service.Check
-	if !e.isUsedDirectly(service) {
+	if !e.isUsedDirectly(service) || e.Address.SkipCheck {
 		spec = nil
 	}
 	h.mu.Lock()
@@ -242,6 +242,8 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	}
 	if failure == "" {
 		e.State.CheckPassed(now, begun)
+	} else {
+		e.State.SetUnchecked(false)
 	}
 }
 

@@ -18,7 +18,7 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 	h.mu.Lock()
 	h.check, h.evaluation = failover.Check{}, Evaluation{}
 	h.mu.Unlock()
-	if spec != nil {
+	if spec != nil && !e.Address.SkipCheck {
 		e.State.AwaitFirstCheck(time.Now()) // another endpoint may open the gate before this probe has failed
 	}
 	if !e.IsStarted(spec) {
@@ -28,10 +28,10 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 	return true
 }
 
-// IsStarted reports whether the endpoint passes its health check. If spec is nil, it reports whether the endpoint
+// IsStarted reports whether the endpoint passes its health check. Without a check, it reports whether the endpoint
 // accepts a connection and keeps it open.
 func (e *Endpoint) IsStarted(spec *routetable.HealthCheck) bool {
-	if spec != nil {
+	if spec != nil && !e.Address.SkipCheck {
 		status, err := e.sendCheck(spec)
 		return err == nil && spec.IsGood(status) && (spec.GRPC == nil || status == http.StatusOK)
 	}

@@ -41,7 +41,13 @@ func (fw *Forwarder) awaitFirstCheck(x *exchange.Exchange) {
 
 // lacksFirstCheck reports whether u is strict, and the first check of an endpoint may still give it a usable endpoint.
 func lacksFirstCheck(u *live.Upstream) bool {
-	return u.IsStrict() && !u.LocalBalancer.AnyUsable(nil) && slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
+	if !u.IsStrict() {
+		return false
+	}
+	if u.LocalBalancer.AwaitsCheck() { // a healthy backup is no reason to stop waiting
+		return true
+	}
+	return !u.LocalBalancer.AnyUsable(nil) && slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
 		return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.IsUnchecked()
 	})
 }

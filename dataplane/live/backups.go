@@ -19,10 +19,10 @@ func (u *Upstream) IsIdleBackup(e *endpoint.Endpoint) bool {
 	})
 }
 
-// works reports whether an endpoint is in service, and accepted the last connection. A failed connection counts at once,
-// so that requests do not fail while the breaker or the health check still collects failures.
+// works reports whether an endpoint is in service or has not been checked yet, and accepted the last connection. A failed
+// connection counts at once, so that requests do not fail while the breaker or the health check still collects failures.
 func works(e *endpoint.Endpoint) bool {
-	return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.State.Usable() && !e.CannotConnect()
+	return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.State.HasNotFailed() && !e.CannotConnect()
 }
 
 // WithIdleBackups returns the tried endpoints together with the idle backups. It does not modify tried.

@@ -127,7 +127,8 @@ func (p *Planner) newEndpoint(u *Upstream, place endpoint.Place, replaced *endpo
 	e := p.node.New(u.Service, place, u.Shared.Pending)
 	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
 	if u.Check != nil && (e.Local || u.Direct) && (replaced == nil || replaced.State.IsNew() || replaced.State.FailsChecks()) {
-		e.State.AwaitFirstCheck(e.Created)
+		e.State.AwaitFirstCheck(e.Created) // Configure undoes this for an endpoint that skips the check
+		e.State.SetUnchecked(u.OnDemand == nil && (replaced == nil || replaced.State.OnlyUnchecked()))
 	}
 	return e
 }

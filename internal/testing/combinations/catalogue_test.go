@@ -575,6 +575,12 @@ func upstreams() []*entry {
 		Upstream: `endpoints: [{url: "$APP3", region: eu, backup: true}, {url: "$APP1", region: eu}, {url: "$APP2", region: eu}]`,
 		Effect:   sparesBackup,
 	}, {
+		Name:     "skip-check",
+		Provides: "endpoints",
+		Upstream: `{endpoints: [{url: "$APP1", region: eu, skip_check: true}, {url: "$APP2", region: eu, skip_check: true}, {url: "$APP3", region: eu}],
+			health_check: {path: /health/$HOST, interval: 1m, timeout: 1m, statuses: ["418"]}}`,
+		Effect: sparesBackup,
+	}, {
 		Name:     "health-check",
 		Upstream: `health_check: {path: /health/$HOST, interval: 1m, timeout: 1m}`,
 		Effect: func(p *probe) {

@@ -62,7 +62,7 @@ func Differences(s *routetable.Service) []Difference {
 	d := differences{object: "upstream/" + s.Name}
 	d.addOthers("", s.Spec, "name", "protocol", "endpoints", "balance", "failover", "health_check", "retries", "ignore_warnings")
 	for _, e := range s.Spec.Endpoints {
-		d.addOthers("endpoints.", e, "url", "region", "weight", "backup", "check_port")
+		d.addOthers("endpoints.", e, "url", "region", "weight", "backup", "check_port", "skip_check")
 	}
 	if slices.ContainsFunc(s.Endpoints, func(a routetable.Address) bool { return a.TLS }) {
 		d.add("endpoints", "https does not turn on TLS at clients: give their channels TLS credentials")
