@@ -1,113 +1,159 @@
 package routetable
 
 import (
+	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/meshgw/meshgw/routetable/check"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
-// Bypassed warns if an open route of the table can get requests that a protected route matches, by a regular expression,
-// because the protected route has no hosts, or by a longer path to a PHP script. A route is protected if it has
-// authentication or an address list, or if it refuses its requests.
+// Bypassed warns if requests for a protected path can reach a route that lacks a guard of the protected route: by a
+// regular expression, because the protected route has no hosts, through another host, or with a slash at the end of the
+// path. A guard is authentication, a list of tenants or addresses, or the refusal of all requests.
 //
 // The warnings are about the routes of part for which isChanged returns true.
-func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) (warnings Problems) {
-	changed := map[*Rule]int{} // the index in part
+func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
+	a := &guardAudit{table: t, changed: map[*Rule]int{}, guardIDs: map[string]int{}}
 	for i := range part.Routes {
 		if r := t.Rule(part.Routes[i].Name); r != nil && isChanged(r.Spec.ID()) {
-			changed[r] = i
+			a.changed[r] = i
 		}
 	}
-	if len(changed) == 0 {
+	if len(a.changed) == 0 {
 		return nil
 	}
-	var changedProtected, keptProtected, changedOpen, allOpen []*match.Route[Rule]
-	for _, r := range t.rules {
-		_, isNew := changed[r]
-		switch {
-		case r.TCP, slices.Contains(r.Spec.IgnoreWarnings, string(warnBypassed)):
-		case !r.Spec.isProtected():
-			allOpen = append(allOpen, &r.conditions)
-			if isNew {
-				changedOpen = append(changedOpen, &r.conditions)
+	a.Audit = match.Audit[Rule]{Index: &t.index, LacksGuard: a.lacksGuard}
+	a.guardIDOf = make([]int, t.ruleIndexLimit)
+	a.checkOverrides()
+	a.checkDetours()
+	return a.warnings
+}
+
+// guardAudit is the state of one call of Table.Bypassed.
+type guardAudit struct {
+	match.Audit[Rule]
+	table    *Table
+	changed  map[*Rule]int // the index of each changed route in its file
+	warnings Problems
+
+	// Routes with equal guards get the same ID. With guards in defaults, that settles nearly all comparisons.
+	guardIDs  map[string]int
+	guardIDOf []int // by Rule.Index; zero until the ID is needed
+}
+
+// checkOverrides warns of routes that win requests which a protected route matches too.
+func (a *guardAudit) checkOverrides() {
+	var changedProtected, keptProtected, changedRivals, allRivals []*match.Route[Rule]
+	for _, r := range a.table.rules {
+		if r.TCP || r.ignores(warnBypassed) {
+			continue
+		}
+		_, isChanged := a.changed[r]
+		if r.servesContent() {
+			allRivals = append(allRivals, &r.conditions)
+			if isChanged {
+				changedRivals = append(changedRivals, &r.conditions)
 			}
-		case r.isFallback():
-		case isNew:
+		}
+		switch {
+		case !r.guardsItsPaths():
+		case isChanged:
 			changedProtected = append(changedProtected, &r.conditions)
-			warnings = append(warnings, t.bypassedScripts(r, changed[r])...)
 		default:
 			keptProtected = append(keptProtected, &r.conditions)
 		}
 	}
-	warn := func(m *match.Match[Rule], format string, args ...any) {
-		path := check.Element("routes", changed[m.Of])
-		if len(m.Of.Spec.Match) > 0 {
-			path += "." + check.Element("match", m.Order)
-		}
-		warnings = warnings.withWarning(warnBypassed, m.Of.Spec, path, format, args...)
-	}
-	for b := range match.Bypasses(changedProtected, allOpen) {
+	for b := range a.Bypasses(changedProtected, allRivals) {
 		if b.Host == "" {
-			warn(b.Protected, "the open route %q can get these requests, because its path_regex is tried first: "+
-				"give this route a higher precedence, or exclude its paths from the open route", b.Open.Of.Name)
+			a.warn(warnBypassed, b.Protected, "%s, because its path_regex is tried first: "+
+				"give this route a higher precedence, or exclude its paths from the other route", describeLoss(b))
 		} else {
-			warn(b.Protected, "the open route %q can get these requests for %s, because a route with hosts wins over a route without hosts: "+
-				"list the hosts that this route must protect", b.Open.Of.Name, b.Host)
+			a.warn(warnBypassed, b.Protected, "%s, because a route with hosts wins over a route without hosts: "+
+				"list the hosts that this route must protect", describeLoss(b))
 		}
 	}
-	for b := range match.Bypasses(keptProtected, changedOpen) {
+	for b := range a.Bypasses(keptProtected, changedRivals) {
 		if b.Host == "" {
-			warn(b.Open, "can get requests of the protected route %q, because this path_regex is tried first: "+
-				"give the protected route a higher precedence, or exclude its paths here", b.Protected.Of.Name)
+			a.warn(warnBypassed, b.Open, "%s, because this path_regex is tried first: "+
+				"give the protected route a higher precedence, or exclude its paths here", describeGain(b))
 		} else {
-			warn(b.Open, "can get requests of the protected route %q for %s, because a route with hosts wins over a route without hosts: "+
-				"add the host to the protected route", b.Protected.Of.Name, b.Host)
+			a.warn(warnBypassed, b.Open, "%s, because a route with hosts wins over a route without hosts: "+
+				"add the host to the protected route", describeGain(b))
 		}
 	}
-	return warnings
 }
 
-// bypassedScripts warns if the protected route r matches only the exact path of a PHP script, and an open route forwards
-// the paths below it. PHP runs /setup.php for /setup.php/x. index is the position of r in its file.
-func (t *Table) bypassedScripts(r *Rule, index int) (warnings Problems) {
-	for i, m := range r.Spec.Match {
-		if !strings.HasSuffix(m.Path, ".php") {
-			continue
-		}
-		below := Request{Method: []byte("GET"), Host: []byte(r.conditions.Hosts[0]), Path: []byte(m.Path + "/"), Fields: noFields{}}
-		if len(m.Methods) > 0 {
-			below.Method = []byte(m.Methods[0])
-		}
-		if len(r.Spec.Listeners) > 0 {
-			below.Listener = r.Spec.Listeners[0]
-		}
-		hit, ok := t.Match(&below)
-		if !ok || hit.Rule.Spec.isProtected() || len(hit.Rule.Targets) == 0 || slices.Contains(hit.Rule.Spec.IgnoreWarnings, string(warnBypassed)) {
-			continue
-		}
-		warnings = warnings.withWarning(warnBypassed, r.Spec, check.Element("routes", index)+"."+check.Element("match", i),
-			"the open route %q gets %s/, for which PHP runs the same script: write path_prefix instead of path", hit.Rule.Name, m.Path)
+// describeLoss describes a bypass for a warning about the protected route.
+func describeLoss(b match.Bypass[Rule]) string {
+	return fmt.Sprintf("%s can get these requests%s", describeWinner(b.Open.Of, b.Protected.Of), describeRequests(b))
+}
+
+// describeGain describes a bypass for a warning about the route that wins.
+func describeGain(b match.Bypass[Rule]) string {
+	return fmt.Sprintf("can get requests of %s%s", describeProtected(b.Open.Of, b.Protected.Of), describeRequests(b))
+}
+
+func describeWinner(winner, protected *Rule) string {
+	if !winner.Spec.isProtected() {
+		return fmt.Sprintf("the open route %q", winner.Name)
 	}
-	return warnings
+	return fmt.Sprintf("the route %q, which lacks this route's %s,", winner.Name, winner.missingGuard(protected))
 }
 
-// noFields are the Fields of a request without headers and query parameters.
-type noFields struct{}
-
-func (noFields) Header(string) ([]byte, bool) { return nil, false }
-func (noFields) Query(string) ([]byte, bool)  { return nil, false }
-
-// isProtected reports whether r rejects some or all of its requests, apart from limits.
-func (r *Route) isProtected() bool {
-	hasAddresses := r.Allow != nil && len(r.Allow.CIDRs) > 0 || r.Deny != nil && len(r.Deny.CIDRs) > 0
-	return r.refusesAll() || hasAddresses || len(r.Auth)+len(r.Tenants) > 0
+func describeProtected(winner, protected *Rule) string {
+	if !winner.Spec.isProtected() {
+		return fmt.Sprintf("the protected route %q", protected.Name)
+	}
+	return fmt.Sprintf("the protected route %q without its %s", protected.Name, winner.missingGuard(protected))
 }
 
-// refusesAll reports whether r answers every request with an error.
-func (r *Route) refusesAll() bool { return r.Respond != nil && r.Respond.Status >= 400 }
+func describeRequests(b match.Bypass[Rule]) (text string) {
+	if b.Host != "" {
+		text = " for " + b.Host
+	}
+	if b.Path != "" {
+		text += ", such as " + b.Path
+	}
+	return text
+}
+
+// warn adds a warning about a match of a changed route.
+func (a *guardAudit) warn(name warning, m *match.Match[Rule], format string, args ...any) {
+	path := check.Element("routes", a.changed[m.Of])
+	if len(m.Of.Spec.Match) > 0 {
+		path += "." + check.Element("match", m.Order)
+	}
+	a.warnings = a.warnings.withWarning(name, m.Of.Spec, path, format, args...)
+}
+
+// lacksGuard reports whether winner lacks a guard of the protected route.
+func (a *guardAudit) lacksGuard(winner, protected *Rule) bool {
+	return !winner.Spec.isProtected() || (a.guardID(winner) != a.guardID(protected) && winner.missingGuard(protected) != noGuard)
+}
+
+func (a *guardAudit) guardID(r *Rule) int {
+	if a.guardIDOf[r.Index] == 0 {
+		guards, _ := json.Marshal([]any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Allow, r.Deny}) // all these types can be encoded
+		if a.guardIDs[string(guards)] == 0 {
+			a.guardIDs[string(guards)] = len(a.guardIDs) + 1
+		}
+		a.guardIDOf[r.Index] = a.guardIDs[string(guards)]
+	}
+	return a.guardIDOf[r.Index]
+}
+
+func (r *Rule) ignores(name warning) bool {
+	return slices.Contains(r.Spec.IgnoreWarnings, string(name))
+}
+
+// servesContent reports whether r can give a client something that a guard should have withheld.
+func (r *Rule) servesContent() bool { return r.Redirect == nil && !r.Spec.refusesAll() }
+
+// guardsItsPaths reports whether r has a guard that is meant for all requests that r matches.
+func (r *Rule) guardsItsPaths() bool { return r.Spec.isProtected() && !r.isFallback() }
 
 // isFallback reports whether r is meant for the requests that no other route matches. Such a route has neither hosts nor
 // a match, or it responds with 404 to every request for its hosts.

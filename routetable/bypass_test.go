@@ -37,6 +37,17 @@ func TestAnOpenRouteThatBypassesAProtectedRouteIsReported(t *testing.T) {
 		{"a host and a path over a header without hosts", bots, "hosts: [a.test], " + admin, true},
 		{"one host that is not listed", "hosts: ['*', a.test], " + admin, "hosts: [a.test, b.test]", true},
 
+		{"a pattern that goes on after a script", `match: [{path_regex: '/.*\.php(/.*)?'}]`, `match: [{path_regex: '/.*\.(css|js|png|jpg)'}]`, true},
+		{"a directory over a kind of file", `match: [{path_regex: '/.*\.php'}]`, "match: [{path_regex: '/uploads/.*'}]", true},
+		{"a directory over a header", "hosts: [a.test], " + bots, "hosts: [a.test], match: [{path_regex: '/static/.*'}]", true},
+
+		{"other endings", `match: [{path_regex: '/.*\.pem/?'}]`, `match: [{path_regex: '/.*\.(css|js|jpg)'}]`, false},
+		{"other segments", admin, "match: [{path_regex: '/(css|js)/.*'}]", false},
+		{"a pattern for one segment", "match: [{path_prefix: /app/admin}]", "match: [{path_regex: '/[^/]+'}]", false},
+		{"a pattern that is excluded by a pattern", admin, "match: [{path_regex: '/.*', exclude: [{path_regex: '/admin.*'}]}]", false},
+		{"a second match that takes the requests", "match: [{path_prefix: /admin}, {path_regex: '/admin/.*'}]", images, false},
+		{"a pattern that names a longer path", admin, "match: [{path_regex: '/admin/(css|js)/.*'}]", false},
+		{"a pattern that names a protected path", `match: [{path_regex: '.*/\..*'}]`, `match: [{path_regex: '/\.well-known/.*'}]`, false},
 		{"a shorter pattern", "match: [{path_regex: '/(config|data)/.*'}]", images, false},
 		{"a pattern with another beginning", admin, "match: [{path_regex: '(?i)/static/.*'}]", false},
 		{"a pattern for a longer segment", admin, "match: [{path_regex: '/administrator/.*'}]", false},
@@ -144,8 +155,12 @@ func isDeliberate(open, protected winner) bool {
 	hasSamePath := o.Path == p.Path && o.PathRegex == p.PathRegex && strings.TrimSuffix(o.PathPrefix, "/") == strings.TrimSuffix(p.PathPrefix, "/")
 	hasCondition := len(o.Methods)+len(o.Headers)+len(o.Query)+len(o.Exclude) > 0
 	isLongerLiteral := o.Path != "" || o.PathRegex == "" && p.Path+p.PathRegex == "" && len(strings.TrimSuffix(o.PathPrefix, "/")) > len(strings.TrimSuffix(p.PathPrefix, "/"))
+	fixed := func(m routetable.Match) string {
+		return strings.TrimRight(m.Path+m.PathPrefix+strings.Replace(m.PathRegex, "[ab]+", "", 1), ".*/")
+	}
+	namesPaths := o.PathRegex == "/[ab]" || (o.PathRegex != "" && len(p.Methods)+len(p.Headers)+len(p.Query) == 0 && len(fixed(o)) > len(fixed(p))+1)
 	switch {
-	case isFallback, precedence(open) > precedence(protected), isLongerLiteral, hasSamePath && hasCondition:
+	case namesPaths, isFallback, precedence(open) > precedence(protected), isLongerLiteral, hasSamePath && hasCondition:
 		return true
 	case open.host != protected.host:
 		return protected.host != "*"
@@ -184,6 +199,7 @@ func BenchmarkBypassed(b *testing.B) {
 	for name, patterns := range map[string][2]string{
 		"different beginnings": {"/private%d/.*", "/public%d/.*"},
 		"the same beginning":   {"/.*/private%05d", "/.*/open%05d"},
+		"longer open patterns": {"/.*/%05d", "/.*/open%05d"},
 	} {
 		b.Run(name, func(b *testing.B) {
 			spec := new(routetable.Spec)
@@ -225,6 +241,116 @@ routes:
 		got := warningsOf(t, fmt.Sprintf(file, c.protected, c.open))
 		if slices.Contains(got, "route/p bypassed") != c.isReported {
 			t.Errorf("%s beside %q: got the warnings %q, want bypassed: %t", c.protected, c.open, got, c.isReported)
+		}
+	}
+}
+
+const twoUpstreams = `upstreams: [{name: app, endpoints: ["http://127.0.0.1:1"]}, {name: other, endpoints: ["http://127.0.0.1:2"]}]
+`
+
+func TestAGuardOfTheWinningRouteCountsOnlyIfItIsAsStrict(t *testing.T) {
+	t.Parallel()
+	const (
+		key     = "{api_key: {}}"
+		other   = "{api_key: {header: x-other}}"
+		blocked = "deny: {cidrs: [192.0.2.7]}"
+	)
+	for _, c := range []struct {
+		protected, winner string
+		isReported        bool
+	}{
+		{"auth: [" + key + "], " + blocked, blocked, true},
+		{"auth: [" + key + "]", "auth: [" + other + "]", true},
+		{"auth: [" + key + "]", "auth: [" + key + ", " + other + "]", true},
+		{"satisfy: all, auth: [" + key + ", " + other + "]", "auth: [" + key + "]", true},
+		{"allow: {cidrs: [10.1.0.0/16]}", "allow: {cidrs: [10.0.0.0/8]}", true},
+		{"deny: {cidrs: [192.0.2.0/24]}", blocked, true},
+		{blocked, blocked, false},
+		{blocked, "deny: {cidrs: [192.0.2.0/24]}", false},
+		{"allow: {cidrs: [10.0.0.0/8]}", "allow: {cidrs: [10.1.0.0/16]}", false},
+		{"auth: [" + key + ", " + other + "]", "auth: [" + key + "]", false},
+		{"auth: [" + key + "]", "satisfy: all, auth: [" + key + ", " + other + "]", false},
+	} {
+		got := warningsOf(t, twoUpstreams+"routes:\n- {name: p, upstream: app, match: [{path_prefix: /data}], "+c.protected+"}\n"+
+			"- {name: o, upstream: app, match: [{path_regex: '/.*jpg'}], "+c.winner+"}\n")
+		if slices.Contains(got, "route/p bypassed") != c.isReported {
+			t.Errorf("%s, overridden by %s: got the warnings %q, want bypassed: %t", c.protected, c.winner, got, c.isReported)
+		}
+	}
+}
+
+func TestDetoursToProtectedContentAreReported(t *testing.T) {
+	t.Parallel()
+	const (
+		office  = "upstream: app, allow: {cidrs: [10.0.0.0/8]}, "
+		refusal = "respond: {status: 403}, "
+		admin   = "hosts: [a.test], match: [{path_prefix: /admin}]"
+		metrics = "match: [{path: /metrics}]"
+		host    = "route/p unprotected-host"
+		slash   = "route/p trailing-slash"
+	)
+	for _, c := range []struct {
+		protected string
+		others    []string
+		want      string
+	}{
+		{office + admin, []string{"upstream: app, hosts: [a.test, www.a.test]"}, host},
+		{office + admin, []string{"upstream: app"}, host},
+		{office + admin, []string{"upstream: app, hosts: ['*.test']"}, host},
+		{office + admin, []string{"upstream: app, hosts: [a.test]", "upstream: app, hosts: [www.a.test]"}, host},
+		{office + "hosts: [a.test]", []string{"upstream: app"}, host},
+		{refusal + "hosts: [a.test], match: [{path_regex: '/.*[.]env'}]", []string{"upstream: app, deny: {cidrs: [192.0.2.7]}"}, host},
+		{office + admin, []string{"upstream: app, hosts: [a.test]"}, ""},
+		{office + admin, []string{"upstream: other"}, ""},
+		{office + admin, []string{"upstream: app, hosts: [a.test]", "hosts: [www.a.test], redirect: {host: a.test}"}, ""},
+		{office + admin, []string{"upstream: app, hosts: [a.test, b.test]", refusal + "hosts: [b.test], match: [{path_prefix: /admin}]"}, ""},
+		{office + admin, []string{"upstream: app, ignore_warnings: [unprotected-host]"}, ""},
+		{office + "hosts: [a.test]", []string{"upstream: app, hosts: ['*.test']"}, ""},
+		{refusal + "hosts: [a.test]", []string{"upstream: app"}, ""},
+		{refusal + admin, []string{"upstream: app, hosts: [a.test]", "upstream: other"}, ""},
+		{office + "match: [{path_prefix: /admin}]", []string{"hosts: [a.test], redirect: {host: b.test}"}, ""},
+		{office + "match: [{path_prefix: /admin}]", []string{"upstream: app, hosts: [a.test]", office + admin}, ""},
+
+		{office + metrics, []string{"upstream: app"}, slash},
+		{refusal + metrics, []string{"upstream: app"}, slash},
+		{office + "match: [{path: /metrics/}]", []string{"upstream: app"}, slash},
+		{office + metrics, []string{"upstream: other"}, ""},
+		{office + "match: [{path: /metrics}, {path: /metrics/}]", []string{"upstream: app"}, ""},
+		{office + metrics, []string{"upstream: app, match: [{path: /metrics/}]"}, ""},
+		{office + metrics, []string{office + "priority: low"}, ""},
+	} {
+		file := twoUpstreams + "routes:\n- {name: p, " + c.protected + "}\n"
+		for i, route := range c.others {
+			file += fmt.Sprintf("- {name: o%d, %s}\n", i, route)
+		}
+		if got := strings.Join(warningsOf(t, file), ", "); got != c.want {
+			t.Errorf("got the warnings %q, want %q for\n%s", got, c.want, file)
+		}
+	}
+}
+
+func TestADetourIsReportedAtTheRouteThatChanges(t *testing.T) {
+	t.Parallel()
+	spec := &routetable.Spec{
+		Upstreams: []routetable.Upstream{{Name: "app", Endpoints: []routetable.Endpoint{{URL: "http://127.0.0.1:1"}}}},
+		Routes: []routetable.Route{
+			{Name: "metrics", Hosts: []string{"a.test"}, Match: []routetable.Match{{Path: "/metrics"}}, Respond: &routetable.Respond{Status: 403}},
+			{Name: "site", Hosts: []string{"a.test", "b.test"}, Upstream: "app"},
+			{Name: "unrelated", Upstream: "app", Match: []routetable.Match{{Path: "/other"}}},
+		},
+	}
+	table := compile(t, spec)
+	for changed, want := range map[string][]string{
+		"metrics":   {"route/metrics trailing-slash", "route/metrics unprotected-host"},
+		"site":      {"route/site trailing-slash", "route/site unprotected-host"},
+		"unrelated": nil,
+	} {
+		var got []string
+		for _, p := range table.Bypassed(spec, func(id routetable.ID) bool { return id.Name == changed }) {
+			got = append(got, p.Object+" "+p.Name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("a change of %s gets the warnings %q, want %q", changed, got, want)
 		}
 	}
 }

@@ -2,58 +2,61 @@ package routetable
 
 import (
 	"bytes"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// sessionParameter is what servlet containers append to links until they know that the client accepts cookies.
-var sessionParameter = regexp.MustCompile(`^[^;]*;jsessionid=[^;/%]*$`)
+// slashInParameter finds a path parameter that ends earlier for a server that decodes slashes first.
+var slashInParameter = regexp.MustCompile(`;[^/]*%(?:2F|5C)`)
 
-// ProtectedPath returns the path that a lenient server would serve for a request that has matched rule, if another route
-// protects that path with a guard or a limit that rule lacks. Otherwise it returns nil. Servlet containers ignore
-// everything from a semicolon to the end of its segment, so they serve /admin;x/users as /admin/users. FastAPI serves
-// /admin%0A as /admin. A rule that asks for a semicolon itself is exempt.
+// ProtectedPath returns the path that a lenient server would serve for a request that has matched rule, if the request
+// would thereby get past a guard, a limit or an exclusion of that path. Otherwise it returns nil. Servlet containers
+// ignore everything from a semicolon to the end of its segment, so they serve /admin;x/users as /admin/users. FastAPI
+// serves /admin%0A as /admin. A rule that asks for a semicolon itself is exempt.
 //
-// If isSession is true, the paths differ only by a session ID, and the protected route can serve the request without
-// skipping a guard of rule. All other requests with such a path must be rejected.
-func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, isSession bool) {
+// If canHandOver is true, the paths differ only by parameters, and the route of the returned path can serve the request
+// without skipping a guard of rule. All other requests with such a path must be rejected.
+func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver bool) {
 	if len(rule.Targets) == 0 {
 		return nil, false
 	}
+	withoutBreak, hasBreak := bytes.CutSuffix(r.Path, []byte("%0A"))
 	bare := *r
-	bare.Path = withoutParameters(bytes.TrimSuffix(r.Path, []byte("%0A")))
+	bare.Path = withoutParameters(withoutBreak)
 	hit, ok := t.Match(&bare)
-	if !ok || hit.Rule == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
+	other := hit.Rule
+	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
 		return nil, false
 	}
-	if rule.hasGuardsOf(hit.Rule) && !rule.skipsLimitOf(hit.Rule) {
+	isForwarded := ok && len(other.Targets) > 0 && !other.RewritesPath()
+	isGuarded := ok && (rule.missingGuard(other) != noGuard || rule.skipsLimitOf(other))
+	reachesUpstream := isForwarded && other.sharesUpstream(rule)
+	if !isGuarded && (reachesUpstream || !t.withholds(rule, r, &bare)) {
 		return nil, false
 	}
-	canServe := len(hit.Rule.Targets) > 0 && !hit.Rule.RewritesPath() && hit.Rule.hasGuardsOf(rule)
-	return bare.Path, canServe && sessionParameter.Match(r.Path)
+	if !isForwarded || hasBreak || other.missingGuard(rule) != noGuard {
+		return bare.Path, false
+	}
+	return bare.Path, other.Spec.EncodedSlashes == "keep" || !slashInParameter.Match(r.Path)
 }
 
-// hasGuardsOf reports whether r has every guard of other, with the same settings.
-func (r *Rule) hasGuardsOf(other *Rule) bool {
-	if r.program != other.program && len(other.Auth)+len(other.Tenants) > 0 {
-		return false // the owner of a route determines which tenants it recognizes
+// withholds reports whether the table means to keep bare, the lenient reading of the request sent, from the upstream of
+// rule. That is so if a route to that upstream excludes the path. It is also so if rule matches only because a class
+// with % accepts delimiters: /img/[a-z%.]+\.png is not meant to publish /img/a.jsp as /img/a.jsp;.png.
+func (t *Table) withholds(rule *Rule, sent, bare *Request) bool {
+	for m := range t.index.Candidates(bare.forMatch()) {
+		if m.Excludes(bare.Path) && m.Of.sharesUpstream(rule) {
+			return true
+		}
 	}
-	return !other.Spec.refusesAll() &&
-		(len(other.Auth) == 0 || r.Spec.Satisfy == other.Spec.Satisfy && reflect.DeepEqual(r.Spec.Auth, other.Spec.Auth)) &&
-		(len(other.Tenants) == 0 || slices.Equal(r.Tenants, other.Tenants)) &&
-		(len(other.Allow) == 0 || slices.Equal(r.Allow, other.Allow)) &&
-		(len(other.Deny) == 0 || slices.Equal(r.Deny, other.Deny))
+	return !rule.conditions.MatchesAsWritten(sent.Path)
 }
 
 // skipsLimitOf reports whether r leads to an upstream of other without one of the limits of other.
 func (r *Rule) skipsLimitOf(other *Rule) bool {
 	isSkipped := func(name string) bool { return !slices.Contains(r.Spec.Limits, name) }
-	isShared := func(theirs Target) bool {
-		return slices.ContainsFunc(r.Targets, func(ours Target) bool { return ours.Upstream.Name == theirs.Upstream.Name })
-	}
-	return slices.ContainsFunc(other.Spec.Limits, isSkipped) && slices.ContainsFunc(other.Targets, isShared)
+	return slices.ContainsFunc(other.Spec.Limits, isSkipped) && r.sharesUpstream(other)
 }
 
 // namesSemicolon reports whether the path of m has a semicolon outside a character class such as [^;].

@@ -45,6 +45,74 @@ func TestRoutesAndRequestsMayUseEitherSpellingOfACharacter(t *testing.T) {
 	}
 }
 
+func TestAPatternThatAcceptsEscapesAcceptsTheDecodedCharacters(t *testing.T) {
+	for pattern, want := range map[string]bool{
+		`/[a-z0-9%.]+`: true, `/[%a-z.]{3,}`: true, `/[\w\%.-]+`: true, `/[#-&a-z.]+`: true, `/([a-z.]|%[0-9A-F]{2})+`: true,
+		`/(?:[a-z.]|%[[:xdigit:]][[:xdigit:]])+`: true, `/[a-z]+%..[a-z.]+`: true,
+		`/[a-z0-9.]+`: false, `/[^%@+:,]+`: false, `/[^@+:,]+`: false, `/([a-z.]|%2[0F])+`: false, `/\Q[a-z%.]\E+`: false, `/\[a-z%.\]+`: false,
+	} {
+		table := compileOneRoute(t, routetable.Route{Match: []routetable.Match{{PathRegex: pattern}}, Respond: &routetable.Respond{Status: 200}})
+		for _, path := range []string{"/ann%40example.com", "/a%2bb", "/a%3Ab", "/a%2Cb"} {
+			target, _ := canonical.ParseTarget(nil, []byte(path))
+			if _, got := table.Match(&routetable.Request{Method: []byte("GET"), Path: target.Path}); got != want {
+				t.Errorf("%s matches %s: got %t, want %t", pattern, path, got, want)
+			}
+		}
+	}
+}
+
+func TestAClassWithAPercentSignKeepsItsPrecedenceAndItsGroups(t *testing.T) {
+	table := compile(t, &routetable.Spec{Routes: []routetable.Route{
+		tabletest.Respond("short", nil, routetable.Match{PathRegex: "/[a-z%]+"}),
+		tabletest.Respond("long", nil, routetable.Match{PathRegex: "/[a-z]+(ing)?"}),
+		{Name: "groups", Match: []routetable.Match{{PathRegex: "/([a-z%]+):(.*)"}}, Gather: []routetable.GatheredPart{{Name: "part", Path: "/$1/$2"}}},
+	}})
+	if hit, _ := table.Match(&routetable.Request{Method: []byte("GET"), Path: []byte("/word")}); hit.Rule.Name != "long" {
+		t.Errorf("the route %s wins, want the pattern with more characters", hit.Rule.Name)
+	}
+	for path, want := range map[string]string{"/a:b:c": "/a/b:c", "/a%40b:c": "/a%40b/c"} {
+		if got, _ := table.Rule("groups").GatherTargets()([]byte(path)); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s has the parts %q, want %s", path, got, want)
+		}
+	}
+}
+
+func TestAPathParameterReachesNoPathThatIsKeptFromTheUpstream(t *testing.T) {
+	const (
+		site   = "- {name: site, upstream: app, match: [{path_prefix: /, exclude: [{path_prefix: /manager}]}]}\n"
+		images = "- {name: images, upstream: app, match: [{path_regex: '/img/[a-z%.]+[.]png'}]}\n"
+	)
+	for _, c := range []struct{ routes, path, want string }{
+		{site, "/manager;x/html", "rejected"},
+		{site, "/manager%0A", "rejected"},
+		{site, "/cart;x", "served"},
+		{site + "- {name: rest, respond: {status: 200}}", "/manager;x/html", "rejected"},
+		{site + "- {name: rest, upstream: other}", "/manager;x/html", "handed over"},
+		{site + "- {name: rest, upstream: other, match: [{path_prefix: /manager}]}", "/manager;x/html", "handed over"},
+		{site + "- {name: rest, upstream: app}", "/manager;x/html", "served"},
+		{site + "- {name: styles, upstream: app, match: [{path_regex: '/.*css'}]}", "/manager/html;css", "rejected"},
+		{images, "/img/a.jsp;.png", "rejected"},
+		{images, "/img/a.png;b.png", "served"},
+	} {
+		decoded, err := routefile.Decode(nil, tabletest.File(twoUpstreams+"routes:\n"+c.routes))
+		if err != nil {
+			t.Fatal(err)
+		}
+		table := compile(t, decoded.Spec)
+		r := &routetable.Request{Method: []byte("GET"), Path: []byte(c.path)}
+		hit, _ := table.Match(r)
+		got := "served"
+		if path, canHandOver := table.ProtectedPath(r, hit.Rule); canHandOver {
+			got = "handed over"
+		} else if path != nil {
+			got = "rejected"
+		}
+		if got != c.want {
+			t.Errorf("%s is %s, want %s, with\n%s", c.path, got, c.want, c.routes)
+		}
+	}
+}
+
 func TestEscapedDelimitersReachTheUpstream(t *testing.T) {
 	target, err := canonical.ParseTarget(nil, []byte("/x/../a%3bb"))
 	if err != nil || string(target.Path) != "/a;b" || string(target.Sent) != "/a%3Bb" {
@@ -84,19 +152,19 @@ func TestIgnoredPartsOfAPathDoNotLeadPastAProtectedRoute(t *testing.T) {
 		t.Fatal(problems)
 	}
 	type reading struct {
-		path      string
-		isSession bool
+		path        string
+		canHandOver bool
 	}
 	for path, want := range map[string]reading{
 		"/admin;x/users": {"/admin/users", false}, "/;x/admin": {"/admin", false}, "/key.pem;x": {"/key.pem", false},
 		"/admin%0A": {"/admin", false}, "/admin;jsessionid=1": {"/admin", false},
-		"/staff;jsessionid=A1.node1": {"/staff", true}, "/staff;jsessionid=1/x": {"/staff/x", false}, "/staff;x;jsessionid=1": {"/staff", false},
+		"/staff;jsessionid=A1.node1": {"/staff", true}, "/staff;q=a%20b/x;n=2": {"/staff/x", true}, "/staff%0A": {"/staff", false}, "/staff;a%2Fb": {"/staff", false},
 		"/page;jsessionid=1": {}, "/shop;jsessionid=1": {}, "/staff/x;jsessionid=1": {}, "/admin;public": {}, "/page%0A": {},
 	} {
 		r := &routetable.Request{Method: []byte("GET"), Path: []byte(path)}
 		hit, _ := table.Match(r)
-		if got, isSession := table.ProtectedPath(r, hit.Rule); (reading{string(got), isSession}) != want {
-			t.Errorf("%s is read as %q (session: %t), want %+v", path, got, isSession, want)
+		if got, canHandOver := table.ProtectedPath(r, hit.Rule); (reading{string(got), canHandOver}) != want {
+			t.Errorf("%s is read as %q (handed over: %t), want %+v", path, got, canHandOver, want)
 		}
 	}
 }
@@ -136,7 +204,7 @@ routes:
 		table := compile(t, decoded.Spec)
 		r := &routetable.Request{Method: []byte("GET"), Path: []byte("/shop;jsessionid=1")}
 		got := "site"
-		if path, isSession := table.ProtectedPath(r, table.Rule("site")); isSession {
+		if path, canHandOver := table.ProtectedPath(r, table.Rule("site")); canHandOver {
 			got = "shop"
 		} else if path != nil {
 			got = "rejected"

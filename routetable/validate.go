@@ -30,7 +30,7 @@ func ValidatePart(part *Spec, all Objects) Problems { return newValidator().all(
 
 // ValidateFirst does the same as Validate, but stops collecting after limit+1 errors and
 // limit+1 warnings. Use it to show problems to a user. It also warns of routes that can never respond,
-// and of protected routes that an open route bypasses.
+// and of protected routes whose guards a request can bypass.
 func ValidateFirst(spec *Spec, limit int) Problems {
 	v := newValidator()
 	v.maxReported = limit

@@ -31,7 +31,9 @@ const (
 	warnResponseTimeout  warning = "response-timeout"
 	warnShadowed         warning = "shadowed"
 	warnSharedCookie     warning = "shared-cookie"
+	warnTrailingSlash    warning = "trailing-slash"
 	warnUnknownWarning   warning = "unknown-warning"
+	warnUnprotectedHost  warning = "unprotected-host"
 )
 
 func allWarnings() []warning {
@@ -56,7 +58,9 @@ func allWarnings() []warning {
 		warnResponseTimeout,
 		warnShadowed,
 		warnSharedCookie,
+		warnTrailingSlash,
 		warnUnknownWarning,
+		warnUnprotectedHost,
 	}
 }
 

@@ -13,12 +13,12 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 	if bytes.IndexByte(x.UpstreamPath, ';') < 0 && !bytes.HasSuffix(x.Path, []byte("%0A")) || x.Preflight {
 		return true
 	}
-	switch path, isSession := x.Table.Compiled.ProtectedPath(&x.Scratch.Match, x.Rule.Rule); {
+	switch path, canHandOver := x.Table.Compiled.ProtectedPath(&x.Scratch.Match, x.Rule.Rule); {
 	case path == nil:
 		return true
-	case isSession:
-		x.Path = path // the upstream still gets the session ID
+	case canHandOver:
+		x.Path = path // the upstream still gets the parameters
 		return m.Match(x)
 	}
-	return x.Result.Reject(*problem.Invalid(400, "The path has a semicolon or ends with a line break. Some servers ignore that part, and would serve a path that another route protects."))
+	return x.Result.Reject(*problem.Invalid(400, "The path has a semicolon or ends with a line break. Some servers ignore that part, and would serve a path that is protected."))
 }

@@ -84,14 +84,14 @@ func applyLenientReading(table *routetable.Table, request *routetable.Request, s
 	if !ok || !strings.Contains(sent, ";") && !strings.HasSuffix(string(request.Path), "%0A") {
 		return ""
 	}
-	switch path, isSession := table.ProtectedPath(request, hit.Rule); {
+	switch path, canHandOver := table.ProtectedPath(request, hit.Rule); {
 	case path == nil:
 		return ""
-	case isSession:
+	case canHandOver:
 		request.Path = path
-		return "; the session ID is not matched"
+		return "; the parameters in the path are not matched"
 	default:
-		return "; it answers 400, because some servers read the path as " + string(path) + ", which another route protects"
+		return "; it answers 400, because some servers read the path as " + string(path) + ", which is protected"
 	}
 }
 

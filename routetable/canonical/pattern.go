@@ -12,7 +12,7 @@ var patternParts = regexp.MustCompile(`(?s)` + strings.Join([]string{
 	`\\?%[[:xdigit:]](?:[[:xdigit:]]|\[[A-Fa-f]{2}\])`, // a percent-escape, also with both cases of a digit, as in %3[Aa]
 	`\\Q.*?(?:\\E|$)`,
 	`\\[xpP]\{.*?\}|\\x..|\\[0-7]{2,3}|\\.`,
-	`\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]`,
+	classSyntax,
 	`\(\?P?<\w+>|\{\d+(?:,\d*)?\}`,
 	"[^!-~]|[\"<>`{}\\]]",
 }, "|"))

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/meshgw/meshgw/routetable/internal/pathsearch"
 )
 
-// A Bypass says that a match of an open route may get requests that a match of a protected route also accepts.
+// A Bypass says that a match of an open route may get requests that a match of a protected route also accepts. A route
+// is open if it lacks a guard of the protected route.
 type Bypass[R any] struct {
 	Protected *Match[R]
 	Open      *Match[R]
@@ -15,23 +18,36 @@ type Bypass[R any] struct {
 	// Host is the host of the open route if that route wins because the protected route has no hosts. It is empty if
 	// the open route wins by its regular expression.
 	Host string
+
+	// Path is the path of such a request. It is empty if the search for a path was given up.
+	Path string
 }
 
-// Bypasses yields one Bypass for each match of the protected routes that an open route overrides in a way that its
-// author is unlikely to expect. A longer literal path, a narrower host, a further condition on the same path and a
-// higher precedence are deliberate exceptions, and are not reported.
+// Audit looks for ways around the protected routes of an Index. The work that all its calls spend on comparing regular
+// expressions is bounded. It is not safe for concurrent use.
+type Audit[R any] struct {
+	Index      *Index[R]
+	LacksGuard func(winner, protected *R) bool
+
+	search pathsearch.Search
+}
+
+// Bypasses yields one Bypass for each match of the protected routes that one of the others overrides, without its guards
+// and in a way that its author is unlikely to expect. A longer literal path, a pattern that spells out such a path, a
+// narrower host, a further condition on the same path and a higher precedence are deliberate exceptions, and are not
+// reported.
 //
-// Regular expressions are compared only by the text with which they begin, so they may be reported although no path
-// matches both.
-func Bypasses[R any](protected, open []*Route[R]) iter.Seq[Bypass[R]] {
+// Past the bound on the work, regular expressions are compared only by the text with which they begin. They may then be
+// reported although no path matches both.
+func (a *Audit[R]) Bypasses(protected, others []*Route[R]) iter.Seq[Bypass[R]] {
 	return func(yield func(Bypass[R]) bool) {
 		if len(protected) == 0 {
 			return
 		}
-		rivals := indexRivals(open)
+		rivals := indexRivals(others)
 		for _, route := range protected {
 			for i := range route.Matches {
-				b, found := rivals.bypassOf(route, &route.Matches[i])
+				b, found := a.bypassOf(rivals, route, &route.Matches[i])
 				if found && !yield(b) {
 					return
 				}
@@ -40,18 +56,19 @@ func Bypasses[R any](protected, open []*Route[R]) iter.Seq[Bypass[R]] {
 	}
 }
 
-// rival is a match of an open route.
+// rival is a match that may override a protected match.
 type rival[R any] struct {
 	*Match[R]
 	hosts []string
-	start string // the result of Match.beginning
+	start string      // the result of Match.beginning
+	texts []fixedText // of the pattern; nil until they are needed
 }
 
 // rivalList is sorted by the beginnings of the paths. Rivals with the same beginning are in the order in which they are
 // tried.
 type rivalList[R any] []rival[R]
 
-// rivalIndex has the matches of the open routes that can bypass a protected route.
+// rivalIndex has the matches that can bypass a protected route.
 type rivalIndex[R any] struct {
 	patterns  map[tier]rivalList[R] // the regular expressions
 	withHosts rivalList[R]          // all matches of the routes that name hosts
@@ -127,81 +144,83 @@ func (list rivalList[R]) near(start string) iter.Seq[rivalList[R]] {
 }
 
 // bypassOf returns the first way around a match of a protected route.
-func (x *rivalIndex[R]) bypassOf(route *Route[R], protected *Match[R]) (b Bypass[R], found bool) {
+func (a *Audit[R]) bypassOf(rivals *rivalIndex[R], route *Route[R], protected *Match[R]) (b Bypass[R], found bool) {
 	for _, host := range route.Hosts {
-		if open := x.patterns[tier{host, protected.Precedence}].winnerByPattern(protected); open != nil {
-			return Bypass[R]{Protected: protected, Open: open}, true
+		if b, found = a.bypassByPattern(rivals.patterns[tier{host, protected.Precedence}], protected, host); found {
+			return b, true
 		}
 	}
 	if !slices.Contains(route.Hosts, "*") {
 		return b, false
 	}
-	open, host := x.withHosts.winnerByHost(protected, route.Hosts)
-	return Bypass[R]{Protected: protected, Open: open, Host: host}, open != nil
+	return a.bypassByHost(rivals.withHosts, protected, route.Hosts)
 }
 
-// winnerByPattern returns a regular expression that can get requests of a protected match of the same tier, or nil.
-// A tie counts, because any edit can reverse it.
-func (list rivalList[R]) winnerByPattern(protected *Match[R]) *Match[R] {
+// bypassByPattern looks for a regular expression that can get requests of a protected match of the same tier. A tie
+// counts, because any edit can reverse it.
+func (a *Audit[R]) bypassByPattern(list rivalList[R], protected *Match[R], host string) (b Bypass[R], found bool) {
 	start := protected.beginning()
 	for group := range list.near(start) {
 		triedFirst, _ := group.split(func(r *rival[R]) bool { return compareSpecific(r.Match, protected) > 0 })
 		for i := range triedFirst {
 			open := &triedFirst[i]
-			if open.mayShareRequests(protected, start) && (open.Further == nil || !open.hasSamePath(protected)) {
-				return open.Match
+			if !a.LacksGuard(open.Of, protected.Of) || !open.mayShareRequests(protected, start) {
+				continue
+			}
+			if (open.Further != nil && open.hasSamePath(protected)) || open.namesPathsOf(protected) {
+				continue
+			}
+			if path, exists := a.sharedPath(host, open.Match, protected); exists {
+				return Bypass[R]{Protected: protected, Open: open.Match, Path: path}, true
 			}
 		}
 	}
-	return nil
+	return b, false
 }
 
-// winnerByHost returns a match that can get requests of a protected match for a host that listed does not name. It
-// returns nil if there is no such match.
-func (list rivalList[R]) winnerByHost(protected *Match[R], listed []string) (winner *Match[R], host string) {
+// bypassByHost looks for a match that can get requests of a protected match for a host that listed does not name.
+func (a *Audit[R]) bypassByHost(list rivalList[R], protected *Match[R], listed []string) (b Bypass[R], found bool) {
 	start := protected.beginning()
 	for group := range list.near(start) {
 		for i := range group {
 			open := &group[i]
-			if !open.mayShareRequests(protected, start) || open.isExceptionTo(protected) {
+			if !a.LacksGuard(open.Of, protected.Of) || !open.mayShareRequests(protected, start) || open.isExceptionTo(protected) {
 				continue
 			}
-			if host := firstUnlisted(open.hosts, listed); host != "" {
-				return open.Match, host
+			for _, host := range open.hosts {
+				if isListed(host, listed) {
+					continue
+				}
+				if path, exists := a.sharedPath(host, open.Match, protected); exists {
+					return Bypass[R]{Protected: protected, Open: open.Match, Host: host, Path: path}, true
+				}
 			}
 		}
 	}
-	return nil, ""
+	return b, false
 }
 
-// firstUnlisted returns the first of hosts for which patterns has nothing narrower than "*". It returns "" if there is
-// no such host.
-func firstUnlisted(hosts, patterns []string) string {
-	for _, host := range hosts {
-		covers := func(pattern string) bool { return pattern != "*" && HostMatches(pattern, host) }
-		if host != "*" && !slices.ContainsFunc(patterns, covers) {
-			return host
-		}
-	}
-	return ""
+// isListed reports whether host is "*", or patterns has something narrower than "*" for it.
+func isListed(host string, patterns []string) bool {
+	return host == "*" || slices.ContainsFunc(patterns, func(pattern string) bool { return pattern != "*" && HostMatches(pattern, host) })
 }
 
-// isExceptionTo reports whether m is a deliberate exception to a protected match that has no hosts. A protected match
+// isExceptionTo reports whether r is a deliberate exception to a protected match that has no hosts. A protected match
 // without a path is meant for every path, so it has no exceptions of this kind.
-func (m *Match[R]) isExceptionTo(protected *Match[R]) bool {
+func (r *rival[R]) isExceptionTo(protected *Match[R]) bool {
 	switch {
-	case m.Precedence != protected.Precedence:
-		return m.Precedence > protected.Precedence
+	case r.Precedence != protected.Precedence:
+		return r.Precedence > protected.Precedence
 	case protected.byPrefix && protected.path == "":
 		return false
-	case m.hasSamePath(protected):
-		return compareSpecific(m, protected) < 0
-	case m.regex != nil:
-		return false
+	case r.hasSamePath(protected):
+		return compareSpecific(r.Match, protected) < 0
+	case r.regex != nil:
+		return r.namesPathsOf(protected)
 	case protected.byPrefix:
-		return len(m.path) >= len(protected.path)
+		return len(r.path) >= len(protected.path)
 	}
-	return !m.byPrefix
+	return !r.byPrefix
 }
 
 func (m *Match[R]) hasSamePath(o *Match[R]) bool {

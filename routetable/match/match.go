@@ -74,7 +74,14 @@ func (m *Match[R]) PathPrefix(prefix string) {
 
 // PathRegex makes m match paths by a pattern without errors; see CheckRegex.
 func (m *Match[R]) PathRegex(pattern string) {
-	m.regex, m.literal, _ = compileRegex(pattern)
+	m.written, m.literal, _ = compileRegex(pattern)
+	m.regex = m.written
+	if wider := canonical.WithDelimiters(pattern); wider != pattern {
+		if re, _, err := compileRegex(wider); err == nil {
+			m.regex = re
+			pattern = wider
+		}
+	}
 	m.folded, m.extendsSegment = foldedBeginning(pattern)
 }
 
@@ -83,6 +90,9 @@ func (m *Match[R]) PathRegex(pattern string) {
 func (m *Match[R]) Groups(path []byte) []int {
 	if m.regex == nil {
 		return nil
+	}
+	if found := m.written.FindSubmatchIndex(path); found != nil { // a class with % must not take the colon of ([a-z%]+):(.*)
+		return found
 	}
 	return m.regex.FindSubmatchIndex(path)
 }

@@ -12,7 +12,8 @@ type paths struct {
 	byPrefix       bool
 	extendsSegment bool           // a result of foldedBeginning for regex
 	regex          *regexp.Regexp // set instead of path for a pattern
-	literal        string         // the literal start of regex
+	written        *regexp.Regexp // regex without the changes of canonical.WithDelimiters; usually the same pointer
+	literal        string         // the literal start of written
 	folded         string         // a result of foldedBeginning for regex
 }
 
@@ -32,7 +33,7 @@ func (p *paths) includesBytes(path []byte) bool {
 
 // pattern returns the pattern that p was compiled from.
 func (p *paths) pattern() string {
-	return strings.TrimSuffix(strings.TrimPrefix(p.regex.String(), `^(?:`), `)$`)
+	return strings.TrimSuffix(strings.TrimPrefix(p.written.String(), `^(?:`), `)$`)
 }
 
 // describe returns the key and the value with which a route file selects these paths.

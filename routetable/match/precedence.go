@@ -92,7 +92,7 @@ func (m *Match[R]) patternLength() int {
 	if m.regex == nil {
 		return 0
 	}
-	return len(m.regex.String())
+	return len(m.written.String())
 }
 
 // pathKind orders exact paths before patterns before prefixes.

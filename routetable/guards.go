@@ -1,0 +1,99 @@
+package routetable
+
+import (
+	"net/netip"
+	"reflect"
+	"slices"
+)
+
+// A guard is a setting by which a route rejects some or all of its requests, apart from limits. Its value names it in
+// warnings.
+type guard string
+
+const (
+	noGuard      guard = ""
+	guardRefusal guard = "refusal"
+	guardAuth    guard = "auth"
+	guardTenants guard = "list of tenants"
+	guardAllow   guard = "allow list"
+	guardDeny    guard = "deny list"
+)
+
+// isProtected reports whether r has a guard.
+func (r *Route) isProtected() bool {
+	hasAddresses := (r.Allow != nil && len(r.Allow.CIDRs) > 0) || (r.Deny != nil && len(r.Deny.CIDRs) > 0)
+	return r.refusesAll() || hasAddresses || len(r.Auth)+len(r.Tenants) > 0
+}
+
+// refusesAll reports whether r answers every request with an error.
+func (r *Route) refusesAll() bool { return r.Respond != nil && r.Respond.Status >= 400 }
+
+// missingGuard returns a guard of other that may reject a request which r admits, or noGuard. Requests and validation
+// both ask this about a route that gets a request in place of another route.
+func (r *Rule) missingGuard(other *Rule) guard {
+	hasSameOwner := r.program == other.program // the owner of a route determines which tenants it recognizes
+	switch {
+	case r.Spec.refusesAll():
+		return noGuard
+	case other.Spec.refusesAll():
+		return guardRefusal
+	case len(other.Auth) > 0 && (!hasSameOwner || !r.Spec.impliesAuthOf(other.Spec)):
+		return guardAuth
+	case len(other.Tenants) > 0 && (!hasSameOwner || len(r.Tenants) == 0 || !areAmong(r.Tenants, other.Tenants)):
+		return guardTenants
+	case len(other.Allow) > 0 && (len(r.Allow) == 0 || !areWithin(r.Allow, other.Allow)):
+		return guardAllow
+	case !areWithin(other.Deny, r.Deny):
+		return guardDeny
+	}
+	return noGuard
+}
+
+// impliesAuthOf reports whether every request that passes the authentication of r would pass that of other.
+func (r *Route) impliesAuthOf(other *Route) bool {
+	count := func(methods, among []Auth) (n int) {
+		for _, method := range methods {
+			if slices.ContainsFunc(among, func(a Auth) bool { return reflect.DeepEqual(a, method) }) {
+				n++
+			}
+		}
+		return n
+	}
+	switch {
+	case other.needsAllMethods():
+		return r.needsAllMethods() && count(other.Auth, r.Auth) == len(other.Auth)
+	case r.needsAllMethods():
+		return count(r.Auth, other.Auth) > 0
+	}
+	return len(r.Auth) > 0 && count(r.Auth, other.Auth) == len(r.Auth)
+}
+
+func (r *Route) needsAllMethods() bool { return r.Satisfy == "all" || len(r.Auth) == 1 }
+
+// areAmong reports whether a sorted list has all the names.
+func areAmong(names, sorted []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool {
+		_, found := slices.BinarySearch(sorted, name)
+		return !found
+	})
+}
+
+// maxNetworkPairs bounds the work of areWithin, which a request can cause. Longer lists must be equal.
+const maxNetworkPairs = 4096
+
+// areWithin reports whether each of the inner networks lies in one of the outer networks.
+func areWithin(inner, outer []netip.Prefix) bool {
+	if len(inner)*len(outer) > maxNetworkPairs {
+		return slices.Equal(inner, outer)
+	}
+	return !slices.ContainsFunc(inner, func(network netip.Prefix) bool {
+		return !slices.ContainsFunc(outer, func(o netip.Prefix) bool { return o.Bits() <= network.Bits() && o.Contains(network.Addr()) })
+	})
+}
+
+// sharesUpstream reports whether r and other have an upstream in common.
+func (r *Rule) sharesUpstream(other *Rule) bool {
+	return slices.ContainsFunc(r.Targets, func(ours Target) bool {
+		return slices.ContainsFunc(other.Targets, func(theirs Target) bool { return ours.Upstream.Name == theirs.Upstream.Name })
+	})
+}
