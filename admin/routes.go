@@ -58,14 +58,23 @@ func wantsJSON(accept string) bool {
 	return true
 }
 
+// RouteReviewer is implemented by Routes that can return the warnings about a route file.
+type RouteReviewer interface {
+	// Review is like Validate, but also returns the warnings. Of the options, only Restricted and Source count.
+	Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error)
+}
+
 func (s *Server) validate(w http.ResponseWriter, r *http.Request) (any, error) {
 	doc, err := body(w, r)
-	if err == nil {
-		err = s.viewFor(r).Validate(doc)
+	if err != nil {
+		return nil, err
 	}
-	return struct {
-		Valid bool `json:"valid"`
-	}{true}, err
+	reviewer, ok := s.routes.(RouteReviewer)
+	if !ok {
+		return api.Validation{Valid: true}, s.viewFor(r).Validate(doc)
+	}
+	warnings, err := reviewer.Review(doc, api.ApplyOptions{Restricted: isRestricted(r), Source: sourceOf(r)})
+	return api.Validation{Valid: true, Warnings: warnings}, err
 }
 
 // checkMesh asks the nodes about a change. Its query is that of apply.

@@ -7,6 +7,12 @@ import (
 	"strings"
 )
 
+// Validation is the result for a valid route file.
+type Validation struct {
+	Valid    bool      `json:"valid"`              // Always true, because an invalid file gets status 422.
+	Warnings []Mistake `json:"warnings,omitempty"` // The warnings about the file's objects, as they would be in the route table.
+}
+
 // RoutesCheck says for each node whether it could serve a change of the route table.
 type RoutesCheck struct {
 	Nodes []NodeCheck `json:"nodes"` // The answers, ordered by node. The list is empty if the change writes nothing.

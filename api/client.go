@@ -140,6 +140,11 @@ func (c *Client) Validate(ctx context.Context, doc []byte) error {
 	return err
 }
 
+// Review is like Validate, but also returns the warnings. Nodes before version 0.6.0 return no warnings.
+func (c *Client) Review(ctx context.Context, doc []byte) (Validation, error) {
+	return decode[Validation](c.do(ctx, http.MethodPost, "/v1/routes/validate", nil, doc, contentType("application/yaml")))
+}
+
 // Check asks all nodes whether they could serve the table after Apply. Nodes of version 0.1.0
 // return a *Problem with status 404.
 func (c *Client) Check(ctx context.Context, doc []byte, o ApplyOptions) (RoutesCheck, error) {

@@ -40,11 +40,6 @@ func text(name, about string) param     { return param{name: name, kind: "string
 func required(name, about string) param { return param{name, "string", about, true} }
 func boolean(name, about string) param  { return param{name: name, kind: "boolean", about: about} }
 
-// Validation is the result for a valid route file.
-type Validation struct {
-	Valid bool `json:"valid"` // Always true, because an invalid file gets status 422.
-}
-
 // VersionRequest names a version of the route table.
 type VersionRequest struct {
 	Version string `json:"version"` // The version, as `VERSION` or `VERSION@NODE`.
@@ -153,7 +148,7 @@ func routeCalls() []call {
 			about:    "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and other objects stay.",
 			statuses: statuses{409: "A node could not serve the change, or a running trial prevents it.", 412: changed, 422: invalid, 507: diskFull},
 		},
-		{pattern: "POST /v1/routes/validate", id: "validateRoutes", body: routetable.Spec{}, result: Validation{}, about: "Validate a route file without applying it.", statuses: statuses{422: invalid}},
+		{pattern: "POST /v1/routes/validate", id: "validateRoutes", body: routetable.Spec{}, result: api.Validation{}, about: "Validate a route file without applying it.", statuses: statuses{422: invalid}},
 		{
 			pattern: "POST /v1/routes/check", id: "checkRoutes", body: routetable.Spec{}, result: api.RoutesCheck{}, params: append(scope, ifMatch),
 			about: "Ask all nodes whether they could serve a route file. Nothing is changed.", statuses: statuses{412: changed, 422: invalid},

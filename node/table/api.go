@@ -67,15 +67,35 @@ func stampOf(version string) (crdt.Stamp, error) {
 
 // Validate checks a route file without changing anything.
 func (r *Routes) Validate(doc []byte) error {
+	_, err := r.Review(doc, api.ApplyOptions{})
+	return err
+}
+
+// Review is like Validate, but also returns the warnings about all objects of the file. That includes the objects that
+// the table already has, about which Apply does not warn again.
+func (r *Routes) Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error) {
+	edit, err := r.editOf(api.ApplyOptions{Restricted: o.Restricted, Source: o.Source})
+	if err != nil {
+		return nil, err
+	}
 	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
-	edit := replica.Edit{At: r.cfg.Now()}
 	if err == nil {
 		err = r.reveal(file, &edit)
 	}
-	if err == nil {
-		_, _, err = r.prepare(file, edit, true)
+	if err != nil {
+		return nil, apiError(err)
 	}
-	return apiError(err)
+	p, err := r.prepareFile(file, edit, true)
+	if err != nil {
+		return nil, apiError(err)
+	}
+	inFile := map[routetable.ID]bool{}
+	objects := file.Spec.Objects()
+	for object := range objects.All {
+		inFile[object.ID()] = true
+	}
+	warnings := r.warningsAbout(file, p, func(id routetable.ID) bool { return inFile[id] })
+	return apiMistakes(warnings[:min(len(warnings), maxDiffs)]), nil
 }
 
 // Apply applies a route file. References to environment variables are an error: a client must
@@ -149,23 +169,37 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 // prepare adds the objects of a route file to the edit and makes the change. Errors and
 // warnings have their positions in the file.
 func (r *Routes) prepare(file *routefile.File, e replica.Edit, dryRun bool) (p *replica.PreparedEdit, warnings routetable.Problems, err error) {
-	e.Spec = file.Spec
-	p, err = r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Prepare(e) }, dryRun)
-	if mistakes, ok := errors.AsType[routetable.Problems](err); ok {
-		return nil, nil, file.Locate(mistakes)
-	}
-	if err != nil {
+	if p, err = r.prepareFile(file, e, dryRun); err != nil {
 		return nil, nil, err
 	}
+	return p, r.warningsAbout(file, p, changedBy(p)), nil
+}
+
+// prepareFile is prepare without the warnings.
+func (r *Routes) prepareFile(file *routefile.File, e replica.Edit, dryRun bool) (*replica.PreparedEdit, error) {
+	e.Spec = file.Spec
+	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Prepare(e) }, dryRun)
+	if mistakes, ok := errors.AsType[routetable.Problems](err); ok {
+		return nil, file.Locate(mistakes)
+	}
+	return p, err
+}
+
+// warningsAbout returns the warnings that the edit of a route file causes about the objects that isWanted selects.
+func (r *Routes) warningsAbout(file *routefile.File, p *replica.PreparedEdit, isWanted func(routetable.ID) bool) routetable.Problems {
 	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)), r.orphanedRoutes(p))
 	if r.hooks.UnknownRegions != nil {
 		all = append(all, r.hooks.UnknownRegions(file.Spec)...)
 	}
-	if next := p.Table(); next != nil {
-		all = append(all, next.Unused(file.Spec)...)
-		all = append(all, next.Bypassed(file.Spec, changedBy(p))...)
+	next := p.Table()
+	if p.NoChange() {
+		next = r.Table()
 	}
-	return p, file.Locate(ofChanged(p, all)), nil
+	if next != nil {
+		all = append(all, next.Unused(file.Spec)...)
+		all = append(all, next.Bypassed(file.Spec, isWanted)...)
+	}
+	return file.Locate(slices.DeleteFunc(all, func(w routetable.Problem) bool { return !isWanted(routetable.ParseID(w.Object)) }))
 }
 
 // Rollback restores the content of an older version as a new version.
