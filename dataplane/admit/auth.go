@@ -53,7 +53,9 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, load *Load) bool {
 	}
 	var why *authError
 	for i := range a.Methods {
+		earlier := len(x.AuthUpstreamFields)
 		r := an.check(x, &a.Methods[i], load)
+		x.AuthUpstreamFields = withoutRepeated(x.AuthUpstreamFields, earlier)
 		switch {
 		case r == nil && (!a.NeedsAll || i == len(a.Methods)-1):
 			return true
@@ -66,6 +68,16 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, load *Load) bool {
 	}
 	x.Result.Problem = &why.Error
 	return false
+}
+
+// withoutRepeated removes the headers of the latest method that an earlier method has already set. The first earlier
+// fields are those of the earlier methods. A single method may still give a header several values.
+func withoutRepeated(fields []message.Field, earlier int) []message.Field {
+	if earlier == 0 {
+		return fields
+	}
+	kept := slices.DeleteFunc(fields[earlier:], func(f message.Field) bool { return headers.HasField(fields[:earlier], f.Name) })
+	return fields[:earlier+len(kept)]
 }
 
 // check returns nil if a method accepts the credentials, and sets the tenant of the request.

@@ -140,7 +140,8 @@ type Result struct {
 	Status            int
 	GRPCStatus        grpc.Status     // Unset = unknown, or no gRPC call
 	BytesIn, BytesOut int64           // of request and response body
-	StickyCookies     []message.Field // the Set-Cookie headers of sticky sessions, which the route's response_headers cannot change
+	StickyCookies     []message.Field // the Set-Cookie headers of sticky sessions, which the route's response_headers can only remove
+	VariesByEncoding  bool            // a feature has chosen the response's encoding by Accept-Encoding
 	Cache             string          // what the route's cache has done, such as hit; empty if no cache has seen the request
 	Usage             *Usage          // nil unless a limit with a cost has counted the request
 }

@@ -33,14 +33,34 @@ func (h *Writer) appendEditedFields(b []byte, x *exchange.Exchange, edit *routet
 // editResponse applies the rule's response_headers to fields, in place. What it sets and adds comes last.
 func (h *Writer) editResponse(x *exchange.Exchange, fields []message.Field) []message.Field {
 	edit := x.Rule.ResponseHeaders
+	errorType, isError := typeOfError(fields, edit)
 	kept := live.WithoutEdited(fields, edit)
 	for _, added := range [2][]routetable.Field{edit.Set, edit.Add} {
 		for i := range added {
 			kept = append(kept, h.editedField(x, &added[i]))
 		}
 	}
+	if isError {
+		kept = append(slices.DeleteFunc(kept, isContentType), errorType)
+	}
 	return kept
 }
+
+// typeOfError returns the Content-Type in fields, if they belong to an error of a gateway and edit would relabel it. The
+// route's type describes the content of the service, and not the body of the error.
+func typeOfError(fields []message.Field, edit *routetable.HeaderEdit) (contentType message.Field, ok bool) {
+	isType := func(f routetable.Field) bool { return f.Name == "content-type" }
+	if !slices.ContainsFunc(edit.Set, isType) && !slices.ContainsFunc(edit.Add, isType) {
+		return contentType, false
+	}
+	i := slices.IndexFunc(fields, isContentType)
+	if i < 0 || !HasField(fields, []byte("x-meshgw-error")) {
+		return contentType, false
+	}
+	return fields[i], true
+}
+
+func isContentType(f message.Field) bool { return message.EqualFold(f.Name, "content-type") }
 
 // isMetadata reports whether f, whose name has an underscore, may be sent to e as metadata of a
 // gRPC call. Some applications read "_" as "-", so it must not stand for a header that clients must

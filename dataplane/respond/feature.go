@@ -10,6 +10,7 @@ import (
 // upstream: the gateway adds to them, as with Vary for CORS.
 func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response) {
 	x.Result.Status = from.Status
+	x.Result.VariesByEncoding = from.VariesByEncoding
 	fields := rs.Headers.ResponseFields(x, nil, from.Fields)
 	if from.Stream == nil || !message.HasBody(from.Status) {
 		rs.writeLocal(x, fields, from.Body, false)

@@ -5,15 +5,16 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // send is the last step of every response. The route's response_headers have been applied, so they cannot undo what
-// this step adds: the gateway's cookies, and the headers that keep caches from giving a response to the wrong client.
+// this step adds: the cookies of logins, and the headers that keep caches from giving a response to the wrong client.
 // isError means that r is an error of this gateway or of the gateway in another region.
 func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bool) {
-	variesByEncoding := !isError && rs.compress(x, r)
+	variesByEncoding := !isError && (rs.compress(x, r) || x.Result.VariesByEncoding)
 	if x.Rule != nil && (variesByEncoding || x.Rule.CORS != nil) {
 		r.Fields = withVary(r.Fields, x.Rule.Rule, variesByEncoding)
 	}
@@ -28,8 +29,16 @@ func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bo
 	case len(r.Fields) > withoutLogins:
 		r.Fields = private(r.Fields)
 	}
+	if len(x.Result.StickyCookies) > 0 && x.Rule != nil && removes(x.Rule.ResponseHeaders, "set-cookie") {
+		x.Result.StickyCookies = nil // a gathered response must not adopt them either
+	}
 	r.Fields = append(r.Fields, x.Result.StickyCookies...)
 	x.Downstream.Send(x, r)
+}
+
+// removes reports whether edit, which may be nil, lists a header in remove.
+func removes(edit *routetable.HeaderEdit, name string) bool {
+	return edit != nil && slices.Contains(edit.Remove, name)
 }
 
 func isCookie(f message.Field) bool { return message.EqualFold(f.Name, "set-cookie") }
@@ -44,9 +53,10 @@ func appendCookies(fields, from []message.Field) []message.Field {
 	return fields
 }
 
-// withVary adds the request headers by which the gateway has varied the response to Vary, unless the rule removes Vary.
+// withVary adds the request headers by which the gateway has varied the response to Vary, unless the rule has removed
+// Vary and put nothing in its place.
 func withVary(fields []message.Field, rule *routetable.Rule, byEncoding bool) []message.Field {
-	if edit := rule.ResponseHeaders; edit != nil && slices.Contains(edit.Remove, "vary") {
+	if removes(rule.ResponseHeaders, "vary") && !headers.HasField(fields, []byte("vary")) {
 		return fields
 	}
 	if c := rule.CORS; c != nil && (!c.AnyOrigin || c.Credentials) {

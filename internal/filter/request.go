@@ -49,6 +49,10 @@ type Response struct {
 	Stream message.Stream
 	// Length is the size of Stream in bytes, or message.Chunked if the size is unknown.
 	Length int64
+
+	// VariesByEncoding says that the feature has chosen the encoding by Accept-Encoding. A Vary that the route sets then
+	// keeps that name.
+	VariesByEncoding bool
 }
 
 // AuthMethod is a method of authentication. It runs before tenants and limits are checked, and the

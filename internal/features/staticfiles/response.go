@@ -32,7 +32,7 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	status, part := evaluate(x.Fields, f)
 	switch status {
 	case 304:
-		return &filter.Response{Status: status, Fields: l.cacheFields(f)}, nil, nil
+		return &filter.Response{Status: status, Fields: l.cacheFields(f), VariesByEncoding: l.variesByEncoding}, nil, nil
 	case 412:
 		x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: status, Detail: "The file does not meet the request's precondition."})
 		return nil, nil, nil
@@ -49,7 +49,7 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	if status == 200 && f.isSmall() {
 		return wholeResponse(f, l), nil, nil
 	}
-	r := &filter.Response{Status: status, Fields: l.bodyFields(f)}
+	r := &filter.Response{Status: status, Fields: l.bodyFields(f), VariesByEncoding: l.variesByEncoding}
 	if status == 206 {
 		r.Fields = message.Append(r.Fields, "content-range", fmt.Appendf(nil, "bytes %d-%d/%d", part.offset, part.offset+part.length-1, f.size))
 	}
@@ -70,7 +70,7 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 func wholeResponse(f *file, l labels) *filter.Response {
 	shared := f.whole.Load()
 	if shared == nil || shared.labels != l {
-		shared = &sharedResponse{filter.Response{Status: 200, Fields: l.bodyFields(f), Body: f.content}, l}
+		shared = &sharedResponse{filter.Response{Status: 200, Fields: l.bodyFields(f), Body: f.content, VariesByEncoding: l.variesByEncoding}, l}
 		f.whole.Store(shared)
 	}
 	return &shared.Response

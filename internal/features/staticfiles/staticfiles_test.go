@@ -358,3 +358,16 @@ func TestALifetimeFromResponseHeadersDoesNotApplyToErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestAVaryOfTheRouteKeepsAcceptEncodingForPrecompressedFiles(t *testing.T) {
+	t.Parallel()
+	dir := write(t, t.TempDir(), map[string]string{"a.js": "plain", "a.js.gz": "gzipped"})
+	r := route("/", routetable.Files{Dir: dir})
+	r.ResponseHeaders = &routetable.HeaderOps{Set: map[string]string{"Vary": "Origin"}}
+	g := start(t, dataplane.Config{}, dir, r)
+	for _, line := range []string{"Accept-Encoding: gzip", "Accept-Encoding: identity", "Range: bytes=0-1", "If-None-Match: *"} {
+		if got := strings.Join(g.get(t, "/a.js", line).header.Values("vary"), ", "); got != "Origin, Accept-Encoding" {
+			t.Errorf("%s: got Vary %q, want both names", line, got)
+		}
+	}
+}

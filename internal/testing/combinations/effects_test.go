@@ -46,6 +46,10 @@ func opensWebSockets(p *probe) {
 func keepsCookieSessions(p *probe) {
 	first := p.get("private")
 	value := first.setCookies()["affinity"]
+	if p.uses("remove-set-cookie") {
+		p.expect(value == "", "the sticky cookie was not removed")
+		return
+	}
 	p.expect(value != "", "the client got no sticky cookie")
 	p.expect(p.get("fail").setCookies()["affinity"] != "", "the client got no sticky cookie with an error of the service")
 	p.staysAt(first, func(r *request) { r.cookies["affinity"] = value })
@@ -93,14 +97,14 @@ func hashes(setKey func(r *request, key string)) func(*probe) {
 	}
 }
 
-// sparesBackup checks that the backup, $APP3, gets no request while the other endpoints work.
+// sparesBackup checks that $APP3, which is a backup or fails its check, gets no request while the other endpoints work.
 func sparesBackup(p *probe) {
 	requests := 4
 	if p.leftOut {
 		requests = 40 // so that an ordinary endpoint practically always gets a request
 	}
 	for range requests {
-		p.expect("http://"+p.call(p.get("private")).Endpoint != p.mesh.services.expand("$APP3"), "the backup got a request")
+		p.expect("http://"+p.call(p.get("private")).Endpoint != p.mesh.services.expand("$APP3"), "the spare endpoint got a request")
 	}
 }
 
