@@ -89,6 +89,10 @@ race-e2e: ## real processes under the race detector (minutes)
 test-http2: ## the tests with processes that are marked //test:http2, with HTTP/2 clients (minutes)
 	tests=$$(scripts/marked-tests http2 internal/testing/e2e) && MESHGW_HTTP2=1 go test -timeout 30m -run "$$tests" ./internal/testing/e2e
 
+.PHONY: test-release
+test-release: ## the same requests through the newest version in scripts/release and this build; PREVIOUS=PATH saves building it (minutes)
+	PREVIOUS='$(PREVIOUS)' scripts/test-release
+
 # LemonLDAP::NG's portal, and the packages that it only recommends but needs for OpenID Connect.
 LEMONLDAP := liblemonldap-ng-portal-perl libconvert-base32-perl libcrypt-openssl-bignum-perl libemail-sender-perl libgd-securityimage-perl \
 	libimage-magick-perl libio-string-perl libmime-tools-perl libstring-random-perl libunicode-string-perl
@@ -294,7 +298,7 @@ ci-computing:
 	nice $(MAKE) test-dist fuzz-short lint apidiff build cross
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job.
-NIGHTLY := build test-full sim-full test-http2 test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
+NIGHTLY := build test-full sim-full test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
 .PHONY: nightly
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
 	$(MAKE) --keep-going $(NIGHTLY)

@@ -68,10 +68,15 @@ type node struct {
 
 func startMesh(t *testing.T) *mesh {
 	t.Helper()
-	m := &mesh{t: t, provider: startProvider(t), client: &client{t: t, certificates: map[string]tls.Certificate{}, transports: map[way]http.RoundTripper{}}}
-	m.services = startServices(t, m.provider.url)
+	issuer := startProvider(t)
+	return startMeshOf(t, program(t), issuer, startServices(t, issuer.url))
+}
+
+// startMeshOf starts a mesh of the program meshgw, in front of services that other meshes may use too.
+func startMeshOf(t *testing.T, meshgw string, issuer *provider, behind *services) *mesh {
+	t.Helper()
+	m := &mesh{t: t, provider: issuer, services: behind, client: &client{t: t, certificates: map[string]tls.Certificate{}, transports: map[way]http.RoundTripper{}}}
 	dir := t.TempDir()
-	meshgw := program(t)
 	for _, args := range [][]string{{"cert", "ca"}, {"cert", "node", "eu-1"}, {"cert", "node", "us-1"}} {
 		cmd := exec.CommandContext(t.Context(), meshgw, args...)
 		cmd.Dir = dir
