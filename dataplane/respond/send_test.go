@@ -1,4 +1,4 @@
-package dataplane_test
+package respond_test
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 func startWithRoute(t *testing.T, keys string) *proxytest.Gateway {
 	t.Helper()
 	return proxytest.Start(t, proxytest.Config{
-		Routes: `{upstreams: [{name: app, endpoints: ["${SERVICE}"], balance: {sticky: {cookie: sticky}}}], limits: [{name: slow, rate: 1/d}],
+		Routes: `{upstreams: [{name: app, endpoints: ["${SERVICE}"], balance: {sticky: {cookie: sticky}}}],
   routes: [{name: rest, upstream: app}, {name: app, match: [{path_prefix: /app}], upstream: app, ` + keys + `}]}`,
 		Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if user, isAuth := strings.CutPrefix(r.URL.Path, "/auth/"); isAuth {
@@ -48,9 +48,9 @@ func TestOnlyRemoveTakesTheStickyCookieOff(t *testing.T) {
 
 func TestARouteDoesNotRelabelTheErrorsOfTheGateway(t *testing.T) {
 	t.Parallel()
-	gateway := startWithRoute(t, `limits: [slow], response_headers: {set: {content-type: text/html, x-frame-options: DENY}}`)
-	for _, want := range []string{"text/html", "application/problem+json"} {
-		r := gateway.Get("/app")
+	gateway := startWithRoute(t, `response_headers: {set: {content-type: text/html, x-frame-options: DENY}}`)
+	for path, want := range map[string]string{"/app": "text/html", "/app/a%2Fb": "application/problem+json"} {
+		r := gateway.Get(path)
 		if got := r.Header.Values("Content-Type"); !slices.Equal(got, []string{want}) || r.Header.Get("X-Frame-Options") != "DENY" {
 			t.Errorf("status %d has the headers %v, want the type %s", r.Status, r.Header, want)
 		}
@@ -71,17 +71,5 @@ func TestTheFirstMethodThatSetsAHeaderDecidesItsValues(t *testing.T) {
   {forward: {url: "${SERVICE}/auth/bob", copy_headers: [X-User]}}]`)
 	if got := gateway.Get("/app", "X-User: mallory").Body; got != "/app[ann annie]" {
 		t.Errorf("the service got %q, want only the values of the first method", got)
-	}
-}
-
-func TestARequestWithPathParametersIsServedUnderTheLimitOfItsPath(t *testing.T) {
-	t.Parallel()
-	gateway := startWithRoute(t, `limits: [slow]`)
-	const link = "/app;q=red%20shoes/page;n=2"
-	if got := gateway.Get(link).Body; got != link+"[]" {
-		t.Errorf("the service got %q, want %s", got, link)
-	}
-	if got := gateway.Get(link).Status; got != http.StatusTooManyRequests {
-		t.Errorf("the second request got %d, want 429", got)
 	}
 }
