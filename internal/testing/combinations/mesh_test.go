@@ -57,6 +57,8 @@ type mesh struct {
 	provider *provider
 	client   *client
 
+	limits []any // the shared limits that the nodes accept
+
 	built   int    // how many combinations have got an ID
 	preview string // the header value that asks for the table on trial
 }
@@ -100,6 +102,7 @@ func startMeshOf(t *testing.T, meshgw string, issuer *provider, behind *services
 	m.nodes[0] = startNode(t, meshgw, dir, "eu", args)
 	m.nodes[1] = startNode(t, meshgw, dir, "us", append(args, "--join", m.nodes[0].Listen.Gossip))
 	m.putServiceKey()
+	m.chooseLimits()
 	m.nodes[0].Apply(string(m.document(nil)))
 	for _, host := range []string{"open.test", "mirror.test", "pages.test"} {
 		poll.Until(t, "the node in us reaches "+host, func() bool {
@@ -108,6 +111,17 @@ func startMeshOf(t *testing.T, meshgw string, issuer *provider, behind *services
 		})
 	}
 	return m
+}
+
+// chooseLimits leaves out the shared limits whose keys an older release does not know. Validation then objects to the
+// combinations that use these limits.
+func (m *mesh) chooseLimits() {
+	for _, limit := range parse(sharedObjects)["limits"].([]any) {
+		m.limits = append(m.limits, limit)
+		if m.nodes[0].Admin.Validate(m.t.Context(), m.document(nil)) != nil {
+			m.limits = m.limits[:len(m.limits)-1]
+		}
+	}
 }
 
 // putServiceKey stores a credential that all services may get, so that only the route keeps it from most of them.
@@ -172,6 +186,7 @@ func (m *mesh) document(all []*combination) []byte {
 			object{"name": "key-" + user, "identify": object{"api_key_sha256": []string{hash}}})
 	}
 	doc["tenants"] = tenants
+	doc["limits"] = m.limits
 	for _, c := range all {
 		for _, route := range c.routes {
 			doc["routes"] = append(doc["routes"].([]any), route)
