@@ -247,6 +247,17 @@ func (m *Map) Snapshot() (data []byte) {
 	return data
 }
 
+// AppendEntry appends the value or the tombstone of key to data, encoded for Merge. It appends nothing if the key is
+// unknown.
+func (m *Map) AppendEntry(data []byte, key string) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if e, ok := m.entries[key]; ok {
+		return appendRecord(data, e.record(key))
+	}
+	return data
+}
+
 // letOthersIn is called in each step of a loop over many entries, which is allowed while they change. Other
 // calls get the lock now and then: a node that does not send its messages in time would count as failed.
 func (m *Map) letOthersIn(steps *int) {

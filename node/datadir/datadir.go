@@ -132,10 +132,21 @@ func (d *Dir) Unsaved() (why string) {
 
 func (d *Dir) write(name string, data []byte) error {
 	background.Yield()
-	if err := Replace(filepath.Join(d.path, name), data); err != nil {
+	path := filepath.Join(d.path, name)
+	folder := filepath.Dir(path)
+	if filepath.Dir(name) != "." && os.Mkdir(folder, 0o700) == nil { // after another error, Replace fails too
+		if err := syncFolder(d.path); err != nil {
+			return err
+		}
+	}
+	if err := Replace(path, data); err != nil {
 		return err
 	}
-	dir, err := os.Open(d.path)
+	return syncFolder(folder)
+}
+
+func syncFolder(path string) error {
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
@@ -165,6 +176,18 @@ func (d *Dir) WriteKeeping(name string, data []byte) error {
 		_ = os.Rename(path+Previous+".new", path+Previous)
 	}
 	return d.Write(name, data)
+}
+
+// List returns the names of the files in a folder of the directory. A folder that does not exist has no files.
+func (d *Dir) List(folder string) (names []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(d.path, folder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	return names, err
 }
 
 // Exists reports whether a file exists.

@@ -106,7 +106,7 @@ func (f *File) commitAll(batch []*commit) {
 	if len(accepted) == 0 || changes == nil && !f.failed {
 		return
 	}
-	err := f.write(append(f.content.Snapshot(), changes...), nil)
+	err := f.writeChanges(changes)
 	for _, c := range accepted {
 		if err != nil {
 			c.err = fmt.Errorf("%w: %w", ErrUnsaved, err)
@@ -117,4 +117,15 @@ func (f *File) commitAll(batch []*commit) {
 			f.Touch() // the file may have the rejected change
 		}
 	}
+	if f.parts != nil && err == nil && f.saveParts() != nil {
+		f.Touch() // the changes are safe, and Run reports the error
+	}
+}
+
+// writeChanges puts changes on disk that the state does not have yet. The caller holds f.mu.
+func (f *File) writeChanges(changes []byte) error {
+	if f.parts != nil {
+		return f.writePending(changes)
+	}
+	return f.write(append(f.content.Snapshot(), changes...), nil)
 }

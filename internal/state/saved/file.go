@@ -2,7 +2,8 @@
 //
 // A File (file.go) loads, encrypts and writes the copy of one state. It saves changes from other nodes in the
 // background, and a user's change before it is acknowledged (commit.go). A State (state.go) is a replica with
-// its File, and a Map (map.go) is a State with entries that users write and remove.
+// its File, and a Map (map.go) is a State with entries that users write and remove. A large state is saved in
+// parts (parts.go).
 package saved
 
 import (
@@ -57,6 +58,9 @@ type Content struct {
 	// file.
 	Digest func() []byte
 
+	// Records, if not nil, has the state saved in parts. Restore, Irreplaceable and Digest are then not used.
+	Records Records
+
 	// Interval is the shortest time between two writes in the background. Zero means 100 ms.
 	Interval time.Duration
 }
@@ -66,6 +70,9 @@ type Node struct {
 	Dir  Dir
 	Keys Keyring // if nil, the file is not encrypted
 	Log  zerolog.Logger
+
+	// List returns the names of the files in a folder of Dir. It is needed only for Content.Records.
+	List func(folder string) ([]string, error)
 }
 
 // File is the copy of a state on disk. It is safe for concurrent use once Open has returned.
@@ -74,6 +81,7 @@ type File struct {
 	node    Node
 	unsaved chan struct{} // the state may have changed since it was saved
 	mesh    Mesh
+	parts   *parts      // nil if the state is saved as a whole
 	locked  atomic.Bool // there is a file whose key is missing
 	empty   []byte      // the digest of the state before anything was loaded
 
@@ -91,7 +99,11 @@ func NewFile(content Content) *File {
 	if content.Interval == 0 {
 		content.Interval = 100 * time.Millisecond
 	}
-	return &File{content: content, unsaved: make(chan struct{}, 1)}
+	f := &File{content: content, unsaved: make(chan struct{}, 1)}
+	if content.Records != nil {
+		f.parts = newParts()
+	}
+	return f
 }
 
 // IsOpen reports whether Open has been called.
@@ -102,6 +114,10 @@ func (f *File) Open(node Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.node, f.empty = node, f.digest()
+	if f.parts != nil {
+		f.openParts()
+		return nil
+	}
 	data, err := node.Dir.Read(f.content.Name)
 	switch {
 	case err != nil:
@@ -168,6 +184,9 @@ func (f *File) SaveOrRetry() (saved bool) {
 func (f *File) Save() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.parts != nil {
+		return f.saveParts()
+	}
 	digest := f.digest() // before the snapshot, which may be newer
 	if digest != nil && bytes.Equal(digest, f.saved) && f.key == f.primaryKey() {
 		return nil
