@@ -26,7 +26,25 @@ type certificateForgetter interface {
 	ForgetCertificate(name string) (api.ForgottenCertificate, error)
 }
 
+// certificateKeeper is implemented by a Node that can show, retry and import ACME certificates. Errors are *api.Problem.
+type certificateKeeper interface {
+	CertificateStatus(name string) (api.CertificateStatus, error)
+	RetryCertificate(ctx context.Context, name string) (api.CertificateStatus, error)
+	ImportCertificates(certificates []api.CertificateWithKey) ([]api.ImportedCertificate, error)
+}
+
 func (s *Server) addCertificates(get, post func(path string, h handler)) {
+	if node, ok := s.node.(certificateKeeper); ok {
+		get("/v1/certificates/names/{name}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+			return node.CertificateStatus(r.PathValue("name"))
+		})
+		post("/v1/certificates/retry", withBody(func(r *http.Request, ask api.RetryCertificateRequest) (api.CertificateStatus, error) {
+			return node.RetryCertificate(r.Context(), ask.Name)
+		}))
+		post("/v1/certificates/import", withBody(func(_ *http.Request, ask api.ImportCertificatesRequest) ([]api.ImportedCertificate, error) {
+			return node.ImportCertificates(ask.Certificates)
+		}))
+	}
 	if node, ok := s.node.(certificateForgetter); ok {
 		post("/v1/certificates/forget", withBody(func(_ *http.Request, ask api.ForgetCertificateRequest) (api.ForgottenCertificate, error) {
 			return node.ForgetCertificate(ask.Name)

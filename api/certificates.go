@@ -17,6 +17,8 @@ type Certificates struct {
 	Lacking []Certificate `json:"lacking,omitempty"` // A few examples of the certificates that are missing or could not be renewed.
 
 	OnDemand *OnDemandCertificates `json:"on_demand,omitempty"` // The names that get certificates on demand, which the other fields do not count. It is absent if no route has `tls_ask`.
+
+	Unreachable string `json:"unreachable,omitempty"` // Why this node cannot reach the CA. Other nodes request its certificates meanwhile.
 }
 
 // Certificate is the state of the certificate of one name.

@@ -83,6 +83,12 @@ func TestWhatAnOlderNodeCannotDoNamesTheVersionThatCan(t *testing.T) {
 	check("0.4.0", http.StatusNotFound, err)
 	_, err = client.ForgetCertificate(t.Context(), "shop.example")
 	check("0.5.0", http.StatusNotFound, err)
+	_, err = client.CertificateStatus(t.Context(), "shop.example")
+	check("0.6.0", http.StatusNotFound, err)
+	_, err = client.RetryCertificate(t.Context(), "shop.example")
+	check("0.6.0", http.StatusNotFound, err)
+	_, err = client.ImportCertificates(t.Context(), nil)
+	check("0.6.0", http.StatusNotFound, err)
 	if len(*applied) > 0 {
 		t.Errorf("changes were made without an option that was asked for: %q", *applied)
 	}

@@ -16,6 +16,10 @@ type OnDemandCertificates struct {
 	Throttled bool          `json:"throttled,omitempty"` // True if new names have to wait because the mesh has reached `--acme-new-names`.
 	Problem   string        `json:"problem,omitempty"`   // Why this node could not ask the application or accept a name, if that happened in the last five minutes.
 	Examples  []Certificate `json:"examples,omitempty"`  // A few of the failed names.
+
+	Stalled        int       `json:"stalled,omitempty"`         // The number of renewals in a row that were refused or have failed. It is absent unless there are too many for single customers to be the cause.
+	StalledUntil   time.Time `json:"stalled_until,omitzero"`    // When the first of the stalled certificates expires.
+	AccountProblem string    `json:"account_problem,omitempty"` // Why the CA refuses the mesh's account, if it did so in the most recent request.
 }
 
 // Text describes the numbers in a phrase.
@@ -25,6 +29,18 @@ func (c OnDemandCertificates) Text() string {
 		text += "; new names wait, because --acme-new-names is reached"
 	}
 	return text
+}
+
+// Faults describes in sentences what keeps the certificates of all customers from being renewed.
+func (c OnDemandCertificates) Faults() (faults []string) {
+	if c.AccountProblem != "" {
+		faults = append(faults, "the CA refuses the ACME account, so no certificate on demand can be issued or renewed: "+c.AccountProblem)
+	}
+	if c.Stalled > 0 {
+		faults = append(faults, fmt.Sprintf("the last %d renewals of certificates on demand were refused or have failed, and the first of them is valid until %s UTC: "+
+			"check that tls_ask allows your customers' names, and that the CA can reach the nodes", c.Stalled, c.StalledUntil.UTC().Format(time.DateTime)))
+	}
+	return faults
 }
 
 // ForgetCertificateRequest names the certificate to delete.

@@ -62,7 +62,7 @@ func (r Survey) certificates() api.Check {
 		c.Findings = slices.Concat(c.Findings, r.differingCAs(), r.differingKeys(), r.unfinishedRotation(r.failedMembers(r.strays())))
 	}
 	c.Findings = slices.Concat(c.Findings, r.overusedKeys(), r.reloadErrors())
-	c.Notes = append(r.openRPCNotes(), r.onDemandNotes()...)
+	c.Notes = slices.Concat(r.openRPCNotes(), r.onDemandNotes(), r.unreachableCANotes())
 	c.Summary = "gossip is not encrypted; "
 	if r.isEncrypted() {
 		c.Summary = "every node has the same gossip keys; "

@@ -48,6 +48,7 @@ type Facts struct {
 
 	// For the check "certificates".
 	OnDemandNames *api.OnDemandCertificates `json:"on_demand_names,omitempty"` // nil if no route has tls_ask
+	CAUnreachable string                    `json:"ca_unreachable,omitempty"`  // why the node cannot reach the ACME CA
 
 	Certificates []Certificate     `json:"certificates"`
 	Unissued     []api.Certificate `json:"unissued,omitempty"`   // could not be ordered by ACME

@@ -166,6 +166,7 @@ func (s *Store) BeginOnDemand(now time.Time, view View, name string) (begun time
 	begun, ok = s.begin(now, view, name)
 	if c, has := s.Certificate(name); ok && has && c.Refused {
 		c.Refused = false
+		c.RefusedSince = time.Time{}
 		s.put(certificateKind, name, encode(c))
 	}
 	return begun, ok
@@ -200,6 +201,9 @@ func (s *Store) Refuse(now time.Time, name string) {
 	if !ok {
 		s.remove(orderKind, name)
 		return
+	}
+	if c.RefusedSince.IsZero() {
+		c.RefusedSince = now.UTC().Round(0)
 	}
 	c.Refused = true
 	c.Renew = now.Add(min(maxRefusalWait, c.Until.Sub(c.From)/6)).UTC().Round(0)

@@ -1,6 +1,7 @@
 package issuance
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -38,17 +39,31 @@ type View struct {
 
 	// Orders reports whether a node orders certificates for a name; nil = each node for all names.
 	Orders func(node, name string) bool
+
+	// Scopes has what the nodes have reported. If it is nil, all nodes reach the CA.
+	Scopes map[string]Scope
 }
 
 // Owner returns the node that orders the certificate of name (rendezvous hashing): each node
 // gets its share, and a change of the nodes moves only the names of the node that came or went.
-// It is empty if no node orders it.
+// It is empty if no node orders it. A node that cannot reach the CA keeps a name only if no other
+// node can take it over.
 func (v View) Owner(name string) (owner string) {
+	owner = v.first(name, func(string) bool { return true })
+	if !v.Scopes[owner].Unreachable {
+		return owner
+	}
+	substitute := v.first(name, func(node string) bool { return v.Scopes[node].TakesOver && !v.Scopes[node].Unreachable })
+	return cmp.Or(substitute, owner)
+}
+
+// first returns the eligible node with the highest weight for name.
+func (v View) first(name string, isEligible func(node string) bool) (owner string) {
 	var best uint64
 	for _, node := range v.Nodes {
 		weight := xxhash.Sum64String(node + "\x00" + name)
 		first := owner == "" || weight > best || weight == best && node < owner
-		if first && (v.Orders == nil || v.Orders(node, name)) {
+		if first && isEligible(node) && (v.Orders == nil || v.Orders(node, name)) {
 			owner, best = node, weight
 		}
 	}
@@ -56,7 +71,8 @@ func (v View) Owner(name string) (owner string) {
 }
 
 // Plan returns the names that view.Self has to order now, those whose certificate ends first
-// at the beginning, and when to ask again. New names on demand come last, in the order of their requests.
+// at the beginning, and when to ask again. New names on demand follow, in the order of their requests.
+// Names whose last order the CA has refused come last, those with the fewest failures first.
 func (s *Store) Plan(now time.Time, view View, names []string) (due []string, next time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +99,31 @@ func (s *Store) Plan(now time.Time, view View, names []string) (due []string, ne
 	}
 	slices.SortStableFunc(due, func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) })
 	slices.SortFunc(requested, func(a, b string) int { return s.orders[a].Requested.Compare(s.orders[b].Requested) })
-	return append(due, requested...), next
+	due = append(due, requested...)
+	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.orders[a].Failures, s.orders[b].Failures) })
+	return due, next
+}
+
+// NextOrder returns the earliest time at which the owner of name begins its next order. If a limit holds the order
+// back, why describes that limit.
+func (s *Store) NextOrder(now time.Time, view View, name string) (at time.Time, why string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	view.Self = view.Owner(name)
+	at, _ = s.due(now, view, name)
+	at = later(at, now)
+	limits := s.limits(now)
+	held := s.heldUntil(now, view, limits, name)
+	_, known := s.certificates[name]
+	switch {
+	case !held.After(at):
+		return at, ""
+	case limits.full && !known:
+		return held, noRoom
+	case limits.isBudgetSpent(view.NewNames) && s.isNew(name):
+		return held, "the mesh has reached --acme-new-names"
+	}
+	return held, "the CA's rate limit is reached"
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -127,6 +167,9 @@ func (s *Store) due(now time.Time, view View, name string) (at time.Time, own bo
 // once absent nodes are back: the authority may have asked one of them, which could not ask
 // the node that had the answer.
 func (o Order) retry(view View) time.Time {
+	if o.Unreached > 0 && view.Scopes[o.Node].Unreachable && !view.Scopes[view.Self].Unreachable {
+		return time.Time{} // the wait is for the node that has failed, and not for its substitute
+	}
 	if o.Failures == 1 && o.Limit == NoLimit && o.Begun.Before(view.Returned) {
 		return earlier(o.Retry, view.Returned.Add(settleTime))
 	}
@@ -140,34 +183,6 @@ func (s *Store) lastOrder(now time.Time, name string) Order {
 		return o
 	}
 	return Order{}
-}
-
-// limits are the rate limits of the authority that are reached, with their ends.
-type limits struct {
-	account time.Time            // for all names; zero = not reached
-	domains map[string]time.Time // for new names of a domain
-	full    bool                 // there is no room for further names
-
-	newNames int // orders for new names on demand within BudgetWindow
-}
-
-func (s *Store) limits(now time.Time) limits {
-	l := limits{domains: map[string]time.Time{}, full: s.IsFull()}
-	for name, o := range s.orders {
-		l.newNames += o.budgetUsed(now)
-		if o.Limit == NoLimit || !o.Retry.After(now) || o.Begun.After(now.Add(maxSkew)) {
-			continue
-		}
-		switch o.Limit {
-		case NoLimit, NameLimit: // Order.retry has it
-		case AccountLimit:
-			l.account = later(l.account, o.Retry)
-		default:
-			domain := Domain(name)
-			l.domains[domain] = later(l.domains[domain], o.Retry)
-		}
-	}
-	return l
 }
 
 // heldUntil returns until when limits hold back an order for name. A renewal waits only if the

@@ -370,3 +370,35 @@ func TestTheAuthorityMovesARenewal(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANodeThatTakesOverGetsTheNamesOfAnUnreachableNode(t *testing.T) {
+	t.Parallel()
+	view := issuance.View{Nodes: []string{"bad", "new", "old"}}
+	reported := view
+	reported.Scopes = map[string]issuance.Scope{"bad": {TakesOver: true, Unreachable: true}, "new": {TakesOver: true}, "old": {}}
+	for i := range 30 {
+		name := fmt.Sprintf("n%d.example", i)
+		if want := strings.Replace(view.Owner(name), "bad", "new", 1); reported.Owner(name) != want {
+			t.Errorf("%s goes to %s, want %s", name, reported.Owner(name), want)
+		}
+	}
+}
+
+func TestTheAgendaHasOnlyNamesThatAreDueSoon(t *testing.T) {
+	t.Parallel()
+	s := newStore()
+	s.Succeed("a", "shop.example", certificate(noon))
+	listed := []string{"new.example", "shop.example"}
+	check := func(now time.Time, want ...string) {
+		t.Helper()
+		if got := s.Agenda(now, listed); !slices.Equal(got, want) {
+			t.Errorf("at %v: got %v, want %v", now, got, want)
+		}
+	}
+	check(noon, "new.example")
+	s.SetRenewal("shop.example", certificate(noon).Life, noon.Add(time.Minute))
+	check(noon, listed...)
+	s.Succeed("a", "shop.example", certificate(noon))
+	check(noon, "new.example")
+	check(noon.AddDate(0, 0, 60), listed...)
+}

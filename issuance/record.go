@@ -21,6 +21,10 @@ type Life struct {
 
 	OnDemand bool `json:"on_demand,omitempty"` // it was ordered for a name on demand
 	Refused  bool `json:"refused,omitempty"`   // the application has refused its last renewal
+
+	RefusedSince time.Time `json:"refused_since,omitzero"` // when the application first refused the renewal
+	ByPort       bool      `json:"by_port,omitempty"`      // the CA validated the name on port 80 or 443, although DNS-01 is configured
+	Imported     bool      `json:"imported,omitempty"`     // another ACME client obtained it
 }
 
 // Order is the last order for a name. It is replicated as JSON.
@@ -33,6 +37,7 @@ type Order struct {
 	Problem   string    `json:"problem,omitempty"`   // why it failed, a sentence
 	Retry     time.Time `json:"retry,omitzero"`      // no new order before this
 	Limit     Limit     `json:"limit,omitempty"`     // the rate limit because of which the authority refused it
+	Account   bool      `json:"account,omitempty"`   // the authority refused the account, and not the name
 
 	// These fields are set only until the first renewal of a name on demand.
 	Requested time.Time `json:"requested,omitzero"` // when the application last allowed the name at a handshake

@@ -117,6 +117,7 @@ func (s *Store) ForgetReplaced() {
 	for key := range s.records.All() {
 		if strings.HasPrefix(key, s.prefix+replacedKind+"/") {
 			s.records.Delete(key)
+			s.load(key)
 		}
 	}
 }

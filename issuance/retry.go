@@ -13,6 +13,7 @@ type Failure struct {
 	Retry   time.Time // the earliest time for the next order, if the authority named one
 	Limit   Limit     // the rate limit because of which the authority refused the order
 	Refused bool      // the authority answered; else it could not be reached
+	Account bool      // the authority refused the account, and not the name
 }
 
 const (

@@ -16,6 +16,10 @@ type Scope struct {
 
 	// OnDemand means that the node orders names on demand, because its route table has tls_ask.
 	OnDemand bool `json:"on_demand,omitempty"`
+
+	// Unreachable means that the node cannot reach the CA. Its names go to the nodes that have TakesOver.
+	Unreachable bool `json:"unreachable,omitempty"`
+	TakesOver   bool `json:"takes_over,omitempty"`
 }
 
 // Includes reports whether the node orders a certificate for name. words are those of Select

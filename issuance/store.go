@@ -54,12 +54,17 @@ type Store struct {
 	changed func()
 	pieces  pieces
 
+	watch    func(key string) // may be nil
+	received atomic.Uint64    // bytes
+
 	mu           sync.Mutex // guards the rest: decoded records of this authority
 	certificates map[string]Life
 	renewed      map[string]struct{} // names whose certificate has changed since the last call of Renewed
 	orders       map[string]Order
 	scopes       map[string]Scope     // replaced as a whole
 	seen         map[string]time.Time // when each node was last seen
+	agenda       agenda
+	recent       recentOrders
 
 	ends atomic.Pointer[ends] // nil until Clean is called
 }
@@ -78,7 +83,13 @@ func NewStore(directory string, changed func()) *Store {
 func (s *Store) Digest() []byte { return s.records.Summary() }
 
 // Delta implements gossip.State.
-func (s *Store) Delta(digest []byte) ([]byte, error) { return s.records.Missing(digest, partSize) }
+func (s *Store) Delta(digest []byte) ([]byte, error) {
+	s.received.Add(uint64(len(digest)))
+	return s.records.Missing(digest, partSize)
+}
+
+// Received returns the bytes of the changes and summaries that Merge and Delta were called with.
+func (s *Store) Received() uint64 { return s.received.Load() }
 
 // IsCostlyToRepair tells package gossip to wait for changes that are on their way, before it compares summaries.
 func (s *Store) IsCostlyToRepair() bool {
@@ -96,11 +107,17 @@ func (s *Store) Changes(limit int) (data []byte, oversized bool) {
 
 // Merge implements gossip.State.
 func (s *Store) Merge(data []byte) error {
+	s.received.Add(uint64(len(data)))
 	data, err := s.pieces.join(data)
 	if err != nil {
 		return err
 	}
-	changed, err := s.records.Merge(data)
+	return s.merge(data, nil)
+}
+
+// merge merges the records for which keep returns true. keep may be nil.
+func (s *Store) merge(data []byte, keep func(crdt.Entry) bool) error {
+	changed, err := s.records.MergeIf(data, keep)
 	s.mu.Lock()
 	for _, key := range changed {
 		s.load(key)
@@ -119,10 +136,32 @@ func (s *Store) Snapshot() []byte {
 }
 
 // Restore loads a Snapshot.
-func (s *Store) Restore(data []byte) error { return s.Merge(data) }
+func (s *Store) Restore(data []byte) error { return s.merge(data, nil) }
 
-// load decodes the record of a key. The caller holds s.mu.
+// RestoreRecords is like Restore, and also returns the sorted keys of the records in snapshot.
+func (s *Store) RestoreRecords(snapshot []byte) (keys []string, err error) {
+	err = s.merge(snapshot, func(e crdt.Entry) bool {
+		keys = append(keys, e.Key)
+		return true
+	})
+	slices.Sort(keys)
+	return slices.Compact(keys), err
+}
+
+// AppendRecord appends the record of a key to a snapshot, unless the Store has no such record.
+func (s *Store) AppendRecord(snapshot []byte, key string) []byte {
+	return s.records.AppendEntry(snapshot, key)
+}
+
+// Watch has changed called with the key of each record that is written, deleted or dropped. It must be called before
+// the Store is used. changed must not use the Store.
+func (s *Store) Watch(changed func(key string)) { s.watch = changed }
+
+// load decodes the record of a key after it has changed. The caller holds s.mu.
 func (s *Store) load(key string) {
+	if s.watch != nil {
+		s.watch(key)
+	}
 	rest, own := strings.CutPrefix(key, s.prefix)
 	if !own {
 		return
@@ -132,8 +171,11 @@ func (s *Store) load(key string) {
 	case certificateKind:
 		loadInto(s.certificates, name, value, ok)
 		s.renewed[name] = struct{}{}
+		s.updateAgenda(name)
 	case orderKind:
 		loadInto(s.orders, name, value, ok)
+		s.updateAgenda(name)
+		s.recent.update(name, s.orders[name])
 	case scopeKind:
 		s.scopes = maps.Clone(s.scopes)
 		loadInto(s.scopes, name, value, ok)
@@ -155,7 +197,9 @@ func (s *Store) key(kind, name string) string { return s.prefix + kind + "/" + n
 func (s *Store) put(kind, name string, value []byte) (changed bool) {
 	key := s.key(kind, name)
 	changed = s.records.Put(key, 0, value)
-	s.load(key)
+	if changed {
+		s.load(key)
+	}
 	return changed
 }
 
@@ -246,7 +290,7 @@ func (s *Store) begin(now time.Time, view View, name string) (begun time.Time, o
 func (s *Store) Abandon(self string, inProgress func(name string) bool) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name, o := range s.orders {
+	for name, o := range s.recent.orders {
 		if o.Running && o.Node == self && !inProgress(name) {
 			s.put(orderKind, name, encode(Order{Node: self, Failures: o.Failures, Unreached: o.Unreached, Requested: o.Requested}))
 			changed = true
@@ -268,7 +312,7 @@ func (s *Store) Fail(now time.Time, self, name string, begun time.Time, f Failur
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := s.orders[name]
-	o := Order{Node: self, Begun: begun, Failures: last.Failures, Problem: f.Problem, Limit: f.Limit, Requested: last.Requested}
+	o := Order{Node: self, Begun: begun, Failures: last.Failures, Problem: f.Problem, Limit: f.Limit, Account: f.Account, Requested: last.Requested}
 	retry = earlier(f.Retry, now.Add(maxHoldOff))
 	switch {
 	case f.Limit != NoLimit && retry.After(now): // the authority says when, and the name is not at fault
@@ -293,9 +337,42 @@ func (s *Store) RetryNow() {
 	for name, o := range s.orders {
 		if o.Problem != "" && o.Limit == NoLimit {
 			o.Retry = time.Time{}
+			o.Account = false // a name that waits for a handshake would keep reporting it
 			s.put(orderKind, name, encode(o))
 		}
 	}
+}
+
+// RetryUnreached ends the waits of the orders with which self could not reach the authority.
+func (s *Store) RetryUnreached(self string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, o := range s.orders {
+		if o.Node == self && o.Unreached > 0 && !o.Retry.IsZero() {
+			o.Retry = time.Time{}
+			s.put(orderKind, name, encode(o))
+		}
+	}
+}
+
+// RetryName is like RetryNow for one name. A name on demand needs no further handshake, and the application is asked
+// again about a renewal that it has refused.
+func (s *Store) RetryName(now time.Time, name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c, ok := s.Certificate(name); ok && c.Refused {
+		c.Renew = now.UTC().Round(0)
+		s.put(certificateKind, name, encode(c))
+	}
+	o := s.orders[name]
+	if o.Problem == "" {
+		return
+	}
+	o.Parked = false
+	if o.Limit == NoLimit {
+		o.Retry = time.Time{}
+	}
+	s.put(orderKind, name, encode(o))
 }
 
 // LatestRenewal returns when a certificate is renewed whatever the authority says: some suggest times up to

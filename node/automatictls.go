@@ -55,7 +55,7 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	if t.certificates == nil {
 		return
 	}
-	others := certificates.Mesh{Nodes: t.orderingNodes, Ask: t.askChallenge, Ready: serves, AddTXT: txt.Add, RemoveTXT: txt.Remove}
+	others := certificates.Mesh{Nodes: t.orderingNodes, Absent: t.failedNodes, Ask: t.askChallenge, Ready: serves, AddTXT: txt.Add, RemoveTXT: txt.Remove}
 	if t.isShared() {
 		records, nodes, alone := mesh.Synced(certificatesState), mesh.Synced(nodesState), t.self.isAlone()
 		others.Ready = func() bool {
@@ -121,6 +121,16 @@ func (t *automaticTLS) orderingNodes() (names []string, absent int) {
 	}
 	slices.Sort(names)
 	return names, absent
+}
+
+// failedNodes returns the names of the nodes that have failed.
+func (t *automaticTLS) failedNodes() (names []string) {
+	for _, m := range t.mesh.Members() {
+		if m.Status == api.MemberFailed {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // askChallenge calls all other live nodes and returns the first answer to a challenge; empty if

@@ -99,6 +99,7 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 	}
 	if status.Certificates != nil {
 		f.OnDemandNames = status.Certificates.OnDemand
+		f.CAUnreachable = status.Certificates.Unreachable
 	}
 	for _, c := range n.mesh.UnreachableCallers() {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})

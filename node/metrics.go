@@ -57,6 +57,11 @@ func descriptions() map[string]*prometheus.Desc {
 	add("limit_report_age_seconds", "Histogram: age of the usage reports from other nodes, for limit keys whose home is this node.")
 	add("acme_certificates", "Host names that get certificates by ACME. The state is valid, failing (a certificate exists, but could not be renewed) or missing.", "state")
 	add("acme_on_demand_names", "Host names that get certificates on demand. The state is valid, waiting, failed (the last request to the CA failed) or refused (the application no longer allows the name).", "state")
+	add("acme_on_demand_stalled_renewals", "Renewals of certificates on demand that were refused or have failed in a row. It is 0 unless there are too many for single customers to be the cause.")
+	add("acme_on_demand_stalled_expiry_timestamp_seconds", "Earliest expiry of the certificates whose renewals are stalled, as Unix time. It is absent if no renewals are stalled.")
+	add("acme_on_demand_account_refused", "1 if the CA has refused the mesh's account in the most recent request, otherwise 0.")
+	add("acme_unreachable", "1 if this node cannot reach the CA, otherwise 0.")
+	add("acme_gossip_received_bytes_total", "Bytes of gossip about ACME certificates that this node has received, without framing and encryption.")
 	add("certificate_expiry_timestamp_seconds", "Earliest expiry of a certificate for these names, as Unix time. The use is https (certificate files, including the admin port's), acme (only the 1000 certificates that are due first), mesh, mesh_ca, upstream NAME (the certificates of its endpoints) or upstream client NAME.", "use", "names")
 	add("certificate_replace_by_timestamp_seconds", "Deadline for replacing the certificate, as Unix time, derived from its lifetime. An ACME certificate is normally renewed well before this time.", "use", "names")
 	return all
@@ -165,8 +170,22 @@ func (n collector) collectACME(set setter) {
 			for state, names := range map[string]int{"valid": d.Valid, "waiting": d.Waiting, "failed": d.Failed, "refused": d.Refused} {
 				set("acme_on_demand_names", float64(names), state)
 			}
+			set("acme_on_demand_stalled_renewals", float64(d.Stalled))
+			set("acme_on_demand_account_refused", oneIfSet(d.AccountProblem))
+			if d.Stalled > 0 {
+				set("acme_on_demand_stalled_expiry_timestamp_seconds", float64(d.StalledUntil.Unix()))
+			}
 		}
+		set("acme_unreachable", oneIfSet(c.Unreachable))
+		set("acme_gossip_received_bytes_total", float64(n.automatic.certificates.Store().Received()))
 	}
+}
+
+func oneIfSet(problem string) float64 {
+	if problem == "" {
+		return 0
+	}
+	return 1
 }
 
 func (n collector) collectGossip(set setter) {

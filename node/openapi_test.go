@@ -83,11 +83,17 @@ func TestOpenAPIMatchesTheResponseOfEveryCall(t *testing.T) {
 
 	// These calls succeed only after a crash or with an ACME server.
 	needMore := []string{"POST /v1/routes/retry", "GET /v1/certificates/replacement", "POST /v1/certificates/replacement"}
+	needACME := map[string]string{
+		"GET /v1/certificates/names/{name}": "",
+		"POST /v1/certificates/forget":      `{"name": "shop.example"}`,
+		"POST /v1/certificates/retry":       `{"name": "shop.example"}`,
+		"POST /v1/certificates/import":      `{"certificates": []}`,
+	}
 	for _, pattern := range d.described() {
 		if slices.Contains(needMore, pattern) {
 			d.call(pattern, "", http.StatusConflict)
-		} else if pattern == "POST /v1/certificates/forget" {
-			d.call(pattern, `{"name": "shop.example"}`, http.StatusConflict)
+		} else if body, ok := needACME[pattern]; ok {
+			d.call(strings.Replace(pattern, "{name}", "shop.example", 1), body, http.StatusConflict)
 		} else if !d.succeeded[pattern] && !strings.Contains(pattern, "/enrollment/") { // enrollment_test.go makes these calls
 			t.Errorf("%s was never called with success. Add a call to this test, so that its response is checked.", pattern)
 		}

@@ -57,8 +57,9 @@ function draw() {
 function onDemandRows(names) {
   if (!names) return [];
   const counts = `${names.waiting} waiting, ${names.failed} failed, ${names.refused} refused`;
-  const state = [`${names.valid} valid`, names.problem ? "warn" : "good"];
-  return [{ key: "on demand", isProblem: Boolean(names.problem), cells: ["names on demand", "–", state, [counts, names.problem].filter(Boolean).join(" · ")] }];
+  const problems = [names.problem, names.account_problem, names.stalled && `the last ${names.stalled} renewals were refused or have failed`].filter(Boolean);
+  const state = [`${names.valid} valid`, problems.length ? "warn" : "good"];
+  return [{ key: "on demand", isProblem: problems.length > 0, cells: ["names on demand", "–", state, [counts, ...problems].join(" · ")] }];
 }
 
 // spec is missing for a listener of the node's settings, and address for a listener that this node has not opened.

@@ -31,17 +31,17 @@ const (
 func certCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:   "cert",
-		Short: "Create mesh certificates, and replace or forget ACME certificates",
+		Short: "Create mesh certificates, and manage ACME certificates",
 		Long: `cert creates a private CA for a mesh, and a certificate for each node. A certificate is
 valid only for the name of its node. With these certificates, nodes in different regions
 forward requests to each other over mutual TLS.
 
 Do not copy the CA's key to the nodes. Existing files are never overwritten.
 
-'cert replace' and 'cert forget' are unrelated to the mesh CA. They change the HTTPS
-certificates that the nodes obtained by ACME.`,
-		Example: "  meshgw cert ca\n  meshgw cert node eu-1\n  meshgw cert replace",
-	}, certCACommand(), certNodeCommand(), certReplaceCommand(), certForgetCommand())
+'cert ca' and 'cert node' do that. The other commands are unrelated to the mesh CA, and
+manage the HTTPS certificates that the nodes obtain by ACME.`,
+		Example: "  meshgw cert ca\n  meshgw cert node eu-1\n  meshgw cert status shop.example.com",
+	}, certCACommand(), certNodeCommand(), certStatusCommand(), certRetryCommand(), certImportCommand(), certReplaceCommand(), certForgetCommand(), certDowngradeCommand())
 }
 
 func certCACommand() *cobra.Command {

@@ -19,6 +19,9 @@ func printCertificates(w io.Writer, c *api.Certificates, others bool) {
 	if c.OnDemand != nil {
 		printOnDemandCertificates(w, c.OnDemand, c.Local && others)
 	}
+	if c.Unreachable != "" {
+		printf(w, "PROBLEM\tthis node cannot reach the CA: %s\n", c.Unreachable)
+	}
 }
 
 // printOnDemandCertificates prints failed names as plain lines, because a customer's DNS is not a problem of the mesh.
@@ -33,6 +36,9 @@ func printOnDemandCertificates(w io.Writer, c *api.OnDemandCertificates, isUnsha
 	}
 	if c.Problem != "" {
 		printf(w, "PROBLEM\t%s\n", c.Problem)
+	}
+	for _, fault := range c.Faults() {
+		printf(w, "PROBLEM\t%s\n", fault)
 	}
 }
 

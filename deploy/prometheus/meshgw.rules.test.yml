@@ -336,6 +336,46 @@ tests:
               summary: "The acme certificate for a day on node a expires in 2h 0m 0s."
               next: "meshgw doctor says what to renew, and how"
 
+  - interval: 1m
+    input_series:
+      - {series: 'meshgw_acme_on_demand_stalled_renewals{instance="a"}', values: '12x40'}
+      - {series: 'meshgw_acme_on_demand_stalled_renewals{instance="b"}', values: '0x40'}
+      - {series: 'meshgw_acme_on_demand_stalled_expiry_timestamp_seconds{instance="a"}', values: '86700x40'}
+      - {series: 'meshgw_acme_on_demand_stalled_expiry_timestamp_seconds{instance="c"}', values: '2592000x40'}
+      - {series: 'meshgw_acme_on_demand_account_refused{instance="a"}', values: '1x40'}
+      - {series: 'meshgw_acme_on_demand_account_refused{instance="b"}', values: '0x40'}
+      - {series: 'meshgw_acme_unreachable{instance="a"}', values: '1x40'}
+      - {series: 'meshgw_acme_unreachable{instance="b"}', values: '1x10 0x30'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: MeshgwCustomerRenewalsStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "The last 12 renewals of customers' certificates were refused or have failed, as node a sees it."
+              next: "meshgw doctor; check that the tls_ask URL allows your customers' names"
+      - eval_time: 5m
+        alertname: MeshgwCustomerCertificatesExpireSoon
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "Customers' certificates are not being renewed, and the first on node a expires in 1d 0h 0m 0s."
+              next: "meshgw doctor; check that the tls_ask URL allows your customers' names"
+      - eval_time: 5m
+        alertname: MeshgwACMEAccountRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "The CA refuses the ACME account of node a, so customers get no certificates."
+              next: "meshgw doctor shows the CA's reason"
+      - eval_time: 30m
+        alertname: MeshgwCAUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Node a cannot reach the ACME CA."
+              next: "meshgw status on that node shows the reason"
+
   - interval: 15s
     input_series:
       - {series: 'meshgw_gossip_sealed_total{instance="a", key="k"}', values: '1e9+100x80'}

@@ -203,6 +203,38 @@ groups:
           summary: "The {{ $labels.use }} certificate for {{ $labels.names }} on node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           next: "meshgw doctor says what to renew, and how"
 
+      - alert: MeshgwCustomerRenewalsStalled
+        expr: meshgw_acme_on_demand_stalled_renewals > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last {{ $value }} renewals of customers' certificates were refused or have failed, as node {{ $labels.instance }} sees it."
+          next: "meshgw doctor; check that the tls_ask URL allows your customers' names"
+
+      - alert: MeshgwCustomerCertificatesExpireSoon
+        expr: meshgw_acme_on_demand_stalled_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Customers' certificates are not being renewed, and the first on node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          next: "meshgw doctor; check that the tls_ask URL allows your customers' names"
+
+      - alert: MeshgwACMEAccountRefused
+        expr: meshgw_acme_on_demand_account_refused == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The CA refuses the ACME account of node {{ $labels.instance }}, so customers get no certificates."
+          next: "meshgw doctor shows the CA's reason"
+
+      - alert: MeshgwCAUnreachable
+        expr: meshgw_acme_unreachable == 1
+        for: 30m # other nodes take over, and CAs have short outages
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot reach the ACME CA."
+          next: "meshgw status on that node shows the reason"
+
       - alert: MeshgwGossipKeyWorn # half of the safe maximum of AES-GCM for one key
         expr: |
           sum by (key) (meshgw_gossip_sealed_total) > 2^31

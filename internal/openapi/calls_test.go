@@ -325,6 +325,24 @@ func keyCalls() []call {
 			about:    "Delete a certificate that was obtained on demand, on all nodes. The certificate is not revoked.",
 			statuses: statuses{404: "The mesh has no certificate and no request for the name.", 409: "This node gets no certificates by ACME, or a route or `--tls` lists the name.", 507: diskFull},
 		},
+		{
+			pattern: "GET /v1/certificates/names/{name}", id: "getCertificateStatus", result: api.CertificateStatus{}, params: []param{required("name", "The host name.")},
+			about:    "Get the state of the ACME certificate of one name, with the last error and the time of the next attempt.",
+			statuses: statuses{404: "The mesh has no certificate and no request for the name.", 409: "This node gets no certificates by ACME, or has a certificate for the name from a file."},
+		},
+		{
+			pattern: "POST /v1/certificates/retry", id: "retryCertificate", body: api.RetryCertificateRequest{}, result: api.CertificateStatus{},
+			about: "Request the certificate of one name again now, unless a rate limit is reached. The call does not wait for the CA.",
+			statuses: statuses{
+				404: "Neither a route nor `--tls` gets a certificate for the name.", 502: "The `tls_ask` URL did not answer.",
+				409: "This node gets no certificates by ACME, the application does not allow the name, or the mesh has no room for it.",
+			},
+		},
+		{
+			pattern: "POST /v1/certificates/import", id: "importCertificates", body: api.ImportCertificatesRequest{}, result: []api.ImportedCertificate{},
+			about:    "Store existing certificates with their keys on all nodes. The mesh serves them, and renews them by ACME.",
+			statuses: statuses{409: noACME, 422: "A certificate or key is damaged, or there are too many. Nothing was imported.", 507: diskFull},
+		},
 		{pattern: "GET /v1/certificates", id: "listCertificates", result: []api.ServedCertificate{}, about: "List the certificates that this node presents to clients, ordered by when they expire."},
 		{pattern: "GET /v1/certificates/replacement", id: "getCertificateReplacement", result: api.Replacement{}, about: "Get the progress of the last replacement of certificates.", statuses: statuses{409: noACME}},
 	}

@@ -95,3 +95,13 @@ func follow(ctx context.Context, name string, alias func(ctx context.Context, na
 	}
 	return "", fmt.Errorf("the CNAME records of %s do not end", name)
 }
+
+// comesFromWildcard reports whether a wildcard has led the record to another name. Such a CNAME record is meant for
+// visitors, and the CA may not see it or its target. A TXT record at the challenge's own name wins over the wildcard.
+func comesFromWildcard(ctx context.Context, r txtRecord, alias func(ctx context.Context, name string) (string, error)) bool {
+	if r.at == r.name {
+		return false
+	}
+	target, err := follow(ctx, wildcardOver(r.name), alias)
+	return err == nil && target == r.at
+}

@@ -59,16 +59,24 @@ func (routes askRoutes) urlFor(name string) string {
 
 // askURL returns the URL that decides whether name gets a certificate on demand, or the empty string if it gets none.
 // name is in lower case.
-func (n *names) askURL(name string) string { return n.urlIn(n.asks, name) }
+func (n *names) askURL(name string) string {
+	if n.wants(wildcardOver(name)) {
+		return ""
+	}
+	return n.urlIn(n.asks, name)
+}
 
 func (n *names) urlIn(routes askRoutes, name string) string {
 	if routes == nil || !isDomainName(name) || n.wants(name) {
 		return ""
 	}
-	if _, parent, _ := strings.Cut(name, "."); n.wants("*." + parent) {
-		return ""
-	}
 	return routes.urlFor(name)
+}
+
+// wildcardOver returns the wildcard whose certificate would cover name.
+func wildcardOver(name string) string {
+	_, parent, _ := strings.Cut(name, ".")
+	return "*." + parent
 }
 
 // wants reports whether name gets its certificate in advance.

@@ -30,7 +30,7 @@ import (
 )
 
 const (
-	requestTimeout = 30 * time.Second // of one request to the authority
+	requestTimeout = 45 * time.Second // of one request; smallstep validates for up to 30 s before it answers
 	bindingWait    = 30 * time.Second // for the node that opens an account with a binding, before another one does
 	bindingLook    = 2 * time.Second  // between two questions whether it has
 )
@@ -42,10 +42,8 @@ type authority struct {
 	userAgent string
 	transport http.RoundTripper
 	solvers   map[string]acmez.Solver
-	// addressSolvers are for IP addresses, for which there are no DNS records.
-	addressSolvers map[string]acmez.Solver
-	since          func() time.Time // since when certificates belong to the account; nil = always
-	opens          func() bool      // whether this node is the one to open an account with a binding, which can be used once
+	since     func() time.Time // since when certificates belong to the account; nil = always
+	opens     func() bool      // whether this node is the one to open an account with a binding, which can be used once
 
 	mu         sync.Mutex   // guards the fields below; held while the account is registered
 	account    acme.Account // as the authority knows it; no Location = not registered in this run
@@ -67,7 +65,12 @@ func newAuthority(settings config.ACME, userAgent string, solvers map[string]acm
 
 // client returns a client for one order, and what tells how long the authority wants it to wait.
 func (a *authority) client() (*acmez.Client, *retryAfter) {
-	waits := &retryAfter{RoundTripper: &boundedAnswers{RoundTripper: a.transport}}
+	return a.clientThrough(a.transport)
+}
+
+func (a *authority) clientThrough(transport http.RoundTripper) (*acmez.Client, *retryAfter) {
+	transport = &validations{RoundTripper: &boundedAnswers{RoundTripper: transport}, requested: map[string]time.Time{}}
+	waits := &retryAfter{RoundTripper: transport, began: time.Now()}
 	return &acmez.Client{
 		Client: &acme.Client{
 			Directory: a.settings.Directory, UserAgent: a.userAgent, PollTimeout: orderTimeout,
@@ -85,15 +88,23 @@ func (a *authority) order(ctx context.Context, key, name string, previous *x509.
 
 // orderWith is like order, but proves the name with the given solvers.
 func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solver, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
-	client, waits := a.client()
+	line := &contact{RoundTripper: a.transport}
+	ctx, finish := line.watch(ctx)
+	client, waits := a.clientThrough(line)
 	client.ChallengeSolvers = solvers
-	defer func() { retry, err = waits.time(), waits.explain(err) }()
+	defer func() {
+		retry = waits.time()
+		err = finish(waits.explain(err))
+	}()
 	if a.settings.KeyID != "" && !a.opens() {
 		a.awaitAccount(ctx, client.Client, key)
 	}
 	account, err := a.register(ctx, client.Client, key)
 	if err != nil {
 		return c, retry, err
+	}
+	if account.Status != acme.StatusValid {
+		return c, retry, accountError{fmt.Errorf("the account has the status %q", account.Status)}
 	}
 	directory, err := client.GetDirectory(ctx)
 	if err != nil {
@@ -116,9 +127,6 @@ func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solv
 		return c, retry, err
 	}
 	order.Profile = profile
-	if isAddress(name) {
-		client.ChallengeSolvers = a.addressSolvers
-	}
 	if previous != nil && directory.RenewalInfo != "" && len(previous.AuthorityKeyId) > 0 && (a.since == nil || previous.NotBefore.After(a.since())) {
 		order.Replaces = previous // which an authority refuses for certificates of another account, or if it does not know the field
 	}
@@ -210,7 +218,7 @@ func (a *authority) register(ctx context.Context, client *acme.Client, key strin
 		}
 	}
 	if err != nil {
-		return acme.Account{}, fmt.Errorf("register the account: %w", err)
+		return acme.Account{}, accountError{fmt.Errorf("register the account: %w", err)}
 	}
 	a.account, a.accountKey = account, key
 	return account, nil
@@ -266,12 +274,18 @@ func certificateOf(from *acme.Certificate, key *ecdsa.PrivateKey) (issuance.Cert
 	}
 	c := issuance.Certificate{Chain: string(from.ChainPEM), Key: encoded, Life: issuance.Life{From: pair.Leaf.NotBefore, Until: pair.Leaf.NotAfter}}
 	life := c.Until.Sub(c.From)
-	c.Renew = c.Until.Add(-life/3 - mathrand.N(max(life/20, 1))) // spread, so that not all are renewed at once
+	c.Renew = usualRenewal(c.Life)
 	if info := from.RenewalInfo; info != nil && info.HasWindow() {
 		// A certificate that is renewed at once, again and again, would use up the limits.
 		c.Renew = issuance.Between(info.SelectedTime, c.From.Add(life/3), c.LatestRenewal())
 	}
 	return c, nil
+}
+
+// usualRenewal returns a time after about two thirds of a life. It is random, so that not all certificates are renewed at once.
+func usualRenewal(l issuance.Life) time.Time {
+	life := l.Until.Sub(l.From)
+	return l.Until.Add(-life/3 - mathrand.N(max(life/20, 1)))
 }
 
 func newKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
@@ -285,7 +299,7 @@ func newAccountKey() (string, error) {
 	return encodeKey(key)
 }
 
-func encodeKey(key *ecdsa.PrivateKey) (string, error) {
+func encodeKey(key crypto.PrivateKey) (string, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return "", fmt.Errorf("encode key: %w", err)

@@ -1,7 +1,6 @@
 package certificates
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,15 +26,12 @@ import (
 )
 
 const (
-	maxOrders     = 4               // of this node at once
 	orderTimeout  = 9 * time.Minute // less than issuance.MaxOrderTime
 	maxRest       = 30 * time.Second
 	windowRefresh = 6 * time.Hour // between two questions about when to renew a certificate
 	cleanInterval = time.Hour
 	readyInterval = 200 * time.Millisecond
 )
-
-const stateFile = "certificates.snapshot"
 
 // Keyring encrypts what is written to the disk. gossip.Mesh implements it.
 type Keyring interface {
@@ -50,6 +46,8 @@ type Mesh struct {
 	// been absent for less than issuance.Takeover, this one included. They are sorted. absent is how
 	// many of them are absent.
 	Nodes func() (names []string, absent int)
+	// Absent returns the names of the nodes that have failed. It may be nil.
+	Absent func() []string
 	// Ready reports whether this node serves and has the records of the mesh. Before that it must
 	// not order: the authority could not reach it, or another node has ordered already.
 	Ready func() bool
@@ -86,18 +84,20 @@ type Automatic struct {
 	full       bool       // as last logged
 	publishing sync.Mutex // held by publish
 
+	places      places
+	unreachable atomic.Pointer[string] // why this node cannot reach the CA; nil if it can
+
 	// These fields are for names on demand.
-	asker         *asker
-	waiting       chan struct{} // has an element for each handshake that waits
-	demand        atomic.Pointer[api.OnDemandCertificates]
-	isBudgetSpent atomic.Bool
-	stopped       atomic.Bool // Run has ended, so no certificate will arrive
+	asker   *asker
+	waiting chan struct{}                                   // has an element for each handshake that waits
+	demand  atomic.Pointer[func() api.OnDemandCertificates] // computes the summary once; nil if no route has tls_ask
+	stopped atomic.Bool                                     // Run has ended, so no certificate will arrive
 
 	mu      sync.Mutex // guards the fields below
 	view    issuance.View
 	scopes  map[string]issuance.Scope // of view
 	absent  int                       // nodes of view
-	orders  map[string]bool           // in progress at this node
+	away    []string                  // the names of the absent nodes
 	cleaned time.Time
 	asked   map[string]time.Time // when the authority was asked for the renewal of each name
 }
@@ -107,8 +107,8 @@ type Automatic struct {
 func New(cfg *config.Config, build string, now func() time.Time, files func() []*x509.Certificate, log zerolog.Logger) (*Automatic, error) {
 	a := &Automatic{
 		settings: cfg.ACME, selected: cfg.Listen.Automatic, self: cfg.Node.Name, zone: cfg.DNS.Zone, log: log, now: now, files: files,
-		wake:   make(chan struct{}, 1),
-		orders: map[string]bool{}, asked: map[string]time.Time{}, cleaned: now(),
+		wake:  make(chan struct{}, 1),
+		asked: map[string]time.Time{}, cleaned: now(),
 		asker: newAsker(now, log), waiting: make(chan struct{}, maxWaiting),
 	}
 	a.SetRoutes(nil)
@@ -117,14 +117,15 @@ func New(cfg *config.Config, build string, now func() time.Time, files func() []
 		loop.Wake(a.wake)
 		a.file.Touch()
 	})
-	a.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: a.store.Snapshot, Restore: a.store.Restore, Merge: a.store.Merge, Digest: a.store.Digest})
+	a.file = newFile(a.store)
 	a.publish()
 	solvers, err := a.solvers()
 	if err == nil {
 		a.authority, err = newAuthority(cfg.ACME, "meshgw/"+build, solvers)
 	}
 	if err == nil {
-		a.authority.profile, a.authority.opens, a.authority.addressSolvers = cfg.ACME.Profile, a.ownsAccount, a.ownSolvers()
+		a.authority.profile = cfg.ACME.Profile
+		a.authority.opens = a.ownsAccount
 	}
 	return a, err
 }
@@ -154,7 +155,7 @@ func (a *Automatic) ownSolvers() map[string]acmez.Solver {
 // Open loads the certificates of earlier runs from dir, where they are kept from then on. It
 // has to be called before Run.
 func (a *Automatic) Open(dir *datadir.Dir, keys Keyring) {
-	if err := a.file.Open(saved.Node{Dir: dir, Keys: keys, Log: a.log}); err != nil {
+	if err := a.file.Open(saved.Node{Dir: dir, Keys: keys, Log: a.log, List: dir.List}); err != nil {
 		dir.SetAside(stateFile, err)
 	}
 	damaged := a.publish()
@@ -223,6 +224,7 @@ func (a *Automatic) Run(ctx context.Context) {
 	defer a.stopped.Store(true)
 	running.Go(func() { a.file.Run(ctx) })
 	running.Go(func() { a.followWindows(ctx) })
+	running.Go(func() { a.probeAuthority(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -246,7 +248,7 @@ func (a *Automatic) Run(ctx context.Context) {
 }
 
 // restAfter returns how long to rest after work that has begun then, which takes longer the more
-// names there are: nine times as long, so that it uses at most a tenth of the time.
+// names are due: nine times as long, so that it uses at most a tenth of the time.
 func restAfter(began time.Time) time.Duration { return min(9*time.Since(began), maxRest) }
 
 // publish serves certificates that have changed. It returns the names of those that are damaged.
@@ -273,9 +275,14 @@ func (a *Automatic) look(now time.Time) issuance.View {
 	if a.mesh.Push != nil {
 		nodes, absent = a.mesh.Nodes()
 	}
+	var away []string
+	if absent > 0 && a.mesh.Absent != nil {
+		away = a.mesh.Absent()
+	}
 	names := a.names.Load()
 	own := scopeOf(a.selected, a.files(), a.settings.DNS != "")
 	own.OnDemand = names.asks != nil
+	own.Unreachable = a.unreachable.Load() != nil
 	if a.store.SetScope(a.self, own) {
 		a.push()
 	}
@@ -291,6 +298,8 @@ func (a *Automatic) look(now time.Time) issuance.View {
 		a.view.Returned = now
 	}
 	a.view.Self, a.view.Nodes, a.scopes, a.absent = a.self, nodes, scopes, absent
+	a.away = away
+	a.view.Scopes = scopes
 	a.view.NewNames = a.settings.NewNames
 	a.view.Orders = func(node, name string) bool {
 		scope, reported := scopes[node]
@@ -314,14 +323,15 @@ func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (n
 	now := a.now()
 	names := a.names.Load()
 	view := a.look(now)
-	onDemand := a.surveyDemand(now, names)
+	candidates := a.candidates(now, names)
+	a.resetDemandStatus(names)
 	switch {
 	case len(names.wanted) == 0 && names.asks == nil:
 		return now.Add(time.Minute)
 	case !a.mesh.Ready():
 		return now.Add(readyInterval)
 	}
-	if a.store.Abandon(a.self, a.isOrdering) {
+	if a.store.Abandon(a.self, a.places.has) {
 		a.push()
 	}
 	a.clean(now)
@@ -334,51 +344,43 @@ func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (n
 	if key == "" {
 		return now.Add(time.Second)
 	}
-	due, next := a.store.Plan(now, view, append(onDemand, names.wanted...))
+	due, next := a.store.Plan(now, view, candidates)
+	isWaiting := false // a name that has not failed waits for a place
 	for _, name := range due {
-		if address := a.orderURL(names, name); address != "" {
-			a.beginOnDemand(ctx, running, key, name, address)
+		if a.places.has(name) {
 			continue
 		}
-		if !a.reserve(name, maxOrders) {
+		o := a.newOrder(now, names, key, name)
+		if o.lane.hasFailed && isWaiting {
+			break // the plan has the failed names last
+		}
+		if !a.places.reserve(name, o.lane) {
+			isWaiting = isWaiting || !o.lane.hasFailed
 			continue
 		}
-		begun, ok := a.store.Begin(now, view, name)
-		if !ok {
-			a.release(name)
-			continue
-		}
-		a.push()
 		running.Go(func() {
 			defer loop.Wake(a.wake)
-			defer a.release(name)
-			a.order(ctx, key, name, begun, false)
+			defer a.places.release(name)
+			a.place(ctx, o)
 		})
 	}
 	return next
 }
 
-// reserve reports whether an order for name may begin, which requires fewer than limit orders in progress.
-func (a *Automatic) reserve(name string, limit int) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.orders[name] || len(a.orders) >= limit {
-		return false
+// candidates returns the names that may need an order. It also deletes the refused names whose certificates have expired.
+func (a *Automatic) candidates(now time.Time, n *names) (candidates []string) {
+	for _, name := range a.store.Agenda(now, n.wanted) {
+		switch d := a.store.Demand(now, name); {
+		case n.wants(name):
+			candidates = append(candidates, name)
+		case d.Life.Refused && !now.Before(d.Life.Until):
+			a.store.Expire(now, name)
+			a.recordsChanged()
+		case (d.HasCertificate() || d.Pending) && a.orderURL(n, name) != "":
+			candidates = append(candidates, name)
+		}
 	}
-	a.orders[name] = true
-	return true
-}
-
-func (a *Automatic) isOrdering(name string) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.orders[name]
-}
-
-func (a *Automatic) release(name string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.orders, name)
+	return candidates
 }
 
 // accountKey returns the key of the mesh's account. One node makes it; until it has arrived
@@ -400,48 +402,8 @@ func (a *Automatic) accountKey() string {
 
 // ownsAccount reports whether this node is the one that opens the account.
 func (a *Automatic) ownsAccount() bool {
-	return (issuance.View{Nodes: a.lastView().Nodes}).Owner("") == a.self
-}
-
-// order orders the certificate of a name and records the result.
-func (a *Automatic) order(ctx context.Context, key, name string, begun time.Time, onDemand bool) {
-	limited, cancel := context.WithTimeout(ctx, orderTimeout)
-	defer cancel()
-	var previous *x509.Certificate
-	if old := a.serving.get(name); old != nil && a.store.Failures(name) == 0 {
-		previous = old.Leaf // the authority refuses this if it does not know the old one any more
-	}
-	solvers := a.authority.solvers
-	if onDemand {
-		solvers = a.ownSolvers() // the mesh cannot write to a customer's DNS zone
-	}
-	c, retry, err := a.authority.orderWith(limited, solvers, key, name, previous)
-	c.Ordered = begun
-	if err != nil && ctx.Err() != nil {
-		return // the node is stopping: another one, or the next run, orders again
-	}
-	switch {
-	case err != nil:
-		failure := failureOf(err, name, retry)
-		if a.settings.DNS == meshDNS && !onDemand {
-			failure.Problem = cmp.Or(explainMeshDNS(err, name, a.zone), failure.Problem)
-		}
-		next := a.store.Fail(a.now(), a.self, name, begun, failure)
-		a.log.Warn().Str("name", name).Str("reason", failure.Problem).Time("retry", next).Msg("got no certificate")
-	case a.keep(name, c, onDemand):
-		a.log.Info().Str("name", name).Time("until", c.Until).Time("renew", c.Renew).Msg("got a certificate")
-	}
-	a.file.Touch()
-	a.push()
-}
-
-// keep stores a new certificate. It returns false if the name was forgotten during the order.
-func (a *Automatic) keep(name string, c issuance.Certificate, onDemand bool) bool {
-	if onDemand {
-		return a.store.SucceedOnDemand(a.self, name, c)
-	}
-	a.store.Succeed(a.self, name, c)
-	return true
+	view := a.lastView()
+	return (issuance.View{Nodes: view.Nodes, Scopes: view.Scopes}).Owner("") == a.self
 }
 
 func (a *Automatic) push() {

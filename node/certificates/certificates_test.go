@@ -75,7 +75,6 @@ func selfSigned(t *testing.T, name string) issuance.Certificate {
 
 func TestRenewalIsAfterTwoThirdsOfTheLifeOrWhenTheAuthorityWants(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
 	c := selfSigned(t, "shop.example")
 	if after := c.Renew.Sub(c.From); after < 55*day || after > 60*day {
 		t.Errorf("renewed after %v", after)

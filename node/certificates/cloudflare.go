@@ -17,6 +17,7 @@ import (
 	"github.com/libdns/libdns"
 	"github.com/miekg/dns"
 
+	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 
@@ -26,11 +27,17 @@ const cloudflareDNS = "cloudflare"
 const (
 	cloudflareTTL      = time.Minute // the shortest that every plan allows
 	maxCloudflareError = 500         // bytes of a response that an error quotes
+
+	cloudflareRetries = 3                      // of a request after a 429, a 5xx or a lost connection
+	cloudflareBackoff = 500 * time.Millisecond // before the first retry, and twice as long before each further retry
+	maxCloudflareWait = 10 * time.Second       // an order does not hold its place for a longer Retry-After
+	cloudflareBlock   = 5 * time.Minute        // for which Cloudflare blocks a token that exceeds the rate limit
 )
 
 // Error codes of Cloudflare's API.
 const (
-	codeInvalidHeaders  = 6003 // the credential does not have the form of a token, for example a Global API Key
+	codeInvalidHeaders  = 6003  // the credential does not have the form of a token, for example a Global API Key
+	codeAliasExists     = 81053 // the name has a CNAME record
 	codeRecordExists    = 81057
 	codeIdenticalRecord = 81058
 )
@@ -38,6 +45,7 @@ const (
 var (
 	errUnknownZone  = errors.New("the token sees no zone for this name: it needs the permission Zone / Zone / Read, and the zone must be at Cloudflare")
 	errRecordExists = errors.New("the record exists already")
+	errAliasExists  = errors.New("the name has a CNAME record")
 )
 
 // cloudflareRecords implements txtRecords with Cloudflare's API.
@@ -110,20 +118,13 @@ func (c *cloudflareRecords) alias(ctx context.Context, name string) (string, err
 
 // add appends one value. A wildcard and its bare domain need two values under the same name.
 func (c *cloudflareRecords) add(ctx context.Context, r txtRecord) error {
-	err := c.addAt(ctx, r, r.at)
-	if errors.Is(err, errUnknownZone) && c.hasWildcardAlias(ctx, r.name) {
-		return c.addAt(ctx, r, r.name) // a record of its own takes precedence over the wildcard
+	if comesFromWildcard(ctx, r, c.alias) {
+		err := c.addAt(ctx, r, r.name)
+		if !errors.Is(err, errUnknownZone) && !errors.Is(err, errAliasExists) { // otherwise only the target can have the record
+			return err
+		}
 	}
-	return err
-}
-
-// hasWildcardAlias reports whether the CNAME record of name comes from a wildcard. Such a record usually leads to a load
-// balancer, and is not meant to delegate challenges.
-func (c *cloudflareRecords) hasWildcardAlias(ctx context.Context, name string) bool {
-	_, parent, _ := strings.Cut(name, ".")
-	own, _ := c.alias(ctx, name)
-	wildcard, _ := c.alias(ctx, "*."+parent)
-	return own != "" && own == wildcard
+	return c.addAt(ctx, r, r.at)
 }
 
 // addAt makes the record under the name at, in the first zone that the token sees.
@@ -195,12 +196,29 @@ func (c *cloudflareRecords) hasSOA(ctx context.Context, name string) bool {
 // cloudflareClient sends the library's requests. It turns a failed response into an error that says what the token lacks.
 type cloudflareClient struct{ transport http.RoundTripper }
 
-// Do implements cloudflare.HTTPClient.
+// Do implements cloudflare.HTTPClient. It repeats a request while the API is busy or unavailable. That is safe for a new
+// record too, because the API refuses a duplicate.
 func (c cloudflareClient) Do(request *http.Request) (*http.Response, error) {
+	for attempt := 0; ; attempt++ {
+		response, err := c.send(request, attempt == cloudflareRetries)
+		outage, isOutage := errors.AsType[providerOutageError](err)
+		pause := max(cloudflareBackoff<<attempt, time.Until(outage.retry))
+		if !isOutage || attempt == cloudflareRetries || pause > maxCloudflareWait || !loop.Pause(request.Context(), pause) {
+			return response, err
+		}
+	}
+}
+
+// send makes one attempt. If the last attempt gets a 429 without Retry-After, the token is taken to be blocked.
+func (c cloudflareClient) send(request *http.Request, isLast bool) (*http.Response, error) {
+	request = request.Clone(request.Context())
+	if request.GetBody != nil {
+		request.Body, _ = request.GetBody() // the body is in memory
+	}
 	client := http.Client{Transport: &boundedAnswers{RoundTripper: c.transport}, Timeout: requestTimeout}
 	response, err := client.Do(request)
 	if err != nil {
-		return nil, withoutURL(err) // with the URL it would count as an unreachable CA, and be retried within seconds
+		return nil, providerOutageError{error: withoutURL(err)}
 	}
 	if response.StatusCode < http.StatusBadRequest {
 		return response, nil
@@ -208,9 +226,21 @@ func (c cloudflareClient) Do(request *http.Request) (*http.Response, error) {
 	defer func() { _ = response.Body.Close() }()
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxCloudflareError))
 	answer := fmt.Sprintf("status %d: %s", response.StatusCode, strings.Join(strings.Fields(string(body)), " "))
+	isLimited := response.StatusCode == http.StatusTooManyRequests
+	if isLimited || response.StatusCode == http.StatusRequestTimeout || response.StatusCode >= http.StatusInternalServerError {
+		outage := providerOutageError{error: errors.New(answer)}
+		if pause, ok := pauseOf(response); ok {
+			outage.retry = time.Now().Add(min(pause, maxBusy))
+		} else if isLimited && isLast {
+			outage.retry = time.Now().Add(cloudflareBlock)
+		}
+		return nil, outage
+	}
 	switch code := errorCode(body); {
 	case code == codeRecordExists || code == codeIdenticalRecord:
 		return nil, errRecordExists
+	case code == codeAliasExists:
+		return nil, errAliasExists
 	case code == codeInvalidHeaders:
 		return nil, fmt.Errorf("the token is not a valid API token, and a Global API Key does not work (%s)", answer)
 	case response.StatusCode != http.StatusUnauthorized && response.StatusCode != http.StatusForbidden:

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -138,7 +140,7 @@ func TestCloudflareKeepsTwoValuesUnderOneNameAndDeletesEach(t *testing.T) {
 		"shop.example": "_acme-challenge.shop.example", "www.shop.example": "_acme-challenge.www.shop.example", "other.example": "other.acme.shop.example",
 		"app.vpn.shop.example": "_acme-challenge.app.vpn.shop.example", // the resolver has a private zone
 		"hosted.shop.example":  "_acme-challenge.hosted.shop.example",  // a wildcard CNAME leads to another provider
-		"own.shop.example":     "shop.example",                         // a wildcard CNAME stays in the zone
+		"own.shop.example":     "_acme-challenge.own.shop.example",     // a wildcard CNAME stays in the zone
 	} {
 		for _, unquotes := range []bool{false, true} {
 			mock := &cloudflareMock{unquotes: unquotes}
@@ -204,6 +206,67 @@ func TestACloudflareTokenFileHasOnlyTheToken(t *testing.T) {
 		_, err := newDNSSolver(cloudflareDNS, write(t, "token", content, 0o600), 0)
 		if err == nil || !strings.Contains(err.Error(), "only the API token") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v", content, err)
+		}
+	}
+}
+
+// busyAPI answers the first requests with an error.
+type busyAPI struct {
+	http.RoundTripper
+
+	status, times int
+	retryAfter    string
+}
+
+func (b *busyAPI) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodPost || b.times == 0 {
+		return b.RoundTripper.RoundTrip(r)
+	}
+	b.times--
+	_, _ = io.Copy(io.Discard, r.Body)
+	response := jsonResponse(b.status, "text/html", "busy")
+	response.Header.Set("Retry-After", b.retryAfter)
+	return response, nil
+}
+
+func TestCloudflareIsAskedAgainWhenItIsBusy(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		api         busyAPI
+		took, retry time.Duration // retry is negative if the record is made
+	}{
+		{busyAPI{status: http.StatusBadGateway, times: 1}, 500 * time.Millisecond, -1},
+		{busyAPI{status: http.StatusTooManyRequests, times: 1, retryAfter: "3"}, 3 * time.Second, -1},
+		{busyAPI{status: http.StatusTooManyRequests, times: 1, retryAfter: "120"}, 0, 2 * time.Minute},
+		{busyAPI{status: http.StatusTooManyRequests, times: 9}, 3500 * time.Millisecond, 5 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			mock := new(cloudflareMock)
+			s := cloudflareSolver(t, write(t, "token", "full", 0o600), mock)
+			tt.api.RoundTripper = mock
+			s.records.(*cloudflareRecords).transport = &tt.api
+			began := time.Now()
+			err := s.Present(t.Context(), challengeFor("shop.example", "key"))
+			if took := time.Since(began); took != tt.took || (err == nil) != (tt.retry < 0) {
+				t.Fatalf("status %d: got %v after %v, want %v", tt.api.status, err, took, tt.took)
+			}
+			if err == nil {
+				return
+			}
+			if f := failureOf(err, "shop.example", time.Time{}); f.Refused || time.Until(f.Retry) != tt.retry {
+				t.Errorf("status %d: got %+v, want a retry after %v", tt.api.status, f, tt.retry)
+			}
+		})
+	}
+}
+
+func TestAMissingTXTRecordIsNotReportedAsAMissingAddress(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{acme.ProblemTypeDNS, acme.ProblemTypeUnauthorized} {
+		authorization := acme.Authorization{Challenges: []acme.Challenge{{Type: acme.ChallengeTypeDNS01, Error: &acme.Problem{}}}}
+		f := failureOf(acme.Problem{Type: kind, Resource: authorization}, "*.shop.example", time.Time{})
+		if !strings.Contains(f.Problem, "TXT record at _acme-challenge.shop.example") || f.Account {
+			t.Errorf("%s: got %+v", kind, f)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +24,51 @@ const maxProblem = 1000
 
 // failureOf describes why an order for name has failed. retry is what the authority asked for.
 func failureOf(err error, name string, retry time.Time) issuance.Failure {
+	f := describe(err, name, retry)
+	if _, ok := errors.AsType[unreachedError](err); ok {
+		f.Refused = false
+	}
+	if outage, ok := errors.AsType[providerOutageError](err); ok {
+		f.Refused = false
+		f.Retry = outage.retry
+	}
+	f.Account = f.Refused && f.Limit == issuance.NoLimit && concernsAccount(err)
+	return f
+}
+
+// accountError is an error of the mesh's account, which no other name would escape.
+type accountError struct{ error }
+
+func (e accountError) Unwrap() error { return e.error }
+
+// providerOutageError means that the DNS provider is unavailable for now.
+type providerOutageError struct {
+	error
+
+	retry time.Time // when the provider accepts requests again; zero if it has not said so
+}
+
+func concernsAccount(err error) bool {
+	if _, ok := errors.AsType[accountError](err); ok {
+		return true
+	}
+	problem, _ := errors.AsType[acme.Problem](err)
+	switch problem.Type {
+	case acme.ProblemTypeUnauthorized, acme.ProblemTypeAccountDoesNotExist, acme.ProblemTypeExternalAccountRequired, acme.ProblemTypeUserActionRequired:
+		_, validated := problem.Resource.(acme.Authorization)
+		return !validated
+	}
+	return false
+}
+
+// concernsTXT reports whether the failed challenge of a problem is DNS-01.
+func concernsTXT(problem acme.Problem) bool {
+	authorization, _ := problem.Resource.(acme.Authorization)
+	return slices.ContainsFunc(authorization.Challenges, func(c acme.Challenge) bool { return c.Error != nil && c.Type == acme.ChallengeTypeDNS01 })
+}
+
+// describe is failureOf for the errors of the CA and of the connection to it.
+func describe(err error, name string, retry time.Time) issuance.Failure {
 	f := issuance.Failure{Refused: true, Retry: retry}
 	problem, ok := errors.AsType[acme.Problem](err)
 	if !ok {
@@ -62,6 +108,10 @@ func failureOf(err error, name string, retry time.Time) issuance.Failure {
 		why = "a CAA record in DNS forbids this CA to issue for " + name
 	case acme.ProblemTypeRejectedIdentifier:
 		why = "the CA issues no certificates for " + name
+	}
+	if concernsTXT(problem) && problem.Type != acme.ProblemTypeCAA && f.Refused {
+		why = "the CA does not find the challenge's TXT record at _acme-challenge." + strings.TrimPrefix(name, "*.") +
+			": check that the record is made in the public zone, or raise --acme-dns-wait"
 	}
 	f.Problem = oneLine(why + " (" + problem.Detail + ")")
 	return f
@@ -106,6 +156,9 @@ const (
 	maxBusy = time.Hour        // that an authority out of service is left alone, whatever it asks for
 	minPoll = time.Second      // between two questions about an order,
 	maxPoll = 10 * time.Second // where authorities ask for up to a day
+
+	// pollShare makes the pause between two questions this part of the order's age, because many orders may be waiting.
+	pollShare = 4
 )
 
 // errOutage marks the failures of orders after an answer that says that the authority, or what is in
@@ -116,6 +169,8 @@ var errOutage = errors.New("the CA is unavailable")
 // report, and bounds how long acmez waits between two questions about an order.
 type retryAfter struct {
 	http.RoundTripper
+	began time.Time // of the order; if zero, acmez keeps its own interval
+
 	mu     sync.Mutex // guards the fields below
 	until  time.Time
 	outage bool // by the last answer
@@ -134,6 +189,10 @@ func (r *retryAfter) RoundTrip(request *http.Request) (*http.Response, error) {
 	switch {
 	case response.StatusCode/100 == 2:
 		response.Header.Del("Retry-After") // acmez gives up at one that it can't read
+		if slower := time.Since(r.began) / pollShare; !ok && !r.began.IsZero() && slower >= minPoll {
+			pause = slower
+			ok = true
+		}
 		if ok {
 			pause = min(max(pause, minPoll), maxPoll)
 			response.Header.Set("Retry-After", strconv.Itoa(int(pause/time.Second)))

@@ -122,12 +122,9 @@ func isWildcard(name string) bool { return strings.HasPrefix(name, "*.") }
 
 // scopeOf returns what a node reports of the names for which it orders certificates.
 func scopeOf(setting []string, files []*x509.Certificate, byDNS bool) issuance.Scope {
-	scope := issuance.Scope{Select: lowered(setting), DNS: byDNS, Replaces: true}
+	scope := issuance.Scope{Select: lowered(setting), DNS: byDNS, Replaces: true, TakesOver: true}
 	for _, file := range files {
-		scope.Files = append(scope.Files, file.DNSNames...)
-		for _, address := range file.IPAddresses {
-			scope.Files = append(scope.Files, address.String())
-		}
+		scope.Files = append(scope.Files, namesOf(file)...)
 	}
 	scope.Files = lowered(scope.Files)
 	return scope

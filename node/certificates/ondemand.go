@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -23,7 +22,6 @@ const (
 	freshRequest  = time.Minute     // for this long, the answer at the handshake also holds for the order
 	accountWait   = 5 * time.Second // for the account key of the responsible node; no order begins earlier anyway
 	maxDemandRest = 2 * time.Second // between two plans, because a handshake at any node may wait for the next plan
-	maxExamples   = 5               // of failed names in the status
 )
 
 // AskThrough sets the transport for the calls of tls_ask URLs. It has to be called before the first handshake.
@@ -51,6 +49,7 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 		return nil
 	}
 	for !a.stopped.Load() {
+		canBegin := a.canBegin(name, end) // before the state is read, because the name's own order may spend the budget
 		d = a.store.Demand(a.now(), name)
 		if d.HasCertificate() {
 			a.publish() // Run may be resting
@@ -59,7 +58,7 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 			return c
 		}
 		hasBegun := !d.Order.Begun.IsZero() && d.Order.Problem == ""
-		isComing := d.HasCertificate() || d.Pending && d.Order.Retry.Before(end) && (hasBegun || !a.isBudgetSpent.Load())
+		isComing := d.HasCertificate() || (d.Pending && (hasBegun || canBegin))
 		if !isComing || !loop.Pause(ctx, handshakePoll) {
 			break
 		}
@@ -67,14 +66,44 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 	return nil
 }
 
+// canBegin reports whether the order for name can begin before end, as far as this node knows.
+func (a *Automatic) canBegin(name string, end time.Time) bool {
+	view := a.lastView()
+	next, _ := a.store.NextOrder(a.now(), view, name)
+	return next.Before(end) && a.ownerProblem(view, name) == ""
+}
+
+// ownerProblem returns why the node that is responsible for name cannot order now, or the empty string.
+func (a *Automatic) ownerProblem(view issuance.View, name string) string {
+	owner := view.Owner(name)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case slices.Contains(a.away, owner):
+		return "node " + owner + " has failed, and another node takes over after two minutes"
+	case view.Scopes[owner].Unreachable:
+		return "node " + owner + " cannot reach the CA, and no other node can take over"
+	}
+	return ""
+}
+
 func normalName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
 
 // orderURL is like names.askURL, but also has a URL for a name whose certificate on demand is only renewed.
 func (a *Automatic) orderURL(n *names, name string) string {
 	if a.serving.isOnDemand(name) {
-		return n.urlIn(n.renews, name)
+		return a.renewalURL(n, name)
 	}
 	return n.askURL(name)
+}
+
+// renewalURL returns the URL that decides about the renewal of a certificate on demand. A route's wildcard ends the
+// renewals only when it has a certificate, which it cannot get in a customer's zone.
+func (a *Automatic) renewalURL(n *names, name string) string {
+	if wildcard := wildcardOver(name); n.wants(wildcard) && a.serving.has(wildcard) {
+		return ""
+	}
+	return n.urlIn(n.renews, name)
 }
 
 // replacesWildcard reports whether a name gets a certificate on demand in place of a wildcard certificate. The mesh stops
@@ -124,115 +153,16 @@ func (a *Automatic) parseOnDemand(name string) *tls.Certificate {
 	return nil
 }
 
-// beginOnDemand starts orderOnDemand if there is room for another order. New names leave room for a renewal.
-func (a *Automatic) beginOnDemand(ctx context.Context, running *sync.WaitGroup, key, name, address string) {
-	limit := maxOrders
-	if !a.serving.has(name) {
-		limit--
-	}
-	if !a.reserve(name, limit) {
-		return
-	}
-	running.Go(func() {
-		defer loop.Wake(a.wake)
-		defer a.release(name)
-		a.orderOnDemand(ctx, key, name, address)
-	})
-}
-
-// orderOnDemand orders the certificate of a name on demand that is due, unless the application refuses the name now.
-func (a *Automatic) orderOnDemand(ctx context.Context, key, name, address string) {
-	d := a.store.Demand(a.now(), name)
-	mustAsk := d.HasCertificate() || a.now().Sub(d.Order.Requested) > freshRequest
-	if mustAsk && a.asker.ask(ctx, address, name) == refused {
-		a.store.Refuse(a.now(), name)
+// isStillAllowed asks the application before an order on demand, unless it has just allowed the name. It records a refusal.
+func (a *Automatic) isStillAllowed(ctx context.Context, o order) bool {
+	mustAsk := o.before.HasCertificate() || a.now().Sub(o.before.Order.Requested) > freshRequest
+	if mustAsk && a.asker.ask(ctx, o.askURL, o.name) == refused {
+		a.store.Refuse(a.now(), o.name)
 		a.recordsChanged()
-		a.log.Info().Str("name", name).Msg("the application no longer allows a name, so no certificate is requested for it")
-		return
+		a.log.Info().Str("name", o.name).Msg("the application no longer allows a name, so no certificate is requested for it")
+		return false
 	}
-	if ctx.Err() != nil {
-		return
-	}
-	if begun, ok := a.store.BeginOnDemand(a.now(), a.lastView(), name); ok {
-		a.push()
-		a.order(ctx, key, name, begun, true)
-	}
-}
-
-// surveyDemand returns the names on demand that may need an order, and updates their summary for the status. It also
-// deletes the refused names whose certificates have expired.
-func (a *Automatic) surveyDemand(now time.Time, n *names) (candidates []string) {
-	var ended []string
-	var summary api.OnDemandCertificates
-	a.store.EachDemand(now, func(d issuance.Demand) {
-		switch {
-		case d.Life.Refused && !now.Before(d.Life.Until) && !n.wants(d.Name):
-			ended = append(ended, d.Name)
-		case a.orderURL(n, d.Name) != "":
-			countDemand(&summary, now, d)
-			if d.HasCertificate() || d.Pending {
-				candidates = append(candidates, d.Name)
-			}
-		}
-	})
-	for _, name := range ended {
-		a.store.Expire(now, name)
-	}
-	if len(ended) > 0 {
-		a.recordsChanged()
-	}
-	if n.asks == nil {
-		a.demand.Store(nil)
-		return nil
-	}
-	a.isBudgetSpent.Store(a.store.IsBudgetSpent(now, a.settings.NewNames))
-	a.demand.Store(&summary)
-	return candidates
-}
-
-// countDemand adds a name to the summary. The examples are the first failed names in alphabetical order, so that all nodes
-// show the same names.
-func countDemand(summary *api.OnDemandCertificates, now time.Time, d issuance.Demand) {
-	isValid := now.Before(d.Life.Until)
-	switch {
-	case d.Life.Refused:
-		summary.Refused++
-	case d.Order.Problem != "" || d.Order.Failures > 0:
-		summary.Failed++
-		addExample(summary, d, isValid)
-	case isValid:
-		summary.Valid++
-	default:
-		summary.Waiting++
-	}
-}
-
-func addExample(summary *api.OnDemandCertificates, d issuance.Demand, isValid bool) {
-	at, _ := slices.BinarySearchFunc(summary.Examples, d.Name, func(c api.Certificate, name string) int { return strings.Compare(c.Name, name) })
-	if at >= maxExamples || d.Order.Problem == "" {
-		return
-	}
-	example := api.Certificate{Name: d.Name, Node: d.Order.Node, Problem: d.Order.Problem}
-	if isValid {
-		example.Until = d.Life.Until
-	}
-	if !d.Order.Parked {
-		example.Retry = d.Order.Retry
-	}
-	all := slices.Insert(summary.Examples, at, example)
-	summary.Examples = all[:min(len(all), maxExamples)]
-}
-
-// demandStatus summarizes the names on demand. It returns nil if no route has tls_ask.
-func (a *Automatic) demandStatus() *api.OnDemandCertificates {
-	last := a.demand.Load()
-	if last == nil {
-		return nil
-	}
-	summary := *last
-	summary.Problem = a.asker.recentProblem()
-	summary.Throttled = a.isBudgetSpent.Load()
-	return &summary
+	return ctx.Err() == nil
 }
 
 // Forget deletes the certificate or the request of a name on all nodes. The deletion is on disk when Forget returns.

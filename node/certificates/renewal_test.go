@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -101,7 +102,7 @@ func (m *renewingMesh) start(name string) {
 		m.prepare(a)
 	}
 	a.Open(dir, &keyring{})
-	a.Connect(Mesh{Nodes: m.nodes, Ready: func() bool { return true }, Push: m.gossip})
+	a.Connect(Mesh{Nodes: m.nodes, Absent: m.absent, Ready: func() bool { return true }, Push: m.gossip})
 	m.change(func() { m.running[name] = a })
 	m.gossip()
 	ctx, cancel := context.WithCancel(m.t.Context())
@@ -134,6 +135,12 @@ func (m *renewingMesh) nodes() (names []string, absent int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.members, len(m.members) - len(m.running)
+}
+
+func (m *renewingMesh) absent() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.members), func(name string) bool { return m.running[name] != nil })
 }
 
 func (m *renewingMesh) gossip() {

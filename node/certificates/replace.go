@@ -150,7 +150,7 @@ func (r *Replacer) Run(ctx context.Context) {
 // demand keep that account open only briefly, because a customer's DNS record may never be repaired.
 func (r *Replacer) revoke(ctx context.Context, now time.Time) (done, mayClose bool) {
 	a, view := r.automatic, r.automatic.lastView()
-	nodes, lives, done := issuance.View{Nodes: view.Nodes}, a.store.Certificates(), true
+	nodes, lives, done := issuance.View{Nodes: view.Nodes, Scopes: view.Scopes}, a.store.Certificates(), true
 	mayClose = true
 	for name, old := range a.store.ReplacedCertificates() {
 		if old.IsDone() {

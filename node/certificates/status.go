@@ -9,18 +9,23 @@ import (
 
 const maxLacking = 50 // names that a status lists
 
+const needsDNS = "wildcard certificates need the DNS-01 challenge: set --acme-dns"
+
 // Status sums up the certificates of the names that this node serves, except for those from
 // files.
 func (a *Automatic) Status() *api.Certificates {
 	view := a.lastView()
 	own, sum := a.store.Scopes()[a.self], &api.Certificates{Local: a.mesh.Push == nil, OnDemand: a.demandStatus()}
+	if why := a.unreachable.Load(); why != nil {
+		sum.Unreachable = *why
+	}
 	var waiting []api.Certificate // without a problem
 	for _, s := range a.store.Status(a.now(), view, a.wanted()) {
 		if own.HasFile(s.Name) {
 			continue
 		}
 		if isWildcard(s.Name) && view.Nodes != nil && s.Node == "" {
-			s.Problem = "wildcard certificates need the DNS-01 challenge: set --acme-dns"
+			s.Problem = needsDNS
 		}
 		switch {
 		case s.Until.IsZero():

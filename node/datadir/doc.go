@@ -20,7 +20,9 @@
 //   - logouts.snapshot: the logins that have ended
 //   - on-demand.snapshot: which upstreams the mesh has stopped
 //   - secrets.snapshot.locked: secrets whose gossip key is no longer in the keyring
-//   - certificates.snapshot: ACME certificates with their keys, encrypted if there is a keyring
+//   - certificates.snapshot, certificates/N.snapshot: ACME certificates with their keys, about 60 in each
+//     file, encrypted if there is a keyring
+//   - certificates.pending.snapshot: an acknowledged change of certificates, until those files have it
 //   - enrollment.snapshot: the key of the mesh CA, the pinned keys of all nodes and this node's join
 //     tokens, encrypted with the gossip key
 //   - keyring.json, mesh-*.pem, external-ca.pem: the credentials that meshgw init or meshgw join created

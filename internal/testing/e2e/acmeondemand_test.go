@@ -189,13 +189,13 @@ func TestOneMoreNameCostsTheSameInALargeMesh(t *testing.T) {
 	}
 	few := gossipForOneMoreName(t, 10)
 	many := gossipForOneMoreName(t, 20_000)
-	if many > 1.5*few { // probes and retransmissions vary
+	if few == 0 || many > 1.5*few { // retransmissions vary
 		t.Errorf("one more name costs %.0f bytes with 20,000 certificates, and %.0f with ten", many, few)
 	}
 }
 
-// gossipForOneMoreName returns the median of the bytes that a mesh with stored certificates sends in the eight seconds
-// after a first handshake. The period is fixed, because the mesh also sends other messages all the time.
+// gossipForOneMoreName returns the median of the bytes about certificates that the nodes of a mesh with stored
+// certificates receive in the eight seconds after a first handshake.
 func gossipForOneMoreName(t *testing.T, stored int) float64 {
 	t.Helper()
 	w := newWorld(t)
@@ -210,19 +210,17 @@ func gossipForOneMoreName(t *testing.T, stored int) float64 {
 			t.Errorf("%s took %v to start", p.name, p.took)
 		}
 	}
-	var costs, repairs []float64
+	var costs []float64
 	for i := range 5 {
-		before := sentByGossip(t, nodes, "")
-		streamed := sentByGossip(t, nodes, "stream")
+		before := certificateGossip(t, nodes)
 		end := time.Now().Add(8 * time.Second)
 		if err := a.served([]string{fmt.Sprintf("new%d.example", i)}, nodes...); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(max(time.Until(end), 2*time.Second)) // for the retransmissions
-		costs = append(costs, sentByGossip(t, nodes, "")-before)
-		repairs = append(repairs, sentByGossip(t, nodes, "stream")-streamed)
+		costs = append(costs, certificateGossip(t, nodes)-before)
 	}
-	t.Logf("with %d certificates, one more name costs %.0f bytes, of which %.0f are in streams", stored, costs, repairs)
+	t.Logf("with %d certificates, one more name costs %.0f bytes", stored, costs)
 	for _, p := range nodes {
 		p.kill()
 	}
@@ -230,12 +228,12 @@ func gossipForOneMoreName(t *testing.T, stored int) float64 {
 	return costs[len(costs)/2]
 }
 
-// sentByGossip returns the bytes of one kind that the nodes have sent, or of all kinds if kind is empty.
-func sentByGossip(t *testing.T, nodes []*process, kind string) (bytes float64) {
+// certificateGossip returns the bytes about certificates that the nodes have received.
+func certificateGossip(t *testing.T, nodes []*process) (bytes float64) {
 	t.Helper()
 	for _, p := range nodes {
 		for line := range strings.Lines(p.metrics(t)) {
-			if series, value, _ := strings.Cut(line, " "); strings.HasPrefix(series, `meshgw_gossip_bytes_total{direction="out",kind="`+kind) {
+			if series, value, _ := strings.Cut(line, " "); series == "meshgw_acme_gossip_received_bytes_total" {
 				n, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
 				bytes += n
 			}

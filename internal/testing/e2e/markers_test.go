@@ -125,6 +125,8 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/routes/trial":   plain,
 		"GET /v1/routes/explain": {{target: "?url=/api"}, {target: "?url=/api&mesh=1&header=x-cdn:guess"}, {target: "?url=/own"}},
 
+		"GET /v1/certificates/names/{name}": {{target: "/v1/certificates/names/shop.example"}},
+
 		"GET /debug/pprof/":        {{}, {target: "/debug/pprof/cmdline"}, {target: "/debug/pprof/goroutine?debug=2"}, {target: "/debug/pprof/heap?debug=1"}},
 		"GET /debug/pprof/profile": {{target: "?seconds=1"}},
 		"GET /debug/pprof/symbol":  plain,
@@ -140,6 +142,8 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 
 		"POST /v1/drain": plain, "POST /v1/undrain": plain, "POST /v1/reload": plain, "POST /v1/certificates/replacement": plain,
 		"POST /v1/certificates/forget":  {{body: `{"name": "shop.example"}`}},
+		"POST /v1/certificates/retry":   {{body: `{"name": "shop.example"}`}},
+		"POST /v1/certificates/import":  {{body: `{"certificates": [{"chain": "", "key": "NEVER_import"}]}`}},
 		"POST /v1/nodes/{name}/drain":   {{target: "/v1/nodes/none/drain"}},
 		"POST /v1/nodes/{name}/remove":  {{target: "/v1/nodes/none/remove"}},
 		"POST /v1/nodes/{name}/undrain": {{target: "/v1/nodes/none/undrain"}},
