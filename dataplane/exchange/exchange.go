@@ -143,6 +143,7 @@ type Result struct {
 	StickyCookies     []message.Field // the Set-Cookie headers of sticky sessions, which the route's response_headers can only remove
 	VariesByEncoding  bool            // a feature has chosen the response's encoding by Accept-Encoding
 	Cache             string          // what the route's cache has done, such as hit; empty if no cache has seen the request
+	WasCached         bool            // a cache of either table of a trial had the URL, so the latency cannot be compared
 	Usage             *Usage          // nil unless a limit with a cost has counted the request
 }
 
@@ -431,7 +432,7 @@ func (x *Exchange) Rank() upstream.Rank {
 	p := upstream.Rank{Priority: x.Priority}
 	switch {
 	case x.Forwarded != nil:
-		p.Tenant = string(x.Forwarded.Tenant)
+		p.Tenant = "forwarded:" + string(x.Forwarded.Tenant) // takes turns with this node's own clients; no name has a colon
 	case x.Tenant != nil:
 		p.Tenant = x.Tenant.Name
 	}

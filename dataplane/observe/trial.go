@@ -46,11 +46,11 @@ func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 }
 
 // comparableLatency returns the time until the response head, because bodies differ. It is zero unless the response
-// comes from upstreams. Only the old table has a warm cache, so its hits and revalidations are unlike the misses of the
-// new table.
+// comes from upstreams. The two tables have different caches, so a request counts only if it would have reached the
+// upstream with either table.
 func comparableLatency(x *exchange.Exchange) time.Duration {
 	attempts := x.Scratch.Attempts
-	if len(attempts) == 0 {
+	if len(attempts) == 0 || x.Result.WasCached {
 		return 0
 	}
 	last := &attempts[len(attempts)-1]

@@ -8,7 +8,7 @@
 //
 // Purges are a replicated state (purges.go), which the admin API writes (api.go, warnings.go). Each node removes the
 // responses that they select (selection.go, url.go, removal.go). Requests that change a URL invalidate it on other
-// nodes as a best effort (invalidate.go).
+// nodes as a best effort (invalidate.go). During a canary rollout, trial.go decides which latencies can be compared.
 package cache
 
 import (
@@ -92,10 +92,13 @@ func revisionOf(rule *routetable.Rule) revision {
 }
 
 func (c *cache) build(rule *routetable.Rule) (filter.Filter, error) {
-	if rule.Spec.Cache == nil {
-		return nil, nil
+	switch {
+	case rule.Spec.Cache != nil:
+		return newRoute(c, rule), nil
+	case c.routes.Load().rules[rule.Name] != nil:
+		return uncachedRoute{c}, nil
 	}
-	return newRoute(c, rule), nil
+	return nil, nil
 }
 
 // prepare frees the entries and metrics of routes that have changed or gone.

@@ -68,6 +68,7 @@ func (r *route) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 		}
 		return nil, r.invalidator
 	}
+	r.cache.markIfCached(x)
 	if r.cache.host.Proxy.ChooseTarget(x); x.Target.Upstream == nil {
 		return nil, nil // this share of the split has a response of its own
 	}
