@@ -321,7 +321,8 @@ func TestATCPConnectionReachesAnotherRegionWithItsAddresses(t *testing.T) {
 
 	web := startRecorder(t, nil)
 	us.publish(t, tcpSpec(t, `upstreams: [{name: up, endpoints: [{url: "http://%s", region: us}]}]`, web.addr))
-	eu.listenTCP(t, nil).dial(t).wantLine("")
+	c = eu.listenTCP(t, nil).dial(t)
+	c.wantLine(fmt.Sprintf("%s %s <nil>", c.LocalAddr(), c.RemoteAddr())).wantLine("us") // from the previous table's endpoint
 	if seen := web.seen(); len(seen) > 0 {
 		t.Errorf("an HTTP upstream of the same name got %q", seen)
 	}
@@ -339,8 +340,8 @@ routes: [{name: %[2]s, listeners: [db], upstream: %[1]s}]`
 	us.publish(t, tcpSpec(t, file, "renamed", "db", addr))
 	at.dial(t).wantLine("us").send("ping\n").wantLine("ping").Close()
 
-	us.publish(t, tcpSpec(t, file, "renamed", "unrelated", addr))
-	at.dial(t).wantLine("")
+	us.publish(t, tcpSpec(t, file, "replaced", "db", startTCPEndpoint(t, greeter("guarded"))))
+	at.dial(t).wantLine("us")
 }
 
 func TestAConnectionThatTheReceivingGatewayRefusesIsLoggedAsTCP(t *testing.T) {
@@ -350,8 +351,9 @@ listeners: [{name: db, address: ":1", protocol: tcp}]
 upstreams: [{name: %[1]s, protocol: tcp, endpoints: [{url: "tcp://%[2]s", region: us}]}]
 routes: [{name: %[1]s, listeners: [db], upstream: %[1]s}]`
 	addr := startTCPEndpoint(t, greeter("us"))
-	eu, us := pair(t, tcpSpec(t, file, "up", addr), nil)
-	us.publish(t, tcpSpec(t, file, "unrelated", addr))
+	eu := startLinked(t, "eu-1", "eu", tcpSpec(t, file, "up", addr), nil)
+	us := startLinked(t, "us-1", "us", tcpSpec(t, file, "unrelated", addr), nil)
+	eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
 	eu.listenTCP(t, nil).dial(t).wantLine("")
 	poll.True(t, func() bool {
 		return strings.Contains(us.log.String(), `"status":503,"error":"no_healthy_upstream","protocol":"TCP"`)

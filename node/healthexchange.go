@@ -159,6 +159,7 @@ func (x *healthExchange) noteIsolation(now time.Time) {
 func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, HTTPOnly: map[string]bool{}, Trials: x.trials()}
 	m.Doubted = map[string]time.Time{}
+	m.Older = map[string]bool{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
@@ -186,6 +187,9 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		if sharesStickyName(report.Build) {
 			m.SharedStickyName = true
 		}
+		if isBefore060(report.Build) {
+			m.Older[report.Name] = true
+		}
 	}
 	m.Words += xxhash.Sum64String(strings.Join(x.missing, "/"))
 	m.LostRegions = lostRegions(all)
@@ -201,6 +205,11 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 // sharesStickyName reports whether a node of that build uses one default name for the sticky cookies of all upstreams.
 func sharesStickyName(build string) bool {
 	return strings.HasPrefix(build, "0.3.") || strings.HasPrefix(build, "0.4.")
+}
+
+// isBefore060 reports whether a build is older than version 0.6.0.
+func isBefore060(build string) bool {
+	return sharesStickyName(build) || strings.HasPrefix(build, "0.5.")
 }
 
 // lostRegions returns the regions in which nodes have failed and no node is alive.

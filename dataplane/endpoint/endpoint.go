@@ -119,18 +119,6 @@ func checksWithTLS(service *routetable.Service) bool {
 	return service.Check != nil && service.Check.TLS
 }
 
-// NewGateway returns the gateway called name in another region as an endpoint of a
-// service. dial connects to it by the given protocol.
-func (n *Node) NewGateway(service *routetable.Service, name, hostPort, region string, pending *atomic.Int64, dial func(routetable.Protocol) upstream.Dialer) *Endpoint {
-	p := Place{Address: routetable.Address{URL: "mesh://" + name, HostPort: hostPort, Region: region, Weight: 1}, Sharing: 1}
-	e := n.newEndpoint(p, region, service, pending)
-	e.Gateway = name
-	e.State.Configure(failover.Settings{Gateway: true})
-	e.connectTimeout.Store(int64(service.Timeouts.Connect))
-	e.connect(dial)
-	return e
-}
-
 func (n *Node) newEndpoint(p Place, region string, service *routetable.Service, pending *atomic.Int64) *Endpoint {
 	now := time.Now()
 	e := &Endpoint{

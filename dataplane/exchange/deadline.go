@@ -68,7 +68,26 @@ func (x *Exchange) HeadTimeout(begun time.Time) time.Duration {
 	if left > 0 {
 		left = max(1, left-begun.Sub(x.Start))
 	}
-	return Shorter(x.Target.Timeouts.Response, left)
+	return Shorter(x.AttemptTimeout(), left)
+}
+
+// linkAllowance is the time that a forwarded request may spend between the two gateways.
+const linkAllowance = time.Second
+
+// AttemptTimeout returns how long the current attempt may wait for the response head. Zero means no limit.
+//
+// A gateway of another region enforces timeouts.response itself, so an attempt through it includes that gateway's
+// retries. With max_connections, it also includes that gateway's queue, which only timeouts.request bounds.
+func (x *Exchange) AttemptTimeout() time.Duration {
+	timeouts := &x.Target.Timeouts
+	if e := x.Attempt.Endpoint; e == nil || e.Gateway == "" || timeouts.Response <= 0 {
+		return timeouts.Response
+	}
+	timeout := timeouts.Response*time.Duration(x.Target.Retries.Attempts) + linkAllowance
+	if x.Target.Upstream.Spec.MaxConnections > 0 {
+		return max(timeout, timeouts.Request)
+	}
+	return timeout
 }
 
 // HeadDeadline is when the response head is due in the attempt that began at begun; zero = never.

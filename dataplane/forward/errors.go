@@ -168,18 +168,34 @@ func isEOF(err error) bool {
 
 // responseError returns the error that a response stands for; nil if it is none. What a remote
 // gateway sends is final, unless it is an error of that gateway itself which shows that the request
-// was not processed.
+// was not processed, or has timed out.
 func responseError(x *exchange.Exchange) *attemptError {
 	if x.Attempt.Endpoint.Gateway == "" {
 		return statusError(x.Attempt.Response.Status)
 	}
 	switch remoteGatewayError(x) {
 	case problem.NoError:
-		return nil
+		return remoteTimeout(x)
 	case problem.ConnectFailure, problem.CircuitOpen, problem.NoHealthyUpstream:
 		return &attemptError{retryReason: routetable.RetryConnectFailure, unreachableRegion: x.Attempt.Endpoint.State.Region()}
 	}
 	return &attemptError{retryReason: routetable.RetryConnectFailure, overloaded: true}
+}
+
+// remoteTimeout returns an error if the endpoints behind a gateway have not responded in time, and another region could
+// take the request. The gateway has already retried within its own region.
+func remoteTimeout(x *exchange.Exchange) *attemptError {
+	if x.Attempt.Response.Status != 504 || x.StickyEndpoint != nil {
+		return nil
+	}
+	region := x.Attempt.Endpoint.State.Region()
+	code, _ := message.Named(x.Attempt.Response.Fields, "x-meshgw-error")
+	if problem.ParseCode(code) != problem.UpstreamTimeout || !x.Target.Upstream.RegionPlan.Load().HasAvailableOutside(region) {
+		return nil
+	}
+	f := responseTimedOut.error("")
+	f.unreachableRegion = region
+	return f
 }
 
 // statusError returns the error that a status stands for; nil if it is none.

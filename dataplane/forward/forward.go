@@ -136,13 +136,14 @@ func noEndpoint(u *live.Upstream) problem.Error {
 	return problem.Error{Code: problem.NoHealthyUpstream, Detail: "The upstream has no usable endpoint."}
 }
 
-// maxPending is how many requests, including this one, may wait for the upstream. At most half as
-// many forwarded requests may wait as can run at once, so the wait is about half a request's
-// duration. This keeps them from slowing down this region: the gateway that has forwarded them can
-// still try another one.
+// maxPending is how many requests, including this one, may wait for the upstream.
+//
+// Without max_connections in the route file, a queue means that this region is overloaded. At most half as many
+// forwarded requests may then wait as can run at once, so the wait is about half a request's duration. This keeps them
+// from slowing down this region, and the gateway that has forwarded them can still try another region.
 func maxPending(x *exchange.Exchange) int {
 	u := x.Target.Upstream
-	if x.Forwarded == nil {
+	if x.Forwarded == nil || u.Spec.MaxConnections > 0 {
 		return u.MaxPending
 	}
 	return min(u.MaxPending, max(1, u.RegionPlan.Load().MaxConcurrent/2))

@@ -47,7 +47,7 @@ func (fw *Forwarder) sendBodyHTTP2(c *http2Exchange, responded bool) {
 	}
 	b := &http2Upload{Upload: &exchange.Upload{Done: make(chan struct{})}, forwarder: fw, x: x, upstream: c, stream: c.stream}
 	if !x.GRPC {
-		b.responseTimeout = x.Target.Timeouts.Response
+		b.responseTimeout = x.AttemptTimeout()
 	}
 	if responded {
 		b.SetResponseBegan()

@@ -96,7 +96,8 @@ func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpo
 
 // pickForRetry chooses an endpoint for a retry after f, in this order:
 //
-//  1. the endpoint of a sticky session, unless the session has to move, or the same endpoint if mayHaveDied;
+//  1. the endpoint of a sticky session, unless the session has to move, another region after a
+//     remoteTimeout, or the same endpoint if mayHaveDied;
 //  2. what pick chooses, if it is not in this region or the policy is consistent_hash;
 //  3. the first of up to four local endpoints that is worth a retry;
 //  4. another region, if this is the final attempt;
@@ -106,6 +107,11 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 		return fw.retryInSession(x, f)
 	}
 	u, now := x.Target.Upstream, time.Now()
+	if f.outcome == failover.TimedOut && f.unreachableRegion != "" {
+		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), excluded(x)); e != nil {
+			return e, nil
+		}
+	}
 	if mayHaveDied(x, f) {
 		return x.Attempt.Endpoint, nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
@@ -77,7 +78,7 @@ func (fw *Forwarder) awaitLease(x *exchange.Exchange, e *endpoint.Endpoint, by t
 // leaseElsewhere moves the attempt from full to an endpoint that has room, and returns that endpoint with a lease. The
 // endpoint is nil if there is none. It uses the current route table, in which endpoints may be new or drained.
 func (fw *Forwarder) leaseElsewhere(x *exchange.Exchange, full *endpoint.Endpoint) (*endpoint.Endpoint, upstream.Lease) {
-	u := fw.Table.Load().Successor(x.Target.Upstream)
+	u := currentUpstream(fw.Table.Load(), x)
 	if u == nil || u.Protocol != x.Target.Upstream.Protocol {
 		return nil, upstream.Lease{}
 	}
@@ -95,6 +96,15 @@ func (fw *Forwarder) leaseElsewhere(x *exchange.Exchange, full *endpoint.Endpoin
 	}
 	x.Scratch.Tried[len(x.Scratch.Tried)-1] = other.State
 	return other, lease
+}
+
+// currentUpstream returns the version of a waiting request's upstream in table, or nil. A forwarded request stays with
+// the endpoints for which it was admitted.
+func currentUpstream(table *live.Table, x *exchange.Exchange) *live.Upstream {
+	if x.Forwarded != nil {
+		return table.Linked(x.Forwarded)
+	}
+	return table.Successor(x.Target.Upstream)
 }
 
 // queueError records that the request has left the queue of e without a slot, and returns the error for that.

@@ -183,7 +183,7 @@ func restartTimeout(x *exchange.Exchange, c upstreamExchange, now time.Time) (ti
 		x.Attempt.Timeout = now.Sub(x.Start) + timeouts.Request
 	}
 	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsUploading() { // awaitHead leaves this timeout to the upload
-		return timeouts.Response, c.setReadTimeout(now, timeouts.Response)
+		return x.AttemptTimeout(), c.setReadTimeout(now, x.AttemptTimeout())
 	}
 	return x.HeadTimeout(now), nil
 }

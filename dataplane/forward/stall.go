@@ -51,6 +51,9 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 			return errStalled
 		}
 		now := time.Now()
+		if isOverdueAtLostGateway(x, now.Sub(begun)) {
+			return err
+		}
 		if now.Sub(begun) >= lateAfter {
 			if err := c.checkConn(); err != nil {
 				return err
@@ -61,6 +64,13 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 		}
 		from = now
 	}
+}
+
+// isOverdueAtLostGateway reports whether timeouts.response has passed, and the gateway that should enforce it cannot be
+// reached.
+func isOverdueAtLostGateway(x *exchange.Exchange, waited time.Duration) bool {
+	e, timeout := x.Attempt.Endpoint, x.Target.Timeouts.Response
+	return e.Gateway != "" && !x.MayStaySilent() && timeout > 0 && waited >= timeout && e.State.IsStalled()
 }
 
 // mayRetryStall reports whether the route allows a retry of the request if its endpoint hangs.

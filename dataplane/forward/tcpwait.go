@@ -70,7 +70,10 @@ func (fw *Forwarder) pickAfterEdit(x *exchange.Exchange, f *attemptError) *endpo
 // checked, and its slots no longer limit anything.
 func (fw *Forwarder) isReplaced(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	u := fw.successor(x)
-	return u != nil && u.EndpointOf[e.State] == nil
+	if u == nil {
+		return x.Forwarded != nil // the other gateway can choose again by its own table
+	}
+	return u.EndpointOf[e.State] == nil
 }
 
 // followRoute gives a TCP connection the current version of its upstream. It returns false if there is none.
@@ -83,12 +86,12 @@ func (fw *Forwarder) followRoute(x *exchange.Exchange) bool {
 }
 
 // successor returns the current version of a TCP connection's upstream, or nil. If no upstream has that name any more,
-// it returns an upstream of the connection's route.
+// it returns the upstream of the connection's route that has the same endpoints.
 func (fw *Forwarder) successor(x *exchange.Exchange) *live.Upstream {
 	table := fw.Table.Load()
-	u := table.Successor(x.Target.Upstream)
-	if u == nil {
-		u = upstreamOfRoute(table, x)
+	u := currentUpstream(table, x)
+	if u == nil && x.Forwarded == nil {
+		u = renamedUpstream(table, x)
 	}
 	if u == nil || u.Protocol != routetable.TCP {
 		return nil
@@ -96,15 +99,17 @@ func (fw *Forwarder) successor(x *exchange.Exchange) *live.Upstream {
 	return u
 }
 
-// upstreamOfRoute returns the only upstream that the route of x has in table, or nil.
-func upstreamOfRoute(table *live.Table, x *exchange.Exchange) *live.Upstream {
-	name := x.Rule.Name
-	if x.Forwarded != nil {
-		name = string(x.Forwarded.Route)
-	}
-	rule := table.Compiled.Rule(name)
-	if rule == nil || len(rule.Targets) != 1 {
+// renamedUpstream returns the upstream that the route of x has in table with the same endpoints as before, or nil.
+// Other endpoints may come with access rules that the connection has not passed.
+func renamedUpstream(table *live.Table, x *exchange.Exchange) *live.Upstream {
+	rule := table.Compiled.Rule(x.Rule.Name)
+	if rule == nil {
 		return nil
 	}
-	return table.UpstreamByName[rule.Targets[0].Upstream.Name]
+	for _, target := range rule.Targets {
+		if u := table.UpstreamByName[target.Upstream.Name]; u.HasSameEndpoints(x.Target.Upstream) {
+			return u
+		}
+	}
+	return nil
 }

@@ -53,7 +53,7 @@ func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
 			fw.sendMirrors(x)
 		}
 		if u.BodyErr == nil { // else no response is awaited
-			u.IfNoResponse(func() { _ = to.SetReadTimeout(time.Now(), x.Target.Timeouts.Response) })
+			u.IfNoResponse(func() { _ = to.SetReadTimeout(time.Now(), x.AttemptTimeout()) })
 		}
 		close(u.Done)
 		if u.BodyErr != nil {

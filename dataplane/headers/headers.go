@@ -111,7 +111,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 		b = h.AppendForwarded(b, x, replaced)
 	}
 	if e.Gateway != "" {
-		b = h.appendLink(b, x)
+		b = h.appendLink(b, x, e)
 	}
 	b = h.appendEditedFields(b, x, edit)
 	if e.Credential != nil {

@@ -5,6 +5,9 @@
 //
 //	x-meshgw-link: hop=1;node=eu-1;region=eu;upstream=orders;route=r;version=12;tenant=acme;priority=normal;attempt=2;deadline=2950;client=192.0.2.1
 //
+// The key endpoints=DIGEST identifies the endpoints that the sender's table gives the upstream in the receiver's region.
+// While an edit spreads, the two nodes may have different endpoints under one name.
+//
 // The key trial=REF means that the table on trial serves the request. Such requests are only sent to
 // nodes that have that table.
 //

@@ -20,6 +20,7 @@ type Header struct {
 	Hop          int // how many gateways have forwarded the request
 	Node, Region []byte
 	Upstream     []byte
+	Endpoints    uint64 // live.Upstream.Digest for the receiver's region; zero if the sender is older than 0.6.0
 	Route        []byte
 	Tenant       []byte // empty = unknown
 	Version      uint64 // of the sender's table
@@ -82,6 +83,9 @@ func (l *Header) Append(b []byte) []byte {
 	}
 	if len(l.Trace) > 0 {
 		b = append(append(b, ";trace="...), l.Trace...)
+	}
+	if l.Endpoints != 0 {
+		b = strconv.AppendUint(append(b, ";endpoints="...), l.Endpoints, 10)
 	}
 	if l.Hash != 0 {
 		b = strconv.AppendUint(append(b, ";hash="...), l.Hash, 10)
@@ -146,6 +150,8 @@ func (l *Header) set(key string, text []byte) (err error) {
 		l.Trial = text
 	case "hash":
 		l.Hash, err = strconv.ParseUint(string(text), 10, 64)
+	case "endpoints":
+		l.Endpoints, err = strconv.ParseUint(string(text), 10, 64)
 	case "session":
 		l.Session = text
 	case "trace":

@@ -30,6 +30,8 @@ type regionGateways struct {
 	endpointOf map[*failover.Endpoint]*endpoint.Endpoint
 	former     []*endpoint.Endpoint // gateways that were replaced while requests were waiting for them
 
+	configuredFor linkConfiguration
+
 	reachableSince reachableSince // only for upstreams with affinity
 	backups        []string       // gateways that get a request only if no other gateway can take it
 
@@ -39,6 +41,12 @@ type regionGateways struct {
 	healthOf          *Upstream // the upstream that health is about
 	evaluation        endpoint.Evaluation
 	health, unchecked float64 // see failover.Region
+}
+
+// linkConfiguration identifies what the settings of the gateways were derived from.
+type linkConfiguration struct {
+	upstream *Upstream
+	words    uint64 // see Mesh.Words
 }
 
 // update brings g up to date with the mesh.
@@ -71,9 +79,14 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 		g.backups = backups
 		g.replace(u, mesh, names, weights)
 	}
+	wanted := linkConfiguration{u, mesh.Words}
 	for _, e := range g.endpointOf {
+		if g.configuredFor != wanted {
+			e.ConfigureGateway(u.Service, max(1, len(u.Endpoints)), !mesh.Older[e.Gateway])
+		}
 		g.planner.applyReachability(now, e)
 	}
+	g.configuredFor = wanted
 	g.access, g.freeCapacity = failover.AccessOf(offers), 0
 	for _, offer := range offers {
 		g.freeCapacity += offer.Room
@@ -93,7 +106,7 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 	weights := map[int][]int{} // by priority level
 	decisions := map[int][]failover.Decision{}
 	for _, e := range u.Endpoints {
-		if e.Address.Region != g.region {
+		if !hasAddressIn(e, g.region) {
 			continue
 		}
 		reports := mesh.viewFor(u).ReportsOn(now, u.Name, e.Address.URL, g.region, endpoint.CheckInterval(u.Service))
@@ -108,6 +121,11 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		g.health = max(g.health, health)
 		g.unchecked = max(g.unchecked, unchecked)
 	}
+}
+
+// hasAddressIn reports whether e belongs to a region, and is more than the placeholder of an empty endpoint set.
+func hasAddressIn(e *endpoint.Endpoint, region string) bool {
+	return e.Address.Region == region && !e.Address.Set
 }
 
 // idleCapacity estimates what an idle remote gateway of a region can take, in requests/s. It
@@ -144,6 +162,7 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 		before[e.Gateway] = e
 	}
 	g.names, g.weights, g.endpointOf = names, weights, map[*failover.Endpoint]*endpoint.Endpoint{}
+	g.configuredFor = linkConfiguration{}
 	var candidates []failover.Candidate
 	for i, name := range names {
 		e := before[name]
@@ -152,8 +171,6 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 		} else {
 			delete(before, name)
 		}
-		e.Pool.Resize(u.MaxConnections * max(1, len(u.Endpoints)))
-		e.Pool.AllowStreams(endpoint.MaxStreams(u.Service) * max(1, len(u.Endpoints)))
 		g.endpointOf[e.State] = e
 		candidate := failover.Candidate{Endpoint: e.State, Weight: weights[i]}
 		if slices.Contains(g.backups, name) {

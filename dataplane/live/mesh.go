@@ -13,6 +13,7 @@ type Mesh struct {
 	Links     map[string]string        // by node: host:port of the listener for other gateways, if it has one
 	Trials    map[string]string        // by node: Trial.Ref of the table on trial that it has, if any
 	HTTPOnly  map[string]bool          // the nodes that are too old to relay TCP connections
+	Older     map[string]bool          // the nodes before version 0.6.0, which rely on the sender to queue forwarded requests
 	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
 
 	// Doubted has the gateways that gossip has just marked as failed, with the time of that failure. They may still

@@ -108,7 +108,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	}
 	revision := p.revision() // read first, so that no change is missed
 	mesh, rates := p.Mesh.Load(), u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
-	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct, MaxConcurrent: cmp.Or(u.maxConcurrent(now), p.capacityInAdvance(u))}
+	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct, MaxConcurrent: cmp.Or(u.maxConcurrent(now), p.capacityInAdvance(u, mesh))}
 	order := u.failoverOrder(p.region, mesh)
 	regions := make([]failover.Region, 0, len(order))
 	plan.Regions = make([]PlannedRegion, 0, len(order))
@@ -169,7 +169,7 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 		g.update(now, u, mesh)
 		planned.balancer, planned.endpointOf, planned.FreeCapacity = g.balancer, g.endpointOf, g.freeCapacity
 		state.Access, state.Room, state.Health, state.Unchecked = g.access, g.freeCapacity, g.health, g.unchecked
-		state.New = !slices.Contains(u.otherRegions, name)
+		state.New = !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return hasAddressIn(e, name) })
 	}
 	if u.IsStrict() {
 		// Replicas fail a strict check by design, so one healthy endpoint makes a healthy region. Connections
@@ -296,13 +296,13 @@ func (p *RegionPlan) PickLastResort(now time.Time, key uint64, tried []*failover
 	return nil
 }
 
-// hasAvailableOutside reports whether a region except the given one is available.
-func (p *RegionPlan) hasAvailableOutside(region string) bool {
+// HasAvailableOutside reports whether a region except the given one is available.
+func (p *RegionPlan) HasAvailableOutside(region string) bool {
 	return slices.ContainsFunc(p.Regions, func(r PlannedRegion) bool { return r.Available && r.Region != region })
 }
 
 // HasOtherRegion reports whether a region other than this node's is available.
-func (p *RegionPlan) HasOtherRegion() bool { return p.hasAvailableOutside(p.Regions[0].Region) }
+func (p *RegionPlan) HasOtherRegion() bool { return p.HasAvailableOutside(p.Regions[0].Region) }
 
 // HasUsable reports whether an endpoint that is in service and not in tried could take a request. With localOnly,
 // other regions don't count.

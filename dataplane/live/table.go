@@ -32,6 +32,10 @@ type Table struct {
 	Descriptors    ratelimit.Tree[Limit]   // limits for clients of the rate limit service
 	authServices   map[string]*AuthService // by URL
 	Trial          *Trial                  // a table on trial beside this one; nil = none
+
+	region  string // of this node
+	former  atomic.Pointer[formerUpstreams]
+	retired chan struct{}
 }
 
 // Rule is a rule with the live state of everything that it refers to.
@@ -65,6 +69,7 @@ type Target struct {
 
 // Retire closes what p has and the next table has not.
 func (p *Table) Retire(next *Table) {
+	close(p.retired)
 	kept, states := map[*upstream.Pool]bool{}, map[*UpstreamState]bool{}
 	hasEnded := !p.NamesStayIn(next)
 	for _, u := range next.Maintained() {
@@ -116,6 +121,7 @@ func (b *Builder) Build(t *routetable.Table, onTrial *TrialTable, old *Table) *T
 	b.Regions.addresses.setHosts(servicesOf(t, onTrial))
 	next := b.table(t, old)
 	next.Trial = b.buildTrial(onTrial, next, old)
+	next.keepFormer(time.Now(), old)
 	return next
 }
 
@@ -131,6 +137,7 @@ func (b *Builder) table(t *routetable.Table, old *Table) *Table {
 	p := &Table{
 		Compiled: t, rules: make([]atomic.Pointer[Rule], t.RuleIndexLimit()),
 		UpstreamByName: make(map[string]*Upstream, len(t.Services())), authServices: map[string]*AuthService{},
+		region: b.Region, retired: make(chan struct{}),
 	}
 	for _, service := range t.Services() {
 		u := b.upstream(service, old)
@@ -246,8 +253,9 @@ func Unsupported(r *routetable.Rule) []string {
 	return nil
 }
 
-// Sweep closes connections to endpoints that have been idle too long.
+// Sweep closes connections to endpoints that have been idle too long, and frees the upstreams of earlier tables.
 func (p *Table) Sweep(now time.Time) {
+	p.former.Store(new(p.formerAt(now)))
 	for _, u := range p.Maintained() {
 		for _, e := range u.Endpoints {
 			e.Sweep(now)

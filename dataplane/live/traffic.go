@@ -144,9 +144,11 @@ func (u *Upstream) maxConcurrent(now time.Time) int {
 // regions send nothing until they know of an endpoint here, and then they don't have to wait for the next load report.
 //
 // It is 0 if no requests are forwarded for u. It is also 0 if the region has addresses that are only for one node, because
-// other regions know of these already.
-func (p *Planner) capacityInAdvance(u *Upstream) int {
-	isHere := func(e *endpoint.Endpoint) bool { return e.Address.Region == p.region }
+// other regions know of these already. An empty endpoint set is no endpoint, unless an older node could take it for one.
+func (p *Planner) capacityInAdvance(u *Upstream, mesh *Mesh) int {
+	isHere := func(e *endpoint.Endpoint) bool {
+		return e.Address.Region == p.region && (!e.Address.Set || len(mesh.Older) > 0)
+	}
 	if !u.Failover || u.Direct || slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.Service, p.region) != nil {
 		return 0
 	}

@@ -23,6 +23,7 @@ type Upstream struct {
 	LocalBalancer   *failover.Balancer            // over the endpoints of this region
 	remoteBalancers map[string]*failover.Balancer // by region, if the upstream is reached directly or hashes keys
 	otherRegions    []string                      // that have endpoints
+	digests         map[string]uint64             // by region; see Digest
 	RegionPlan      atomic.Pointer[RegionPlan]
 	stickyCookies   atomic.Pointer[StickyCookies]
 	ForwardedRule   *Rule // for requests that gateways of other regions forward
@@ -68,6 +69,7 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 		return previous
 	}
 	u := &Upstream{Service: service, places: places, mayChange: mayChange, otherRegions: otherRegions(places, p.region), checkedAlone: service.OnDemand != nil}
+	u.digests = digestsOf(service)
 	if previous != nil {
 		u.Shared = previous.Shared
 	} else {

@@ -22,6 +22,8 @@ type Matcher struct {
 	Table     *atomic.Pointer[live.Table]
 	Rules     *live.Builder          // makes live rules for their first request
 	Forwarded *prometheus.CounterVec // requests of other gateways, by upstream and region
+
+	waiting atomic.Int64 // forwarded requests that wait for a table
 }
 
 // Match finds the rule for the request.
@@ -90,46 +92,4 @@ func isSafeDoubleSlash(p *live.Table, m *routetable.Request, rule *routetable.Ru
 	}
 	hit, ok := p.Compiled.Match(&other)
 	return ok && hit.Rule == rule
-}
-
-// MatchLinked finds the upstream, and the route's timeouts if this table has the route. The
-// forwarding gateway has made all other decisions.
-func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
-	p := m.linkedTable(x)
-	if x.Table = p; p == nil {
-		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "This gateway does not have the route table on trial."})
-	}
-	u := linkedUpstream(x, p)
-	if u == nil || (u.Protocol == routetable.TCP) != x.Forwarded.TCP || x.Forwarded.TCP && x.Upgrade == nil {
-		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The route table of this gateway does not have the upstream."})
-	}
-	x.Rule, x.Target = u.ForwardedRule, u.ForwardedRule.Targets[0]
-	if rule := p.Compiled.Rule(string(x.Forwarded.Route)); rule != nil && (x.Trial == nil || p.HasUpstreams(rule)) {
-		live := m.Rules.Rule(rule, p)
-		x.ForwarderEdits, x.ReplacedHeaders = rule.RequestHeaders, live.ReplacedHeaders
-		for _, target := range live.Targets {
-			if target.Upstream == u {
-				x.Target = target
-				if own := target.Rule; own != nil {
-					x.ForwarderEdits, x.ReplacedHeaders = own.RequestHeaders, own.ReplacedHeaders
-				}
-			}
-		}
-	}
-	m.Forwarded.WithLabelValues(u.Name, string(x.Forwarded.Region)).Inc()
-	return true
-}
-
-// linkedUpstream returns the upstream that the forwarding gateway asks for, or nil. The nodes learn of a renamed
-// upstream at different times. If p lacks the name, a TCP connection therefore gets the only upstream of its route.
-func linkedUpstream(x *exchange.Exchange, p *live.Table) *live.Upstream {
-	u := p.UpstreamByName[string(x.Forwarded.Upstream)]
-	if u != nil || !x.Forwarded.TCP {
-		return u
-	}
-	rule := p.Compiled.Rule(string(x.Forwarded.Route))
-	if rule == nil || len(rule.Targets) != 1 {
-		return nil
-	}
-	return p.UpstreamByName[rule.Targets[0].Upstream.Name]
 }

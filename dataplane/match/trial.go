@@ -105,17 +105,3 @@ func shownTenant(x *exchange.Exchange, table *routetable.Table, rule *routetable
 	}
 	return nil
 }
-
-// linkedTable returns the table for a request of another gateway: that of a trial if the gateway has
-// served it by that. It returns nil if this node does not have the trial.
-func (m *Matcher) linkedTable(x *exchange.Exchange) *live.Table {
-	p := m.Table.Load()
-	if len(x.Forwarded.Trial) == 0 {
-		return p
-	}
-	if p.Trial == nil || p.Trial.Ref != string(x.Forwarded.Trial) {
-		return nil
-	}
-	x.Trial, x.TrialBucket = p.Trial, -1
-	return p.Trial.Live
-}

@@ -55,6 +55,7 @@ func TestTheFirstEndpointOfARegionGetsRequestsBeforeTheNextLoadReport(t *testing
 		change func(*traffic)
 	}{
 		{"a set is written", routetable.Endpoint{URL: "set+http://first"}, func(tr *traffic) { tr.writeSet(false) }},
+		{"a set with a region is written", routetable.Endpoint{URL: "set+http://first", Region: "eu"}, func(tr *traffic) { tr.writeSet(false) }},
 		{"an edit moves the upstream", routetable.Endpoint{URL: "http://" + leasedIP + ":80", Region: "ap"}, func(tr *traffic) {
 			tr.applyUpstream(routetable.Endpoint{URL: "http://" + leasedIP + ":80", Region: "eu"})
 		}},

@@ -49,6 +49,7 @@ func allRules() []namedRule {
 		{"totals", totalsRule},
 		{"edits", editsRule},
 		{"usedup", usedUpRule},
+		{"moves", movesRule},
 	}
 }
 
