@@ -25,3 +25,18 @@ func (s *Server) rotate(drain bool) handler {
 		return rotation.Rotate(r.Context(), r.PathValue("name"), drain, caller(r))
 	}
 }
+
+// DrainKeeper is implemented by nodes whose drains can outlast a restart.
+type DrainKeeper interface {
+	// KeepDrained is like Rotation.Rotate, but the named node stays drained until it is undrained.
+	KeepDrained(ctx context.Context, node, by string) (api.Node, error)
+}
+
+// keepDrained serves /v1/nodes/{name}/keep-drained. It has its own path, because an older node would ignore a parameter.
+func (s *Server) keepDrained(_ http.ResponseWriter, r *http.Request) (any, error) {
+	keeper, ok := s.node.(DrainKeeper)
+	if !ok {
+		return nil, api.NewProblem(http.StatusNotImplemented, "this node cannot keep a drain")
+	}
+	return keeper.KeepDrained(r.Context(), r.PathValue("name"), caller(r))
+}

@@ -243,6 +243,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	post("/v1/chaos/clock", withBody(s.clock))
 	post("/v1/nodes/{name}/drain", s.rotate(true))
 	post("/v1/nodes/{name}/undrain", s.rotate(false))
+	post("/v1/nodes/{name}/keep-drained", s.keepDrained)
 	if node, ok := s.node.(FailedMemberLister); ok {
 		get("/v1/mesh/failed", listFailedMembers(node))
 	}

@@ -89,6 +89,11 @@ func (c *Client) DrainNode(ctx context.Context, name string) (Node, error) {
 	return c.setRotation(ctx, name, "drain")
 }
 
+// DrainNodeAndKeep is like DrainNode, but the node stays drained after a restart, until it is undrained.
+func (c *Client) DrainNodeAndKeep(ctx context.Context, name string) (Node, error) {
+	return c.setRotation(ctx, name, "keep-drained")
+}
+
 // UndrainNode puts the named node back into rotation and returns its new state.
 func (c *Client) UndrainNode(ctx context.Context, name string) (Node, error) {
 	return c.setRotation(ctx, name, "undrain")

@@ -28,7 +28,8 @@ func versionOfPath(path string) string {
 		return false
 	}
 	switch {
-	case under("/v1/certificates/import", "/v1/certificates/names/", "/v1/certificates/retry"):
+	case under("/v1/certificates/import", "/v1/certificates/names/", "/v1/certificates/retry"),
+		under("/v1/nodes/") && strings.HasSuffix(path, "/keep-drained"):
 		return "0.6.0"
 	case under("/v1/certificates/forget", "/v1/mesh/failed"):
 		return "0.5.0"

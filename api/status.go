@@ -59,6 +59,8 @@ type Node struct {
 	Version   string    `json:"version"`             // The version of meshgw.
 	StartedAt time.Time `json:"started_at,omitzero"` // When the process started.
 	State     string    `json:"state"`               // One of `starting`, `serving`, `shedding` and `draining`.
+
+	DrainKept bool `json:"drain_kept,omitempty"` // Whether the node stays drained after a restart. It is absent from lists of members.
 }
 
 // Weight is the body of POST /v1/weight.
@@ -168,6 +170,8 @@ func (p Pending) Text() string {
 type Drift struct {
 	MaxVersionsBehind uint64      `json:"max_versions_behind"` // The highest `versions_behind` of any node.
 	Nodes             []DriftNode `json:"nodes"`               // The nodes that are behind.
+
+	Unknown []string `json:"unknown,omitempty"` // The nodes whose route table this node has not learned since it started.
 }
 
 // DriftNode is a node that does not serve the newest route table.

@@ -36,6 +36,7 @@ func showUpstream(name string) string { return "meshgw status --upstream " + she
 func checkFile(file string) string    { return "meshgw routes validate " + shellQuote(file) }
 func diffFile(file string) string     { return "meshgw routes diff " + shellQuote(file) }
 func showRoute(host string) string    { return "ip route get " + shellQuote(host) }
+func showMount(dir string) string     { return "findmnt -T " + shellQuote(dir) }
 func showDisk(dir string) string      { return "df -h " + shellQuote(dir) }
 func trace(requestID string) string   { return "meshgw trace " + shellQuote(requestID) }
 func undrain(node string) string      { return "meshgw undrain " + shellQuote(node) }

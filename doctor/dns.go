@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,9 @@ type DNS struct {
 	Listens     bool          `json:"listens,omitempty"` // the node is a name server
 	Public      bool          `json:"public,omitempty"`  // the node has public addresses
 	Drain       time.Duration `json:"drain"`             // how long the node accepts requests after it was asked to stop
+
+	Addresses []netip.Addr `json:"addresses,omitempty"` // the node's public addresses
+	Listeners []netip.Addr `json:"listeners,omitempty"` // the addresses on which it listens for clients
 }
 
 // drainMargin is what the doctor suggests on top of the TTL, for gossip and for resolvers that round the TTL up.
@@ -38,6 +42,7 @@ func (r Survey) dnsFindings() []api.Finding {
 		disagreement("the TTL of the DNS zone", ttls),
 		r.missingNameServers(zones.keys),
 		r.shortDrains(),
+		r.closedAddresses(),
 	)
 }
 
@@ -119,4 +124,38 @@ func (r Survey) shortDrains() []api.Finding {
 	what := fmt.Sprintf("--drain is too short on %s: resolvers cache DNS answers for %v, so clients would still arrive after a node has stopped; set --drain to at least %v",
 		joinSome(nodes), ttl, ttl+drainMargin)
 	return []api.Finding{{What: what, Nodes: nodes, Next: helpAgent}}
+}
+
+// closedAddresses reports public addresses at which no listener can accept clients.
+func (r Survey) closedAddresses() (all []api.Finding) {
+	for _, a := range r.Answers {
+		if a.DNS == nil {
+			continue
+		}
+		for _, public := range a.DNS.Addresses {
+			if slices.ContainsFunc(a.DNS.Listeners, func(listener netip.Addr) bool { return mayAccept(listener, public) }) {
+				continue
+			}
+			family := "IPv6"
+			if public.Is4() {
+				family = "IPv4"
+			}
+			what := fmt.Sprintf("%s publishes the %s address %s, but no listener is open on it: listen on all addresses, as with --http :80, or remove it from --public-addresses",
+				a.Node, family, public)
+			all = append(all, api.Finding{What: what, Nodes: []string{a.Node}, Next: onNode(a.Node, showListeners)})
+		}
+	}
+	return all
+}
+
+// mayAccept reports whether the clients of a public address can reach a listener. NAT may translate any IPv4 address,
+// and a private IPv6 address. A listener on :: accepts both families.
+func mayAccept(listener, public netip.Addr) bool {
+	switch {
+	case listener == netip.IPv6Unspecified(), listener == public:
+		return true
+	case listener.Is4() != public.Is4():
+		return false
+	}
+	return listener.Is4() || listener.IsPrivate() || listener.IsLoopback()
 }

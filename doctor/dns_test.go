@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +37,24 @@ func TestProblemsOfTheDNSZoneAreFound(t *testing.T) {
 		}
 		if !strings.Contains(found, want) || want == "" && found != "" {
 			t.Errorf("got the findings %q, want %q", found, want)
+		}
+	}
+}
+
+func TestAPublicAddressWithoutAListenerIsFound(t *testing.T) {
+	for listener, want := range map[string]string{
+		"::":          "",
+		"0.0.0.0":     "IPv6 address 2001:db8::1",
+		"10.0.0.1":    "IPv6 address 2001:db8::1",
+		"2001:db8::1": "IPv4 address 192.0.2.1",
+	} {
+		r := well()
+		r.Answers[0].DNS = &doctor.DNS{
+			Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")},
+			Listeners: []netip.Addr{netip.MustParseAddr(listener)},
+		}
+		if found := allFindings(r); !strings.Contains(found, want) || strings.Count(found, "\n") != min(1, len(want)) {
+			t.Errorf("with a listener on %s, got the findings %q, want %q", listener, found, want)
 		}
 	}
 }

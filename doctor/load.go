@@ -53,7 +53,7 @@ func (r Survey) load() api.Check {
 			}
 		}
 	}
-	c.Findings = slices.Concat(r.sheddingNodes(), r.unsavedRoutes(), r.incompleteStarts(), r.closedUDPPorts())
+	c.Findings = slices.Concat(r.sheddingNodes(), r.unsavedRoutes(), r.frozenDisks(), r.incompleteStarts(), r.closedUDPPorts())
 	c.Notes = r.smallUDPBuffers()
 	for _, of := range full.keys {
 		nodes, upTo := full.nodes[of], ""

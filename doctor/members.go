@@ -62,7 +62,7 @@ func (r Survey) members() api.Check {
 			return fmt.Sprintf("%s %s meshgw %s", joinSome(nodes), verb(len(nodes), "runs", "run"), build), showStatus
 		})
 	}
-	c.Notes = append(c.Notes, r.dnsNotes()...)
+	c.Notes = slices.Concat(c.Notes, r.keptDrains(), r.dnsNotes())
 	return c
 }
 
@@ -80,7 +80,7 @@ func (r Survey) silentMembers(lost groups[string], strays groups[Stray]) (all []
 		}
 		kind := alike{reason: s.Reason[strings.LastIndex(s.Reason, ": ")+1:] + s.clockHint()}
 		timeout := strings.Contains(kind.reason, "deadline exceeded") || strings.Contains(kind.reason, "timeout")
-		kind.onlyUDP = timeout && r.reached(s.Name)
+		kind.onlyUDP = timeout && r.reached(s.Name) && !r.isOnLoopback(s.Name)
 		if _, known := full[kind]; !known {
 			full[kind] = s.Reason + s.clockHint()
 		}
@@ -237,9 +237,30 @@ func (r Survey) strays() (strays groups[Stray]) {
 		return strays
 	}
 	strays = grouped(r, func(a NodeReport) []Stray { return a.Strays })
-	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool { return len(strays.nodes[s]) == 1 && r.reached(s.Name) })
+	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool {
+		return (len(strays.nodes[s]) == 1 && r.reached(s.Name)) || r.wasOnlyLate(s, strays.nodes[s])
+	})
 	slices.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
 	return strays
+}
+
+// wasOnlyLate reports whether the reporters' checks of a stray must have timed out, as they do on a busy machine. No
+// firewall stands between two nodes on loopback. Elsewhere, an answer to the survey shows that a reporter has reached the port.
+func (r Survey) wasOnlyLate(s Stray, reporters []string) bool {
+	host, _, _ := net.SplitHostPort(s.Address) // empty if the address is malformed
+	if host != s.From {
+		return false
+	}
+	return isLoopback(host) || (slices.Contains(reporters, r.Node) && r.responded(s.Name) && r.reached(s.Name))
+}
+
+func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }
+
+// isOnLoopback reports whether a member gossips on a loopback address.
+func (r Survey) isOnLoopback(name string) bool {
+	return slices.ContainsFunc(r.Answers, func(a NodeReport) bool {
+		return slices.ContainsFunc(a.Members, func(m Member) bool { return m.Name == name && isLoopback(m.Host) })
+	})
 }
 
 func isStray(strays groups[Stray], name string) bool {

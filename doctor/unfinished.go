@@ -15,6 +15,8 @@ import (
 type Unfinished struct {
 	DrainedSince time.Time      `json:"drained_since,omitzero"`
 	DrainedBy    string         `json:"drained_by,omitempty"`
+	DrainKept    bool           `json:"drain_kept,omitempty"`    // the drain outlasts restarts
+	Frozen       *FrozenDisk    `json:"frozen,omitempty"`        // nil if the disk responds
 	Unsaved      *Unsaved       `json:"unsaved,omitempty"`       // nil = all is on disk
 	Unread       []string       `json:"unread,omitempty"`        // errors of the last reload
 	RestartFor   []string       `json:"restart_for,omitempty"`   // keys of settings whose new values wait for a restart
@@ -36,6 +38,12 @@ type Unsaved struct {
 	Dir       string `json:"dir"`
 	Reason    string `json:"reason"`
 	ButRoutes bool   `json:"but_routes,omitempty"` // the routes are on disk
+}
+
+// FrozenDisk is a data directory in which a write neither finishes nor fails.
+type FrozenDisk struct {
+	Dir   string    `json:"dir"`
+	Since time.Time `json:"since"`
 }
 
 // SeedLost is a seed address that a node has never reached, with the reason.
@@ -77,7 +85,7 @@ const (
 func (r Survey) forgottenDrains() (all []api.Finding) {
 	for _, a := range r.Answers {
 		u := a.Unfinished
-		if u.DrainedSince.IsZero() || a.Clock.Sub(u.DrainedSince) < drainReminder {
+		if u.DrainedSince.IsZero() || u.DrainKept || a.Clock.Sub(u.DrainedSince) < drainReminder {
 			continue
 		}
 		by := ""
@@ -88,6 +96,32 @@ func (r Survey) forgottenDrains() (all []api.Finding) {
 			What:  fmt.Sprintf("%s has been drained%s for %s and gets no new requests", a.Node, by, formatDuration(a.Clock.Sub(u.DrainedSince))),
 			Nodes: []string{a.Node}, Since: u.DrainedSince, Next: undrain(a.Node),
 		})
+	}
+	return all
+}
+
+// keptDrains lists the nodes that were drained with --keep. Such a drain is meant to last, so it is no problem.
+func (r Survey) keptDrains() (all []api.Finding) {
+	for _, a := range r.Answers {
+		if u := a.Unfinished; u.DrainKept && !u.DrainedSince.IsZero() {
+			all = append(all, api.Finding{
+				What:  a.Node + " is drained, and stays drained after a restart",
+				Nodes: []string{a.Node}, Since: u.DrainedSince, Next: undrain(a.Node),
+			})
+		}
+	}
+	return all
+}
+
+// frozenDisks reports nodes whose disk does not respond.
+func (r Survey) frozenDisks() (all []api.Finding) {
+	for _, a := range r.Answers {
+		if f := a.Unfinished.Frozen; f != nil {
+			all = append(all, api.Finding{
+				What:  fmt.Sprintf("the disk of %s is frozen or very slow: a write to %s has not finished, so the node cannot save changes", a.Node, f.Dir),
+				Nodes: []string{a.Node}, Since: f.Since, Next: onNode(a.Node, showMount(f.Dir)),
+			})
+		}
 	}
 	return all
 }

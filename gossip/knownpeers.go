@@ -18,6 +18,8 @@ type Peer struct {
 	Addr string    `json:"addr"`
 	Seen time.Time `json:"seen"`          // last seen alive
 	Left time.Time `json:"left,omitzero"` // when it left; zero if it did not
+
+	Region string `json:"region,omitempty"` // empty if a node before version 0.6.0 has saved the peer
 }
 
 const (
@@ -52,7 +54,7 @@ func (k *knownPeers) record(member Member, now time.Time) {
 	defer k.mu.Unlock()
 	switch member.Status {
 	case serf.StatusAlive.String(), serf.StatusLeaving.String():
-		k.peers[member.Name] = Peer{Name: member.Name, Addr: member.Addr, Seen: now}
+		k.peers[member.Name] = Peer{Name: member.Name, Addr: member.Addr, Seen: now, Region: member.Region}
 	case serf.StatusLeft.String():
 		p, known := k.peers[member.Name]
 		switch {

@@ -24,7 +24,9 @@ func (n *Node) Ready() (ok bool, why string) {
 func (n *Node) Drain() { n.availability.drain() }
 
 // Undrain puts this node into rotation again.
-func (n *Node) Undrain() { n.availability.undrain() }
+func (n *Node) Undrain() {
+	_ = n.availability.rotate(roster.DrainRequest{}) // the error is logged, and the status shows that the drain is still kept
+}
 
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an
 // *api.Problem if weight is not between 1 and 65535.

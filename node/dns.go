@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,6 +36,10 @@ const (
 
 	// maxMeshWait is how long a name server that has just started lets queries wait for the mesh.
 	maxMeshWait = time.Second
+
+	// challengeDelay is how long a name server may lack a challenge after it has reached the mesh. The ordering node has
+	// to learn of the name server, and repeats its challenges every second.
+	challengeDelay = 5 * time.Second
 
 	// maxShownAddresses bounds the addresses of one answer in the status.
 	maxShownAddresses = 16
@@ -126,8 +132,8 @@ func (d *meshDNS) serve(ctx context.Context) {
 			break
 		}
 	}
-	incomplete := d.isIncomplete() // first, so that the members are at least as new
-	d.server.SetZone(d.zone(d.members.all(), incomplete))
+	doubts := zoneDoubts{incomplete: d.isIncomplete(), challenges: d.hasPeers()} // first, so that the members are at least as new
+	d.server.SetZone(d.zone(d.members.all(), doubts))
 	var running sync.WaitGroup
 	running.Go(func() { d.followMembers(ctx) })
 	d.server.Run(ctx)
@@ -137,16 +143,56 @@ func (d *meshDNS) serve(ctx context.Context) {
 // followMembers gives the server new answers whenever the members have changed.
 func (d *meshDNS) followMembers(ctx context.Context) {
 	var last *membersAt
-	var wasIncomplete bool
+	var lastDoubts zoneDoubts
+	var isOutnumbered bool
+	var doubtUntil time.Time
+	if d.hasPeers() {
+		doubtUntil = time.Now().Add(challengeDelay)
+	}
 	loop.Every(ctx, zoneInterval, func(now time.Time) {
 		d.challenges.Expire(now)
 		incomplete := d.isIncomplete() // first, so that the members are at least as new
-		if current := d.members.now(); current != last || incomplete != wasIncomplete {
-			d.server.SetZone(d.zone(current.all, incomplete))
+		current := d.members.now()
+		if current != last {
+			isOutnumbered = d.reachesAtMostHalf(current.all)
+		}
+		if isOutnumbered || d.hearsNoPeer(now, current.all) || (incomplete && d.hasPeers()) {
+			doubtUntil = now.Add(challengeDelay)
+		}
+		doubts := zoneDoubts{incomplete: incomplete, challenges: now.Before(doubtUntil)}
+		if current != last || doubts != lastDoubts {
+			d.server.SetZone(d.zone(current.all, doubts))
 			last = current
-			wasIncomplete = incomplete
+			lastDoubts = doubts
 		}
 	})
+}
+
+// zoneDoubts says what a name server may not know. See dnszone.Mesh.
+type zoneDoubts struct{ incomplete, challenges bool }
+
+// hasPeers reports whether this node was started as a part of a mesh.
+func (d *meshDNS) hasPeers() bool { return d.hadPeers || len(d.self.cfg.Gossip.Join) > 0 }
+
+// reachesAtMostHalf reports whether this node may be cut off from a part of the mesh that is as large as its own.
+func (d *meshDNS) reachesAtMostHalf(members []memberInfo) bool {
+	alive := 0
+	lost := len(d.members.unheardPeers(d.self.cfg.Gossip.ForgetFailedAfter, isClosed(d.mesh.Synced(nodesState))))
+	for _, info := range members {
+		switch {
+		case !info.member.Node:
+		case info.alive():
+			alive++
+		case info.member.Status == api.MemberFailed:
+			lost++
+		}
+	}
+	return lost > 0 && lost >= alive
+}
+
+// hearsNoPeer reports whether this node has been cut off so recently that gossip still lists other nodes as alive.
+func (d *meshDNS) hearsNoPeer(now time.Time, members []memberInfo) bool {
+	return d.mesh.HearsNobody(now) && slices.ContainsFunc(members, func(info memberInfo) bool { return info.alive() && !info.member.Self })
 }
 
 // isIncomplete reports whether the mesh may have nodes that this node has not heard of since it started.
@@ -156,13 +202,13 @@ func (d *meshDNS) isIncomplete() bool {
 
 // zone computes the answers. It starts from the reports, because a node that has just joined receives the reports of
 // failed nodes, although Serf does not list those nodes.
-func (d *meshDNS) zone(members []memberInfo, incomplete bool) *dnszone.Zone {
+func (d *meshDNS) zone(members []memberInfo, doubts zoneDoubts) *dnszone.Zone {
 	cfg := &d.self.cfg
 	statuses := make(map[string]string, len(members))
 	for _, info := range members {
 		statuses[info.member.Name] = info.member.Status
 	}
-	mesh := dnszone.Mesh{Self: cfg.Node.Name, RTT: d.mesh.RTT, Incomplete: incomplete}
+	mesh := dnszone.Mesh{Self: cfg.Node.Name, RTT: d.mesh.RTT, Incomplete: doubts.incomplete, MayMissChallenges: doubts.challenges}
 	for _, report := range d.members.roster.Nodes() {
 		if current := d.members.roster.Find(report.Name); current == nil || current.ID != report.ID {
 			continue // another machine has taken over the name
@@ -171,6 +217,12 @@ func (d *meshDNS) zone(members []memberInfo, incomplete bool) *dnszone.Zone {
 			Name: report.Name, Region: report.Region, Weight: report.Weight,
 			Addresses: parseAddresses(report.PublicAddresses), State: dnsState(statuses[report.Name], report.Phase),
 		})
+	}
+	for _, p := range d.members.unlistedPeers(cfg.Gossip.ForgetFailedAfter) {
+		// Reports are not saved, so the name of a failed region would vanish when the remaining nodes restart together.
+		if !doubts.incomplete && p.Region != "" && d.members.roster.Find(p.Name) == nil {
+			mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: p.Name, Region: p.Region, State: dnszone.Failed})
+		}
 	}
 	if d.members.roster.Find(cfg.Node.Name) == nil { // this node has not reported yet
 		mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: cfg.Node.Name, Region: cfg.Node.Region, Addresses: cfg.DNS.PublicAddresses, State: dnszone.NotServing})
@@ -237,8 +289,8 @@ func (d *meshDNS) status() *api.DNS {
 		return nil
 	}
 	s := &api.DNS{Zone: cfg.Zone, NameServers: cfg.NameServers, TTLSeconds: int(cfg.TTL / time.Second), Answers: []api.DNSAnswer{}}
-	incomplete := d.isIncomplete()
-	for _, a := range d.zone(d.members.all(), incomplete).Answers() {
+	doubts := zoneDoubts{incomplete: d.isIncomplete()}
+	for _, a := range d.zone(d.members.all(), doubts).Answers() {
 		shown := api.DNSAnswer{Name: a.Name, Type: a.Type, Region: a.Region, Nodes: len(a.Nodes), Fallback: a.Fallback}
 		for _, n := range a.Nodes {
 			for _, address := range n.Addresses[:min(len(n.Addresses), maxShownAddresses-len(shown.Addresses))] {
@@ -251,7 +303,7 @@ func (d *meshDNS) status() *api.DNS {
 }
 
 // facts returns this node's DNS settings for the doctor, or nil if it has none.
-func (d *meshDNS) facts() *doctor.DNS {
+func (d *meshDNS) facts(listen api.Listen) *doctor.DNS {
 	cfg := &d.self.cfg
 	if cfg.DNS.Zone == "" && len(cfg.DNS.PublicAddresses) == 0 {
 		return nil
@@ -259,5 +311,16 @@ func (d *meshDNS) facts() *doctor.DNS {
 	return &doctor.DNS{
 		Zone: cfg.DNS.Zone, NameServers: cfg.DNS.NameServers, TTL: cfg.DNS.TTL, Listens: d.server != nil,
 		Public: len(cfg.DNS.PublicAddresses) > 0, Drain: d.self.live.Load().Drain.AcceptFor,
+		Addresses: cfg.DNS.PublicAddresses, Listeners: clientAddresses(listen),
 	}
+}
+
+// clientAddresses returns the IP addresses of the listeners for clients.
+func clientAddresses(listen api.Listen) (all []netip.Addr) {
+	for _, text := range slices.AppendSeq([]string{listen.HTTP, listen.HTTPS}, maps.Values(listen.More)) {
+		if at, err := netip.ParseAddrPort(text); err == nil && !slices.Contains(all, at.Addr().Unmap()) {
+			all = append(all, at.Addr().Unmap())
+		}
+	}
+	return all
 }

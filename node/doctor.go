@@ -105,7 +105,7 @@ func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})
 	}
 	f.Maintenance = status.MaintenanceHosts()
-	f.DNS = n.dns.facts()
+	f.DNS = n.dns.facts(status.Listen)
 	f.HTTP3 = n.tableListeners.http3Facts()
 	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
 	problems := n.features.problems()

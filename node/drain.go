@@ -36,7 +36,7 @@ func (a *availability) drain() {
 	a.plane.SetDraining(true)
 }
 
-// undrain implements Node.Undrain.
+// undrain puts this node into rotation, or lets it go on starting.
 func (a *availability) undrain() {
 	a.rotation.setDrained(false, time.Time{})
 	a.plane.SetDraining(false)

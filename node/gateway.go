@@ -304,7 +304,8 @@ func (g *gateway) loops() []func(context.Context) {
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, g.mesh.Mesh) },
 		g.routes.Run, g.states.Run, g.availability.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
-		g.report.introduce,
+		g.report.introduce, g.availability.followRotationRequests,
+		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
 		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.members, &g.drift) },
 		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },
 		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },

@@ -65,7 +65,6 @@ func (a *availability) reportLoad(ctx context.Context, mesh *members, difference
 			differences.Update(now, members.served)
 			compared = members
 		}
-		a.applyRotationRequests()
 		nodes := len(mesh.roster.Nodes())
 		if pace.isDue(now, a.report.isOutdated(), nodes, mesh.isLarge(nodes) && a.report.differsLittle()) {
 			a.report.update()

@@ -246,6 +246,12 @@ func (m members) servedTables() []drift.ServedTable { return m.now().served }
 
 func servedTables(members []memberInfo) []drift.ServedTable {
 	all := make([]drift.ServedTable, 0, len(members))
+	var started int64 // zero until this node has reported
+	for _, info := range members {
+		if info.member.Self {
+			started = info.report.StartedAt
+		}
+	}
 	for _, info := range members {
 		if info.report.ID == "" || info.member.Status == api.MemberLeft || info.member.Status == api.MemberLeaving {
 			continue
@@ -253,7 +259,7 @@ func servedTables(members []memberInfo) []drift.ServedTable {
 		routes := info.report.Routes
 		all = append(all, drift.ServedTable{
 			Name: info.member.Name, Alive: info.alive(), Version: routes.Version, Digest: routes.Digest,
-			Unserved: routes.Held, Problem: cmp.Or(routes.Refused, routes.HeldReason),
+			Unserved: routes.Held, Problem: cmp.Or(routes.Refused, routes.HeldReason), Inherited: started == 0 || info.report.StartedAt < started,
 		})
 	}
 	return all

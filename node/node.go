@@ -130,15 +130,16 @@ func (n *Node) queries() map[string]func([]byte) []byte {
 // services returns what other nodes can call at this one. See gossip.Config.Services.
 func (n *Node) services() map[string]gossip.Service {
 	return map[string]gossip.Service{
-		checkService:    func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
-		explainService:  func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
-		requestService:  n.serveRequest,
-		keysService:     n.serveKeys,
-		factsService:    func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
-		eventsService:   n.serveEvents,
-		limitService:    func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
-		endpointService: n.serveEndpoint,
-		acmeService:     func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
+		checkService:     func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
+		explainService:   func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
+		requestService:   n.serveRequest,
+		keysService:      n.serveKeys,
+		keptDrainService: func([]byte) ([]byte, error) { return json.Marshal(n.rotation.kept.Load()) },
+		factsService:     func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
+		eventsService:    n.serveEvents,
+		limitService:     func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
+		endpointService:  n.serveEndpoint,
+		acmeService:      func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
 		failedMembersService: func([]byte) ([]byte, error) { return json.Marshal(n.ownFailedMembers()) },
 

@@ -71,6 +71,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 
 	g.createDataPlane()
 	g.availability = newAvailability(g.self, g.routes, g.plane, g.report, g.rotation)
+	g.availability.restoreDrain()
 	g.availability.prepareStart(catchUp, &g.members, g.awaitPeers, g.useStates)
 	g.routes.Start(g.tableHooks())
 	g.tableListeners.start(g.plane, g.report.publish)

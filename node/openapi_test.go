@@ -208,6 +208,7 @@ func (d *description) operateNodes(stopB func()) {
 	d.call("GET /readyz", "", http.StatusServiceUnavailable)
 	d.call("POST /v1/undrain", "", http.StatusOK)
 	d.call("POST /v1/nodes/b/drain", "", http.StatusOK)
+	d.call("POST /v1/nodes/b/keep-drained", "", http.StatusOK)
 	d.call("POST /v1/nodes/b/undrain", "", http.StatusOK)
 	d.call("POST /v1/nodes/c/drain", "", http.StatusNotFound)
 	d.call("POST /v1/nodes/b/remove", "", http.StatusConflict)

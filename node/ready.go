@@ -78,8 +78,16 @@ func (a *availability) becomeReady(ctx context.Context) {
 	}
 }
 
-// startServing makes a starting node ready. It does nothing if the node is draining.
-func (a *availability) startServing() { a.report.switchPhase(roster.Starting, roster.Serving) }
+// startServing makes a starting node ready. A node whose drain was kept stays out of rotation instead.
+func (a *availability) startServing() {
+	a.rotation.changeMu.Lock()
+	defer a.rotation.changeMu.Unlock()
+	next := roster.Serving
+	if since, _ := a.rotation.drained(); !since.IsZero() {
+		next = roster.Draining
+	}
+	a.report.switchPhase(roster.Starting, next)
+}
 
 // newTableDiscovery returns what asks the mesh for its states when this node starts.
 func (a *availability) newTableDiscovery(states *catchUp, members *members) *tableDiscovery {

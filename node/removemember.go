@@ -55,10 +55,13 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(http.StatusServiceUnavailable, "the removal of %s may not have reached the other nodes: %v", name, err)
 	}
+	if report := n.members.roster.Find(name); report != nil && n.isUnheard(name) { // no event of Serf deletes it here
+		n.members.roster.Delete(report.ID)
+	}
 	return member, nil
 }
 
-// findMember returns a member that this node lists, or that another node lists as failed.
+// findMember returns a member that this node lists or remembers, or that another node lists as failed.
 func (n *Node) findMember(name string) (api.Member, bool) {
 	for _, info := range n.members.all() {
 		if info.member.Name == name {
@@ -70,5 +73,5 @@ func (n *Node) findMember(name string) (api.Member, bool) {
 			return m, true
 		}
 	}
-	return api.Member{}, false
+	return api.Member{Name: name, Status: api.MemberFailed}, n.isUnheard(name)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -35,6 +36,9 @@ type rotation struct {
 	requestMu    sync.Mutex // one request at a time
 	requestCount int64      // guarded by requestMu
 
+	changeMu sync.Mutex // held while this node is drained or undrained on request, which may need the disk
+	kept     atomic.Pointer[keptDrainAnswer]
+
 	mu    sync.Mutex       // guards the fields below
 	done  map[string]int64 // the number of the last handled request, by the ID of the requesting node
 	since time.Time        // when this node was drained; zero if it is not
@@ -42,7 +46,9 @@ type rotation struct {
 }
 
 func newRotation() *rotation {
-	return &rotation{requests: newRotationRequests(), done: map[string]int64{}}
+	r := &rotation{requests: newRotationRequests(), done: map[string]int64{}}
+	r.kept.Store(new(keptDrainAnswer))
+	return r
 }
 
 // rotateTimeout limits how long a node may take. Normally it takes about 0.2 s.
@@ -51,46 +57,85 @@ const rotateTimeout = 10 * time.Second
 // Rotate drains or undrains a node of the mesh and returns its new state. Errors for the user
 // are of type *api.Problem.
 func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (api.Node, error) {
+	return n.requestRotation(ctx, name, roster.DrainRequest{Drain: drain, By: by})
+}
+
+// KeepDrained implements admin.DrainKeeper.
+func (n *Node) KeepDrained(ctx context.Context, name, by string) (api.Node, error) {
+	return n.requestRotation(ctx, name, roster.DrainRequest{Drain: true, Keep: true, By: by})
+}
+
+func (n *Node) requestRotation(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
 	if name == n.self.cfg.Node.Name {
-		n.availability.rotate(drain, by)
+		if err := n.availability.rotate(ask); err != nil {
+			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)
+		}
 		return n.Status().Node, nil
 	}
 	to, err := n.members.liveNode(name, n.self.cfg.Node.Name)
 	if err != nil {
 		return api.Node{}, err
 	}
+	if ask.Keep && isBefore060(to.report.Build) {
+		return api.Node{}, api.NewProblem(http.StatusConflict, "%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep", name, to.report.Build)
+	}
 	n.rotation.requestMu.Lock()
 	defer n.rotation.requestMu.Unlock()
 	n.rotation.requestCount++
-	ask := roster.DrainRequest{Number: int64(n.self.identity.Incarnation)<<31 + n.rotation.requestCount, Of: to.report.ID, Incarnation: to.report.Incarnation, Drain: drain, By: by + " at " + n.self.cfg.Node.Name}
+	ask.Number = int64(n.self.identity.Incarnation)<<31 + n.rotation.requestCount
+	ask.Of = to.report.ID
+	ask.Incarnation = to.report.Incarnation
+	ask.By += " at " + n.self.cfg.Node.Name
 	n.rotation.requests.Put(n.self.identity.ID, uint64(n.self.identity.Incarnation)<<32, []byte(ask.String()))
 	n.mesh.Push(rotationState)
 	defer func() {
 		n.rotation.requests.Delete(n.self.identity.ID)
 		n.mesh.Push(rotationState)
 	}()
+	return n.awaitRotation(ctx, name, ask)
+}
+
+// awaitRotation waits until another node has carried out a request. The node's report has its phase, but only the node
+// itself knows what it has saved.
+func (n *Node) awaitRotation(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
+	hint := "If it runs meshgw 0.1.0, use its own admin port"
 	for {
 		now, ok := n.members.roster.ByName(name)
-		if ok && now.ID == to.report.ID && (now.Phase == roster.Draining) == drain {
-			return apiNode(now), nil
+		hasPhase := ok && now.ID == ask.Of && (now.Phase == roster.Draining) == ask.Drain
+		if hasPhase || ask.Keep {
+			answer := n.askKeptDrain(ctx, name)
+			isSaved := answer.Kept == ask.Keep || (ask.Drain && !ask.Keep) // a plain drain leaves the disk alone
+			if hasPhase && isSaved {
+				node := apiNode(now)
+				node.DrainKept = answer.Kept
+				return node, nil
+			}
+			if answer.Error != "" {
+				hint = "It reports: " + answer.Error
+			}
 		}
-		if !loop.Pause(ctx, 20*time.Millisecond) {
-			return api.Node{}, api.NewProblem(http.StatusGatewayTimeout,
-				"%s did not do it within %v, and the request was withdrawn. If it runs meshgw 0.1.0, use its own admin port", name, rotateTimeout)
+		if !loop.Pause(ctx, 50*time.Millisecond) {
+			return api.Node{}, api.NewProblem(http.StatusGatewayTimeout, "%s did not do it within %v, and the request was withdrawn. %s", name, rotateTimeout, hint)
 		}
 	}
 }
 
-// applyRotationRequests handles the requests for this node, each one once.
-func (a *availability) applyRotationRequests() {
-	for from, text := range a.rotation.requests.All() {
-		ask, ok := roster.ParseDrainRequest(string(text))
-		if ok && ask.Of == a.self.identity.ID && ask.Incarnation == a.self.identity.Incarnation && a.rotation.markDone(from, ask.Number) {
-			a.rotate(ask.Drain, ask.By)
+// followRotationRequests handles the requests for this node, each one once, until ctx ends.
+func (a *availability) followRotationRequests(ctx context.Context) {
+	loop.Every(ctx, 200*time.Millisecond, func(time.Time) {
+		var due []roster.DrainRequest
+		for from, text := range a.rotation.requests.All() {
+			ask, ok := roster.ParseDrainRequest(string(text))
+			if ok && ask.Of == a.self.identity.ID && ask.Incarnation == a.self.identity.Incarnation && a.rotation.markDone(from, ask.Number) {
+				due = append(due, ask)
+			}
 		}
-	}
+		for _, ask := range due {
+			_ = a.rotate(ask) // the requesting node asks for the error
+		}
+	})
 }
 
 // markDone records a request as handled. It returns false if it was handled before.
@@ -104,16 +149,32 @@ func (r *rotation) markDone(from string, number int64) bool {
 	return true
 }
 
-func (a *availability) rotate(drain bool, by string) {
-	if drain {
+// rotate drains or undrains this node, and logs any error that it returns. A drain that cannot be saved changes
+// nothing, but a failing disk does not keep the node out of rotation.
+func (a *availability) rotate(ask roster.DrainRequest) (err error) {
+	a.rotation.changeMu.Lock()
+	defer a.rotation.changeMu.Unlock()
+	if ask.Keep {
+		if err := a.keepDrain(ask.By); err != nil {
+			a.self.log.Error().Err(err).Str("by", ask.By).Msg("rotation not changed")
+			return err
+		}
+	}
+	if ask.Drain {
 		a.drain()
+		a.rotation.setBy(ask.By)
 	} else {
 		a.undrain()
+		err = a.forgetDrain()
 	}
-	a.rotation.mu.Lock()
-	a.rotation.by = by
-	a.rotation.mu.Unlock()
-	a.self.log.Info().Bool("drained", drain).Str("by", by).Msg("rotation changed")
+	a.self.log.Err(err).Bool("drained", ask.Drain).Bool("kept", a.rotation.isKept()).Str("by", ask.By).Msg("rotation changed")
+	return err
+}
+
+func (r *rotation) setBy(by string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.by = by
 }
 
 // drained returns since when this node is drained and who did it; zero if it is not.

@@ -25,7 +25,7 @@ func (n *Node) Status() api.Status {
 			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.watchedFileNames(), Blamed: n.routes.Blame(n.self.env.now(), n.observability.requests),
 			Trial: n.trials.ShowRunning(),
 		},
-		Drift:     n.drift.Current(),
+		Drift:     n.drift.Status(n.expectedNodes()),
 		Upstreams: n.upstreams(),
 		Limits:    n.limitStatus(),
 
@@ -37,6 +37,7 @@ func (n *Node) Status() api.Status {
 		Features:     n.features.status(),
 	}
 	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.pending()...)
+	s.Node.DrainKept = n.rotation.isKept()
 	s.Node.StartedAt, s.Problems = n.self.started, n.joinProblems()
 	if why := n.routes.SaveError(); why != "" {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)

@@ -11,6 +11,11 @@ import (
 	"github.com/meshgw/meshgw/node/machine"
 )
 
+const (
+	diskProbeInterval = 10 * time.Second
+	frozenAfter       = 10 * time.Second // how long a write may take before the disk counts as frozen
+)
+
 // unfinishedWork keeps operations that were started and not completed.
 type unfinishedWork struct {
 	failedReload atomic.Pointer[[]string]  // files that the last reload could not read, and why
@@ -31,15 +36,19 @@ func (n *Node) unfinished() doctor.Unfinished {
 		u.Restart = machine.RestartCommand()
 	}
 	u.DrainedSince, u.DrainedBy = n.rotation.drained()
+	u.DrainKept = n.rotation.isKept()
 	if since := l.manyKeys.Load(); since != nil {
 		u.ManyKeys = *since
 	}
 	if n.availability.awaitsRoutes() && isClosed(n.availability.discovery.late) {
 		u.AwaitsRoutes = n.availability.startupState()
 	}
+	dir, _ := filepath.Abs(n.self.cfg.DataDir) // for a command that is typed elsewhere
+	if waited := n.self.dir.Stalled(); waited >= frozenAfter {
+		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.env.now().Add(-waited).UTC()}
+	}
 	routes := n.routes.SaveError()
 	if why := cmp.Or(routes, n.self.dir.Unsaved()); why != "" {
-		dir, _ := filepath.Abs(n.self.cfg.DataDir) // for a command that is typed elsewhere
 		u.Unsaved = &doctor.Unsaved{Dir: dir, Reason: why, ButRoutes: routes == ""}
 	}
 	for _, name := range n.states.Locked() {

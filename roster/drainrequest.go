@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +15,7 @@ type DrainRequest struct {
 	Of          string // ID of the node that gets the request
 	Incarnation uint32 // of that node
 	Drain       bool   // false = return to rotation
+	Keep        bool   // the drain outlasts a restart; nodes before version 0.6.0 ignore such a request
 	By          string // the user and node that made the request, for the log
 }
 
@@ -23,7 +25,10 @@ const MaxDrainRequest = 512
 // String encodes the request as text.
 func (a DrainRequest) String() string {
 	verb := "undrain"
-	if a.Drain {
+	switch {
+	case a.Drain && a.Keep:
+		verb = "keep"
+	case a.Drain:
 		verb = "drain"
 	}
 	text := strings.Join([]string{verb, strconv.FormatInt(a.Number, 10), a.Of, strconv.FormatUint(uint64(a.Incarnation), 10), a.By}, " ")
@@ -34,7 +39,7 @@ func (a DrainRequest) String() string {
 // as a request of a newer version.
 func ParseDrainRequest(text string) (DrainRequest, bool) {
 	parts := strings.SplitN(text, " ", 5)
-	if len(text) > MaxDrainRequest || !utf8.ValidString(text) || len(parts) < 5 || parts[0] != "drain" && parts[0] != "undrain" {
+	if len(text) > MaxDrainRequest || !utf8.ValidString(text) || len(parts) < 5 || !slices.Contains([]string{"drain", "keep", "undrain"}, parts[0]) {
 		return DrainRequest{}, false
 	}
 	number, err := strconv.ParseInt(parts[1], 10, 64)
@@ -42,5 +47,5 @@ func ParseDrainRequest(text string) (DrainRequest, bool) {
 	if err != nil || wrong != nil || parts[2] == "" {
 		return DrainRequest{}, false
 	}
-	return DrainRequest{Number: number, Of: parts[2], Incarnation: uint32(incarnation), Drain: parts[0] == "drain", By: parts[4]}, true
+	return DrainRequest{Number: number, Of: parts[2], Incarnation: uint32(incarnation), Drain: parts[0] != "undrain", Keep: parts[0] == "keep", By: parts[4]}, true
 }

@@ -11,6 +11,7 @@ func TestADrainRequestParsesAsWritten(t *testing.T) {
 	for _, a := range []roster.DrainRequest{
 		{Number: 1, Of: "id", Incarnation: 7, Drain: true, By: "ops@10.0.0.1"},
 		{Number: 1 << 60, Of: "id", Incarnation: 1<<32 - 1, By: "two words"},
+		{Number: 2, Of: "id", Drain: true, Keep: true},
 		{Of: "id"},
 	} {
 		if got, ok := roster.ParseDrainRequest(a.String()); !ok || got != a {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -11,17 +10,47 @@ import (
 )
 
 func drainCommand() *cobra.Command {
-	return rotation("drain", "Drain a node: take it out of rotation",
-		"The node reports to the mesh and to /readyz that it is draining. It still serves\nrequests that arrive.", (*api.Client).Drain, (*api.Client).DrainNode)
+	cmd := rotationCommand("drain", "Drain a node: take it out of rotation",
+		"The node reports to the mesh and to /readyz that it is draining. It still serves\nrequests that arrive. A restart of the node ends the drain, unless you add --keep.")
+	cmd.Example += "\n  meshgw drain eu-2 --keep"
+	keep := cmd.Flags().Bool("keep", false, "keep the node drained after a restart, until meshgw undrain")
+	return withClient(cmd, func(client *api.Client, args []string) (err error) {
+		var node api.Node
+		if *keep {
+			node, err = keepDrained(cmd.Context(), client, args)
+		} else {
+			node, err = rotate(cmd.Context(), client, args, client.Drain, client.DrainNode)
+		}
+		if err != nil {
+			return err
+		}
+		printf(cmd.OutOrStdout(), "%s is %s\n", node.Name, stateText(node.State))
+		if node.DrainKept {
+			printf(cmd.ErrOrStderr(), "The drain lasts until you run 'meshgw undrain %s'.\n", node.Name)
+		} else {
+			printf(cmd.ErrOrStderr(), "A restart of %s ends the drain. To keep the node drained after a restart, add --keep.\n", node.Name)
+		}
+		return nil
+	})
 }
 
 func undrainCommand() *cobra.Command {
-	return rotation("undrain", "Put a drained node back into rotation",
-		"The node reports to the mesh and to /readyz that it is ready.", (*api.Client).Undrain, (*api.Client).UndrainNode)
+	cmd := rotationCommand("undrain", "Put a drained node back into rotation", "The node reports to the mesh and to /readyz that it is ready.")
+	return withClient(cmd, func(client *api.Client, args []string) error {
+		node, err := rotate(cmd.Context(), client, args, client.Undrain, client.UndrainNode)
+		if err != nil {
+			return err
+		}
+		printf(cmd.OutOrStdout(), "%s is %s\n", node.Name, stateText(node.State))
+		if node.DrainKept {
+			return fmt.Errorf("a restart would drain %s again, because it cannot remove drain.json from its data directory", node.Name)
+		}
+		return nil
+	})
 }
 
-func rotation(name, short, long string, itself func(*api.Client, context.Context) error, any func(*api.Client, context.Context, string) (api.Node, error)) *cobra.Command {
-	cmd := &cobra.Command{
+func rotationCommand(name, short, long string) *cobra.Command {
+	return &cobra.Command{
 		Use:   name + " [NODE]",
 		Short: short,
 		Long: long + `
@@ -30,36 +59,38 @@ NODE is the name of any node of the mesh; the default is the node at --admin.`,
 		Example: "  meshgw " + name + "\n  meshgw " + name + " eu-2",
 		Args:    cobra.MaximumNArgs(1),
 	}
-	return withClient(cmd, func(client *api.Client, args []string) error {
-		ctx := cmd.Context()
-		if len(args) > 0 {
-			node, err := any(client, ctx, args[0])
-			if err == nil {
-				return printState(cmd.OutOrStdout(), node)
-			}
-			// A node of 0.1.0 can't forward the request, but it can still drain itself.
-			if !isTooOld(err) || !hasName(ctx, client, args[0]) {
-				return err
-			}
+}
+
+// rotate calls named for the node in args, or itself if there is none. It returns the node's new state.
+func rotate(ctx context.Context, client *api.Client, args []string, itself func(context.Context) error, named func(context.Context, string) (api.Node, error)) (api.Node, error) {
+	if len(args) > 0 {
+		node, err := named(ctx, args[0])
+		// A node of 0.1.0 can't forward the request, but it can still drain itself.
+		if !isTooOld(err) || !hasName(ctx, client, args[0]) {
+			return node, err
 		}
-		if err := itself(client, ctx); err != nil {
-			return err
-		}
+	}
+	if err := itself(ctx); err != nil {
+		return api.Node{}, err
+	}
+	status, err := client.Status(ctx)
+	return status.Node, err
+}
+
+// keepDrained drains the node in args, or the client's own node, until it is undrained.
+func keepDrained(ctx context.Context, client *api.Client, args []string) (api.Node, error) {
+	if len(args) == 0 {
 		status, err := client.Status(ctx)
 		if err != nil {
-			return err
+			return api.Node{}, err
 		}
-		return printState(cmd.OutOrStdout(), status.Node)
-	})
+		args = []string{status.Node.Name}
+	}
+	return client.DrainNodeAndKeep(ctx, args[0])
 }
 
 // hasName reports whether the client's own node is known to have the name.
 func hasName(ctx context.Context, client *api.Client, name string) bool {
 	status, err := client.Status(ctx)
 	return err == nil && status.Node.Name == name
-}
-
-func printState(w io.Writer, node api.Node) error {
-	_, err := fmt.Fprintf(w, "%s is %s\n", node.Name, stateText(node.State))
-	return err
 }

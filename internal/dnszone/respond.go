@@ -116,7 +116,7 @@ func (z *Zone) answer(reply *dns.Msg, q Query) {
 		reply.Rcode = dns.RcodeRefused
 		return
 	}
-	if z.incomplete && (h == nil || h.mayLackRecords(question.Qtype, q.Challenges)) {
+	if z.mayLackRecords(h, question.Qtype, q.Challenges) {
 		reply.Rcode = dns.RcodeServerFailure
 		return
 	}
@@ -136,12 +136,16 @@ func (z *Zone) answer(reply *dns.Msg, q Query) {
 	}
 }
 
-// mayLackRecords reports whether a query asks for records that come from the mesh, and this name server has none.
-func (h *host) mayLackRecords(qtype uint16, challenges []string) bool {
-	if qtype == dns.TypeTXT {
-		return len(challenges) == 0
+// mayLackRecords reports whether this name server has no records for a query, although the mesh may have some. h is nil
+// if the name is unknown.
+func (z *Zone) mayLackRecords(h *host, qtype uint16, challenges []string) bool {
+	switch {
+	case h == nil:
+		return z.incomplete
+	case qtype == dns.TypeTXT:
+		return z.mayMissChallenges && len(challenges) == 0
 	}
-	return !h.isChallenge && (qtype == dns.TypeA || qtype == dns.TypeAAAA) && h.v4 == nil && h.v6 == nil
+	return z.incomplete && !h.isChallenge && (qtype == dns.TypeA || qtype == dns.TypeAAAA) && h.v4 == nil && h.v6 == nil
 }
 
 // records returns the records that answer a question. They repeat the spelling of its name.

@@ -50,6 +50,10 @@ type Mesh struct {
 	// Incomplete means that the name server has not heard from the mesh since it started. It then reports a failure
 	// instead of a negative answer, so that resolvers ask another name server.
 	Incomplete bool
+
+	// MayMissChallenges means that the name server may not have received an ACME challenge, because it is cut off or has
+	// just started. It then reports a failure instead of an empty answer to a TXT query.
+	MayMissChallenges bool
 }
 
 // Zone has the prepared answers for one state of the mesh. It is immutable.
@@ -58,6 +62,8 @@ type Zone struct {
 	apex       string           // the zone's name with a final dot
 	hosts      map[string]*host // by name, in lower case and with a final dot
 	incomplete bool
+
+	mayMissChallenges bool
 }
 
 // host is a name that exists in the zone.
@@ -72,6 +78,7 @@ const challengeLabel = "_acme-challenge."
 // New prepares the answers.
 func New(settings Settings, mesh Mesh) *Zone {
 	z := &Zone{settings: settings, apex: settings.Name + ".", hosts: map[string]*host{}, incomplete: mesh.Incomplete}
+	z.mayMissChallenges = mesh.MayMissChallenges || mesh.Incomplete
 	regions := map[string][]Node{}
 	var home string
 	for _, n := range mesh.Nodes {

@@ -209,6 +209,10 @@ func nodeCalls() []call {
 		{pattern: "POST /v1/drain", id: "drain", result: api.Node{}, about: "Take this node out of rotation."},
 		{pattern: "POST /v1/undrain", id: "undrain", result: api.Node{}, about: "Put this node back into rotation."},
 		{pattern: "POST /v1/nodes/{name}/drain", id: "drainNode", result: api.Node{}, params: name, statuses: remote, about: "Take the named node out of rotation."},
+		{
+			pattern: "POST /v1/nodes/{name}/keep-drained", id: "keepNodeDrained", result: api.Node{}, params: name, statuses: remote,
+			about: "Take the named node out of rotation until it is undrained, even if it restarts.",
+		},
 		{pattern: "POST /v1/nodes/{name}/undrain", id: "undrainNode", result: api.Node{}, params: name, statuses: remote, about: "Put the named node back into rotation."},
 		{
 			pattern: "GET /v1/mesh/failed", id: "listFailedMembers", result: []api.Member{},

@@ -28,6 +28,7 @@ type Dir struct {
 	log  zerolog.Logger
 
 	unsaved     sync.Map // file names with the reason why their last content could not be written
+	writes      writes
 	notes       notes
 	beforeClose func() // nil = nothing
 }
@@ -132,6 +133,7 @@ func (d *Dir) Unsaved() (why string) {
 
 func (d *Dir) write(name string, data []byte) error {
 	background.Yield()
+	defer d.writes.begin()()
 	path := filepath.Join(d.path, name)
 	folder := filepath.Dir(path)
 	if filepath.Dir(name) != "." && os.Mkdir(folder, 0o700) == nil { // after another error, Replace fails too
@@ -206,6 +208,15 @@ func (d *Dir) Remove(name string) {
 	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		d.log.Warn().Err(err).Msg("could not remove a file of the data directory")
 	}
+}
+
+// Delete is like Remove, but returns an error unless the file stays deleted after a crash.
+func (d *Dir) Delete(name string) error {
+	defer d.writes.begin()()
+	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return syncFolder(d.path)
 }
 
 // SetAside renames a damaged file, so that it can be examined.

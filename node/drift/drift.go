@@ -18,6 +18,10 @@ type ServedTable struct {
 	Digest   string
 	Unserved int    // number of objects that the node cannot serve
 	Problem  string // why the node cannot serve the newest table; empty if it gave no reason
+
+	// Inherited is set if the node ran before this node started. Its report may then name an earlier table than it
+	// serves, because nodes announce edits by tallies.
+	Inherited bool
 }
 
 // Newest returns the table that all nodes should serve: the highest version, and of two
@@ -54,7 +58,12 @@ type Watch struct {
 	drift       api.Drift
 	since       time.Time            // when the first of the live nodes fell behind; zero if none has
 	unreachable map[string]time.Time // failed nodes, since when
+	firstSeen   map[string]time.Time // when each node was first compared
+	unconfirmed []string             // nodes that seem to be behind only by an inherited report
 }
+
+// confirmWithin is how long the tallies may take to correct an inherited report.
+const confirmWithin = 3 * time.Second
 
 // knowsNoSetting reports whether a setting is all that the node does not serve, since its release does not know
 // it. Clients get the same from it.
@@ -76,9 +85,15 @@ func (d *Watch) Update(now time.Time, tables []ServedTable) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.updateUnreachable(now, tables)
+	d.updateFirstSeen(now, tables)
+	d.unconfirmed = nil
 	var first time.Time
 	for _, h := range tables {
 		if h.matches(top) && (h.Unserved <= fewest || !h.Alive) {
+			continue
+		}
+		if h.Inherited && h.Problem == "" && now.Sub(d.firstSeen[h.Name]) < confirmWithin {
+			d.unconfirmed = append(d.unconfirmed, h.Name)
 			continue
 		}
 		lag := api.DriftNode{
@@ -118,6 +133,15 @@ func (d *Watch) updateUnreachable(now time.Time, tables []ServedTable) {
 	d.unreachable = lost
 }
 
+// updateFirstSeen keeps when nodes were first compared. The caller holds mu.
+func (d *Watch) updateFirstSeen(now time.Time, tables []ServedTable) {
+	seen := make(map[string]time.Time, len(tables))
+	for _, h := range tables {
+		seen[h.Name] = cmp.Or(d.firstSeen[h.Name], now)
+	}
+	d.firstSeen = seen
+}
+
 // reason returns why h is behind. The caller holds mu.
 func (d *Watch) reason(h ServedTable) string {
 	if !h.Alive {
@@ -127,11 +151,21 @@ func (d *Watch) reason(h ServedTable) string {
 }
 
 // Current returns the nodes that are behind.
-func (d *Watch) Current() api.Drift {
+func (d *Watch) Current() api.Drift { return d.Status(nil) }
+
+// Status is like Current, but also lists those of the expected nodes whose table is not known.
+func (d *Watch) Status(expected []string) api.Drift {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.drift.Nodes == nil { // update was not called yet
-		return api.Drift{Nodes: []api.DriftNode{}}
+	current := d.drift
+	if current.Nodes == nil { // Update was not called yet
+		current.Nodes = []api.DriftNode{}
 	}
-	return d.drift
+	for _, name := range expected {
+		if d.firstSeen[name].IsZero() || slices.Contains(d.unconfirmed, name) {
+			current.Unknown = append(current.Unknown, name)
+		}
+	}
+	slices.Sort(current.Unknown)
+	return current
 }

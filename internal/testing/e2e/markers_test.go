@@ -140,6 +140,8 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/routes/undo":     {{target: "?version=3&dry_run=1"}, {target: "?version=3&dry_run=1&source=prog"}},
 		"POST /v1/routes/retry":    plain, "POST /v1/routes/trial/grow": plain, "POST /v1/routes/trial/promote": plain, "POST /v1/routes/trial/stop": plain,
 
+		"POST /v1/nodes/{name}/keep-drained": {{target: "/v1/nodes/none/keep-drained"}},
+
 		"POST /v1/drain": plain, "POST /v1/undrain": plain, "POST /v1/reload": plain, "POST /v1/certificates/replacement": plain,
 		"POST /v1/certificates/forget":  {{body: `{"name": "shop.example"}`}},
 		"POST /v1/certificates/retry":   {{body: `{"name": "shop.example"}`}},

@@ -27,7 +27,7 @@ func TestANodeIsDrainedFromAnyNode(t *testing.T) {
 		}
 	}
 	for range 2 { // each ask is a new one
-		if out := w.run("meshgw", "drain", "b", "--admin", a.listen.Admin); out != "b is draining\n" {
+		if out := w.run("meshgw", "drain", "b", "--admin", a.listen.Admin); !strings.HasPrefix(out, "b is draining\nA restart of b ends the drain") {
 			t.Fatalf("%q", out)
 		}
 		ready(b, 503)
@@ -37,7 +37,7 @@ func TestANodeIsDrainedFromAnyNode(t *testing.T) {
 		}
 		ready(b, 200)
 	}
-	if out := w.run("meshgw", "drain", "a", "--admin", a.listen.Admin); out != "a is draining\n" {
+	if out := w.run("meshgw", "drain", "a", "--admin", a.listen.Admin); !strings.HasPrefix(out, "a is draining\nA restart of a ends the drain") {
 		t.Fatalf("%q", out)
 	}
 	if a.metric("meshgw_drained_seconds") <= 0 || b.metric("meshgw_drained_seconds") != 0 {

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/meshgw/meshgw/node/calls"
+)
+
+// keptDrainFile exists while the node has a drain that outlasts restarts.
+const keptDrainFile = "drain.json"
+
+// keptDrainService is called by other nodes. It returns a keptDrainAnswer.
+const keptDrainService = "kept-drain"
+
+// keptDrain is the content of keptDrainFile.
+type keptDrain struct {
+	Node  string    `json:"node"`
+	Since time.Time `json:"since"`
+	By    string    `json:"by,omitempty"`
+}
+
+type keptDrainAnswer struct {
+	Kept  bool   `json:"kept"`
+	Error string `json:"error,omitempty"` // why the file could not be written or removed at the last attempt
+}
+
+// restoreDrain drains a starting node whose drain was kept. A damaged file still counts, because the node may be
+// unreachable for clients. The file of another node, as on a cloned machine, does not count.
+func (a *availability) restoreDrain() {
+	if !a.self.dir.Exists(keptDrainFile) {
+		return
+	}
+	saved := keptDrain{Node: a.self.cfg.Node.Name, Since: a.self.env.now()}
+	if data, err := a.self.dir.Read(keptDrainFile); err == nil {
+		_ = json.Unmarshal(data, &saved) // the defaults stay
+	}
+	if saved.Node != a.self.cfg.Node.Name {
+		return
+	}
+	a.rotation.kept.Store(&keptDrainAnswer{Kept: true})
+	a.rotation.setDrained(true, saved.Since)
+	a.rotation.setBy(saved.By)
+	a.plane.SetDraining(true)
+	a.self.log.Warn().Time("since", saved.Since).Str("by", saved.By).Msg("this node stays drained until meshgw undrain")
+}
+
+// keepDrain saves a drain before it begins. The caller holds rotation.changeMu.
+func (a *availability) keepDrain(by string) error {
+	since, _ := a.rotation.drained()
+	if since.IsZero() {
+		since = a.self.env.now()
+	}
+	if err := a.self.dir.WriteJSON(keptDrainFile, keptDrain{Node: a.self.cfg.Node.Name, Since: since.UTC(), By: by}); err != nil {
+		err = fmt.Errorf("the drain cannot be saved: %w", err)
+		a.rotation.kept.Store(&keptDrainAnswer{Kept: a.rotation.isKept(), Error: err.Error()})
+		return err
+	}
+	a.rotation.kept.Store(&keptDrainAnswer{Kept: true})
+	return nil
+}
+
+// forgetDrain removes a kept drain from the disk. The caller holds rotation.changeMu.
+func (a *availability) forgetDrain() error {
+	if !a.rotation.isKept() {
+		return nil
+	}
+	if err := a.self.dir.Delete(keptDrainFile); err != nil {
+		err = fmt.Errorf("it is back in rotation, but a restart would drain it again: %w", err)
+		a.rotation.kept.Store(&keptDrainAnswer{Kept: true, Error: err.Error()})
+		return err
+	}
+	a.rotation.kept.Store(&keptDrainAnswer{})
+	return nil
+}
+
+func (r *rotation) isKept() bool { return r.kept.Load().Kept }
+
+// askKeptDrain asks another node whether its drain is kept. Without an answer, as from a node before version 0.6.0, the
+// drain does not count as kept.
+func (n *Node) askKeptDrain(ctx context.Context, name string) (answer keptDrainAnswer) {
+	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+	defer cancel()
+	if data, err := n.mesh.Call(ctx, name, keptDrainService, nil); err == nil {
+		_ = json.Unmarshal(data, &answer)
+	}
+	return answer
+}
