@@ -259,7 +259,7 @@ func servedTables(members []memberInfo) []drift.ServedTable {
 		routes := info.report.Routes
 		all = append(all, drift.ServedTable{
 			Name: info.member.Name, Alive: info.alive(), Version: routes.Version, Digest: routes.Digest,
-			Unserved: routes.Held, Problem: cmp.Or(routes.Refused, routes.HeldReason), Inherited: started == 0 || info.report.StartedAt < started,
+			Unserved: routes.Held, Problem: cmp.Or(routes.Refused, routes.HeldReason), Inherited: info.report.StartedAt < started,
 		})
 	}
 	return all
