@@ -39,26 +39,23 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 		return nil
 	}
 	from.AuthHeaders = from.Rule.Auth.CopiedHeaders // also if the request was rejected before its authentication
-	var sub subrequest
-	sub.prepare(p.server, from, filter.Subrequest{Target: "/"})
+	fields, _ := p.server.inheritedFields(from)
+	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Rule, &f) })
+	sub := p.server.derive(from, stageIdentified, fields)
+	sub.setTarget("/")
 	x := &sub.x
-	x.Fields = slices.DeleteFunc(x.Fields, func(f message.Field) bool { return isWithheld(from.Rule, &f) })
-	x.FieldIDs = message.IDsOf(x.Fields)
-	x.Client, x.RequestID, x.Identity, x.Table, x.Trial = from.Client, from.RequestID, from.Identity, from.Table, from.Trial
-	x.HiddenCookies = from.HiddenCookies
 	rule, target := *u.ForwardedRule, *u.ForwardedRule.Targets[0]
 	rule.Rule = &routetable.Rule{Name: from.Rule.Name, RequestHeaders: p.expand(from, edit)}
 	target.Timeouts.Request, target.Timeouts.Idle = exchange.Shorter(target.Timeouts.Request, fetchTimeout), fetchTimeout
 	x.Rule, x.Target, x.ReplacedHeaders = &rule, &target, live.ReplacedGatewayHeaders(rule.RequestHeaders)
 
 	var response *filter.Response
-	var err error
-	if p.server.forwarder.Forward(x) {
-		response, err = readFetched(x)
-	}
-	if x.Attempt.Conn != nil || x.Attempt.HTTP2 != nil {
-		p.server.forwarder.ReleaseUpstream(x, time.Now(), err)
-	}
+	sub.forward(func(x *exchange.Exchange) (err error) {
+		if x.Result.Problem == nil {
+			response, err = readFetched(x)
+		}
+		return err
+	})
 	return response
 }
 
@@ -91,10 +88,7 @@ func readFetched(x *exchange.Exchange) (*filter.Response, error) {
 	if x.IsErrorOfGateway() {
 		return nil, nil // the connection is in order
 	}
-	r := &filter.Response{Status: x.Attempt.Response.Status}
-	for _, f := range x.Attempt.Response.Fields {
-		r.Fields = append(r.Fields, message.Field{Name: slices.Clone(f.Name), Value: slices.Clone(f.Value), ID: f.ID})
-	}
+	r := &filter.Response{Status: x.Attempt.Response.Status, Fields: cloneFields(x.Attempt.Response.Fields)}
 	if body, ok := x.Attempt.Body.Whole(); ok {
 		r.Body = slices.Clone(body)
 		return r, nil

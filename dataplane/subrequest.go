@@ -21,13 +21,17 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) b
 	if !x.Memory.Take(int64(len(requests))*(subrequestCost+requestCost), x.Priority) {
 		return filter.RejectOutOfMemory(x)
 	}
-	subs := make([]subrequest, len(requests))
+	subs := make([]*subrequest, len(requests))
 	done, loan := make(chan struct{}), admit.NewLoan(x)
 	var all sync.WaitGroup
-	for i := range subs {
-		sub := &subs[i]
-		sub.prepare(p.server, x, requests[i])
+	for i, request := range requests {
+		fields, span := p.server.inheritedFields(x)
+		sub := p.server.derive(x, stageReceived, fields)
+		sub.setTarget(request.Target)
+		sub.span = span
+		sub.receive = request.Receive
 		sub.Loan = loan
+		subs[i] = sub
 		all.Go(func() {
 			defer sub.ReturnLoan()
 			x.Memory.Add(-requestCost) // from now on it counts as a request in flight
@@ -64,7 +68,7 @@ func (proxy) IsSubrequest(x *exchange.Exchange) bool {
 	return is
 }
 
-// subrequest is the Downstream of a request that the node sends to itself.
+// subrequest is the Downstream of a request that the node makes on behalf of a client. See Server.derive.
 type subrequest struct {
 	admit.Borrower
 	server     *Server
@@ -74,33 +78,13 @@ type subrequest struct {
 	receive    func(*exchange.Exchange, *exchange.Response) error
 }
 
-// prepare makes the request: what the client has sent, for another path and without what is about a body.
-func (p *subrequest) prepare(s *Server, from *exchange.Exchange, of filter.Subrequest) {
-	p.server, p.receive = s, of.Receive
-	p.disconnect.Reset()
-	x := &p.x
-	x.Reset()
-	x.Downstream, x.Start, x.Disconnect, x.Priority = p, time.Now(), &p.disconnect, failover.Normal
-	x.Listener, x.Peer, x.PeerHeaders, x.Secure, x.ClientCert, x.SNI = from.Listener, from.Peer, from.PeerHeaders, from.Secure, from.ConnCert, from.SNI
-	x.Protocol, x.Method = from.Protocol, []byte("GET")
-	x.ParentAuth = from.ParentAuth || len(from.Rule.Spec.Auth) > 0
-	x.Fields = p.appendFields(nil, from)
-	x.FieldIDs = message.IDsOf(x.Fields)
-	if len(from.Authority) > 0 {
-		x.SetHost(from.Authority)
-	}
-	_, _, _ = x.SetTarget([]byte(of.Target)) // the feature has checked it
-	if !x.HasQuery {
-		x.Query, x.HasQuery = from.Query, from.HasQuery
-	}
-}
-
-// appendFields appends the fields of the request: those of the client, as the auth service of the route has changed them,
-// with the same request id and, if this node takes part in traces, with a span of its own.
-func (p *subrequest) appendFields(fields []message.Field, from *exchange.Exchange) []message.Field {
-	isTraced := p.server.cfg.Traced != nil
+// inheritedFields returns the client's headers for a request to another path, without those that describe a body.
+// They have the changes of the route's auth service and the same request ID. If this node takes part in traces, they
+// name a new span, whose ID is also returned.
+func (s *Server) inheritedFields(from *exchange.Exchange) (fields []message.Field, span uint64) {
+	isTraced := s.cfg.Traced != nil
 	hopByHop := message.ConnectionOptions(nil, from.Fields)
-	identity := &p.server.settings.Load().identity
+	identity := &s.settings.Load().identity
 	isReplaced := func(f *message.Field) bool { return from.IsReplacedByAuth(f.Name) && !describesClient(identity, f) }
 	for _, f := range from.Fields {
 		switch {
@@ -122,9 +106,9 @@ func (p *subrequest) appendFields(fields []message.Field, from *exchange.Exchang
 	if isTraced {
 		trace := from.Trace
 		fields = append(fields, message.Field{Name: []byte("traceparent"), Value: trace.AppendTraceparent(nil), ID: message.Traceparent})
-		p.span = trace.Span
+		span = trace.Span
 	}
-	return fields
+	return fields, span
 }
 
 // describesClient reports whether the gateway writes f itself, or reads from f what a trusted proxy says about the client.

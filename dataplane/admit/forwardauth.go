@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"slices"
 	"time"
 
@@ -107,61 +106,32 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 	}
 }
 
-// callAuthService makes one request to an auth service. It makes another one only if the idle
-// connection turned out to be closed.
-func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthService) (*problem.AuthResponse, error) {
-	p, deadline := to.Pool, pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout}
-	var lease upstream.Lease
-	err := deadline.Try(func(by time.Time) (err error) {
-		lease, err = p.AwaitLease(live.AuthConcurrency, upstream.Rank{}, by, nil)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { lease.End(time.Now()) }()
+// callAuthService returns the response of an auth service.
+func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthService) (got *problem.AuthResponse, err error) {
 	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, to)
-	for {
-		if lease.Conn == nil {
-			if lease.Conn, err = an.dialAuthService(p, deadline); err != nil {
-				return nil, err
-			}
-		}
-		got, reusable, err := an.callAuthServiceOn(x, lease.Conn, deadline.At())
-		wasClosed := err != nil && lease.Conn.ClosedWhileIdle() && upstream.IsClosed(err)
-		if !reusable {
-			lease.Drop()
-		}
-		if !wasClosed {
-			return got, err
-		}
+	call := upstream.Call{
+		Pool: to.Pool, MaxPending: live.AuthConcurrency,
+		Dial:     func(by time.Time) (*upstream.Conn, error) { return an.dialAuthService(to.Pool, by) },
+		Deadline: pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout},
+		Request:  x.Scratch.Request, IsIdempotent: true,
+		Idle: authTimeout, Buffers: an.ResponseBuffers, Memory: &x.Scratch.ResponseMemory,
 	}
+	err = call.RoundTrip(func(r *upstream.Response) (mayReuse bool, err error) {
+		if got, err = readAuthResponse(r); err != nil {
+			return false, err
+		}
+		_, isWhole := r.Whole() // otherwise the rest of the response is not needed
+		return isWhole && !x.AuthenticatesConn(), nil
+	})
+	return got, err
 }
 
-func (an *Authentication) dialAuthService(p *upstream.Pool, deadline pause.Deadline) (*upstream.Conn, error) {
-	var conn net.Conn
-	err := deadline.Try(func(by time.Time) (err error) {
-		ctx, cancel := context.WithDeadline(context.Background(), by)
-		defer cancel()
-		conn, err = p.Dial(ctx)
-		return err
-	})
+func (an *Authentication) dialAuthService(p *upstream.Pool, by time.Time) (*upstream.Conn, error) {
+	ctx, cancel := context.WithDeadline(context.Background(), by)
+	defer cancel()
+	conn, err := p.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return upstream.NewConn(conn, upstream.Lifetime(time.Now()), an.Conns)
-}
-
-// callAuthServiceOn makes the request over c, and reports whether c can be used again.
-func (an *Authentication) callAuthServiceOn(x *exchange.Exchange, c *upstream.Conn, deadline time.Time) (got *problem.AuthResponse, reusable bool, err error) {
-	c.Begin(an.ResponseBuffers)
-	a := upstream.NewResponse(c, authTimeout, &x.Scratch.ResponseMemory)
-	if err = a.RoundTrip(x.Scratch.Request, false, deadline); err == nil {
-		got, err = readAuthResponse(&a)
-	}
-	if err != nil {
-		return got, false, err
-	}
-	_, whole := a.Whole() // else the rest of the response is not needed
-	return got, whole && a.Reusable() && !x.AuthenticatesConn(), nil
 }

@@ -132,27 +132,19 @@ func (fw *Forwarder) endMirror(m *exchange.MirrorCopy, outcome failover.Outcome,
 	fw.Metrics.Mirrored.WithLabelValues(m.Upstream.Name, how).Inc()
 }
 
-// errNoConnection is joined to the error if a copy was not sent because there was no connection.
-var errNoConnection = errors.New("no connection")
-
 // deliver sends m, and discards the response. outcome is for the endpoint, how for the metric.
 func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, how string) {
 	begun := time.Now()
-	deadline := pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))}
-	var lease upstream.Lease
-	err := deadline.Try(func(by time.Time) (err error) {
-		lease, err = m.Endpoint.Pool.AwaitLease(m.Upstream.MaxPending, upstream.Rank{Priority: failover.Low}, by, nil)
-		return err
-	})
-	if err != nil {
-		return failover.Outcome{Kind: failover.Canceled}, "dropped"
+	call := &upstream.Call{
+		Pool: m.Endpoint.Pool, MaxPending: m.Upstream.MaxPending, Rank: upstream.Rank{Priority: failover.Low},
+		Deadline: pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))},
+		IsHead:   m.IsHead, Idle: m.Upstream.Timeouts.Idle, Buffers: fw.ResponseBuffers,
 	}
-	defer func() { lease.End(time.Now()) }()
 	deliver := fw.deliverHTTP1
 	if m.Endpoint.HTTP2 != nil {
 		deliver = fw.deliverHTTP2
 	}
-	err = deliver(m, &lease, deadline, func(status int) {
+	err := deliver(m, call, func(status int) {
 		outcome = failover.Outcome{Kind: endpoint.StatusOutcome(status), Latency: time.Since(begun), Answered: true}
 		if m.Endpoint.Gateway != "" {
 			outcome.Kind = failover.OK // a failing mirror is not the fault of the gateway in front of it
@@ -165,7 +157,9 @@ func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, 
 		return fw.deliver(m)
 	case outcome.Answered:
 		return outcome, "sent"
-	case errors.Is(err, errNoConnection):
+	case errors.Is(err, upstream.ErrNoSlot):
+		return failover.Outcome{Kind: failover.Canceled}, "dropped"
+	case errors.Is(err, upstream.ErrNoConnection):
 		return failover.Outcome{Kind: endpoint.ConnectOutcome(err)}, "failed"
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return failover.Outcome{Kind: failover.TimedOut, Latency: time.Since(begun)}, "failed"
@@ -175,47 +169,36 @@ func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, 
 	return failover.Outcome{Kind: failover.Reset, Latency: time.Since(begun)}, "failed"
 }
 
-// deliverHTTP1 sends m over a connection of lease, calls answered with the status of the response, and reads the rest.
-func (fw *Forwarder) deliverHTTP1(m *exchange.MirrorCopy, lease *upstream.Lease, deadline pause.Deadline, answered func(status int)) (err error) {
-	var r upstream.Response
-	for unsent := true; unsent; {
-		if lease.Conn == nil {
-			err = deadline.Try(func(by time.Time) (err error) {
-				lease.Conn, err = fw.dial(m.Endpoint, by, nil, m.Upstream.OtherAddresses(m.Endpoint, nil))
-				return err
-			})
-			if err != nil {
-				return errors.Join(errNoConnection, err)
-			}
-		}
-		lease.Conn.Begin(fw.ResponseBuffers)
-		r = upstream.NewResponse(lease.Conn, m.Upstream.Timeouts.Idle, new(upstream.ResponseMemory))
-		err = r.RoundTrip(m.Request(), m.IsHead, deadline.At())
-		if unsent = err != nil && lease.Conn.ClosedWhileIdle() && !lease.Conn.Wrote(); unsent {
-			lease.Drop()
-		}
+// deliverHTTP1 sends m, calls answered with the status of the response, and reads the rest.
+func (fw *Forwarder) deliverHTTP1(m *exchange.MirrorCopy, call *upstream.Call, answered func(status int)) error {
+	call.Request = m.Request()
+	call.Memory = new(upstream.ResponseMemory)
+	call.Dial = func(by time.Time) (*upstream.Conn, error) {
+		return fw.dial(m.Endpoint, by, nil, m.Upstream.OtherAddresses(m.Endpoint, nil))
 	}
-	if err == nil {
+	return call.RoundTrip(func(r *upstream.Response) (mayReuse bool, err error) {
 		answered(r.Status)
-		err = r.Discard(maxMirrorResponse, deadline.At())
-	}
-	if err != nil || !r.Reusable() {
-		lease.Drop()
-	}
-	return err
+		return true, r.Discard(maxMirrorResponse, call.Deadline.At())
+	})
 }
 
 // deliverHTTP2 is deliverHTTP1 over HTTP/2.
-func (fw *Forwarder) deliverHTTP2(m *exchange.MirrorCopy, _ *upstream.Lease, deadline pause.Deadline, answered func(status int)) error {
+func (fw *Forwarder) deliverHTTP2(m *exchange.MirrorCopy, call *upstream.Call, answered func(status int)) error {
+	lease, err := call.Lease()
+	if err != nil {
+		return err
+	}
+	defer func() { lease.End(time.Now()) }()
+	deadline := call.Deadline
 	var c *upstream.HTTP2Conn
-	err := deadline.Try(func(by time.Time) (err error) {
+	err = deadline.Try(func(by time.Time) (err error) {
 		ctx, cancel := context.WithDeadline(context.Background(), by)
 		defer cancel()
 		c, _, err = m.Endpoint.ReserveHTTP2(ctx, m.Upstream.OtherAddresses(m.Endpoint, nil))
 		return err
 	})
 	if err != nil {
-		return errors.Join(errNoConnection, err)
+		return errors.Join(upstream.ErrNoConnection, err)
 	}
 	defer c.Release()
 	head, small, _ := bytes.Cut(m.Head, []byte("\r\n\r\n"))

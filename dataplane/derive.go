@@ -1,0 +1,113 @@
+package dataplane
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// stage is how far a derived request has come when it begins. It inherits the results of the steps that it skips.
+type stage int
+
+const (
+	stageReceived   stage = iota // it passes all steps, like a client's request
+	stageIdentified              // it has the client of its parent, and the caller gives it a route
+	stageRouted                  // it also has the path, the route and the credentials of its parent
+)
+
+// derive returns a GET request with the given headers, which the node makes on behalf of the client of from.
+//
+// This is the only list of what such a request inherits. It does not get a field of Exchange that is missing here.
+// Apart from the headers, it shares no memory with from, so it may outlast from.
+func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Field) *subrequest {
+	sub := &subrequest{server: s}
+	sub.disconnect.Reset()
+	x := &sub.x
+	x.Reset()
+	x.Downstream = sub
+	x.Disconnect = &sub.disconnect
+	x.Start = time.Now()
+	x.Priority = failover.Normal
+	x.Method = []byte("GET")
+	x.Fields = fields
+	x.FieldIDs = message.IDsOf(fields)
+
+	x.Protocol = from.Protocol
+	x.Authority = bytes.Clone(from.Authority)
+	x.Host = bytes.Clone(from.Host)
+	x.Query = bytes.Clone(from.Query)
+	x.HasQuery = from.HasQuery
+	x.Listener = from.Listener
+	x.Peer = from.Peer
+	x.PeerHeaders = bytes.Clone(from.PeerHeaders)
+	x.Secure = from.Secure
+	if at == stageReceived {
+		x.SNI = from.SNI
+		x.ClientCert = from.ConnCert // its own route decides whether the certificate counts
+		x.ParentAuth = from.ParentAuth || len(from.Rule.Spec.Auth) > 0
+		return sub
+	}
+
+	x.Client = from.Client
+	x.ClientCert = from.ClientCert
+	x.RequestID = bytes.Clone(from.RequestID)
+	x.Identity = from.Identity
+	x.Proxied.Host = bytes.Clone(from.Proxied.Host)
+	x.Proxied.Prefix = bytes.Clone(from.Proxied.Prefix)
+	x.Trace.Parent = bytes.Clone(from.Trace.Parent)
+	x.Table = from.Table
+	x.Trial = from.Trial
+	x.HiddenCookies = from.HiddenCookies
+	if at == stageIdentified {
+		return sub
+	}
+
+	x.Path = bytes.Clone(from.Path)
+	x.UpstreamPath = bytes.Clone(from.UpstreamPath)
+	x.Rule = from.Rule
+	x.Target = from.Target
+	x.MatchedPrefix = from.MatchedPrefix
+	x.Priority = from.Priority
+	x.Tenant = from.Tenant
+	x.StickyEndpoint = from.StickyEndpoint
+	x.SessionHeader = from.SessionHeader
+	x.ReplacedHeaders = from.ReplacedHeaders
+	x.Claims = from.Claims
+	x.AuthHeaders = slices.Clone(from.AuthHeaders)
+	x.AuthUpstreamFields = cloneFields(from.AuthUpstreamFields)
+	return sub
+}
+
+// setTarget sets the path of the request. A query in target replaces the inherited query. The caller has checked target.
+func (p *subrequest) setTarget(target string) {
+	x := &p.x
+	query, hasQuery := x.Query, x.HasQuery
+	_, _, _ = x.SetTarget([]byte(target))
+	if !x.HasQuery {
+		x.Query = query
+		x.HasQuery = hasQuery
+	}
+}
+
+// forward sends a request that skips Server.handle to its upstream, and lets receive read the response or the error.
+func (p *subrequest) forward(receive func(*exchange.Exchange) error) {
+	x, forwarder := &p.x, &p.server.forwarder
+	forwarder.Forward(x)
+	err := receive(x)
+	if x.Attempt.Conn != nil || x.Attempt.HTTP2 != nil {
+		forwarder.ReleaseUpstream(x, time.Now(), err)
+	}
+	forwarder.DropMirror(x)
+}
+
+func cloneFields(fields []message.Field) []message.Field {
+	all := make([]message.Field, len(fields))
+	for i, f := range fields {
+		all[i] = message.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value), ID: f.ID}
+	}
+	return all
+}
