@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	altSvc = "alt-svc"
+	altSvc      = "alt-svc"
+	altSvcClear = "clear"
 
 	// altSvcLifetime is a day, the default of RFC 7838. Clients then soon stop trying a port that was closed.
 	altSvcLifetime = `"; ma=86400`
@@ -27,11 +28,14 @@ func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 	if !isOpen || x.Link || x.Rule != nil && decidesAltSvc(x.Rule.Rule) {
 		return
 	}
-	value := append(make([]byte, 0, 32), `h3=":`...)
-	if port == 0 {
-		port = portOf(x.Authority)
+	value := append(make([]byte, 0, 32), altSvcClear...)
+	if !r.WantsConnLogin() && !x.Attempt.Private { // NTLM and Kerberos need HTTP/1.1
+		if port == 0 {
+			port = portOf(x.Authority)
+		}
+		value = append(value[:0], `h3=":`...)
+		value = append(strconv.AppendInt(value, int64(port), 10), altSvcLifetime...)
 	}
-	value = append(strconv.AppendInt(value, int64(port), 10), altSvcLifetime...)
 	r.Fields = slices.DeleteFunc(r.Fields, func(f message.Field) bool { return message.EqualFold(f.Name, altSvc) })
 	r.Fields = message.Append(r.Fields, altSvc, value)
 }

@@ -29,7 +29,7 @@ func (s *Server) RecheckClientCertificates() {
 	certified := slices.Collect(maps.Keys(s.clients.certified))
 	s.clients.mu.Unlock()
 	now := s.cfg.Now()
-	closed := s.http3.closeUntrusted()
+	closed := 0
 	for _, conn := range certified {
 		if !conn.hasTrustedCA(now) {
 			conn.abort()
@@ -54,7 +54,7 @@ func (s *Server) warnOfRevocationList(err error) {
 }
 
 // addCertified records that the handshake of conn has verified a client certificate.
-func (c *clientConns) addCertified(conn *clientConn) {
+func (c *clientConns) addCertified(conn trackedConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.certified[conn] = struct{}{}

@@ -14,7 +14,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
-// clientConn is a client's connection, with TLS if the listener has it. It holds only what has to be remembered
+// clientConn is a client's TCP connection, with TLS if the listener has it. It holds only what has to be remembered
 // while the connection is idle: a node may have a million. What serving takes is in servedConn.
 type clientConn struct {
 	net.Conn
@@ -27,7 +27,6 @@ type clientConn struct {
 	idleTimeout      time.Duration     // between requests
 	secure           bool
 	secureAtBalancer bool // TLS ends at the load balancer in front of this node
-	countedPerIP     bool // it is in clientConns.perIP
 	isLink           bool // from another gateway
 	isWatched        bool // see checkDelivery
 	paidInAdvance    bool // see newConnCost
@@ -92,7 +91,22 @@ func (c *clientConn) run(serve func(*servedConn)) {
 	}
 	c.closeGracefully()
 	served.reportLoss()
+	c.unregister()
+}
+
+// unregister is called once, after the connection has been closed.
+func (c *clientConn) unregister() {
+	c.private.Close()
 	c.server.clients.remove(c)
+}
+
+func (c *clientConn) acceptedBy() any { return c.listener }
+
+// awaitFirstRequest begins the time in which a new connection waits for its client.
+func (c *clientConn) awaitFirstRequest() {
+	now := moment(time.Now())
+	c.state.Store(now)
+	c.waitingSince.Store(now)
 }
 
 // resume goes on with a connection that was parked.

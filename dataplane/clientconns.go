@@ -8,45 +8,55 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
-// closeIdle closes up to n connections that have been idle from then to now, those with the longest
-// idle time first, and returns how many.
-func (c *clientConns) closeIdle(n int, now, then time.Time) (closed int) {
-	if n <= 0 {
-		return 0
-	}
-	all := c.all()
-	for _, conn := range longestIn(len(all), all, then, (*clientConn).idleSince) { // some may still be receiving
-		if conn.closeUnused(now) {
-			if closed++; closed == n {
-				break
-			}
-		}
-	}
-	return closed
+// trackedConn is what the registry needs of a client's connection, over TCP or QUIC. Times are moments, and zero means
+// that the connection is not in that state. All methods are safe for concurrent use.
+type trackedConn interface {
+	// acceptedBy returns the *Listener or the *h3Port of the connection.
+	acceptedBy() any
+	// hasTrustedCA reports whether the listener still accepts the verified client certificate.
+	hasTrustedCA(now time.Time) bool
+
+	// leave makes the client use another connection, and closes this one if the client has all its responses. It is
+	// called repeatedly. busy means that a stopping node should wait for the connection.
+	leave(now time.Time, unused bool) (closed, busy bool)
+	// expire ends the connection if it has been idle for too long. It is called every sweepEvery.
+	expire(now time.Time)
+	// abort closes the connection, even with requests in progress.
+	abort()
+	// reset is like abort, and also drops the data that the client has not received.
+	reset()
+
+	// idleSince returns since when no request has been in progress.
+	idleSince() int64
+	// closeUnused closes an idle connection unless its client is still receiving a response, and reports whether it did.
+	closeUnused(now time.Time) bool
+	// slowSince returns since when the whole connection has been waiting for the client.
+	slowSince(now time.Time) int64
+	// holdsMemorySince returns since when any request has been waiting for the client.
+	holdsMemorySince(now time.Time) int64
+	// dropSlow ends the requests that have waited for the client since then. It returns about how many bytes that frees.
+	dropSlow(now, then time.Time) (freed int64, closed bool)
+
+	// cost returns what the idle connection counts for in the memory budget. The result never changes.
+	cost() int64
+	// socketMemory returns how many bytes the kernel holds for the connection.
+	socketMemory() int64
 }
 
-// all returns the open connections.
-func (c *clientConns) all() []*clientConn {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.AppendSeq(make([]*clientConn, 0, len(c.open)), maps.Keys(c.open))
-}
-
-// clientConns are the open connections of clients.
+// clientConns is the registry of all open connections of clients. Stops, limits, eviction and the status rely on it.
 type clientConns struct {
 	mu            sync.Mutex // guards the rest
-	open          map[*clientConn]struct{}
-	served        map[*servedConn]struct{} // those that are not parked
-	certified     map[*clientConn]struct{} // those with a verified client certificate
-	perIP         map[netip.Addr]int       // by exchange.ClientNetwork; empty without maxPerIP
-	quic          int                      // the connections of HTTP/3, which are not in open
+	open          map[trackedConn]struct{}
+	served        map[*servedConn]struct{} // the TCP connections that are not parked
+	certified     map[trackedConn]struct{} // the connections with a verified client certificate
+	quic          int                      // how many of the open connections use QUIC
+	perClient     clientCounts
 	max, maxPerIP int
 	draining      bool
 	drainStarted  chan struct{}      // closed when draining begins
@@ -67,8 +77,10 @@ type clientConns struct {
 }
 
 func (c *clientConns) init() {
-	c.open, c.served, c.perIP = map[*clientConn]struct{}{}, map[*servedConn]struct{}{}, map[netip.Addr]int{}
-	c.certified = map[*clientConn]struct{}{}
+	c.open = map[trackedConn]struct{}{}
+	c.served = map[*servedConn]struct{}{}
+	c.certified = map[trackedConn]struct{}{}
+	c.perClient.init()
 	c.drainStarted, c.drained = make(chan struct{}), make(chan struct{})
 }
 
@@ -79,62 +91,78 @@ func (c *clientConns) limit(all, perIP int) {
 	c.max, c.maxPerIP = all, perIP
 }
 
-// add registers a connection. If there are too many, in all or, if counted, from its address, it
-// returns the reason as the metric has it; else "".
-func (c *clientConns) add(conn *clientConn, counted bool) (refused string) {
+// The reasons for which a connection is refused, as meshgw_connections_closed_total has them.
+const (
+	refusedFull      = "full"
+	refusedPerClient = "per_client"
+)
+
+// add registers a connection, or returns why it is refused. The connection counts against the limit of the client at
+// the address from, unless that address is invalid.
+func (c *clientConns) add(conn trackedConn, from netip.Addr) (refused string) {
+	_, isQUIC := conn.(*h3Conn)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.open)+c.quic >= c.max || c.draining { // an added listener may accept one more while it is closed
-		return "full"
+	if !c.hasRoomLocked(isQUIC) {
+		return refusedFull
 	}
-	if refused = c.countLocked(conn, counted); refused == "" {
-		c.open[conn] = struct{}{}
-		c.chargeLocked(conn.cost())
+	if !c.perClient.add(conn, from, c.maxPerIP) {
+		return refusedPerClient
 	}
-	return refused
-}
-
-// setPeer sets the client's address, once the PROXY header has been read, and counts the
-// connection. The result is that of add.
-func (c *clientConns) setPeer(conn *clientConn, peer netip.Addr, counted bool) (refused string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	conn.peer = peer
-	return c.countLocked(conn, counted)
-}
-
-// countLocked counts a connection for its address if counted is set. c.mu is held.
-func (c *clientConns) countLocked(conn *clientConn, counted bool) (refused string) {
-	if !counted || c.maxPerIP == 0 {
-		return ""
+	c.open[conn] = struct{}{}
+	c.chargeLocked(conn.cost())
+	if isQUIC {
+		c.quic++
 	}
-	from := exchange.ClientNetwork(conn.peer)
-	if c.perIP[from] >= c.maxPerIP {
-		return "per_client"
-	}
-	conn.countedPerIP = true
-	c.perIP[from]++
 	return ""
 }
 
-// uncountLocked undoes the count of a connection for its network. c.mu is held.
-func (c *clientConns) uncountLocked(from netip.Addr) {
-	if c.perIP[from]--; c.perIP[from] == 0 {
-		delete(c.perIP, from)
+// hasRoomLocked reports whether the node can take another connection. It keeps half of the connections for TCP, which
+// clients can always fall back to.
+func (c *clientConns) hasRoomLocked(isQUIC bool) bool {
+	if c.draining { // an added listener may accept one more while it is closed
+		return false
 	}
+	return len(c.open) < c.max && (!isQUIC || c.quic < (c.max+1)/2)
+}
+
+// setPeer sets the client's address, once the PROXY header has been read. It then counts the connection as add does.
+func (c *clientConns) setPeer(conn *clientConn, peer, from netip.Addr) (refused string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	conn.peer = peer
+	if !c.perClient.add(conn, from, c.maxPerIP) {
+		return refusedPerClient
+	}
+	return ""
+}
+
+// all returns the open connections.
+func (c *clientConns) all() []trackedConn {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.AppendSeq(make([]trackedConn, 0, len(c.open)), maps.Keys(c.open))
+}
+
+// withDescriptor returns the open connections that hold a file descriptor.
+func (c *clientConns) withDescriptor() []trackedConn {
+	return slices.DeleteFunc(c.all(), func(conn trackedConn) bool {
+		_, isQUIC := conn.(*h3Conn)
+		return isQUIC
+	})
 }
 
 // isFull returns how many connections there may be, and whether there are as many.
 func (c *clientConns) isFull() (limit int, full bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.max, len(c.open)+c.quic >= c.max
+	return c.max, len(c.open) >= c.max
 }
 
 func (c *clientConns) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.open) + c.quic
+	return len(c.open)
 }
 
 // setServed says whether a connection can have a request. Only those that can are looked at all the time.
@@ -163,15 +191,16 @@ func (c *clientConns) held() (bytes int64, count int) {
 	return c.cost, len(c.open)
 }
 
-func (c *clientConns) remove(conn *clientConn) {
-	conn.private.Close()
+// remove forgets a connection that has ended.
+func (c *clientConns) remove(conn trackedConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, conn)
-	c.chargeLocked(-conn.cost())
 	delete(c.certified, conn)
-	if conn.countedPerIP {
-		c.uncountLocked(exchange.ClientNetwork(conn.peer))
+	c.perClient.remove(conn)
+	c.chargeLocked(-conn.cost())
+	if _, isQUIC := conn.(*h3Conn); isQUIC {
+		c.quic--
 	}
 	if c.draining && len(c.open) == 0 {
 		close(c.drained)
@@ -200,19 +229,19 @@ func (c *clientConns) finish(by time.Time, unused bool) bool {
 }
 
 // openedSince returns the open connections that are not among the earlier ones.
-func (c *clientConns) openedSince(earlier []*clientConn) []*clientConn {
-	isEarlier := make(map[*clientConn]bool, len(earlier))
+func (c *clientConns) openedSince(earlier []trackedConn) []trackedConn {
+	isEarlier := make(map[trackedConn]bool, len(earlier))
 	for _, conn := range earlier {
 		isEarlier[conn] = true
 	}
-	return slices.DeleteFunc(c.all(), func(conn *clientConn) bool { return isEarlier[conn] })
+	return slices.DeleteFunc(c.all(), func(conn trackedConn) bool { return isEarlier[conn] })
 }
 
 // finishAll is finish for some connections. It modifies left.
-func finishAll(left []*clientConn, by time.Time, unused bool) bool {
+func finishAll(left []trackedConn, by time.Time, unused bool) bool {
 	for ; ; time.Sleep(drainPoll) {
 		now, busy := time.Now(), false
-		left = slices.DeleteFunc(left, func(conn *clientConn) bool {
+		left = slices.DeleteFunc(left, func(conn trackedConn) bool {
 			ended, waits := conn.leave(now, unused)
 			busy = busy || waits
 			return ended
@@ -228,10 +257,10 @@ func finishAll(left []*clientConn, by time.Time, unused bool) bool {
 
 // finishOf closes the connections of a listener that was closed, once their requests have ended, and all that
 // are left at the given time.
-func (c *clientConns) finishOf(ln *Listener, by time.Time) {
+func (c *clientConns) finishOf(listener any, by time.Time) {
 	for {
 		now := time.Now()
-		left := slices.DeleteFunc(c.all(), func(conn *clientConn) bool { return conn.listener != ln })
+		left := slices.DeleteFunc(c.all(), func(conn trackedConn) bool { return conn.acceptedBy() != listener })
 		for _, conn := range left {
 			if conn.leave(now, true); !now.Before(by) {
 				conn.abort()
@@ -245,10 +274,10 @@ func (c *clientConns) finishOf(ln *Listener, by time.Time) {
 }
 
 // abort closes all open connections, even with requests in progress.
-func (c *clientConns) abort() {
+func (c *clientConns) abort(spawn func(func())) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for conn := range c.open {
-		conn.server.spawn(conn.abort) // in the background, since it waits for a read callback
+		spawn(conn.abort) // in the background, since it waits for a read callback
 	}
 }

@@ -217,6 +217,6 @@ func (c *clientConn) closeNow() {
 		c.stopRelay(relay, net.ErrClosed)
 	}
 	if idle := c.server.clients.idle; idle != nil && idle.Remove(&c.parkedAt) {
-		c.server.spawn(func() { c.server.clients.remove(c) }) // not here, since clients.mu may be held
+		c.server.spawn(c.unregister) // not here, since clients.mu may be held
 	}
 }

@@ -26,15 +26,17 @@ func (c *clientConns) watchDisconnects(stop <-chan struct{}) {
 // closeExpired closes connections that have been idle for too long, until stop is closed. Those that are not parked also
 // notice it themselves.
 func (c *clientConns) closeExpired(stop <-chan struct{}) {
-	scan(stop, sweepEvery, inSteps(&c.mu, c.open), func(conn *clientConn, now time.Time) {
-		since := conn.state.Load()
-		if since <= 0 || moment(now)-since < int64(conn.idleTimeout) {
-			return
-		}
-		if conn.server.pauses.Running(timeOf(since)) >= conn.idleTimeout && !socket.HasUnread(socket.Raw(socket.Unwrap(conn.Conn))) {
-			conn.closeIfIdle()
-		}
-	})
+	scan(stop, sweepEvery, inSteps(&c.mu, c.open), trackedConn.expire)
+}
+
+func (c *clientConn) expire(now time.Time) {
+	since := c.state.Load()
+	if since <= 0 || moment(now)-since < int64(c.idleTimeout) {
+		return
+	}
+	if c.server.pauses.Running(timeOf(since)) >= c.idleTimeout && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))) {
+		c.closeIfIdle()
+	}
 }
 
 // scan visits the connections of all steps in each interval, until stop is closed.

@@ -57,7 +57,7 @@ func (e *evictor) readLimit() int {
 func (e *evictor) freeDescriptors(stop <-chan struct{}, spare func(limit int) int) bool {
 	for limit := e.readLimit(); socket.DescriptorsScarce(limit, spare(limit)); limit = e.readLimit() {
 		wait := descriptorPoll
-		if e.evictConns(limit) > 0 {
+		if e.evictConns(limit, e.clients.withDescriptor) > 0 {
 			wait = 0
 		}
 		select {
@@ -96,7 +96,7 @@ func (e *evictor) evictForNextConn(c *clientConn, stop <-chan struct{}) {
 		e.freeDescriptors(stop, clientReserve)
 	}
 	if limit, full := e.clients.isFull(); full {
-		e.evictConns(limit)
+		e.evictConns(limit, e.clients.all)
 	}
 }
 
@@ -107,10 +107,10 @@ func clientReserve(limit int) int { return min(max(limit/reserveShare, minReserv
 // dialReserve is how many of limit file descriptors connections to endpoints must leave free.
 func dialReserve(limit int) int { return clientReserve(limit) / 2 }
 
-// evictConns closes some connections and returns how many. limit is how many there may be. It
+// evictConns closes some of the candidates and returns how many. limit is how many there may be. It
 // closes first those that have been idle for slowAfter, then those of slow clients, last all other
 // idle ones.
-func (e *evictor) evictConns(limit int) int {
+func (e *evictor) evictConns(limit int, candidates func() []trackedConn) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now, want := time.Now(), min(max(1, limit/reserveShare), maxEvictions)
@@ -118,12 +118,12 @@ func (e *evictor) evictConns(limit int) int {
 		e.sweptAt = now
 		e.sweepUpstreams(now.Add(upstream.MaxIdle - slowAfter)) // connections to endpoints that have been idle as long
 	}
-	idle, slow := e.clients.closeIdle(want, now, now.Add(-slowAfter)), 0
+	idle, slow := closeIdle(candidates, want, now, now.Add(-slowAfter)), 0
 	if now.Sub(e.scannedAt) >= slowScanEvery {
 		e.scannedAt = now
-		slow = e.closeSlow(max(want, clientReserve(limit))-idle, now) // more than needed, since the next clients may be slow too
+		slow = e.closeSlow(candidates(), max(want, clientReserve(limit))-idle, now) // more than needed, since the next clients may be slow too
 	}
-	idle += e.clients.closeIdle(want-idle-slow, now, now)
+	idle += closeIdle(candidates, want-idle-slow, now, now)
 	e.metrics.countEvicted(idle, slow)
 	if idle+slow > 0 && now.Sub(e.warnedAt) >= warnEvery {
 		e.warnedAt = now
@@ -132,10 +132,25 @@ func (e *evictor) evictConns(limit int) int {
 	return idle + slow
 }
 
+// closeIdle closes up to n of the candidates that have been idle from then to now, and returns how many. It begins with
+// the longest idle time.
+func closeIdle(candidates func() []trackedConn, n int, now, then time.Time) (closed int) {
+	if n <= 0 {
+		return 0
+	}
+	conns := candidates()
+	for _, conn := range longestIn(len(conns), conns, then, trackedConn.idleSince) { // some may still be receiving
+		if closed < n && conn.closeUnused(now) {
+			closed++
+		}
+	}
+	return closed
+}
+
 // closeSlow closes up to n connections of slow clients, and returns how many. It records the
 // progress of all connections for the next scan.
-func (e *evictor) closeSlow(n int, now time.Time) int {
-	slow := longestIn(n, e.clients.all(), e.slowIfSince(now), func(c *clientConn) int64 { return c.slowSince(now) })
+func (e *evictor) closeSlow(conns []trackedConn, n int, now time.Time) int {
+	slow := longestIn(n, conns, e.slowIfSince(now), func(c trackedConn) int64 { return c.slowSince(now) })
 	for _, conn := range slow {
 		e.spawn(conn.reset) // in the background, since it waits for a read callback
 	}
@@ -154,9 +169,9 @@ func (e *evictor) slowIfSince(now time.Time) time.Time {
 
 // longestIn returns up to n of conns that have been in some state since then or longer, the longest
 // first. since returns when a connection entered that state, as a moment; 0 if it is not in it.
-func longestIn(n int, conns []*clientConn, then time.Time, since func(*clientConn) int64) []*clientConn {
+func longestIn(n int, conns []trackedConn, then time.Time, since func(trackedConn) int64) []trackedConn {
 	type aged struct {
-		conn  *clientConn
+		conn  trackedConn
 		since int64
 	}
 	var found []aged

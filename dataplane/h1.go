@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/ids"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/failover"
 )
 
 const maxBufferedBody = 16 << 10 // bodies up to this size are read before the request is sent, so that it can be retried
@@ -125,7 +123,7 @@ func (f *downstreamH1) serveParsed() {
 		r = new(exchange.ClientClosed())
 	}
 	if r == nil && f.expectsContinue() && x.Length != 0 {
-		f.deferBody()
+		x.Body = f.WithheldBody()
 		f.handle()
 		return
 	}
@@ -205,11 +203,11 @@ func (s *Server) sendParseError(x *exchange.Exchange) {
 
 func (f *downstreamH1) initExchange() {
 	x := &f.x
-	x.Downstream, x.Start, x.Disconnect, x.Private = f, time.Now(), &f.conn.disconnect, &f.conn.private
+	x.Private = &f.conn.private
 	x.Listener, x.Peer, x.Secure = f.conn.listener.Name, f.conn.peer, f.conn.secure || f.conn.secureAtBalancer
 	x.PeerHeaders = f.conn.forwarded
 	x.Link, x.Certificate, x.ClientCert = f.conn.isLink, f.conn.linkCert, f.conn.clientCert
-	x.Protocol, x.Priority = "HTTP/1.1", failover.Normal
+	f.server.metrics.http1.begin(x, f, &f.conn.disconnect)
 }
 
 func (f *downstreamH1) finish(err error) {

@@ -6,7 +6,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/failover"
 )
 
 const (
@@ -88,7 +87,7 @@ func (f *downstreamH2) serve() {
 	switch {
 	case r != nil:
 	case f.expectsContinue:
-		x.Body = &f.body // 100 Continue is sent with the first read, if the request is admitted
+		x.Body = f.WithheldBody() // 100 Continue is sent with the first read, if the request is admitted
 	default:
 		r = f.prepareBody()
 	}
@@ -105,11 +104,11 @@ func (f *downstreamH2) serve() {
 
 func (f *downstreamH2) initExchange() {
 	x, client := &f.x, f.conn.client
-	x.Downstream, x.Start, x.Disconnect = f, time.Now(), &f.disconnect
 	x.Listener, x.Peer, x.Secure = client.listener.Name, client.peer, client.secure || client.secureAtBalancer
 	x.PeerHeaders = client.forwarded
 	x.Link, x.Certificate, x.ClientCert = client.isLink, client.linkCert, client.clientCert
-	x.Protocol, x.Priority, x.SNI = "HTTP/2", failover.Normal, client.serverName
+	x.SNI = client.serverName
+	f.server.metrics.http2.begin(x, f, &f.disconnect)
 }
 
 // finish ends the exchange. If the client has disconnected, it first waits until the connection to

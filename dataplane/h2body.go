@@ -1,6 +1,8 @@
 package dataplane
 
 import (
+	"errors"
+	"io"
 	"os"
 	"time"
 
@@ -79,7 +81,11 @@ func (b *h2Body) Read(p []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		}
 	}
-	return f.pace.readStream(f.stream, p, &f.server.pauses)
+	n, err := f.pace.readStream(f.stream, p, &f.server.pauses)
+	if errors.Is(err, io.ErrUnexpectedEOF) && f.stream.Failed() {
+		err = errors.Join(exchange.ErrClientClosed, err)
+	}
+	return n, err
 }
 
 // ReadArrived implements message.ArrivedReader.

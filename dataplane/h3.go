@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"errors"
 	"net/netip"
 	"os"
 	"sync/atomic"
@@ -9,10 +10,10 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/internal/downstream"
 	"github.com/meshgw/meshgw/dataplane/internal/http3"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/failover"
 )
 
 // arrivalTimeout is the wait for data that may have arrived already. QUIC streams have no read that never waits.
@@ -68,11 +69,7 @@ func (f *downstreamH3) serve(conn *h3Conn, stream *http3.Stream, peer netip.Addr
 
 func (f *downstreamH3) initExchange(peer netip.Addr) {
 	x := &f.x
-	x.Downstream = f
-	x.Start = time.Now()
-	x.Disconnect = &f.disconnect
-	x.Protocol = "HTTP/3"
-	x.Priority = failover.Normal
+	f.server.metrics.http3.begin(x, f, &f.disconnect)
 	x.Listener = f.conn.port.Name
 	x.Peer = peer
 	x.PeerHeaders = headers.ForwardedPeer(peer, true)
@@ -102,8 +99,7 @@ func (f *downstreamH3) parseRequest() *problem.Error {
 	case r != nil:
 		return r
 	case expectsContinue:
-		f.expectsContinue.Store(true) // 100 Continue is sent with the first read, if the request is admitted
-		x.Body = f
+		x.Body = f.WithheldBody() // 100 Continue is sent with the first read, if the request is admitted
 		return nil
 	}
 	return f.prepareBody()
@@ -113,10 +109,8 @@ func (f *downstreamH3) parseRequest() *problem.Error {
 func (f *downstreamH3) prepareBody() *problem.Error {
 	x, stream := &f.x, f.stream
 	if x.Length == 0 {
-		if stream.Prefetch(0, arrivalTimeout); stream.IsBroken() {
-			return wrongLength()
-		}
-		return nil
+		stream.Prefetch(0, arrivalTimeout)
+		return f.bodyProblem()
 	}
 	if x.GRPC { // the server may send first
 		return f.useBody(stream.Prefetch(maxBufferedBody, arrivalTimeout))
@@ -142,8 +136,8 @@ func (f *downstreamH3) prepareBody() *problem.Error {
 func (f *downstreamH3) useBody(n int, hasEnded bool) *problem.Error {
 	x := &f.x
 	switch {
-	case hasEnded && f.stream.IsBroken():
-		return wrongLength()
+	case f.stream.BodyError() != nil:
+		return f.bodyProblem()
 	case n > maxBufferedBody:
 	case hasEnded && len(f.stream.Trailers()) == 0, int64(n) == x.Length && !hasEnded:
 		if x.Length = int64(n); n == 0 {
@@ -153,6 +147,17 @@ func (f *downstreamH3) useBody(n int, hasEnded bool) *problem.Error {
 	}
 	x.Body = f
 	return nil
+}
+
+// bodyProblem returns the error for a body that is known to be cancelled, malformed or incomplete, and nil for other bodies.
+func (f *downstreamH3) bodyProblem() *problem.Error {
+	switch err := f.stream.BodyError(); {
+	case err == nil:
+		return nil
+	case http3.IsCancellation(err):
+		return new(exchange.ClientClosed())
+	}
+	return wrongLength()
 }
 
 // Read reads from the streamed body, and fails if it arrives too slowly. Once the endpoint has begun to respond, there
@@ -171,7 +176,17 @@ func (f *downstreamH3) Read(p []byte) (int, error) {
 	if !x.GRPC && f.pace.isTooSlow(x) && !x.Attempt.ResponseBegan() {
 		return 0, os.ErrDeadlineExceeded
 	}
-	return f.pace.readStream(f.stream, p, &f.server.pauses)
+	n, err := f.pace.readStream(f.stream, p, &f.server.pauses)
+	if err != nil && http3.IsCancellation(err) {
+		err = errors.Join(exchange.ErrClientClosed, err)
+	}
+	return n, err
+}
+
+// WithheldBody implements downstream.HTTP.
+func (f *downstreamH3) WithheldBody() downstream.WithheldBody {
+	f.expectsContinue.Store(true)
+	return f
 }
 
 // SendContinue implements forward.ContinueSender.

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/auth"
@@ -9,24 +10,28 @@ import (
 	"github.com/meshgw/meshgw/dataplane/internal/http3"
 )
 
-// h3Conn is a client's connection that speaks HTTP/3.
+// h3Conn is a client's connection that speaks HTTP/3. It implements trackedConn and http3.Handler.
 type h3Conn struct {
 	port        *h3Port
 	conn        *http3.Conn
-	countedAs   netip.Addr // its key in clientConns.perIP; invalid if it is not counted there
 	serverName  string
 	clientCert  *auth.Certificate // verified; nil if the client has presented none
 	idleTimeout time.Duration
 	resets      resets
+
+	lastMu      sync.Mutex // guards lastRequest
+	lastRequest []byte     // the ID of the last request that has ended; empty if its response was cut off
 }
 
-// admit reports whether a handshake may begin. It counts nothing, because the address may be forged. A client that is
-// refused this early uses TCP instead.
-func (p *h3Port) admit(from netip.Addr) bool {
+// Admit implements http3.Acceptor. A client that is refused this early uses TCP instead.
+func (p *h3Port) Admit(from netip.Addr) bool {
 	s := p.server
+	if p.isRemoved.Load() || s.http3.isRefusing.Load() {
+		return false
+	}
 	refused := "proxy_header"
 	if !s.hidesClients(from) {
-		refused = s.clients.refusesQUIC(from, !s.settings.Load().identity.IsTrustedProxy(from))
+		refused = s.clients.refusesHandshake(s.settings.Load().limitedAs(from))
 	}
 	if refused != "" {
 		s.metrics.connsClosed.WithLabelValues(refused).Inc()
@@ -40,33 +45,48 @@ func (s *Server) hidesClients(peer netip.Addr) bool {
 	return exchange.ContainsAddr(s.settings.Load().ProxyProtocol, peer)
 }
 
-// open counts a connection after its handshake. It returns nil to refuse the connection.
-func (p *h3Port) open(conn *http3.Conn) http3.Handler {
+// Open implements http3.Acceptor.
+func (p *h3Port) Open(conn *http3.Conn) http3.Handler {
 	s := p.server
-	state := conn.TLS()
-	if !p.trusts(state) { // the CAs may have changed during the handshake
-		return nil
-	}
-	settings := s.settings.Load()
+	state, settings := conn.TLS(), s.settings.Load()
 	h := &h3Conn{port: p, conn: conn, serverName: state.ServerName, clientCert: clientCertificate(state), idleTimeout: settings.IdleTimeout}
 	peer := conn.Peer()
-	isProxy := settings.identity.IsTrustedProxy(peer)
-	if isProxy {
+	if settings.identity.IsTrustedProxy(peer) {
 		h.idleTimeout = settings.ProxyIdleTimeout
 	}
-	var refused string
-	if h.countedAs, refused = s.clients.addQUIC(peer, !isProxy); refused != "" {
-		s.metrics.connsClosed.WithLabelValues(refused).Inc()
+	from := settings.limitedAs(peer)
+	if !s.addOrProbe(from, func() string { return s.clients.add(h, from) }) {
+		return nil
+	}
+	if h.clientCert != nil {
+		s.clients.addCertified(h)
+	}
+	// A change during the handshake has missed the connection, because it was not registered yet.
+	if p.isRemoved.Load() || (h.clientCert != nil && !h.hasTrustedCA(s.cfg.Now())) {
+		s.clients.remove(h)
 		return nil
 	}
 	return h
 }
 
-// IdleTimeout implements http3.Handler.
-func (h *h3Conn) IdleTimeout() time.Duration { return h.idleTimeout }
+// Closed implements http3.Handler. It logs a last response that has not arrived, as servedConn.reportLoss does.
+func (h *h3Conn) Closed() {
+	s := h.port.server
+	if unacked := h.conn.Unacknowledged(); unacked > 0 && len(h.lastRequest) > 0 {
+		s.settings.Load().recorder.WriteLoss(h.lastRequest, h.conn.Peer(), unacked)
+	}
+	s.clients.remove(h)
+}
 
-// Closed implements http3.Handler.
-func (h *h3Conn) Closed() { h.port.server.clients.removeQUIC(h.countedAs) }
+// requestEnded records the last request, whose response was sent unless err is set.
+func (h *h3Conn) requestEnded(id []byte, err error) {
+	h.lastMu.Lock()
+	defer h.lastMu.Unlock()
+	h.lastRequest = h.lastRequest[:0]
+	if err == nil {
+		h.lastRequest = append(h.lastRequest, id...)
+	}
+}
 
 // Serve implements http3.Handler.
 func (h *h3Conn) Serve(stream *http3.Stream) {
@@ -104,45 +124,55 @@ func (h *h3Conn) countResets(more float64) {
 	}
 }
 
-// refusesQUIC returns why a further QUIC connection from peer would be refused, as the metric has it, or "".
-func (c *clientConns) refusesQUIC(peer netip.Addr, counted bool) (refused string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.refusesQUICLocked(peer, counted)
+func (h *h3Conn) acceptedBy() any { return h.port }
+
+func (h *h3Conn) hasTrustedCA(now time.Time) bool {
+	return isStillTrusted(h.port.TLS, h.conn.TLS(), now)
 }
 
-// refusesQUICLocked keeps half of the connections for TCP, which clients can always fall back to. QUIC connections
-// hold no file descriptor, so nothing else would bound them.
-func (c *clientConns) refusesQUICLocked(peer netip.Addr, counted bool) (refused string) {
-	switch {
-	case c.quic >= (c.max+1)/2 || len(c.open)+c.quic >= c.max:
-		return "full"
-	case counted && c.maxPerIP > 0 && c.perIP[exchange.ClientNetwork(peer)] >= c.maxPerIP:
-		return "per_client"
-	}
-	return ""
+// leave waits for a client that may still be reading only while the node accepts other clients. That wait rests on
+// an estimate, which does not justify making the other clients wait too.
+func (h *h3Conn) leave(now time.Time, _ bool) (closed, busy bool) {
+	progress := h.conn.Leave(now)
+	isWorthWaiting := progress == http3.Delivering && now.Before(h.port.server.lastRequestsFrom())
+	return progress == http3.Closed, progress == http3.Serving || isWorthWaiting
 }
 
-// addQUIC counts a QUIC connection, unless it is refused. Pass countedAs to removeQUIC.
-func (c *clientConns) addQUIC(peer netip.Addr, counted bool) (countedAs netip.Addr, refused string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if refused = c.refusesQUICLocked(peer, counted); refused != "" {
-		return netip.Addr{}, refused
+func (h *h3Conn) expire(now time.Time) { h.conn.Expire(now, h.idleTimeout) }
+
+func (h *h3Conn) abort() { h.conn.Abort() }
+
+func (h *h3Conn) reset() { h.conn.Abort() }
+
+func (h *h3Conn) idleSince() int64 { return momentOrZero(h.conn.IdleSince()) }
+
+// closeUnused spares a connection that was in use within slowAfter, because QUIC does not say whether its client is still receiving.
+func (h *h3Conn) closeUnused(now time.Time) bool {
+	since := h.conn.IdleSince()
+	if since.IsZero() || now.Sub(since) < slowAfter {
+		return false
 	}
-	c.quic++
-	if counted && c.maxPerIP > 0 {
-		countedAs = exchange.ClientNetwork(peer)
-		c.perIP[countedAs]++
-	}
-	return countedAs, ""
+	h.port.server.spawn(h.conn.Evict)
+	return true
 }
 
-func (c *clientConns) removeQUIC(countedAs netip.Addr) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.quic--
-	if countedAs.IsValid() {
-		c.uncountLocked(countedAs)
-	}
+func (h *h3Conn) slowSince(time.Time) int64 {
+	_, all := h.conn.StalledSince()
+	return momentOrZero(all)
 }
+
+func (h *h3Conn) holdsMemorySince(time.Time) int64 {
+	first, _ := h.conn.StalledSince()
+	return momentOrZero(first)
+}
+
+// dropSlow leaves the connection open, so it counts each of the requests as a slow client.
+func (h *h3Conn) dropSlow(_, then time.Time) (freed int64, closed bool) {
+	requests, freed := h.conn.ResetStalled(then)
+	h.port.server.metrics.countEvicted(0, requests)
+	return freed, false
+}
+
+func (*h3Conn) cost() int64 { return quicConnCost }
+
+func (*h3Conn) socketMemory() int64 { return 0 }

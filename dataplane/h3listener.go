@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,29 +52,60 @@ func (s *Server) RemoveHTTP3(ln *HTTP3Listener) {
 	h := &s.http3
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if port := h.ports[ln]; port != nil {
-		h.closeLocked(port, time.Now().Add(s.settings.Load().DrainFinish))
-		h.announceLocked()
+	port := h.ports[ln]
+	if port == nil || port.isRemoved.Swap(true) {
+		return
 	}
+	h.announceLocked()
+	if port.listener == nil {
+		h.dropLocked(port)
+		return
+	}
+	by := time.Now().Add(s.settings.Load().DrainFinish)
+	h.running.Go(func() {
+		s.clients.finishOf(port, by)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.dropLocked(port)
+	})
+}
+
+// ReopenHTTP3 is like AddHTTP3 for the socket of a removed listener that has the address of ln. Such a socket stays open
+// for its last requests, so the address cannot be bound again. The result is nil if there is no such socket.
+func (s *Server) ReopenHTTP3(ln *Listener, publicPort int) *HTTP3Listener {
+	h := &s.http3
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, old := range h.ports {
+		if old.isRemoved.Load() && old.Socket.LocalAddr().String() == ln.Addr().String() {
+			next := &HTTP3Listener{Name: ln.Name, Socket: old.Socket, TLS: ln.TLS, ResetKey: old.ResetKey}
+			h.ports[next] = &h3Port{HTTP3Listener: next, server: s, listener: old.listener, publicPort: publicPort}
+			old.listener.SetAcceptor(h.ports[next])
+			h.announceLocked()
+			return next
+		}
+	}
+	return nil
 }
 
 // h3Ports are the UDP sockets of a Server. The zero value has none, and costs nothing.
 type h3Ports struct {
-	announced atomic.Pointer[altServices] // nil if no socket is open
-	running   sync.WaitGroup
+	announced  atomic.Pointer[altServices] // nil if no socket is open
+	isRefusing atomic.Bool                 // the node is stopping, and accepts no clients now
+	running    sync.WaitGroup
 
 	mu        sync.Mutex // guards the rest, and the fields of each h3Port
 	ports     map[*HTTP3Listener]*h3Port
 	isServing bool // Serve runs, and is not about to end
 }
 
-// h3Port is a socket that is open or closing.
+// h3Port is the use of a socket by one listener. A removed port can share its socket with the port that has replaced it.
 type h3Port struct {
 	*HTTP3Listener
 	server     *Server
 	listener   *http3.Listener // nil until Serve runs
 	publicPort int
-	isClosing  bool
+	isRemoved  atomic.Bool
 }
 
 // start serves the sockets that were added before Serve.
@@ -91,14 +121,12 @@ func (h *h3Ports) start() {
 
 func (h *h3Ports) startLocked(port *h3Port) {
 	s := port.server
-	listener, err := http3.Listen(port.Socket, http3.Config{
-		TLS: &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: port.secureFor}, ResetKey: port.ResetKey,
-		HeadLimit: s.cfg.MaxHeader, HeadTimeout: headTimeout, SlowAfter: slowAfter, Memory: s.load.Memory,
-		Admit: port.admit, Open: port.open, Evicted: s.metrics.countEvicted,
+	listener, err := http3.Listen(port.Socket, port, http3.Config{
+		ResetKey: port.ResetKey, HeadLimit: s.cfg.MaxHeader, HeadTimeout: headTimeout, Memory: s.load.Memory, CountHandshake: s.metrics.countHandshake,
 	})
 	if err != nil {
 		port.logFailure(err)
-		h.closeLocked(port, time.Time{})
+		h.dropLocked(port)
 		return
 	}
 	port.listener = listener
@@ -108,47 +136,47 @@ func (h *h3Ports) startLocked(port *h3Port) {
 		}
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		delete(h.ports, port.HTTP3Listener)
+		maps.DeleteFunc(h.ports, func(_ *HTTP3Listener, p *h3Port) bool { return p.listener == listener })
 		h.announceLocked()
 	})
 }
 
-// shutdown begins to close all sockets. Wait for h.running afterwards.
-func (h *h3Ports) shutdown(by time.Time) {
+// close ends all QUIC connections and closes all sockets. Wait for h.running afterwards.
+func (h *h3Ports) close(clients *clientConns) {
+	for _, conn := range clients.all() {
+		if c, isQUIC := conn.(*h3Conn); isQUIC {
+			c.conn.Abandon()
+		}
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.isServing = false
 	for _, port := range h.ports {
-		h.closeLocked(port, by)
+		h.dropLocked(port)
 	}
 	h.announceLocked()
 }
 
-// awaitClosed reports whether all sockets have closed by the given time.
-func (h *h3Ports) awaitClosed(by time.Time) bool {
-	for ; len(h.conns()) > 0; time.Sleep(drainPoll) {
-		if !time.Now().Before(by) {
-			return false
-		}
-	}
-	return true
-}
-
-func (h *h3Ports) closeLocked(port *h3Port, by time.Time) {
-	port.isClosing = true
-	if port.listener != nil {
-		port.listener.Shutdown(by)
+// dropLocked forgets a port, and closes its socket unless another port uses it.
+func (h *h3Ports) dropLocked(port *h3Port) {
+	delete(h.ports, port.HTTP3Listener)
+	if port.listener == nil {
+		_ = port.Socket.Close()
 		return
 	}
-	_ = port.Socket.Close()
-	delete(h.ports, port.HTTP3Listener)
+	for _, other := range h.ports {
+		if other.listener == port.listener {
+			return
+		}
+	}
+	port.listener.Close()
 }
 
 // announceLocked publishes which listeners have an open socket.
 func (h *h3Ports) announceLocked() {
 	var all *altServices
 	for _, port := range h.ports {
-		if port.listener == nil || port.isClosing {
+		if port.listener == nil || port.isRemoved.Load() {
 			continue
 		}
 		if all == nil {
@@ -159,56 +187,11 @@ func (h *h3Ports) announceLocked() {
 	h.announced.Store(all)
 }
 
-// conns returns the connections of each socket that is served.
-func (h *h3Ports) conns() map[*h3Port][]*http3.Conn {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	all := map[*h3Port][]*http3.Conn{}
-	for _, port := range h.ports {
-		if port.listener != nil {
-			all[port] = port.listener.Conns()
-		}
-	}
-	return all
-}
-
-// goAway asks the clients of all open connections to use other connections. The result waits until the requests of these
-// connections have ended, or until the given time.
-func (h *h3Ports) goAway() (await func(by time.Time)) {
-	left := slices.Concat(slices.Collect(maps.Values(h.conns()))...)
-	for _, conn := range left {
-		conn.GoAway()
-	}
-	return func(by time.Time) {
-		for slices.ContainsFunc(left, (*http3.Conn).IsBusy) && time.Now().Before(by) {
-			time.Sleep(drainPoll)
-		}
-	}
-}
-
-// closeUntrusted closes the connections whose client certificate is no longer accepted, and returns their number.
-func (h *h3Ports) closeUntrusted() (closed int) {
-	for port, conns := range h.conns() {
-		for _, conn := range conns {
-			if !port.trusts(conn.TLS()) {
-				conn.Abort()
-				closed++
-			}
-		}
-	}
-	return closed
-}
-
-// trusts reports whether the listener still accepts the verified client certificate of a connection, if there is one.
-func (p *h3Port) trusts(state tls.ConnectionState) bool {
-	return len(state.VerifiedChains) == 0 || isStillTrusted(p.TLS, state, p.server.cfg.Now())
-}
-
 var errPassthrough = errors.New("the host has tls: passthrough, which needs TCP")
 
-// secureFor returns the TLS settings for a new connection. They are the listener's current settings, with HTTP/3 as the
+// SecureFor implements http3.Acceptor. It returns the listener's current settings, with HTTP/3 as the
 // only protocol.
-func (p *h3Port) secureFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+func (p *h3Port) SecureFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if rule := p.server.table.Load().Compiled.MatchTCP(p.Name, bytes.ToLower([]byte(hello.ServerName))); rule != nil && rule.Passthrough {
 		return nil, errPassthrough
 	}

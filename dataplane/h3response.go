@@ -25,8 +25,7 @@ func (f *downstreamH3) Send(x *exchange.Exchange, r *exchange.Response) {
 		return
 	}
 	if r.WantsConnLogin() { // which HTTP/3 does not have
-		f.finish(nil)
-		f.stream.Reset(http3.VersionFallback)
+		f.fallBack()
 		return
 	}
 	if f.server.draining.Load() {
@@ -52,6 +51,19 @@ func (f *downstreamH3) Send(x *exchange.Exchange, r *exchange.Response) {
 		err = f.stream.End(nil)
 	}
 	f.finish(err)
+}
+
+// fallBack makes the client repeat the request over TCP. After the reset that is meant for this, Firefox repeats only
+// requests with a safe method. Browsers repeat any request after 421 (RFC 7838, section 6).
+func (f *downstreamH3) fallBack() {
+	switch string(f.x.Method) {
+	case "GET", "HEAD", "OPTIONS":
+		f.finish(nil)
+		f.stream.Reset(http3.VersionFallback)
+	default:
+		f.stream.WriteHead(421, eachField(message.Append(nil, altSvc, []byte(altSvcClear))))
+		f.finish(f.stream.End(nil))
+	}
 }
 
 // headFields yields the headers of r that HTTP/3 allows, and those that are prepared.
@@ -136,12 +148,20 @@ func (f *downstreamH3) endStream(r *exchange.Response, err error) error {
 		return f.sendTrailers(r.Stream.Trailers())
 	case f.x.IsGRPCDeadline(err):
 		return f.sendTrailers(exchange.GRPCStatusFields(grpc.DeadlineExceeded, ""))
-	case f.disconnect.HasClosed():
+	case f.disconnect.HasClosed(), f.isUploadCancelled():
 		return exchange.ErrClientClosed // the upstream exchange was ended because of that
 	case f.x.GRPC: // the status tells gRPC clients whether to retry
 		_ = f.sendTrailers(exchange.GRPCStatusFields(exchange.IncompleteGRPCStatus(err), "The upstream's response ended early.")) // the response is incomplete even if this fails
+	default:
+		f.stream.CutOff()
 	}
 	return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
+}
+
+// isUploadCancelled reports whether the client has aborted its body. Unlike HTTP/2, it can do so without cancelling the response.
+func (f *downstreamH3) isUploadCancelled() bool {
+	r := f.x.Attempt.UploadError()
+	return r != nil && r.Status == exchange.StatusClientClosed
 }
 
 // sendTrailers ends the body.
@@ -169,5 +189,6 @@ func (f *downstreamH3) finish(err error) {
 		}
 	}
 	f.server.finish(&f.x, err)
+	f.conn.requestEnded(f.x.RequestID, err)
 	f.x.EndResponse(&f.server.responsePool)
 }

@@ -91,12 +91,12 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	case err = <-failed: // without one of its listeners the gateway stops
 	}
 	by := s.stopAccepting(append(slices.Clip(lns), s.added.stop()...))
-	s.http3.shutdown(by)
 	enough()
 	accepting.Wait()
 	isDrained := s.clients.drain(by)
-	if !s.http3.awaitClosed(by) || !isDrained {
-		s.clients.abort()
+	s.http3.close(&s.clients)
+	if !isDrained {
+		s.clients.abort(s.spawn)
 		s.upstreamConns.Abort()
 	}
 	<-s.clients.drained
@@ -147,7 +147,7 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 			return err
 		}
 		if !s.awaitMemory(ln) {
-			s.metrics.connsClosed.WithLabelValues("full").Inc()
+			s.metrics.connsClosed.WithLabelValues(refusedFull).Inc()
 			_ = c.Close()
 			continue
 		}
@@ -157,19 +157,28 @@ func (s *Server) accept(ln *Listener, stop <-chan struct{}) error {
 		if ln.Link || settings.identity.IsTrustedProxy(client.peer) {
 			client.idleTimeout = settings.ProxyIdleTimeout
 		}
-		now := moment(time.Now())
-		client.state.Store(now)
-		client.waitingSince.Store(now)
+		client.awaitFirstRequest()
 		balanced := !ln.Link && exchange.ContainsAddr(settings.ProxyProtocol, client.peer)
-		if refused := s.clients.add(client, !ln.Link && !balanced && !settings.identity.IsTrustedProxy(client.peer)); refused != "" {
-			s.metrics.connsClosed.WithLabelValues(refused).Inc()
-			_ = c.Close()
+		var from netip.Addr
+		if !ln.Link && !balanced {
+			from = settings.limitedAs(client.peer)
+		}
+		if refused := s.clients.add(client, from); refused != "" {
+			if refused != refusedPerClient || !s.serveAfterProbe(client, from) {
+				s.refuse(client, refused)
+			}
 			continue
 		}
 		client.payInAdvance()
 		workers.serve(acceptedConn{client, balanced})
 		s.evictor.evictForNextConn(client, stop)
 	}
+}
+
+// refuse closes a connection that was not registered.
+func (s *Server) refuse(conn *clientConn, reason string) {
+	s.metrics.connsClosed.WithLabelValues(reason).Inc()
+	_ = socket.Unwrap(conn.Conn).Close()
 }
 
 func isTemporary(err error) bool {

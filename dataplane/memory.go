@@ -15,6 +15,7 @@ import (
 const (
 	connCost       = 1536
 	tlsConnCost    = 8 << 10  // more for the state of TLS
+	quicConnCost   = 64 << 10 // instead of these two
 	servedCost     = 10 << 10 // more while the connection has a goroutine, as it always has with HTTP/2
 	lingerCost     = 20 << 10 // more while it is being closed: the goroutine, and a buffer for what the client still sends
 	handshakeCost  = 32 << 10 // more during a TLS handshake
@@ -100,35 +101,34 @@ func (s *Server) reclaimMemory(stop <-chan struct{}) {
 			s.evictor.sweepUpstreams(began.Add(upstream.MaxIdle - tightIdle))
 		}
 		if excess := s.load.Memory.Excess(); excess > 0 {
-			s.evictor.freeMemory(excess, requestCost+upstream.SmallBufferSize)
+			s.evictor.freeMemory(excess)
 		}
 		s.load.Memory.Tick(wait)
 		wait = min(max(reclaimEvery, 4*time.Since(began)), slowAfter) // a scan of very many connections must not take all of the CPU
 	}
 }
 
-// freeMemory frees about excess bytes, if slow and idle clients hold that much. A slow request holds at least perRequest bytes.
-func (e *evictor) freeMemory(excess, perRequest int64) {
+// freeMemory frees about excess bytes, if slow and idle clients hold that much.
+func (e *evictor) freeMemory(excess int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
 	then, all := e.slowIfSince(now), e.clients.all()
 	idle, slow := 0, 0
-	for _, conn := range longestIn(len(all), all, then, func(c *clientConn) int64 { return c.holdsMemorySince(now) }) {
+	for _, conn := range longestIn(len(all), all, then, func(c trackedConn) int64 { return c.holdsMemorySince(now) }) {
 		if excess <= 0 {
 			break
 		}
-		buffered := conn.socketMemory()
-		requests, closed := conn.dropSlow(now, then)
-		if excess -= int64(requests) * perRequest; closed {
-			excess -= conn.cost() + servedCost + buffered
+		freed, closed := conn.dropSlow(now, then)
+		excess -= freed
+		if closed {
 			slow++
 		}
 	}
 	// Idle connections are cheap, so closing them helps only if there are very many.
 	held, count := e.clients.held()
 	if excess = min(excess, held-e.clients.memory.Limit()/4); excess > 0 {
-		idle = e.clients.closeIdle(int(excess*int64(count)/held)+1, now, now)
+		idle = closeIdle(e.clients.all, int(excess*int64(count)/held)+1, now, now)
 	}
 	e.metrics.countEvicted(idle, slow)
 	if idle+slow > 0 && now.Sub(e.warnedAt) >= warnEvery {
@@ -153,20 +153,23 @@ func (c *clientConn) holdsMemorySince(now time.Time) int64 {
 	return since
 }
 
-// dropSlow ends the requests that have waited for the client since then, and returns how many they were.
+// dropSlow ends the requests that have waited for the client since then.
 // It closes the connection unless other HTTP/2 streams are making progress, or it is a mesh link.
-func (c *clientConn) dropSlow(now, then time.Time) (requests int, closed bool) {
+func (c *clientConn) dropSlow(now, then time.Time) (freed int64, closed bool) {
+	const perRequest = requestCost + upstream.SmallBufferSize // the least that a slow request holds
+	requests := 0
 	if h := c.h2.Load(); h != nil {
 		reset, left := h.conn.ResetStalled(then)
 		if since := c.slowSince(now); (left > 0 || c.isLink) && (since == 0 || since > moment(then)) {
-			return reset, false
+			return int64(reset) * perRequest, false
 		}
 		requests = reset + left
 	} else if c.state.Load() == connActive {
 		requests = 1
 	}
+	freed = int64(requests)*perRequest + c.cost() + servedCost + c.socketMemory()
 	c.server.spawn(c.reset)
-	return requests, true
+	return freed, true
 }
 
 // awaitMemory delays a new connection while the budget is crowded, so that slow clients can be closed

@@ -12,3 +12,11 @@ func moment(t time.Time) int64 { return int64(t.Sub(origin)) }
 
 // timeOf returns the time of a moment.
 func timeOf(moment int64) time.Time { return origin.Add(time.Duration(moment)) }
+
+// momentOrZero is like moment, but returns 0 for the zero time.
+func momentOrZero(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return moment(t)
+}

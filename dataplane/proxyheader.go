@@ -38,9 +38,6 @@ func (c *servedConn) readProxyHeader() bool {
 	if !from.Addr.IsValid() {
 		return true // a health check of the load balancer itself
 	}
-	if refused := s.clients.setPeer(c.clientConn, from.Addr, !s.settings.Load().identity.IsTrustedProxy(from.Addr)); refused != "" {
-		s.metrics.connsClosed.WithLabelValues(refused).Inc()
-		return false
-	}
-	return true
+	limited := s.settings.Load().limitedAs(from.Addr)
+	return s.addOrProbe(limited, func() string { return s.clients.setPeer(c.clientConn, from.Addr, limited) })
 }

@@ -134,7 +134,7 @@ func (c *clientConn) startRelay(x *exchange.Exchange, path tcpproxy.Path, cfg tc
 		}
 		finish(result.Err)
 		c.closeGracefully()
-		s.clients.remove(c)
+		c.unregister()
 	}
 	relay := tcpproxy.New(cfg)
 	record.Relay = relay

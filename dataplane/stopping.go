@@ -15,13 +15,13 @@ const (
 // the context of Serve ends, clients are still accepted. Its time is part of Config.DrainFinish.
 func (s *Server) FinishRequests() {
 	s.SetDraining(true)
-	within := s.settings.Load().DrainFinish
-	s.finishBy.CompareAndSwap(0, moment(time.Now().Add(within)))
-	by := timeOf(s.finishBy.Load())
-	by = by.Add(-within / lastRequests)
-	awaitHTTP3 := s.http3.goAway()
-	s.clients.finish(by, false)
-	awaitHTTP3(by)
+	s.finishBy.CompareAndSwap(0, moment(time.Now().Add(s.settings.Load().DrainFinish)))
+	s.clients.finish(s.lastRequestsFrom(), false)
+}
+
+// lastRequestsFrom returns when a stopping node no longer accepts clients in any case.
+func (s *Server) lastRequestsFrom() time.Time {
+	return timeOf(s.finishBy.Load()).Add(-s.settings.Load().DrainFinish / lastRequests)
 }
 
 // stopAccepting closes the listeners at a moment when no request is in progress. There is one soon, unless
@@ -33,14 +33,16 @@ func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
 		by = timeOf(s.finishBy.Load())
 		closed := time.Now()
 		setAccepting(lns, false)
+		s.http3.isRefusing.Store(true) // QUIC has no queue, so these clients use TCP
 		wait := closed.Add(doorClosed)
-		if !closed.Before(by.Add(-s.settings.Load().DrainFinish / lastRequests)) {
+		if !closed.Before(s.lastRequestsFrom()) {
 			wait = by
 		}
 		if s.clients.finish(wait, false) || !time.Now().Before(by) {
 			break
 		}
 		setAccepting(lns, true) // one of those that came meanwhile takes long
+		s.http3.isRefusing.Store(false)
 	}
 	earlier := s.clients.all()
 	if left := slices.DeleteFunc(slices.Clone(lns), func(ln Listener) bool { return ln.Kept }); len(left) > 0 {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/internal/downstream"
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
@@ -44,14 +45,17 @@ func (b *h1WithheldBody) AwaitBody(d time.Duration) bool {
 // HasArrived implements forward.WithheldBody.
 func (b *h1WithheldBody) HasArrived() bool { return b.h1.in.Buffered() > 0 }
 
-// deferBody sets Exchange.Body for a body that the client withholds.
-func (f *downstreamH1) deferBody() {
+// WithheldBody implements downstream.HTTP.
+func (f *downstreamH1) WithheldBody() downstream.WithheldBody {
 	if f.x.Length == message.Chunked {
 		f.chunks.reset(f.in)
 	}
 	f.conn.inMessage.Store(true)
-	f.x.Body = &h1WithheldBody{h1Body: &f.body}
+	return &h1WithheldBody{h1Body: &f.body}
 }
+
+// WithheldBody implements downstream.HTTP.
+func (f *downstreamH2) WithheldBody() downstream.WithheldBody { return &f.body }
 
 // SendContinue implements forward.ContinueSender.
 func (b *h2Body) SendContinue() error {

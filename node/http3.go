@@ -83,6 +83,9 @@ func (l *tableListeners) syncHTTP3(open *tableListener, wanted *routetable.Liste
 		return
 	}
 	if open.http3 == nil {
+		open.http3 = l.plane.ReopenHTTP3(open.served, wanted.Port)
+	}
+	if open.http3 == nil {
 		var err error
 		if open.http3, err = listenHTTP3(l.self, open.served); err != nil {
 			if open.http3Failure != err.Error() {
@@ -91,8 +94,8 @@ func (l *tableListeners) syncHTTP3(open *tableListener, wanted *routetable.Liste
 			}
 			return
 		}
-		open.http3Failure = ""
 	}
+	open.http3Failure = ""
 	l.plane.AddHTTP3(open.http3, wanted.Port)
 }
 

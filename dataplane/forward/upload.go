@@ -68,6 +68,8 @@ func bodyError(err error) *problem.Error {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		return new(problem.BodyTooLarge())
+	case errors.Is(err, exchange.ErrClientClosed):
+		return new(exchange.ClientClosed())
 	case errors.Is(err, errReadBody) && errors.Is(err, os.ErrDeadlineExceeded):
 		return problem.Invalid(408, "The request body did not arrive in time.")
 	case errors.Is(err, errReadBody):

@@ -7,18 +7,14 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/downstream"
 )
-
-// httpClient is the Downstream of a request that has arrived over HTTP.
-type httpClient interface {
-	RequestTarget() []byte // as received, even if it is malformed
-}
 
 // combinedTarget returns the request target for a line in the combined format, and false if x gets no such line. Readers
 // ban clients for these lines, so only what a client has sent itself gets one: neither a TCP connection nor a subrequest
 // does. A request over a mesh link is in the log of the node that the client is connected to.
 func combinedTarget(x *exchange.Exchange) ([]byte, bool) {
-	client, isHTTP := x.Downstream.(httpClient)
+	client, isHTTP := x.Downstream.(downstream.HTTP)
 	if !isHTTP || x.Link {
 		return nil, false
 	}

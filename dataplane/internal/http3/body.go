@@ -40,8 +40,13 @@ func (s *Stream) Prefetch(n int, within time.Duration) (waiting int, hasEnded bo
 	return len(s.early), s.readErr != nil
 }
 
-// IsBroken reports whether the body is known to be malformed or incomplete.
-func (s *Stream) IsBroken() bool { return s.readErr != nil && !errors.Is(s.readErr, io.EOF) }
+// BodyError returns the error of a body that is known to be cancelled, malformed or incomplete, and nil for other bodies.
+func (s *Stream) BodyError() error {
+	if errors.Is(s.readErr, io.EOF) {
+		return nil
+	}
+	return s.readErr
+}
 
 // Read reads the body. It returns io.EOF only if the body is complete.
 func (s *Stream) Read(p []byte) (int, error) {
@@ -99,13 +104,14 @@ func (s *Stream) StopReading() {
 	_ = s.quic.SetReadDeadline(time.Now()) // it never fails
 }
 
-// Drain discards what the client still sends after a complete response. It ends with the request, after most bytes, after
-// a silence, or at the given time. No Read may be in progress.
+// Drain discards what the client still sends after End, or after CutOff if the body has a declared length. It ends
+// with the request, after most bytes, after a silence, or at the given time. No Read may be in progress.
 func (s *Stream) Drain(most int, silence time.Duration, by time.Time) {
 	defer s.reading.end()
-	for dropped := 0; s.hasEnded && !s.window.hasEnded() && dropped < most; {
+	isAnswered := s.hasEnded || (s.isCutOff && s.declared > 0)
+	for dropped := 0; isAnswered && !s.window.hasEnded() && dropped < most; {
 		now := time.Now()
-		s.reading.begin(now)
+		s.beginWait(&s.reading, now)
 		_ = s.quic.SetReadDeadline(now.Add(min(silence, by.Sub(now)))) // it never fails
 		n, err := io.CopyN(io.Discard, s.frames.in, drainStep)
 		if err != nil {
@@ -136,7 +142,7 @@ func (s *Stream) setReadDeadline(within time.Duration) error {
 		return s.quic.SetReadDeadline(time.Time{})
 	}
 	now := time.Now()
-	s.reading.begin(now)
+	s.beginWait(&s.reading, now)
 	return s.quic.SetReadDeadline(now.Add(within))
 }
 

@@ -22,15 +22,14 @@ type Conn struct {
 	running   sync.WaitGroup
 	windows   atomic.Int64 // the sum of the windows of its requests
 
-	mu          sync.Mutex // guards the rest
-	handler     Handler
+	mu          sync.Mutex // guards the rest, and writes to control
 	streams     map[*Stream]struct{}
 	nextStream  quic.StreamID
 	idleSince   time.Time // when the last request ended
 	leftAt      time.Time // of the first GOAWAY; zero before that
 	isRejecting bool      // the second GOAWAY was sent
-	unanswered  int64     // the most by which the packets sent have exceeded those received, since the last request
-	quietSince  time.Time // when unanswered was last set
+	answeredAt  time.Time // see AnsweredAt
+	delivery    delivery
 }
 
 // Peer returns the client's current address. It changes only after the client has proved that it has the new address.
@@ -38,13 +37,6 @@ func (c *Conn) Peer() netip.Addr { return addrOf(c.quic.RemoteAddr()) }
 
 // TLS returns the result of the handshake.
 func (c *Conn) TLS() tls.ConnectionState { return c.quic.ConnectionState().TLS }
-
-// IsBusy reports whether a request is in progress.
-func (c *Conn) IsBusy() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.streams) > 0
-}
 
 // Abort closes the connection, even with requests in progress.
 func (c *Conn) Abort() { c.close(requestCancelled) }
@@ -60,24 +52,31 @@ func (c *Conn) closeAfter(err error) {
 
 // serve runs the connection to its end.
 func (c *Conn) serve() {
-	if c.sendSettings() != nil {
-		c.close(streamCreationError)
-		return
-	}
-	c.listener.add(c)
-	defer c.listener.remove(c)
-	handler := c.listener.cfg.Open(c)
+	handler := c.open()
 	if handler == nil {
-		c.Abort()
 		return
 	}
 	defer handler.Closed()
-	c.mu.Lock()
-	c.handler = handler
-	c.mu.Unlock()
 	c.running.Go(c.acceptUnidirectional)
 	c.acceptRequests(handler)
 	c.running.Wait()
+}
+
+// open ends the handshake. It returns nil if it has closed the connection.
+func (c *Conn) open() Handler {
+	h := handshakeOf(c.quic.Context())
+	if c.sendSettings() != nil {
+		c.close(streamCreationError)
+		return nil
+	}
+	handler := h.acceptor.Open(c)
+	if handler == nil {
+		h.end(Refused)
+		c.Abort()
+		return nil
+	}
+	h.end(Completed)
+	return handler
 }
 
 func (c *Conn) acceptRequests(handler Handler) {

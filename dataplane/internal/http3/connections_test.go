@@ -110,6 +110,12 @@ func TestConnectionsCountAgainstTheLimits(t *testing.T) {
 		{"127.0.0.3", "more than half of all connections", false},
 	} {
 		conn, err := g.dial(step.from, "shop.test")
+		if err == nil && !step.isAccepted { // after a pause, the node first checks whether the other connection is alive
+			_, err = conn.AcceptStream(patient(t))
+			if describe(err) != "closed 0x10c" {
+				t.Fatalf("%s: the connection has ended with %v", step.why, err)
+			}
+		}
 		if (err == nil) != step.isAccepted {
 			t.Fatalf("%s: the handshake has ended with %v", step.why, err)
 		}

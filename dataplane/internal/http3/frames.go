@@ -46,6 +46,7 @@ const (
 	frameSettings   = 0x4
 	frameGoAway     = 0x7
 	frameMaxPushID  = 0xd
+	frameReserved   = 0x21 // it has no meaning, and the receiver ignores it
 )
 
 // isExtension reports whether HTTP/3 neither defines nor reserves a frame type. Such frames are ignored.

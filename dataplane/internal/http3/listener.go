@@ -9,11 +9,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"maps"
 	"net"
 	"net/netip"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,10 +24,9 @@ import (
 // Protocol is the name of HTTP/3 in ALPN.
 const Protocol = "h3"
 
-// What connections and requests count for in the memory budget, in bytes.
+// What handshakes and requests count for in the memory budget, in bytes.
 const (
 	handshakeCost = 96 << 10
-	connCost      = 64 << 10
 	streamCost    = 12 << 10 // in addition to the basic cost of a request
 )
 
@@ -46,8 +43,6 @@ const (
 	pingAfter        = 15 * time.Second
 	maxSilence       = 3 * pingAfter // after which a client counts as gone
 
-	sweepEvery  = 100 * time.Millisecond // while memory is short or the listener is closing
-	calmSweeps  = 10                     // otherwise, only every tenth sweep takes place
 	connIDBytes = 8
 
 	// Every path that QUIC can use carries packets of this size, even through a tunnel. Larger sizes are probed later.
@@ -56,29 +51,40 @@ const (
 
 var errRefused = errors.New("the listener accepts no connection now")
 
+// HandshakeResult is how a client's attempt to connect has ended.
+type HandshakeResult string
+
+// The results of a handshake.
+const (
+	Completed HandshakeResult = "completed"
+	Failed    HandshakeResult = "failed"
+	Refused   HandshakeResult = "refused"
+)
+
 // Config configures a Listener.
 type Config struct {
-	TLS         *tls.Config // must negotiate Protocol
-	ResetKey    [32]byte    // see RFC 9000, section 10.3; no other listener may have the same key
-	HeadLimit   int         // bytes of a request's headers
-	HeadTimeout time.Duration
-	SlowAfter   time.Duration  // a request that has waited this long for its client is reset if memory is short
-	Memory      *budget.Budget // may be nil
+	ResetKey       [32]byte // see RFC 9000, section 10.3; no other listener may have the same key
+	HeadLimit      int      // bytes of a request's headers
+	HeadTimeout    time.Duration
+	Memory         *budget.Budget // may be nil
+	CountHandshake func(HandshakeResult)
+}
 
+// Acceptor decides about new connections. One Acceptor makes all decisions about a connection.
+type Acceptor interface {
 	// Admit reports whether a handshake may begin. The address may be forged.
-	Admit func(from netip.Addr) bool
-	// Open is called after the handshake. It returns nil to refuse the connection.
-	Open func(*Conn) Handler
-	// Evicted reports how many idle connections and slow requests were ended to free memory.
-	Evicted func(idle, slow int)
+	Admit(from netip.Addr) bool
+	// SecureFor returns the TLS settings for a handshake. They must negotiate Protocol.
+	SecureFor(*tls.ClientHelloInfo) (*tls.Config, error)
+	// Open is called after the handshake. It returns nil to refuse the connection. Otherwise the caller keeps track of
+	// the connection, and calls Conn.Expire from time to time.
+	Open(*Conn) Handler
 }
 
 // Handler serves the requests of one connection.
 type Handler interface {
 	// Serve is called in a goroutine for each request. If it returns without Stream.End, the stream is reset.
 	Serve(*Stream)
-	// IdleTimeout returns how long the connection may be without a request.
-	IdleTimeout() time.Duration
 	// Closed is called once, after the connection and all its requests have ended.
 	Closed()
 }
@@ -90,26 +96,25 @@ type Listener struct {
 	accepted   *quic.Listener
 	encoders   sync.Pool // *encoder
 	handshakes atomic.Int64
-	closeBy    atomic.Pointer[time.Time] // nil until Shutdown
-
-	mu    sync.Mutex // guards conns
-	conns map[*quic.Conn]*Conn
+	acceptor   atomic.Pointer[Acceptor]
+	isClosed   atomic.Bool
 }
 
-// Listen begins to answer the handshakes at socket. The caller must call Run, which closes the socket.
-func Listen(socket net.PacketConn, cfg Config) (*Listener, error) {
+// Listen begins to answer the handshakes at socket. The caller must call Run.
+func Listen(socket net.PacketConn, acceptor Acceptor, cfg Config) (*Listener, error) {
 	// quic-go would write a line that is not in the format of the log. The doctor reports a small buffer instead.
 	if err := os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true"); err != nil {
 		return nil, err
 	}
-	l := &Listener{cfg: cfg, conns: map[*quic.Conn]*Conn{}}
+	l := &Listener{cfg: cfg}
+	l.SetAcceptor(acceptor)
 	l.encoders.New = func() any { return newEncoder() }
 	l.transport = &quic.Transport{
 		Conn: socket, ConnectionIDLength: connIDBytes, StatelessResetKey: (*quic.StatelessResetKey)(&cfg.ResetKey), ConnContext: l.beginHandshake,
 		VerifySourceAddress: func(net.Addr) bool { return l.handshakes.Load() >= unverifiedHandshakes || cfg.Memory.IsTight() },
 	}
 	var err error
-	l.accepted, err = l.transport.Listen(cfg.TLS, quicConfig())
+	l.accepted, err = l.transport.Listen(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: secureFor}, quicConfig())
 	return l, err
 }
 
@@ -124,76 +129,73 @@ func quicConfig() *quic.Config {
 	}
 }
 
-// Run serves connections until Shutdown has completed or the socket fails. All its goroutines have ended when it returns.
+// Run serves connections until Close is called or the socket fails. All its goroutines have ended when it returns, and
+// the socket is closed.
 func (l *Listener) Run() error {
 	var running sync.WaitGroup
-	accepting, stop := context.WithCancelCause(context.Background())
-	running.Go(func() { stop(l.accept(&running)) })
-	l.sweepUntilClosed(accepting.Done())
-	err := context.Cause(accepting)
-	for _, c := range l.Conns() {
-		c.close(noError)
-	}
-	_ = l.transport.Close()
-	_ = l.transport.Conn.Close()
-	running.Wait()
-	return err
-}
-
-// Shutdown refuses new connections, and closes the others once their requests have ended, but at the given time at
-// the latest. It does not wait for that.
-func (l *Listener) Shutdown(by time.Time) { l.closeBy.CompareAndSwap(nil, &by) }
-
-// Conns returns the open connections.
-func (l *Listener) Conns() []*Conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Collect(maps.Values(l.conns))
-}
-
-// endHandshakeKey is the key of the function in a connection's context that ends the accounting of its handshake.
-type endHandshakeKey struct{}
-
-// beginHandshake counts a handshake, or refuses it.
-func (l *Listener) beginHandshake(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
-	if l.closeBy.Load() != nil || l.handshakes.Load() >= maxHandshakes || l.cfg.Memory.IsCrowded() || !l.cfg.Admit(addrOf(client.RemoteAddr)) {
-		return nil, errRefused
-	}
-	l.handshakes.Add(1)
-	l.cfg.Memory.Add(handshakeCost)
-	end := sync.OnceFunc(func() {
-		l.handshakes.Add(-1)
-		l.cfg.Memory.Add(-handshakeCost)
-	})
-	context.AfterFunc(ctx, end)
-	return context.WithValue(ctx, endHandshakeKey{}, end), nil
-}
-
-func (l *Listener) accept(running *sync.WaitGroup) error {
+	defer running.Wait()
+	defer l.Close()
 	for {
 		accepted, err := l.accepted.Accept(context.Background())
 		if err != nil {
+			if l.isClosed.Load() {
+				return nil
+			}
 			return err
 		}
-		c := &Conn{listener: l, quic: accepted, streams: map[*Stream]struct{}{}, idleSince: time.Now()}
+		now := time.Now()
+		c := &Conn{listener: l, quic: accepted, streams: map[*Stream]struct{}{}, idleSince: now, answeredAt: now}
 		running.Go(c.serve)
 	}
 }
 
-// add registers a connection, whose handshake no longer counts.
-func (l *Listener) add(c *Conn) {
-	l.cfg.Memory.Add(connCost)
-	l.mu.Lock()
-	l.conns[c.quic] = c
-	l.mu.Unlock()
-	c.quic.Context().Value(endHandshakeKey{}).(func())() // beginHandshake has set it
+// Close closes the socket. The connections that are left end without a word to their clients.
+func (l *Listener) Close() {
+	l.isClosed.Store(true)
+	_ = l.transport.Close()
+	_ = l.transport.Conn.Close()
 }
 
-func (l *Listener) remove(c *Conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.conns, c.quic)
-	l.cfg.Memory.Add(-connCost)
+// SetAcceptor replaces the Acceptor for the handshakes that begin from now on.
+func (l *Listener) SetAcceptor(acceptor Acceptor) { l.acceptor.Store(&acceptor) }
+
+// handshake is in the context of each connection, under handshakeKey.
+type handshake struct {
+	listener *Listener
+	acceptor Acceptor
+	hasEnded atomic.Bool
+}
+
+type handshakeKey struct{}
+
+func handshakeOf(ctx context.Context) *handshake {
+	return ctx.Value(handshakeKey{}).(*handshake) // beginHandshake has set it
+}
+
+// beginHandshake counts a handshake, or refuses it.
+func (l *Listener) beginHandshake(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
+	h := &handshake{listener: l, acceptor: *l.acceptor.Load()}
+	if l.handshakes.Load() >= maxHandshakes || l.cfg.Memory.IsCrowded() || !h.acceptor.Admit(addrOf(client.RemoteAddr)) {
+		l.cfg.CountHandshake(Refused)
+		return nil, errRefused
+	}
+	l.handshakes.Add(1)
+	l.cfg.Memory.Add(handshakeCost)
+	context.AfterFunc(ctx, func() { h.end(Failed) })
+	return context.WithValue(ctx, handshakeKey{}, h), nil
+}
+
+func secureFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	return handshakeOf(hello.Context()).acceptor.SecureFor(hello)
+}
+
+// end stops counting the handshake as in progress. Only the first call has an effect.
+func (h *handshake) end(result HandshakeResult) {
+	if !h.hasEnded.Swap(true) {
+		h.listener.handshakes.Add(-1)
+		h.listener.cfg.Memory.Add(-handshakeCost)
+		h.listener.cfg.CountHandshake(result)
+	}
 }
 
 func addrOf(addr net.Addr) netip.Addr {

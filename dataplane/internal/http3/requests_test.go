@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quic-go/quic-go/quicvarint"
+
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
 )
@@ -99,6 +101,16 @@ func TestALoginOfTheConnectionFallsBackToHTTP1(t *testing.T) {
 	if got := ask(t, g.connect(), head("GET", "shop.test")); got != "reset 0x110" {
 		t.Errorf("got %s, want H3_VERSION_FALLBACK", got)
 	}
+	if got := ask(t, g.connect(), head("POST", "shop.test")+data("not every browser repeats this after a reset")); got != "421" {
+		t.Errorf("a POST got %s, want 421", got)
+	}
+	r := g.request(http.MethodGet, "/", nil)
+	r.URL.Host = g.tcp.String()
+	response, _, err := send(&http.Transport{TLSClientConfig: g.trusting.Clone(), DisableKeepAlives: true}, r)
+	check(t, err)
+	if h := response.Header; h.Get("Alt-Svc") != "clear" || h.Get("WWW-Authenticate") != "NTLM" {
+		t.Errorf("got the headers %v over HTTP/1.1, want the challenge and Alt-Svc: clear", h)
+	}
 }
 
 func TestEventsArriveAtOnceAndACancelReachesTheService(t *testing.T) {
@@ -127,6 +139,12 @@ func TestEventsArriveAtOnceAndACancelReachesTheService(t *testing.T) {
 	poll.Until(t, "the request has ended", func() bool { return g.Server.Load().Inflight == 0 })
 }
 
+// withBase replaces the Delta Base in a HEADERS frame.
+func withBase(headers, base string) string {
+	_, size, _ := quicvarint.Parse([]byte(headers[1:]))
+	return frame(1, "\x00"+base+headers[1+size+2:])
+}
+
 func TestBadRequestsAreRejected(t *testing.T) {
 	t.Parallel()
 	g := start(t, proxytest.Config{Service: http.HandlerFunc(echo)})
@@ -134,6 +152,10 @@ func TestBadRequestsAreRejected(t *testing.T) {
 	large := strings.Repeat("x", 40<<10)
 	for name, test := range map[string]struct{ frames, want string }{
 		"unknown frames are ignored":      {frame(0x21, "a") + post + frame(0x21, "b") + data("") + data("c"), "200"},
+		"a QPACK Base":                    {withBase(get, "\x05"), "200"},
+		"a large QPACK Base":              {withBase(get, "\x7f\x81\x01"), "200"},
+		"a negative QPACK Base":           {withBase(get, "\x81"), "closed 0x200"},
+		"half a QPACK Base":               {frame(1, "\x00\x7f\x81"), "closed 0x200"},
 		"a connection header":             {head("GET", "shop.test", "transfer-encoding", "chunked"), "400"},
 		"two hosts":                       {head("GET", "shop.test", "host", "vault.test"), "400"},
 		"two lengths":                     {head("POST", "shop.test", "content-length", "1", "content-length", "1") + data("a"), "400"},

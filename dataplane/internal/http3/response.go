@@ -10,11 +10,13 @@ import (
 	"unsafe"
 
 	"github.com/quic-go/qpack"
+	"github.com/quic-go/quic-go"
 )
 
 const (
 	maxBuffered = 4 << 10  // a smaller piece of the body is sent together with what precedes it
 	maxWrite    = 32 << 10 // a client counts as slow by the time that it takes for this many bytes
+	maxTail     = 1 << 10  // bytes of a response that may wait in QUIC after the request has ended
 )
 
 // Fields yields the names and values of headers or trailers. They need to be valid only until the next one is yielded.
@@ -53,6 +55,7 @@ func (s *Stream) Write(piece []byte) error {
 	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
+	s.bodySize += int64(len(piece))
 	s.out = appendFrameHeader(s.out, frameData, len(piece))
 	if len(s.out)+len(piece) <= maxBuffered {
 		s.out = append(s.out, piece...)
@@ -61,7 +64,7 @@ func (s *Stream) Write(piece []byte) error {
 	if err := s.flushLocked(); err != nil {
 		return err
 	}
-	return s.writeLocked(piece)
+	return s.writeLocked(piece, nil)
 }
 
 // Flush sends what has been written.
@@ -78,33 +81,84 @@ func (s *Stream) End(trailers Fields) error {
 	if trailers != nil {
 		s.appendFields(0, trailers)
 	}
-	if err := s.flushLocked(); err != nil {
+	if err := s.flushAllLocked(); err != nil {
 		return err
 	}
 	s.StopWatching() // Close cancels the context that is watched
+	s.conn.responseEnds(s.written)
 	s.hasEnded = true
 	_ = s.quic.Close() // it fails if the client has stopped reading, which it may do once it has all bytes
 	return nil
 }
 
+// CutOff sends what has been written of a response that cannot be completed. The stream is reset after Handler.Serve has
+// returned, once the client has had time to read that.
+func (s *Stream) CutOff() {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	s.isCutOff = s.flushAllLocked() == nil
+}
+
+// flushAllLocked is like flushLocked, but waits until the client's window has room for everything. An ordinary write
+// returns while its last packet still waits for that, so a client that reads nothing would seem to have the response.
+func (s *Stream) flushAllLocked() error {
+	isPadding := len(s.out) == 0
+	if isPadding {
+		if s.bodySize == 0 {
+			return nil
+		}
+		s.out = appendFrameHeader(s.out, frameData, 0)
+	}
+	split := max(0, len(s.out)-maxTail)
+	head, tail := s.out[:split], s.out[split:]
+	s.out = s.out[:0]
+	err := s.writeLocked(head, nil)
+	if err == nil {
+		err = s.writeTailLocked(tail)
+	}
+	if isPadding && isByClient(err) { // it may stop reading once it has all bytes
+		return nil
+	}
+	return err
+}
+
+func (s *Stream) writeTailLocked(tail []byte) error {
+	err := s.quic.TryWriteAll(tail)
+	if errors.Is(err, quic.ErrWouldBlock) {
+		return s.writeLocked(tail, func(all int) int { return all }) // a write with a limiter buffers nothing
+	}
+	s.written += int64(len(tail))
+	return err
+}
+
+// isByClient reports whether a write has failed because the client has cancelled the stream or closed the connection.
+func isByClient(err error) bool {
+	if reset, ok := errors.AsType[*quic.StreamError](err); ok {
+		return reset.Remote
+	}
+	closed, ok := errors.AsType[*quic.ApplicationError](err)
+	return ok && closed.Remote
+}
+
 func (s *Stream) flushLocked() error {
-	err := s.writeLocked(s.out)
+	err := s.writeLocked(s.out, nil)
 	s.out = s.out[:0]
 	return err
 }
 
-func (s *Stream) writeLocked(b []byte) error {
+func (s *Stream) writeLocked(b []byte, limiter func(int) int) error {
 	defer s.writing.end()
 	for len(b) > 0 {
 		now := time.Now()
-		s.writing.begin(now)
+		s.beginWait(&s.writing, now)
 		if err := s.quic.SetWriteDeadline(now.Add(s.writeLimit)); err != nil {
 			return err
 		}
-		n, err := s.quic.Write(b[:min(len(b), maxWrite)])
+		n, err := s.quic.WriteWithLimit(b[:min(len(b), maxWrite)], limiter)
 		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
 			return err
 		}
+		s.written += int64(n)
 		b = b[n:]
 	}
 	return nil

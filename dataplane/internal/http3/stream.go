@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ type Stream struct {
 
 	conn             *Conn
 	quic             *quic.Stream
+	openedAt         time.Time
 	reading, writing wait
 	window           *window
 
@@ -50,13 +52,16 @@ type Stream struct {
 	writeLimit time.Duration
 	out        []byte // frames that have not been written yet
 	hasHead    bool   // the final head is in out, or has been written
+	bodySize   int64  // bytes that were passed to Write
+	written    int64  // bytes of all frames that QUIC has taken
 	hasEnded   bool
+	isCutOff   bool
 }
 
 func newStream(c *Conn, accepted *quic.Stream) *Stream {
 	w := openWindow(c, accepted)
 	return &Stream{
-		conn: c, quic: accepted, window: w, frames: frameReader{in: bufio.NewReaderSize(w, readBuffer)},
+		conn: c, quic: accepted, openedAt: time.Now(), window: w, frames: frameReader{in: bufio.NewReaderSize(w, readBuffer)},
 		declared: -1, writeLimit: c.listener.cfg.HeadTimeout,
 	}
 }
@@ -78,6 +83,12 @@ func (s *Stream) StopWatching() bool {
 // IsCancelled reports whether the client no longer wants a response.
 func (s *Stream) IsCancelled() bool { return s.quic.Context().Err() != nil }
 
+// IsCancellation reports whether a read has failed because the stream was reset or the connection has ended.
+func IsCancellation(err error) bool {
+	_, isReset := errors.AsType[*quic.StreamError](err)
+	return isReset || errors.Is(err, net.ErrClosed)
+}
+
 // Reset aborts the request and the response.
 func (s *Stream) Reset(code Code) {
 	s.quic.CancelRead(code.forStream())
@@ -98,14 +109,17 @@ func (s *Stream) serve(handler Handler) {
 	handler.Serve(s)
 	if s.hasEnded {
 		s.quic.CancelRead(noError.forStream()) // the client can stop sending a body that was not needed
-	} else {
-		s.Reset(InternalError)
+		return
 	}
+	if s.isCutOff {
+		s.awaitArrival()
+	}
+	s.Reset(InternalError)
 }
 
 func (s *Stream) readHead() (err error) {
 	now := time.Now()
-	s.reading.begin(now)
+	s.beginWait(&s.reading, now)
 	defer s.reading.end()
 	if err := s.quic.SetReadDeadline(now.Add(s.conn.listener.cfg.HeadTimeout)); err != nil {
 		return err
@@ -136,7 +150,7 @@ func (s *Stream) readFields(isHead bool) (http2.Head, error) {
 	if err != nil {
 		return http2.Head{}, err
 	}
-	next := qpack.NewDecoder().Decode(block)
+	next := qpack.NewDecoder().Decode(withoutBase(block))
 	head, isValid := http2.ParseFields(func(yield func(name, value string) bool) {
 		for {
 			var field qpack.HeaderField
@@ -154,14 +168,42 @@ func (s *Stream) readFields(isHead bool) (http2.Head, error) {
 	return head, nil
 }
 
-// wait records since when a stream has been waiting for its client.
-type wait struct{ since atomic.Int64 }
+// withoutBase sets the Base of a field section to zero, in place. A section that does not use the dynamic table may have
+// any Base (RFC 9204, section 4.5.1.2), but the decoder accepts only zero.
+func withoutBase(block []byte) []byte {
+	const signBit, prefixBits, moreBit, maxBytes = 0x80, 0x7f, 0x80, 10
+	if len(block) < 2 || block[0] != 0 || block[1]&signBit != 0 {
+		return block
+	}
+	last := 1
+	for hasMore := block[1] == prefixBits; hasMore; hasMore = block[last]&moreBit != 0 {
+		last++
+		if last == len(block) || last > maxBytes {
+			return block
+		}
+	}
+	block[last-1] = 0
+	block[last] = 0
+	return block[last-1:]
+}
 
-func (w *wait) begin(now time.Time) { w.since.Store(now.UnixNano()) }
+// stalledSince returns since when the request has been waiting for its client, or the zero time.
+func (s *Stream) stalledSince() time.Time {
+	reading, writing := s.reading.since.Load(), s.writing.since.Load()
+	if reading == 0 || (writing != 0 && writing < reading) {
+		reading = writing
+	}
+	if reading == 0 {
+		return time.Time{}
+	}
+	return s.openedAt.Add(time.Duration(reading))
+}
+
+// wait records since when a stream has been waiting for its client.
+type wait struct {
+	since atomic.Int64 // nanoseconds after Stream.openedAt, at least 1; zero if the stream is not waiting
+}
+
+func (s *Stream) beginWait(w *wait, now time.Time) { w.since.Store(max(1, int64(now.Sub(s.openedAt)))) }
 
 func (w *wait) end() { w.since.Store(0) }
-
-func (w *wait) beganBefore(then time.Time) bool {
-	since := w.since.Load()
-	return since != 0 && since < then.UnixNano()
-}

@@ -216,6 +216,42 @@ func TestAListenerOfTheTableChecksClientCertificates(t *testing.T) {
 	poll.Until(t, "the last connection is closed", func() bool { return ofAnn.Context().Err() != nil })
 }
 
+func TestARenamedListenerDoesNotWaitForItsOldRequests(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	n := s.start("a")
+	occupied, addr := occupyUDP(t)
+	occupied.Close()
+	apply := func(name string) {
+		n.Apply(s.routes + fmt.Sprintf("listeners: [{name: %s, address: %q, http3: {}, tls: {certificates: [{cert: %q, key: %q}]}}]", name, addr, s.cert, s.key))
+		poll.NoError(t, "the listener serves HTTP/3", func() error {
+			_, err := s.post(s.client(s.trusting()), addr, 1)
+			return err
+		})
+	}
+	apply("old")
+	const size = 8 << 20 // more than the buffers hold, so the node has the request when this is written
+	body, sender := io.Pipe()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+addr, body)
+	check(t, err)
+	var upload sync.WaitGroup
+	upload.Go(func() {
+		response, err := s.client(s.trusting()).RoundTrip(r)
+		if err != nil {
+			t.Errorf("the old request has failed: %v", err)
+			return
+		}
+		response.Body.Close()
+	})
+	io.Copy(sender, noise(size))
+	apply("new")
+	sender.Close()
+	upload.Wait()
+	if strings.Contains(n.Log(), "could not open the UDP port") {
+		t.Error("the new listener had to wait for the UDP port")
+	}
+}
+
 // occupyUDP opens a UDP socket at a port that is free for TCP.
 func occupyUDP(t *testing.T) (socket net.PacketConn, addr string) {
 	t.Helper()

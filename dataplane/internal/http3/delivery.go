@@ -1,0 +1,98 @@
+package http3
+
+import "time"
+
+// QUIC says neither what a client has acknowledged nor what it has read. The node can see only whether packets arrive,
+// so it estimates the rest.
+const (
+	settleTime  = 100 * time.Millisecond // in addition to four round trips, for a lost packet to be sent again and be processed
+	readAtOnce  = 64 << 10               // bytes of a response that a client is assumed to read as they arrive
+	minReadRate = 16 << 10               // bytes per second at which it is assumed to read the rest
+
+	pingTimeout = 2 * time.Second // for the answer that precedes the reset of a response
+	pingPoll    = 10 * time.Millisecond
+	probeEvery  = 100 * time.Millisecond // an answer to a probe is valid for this long
+)
+
+// delivery is what is known about the complete responses of a connection.
+type delivery struct {
+	readBy   time.Time // when a slow client will have read them
+	size     int64     // of the last response; zero if there was none
+	received uint64    // the number of packets from the client before the last response ended
+}
+
+// responseEnds records that the end of a response with the given size is about to be sent.
+func (c *Conn) responseEnds(size int64) {
+	now, stats := time.Now(), c.quic.ConnectionStats()
+	reading := time.Duration(min(closeAfter.Seconds(), float64(max(0, size-readAtOnce))/minReadRate) * float64(time.Second))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	left := max(c.delivery.readBy.Sub(now), settleTime+4*stats.SmoothedRTT) + reading
+	c.delivery = delivery{readBy: now.Add(min(left, closeAfter)), size: size, received: stats.PacketsReceived}
+}
+
+// isDeliveringLocked reports whether the client may still be receiving or reading a complete response.
+func (c *Conn) isDeliveringLocked(now time.Time) bool {
+	return now.Before(c.delivery.readBy) || (c.unacknowledgedLocked() > 0 && !c.isIdleLocked(now, closeAfter))
+}
+
+// Unacknowledged returns 0 if the client has sent a packet since the last complete response. Otherwise it returns the
+// size of that response, because it is unknown how much of it has arrived.
+func (c *Conn) Unacknowledged() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.unacknowledgedLocked()
+}
+
+func (c *Conn) unacknowledgedLocked() int {
+	if c.quic.ConnectionStats().PacketsReceived != c.delivery.received {
+		return 0
+	}
+	return int(c.delivery.size)
+}
+
+// AnsweredAt returns when the client last completed the handshake or answered a Probe.
+func (c *Conn) AnsweredAt() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.answeredAt
+}
+
+// Probe asks the client for a sign of life, unless it has just given one. The result reports whether it has arrived.
+func (c *Conn) Probe() (hasAnswered func() bool) {
+	if time.Since(c.AnsweredAt()) < probeEvery {
+		return func() bool { return true }
+	}
+	isAcknowledged := c.ping()
+	return func() bool {
+		if !isAcknowledged() {
+			return false
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.answeredAt = time.Now()
+		return true
+	}
+}
+
+// ping sends a frame that the client ignores, but must acknowledge. The result reports whether a packet has arrived since.
+func (c *Conn) ping() (isAcknowledged func() bool) {
+	before := c.quic.ConnectionStats().PacketsReceived
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_ = c.control.TryWriteAll(appendFrame(nil, frameReserved)) // a client that accepts no data counts as silent
+	return func() bool { return c.quic.ConnectionStats().PacketsReceived != before }
+}
+
+// awaitArrival gives the client time to read what was written, because a reset discards it. Chromium takes a reset
+// without a response head for a fault of QUIC, and repeats even a POST over TCP.
+func (s *Stream) awaitArrival() {
+	isAcknowledged := s.conn.ping()
+	for by := time.Now().Add(pingTimeout); !isAcknowledged() && !s.IsCancelled() && time.Now().Before(by); {
+		time.Sleep(pingPoll)
+	}
+	select {
+	case <-time.After(settleTime + 4*s.conn.quic.ConnectionStats().SmoothedRTT):
+	case <-s.quic.Context().Done():
+	}
+}
