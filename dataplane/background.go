@@ -17,6 +17,11 @@ func (p proxy) ChooseTarget(x *exchange.Exchange) { p.server.forwarder.ChooseTar
 // PeekBody implements filter.Proxy.
 func (proxy) PeekBody(x *exchange.Exchange, limit int64) [][]byte { return forward.PeekBody(x, limit) }
 
+// RequireBody implements filter.Proxy.
+func (proxy) RequireBody(x *exchange.Exchange, limit int64) [][]byte {
+	return forward.RequireBody(x, limit)
+}
+
 // EditBody implements filter.Proxy.
 func (proxy) EditBody(x *exchange.Exchange, start, end int64, text string) bool {
 	return forward.EditBody(x, start, end, text)

@@ -59,48 +59,60 @@ func bufferBody(x *exchange.Exchange) *problem.Error {
 // PeekBody returns up to limit bytes from the beginning of the request body, or fewer if memory is tight. The endpoint
 // still gets the whole body. PeekBody rejects x if the body cannot be read.
 func PeekBody(x *exchange.Exchange, limit int64) [][]byte {
+	return (&bufferedBody{x: x, rest: x.Body}).peek(limit)
+}
+
+// RequireBody is like PeekBody, for a caller that cannot do without the bytes. They count like a large upload, and
+// RequireBody rejects x if they do not fit into the memory budget.
+func RequireBody(x *exchange.Exchange, limit int64) [][]byte {
+	return (&bufferedBody{x: x, rest: x.Body, isRequired: true}).peek(limit)
+}
+
+func (b *bufferedBody) peek(limit int64) [][]byte {
+	x := b.x
 	if x.Body == nil || x.MayStaySilent() || x.Upgrade != nil {
 		return [][]byte{x.Buffered}
 	}
 	if x.Rule.MaxBody > 0 {
-		limit = min(limit, x.Rule.MaxBody)
+		limit = min(limit-1, x.Rule.MaxBody) + 1 // one more byte shows whether the body ends at max_body
 	}
 	began := time.Now()
-	body := &bufferedBody{x: x, rest: x.Body}
-	size, err := body.fill(limit)
+	size, err := b.fill(limit)
 	x.BodyWait += time.Since(began)
-	if errors.Is(err, io.EOF) {
-		body.rest = nil
-	} else if err != nil {
-		x.Result.BytesIn = size
+	switch {
+	case x.Rule.MaxBody > 0 && size > x.Rule.MaxBody:
+		x.Result.Reject(problem.BodyTooLarge())
+	case errors.Is(err, io.EOF):
+		b.rest = nil
+	case err != nil:
 		x.Result.Reject(*bodyError(errors.Join(errReadBody, err)))
+	case b.isRequired && size < limit:
+		x.Result.Reject(exchange.OutOfMemory())
+	}
+	if x.Result.Problem != nil {
+		x.Result.BytesIn = size
 		return nil
 	}
-	x.Body = body
-	return body.pieces
+	x.Body = b
+	return b.pieces
 }
 
 // EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns false
-// unless the whole body is in memory, and the new body is within the route's max_body.
+// unless the whole body is in memory.
 func EditBody(x *exchange.Exchange, start, end int64, text string) bool {
-	growth := int64(len(text)) - (end - start)
 	switch body, isPeeked := x.Body.(*bufferedBody); {
-	case x.Body == nil && fitsMaxBody(x, x.Length+growth):
+	case x.Body == nil:
 		x.Buffered = slices.Concat(x.Buffered[:start], []byte(text), x.Buffered[end:])
 		x.Memory.Add(int64(cap(x.Buffered)))
-	case isPeeked && body.rest == nil && fitsMaxBody(x, body.size()+growth):
+	case isPeeked && body.rest == nil:
 		body.replace(start, end, text)
 	default:
 		return false
 	}
 	if x.Length != message.Chunked {
-		x.Length += growth
+		x.Length += int64(len(text)) - (end - start)
 	}
 	return true
-}
-
-func fitsMaxBody(x *exchange.Exchange, size int64) bool {
-	return x.Rule.MaxBody <= 0 || size <= x.Rule.MaxBody
 }
 
 // bufferedBody is a request body whose beginning is in memory. It returns each piece to the memory budget once the piece
@@ -110,6 +122,8 @@ type bufferedBody struct {
 	pieces [][]byte
 	offset int       // the bytes of the first piece that have been read
 	rest   io.Reader // nil if the pieces hold the whole body
+
+	isRequired bool // the pieces are not optional memory
 }
 
 // fill reads until it has limit bytes, or until the memory budget has no room. The error is io.EOF if the body has ended.
@@ -118,7 +132,7 @@ func (b *bufferedBody) fill(limit int64) (size int64, err error) {
 		capacity := min(max(firstPiece, size), largestPiece, limit-size)
 		if size == 0 {
 			b.x.Memory.Add(capacity)
-		} else if !b.x.Memory.TakeOptional(capacity) {
+		} else if !b.take(capacity) {
 			break
 		}
 		piece := make([]byte, 0, capacity)
@@ -133,11 +147,11 @@ func (b *bufferedBody) fill(limit int64) (size int64, err error) {
 	return size, err
 }
 
-func (b *bufferedBody) size() (size int64) {
-	for _, piece := range b.pieces {
-		size += int64(len(piece))
+func (b *bufferedBody) take(size int64) bool {
+	if b.isRequired {
+		return b.x.Memory.Take(size, b.x.Priority)
 	}
-	return size
+	return b.x.Memory.TakeOptional(size)
 }
 
 // replace replaces a range of a body that has not been read yet. It copies only the pieces that the range touches.

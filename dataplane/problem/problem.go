@@ -19,7 +19,7 @@ type Code uint8
 const (
 	NoError             Code = iota
 	NoRoute                  // No route matches the request. `meshgw routes explain` shows the routes that almost match. The status is 503 if the node has no routes yet.
-	BadRequest               // The request is invalid or ambiguous. Depending on the cause, the status can also be 405, 414, 417, 431, 501 or 505.
+	BadRequest               // The request is invalid or ambiguous. Depending on the cause, the status can also be 405, 414, 415, 417, 431, 501 or 505.
 	TooLarge                 // The request body is larger than the route's `max_body`.
 	Denied                   // The client is not allowed to make this request. Check `meshgw ban list`, the top-level `access` rules, and the route's `allow`, `deny`, `tenants` and `upgrade`.
 	Unauthenticated          // The request has no valid credentials. The status is 503 if the credentials cannot be checked, because the keys or the auth service are unavailable.

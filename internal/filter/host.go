@@ -60,8 +60,10 @@ type Proxy interface {
 	// PeekBody returns up to limit bytes from the beginning of the request body, in pieces that are valid until the
 	// request is forwarded. It returns fewer if memory is tight, and rejects x if the body cannot be read.
 	PeekBody(x *exchange.Exchange, limit int64) [][]byte
+	// RequireBody is like PeekBody, but rejects x instead of returning fewer bytes for lack of memory.
+	RequireBody(x *exchange.Exchange, limit int64) [][]byte
 	// EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns
-	// false unless PeekBody has read the whole body, and the new body is within the route's max_body.
+	// false unless the whole body is in memory.
 	EditBody(x *exchange.Exchange, start, end int64, text string) bool
 	// Background sends a copy of x to x.Target as a GET request with other headers, and does not wait for it. The
 	// copy meets no limit or filter, and is not logged. receive is called once, with what Hook.Response would see,

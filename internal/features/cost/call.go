@@ -2,11 +2,13 @@ package cost
 
 import (
 	"bytes"
+	"net/http"
 	"slices"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/httpspec/llmusage"
 )
@@ -34,8 +36,15 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 	c.operation = llmusage.OperationAt(path)
 	c.size = x.Length
 	pieces := [][]byte{x.Buffered}
+	hasParameters := c.operation != llmusage.Free
+	isRequired := hasParameters && slices.ContainsFunc(applicable, requiresParameters)
 	switch {
-	case slices.ContainsFunc(applicable, needsParameters):
+	case isRequired && isCompressed(x.Fields):
+		x.Result.Reject(*problem.Invalid(http.StatusUnsupportedMediaType, "The route's token limit cannot read a compressed request: send it without Content-Encoding."))
+		return
+	case isRequired:
+		pieces = proxy.RequireBody(x, longestRequest)
+	case hasParameters && slices.ContainsFunc(applicable, usesParameters):
 		pieces = proxy.PeekBody(x, longestRequest)
 	case x.Length == message.Chunked || x.Length > llmusage.FileSize || c.operation == llmusage.Update:
 		pieces = proxy.PeekBody(x, longestPrompt)
@@ -50,9 +59,20 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 	if c.operation == llmusage.Update && (c.request.MayHaveWork() || scanned < x.Length) {
 		c.operation = llmusage.Paid // a server that ignores the end of the path would run the model
 	}
+	isReadable := c.request.IsObject() && scanned < longestRequest
+	if isRequired && c.operation == llmusage.Completion && !isReadable && x.Result.Problem == nil {
+		// The server might still understand the body, for example in UTF-16, and send a stream without a usage.
+		x.Result.Reject(*problem.Invalid(http.StatusBadRequest, "The route's token limit needs a request body that is one JSON object in UTF-8, and smaller than 64 MiB."))
+	}
 }
 
-func needsParameters(l *live.Limit) bool {
+// requiresParameters reports whether a request could exceed a limit if its parameters were not read. Weights alone are
+// safe, because an unknown model has the highest weights.
+func requiresParameters(l *live.Limit) bool {
+	return !l.Shadow && (l.Cost.ReserveMaxTokens || l.Cost.IncludeUsage)
+}
+
+func usesParameters(l *live.Limit) bool {
 	return l.Cost.Weights != nil || l.Cost.ReserveMaxTokens || l.Cost.IncludeUsage
 }
 

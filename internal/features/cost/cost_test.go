@@ -67,8 +67,14 @@ routes: [{name: llm, upstream: model, auth: [{api_key: {}}], %s}]`
 
 func start(tb testing.TB, limits, routeKeys string, service http.HandlerFunc) *gateway {
 	tb.Helper()
+	return startWith(tb, dataplane.Config{}, limits, routeKeys, service)
+}
+
+func startWith(tb testing.TB, plane dataplane.Config, limits, routeKeys string, service http.HandlerFunc) *gateway {
+	tb.Helper()
 	g := &gateway{tb: tb, limiter: &limiter{engine: quota.New(0, quota.Config{Self: 1, Incarnation: 1})}, log: new(nodetest.Buffer)}
-	cfg := proxytest.Config{Routes: routes(limits, routeKeys), Service: service, Plane: dataplane.Config{Limiter: g.limiter}, Log: zerolog.New(g.log)}
+	plane.Limiter = g.limiter
+	cfg := proxytest.Config{Routes: routes(limits, routeKeys), Service: service, Plane: plane, Log: zerolog.New(g.log)}
 	g.Gateway = proxytest.Start(tb, cfg, cost.New)
 	return g
 }

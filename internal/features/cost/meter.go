@@ -97,12 +97,17 @@ func (m *meter) readHeaderCosts(fields []message.Field) {
 // isScannable reports whether a response is uncompressed JSON or an event stream. Plain text is not scanned, because a
 // client could make the model write text that looks like a usage.
 func isScannable(fields []message.Field) bool {
-	if encoding, count := message.Named(fields, "content-encoding"); count > 0 && !message.EqualFold(encoding, "identity") {
+	if isCompressed(fields) {
 		return false
 	}
 	_, count := message.Find(fields, message.ContentType)
 	mediaType := mediaTypeOf(fields)
 	return count == 0 || bytes.Contains(mediaType, []byte("json")) || bytes.HasPrefix(mediaType, []byte(eventStream))
+}
+
+func isCompressed(fields []message.Field) bool {
+	encoding, count := message.Named(fields, "content-encoding")
+	return count > 1 || (count == 1 && !message.EqualFold(encoding, "identity"))
 }
 
 const eventStream = "text/event-stream"

@@ -42,7 +42,7 @@ func pathEnding(endings ...string) string {
 // OperationAt returns the operation of a POST request to a path.
 func OperationAt(path string) Operation {
 	switch {
-	case strings.HasSuffix(strings.TrimSuffix(path, "/"), "/completions"):
+	case strings.HasSuffix(strings.ToLower(strings.TrimRight(path, "/")), "/completions"): // some servers ignore the case
 		return Completion
 	case freePath.MatchString(path):
 		return Free

@@ -8,7 +8,7 @@ import (
 
 func TestTheEndOfAPathNamesItsOperation(t *testing.T) {
 	for want, paths := range map[llmusage.Operation][]string{
-		llmusage.Completion: {"/v1/chat/completions", "/v1/completions/", "/openai/deployments/files/chat/completions"},
+		llmusage.Completion: {"/v1/chat/completions", "/v1/completions/", "/v1/chat/Completions//", "/openai/deployments/files/chat/completions"},
 		llmusage.Free: {
 			"/v1/moderations", "/v1/files", "/upload/v1beta/files", "/v1/uploads/upload_a1/parts", "/v1/conversations/conv_1/items", "/v1/threads",
 			"/v1/messages/count_tokens", "/v1/responses/input_tokens", "/v1beta/models/a:countTokens", "/tokenize", "/detokenize", "/apply-template",

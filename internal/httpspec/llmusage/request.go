@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -109,10 +110,13 @@ func (r *Request) Output() (tokens int64, isBounded bool) {
 // MayHaveWork reports whether the scanned bytes are more than an empty body or an object with only metadata.
 func (r *Request) MayHaveWork() bool { return r.hasWork || r.isInvalid || r.depth > 0 }
 
+// IsObject reports whether the scanned bytes are one complete JSON object.
+func (r *Request) IsObject() bool { return r.isClosed && !r.isInvalid }
+
 // UsageEdit returns the edit that sets stream_options.include_usage. ok is false unless the whole body was scanned,
 // and asks for a stream without its usage.
 func (r *Request) UsageEdit() (edit Edit, ok bool) {
-	if !r.isClosed || r.isInvalid || !r.isStream || r.wantsUsage {
+	if !r.IsObject() || !r.isStream || r.wantsUsage {
 		return Edit{}, false
 	}
 	if r.optionsEdit.Text != "" {
@@ -267,7 +271,7 @@ func (r *Request) setValue(end int64) {
 	case "n", "best_of", "n_cmpl":
 		r.raise(&r.choices)
 	case "stream":
-		r.isStream = string(r.token) == "true"
+		r.isStream = !slices.Contains([]string{"false", "null", "0"}, r.text()) // some servers also stream for 1 or "yes"
 	case "stream_options":
 		r.resetOptions(Edit{Start: r.tokenStart, End: end, Text: "{" + includeUsage + "}"})
 	}

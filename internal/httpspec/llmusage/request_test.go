@@ -83,6 +83,7 @@ func TestTheAllowedOutputIsTheLargestBoundForAllChoices(t *testing.T) {
 
 var usageEdits = map[string]string{
 	`{"stream":true} `:                      `{"stream":true,"stream_options":{"include_usage":true}} `,
+	`{"stream":1}`:                          `{"stream":1,"stream_options":{"include_usage":true}}`,
 	`{"stream_options":null,"stream":true}`: `{"stream_options":{"include_usage":true},"stream":true}`,
 	`{"stream":true,"stream_options":{ }}`:  `{"stream":true,"stream_options":{ "include_usage":true}}`,
 
@@ -94,6 +95,7 @@ var usageEdits = map[string]string{
 	`{"stream":true,"stream_options":{"include_usage":true}}`: "",
 	`{"stream":false,"a":{"stream":true}}`:                    "",
 	`{"stream":true,"a":"`:                                    "",
+	`{"stream":null}`:                                         "",
 	`{"stream":true}{}`:                                       "",
 }
 
