@@ -27,13 +27,15 @@ type replicator struct {
 	onListMismatch func(addr string)                                                    // called if a peer has another member list
 
 	replicas       map[string]*replica
-	rejectLogLimit tokenBucket // for log lines about rejected data, which a hostile peer can send without end
+	stopped        chan struct{} // closed when the context of run ends
+	rejectLogLimit tokenBucket   // for log lines about rejected data, which a hostile peer can send without end
 }
 
 func newReplicator(local *localNode, members *membership, dial func(ctx context.Context, addr, name string) (*stream.Stream, error), states map[string]State) *replicator {
 	r := &replicator{
 		localNode: local, members: members, send: members.sendPacket, dial: dial, onListMismatch: func(string) {},
 		replicas:       map[string]*replica{},
+		stopped:        make(chan struct{}),
 		rejectLogLimit: tokenBucket{rate: 2},
 	}
 	for name, state := range states {
@@ -52,6 +54,7 @@ type replica struct {
 	inbox       chan wire.Message
 	outOfSync   chan wire.Message
 	wake        chan struct{}
+	serving     chan struct{} // has an element for each call of a peer that is being served
 	broadcasts  broadcastQueue
 	pushLimit   tokenBucket   // limits direct pushes, for each state separately, so that frequent load reports do not delay routes
 	pushPending atomic.Bool   // push changes to peers now, not only with the next gossip round
@@ -63,6 +66,7 @@ type replica struct {
 
 func newReplica(name string, state State, members *membership) *replica {
 	r := &replica{name: name, state: state, inbox: make(chan wire.Message, 512), outOfSync: make(chan wire.Message, 16), wake: make(chan struct{}, 1), synced: make(chan struct{}), pushLimit: tokenBucket{rate: 250}}
+	r.serving = make(chan struct{}, maxServing)
 	r.broadcasts.RetransmitMult = 4
 	r.broadcasts.NumNodes = func() int { return len(members.peers()) + 1 }
 	return r
@@ -92,6 +96,8 @@ func (rep *replicator) run(ctx context.Context) {
 		wg.Go(func() { rep.syncLoop(ctx, r) })
 	}
 	wg.Go(func() { rep.antiEntropyLoop(ctx) })
+	<-ctx.Done()
+	close(rep.stopped)
 	wg.Wait()
 }
 

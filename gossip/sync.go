@@ -77,6 +77,9 @@ func (rep *replicator) syncLoop(ctx context.Context, r *replica) {
 		case <-ctx.Done():
 			return
 		case msg := <-r.outOfSync:
+			if ctx.Err() != nil {
+				return
+			}
 			if msg.Hashes[0].Matches(r.hash()) {
 				continue // in sync meanwhile
 			}
@@ -134,6 +137,7 @@ func (rep *replicator) exchange(ctx context.Context, addr string, next func(*str
 		return err
 	}
 	defer func() { _ = s.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	for range maxParts {
 		if done, err := next(s); done || err != nil {
 			return err
@@ -173,6 +177,10 @@ func (rep *replicator) serveSync(request []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := rep.awaitTurn(r); err != nil {
+		return nil, err
+	}
+	defer r.endTurn()
 	delta, err := r.state.Delta(theirs.Digest)
 	if err != nil {
 		return nil, err
@@ -183,14 +191,38 @@ func (rep *replicator) serveSync(request []byte) ([]byte, error) {
 // serveDeliver merges the changes that a peer found missing here.
 func (rep *replicator) serveDeliver(request []byte) ([]byte, error) {
 	theirs, r, err := rep.decodeSync(request)
-	if err == nil {
-		err = rep.merge(r, theirs.Delta)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		r.pushSoon()
+	if err := rep.awaitTurn(r); err != nil {
+		return nil, err
 	}
-	return nil, err
+	defer r.endTurn()
+	if err := rep.merge(r, theirs.Delta); err != nil {
+		return nil, err
+	}
+	r.pushSoon()
+	return nil, nil
 }
+
+// maxServing is how many calls for one State are served at once. Each may read the whole State.
+const maxServing = 2
+
+var errNoTurn = errors.New("this node is stopping, or is busy with other peers")
+
+// awaitTurn waits until a peer's call may be served. It fails when the peer has given up or this node stops. On a
+// starved node, the calls of peers that try again would otherwise pile up, and slow each other down.
+func (rep *replicator) awaitTurn(r *replica) error {
+	select {
+	case r.serving <- struct{}{}:
+		return nil
+	case <-time.After(stream.AnswerTimeout):
+	case <-rep.stopped:
+	}
+	return errNoTurn
+}
+
+func (r *replica) endTurn() { <-r.serving }
 
 // decodeSync decodes what a peer sends about a State, and returns the replica of it here.
 func (rep *replicator) decodeSync(request []byte) (wire.Sync, *replica, error) {

@@ -32,6 +32,9 @@ const (
 	stallTimeout = 5 * time.Second
 )
 
+// AnswerTimeout is how long Call waits for an answer to begin.
+const AnswerTimeout = stallTimeout
+
 // A Stream is one end of a connection between two nodes.
 type Stream struct {
 	// Limit is the largest message that is read, in bytes.
