@@ -116,6 +116,10 @@ func checkCountDuringBatch(t *testing.T, b *batch, l *quota.Limit, seed uint64) 
 	a := ask(l, strconv.FormatUint(seed, 10))
 	began := b.now
 	allowed := func() int { return int(l.Burst + l.Rate*(b.now-began).Seconds()) }
+	excess := int(6 * l.Rate)
+	if l.Name == "per day" { // each node may admit one request ahead
+		excess = stayingNodes
+	}
 	admitted := b.send(0, a, 20, ms)
 	client := []struct {
 		name       string
@@ -133,7 +137,7 @@ func checkCountDuringBatch(t *testing.T, b *batch, l *quota.Limit, seed uint64) 
 	b.run(batchBegins + client.delay - b.now)
 	during := b.sendAt(nodeFor, a, client.requests, client.gap)
 	admitted += during
-	if client.name == "quiet" && during < client.requests || admitted > allowed()+int(6*l.Rate) {
+	if client.name == "quiet" && during < client.requests || admitted > allowed()+excess {
 		t.Errorf("seed %d: %d requests of a %s client are admitted during the change", seed, during, client.name)
 	}
 	b.run(4 * time.Second)
@@ -145,7 +149,7 @@ func checkCountDuringBatch(t *testing.T, b *batch, l *quota.Limit, seed uint64) 
 	case client.requests > 0: // both homes may charge the requests of one round trip
 		lost = max(lost, during)
 	}
-	if admitted < allowed()-lost || admitted > allowed()+int(6*l.Rate) {
+	if admitted < allowed()-lost || admitted > allowed()+excess {
 		t.Errorf("seed %d: %d requests of a %s client are admitted in all, want %d", seed, admitted, client.name, allowed())
 	}
 }

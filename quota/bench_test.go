@@ -131,11 +131,11 @@ func TestTakeAllocatesNothing(t *testing.T) {
 
 func TestHundredThousandActiveKeysFitIntoFortyMiB(t *testing.T) {
 	l := &quota.Limit{Name: "l", Rate: 100, Burst: 100, Hold: quota.HoldAuto, Isolated: 0.5}
-	before := heap()
+	before := heapInUse()
 	e, asks := singleNode(manyKeys, l)
-	asksBytes := heap() - before
+	asksBytes := heapInUse() - before
 	warmUp(e, asks)
-	used := heap() - before - asksBytes
+	used := heapInUse() - before - asksBytes
 	if s := e.Stats(); s.Keys != manyKeys || s.Homes != manyKeys {
 		t.Fatalf("keys %d, homes %d, want %d of each", s.Keys, s.Homes, manyKeys)
 	}
@@ -147,7 +147,7 @@ func TestHundredThousandActiveKeysFitIntoFortyMiB(t *testing.T) {
 	runtime.KeepAlive(e)
 }
 
-func heap() int64 {
+func heapInUse() int64 {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -110,12 +110,13 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 		return d, false
 	case isHeld:
 	case home == e.self:
+		dueRecords := len(e.homes.dueRecords)
 		answer := e.serveCall(now, &call)
 		if answer.Declined {
 			return d, false
 		}
 		d = e.applyAnswer(now, ask, home, &answer)
-		d.Flush = e.outbox.queued > 0 && !e.pollsBy(now+coalesceFor)
+		d.Flush = (e.outbox.queued > 0 || len(e.homes.dueRecords) > dueRecords) && !e.pollsBy(now+coalesceFor)
 		return d, true
 	case !home.answersCalls(now, wait) || !e.outbox.hasRoomForCall(now):
 		return d, false
@@ -125,15 +126,26 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	if e.waitQueue.isFull(false) {
 		return d, false
 	}
+	w := e.sendCall(now, ask, home)
+	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.latest + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
+}
+
+// sendCall sends a call, and returns the waiter for its answer. A call to this node itself is held for the next Poll.
+// waitMu is locked.
+func (e *Engine) sendCall(now time.Duration, ask Ask, home *peer) *waiter {
+	wait := ask.Limit.longestWait()
 	w := e.waitQueue.add(now, now+min(wait, minCallGap), 0, []Ask{ask})
 	w.latest = now + wait
-	w.asked, w.askedAt, call.ID = home, now, uint64(w.ticket)
-	if isHeld {
+	w.asked = home
+	w.askedAt = now
+	call := ask.asCall()
+	call.ID = uint64(w.ticket)
+	if home == e.self {
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, now})
 	} else {
 		e.outbox.queueCall(home.id, call)
 	}
-	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.latest + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
+	return w
 }
 
 // asCall returns the message for a call, without its ID.
@@ -180,7 +192,7 @@ func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
 	w.repeatedAt = now
 }
 
-// receiveAnswer resolves the call that an answer is for, unless the answer is late or repeated.
+// receiveAnswer resolves the call that an answer is for, unless the answer is repeated.
 func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answer) {
 	if answer.Busy {
 		from.busyUntil = now + busyPause
@@ -191,7 +203,11 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	e.waitMu.Lock()
 	w := e.waitQueue.waiting[Ticket(answer.ID)]
 	e.waitMu.Unlock()
-	if w == nil || w.asked != from || w.asks[0].Key != Key(answer.Key) {
+	if w == nil {
+		e.receiveLateAnswer(now, from, answer)
+		return
+	}
+	if w.asked != from || w.asks[0].Key != Key(answer.Key) {
 		return
 	}
 	mayHaveBeenHeld := w.isAbandoned || w.since < e.movesUntil
@@ -262,7 +278,13 @@ func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
 
 // callByEstimate decides on a call that neither the home nor a lease has covered. It goes by what
 // the pool last had. What it charges reaches the home with the next report.
-func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
+func (e *Engine) callByEstimate(now time.Duration, ask Ask) Decision {
+	d, _ := e.chargeByEstimate(now, ask)
+	return d
+}
+
+// chargeByEstimate is callByEstimate, and also returns the tokens that it has charged. They are negative for a refund.
+func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charged int64) {
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
@@ -288,7 +310,7 @@ func (e *Engine) callByEstimate(now time.Duration, ask Ask) (d Decision) {
 	if d.Verdict == Deny {
 		d.RetryAfter = max(d.RetryAfter, o.timeUntil(now, en.limit, left-taken, ask.Cost))
 	}
-	return d
+	return d, int64(taken)
 }
 
 // settleCall completes the outcome of a call that has waited, for its home or for a lease.
@@ -299,13 +321,17 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 		w.asked.silent = true
 		w.asked.missedCall = true // further calls use leases until the home is heard again
 	}
+	var charged int64
 	switch {
 	case w.asked != nil && (missedMove || w.isCanceled):
 		e.keepDelivering(now, *w)
 	case w.timedOut && ask.isFreeIfDenied():
 		e.decideLate(now, w)
 	case w.timedOut, w.asked == nil && w.answer.Verdict == Deny && !ask.isFreeIfDenied():
-		w.answer = e.callByEstimate(now, ask)
+		w.answer, charged = e.chargeByEstimate(now, ask)
+	}
+	if w.timedOut && w.asked != nil {
+		e.expectLateAnswer(w, charged)
 	}
 	if missedMove {
 		w.answer = decisionDuringMove(&ask)

@@ -68,8 +68,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	answer := pool.applyCall(now, call, &mesh)
 	hs.watch.noteUse(now, pool)
 	if pool.charged != charged && pool.limit.durable() {
-		hs.unrecorded[key] = struct{}{}
-		pool.hasOwnUse = true
+		hs.noteCharge(key, pool)
 	}
 	if !wasOverdrawn && pool.overdrawn(now) > 0 {
 		for i := range pool.holders {

@@ -45,11 +45,11 @@ func (e *Engine) receiveCensus(now time.Duration, from *peer, m *wire.Handover) 
 }
 
 // largestCensus returns the most members that another node counts. It returns 0 if this node has seen as many nodes,
-// because it may then be the first to know that a failed node's process has ended.
-func largestCensus(now time.Duration, peers map[NodeID]*peer) (known int) {
+// because it may then be the first to know that a failed node no longer counts.
+func (members *membership) largestCensus(now time.Duration, peers map[NodeID]*peer) (known int) {
 	seen := 0
 	for _, p := range peers {
-		if p.live() || p.failedWithin(now, forgetFailed) {
+		if p.live() || p.failedWithin(now, forgetAfter(members.reclaimAfter)) {
 			seen++
 		}
 		if now < p.census.until {

@@ -6,13 +6,14 @@
 // the key's one token bucket, the pool. A node that uses the key reports to the home
 // what it has admitted and how high its demand is. The home answers with a lease: some
 // tokens now, and a rate, for 1.5 seconds. So a node decides almost every request from
-// its own memory. Only limits that are too small to split let a request wait for one
+// its own memory. Only a limit that is too small to split, or nearly used up, lets a request wait for one
 // round trip to the home.
 //
 // Leased tokens leave the pool, and unused ones return with the next report. If a node
 // admitted more than it had leased, the pool goes into debt, which later leases repay.
-// Counters only grow, so a lost, late or repeated message never creates tokens. While
-// nodes are unreachable, each side of the partition uses only its part of the limit.
+// Counters only grow, so a lost, late or repeated report never creates tokens. While
+// nodes are unreachable, each side of the partition uses only its part of the limit. After a minute,
+// a side with at least half of the nodes uses the whole limit again.
 //
 // The package keeps no clock, starts no goroutine and opens no socket. The caller passes
 // in the time and the datagrams that arrive, and sends what Poll returns. The time may
@@ -37,6 +38,9 @@
 //	heldcall                       calls that wait until a new home knows what their key has used
 //	movenotice                     requests whose count is still moving at the end of their wait
 //	nowait                         first requests and calls for limits whose requests may not wait
+//	ahead                          requests of large, slow limits that are admitted before the home answers
+//	latecall                       calls that both a node and its home have counted
+//	reset                          how an operator gives a key its whole burst again
 //	refund                         refunds that the records of former homes do not show
 //	membership, handover, record   which node is the home of a key, and what moves when that changes
 //	arrival                        how a handover is charged once, or passed on

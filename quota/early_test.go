@@ -15,7 +15,7 @@ func TestANewHomeAnswersTheReportsThatArrivedBeforeItKnewTheirSenders(t *testing
 	user := m.notHome(a)
 	m.setState(home, quota.Left)
 	m.run(4 * time.Second)
-	m.send(user, a, 50, 0)
+	m.send(user, a, 75, 0) // so few tokens are left that the next request waits
 	m.restartAlone(home)
 	m.setState(home, quota.Alive)
 	m.poll(user)
@@ -30,8 +30,8 @@ func TestANewHomeAnswersTheReportsThatArrivedBeforeItKnewTheirSenders(t *testing
 	if d, ok := m.answer(user, ticket); !ok || d.Verdict != quota.Allow {
 		t.Errorf("got %+v (decided: %v), want the request to be admitted", d, ok)
 	}
-	if got := m.send(home, a, 100, ms); got > 53 {
-		t.Errorf("%d more requests are admitted after 51 of a burst of 100", got)
+	if got := m.send(home, a, 100, ms); got > 28 {
+		t.Errorf("%d more requests are admitted after 76 of a burst of 100", got)
 	}
 }
 

@@ -37,6 +37,8 @@ type Engine struct {
 	handoverRetries []handoverBatch // by time
 	early           []earlyDatagram
 	heldCalls       []heldCall
+	lateCalls       []lateCall                // the oldest first
+	backlogUntil    time.Duration             // see ExcusePause
 	movesUntil      time.Duration             // another node has said that counts are moving at least until then
 	handedOver      map[Key][]pendingHandover // the handovers in handoverRetries
 	ownReports      []ownReport
@@ -89,7 +91,9 @@ func New(now time.Duration, cfg Config) *Engine {
 	e.outbox.openDatagrams = make(map[NodeID]int)
 	e.outbox.grants = make(map[recipient]wire.Grant)
 	e.homes = newHomes(self, peers, &e.roundTrips, cfg.MaxKeys)
-	e.setMembership(newMembership(0, peers, &membership{period: cfg.SyncEvery, liveFraction: 1, previousFraction: 1, lastFailureAt: -2 * leaseTTL}))
+	e.setMembership(newMembership(0, peers, &membership{
+		period: cfg.SyncEvery, reclaimAfter: cfg.ReclaimAfter, liveFraction: 1, previousFraction: 1, lastFailureAt: -2 * leaseTTL,
+	}))
 	return e
 }
 

@@ -115,8 +115,8 @@ func TestUsageBeyondALoweredQuotaIsKeptWhenTheHomeChanges(t *testing.T) {
 	}
 }
 
-// The stand-in's pool is empty because it knows nothing, and not because the quota is used up.
-func TestAStandInDoesNotRecordALongQuotaAsUsedUp(t *testing.T) {
+// The home charges the requests when it answers again, so the record of a stand-in would count them twice.
+func TestALongQuotaHasNoStandIn(t *testing.T) {
 	l := rate("l", 5000.0/86400, 5000)
 	a := ask(l, "acme")
 	m := newMesh(t, 3, l)
@@ -127,7 +127,7 @@ func TestAStandInDoesNotRecordALongQuotaAsUsedUp(t *testing.T) {
 	for _, e := range m.engines {
 		records = e.NewRecords(m.now, time.Unix(1e9, 0), records)
 	}
-	if len(records) != 1 || records[0].Taken > int64(admitted) {
+	if admitted == 0 || len(records) > 0 {
 		t.Errorf("after %d requests, the records are %+v", admitted, records)
 	}
 }

@@ -86,11 +86,15 @@ func (e *Engine) relaySlots(from *peer, m wire.Handover) {
 
 // keepsSlotsOfStranger reports whether a holder that this node only knows from holdings keeps its slots. A holder that
 // has left keeps them while its reports are relayed.
-func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder) bool {
+func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder, mesh *meshState) bool {
 	if pool.hasLeft(holder.node) {
 		return now <= holder.reportedAt+leaseTTL
 	}
-	return pool.recovery().hasStrangers && now <= holder.reportedAt+forgetFailed
+	keptFor := forgetAfter(mesh.reclaimAfter)
+	if mesh.liveFraction >= 0.5 { // gossip has marked the holder as failed within maxSilence
+		keptFor = min(keptFor, maxSilence+mesh.reclaimAfter)
+	}
+	return pool.recovery().hasStrangers && now <= holder.reportedAt+keptFor
 }
 
 func (pool *keyPool) hasLeft(node NodeID) bool {

@@ -112,6 +112,7 @@ type meshState struct {
 	maybePartition  bool // nodes failed recently and more may follow: a crash and a partition begin alike
 	standIn         bool // this node is not the home, but answers because some node cannot reach the home
 	period          time.Duration
+	reclaimAfter    time.Duration
 	roundTrip       time.Duration // the mean to other nodes; 0 if it was never measured
 	self            *peer
 	peers           map[NodeID]*peer
@@ -220,7 +221,7 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	rec := pool.recovery()
 	r := whole
 	if !l.Open {
-		r = min(whole, whole*usableShare(mesh.liveFraction, isolated)+rec.healingRate)
+		r = min(whole, l.sideBudget(mesh.liveFraction)+rec.healingRate)
 	}
 	if !l.Open && (mesh.standIn || mesh.maybePartition && rec.adoptedRate > 0) {
 		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(len(mesh.live)) // the other home reserves these too
@@ -235,7 +236,7 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	if mesh.unanswering > 0 && !l.Open {
 		answering := float64(max(1, mesh.reachable-mesh.unanswering)) / float64(mesh.known)
 		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(mesh.unanswering) // standingReserve still includes these
-		r = min(r, whole*usableShare(answering, isolated)+float64(standing))
+		r = min(r, l.sideBudget(answering)+float64(standing))
 	}
 	return r
 }
@@ -330,7 +331,7 @@ func (pool *keyPool) releaseSilent(now time.Duration, mesh *meshState) {
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
 		case !holder.silent:
-		case mesh.peers[holder.node] == nil && pool.keepsSlotsOfStranger(now, holder):
+		case mesh.peers[holder.node] == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
 		case pool.limit.Slots > 0 && mesh.hasEnded(now, holder):
 			holder.silent, holder.rate = false, 0
 		case undecided:

@@ -20,6 +20,8 @@ type homes struct {
 	most          int // keys since byKey was last made anew
 	records       records
 	unrecorded    map[Key]struct{} // keys of long quotas that were charged since newRecords was last called
+	dueRecords    map[Key]struct{} // those of unrecorded whose records are sent early
+	resets        map[Key]Record
 	wallClock     wallClock
 	watch         watch
 	audit         *audit
@@ -50,6 +52,7 @@ func newHomes(self *peer, peers map[NodeID]*peer, roundTrips *roundTrip, maxKeys
 	return homes{
 		self: self, peers: peers, maxKeys: maxKeys, limits: make(map[limitID]*Limit), byKey: make(map[Key]*keyPool),
 		records: make(records), unrecorded: make(map[Key]struct{}), audit: newAudit(), roundTrips: roundTrips,
+		dueRecords: make(map[Key]struct{}), resets: make(map[Key]Record),
 	}
 }
 
@@ -85,7 +88,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 		standIn: members.homeOf(k) != hs.self, period: members.period, self: hs.self, peers: hs.peers, audit: hs.audit,
 		live: members.live, reachable: members.reachable, cooperative: members.cooperative, changesInOrder: members.changesInOrder(now),
 		draining: members.draining, unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
-		meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
+		reclaimAfter: members.reclaimAfter, meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
 	}
 }
 
@@ -109,8 +112,7 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 	g, recall, ok = pool.applyReport(now, from.id, incarnation, r, &mesh)
 	hs.watch.noteUse(now, pool)
 	if pool.charged != charged && l.durable() {
-		hs.unrecorded[key] = struct{}{}
-		pool.hasOwnUse = true
+		hs.noteCharge(key, pool)
 	}
 	keepsInitialTokens := l.Slots == 0 && pool.isLearning(now) && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
 	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {

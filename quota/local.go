@@ -52,11 +52,12 @@ func (e *entry) localRecord(now time.Duration, members *membership) (r Record, o
 func (e *Engine) RestoreLocalRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	l := e.homes.limits[limitID(r.Limit)]
+	isVoid := e.homes.predatesReset(&r)
 	e.loopMu.Unlock()
 	if l == nil || !l.Local || !l.durable() {
 		return false
 	}
-	if taken := r.taken(wallTime, l); taken > 0 {
+	if taken := r.taken(wallTime, l); taken > 0 && !isVoid {
 		var room [1]lockedAsk
 		en := e.table.lockEntries(now-e.epoch, []Ask{{Key: r.Key, Limit: l}}, e.membership.Load(), room[:0])[0].entry
 		defer en.mu.Unlock()

@@ -45,6 +45,7 @@ type peer struct {
 	backBy      time.Duration // it has left in good order, and may be restarting until then
 	leftAt      time.Duration // when it left as a live node; zero if it was removed after a failure
 	hasFailed   bool          // it has failed, and not left since
+	isReclaimed bool          // it has failed, and its share has returned to the other nodes: see reclaimShares
 	silent      bool          // it stopped to report or to answer, and nothing was heard of it since
 	servesCalls bool          // as in Member
 	cooperates  bool          // as in Member
@@ -88,6 +89,7 @@ func (p *peer) setState(now time.Duration, state MemberState) {
 		p.leftAt = now
 	}
 	p.state = state
+	p.isReclaimed = p.isReclaimed && state == Failed
 }
 
 // mayDrainUnheard reports whether a peer that has left may still serve requests, although its reports don't arrive.
@@ -107,16 +109,39 @@ func (p *peer) failedWithin(now, d time.Duration) bool {
 	return p.state == Failed && now < p.failedAt+d
 }
 
+// forgetAfter returns how long a failed node keeps its share at most. Only a smaller side waits so long.
+func forgetAfter(reclaimAfter time.Duration) time.Duration { return max(forgetFailed, reclaimAfter) }
+
+// keepsShare reports whether the peer has failed, and still has its share of each limit and its slots.
+func (p *peer) keepsShare(now, reclaimAfter time.Duration) bool {
+	return !p.isReclaimed && p.failedWithin(now, forgetAfter(reclaimAfter))
+}
+
+// reclaimShares stops counting the nodes that failed reclaimAfter ago, if this side has at least half of the nodes.
+// Both halves of an even split do so, because a node can't tell that from the loss of the other half. A later fault
+// is measured against the nodes that are left.
+func (members *membership) reclaimShares(now time.Duration, peers map[NodeID]*peer) {
+	if 2*members.reachable < members.countKnown(now, peers) {
+		return
+	}
+	for _, p := range peers {
+		if p.state == Failed && !p.failedWithin(now, members.reclaimAfter) {
+			p.isReclaimed = true
+		}
+	}
+}
+
 // countKnown returns how many nodes count as members when a limit is divided. A failed one counts, since it may only be
 // unreachable, unless its address refuses connections: then its process has ended. But a firewall can refuse them, too,
 // and then both sides of a partition would use the whole limit. So that holds at once only where most nodes are alive.
-func countKnown(now time.Duration, live int, peers map[NodeID]*peer) int {
+func (members *membership) countKnown(now time.Duration, peers map[NodeID]*peer) int {
+	live := len(members.live)
 	unreachable, ended := 0, 0
 	for _, p := range peers {
 		switch {
 		case p.refused && p.failedWithin(now, forgetDead):
 			ended++
-		case !p.refused && p.failedWithin(now, forgetFailed):
+		case !p.refused && p.keepsShare(now, members.reclaimAfter):
 			unreachable++
 		}
 	}
@@ -192,7 +217,8 @@ func (r *roundTrip) timeout() time.Duration {
 // membership is the set of live nodes at one time, with what requests need to know of
 // it. It is immutable, except for the peers.
 type membership struct {
-	period time.Duration // Config.SyncEvery
+	period       time.Duration // Config.SyncEvery
+	reclaimAfter time.Duration // Config.ReclaimAfter
 
 	live             []*peer  // by id
 	draining         []*peer  // they have left, but were running a moment ago, and may still serve requests
@@ -226,7 +252,7 @@ type membership struct {
 // higher one applies when all leases of the nodes that were unreachable have ended, or at once if only a failed node
 // does not count any more.
 func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) *membership {
-	members := &membership{period: last.period, cooperative: true}
+	members := &membership{period: last.period, reclaimAfter: last.reclaimAfter, cooperative: true}
 	for _, p := range peers {
 		if p.live() {
 			members.live = append(members.live, p)
@@ -245,8 +271,9 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 	for _, p := range members.live {
 		members.salts = append(members.salts, mix(uint64(p.id)))
 	}
-	members.counted = countKnown(now, len(members.live), peers)
-	members.known = max(members.counted, largestCensus(now, peers))
+	members.reclaimShares(now, peers)
+	members.counted = members.countKnown(now, peers)
+	members.known = max(members.counted, members.largestCensus(now, peers))
 	members.divide(now, peers, last)
 	members.previousFraction, members.fractionRisesAt, members.lastChangeAt, members.lastFailureAt = members.liveFraction, now, last.lastChangeAt, last.lastFailureAt
 	members.metOthersAt = last.metOthersAt
@@ -429,6 +456,24 @@ func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
+}
+
+// sideBudget returns the rate or the slots that a side may use if it has the given share of the nodes. A side with at
+// least half of the nodes keeps one slot, because a part of a slot admits no request.
+func (l *Limit) sideBudget(share float64) float64 {
+	part := usableShare(share, l.Isolated)
+	if l.Slots > 0 {
+		return keepOne(float64(l.Slots), part)
+	}
+	return l.Rate * part
+}
+
+// keepOne returns a part of some tokens or slots. If the part is half or more, the result includes one of them whole.
+func keepOne(amount, part float64) float64 {
+	if part < 0.5 {
+		return amount * part
+	}
+	return max(amount*part, min(amount, 1))
 }
 
 // usableShare is the part of a limit that one side of a partition may use, if it has the

@@ -28,6 +28,8 @@ type mesh struct {
 	answers  map[quota.Ticket]quota.Decision // for requests that waited, by node<<32|ticket
 	next     []time.Duration                 // when each node polls again
 
+	reclaimAfter time.Duration // for the engines that start from now on
+
 	afterStep func()                           // optional
 	distance  func(from, to int) time.Duration // optional; it is added to delay
 }
@@ -40,8 +42,14 @@ type packet struct {
 
 func newMesh(tb testing.TB, n int, limits ...*quota.Limit) *mesh {
 	tb.Helper()
+	return newMeshReclaimingAfter(tb, 0, n, limits...)
+}
+
+func newMeshReclaimingAfter(tb testing.TB, reclaimAfter time.Duration, n int, limits ...*quota.Limit) *mesh {
+	tb.Helper()
 	m := &mesh{
-		tb: tb, rng: rand.New(rand.NewPCG(uint64(n), 7)), limits: limits,
+		reclaimAfter: reclaimAfter,
+		tb:           tb, rng: rand.New(rand.NewPCG(uint64(n), 7)), limits: limits,
 		delay:   func(r *rand.Rand) time.Duration { return ms + time.Duration(r.IntN(9))*ms },
 		cut:     func(int, int) bool { return false },
 		engines: make([]*quota.Engine, n), incs: make([]uint32, n), offset: make([]time.Duration, n), next: make([]time.Duration, n),
@@ -69,7 +77,7 @@ func (m *mesh) restartAlone(i int) {
 // newEngine replaces the engine of a node. It deletes the former engine's answers, because the tickets begin again.
 func (m *mesh) newEngine(i int) {
 	at := m.now + m.offset[i]
-	m.engines[i] = quota.New(at, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
+	m.engines[i] = quota.New(at, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4, ReclaimAfter: m.reclaimAfter})
 	m.engines[i].Configure(at, m.limits)
 	maps.DeleteFunc(m.answers, func(t quota.Ticket, _ quota.Decision) bool { return t>>32 == quota.Ticket(i) })
 }

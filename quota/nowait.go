@@ -7,12 +7,13 @@ import "time"
 func (l *Limit) startsFromRecords() bool { return l.Hold == 0 && !l.Local && l.durable() }
 
 // startFromRecords reduces what this node assumes to be unused, until it has asked the home of the key. Every request
-// calls it before it is decided, so a concurrent request can't get ahead of the records.
+// calls it before it is decided, so a concurrent request can't get ahead of the records. It also applies to a request
+// that would be admitted ahead without a lease, because the records may be newer than the home's last answer.
 func (e *Engine) startFromRecords(now time.Duration, ask *Ask) {
 	var room [1]lockedAsk
 	members := e.membership.Load()
 	en := e.table.lockEntries(now, []Ask{*ask}, members, room[:0])[0].entry
-	isGuess := en.neverReported()
+	isGuess := en.goesByRecords(now, members)
 	en.mu.Unlock()
 	if !isGuess {
 		return
@@ -23,10 +24,17 @@ func (e *Engine) startFromRecords(now time.Duration, ask *Ask) {
 	unused := max(0, e.homes.knownUnused(now, ask.Key, ask.Limit))
 	en.mu.Lock()
 	defer en.mu.Unlock()
-	if en.neverReported() {
+	if en.goesByRecords(now, members) {
 		en.poolLevel = min(en.poolLevel, float32(unused/ask.Limit.Burst))
 		en.bucket.tokens = min(en.bucket.tokens, unused)
 	}
+}
+
+func (e *entry) goesByRecords(now time.Duration, members *membership) bool {
+	if e.limit.startsFromRecords() {
+		return e.neverReported()
+	}
+	return !e.isLeased && e.mayAdmitAhead(now, 1, members)
 }
 
 // knownUnused returns how many tokens of a key are left, as far as this node can tell without asking another.

@@ -261,6 +261,8 @@ func (o *outbox) write(out *Output, h wire.Header, to NodeID, write func([]byte)
 type Output struct {
 	Datagrams []Datagram
 	Resolved  []Resolved
+
+	RecordsDue bool // DueRecords has records to send
 }
 
 func (o *Output) reset() {

@@ -33,6 +33,8 @@ const (
 	guessSeconds = 10.0
 
 	nearlyEmpty  = 0.1 // of the burst: with fewer tokens unused in the whole mesh, a key counts as used up
+	plentyLeft   = 0.3 // of the burst: with this much left, a node admits one request before the home answers
+	recordedPart = 0.1 // of the burst: after this much use, the record of a long quota is sent early
 	standingPart = 0.2 // of a concurrency limit: what all nodes together may use without asking the home
 
 	minWait          = 25 * time.Millisecond // shortest and longest time that a request waits for the home
@@ -61,8 +63,8 @@ const (
 	maxSuccessors    = 6               // nodes that are told of the slots that a node uses: see tellSuccessors
 	successorRefresh = 5 * time.Second // they are told again this often
 
-	forgetFailed = 10 * time.Minute // how long a failed node counts as a member when the limit is divided,
-	forgetDead   = time.Minute      // or, if its address refuses connections: see countKnown
+	forgetFailed = 10 * time.Minute // how long a failed node counts as a member on a side with less than half of the nodes
+	forgetDead   = time.Minute      // how long it counts there if its address refuses connections: see countKnown
 	restartTime  = 2 * time.Minute  // how long a node that has left may be about to return: see findRestarting
 	drainTime    = 35 * time.Second // how long a node with the default settings may serve requests after `serf leave`
 
@@ -73,6 +75,9 @@ const (
 // the limit allows more than that. Leases serve a busier key, because one token more or less then
 // matters little, and a message for each call would cost much.
 const MaxCallRate = 100.0
+
+// DefaultReclaimAfter is the default of Config.ReclaimAfter.
+const DefaultReclaimAfter = time.Minute
 
 // minCallGap is the shortest time after which a call without an answer is sent again.
 const minCallGap = 100 * time.Millisecond
@@ -90,6 +95,10 @@ type Config struct {
 	MaxKeys      int           // keys tracked as a node, and keys tracked as a home; default 200,000 each
 	EgressBudget int           // bytes per second sent, IP and UDP headers included; default 256 KiB
 	Shards       int           // of the key table, rounded up to a power of two; default 256
+
+	// ReclaimAfter is how long a failed node keeps its share of each limit and its slots, on a side with at least half
+	// of the nodes. A smaller side waits for ten minutes, or for ReclaimAfter if that is longer.
+	ReclaimAfter time.Duration
 }
 
 // withDefaults returns c with defaults for what is zero.
@@ -106,6 +115,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Shards <= 0 {
 		c.Shards = 256
+	}
+	if c.ReclaimAfter <= 0 {
+		c.ReclaimAfter = DefaultReclaimAfter
 	}
 	return c
 }

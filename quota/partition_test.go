@@ -103,7 +103,7 @@ func TestANodeThatReturnsOnOneSideOfAPartitionAddsNothingToTheLimit(t *testing.T
 	const restarted = 0
 	for size := 2; size < 5; size++ {
 		l := rate("l", 50, 50)
-		m := newMesh(t, 5, l)
+		m := newMeshReclaimingAfter(t, 10*time.Minute, 5, l)
 		view := func(i int) {
 			m.members(i, func(j int) quota.MemberState {
 				switch {

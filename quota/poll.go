@@ -34,6 +34,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.answerOwnReports(now, members)
 	next = e.collectResolved(now, next, out)
 	e.evictIdle(now, members)
+	out.RecordsDue = len(e.homes.dueRecords) > 0
 	if len(e.ownReports) > 0 {
 		next = min(next, e.ownReports[0].dueAt)
 	}

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/quota/wire"
@@ -46,6 +47,9 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 	e.receiveHoldings(now, from, msgs)
 	members := e.membership.Load()
 	var misdirected []wire.Handover
+	if now < e.backlogUntil {
+		msgs = slices.DeleteFunc(msgs, isCharge)
+	}
 	for i := range msgs {
 		switch m := &msgs[i]; m.Kind {
 		case wire.KindReport, wire.KindRelease:
@@ -98,6 +102,11 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 	return nil
 }
 
+// isCharge reports whether a home may charge tokens for m.
+func isCharge(m wire.Message) bool {
+	return m.Kind == wire.KindReport || m.Kind == wire.KindRelease || m.Kind == wire.KindCall
+}
+
 // receiveHoldings processes the holdings of a datagram. They are sent last, but must be known before a report in
 // the same datagram is answered.
 func (e *Engine) receiveHoldings(now time.Duration, from *peer, msgs []wire.Message) {
@@ -144,6 +153,7 @@ func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Gra
 	}
 	e.serveWaiting(now, en, members)
 	en.giveSpareBack(now)
+	e.returnCredit(now, en, from)
 	if en.reportDue {
 		e.outbox.queueReport(en)
 	}

@@ -83,16 +83,51 @@ func (all records) taken(k Key, wallTime time.Time, l *Limit) (most float64) {
 func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	e.homes.wallClock = wallClock{now - e.epoch, wallTime}
-	keys, steps := e.homes.unrecorded, 0
+	keys := e.homes.unrecorded
 	e.homes.unrecorded = make(map[Key]struct{})
+	return e.appendRecords(now-e.epoch, wallTime, keys, dst)
+}
+
+// DueRecords is like NewRecords, but returns only the records of the keys that have used another tenth of their burst.
+// Call it soon after Output.RecordsDue, so that a crash or a partition loses little of a count.
+func (e *Engine) DueRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	return e.appendRecords(now-e.epoch, wallTime, e.homes.dueRecords, dst)
+}
+
+// appendRecords writes the records of keys, which must include all due records.
+func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[Key]struct{}, dst []Record) []Record {
+	e.homes.wallClock = wallClock{now, wallTime}
+	e.homes.dueRecords = make(map[Key]struct{})
+	steps := 0
 	for k := range keys {
 		e.letOthersIn(&steps)
-		if r, ok := e.homes.newRecord(now-e.epoch, wallTime, k); ok {
+		delete(e.homes.unrecorded, k)
+		if r, ok := e.homes.newRecord(now, wallTime, k); ok {
 			dst = append(dst, r)
 		}
 	}
 	return dst
+}
+
+// noteCharge notes that a pool needs a new record. That of a stand-in is never due, because restorePool would count it twice.
+func (hs *homes) noteCharge(k Key, pool *keyPool) {
+	hs.unrecorded[k] = struct{}{}
+	pool.hasOwnUse = true
+	if float64(pool.charged-hs.ownRecord(k).Charged) >= recordedPart*pool.limit.Burst && !pool.recovery().needsRecords {
+		hs.dueRecords[k] = struct{}{}
+	}
+}
+
+// ownRecord returns the last record that this process has written for k, or the zero value.
+func (hs *homes) ownRecord(k Key) Record {
+	for _, r := range hs.records[k] {
+		if r.Home == hs.self.id && r.Incarnation == hs.self.incarnation {
+			return r
+		}
+	}
+	return Record{}
 }
 
 // Records appends to dst all records that still matter, of this node and of others.
@@ -111,6 +146,10 @@ func (e *Engine) Records(dst []Record) []Record {
 func (e *Engine) ForgetRecord(r Record) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
+	if r.IsReset() {
+		delete(e.homes.resets, r.Key)
+		return
+	}
 	rs := slices.DeleteFunc(e.homes.records[r.Key], func(o Record) bool { return o.sameHome(&r) })
 	if e.homes.records[r.Key] = rs; len(rs) == 0 {
 		delete(e.homes.records, r.Key)
@@ -124,6 +163,9 @@ func (e *Engine) ForgetRecord(r Record) {
 func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
+	if r.IsReset() {
+		return e.mergeReset(now-e.epoch, wallTime, r)
+	}
 	isNew := e.homes.mergeRecord(now-e.epoch, wallTime, r)
 	if isNew {
 		e.homes.recordSum(now-e.epoch, r.Key)
@@ -160,6 +202,9 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 		Key: k, Limit: uint64(pool.limit.id()), Home: hs.self.id, Incarnation: hs.self.incarnation,
 		Charged: pool.charged, Taken: int64(math.Round(taken)), At: wallTime.Truncate(time.Second),
 	}
+	if hs.predatesReset(&r) { // it was written in the second of the reset, or this node's clock is behind
+		r.At = hs.resets[k].At.Add(time.Second)
+	}
 	old, added := hs.records.merge(r)
 	if !added {
 		return old, old.Charged == r.Charged // giveUp has written it
@@ -171,6 +216,9 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	hs.wallClock = wallClock{now, wallTime}
 	l := hs.limits[limitID(r.Limit)]
 	if l == nil || !l.durable() || r.Home == hs.self.id && r.Incarnation >= hs.self.incarnation {
+		return false
+	}
+	if hs.predatesReset(&r) {
 		return false
 	}
 	if r.At.After(wallTime) {
@@ -272,7 +320,11 @@ func (pool *keyPool) reserveForOthers(mesh *meshState) {
 	if part == rec.localShare {
 		return
 	}
-	moved := max(pool.bucket.tokens, 0) * (1 - part/rec.localShare)
+	tokens := max(pool.bucket.tokens, 0)
+	moved := tokens * (1 - part/rec.localShare)
+	if part >= 0.5 {
+		moved = tokens - keepOne(tokens, part/rec.localShare)
+	}
 	if part > rec.localShare {
 		moved = -rec.reserved * (part - rec.localShare) / (1 - rec.localShare)
 	}

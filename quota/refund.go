@@ -29,7 +29,7 @@ func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m *wire.Handover) 
 	recorded := hs.records.taken(Key(m.Key), hs.wallClock.at(now), pool.limit)
 	taken := math.Round(max(m.Missing, recorded-float64(m.Refunded)))
 	unused := max(0, pool.limit.Burst-taken)
-	pool.bucket = bucket{unused * pool.recovery().localShare, now}
+	pool.bucket = bucket{keepOne(unused, pool.recovery().localShare), now}
 	if pool.recovering != nil { // see reserveForOthers
 		pool.recovering.reserved = unused - pool.bucket.tokens
 	}

@@ -82,10 +82,11 @@ func (e *entry) reportWaiters(now time.Duration) {
 
 // mayUseStandIn reports whether another node can act for a home that does not answer. It would not know which slots are
 // in use. Its pool also starts with too few tokens for an expensive first request, which mayAdmitUnanswered admits.
+// For a long quota it would have no tokens, and its record would repeat what the home charges when it answers again.
 func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
 	isFirst := !e.answered && e.admitted == 0 && !e.homeUnreachable(now)
 	isCheap := float64(e.maxCost) <= max(1, e.limit.mostGuessed(members.known))
-	return e.slots == nil && (isCheap || !isFirst)
+	return e.slots == nil && !e.limit.durable() && (isCheap || !isFirst)
 }
 
 // formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The

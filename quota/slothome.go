@@ -203,12 +203,12 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 	case holder.charged == 0:
 		return false
 	case p.state == Failed:
-		return p.failedWithin(now, forgetFailed)
+		return p.keepsShare(now, mesh.reclaimAfter)
 	case mesh.standIn: // this node is only a successor, and would have heard of the failure by now
 		return now <= holder.reportedAt+4*maxSilence
 	case !p.cooperates: // the node can't be asked whether it still uses the slots
 		return now <= holder.reportedAt+maxSilence
 	default:
-		return now <= holder.reportedAt+forgetFailed
+		return now <= holder.reportedAt+forgetAfter(mesh.reclaimAfter)
 	}
 }

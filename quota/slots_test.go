@@ -121,7 +121,7 @@ func (m *mesh) takeAll(i int, a quota.Ask) (got int) {
 func TestASilentNodeKeepsItsSlotsUntilItsProcessHasEnded(t *testing.T) {
 	for silent := range 3 {
 		l := slots(10)
-		m := newMesh(t, 3, l)
+		m := newMeshReclaimingAfter(t, 10*time.Minute, 3, l)
 		a := ask(l, "acme")
 		other := (silent + 1) % 3
 		m.fill(silent, a, 6)
@@ -229,7 +229,7 @@ func TestASilentNodeKeepsItsSlotsWhileTheOtherNodesRestart(t *testing.T) {
 		m.poll(i)
 		m.run(time.Second)
 		m.incs[i]++
-		m.engines[i] = quota.New(m.now, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4})
+		m.engines[i] = quota.New(m.now, quota.Config{Self: quota.NodeID(i + 1), Incarnation: m.incs[i], Shards: 4, ReclaimAfter: 10 * time.Minute})
 		m.engines[i].Configure(m.now, m.limits)
 		meet(i, peer)
 	}

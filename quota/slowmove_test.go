@@ -47,7 +47,11 @@ func TestAUsedUpKeyStaysUsedUpWhileGossipAnnouncesANewNode(t *testing.T) {
 				node := b.rng.IntN(len(b.engines))
 				a.Charge = kind.Charge
 				a.Cost = kind.Cost
-				if got := b.send(node, a, 1+b.rng.IntN(30), 40*ms); got > 0 {
+				most := 0
+				if kind.Charge == quota.ChargeIfLeft { // the node may have no record yet, and admit one request ahead
+					most = 1
+				}
+				if got := b.send(node, a, 1+b.rng.IntN(30), 40*ms); got > most {
 					t.Errorf("seed %d: node %d admits %d", seed, node, got)
 				}
 			}

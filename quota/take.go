@@ -20,7 +20,7 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 	}
 	now -= e.epoch
 	for i := range asks {
-		if asks[i].Limit.startsFromRecords() {
+		if l := asks[i].Limit; l.startsFromRecords() || (l.durable() && asks[i].Charge == ChargeIfLeft && l.admitsAhead(e.membership.Load().known)) {
 			e.startFromRecords(now, &asks[i])
 		}
 	}
@@ -151,6 +151,8 @@ func (e *entry) decide(now time.Duration, cost int64, members *membership) Verdi
 	switch {
 	case !e.isQueue() && e.available(now, cost, members) || e.failsOpen(now, members):
 		return Allow
+	case e.mayAdmitAhead(now, cost, members):
+		return Allow
 	case e.mayWait(now):
 		return Wait
 	default:
@@ -181,6 +183,8 @@ func (e *entry) apply(now time.Duration, a *lockedAsk, verdict Verdict, members 
 	if a.verdict == Allow {
 		if e.slots != nil || e.available(now, a.cost, members) { // a request that fails open releases its slot too
 			e.spend(a.cost)
+		} else if e.mayAdmitAhead(now, a.cost, members) {
+			e.spendAhead(now, a.cost)
 		}
 		if e.runningLow(members) {
 			e.requestReport(now, members.period)

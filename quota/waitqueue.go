@@ -138,9 +138,17 @@ func (q *waitQueue) timeOut(w *waiter) {
 }
 
 // ExcusePause gives the requests that wait the time back that they have lost because this process was paused
-// between from and now. Call it before Poll.
+// between from and now. Call it before Receive and Poll.
+//
+// After a long pause, the engine also ignores the reports and calls that have piled up meanwhile. Gossip may have
+// marked this node as failed, and another home has then charged them already. Otherwise their senders report again.
 func (e *Engine) ExcusePause(from, now time.Duration) {
 	from, now = from-e.epoch, now-e.epoch
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	if now-from >= 2*leaseTTL {
+		e.backlogUntil = now + maxWait/2
+	}
 	e.waitMu.Lock()
 	defer e.waitMu.Unlock()
 	for _, w := range e.waitQueue.waiting {
@@ -257,9 +265,31 @@ func (e *Engine) settleResolved(now time.Duration, out *Output) {
 		}
 		if w.answer.Verdict == Deny {
 			e.table.refundAll(w)
+		} else if len(w.asks) > 1 {
+			e.describeClosest(now, w)
 		}
 		if !w.isAbandoned {
 			out.Resolved = append(out.Resolved, Resolved{Ticket: w.ticket, Decision: w.answer})
+		}
+	}
+}
+
+// describeClosest makes the outcome of an allowed request describe the limit with the least left. So far it describes
+// the limit whose home has answered last.
+func (e *Engine) describeClosest(now time.Duration, w *waiter) {
+	members := e.membership.Load()
+	for i := range w.asks {
+		en := e.table.find(w.asks[i].Key)
+		if en == nil {
+			continue
+		}
+		d := Decision{Verdict: Allow}
+		en.mu.Lock()
+		en.describe(&d, now, w.costAt(en.key), members)
+		en.mu.Unlock()
+		if d.Remaining < w.answer.Remaining {
+			d.First = w.answer.First
+			w.answer = d
 		}
 	}
 }

@@ -98,3 +98,15 @@ func TestAPauseOfTheNodeDoesNotShortenTheWaitInAQueue(t *testing.T) {
 		t.Errorf("after 31 of 30 s: got %+v, want a refusal", d)
 	}
 }
+
+func TestARequestThatHasWaitedDescribesTheLimitWithTheLeastLeft(t *testing.T) {
+	minute, hour := rate("minute", 5.0/60, 5), rate("hour", 15.0/3600, 15)
+	m := newMesh(t, 2, minute, hour)
+	for _, subject := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
+		ticket := m.take(0, ask(minute, subject), ask(hour, subject)).Ticket
+		m.run(100 * ms)
+		if d, _ := m.answer(0, ticket); d.Limit != minute || d.Remaining != 4 {
+			t.Errorf("client %s: got %+v, want 4 requests of the limit per minute", subject, d)
+		}
+	}
+}

@@ -46,7 +46,8 @@ func TestTheSidesOfAPartitionDivideTheBurst(t *testing.T) {
 			net.nodes[2].side = 1
 			net.isSplit = true
 			defer net.start(l)()
-			time.Sleep(time.Minute)
+			time.Sleep(50 * time.Second) // the larger side has not reclaimed the other share yet
+
 			var allowed [2]int // by side
 			for range 2 * burst {
 				for _, n := range net.nodes {
