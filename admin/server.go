@@ -247,6 +247,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	if node, ok := s.node.(FailedMemberLister); ok {
 		get("/v1/mesh/failed", listFailedMembers(node))
 	}
+	if node, ok := s.node.(LimitResetter); ok {
+		post("/v1/limits/reset", resetLimit(node))
+	}
 	if node, ok := s.node.(MemberRemover); ok {
 		post("/v1/nodes/{name}/remove", removeMember(node))
 	}

@@ -57,3 +57,22 @@ func (c *Client) Limits(ctx context.Context, key string, mesh bool) ([]LimitUse,
 	}
 	return get[[]LimitUse](ctx, c, "/v1/limits", query)
 }
+
+// LimitResetRequest names the client whose quota is reset. It has either `subject` or `key`. It needs neither if the
+// limit counts all requests together.
+type LimitResetRequest struct {
+	Limit   string            `json:"limit"`             // The name of the limit. The limit of a tenant is called `tenant/NAME`.
+	Subject map[string]string `json:"subject,omitempty"` // The value of each part of the limit's key, by the names that a subject has: `client_ip`, `tenant`, `route`, `claim:NAME` or the name of a header.
+	Key     string            `json:"key,omitempty"`     // The hash of a key that the limit lists, in hexadecimal.
+}
+
+// LimitReset is a key that has got its whole quota again.
+type LimitReset struct {
+	Limit string `json:"limit"` // The name of the limit. For a tenant in `tenant_rates`, it is `LIMIT@TENANT`.
+	Key   string `json:"key"`   // The hash of the key, in hexadecimal.
+}
+
+// ResetLimit gives one client its whole quota of a rate or a cost again, on all nodes.
+func (c *Client) ResetLimit(ctx context.Context, r LimitResetRequest) (LimitReset, error) {
+	return post[LimitReset](ctx, c, "/v1/limits/reset", r)
+}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/quota"
 )
 
 const (
-	// absentFor is how long after it was last seen a peer counts when limits are divided, as a failed node does.
+	// absentFor is how long after it was last seen a peer is listed as failed. A smaller side counts it for so long.
 	absentFor = 10 * time.Minute
 
 	// absentProbeTimeout is how long a starting node waits for the address of an absent peer to answer.
@@ -30,9 +31,10 @@ type absentPeers struct {
 	peers []gossip.Peer
 }
 
-// newAbsentPeers returns an empty list. forgetAfter is the setting forget_failed_after, or zero.
-func newAbsentPeers(forgetAfter time.Duration) *absentPeers {
-	return &absentPeers{countFor: min(absentFor, cmp.Or(forgetAfter, absentFor))}
+// newAbsentPeers returns an empty list.
+func newAbsentPeers(settings config.Gossip) *absentPeers {
+	longest := max(absentFor, settings.ReclaimLimitsAfter)
+	return &absentPeers{countFor: min(longest, cmp.Or(settings.ForgetFailedAfter, longest))}
 }
 
 // find checks the candidates, and keeps those that were seen recently and whose addresses do not answer.

@@ -134,8 +134,8 @@ func (g *gateway) createParts() (err error) {
 	g.peers = newPeerSaver(self, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, &g.members, g.report)
 
-	g.limitMesh = limitMesh{self: self, mesh: g.mesh, members: &g.members, absent: newAbsentPeers(self.cfg.Gossip.ForgetFailedAfter)}
-	g.limiter = limits.New(self.identity, g.limitMesh, g.limitState, self.log)
+	g.limitMesh = limitMesh{self: self, mesh: g.mesh, members: &g.members, absent: newAbsentPeers(self.cfg.Gossip)}
+	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter}.New(self.identity, g.limitMesh, g.limitState, self.log)
 	g.members.onArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
 		Node: self.cfg.Node.Name, ID: self.identity.ID, Incarnation: self.identity.Incarnation, Routes: g.routes, Now: self.now, Log: self.log,

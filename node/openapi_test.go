@@ -202,6 +202,9 @@ func (d *description) rotateKey() {
 
 func (d *description) operateNodes(stopB func()) {
 	d.call("POST /v1/reload", "", http.StatusOK)
+	d.call("POST /v1/limits/reset", `{"limit": "all", "subject": {"client_ip": "192.0.2.1"}}`, http.StatusOK)
+	d.call("POST /v1/limits/reset", `{"limit": "all"}`, http.StatusUnprocessableEntity)
+	d.call("POST /v1/limits/reset", `{"limit": "none"}`, http.StatusNotFound)
 	d.call("POST /v1/weight", `{"weight": 50}`, http.StatusOK)
 	d.call("POST /v1/chaos/clock", `{"offset": "0s"}`, http.StatusOK)
 	d.call("POST /v1/drain", "", http.StatusOK)

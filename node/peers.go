@@ -60,11 +60,11 @@ func (p *peerSaver) run(ctx context.Context) {
 	}
 }
 
-// samePeers compares names and addresses. The time when a peer was last seen counts only by
+// samePeers compares names, addresses and departures. The time when a peer was last seen counts only by
 // the minute.
 func samePeers(a, b []gossip.Peer) bool {
 	return slices.EqualFunc(a, b, func(was, now gossip.Peer) bool {
-		return was.Name == now.Name && was.Addr == now.Addr && now.Seen.Sub(was.Seen) <= time.Minute
+		return was.Name == now.Name && was.Addr == now.Addr && was.Left.Equal(now.Left) && now.Seen.Sub(was.Seen) <= time.Minute
 	})
 }
 

@@ -60,7 +60,7 @@ func newSelfReport(self *localNode, members *members, routes *table.Routes, addr
 // state returns the report without addresses and routes.
 func (r *selfReport) state() roster.Node {
 	node := r.constant
-	node.Reports, node.LimitMessages = roster.NewestReports, roster.LimitInquiries
+	node.Reports, node.LimitMessages = roster.NewestReports, roster.LimitResets
 	node.Weight, node.Phase, node.Load = int(r.weight.Load()), *r.phase.Load(), *r.load.Load()
 	return node
 }

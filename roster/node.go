@@ -52,6 +52,10 @@ const LimitCalls = 1
 // reserves standing shares of concurrency limits. Version 0.5.0 added it.
 const LimitInquiries = 2
 
+// LimitResets is the value of Node.LimitMessages from which a node applies resets of a limit's keys. Version 0.6.0
+// added it.
+const LimitResets = 3
+
 // RelaysTCP reports whether the node accepts TCP connections from other gateways. Version 0.4.0 added both
 // that and LimitCalls, so the report needs no field of its own.
 func (n *Node) RelaysTCP() bool { return n.LimitMessages >= LimitCalls }

@@ -32,6 +32,7 @@ func addNameCompletion(root *cobra.Command) {
 		"routes delete":     routeNames,
 		"cache purge":       routeNames,
 		"limits show":       limitNames,
+		"limits reset":      limitNames,
 		"maintenance on":    routeHosts,
 		"maintenance off":   maintenanceHosts,
 	} {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -13,7 +14,57 @@ import (
 )
 
 func limitsCommand() *cobra.Command {
-	return cli.Group(&cobra.Command{Use: "limits", Short: "Show the usage of rate limits and concurrency limits", Example: "  meshgw limits show"}, limitsShowCommand())
+	return cli.Group(&cobra.Command{Use: "limits", Short: "Show or reset the usage of limits", Example: "  meshgw limits show"}, limitsShowCommand(), limitsResetCommand())
+}
+
+func limitsResetCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "reset LIMIT [NAME=VALUE... | HASH]",
+		Short: "Give one client its whole quota again",
+		Long: `reset gives one client the whole burst of a rate limit or a token limit again, on all nodes.
+It does not affect other clients, other limits or concurrency.
+
+Name the client by one NAME=VALUE for each part of the limit's key. NAME is client_ip,
+tenant, route, claim:NAME or the name of a header in lower case. Alternatively, give the
+hash in the KEY column of 'meshgw limits show'. A limit without a key needs neither.
+The limit that belongs to a tenant is called tenant/NAME.`,
+		Example: "  meshgw limits reset per-client client_ip=192.0.2.7\n  meshgw limits reset tokens tenant=acme\n" +
+			"  meshgw limits reset per-key x-api-key=\"$API_KEY\"\n  meshgw limits reset tenant/acme",
+		Args: cobra.MinimumNArgs(1),
+	}
+	output := addOutputFlag(cmd, "text", "json")
+	return withClient(cmd, func(client *api.Client, args []string) error {
+		request, err := limitResetRequest(args[0], args[1:])
+		if err != nil {
+			return err
+		}
+		reset, err := client.ResetLimit(cmd.Context(), request)
+		if err != nil {
+			return asUsageError(err)
+		}
+		if output.value == "json" {
+			return printJSON(cmd.OutOrStdout(), reset)
+		}
+		printf(cmd.OutOrStdout(), "key %s has its whole quota of %s again\n", reset.Key, reset.Limit)
+		return nil
+	})
+}
+
+func limitResetRequest(limit string, words []string) (api.LimitResetRequest, error) {
+	request := api.LimitResetRequest{Limit: limit, Subject: map[string]string{}}
+	for _, word := range words {
+		name, value, isPair := strings.Cut(word, "=")
+		_, isRepeated := request.Subject[name]
+		switch {
+		case word == "" || isRepeated || (!isPair && len(words) > 1):
+			return request, cli.Usage(errors.New("name one client, by one NAME=VALUE for each part of the limit's key or by one hash"))
+		case isPair:
+			request.Subject[name] = value
+		default:
+			request.Key = word
+		}
+	}
+	return request, nil
 }
 
 func limitsShowCommand() *cobra.Command {

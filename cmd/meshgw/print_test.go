@@ -84,6 +84,7 @@ func TestWhatPeopleTypedStaysTextInEveryCommand(t *testing.T) {
 		"ban add 192.0.2.1":                  filled[api.Ban](),
 		"ban remove 192.0.2.1":               refused,
 		"limits show":                        filled[[]api.LimitUse](),
+		"limits reset l":                     filled[api.LimitReset](),
 		"keys list":                          filled[api.GossipKeys](),
 		"keys install":                       filled[api.KeyChange](),
 		"doctor":                             filled[api.Diagnosis](),

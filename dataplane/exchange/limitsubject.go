@@ -2,6 +2,9 @@ package exchange
 
 import (
 	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -37,6 +40,60 @@ func (x *Exchange) AppendLimitSubject(dst []byte, key []routetable.KeyPart) []by
 		}
 	}
 	return dst
+}
+
+// ParseLimitSubject returns what AppendLimitSubject would append for a request with the given values. They have the
+// names that LimitSubjectName shows. The error quotes no value, because it may be a credential.
+func ParseLimitSubject(key []routetable.KeyPart, values map[string]string) (subject []byte, err error) {
+	names := make([]string, len(key))
+	for i, part := range key {
+		names[i] = keyPartName(part)
+	}
+	mismatch := fmt.Errorf("give one value for each part of its key: %s=VALUE", strings.Join(names, "=VALUE "))
+	if len(key) == 0 {
+		mismatch = errors.New("it counts all requests together, so name no client")
+	}
+	if len(values) != len(key) {
+		return nil, mismatch
+	}
+	for i, part := range key {
+		value, ok := values[names[i]]
+		if !ok {
+			return nil, mismatch
+		}
+		if i > 0 {
+			subject = append(subject, 0)
+		}
+		switch part.Kind {
+		case routetable.KeyClientIP:
+			addr, err := netip.ParseAddr(value)
+			if err != nil {
+				return nil, errors.New("client_ip is not an IP address")
+			}
+			ip := ClientNetwork(addr).As16()
+			subject = append(subject, ip[:]...)
+		case routetable.KeyClaim:
+			subject = append(binary.AppendUvarint(append(subject, 1), uint64(len(value))), value...)
+		default:
+			subject = append(subject, value...)
+		}
+	}
+	return subject, nil
+}
+
+func keyPartName(part routetable.KeyPart) string {
+	switch part.Kind {
+	case routetable.KeyTenant:
+		return "tenant"
+	case routetable.KeyClientIP:
+		return "client_ip"
+	case routetable.KeyRoute:
+		return "route"
+	case routetable.KeyClaim:
+		return "claim:" + part.Claim
+	default:
+		return part.Header
+	}
 }
 
 // LimitSubjectName returns the value of key for the request in readable form. The values of headers and claims are

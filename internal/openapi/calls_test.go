@@ -81,6 +81,14 @@ func statusCalls() []call {
 			pattern: "GET /v1/limits", id: "listLimits", result: []api.LimitUse{}, about: "List the limits with the keys that use them most.",
 			params: []param{text("key", "Filters the result. Give the name of a limit, the hash of a key, or a part of a key's subject, such as `tenant=acme`."), mesh},
 		},
+		{
+			pattern: "POST /v1/limits/reset", id: "resetLimit", body: api.LimitResetRequest{}, result: api.LimitReset{},
+			about: "Give one client its whole quota of a rate or a cost again, on all nodes.",
+			statuses: statuses{
+				404: "There is no such limit, tenant or active key.", 409: "A member runs a version that cannot reset quotas.",
+				422: "The limit has no rate, or the client does not fit the limit's key.", 507: diskFull,
+			},
+		},
 		{pattern: "GET /v1/traffic", id: "getTraffic", result: api.Traffic{}, params: []param{mesh}, about: "Get the request rates and latencies of the last 10 seconds, by route, node and region."},
 		{
 			pattern: "GET /v1/traffic/history", id: "getTrafficHistory", result: api.TrafficHistory{}, about: "Get the requests of the last hour in steps of 30 seconds.",

@@ -160,6 +160,9 @@ type Gossip struct {
 
 	// ForgetFailedAfter is how long a failed member stays in the member list. Zero means 72 hours.
 	ForgetFailedAfter time.Duration
+
+	// ReclaimLimitsAfter is how long a failed member keeps its share of each limit. Zero means a minute.
+	ReclaimLimitsAfter time.Duration
 }
 
 // Drain holds the times for stopping a node.

@@ -135,6 +135,7 @@ func (d *draft) gossipSettings() []Setting {
 		{Flag: "keyring", Key: "gossip.keyring_file", Value: "FILE", Absent: "gossip is not encrypted and accepts only this machine", Help: "JSON array of base64 keys that encrypt gossip", set: text(&d.Gossip.KeyringFile)},
 		{Flag: "profile", Key: "gossip.profile", Value: "local|lan|wan", Default: "lan", Help: "gossip timing profile; local is for nodes on one machine", set: choice(&d.Gossip.Profile, "local", "lan", "wan")},
 		{Flag: "forget-failed-after", Key: "gossip.forget_failed_after", Value: "D", Absent: "72 hours", Help: "how long a failed node stays in the member list; a longer network partition needs --join seeds to heal", set: atLeastASecond(&d.Gossip.ForgetFailedAfter)},
+		{Flag: "reclaim-limits-after", Key: "gossip.reclaim_limits_after", Value: "D", Absent: "1 minute", Help: "how long a failed node keeps its share of each limit and its slots; a longer network partition can exceed the limits", set: atLeastAMinute(&d.Gossip.ReclaimLimitsAfter)},
 		{Flag: "insecure", Key: "insecure", Help: "allow unencrypted and unauthenticated ports that other machines can reach", set: onOff(&d.Insecure)},
 	}
 }
@@ -283,6 +284,13 @@ func atLeastASecond(field *time.Duration) func([]string) error {
 	return parsed(field, "a duration of at least 1s", func(value string) (time.Duration, bool) {
 		v, err := time.ParseDuration(value)
 		return v, err == nil && v >= time.Second
+	})
+}
+
+func atLeastAMinute(field *time.Duration) func([]string) error {
+	return parsed(field, "a duration of at least 1m", func(value string) (time.Duration, bool) {
+		v, err := time.ParseDuration(value)
+		return v, err == nil && v >= time.Minute
 	})
 }
 

@@ -9,6 +9,9 @@ const (
 	// maxPushed is how many records are sent one by one. Peers fetch more at once.
 	maxPushed = 2000
 
+	// costlyRecords is from how many records a repair costs much more than the changes that it finds.
+	costlyRecords = 1000
+
 	// Nodes of the first release have room for 80,000 records, reject all if there are more, and
 	// send a digest with all keys.
 	firstReleaseRecords = 60_000
@@ -17,13 +20,15 @@ const (
 // Digest implements gossip.State.
 func (s *State) Digest() []byte { return s.ShortDigest() }
 
+// IsCostlyToRepair makes package gossip wait for the changes that are on their way, before it compares summaries.
+func (s *State) IsCostlyToRepair() bool {
+	entries, _ := s.Size()
+	return entries >= costlyRecords
+}
+
 // Changes implements gossip.State.
 func (s *State) Changes(limit int) (data []byte, oversized bool) {
-	most := maxPushed
-	if entries, _ := s.Size(); entries > firstReleaseRecords {
-		most = 0
-	}
-	if s.SkipChanges(most) {
+	if s.SkipChanges(maxPushed) {
 		return nil, true
 	}
 	return s.Map.Changes(limit)

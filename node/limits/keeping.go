@@ -42,6 +42,10 @@ func (s *State) accepts(r *quota.Record) bool {
 // hasEnded reports whether all that was used has refilled.
 func (s *State) hasEnded(now time.Time, r *quota.Record) bool {
 	now = now.Truncate(endInterval)
+	if r.IsReset() { // it outlasts the records that it has made void
+		void := quota.Record{Limit: r.Limit, Home: 1, Taken: -r.Taken, At: r.At}
+		return now.Sub(r.At) > maxRecordAge && s.hasEnded(now, &void)
+	}
 	if l := (*s.quotas.Load())[r.Limit]; l != nil {
 		return r.Used(now, l) == 0
 	}
@@ -60,14 +64,18 @@ func (s *State) Sweep() (dropped []quota.Record) {
 		clockIsSet := time.Since(s.keeping.opened) > time.Hour // it may be years behind when a machine starts
 		s.Each(func(key string, value []byte) bool {
 			r, ok := recordOf(key, value)
-			return !ok || !s.hasEnded(now, &r) && (!clockIsSet || !isAhead(now, &r))
+			keep := !ok || (!s.hasEnded(now, &r) && (!clockIsSet || !isAhead(now, &r)))
+			if !keep && r.IsReset() { // the engine drops other records by itself
+				dropped = append(dropped, r)
+			}
+			return keep
 		})
 	}
 	if entries, _ := s.Size(); entries <= maxRecords {
-		return nil
+		return dropped
 	}
 	s.keeping.full.Store(&now)
-	dropped = s.leastUsed(now, s.records(), maxRecords-maxRecords/8)
+	dropped = append(dropped, s.leastUsed(now, s.records(), maxRecords-maxRecords/8)...)
 	for i := range dropped {
 		s.Drop(recordKey(&dropped[i]))
 	}
@@ -83,7 +91,9 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 	quotas, uses := *s.quotas.Load(), make([]use, len(records))
 	for i, r := range records {
 		uses[i].Record = r
-		if l := quotas[r.Limit]; l != nil && !isAhead(now, &r) {
+		if r.IsReset() {
+			uses[i].part = 2 // without it, void records would count again
+		} else if l := quotas[r.Limit]; l != nil && !isAhead(now, &r) {
 			uses[i].part = r.Used(now.Truncate(endInterval), l)
 		}
 	}

@@ -3,6 +3,7 @@ package limits
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -165,4 +166,85 @@ func TestNothingIsLeftOfARush(t *testing.T) {
 			t.Errorf("%d records are left", n)
 		}
 	})
+}
+
+func TestAChangeOfALargeTableIsPushedByItself(t *testing.T) {
+	now, l := noon, daily()
+	a := stateOf(&now, l)
+	for i := range firstReleaseRecords + 1 {
+		a.AddRecords([]quota.Record{usageOf(l, i, 1, now)})
+	}
+	a.SkipChanges(0)
+	a.AddRecords([]quota.Record{usageOf(l, 7, 2, now)})
+	data, oversized := a.Changes(1000)
+	b := stateOf(&now, l)
+	if err := b.Merge(data); err != nil || oversized || len(b.records()) != 1 {
+		t.Errorf("got %+v, oversized %v, error %v; want the changed record", b.records(), oversized, err)
+	}
+}
+
+func TestAResetOutlastsTheRecordsThatItHasMadeVoid(t *testing.T) {
+	now, l := noon, daily()
+	a := stateOf(&now, l)
+	a.AddRecords([]quota.Record{usageOf(l, 1, 200, now), {Key: 1, Limit: l.RecordID(), Charged: 1, Taken: -200, At: now}})
+	now = now.Add(47 * time.Hour)
+	if a.Sweep(); len(a.records()) != 2 {
+		t.Errorf("kept %+v, want the record and the reset", a.records())
+	}
+	now = now.Add(2 * time.Hour)
+	if dropped := a.Sweep(); len(dropped) != 1 || len(a.records()) != 0 {
+		t.Errorf("dropped %+v and kept %+v, want the reset to be dropped", dropped, a.records())
+	}
+}
+
+func TestATenthOfAQuotaIsSentEarlyInAtMostTwoPushesASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net, l := &network{}, daily()
+		a := net.add(t, "a", openTestDir(t))
+		defer net.start(l)()
+		var taken []int64 // by each record that was sent
+		for range 100 {
+			a.offer(l)
+			time.Sleep(20 * time.Millisecond)
+			for _, r := range a.state.records() {
+				taken = append(taken, r.Taken)
+			}
+		}
+		if taken = slices.Compact(taken); len(taken) != 4 || taken[0] < 10 || taken[0] > 12 {
+			t.Errorf("the records of two seconds show %v, want four, of which the first shows a tenth", taken)
+		}
+	})
+}
+
+// BenchmarkPushOfTwentyRecords measures the work of the sender and of one receiver. The size of the table should hardly
+// matter.
+func BenchmarkPushOfTwentyRecords(b *testing.B) {
+	for _, keys := range []int{1000, maxRecords} {
+		b.Run(fmt.Sprint(keys, " keys"), func(b *testing.B) {
+			now, l := noon, daily()
+			sender, receiver := stateOf(&now, l), stateOf(&now, l)
+			for _, s := range []*State{sender, receiver} {
+				for i := range keys {
+					s.AddRecords([]quota.Record{usageOf(l, i, 1, now)})
+				}
+				s.SkipChanges(0)
+				s.Digest()
+			}
+			b.ReportAllocs()
+			sent := 0
+			for used := 2; b.Loop(); used++ {
+				for i := range 20 {
+					sender.AddRecords([]quota.Record{usageOf(l, (used*20+i)%keys, used, now)})
+				}
+				data, _ := sender.Changes(4096)
+				if err := receiver.Merge(data); err != nil {
+					b.Fatal(err)
+				}
+				receiver.takeFresh()
+				receiver.SkipChanges(0)
+				sent = len(data)
+			}
+			b.ReportMetric(float64(sent), "bytes/push")
+		})
+	}
 }

@@ -35,6 +35,7 @@ type Limiter struct {
 	pollNow        chan struct{} // there is something to send
 	membersChanged chan struct{}
 	nodeJoined     chan struct{}
+	recordsDue     chan struct{} // the engine has records to send early
 	ended          chan struct{} // closed when Run has returned: waiting requests get no answer any more
 
 	mu            sync.Mutex // guards the rest
@@ -72,15 +73,25 @@ type Member struct {
 // NodeID converts a node's id to the short form that datagrams use.
 func NodeID(id string) quota.NodeID { return quota.NodeID(xxhash.Sum64String(id)) }
 
-// New returns the Limiter of the node id.
+// New returns the Limiter of the node id, with the default settings.
 func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
+	return Config{}.New(id, mesh, state, log)
+}
+
+// Config has the settings of a Limiter. The zero value has the defaults.
+type Config struct {
+	ReclaimAfter time.Duration // as in quota.Config
+}
+
+// New returns the Limiter of the node id, with these settings.
+func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
 	l := &Limiter{
 		self:   NodeID(id.ID),
-		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation}),
+		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
 		epoch:  time.Now(), state: state, mesh: mesh, log: log,
 		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
-		nodeJoined: make(chan struct{}, 1),
-		waiting:    map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
+		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1),
+		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
 		names: map[quota.Key]string{}, nodes: map[quota.NodeID]string{},
 	}
 	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }

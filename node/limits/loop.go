@@ -13,6 +13,7 @@ import (
 const (
 	membersInterval = 250 * time.Millisecond // between two looks at the members' round trips and incarnations
 	recordsInterval = 10 * time.Second       // between two times that usage of long quotas is sent and saved
+	earlyRecordsGap = 500 * time.Millisecond // the least time between two pushes of early records
 	pausedAfter     = 500 * time.Millisecond // a poll that is this late shows that the process was paused
 	leaveTimeout    = 100 * time.Millisecond // for giving the leases back
 )
@@ -39,6 +40,8 @@ func (l *Limiter) Run(ctx context.Context) {
 	members := time.NewTicker(membersInterval)
 	defer members.Stop()
 	var out quota.Output
+	l.polledAt = l.now() // the time since New was no pause
+	l.pollDue = l.polledAt
 	for {
 		select {
 		case <-ctx.Done():
@@ -60,6 +63,7 @@ func (l *Limiter) Run(ctx context.Context) {
 // receiveAll processes the datagrams that have arrived.
 func (l *Limiter) receiveAll(first []byte) {
 	now := l.now()
+	l.excusePause(now)
 	for data := first; ; {
 		// The engine counts invalid datagrams.
 		_ = l.engine.Receive(now, data)
@@ -74,9 +78,7 @@ func (l *Limiter) receiveAll(first []byte) {
 // poll lets the engine do what is due. It returns when to call it again.
 func (l *Limiter) poll(out *quota.Output) (next time.Duration) {
 	now := l.now()
-	if now-l.pollDue >= pausedAfter {
-		l.engine.ExcusePause(l.polledAt, now)
-	}
+	l.excusePause(now)
 	next = l.engine.Poll(now, out)
 	l.polledAt, l.pollDue = now, min(next, now+membersInterval)
 	for _, d := range out.Datagrams {
@@ -87,7 +89,19 @@ func (l *Limiter) poll(out *quota.Output) (next time.Duration) {
 	if len(out.Resolved) > 0 {
 		l.resolve(out.Resolved)
 	}
+	if out.RecordsDue {
+		loop.Wake(l.recordsDue)
+	}
 	return next
+}
+
+// excusePause informs the engine if the process has been paused since the last poll.
+func (l *Limiter) excusePause(now time.Duration) {
+	if now-l.pollDue >= pausedAfter {
+		l.engine.ExcusePause(l.polledAt, now)
+		l.polledAt = now
+		l.pollDue = now
+	}
 }
 
 func (l *Limiter) nameOf(id quota.NodeID) string {
@@ -150,8 +164,17 @@ func (l *Limiter) recordsLoop(ctx context.Context) {
 	tick := time.NewTicker(recordsInterval)
 	defer tick.Stop()
 	l.state.AddRecords(l.engine.NewRecords(l.now(), l.state.now(), nil)) // handovers need the wall clock from the start
+	due := l.recordsDue                                                  // nil until gap fires
+	var gap <-chan time.Time
 	for {
 		select {
+		case <-due:
+			if l.send(l.engine.DueRecords(l.now(), l.state.now(), nil)) {
+				due = nil
+				gap = time.After(earlyRecordsGap)
+			}
+		case <-gap:
+			due = l.recordsDue
 		case <-ctx.Done():
 			return
 		case <-l.state.changed:
@@ -187,9 +210,15 @@ func (l *Limiter) publishRecords() {
 
 // sendRecords sends the usage that this node has charged since the last call to the other nodes.
 func (l *Limiter) sendRecords() {
-	records := l.engine.NewRecords(l.now(), l.state.now(), nil)
-	l.state.AddRecords(records)
-	if len(records) > 0 {
-		l.mesh.Push()
+	l.send(l.engine.NewRecords(l.now(), l.state.now(), nil))
+}
+
+// send replicates records of this node, and reports whether there were any.
+func (l *Limiter) send(records []quota.Record) bool {
+	if len(records) == 0 {
+		return false
 	}
+	l.state.AddRecords(records)
+	l.mesh.Push()
+	return true
 }

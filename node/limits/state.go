@@ -64,7 +64,7 @@ func newState(now func() time.Time) *State {
 	s := &State{now: now, local: newLocalUsage(now), changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*maxRecords + 1, Key: 64, Value: 128}, s.checkEntry)
-	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Digest: s.Digest})
+	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Merge: s.Merge, Digest: s.Digest})
 	s.quotas.Store(&map[uint64]*quota.Limit{})
 	own := new(quota.Secret)
 	_, _ = rand.Read(own[:]) // never fails, see crypto/rand

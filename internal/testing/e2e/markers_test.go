@@ -149,6 +149,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/nodes/{name}/drain":   {{target: "/v1/nodes/none/drain"}},
 		"POST /v1/nodes/{name}/remove":  {{target: "/v1/nodes/none/remove"}},
 		"POST /v1/nodes/{name}/undrain": {{target: "/v1/nodes/none/undrain"}},
+		"POST /v1/limits/reset":         {{body: `{"limit": "none", "subject": {"x-api-key": "NEVER_reset"}}`}},
 		"POST /v1/weight":               {{body: `{"weight": 100}`}},
 		"POST /v1/chaos/clock":          {{body: `{"offset": "0s"}`}},
 		"POST /v1/keys/install":         unknownKey, "POST /v1/keys/use": unknownKey, "POST /v1/keys/remove": unknownKey,

@@ -312,6 +312,15 @@ func (q *dailyQuota) start(r *rand.Rand) {
 	})
 }
 
+// mostAhead returns how many requests the nodes may admit before the home answers. Each node admits one, if two or more
+// nodes run and the quota has ten requests for each. q.mu is locked.
+func (q *dailyQuota) mostAhead() (most int) {
+	for _, l := range q.limits {
+		most = max(most, min(l.amount/10, len(q.tr.shape.nodes)))
+	}
+	return most
+}
+
 func (q *dailyQuota) judge(user string, x *exchange) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -328,7 +337,7 @@ func (q *dailyQuota) judge(user string, x *exchange) {
 		}
 	}
 	switch used := q.used[user]; {
-	case x.status == http.StatusOK && used > slices.Max(amounts):
+	case x.status == http.StatusOK && used > slices.Max(amounts)+q.mostAhead():
 		q.tr.broken(noExcess, x, "it is the user's request number %d, and the quota is %v", used, amounts)
 	case x.status == http.StatusTooManyRequests && used < slices.Min(amounts)*4/5 && q.tr.servedThroughout(x) && !q.tr.waitedForSlowMove(x):
 		q.tr.broken(noFalseRejection, x, "the user has had %d requests, and the quota is %v", used, amounts)

@@ -109,3 +109,59 @@ func TestALimitHoldsWhenANodeRestartsDuringAPartition(t *testing.T) {
 		w.overloadLimit()
 	})
 }
+
+func TestAResetGivesOneClientItsQuotaAgainAndSurvivesARestart(t *testing.T) {
+	const doc = `{"limits":[{"name":"l","rate":"5/d","key":["route"]}],"routes":[` +
+		`{"name":"a","match":[{"path":"/a"}],"limits":["l"],"respond":{"status":200}},` +
+		`{"name":"b","match":[{"path":"/b"}],"limits":["l"],"respond":{"status":200}}]}`
+	bubble(t, scenario{seed: 1, nodes: 3}, func(w *world) {
+		expect := func(when, path string, requests, want int) {
+			got := 0
+			for i := range requests {
+				if w.get(w.machines[i%3], path) == http.StatusOK {
+					got++
+				}
+			}
+			if got != want {
+				w.log.fail("%s, %d requests for %s are admitted, want %d", when, got, path, want)
+			}
+		}
+		change := func(do func(context.Context, *api.Client) error) {
+			ctx, cancel := w.ask()
+			defer cancel()
+			if err := do(ctx, w.machines[0].process.client); err != nil {
+				w.log.fail("%v", err)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		reset := func(ctx context.Context, c *api.Client) error {
+			_, err := c.ResetLimit(ctx, api.LimitResetRequest{Limit: "l", Subject: map[string]string{"route": "a"}})
+			return err
+		}
+		restartAll := func() {
+			for _, m := range w.machines {
+				m.stop()
+			}
+			for _, m := range w.machines {
+				w.restart(m)
+			}
+			time.Sleep(20 * time.Second)
+		}
+		time.Sleep(10 * time.Second)
+		change(func(ctx context.Context, c *api.Client) error {
+			_, err := c.Apply(ctx, []byte(doc), api.ApplyOptions{})
+			return err
+		})
+		expect("at first", "/a", 9, 5)
+		expect("at first", "/b", 9, 5)
+		change(reset)
+		expect("after a reset", "/a", 9, 5)
+		change(reset)
+		restartAll()
+		expect("after a reset and a restart", "/a", 2, 2)
+		time.Sleep(2 * time.Second)
+		restartAll()
+		expect("after another restart", "/a", 9, 3)
+		expect("without a reset", "/b", 9, 0)
+	})
+}

@@ -40,6 +40,7 @@ gossip:
   keyring_file: testdata/keyring.json
   profile: wan
   forget_failed_after: 30m
+  reclaim_limits_after: 10m
 insecure: true
 allow_chaos: true
 trusted_proxies: [10.0.0.0/8, 192.0.2.7]

@@ -1,0 +1,111 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// ResetLimit gives one client its whole quota of a rate or a cost again, on all nodes. Errors are *api.Problem.
+func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by string) (api.LimitReset, error) {
+	if err := n.limitState.File().AwaitStart(); err != nil { // keys are hashed with the secret of the mesh
+		return api.LimitReset{}, saved.Problem("limit "+r.Limit, err)
+	}
+	rule, err := findRate(n.routes.Table(), r)
+	if err != nil {
+		return api.LimitReset{}, err
+	}
+	key, err := n.keyToReset(ctx, rule, r)
+	if err != nil {
+		return api.LimitReset{}, err
+	}
+	if older := nodesWithoutResets(n.members.all()); len(older) > 0 {
+		return api.LimitReset{}, api.NewProblem(http.StatusConflict,
+			"nothing was reset, because these nodes run meshgw 0.5.0 or older: %s. Upgrade or remove them first", strings.Join(older, ", "))
+	}
+	hash, err := n.limiter.Reset(&quota.Limit{Name: rule.Name}, key)
+	if err != nil {
+		return api.LimitReset{}, saved.Problem("limit "+rule.Name, err)
+	}
+	n.self.log.Info().Str("name", rule.Name).Str("key", hash).Str("by", by).Msg("quota reset")
+	return api.LimitReset{Limit: rule.Name, Key: hash}, nil
+}
+
+// findRate returns the limit that counts the requests of the client in r.
+func findRate(table *routetable.Table, r api.LimitResetRequest) (*routetable.LimitRule, error) {
+	tenant := r.Subject["tenant"]
+	if tenant != "" && !slices.ContainsFunc(table.Tenants(), func(t *routetable.TenantRule) bool { return t.Name == tenant }) {
+		return nil, api.NewProblem(http.StatusNotFound, "there is no tenant %q", tenant)
+	}
+	byName := map[string]*routetable.LimitRule{}
+	for _, rule := range table.Limits() {
+		byName[rule.Name] = cmp.Or(rule.TenantRates[tenant], rule)
+		for _, own := range rule.TenantRates {
+			byName[own.Name] = own
+		}
+	}
+	for _, t := range table.Tenants() {
+		name := dataplane.TenantLimit(t.Name)
+		byName[name] = &routetable.LimitRule{Name: name, N: t.N, Spec: &routetable.Limit{}}
+	}
+	switch rule := byName[r.Limit]; {
+	case rule == nil:
+		return nil, api.NewProblem(http.StatusNotFound, "there is no limit %q; 'meshgw limits show' lists the limits", r.Limit)
+	case rule.N == 0:
+		return nil, api.NewProblem(http.StatusUnprocessableEntity, "limit %s has no rate to reset", rule.Name)
+	default:
+		return rule, nil
+	}
+}
+
+func (n *Node) keyToReset(ctx context.Context, rule *routetable.LimitRule, r api.LimitResetRequest) (quota.Key, error) {
+	switch {
+	case r.Key != "" && len(r.Subject) > 0:
+		return 0, api.NewProblem(http.StatusUnprocessableEntity, "name the client either by its subject or by the hash of its key")
+	case r.Key != "":
+		return n.findListedKey(ctx, rule.Name, r.Key)
+	case rule.Spec.Descriptor != nil:
+		return 0, api.NewProblem(http.StatusUnprocessableEntity, "limit %s counts Envoy's descriptors: give the hash of the key, which 'meshgw limits show' lists", rule.Name)
+	}
+	subject, err := exchange.ParseLimitSubject(rule.Key, r.Subject)
+	if err != nil {
+		return 0, api.NewProblem(http.StatusUnprocessableEntity, "limit %s: %v", rule.Name, err)
+	}
+	return n.limiter.Key(&quota.Limit{Name: rule.Name}, subject), nil
+}
+
+// findListedKey returns the key with a hash, if a node lists it among the rates of a limit.
+func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key, error) {
+	key, err := strconv.ParseUint(hash, 16, 64)
+	if err != nil {
+		return 0, api.NewProblem(http.StatusUnprocessableEntity, "key: expected 16 hexadecimal digits, as 'meshgw limits show' lists them")
+	}
+	for _, use := range n.Limits(ctx, hash, true) {
+		if use.Name == limit && slices.ContainsFunc(use.Keys, func(k api.LimitKey) bool { return k.Key == hash && k.Kind == "rate" }) {
+			return quota.Key(key), nil
+		}
+	}
+	return 0, api.NewProblem(http.StatusNotFound, "limit %s has no active key with that hash; name the client by its subject instead", limit)
+}
+
+// nodesWithoutResets returns the members that would ignore a reset. A failed member counts, because it may return.
+func nodesWithoutResets(members []memberInfo) (names []string) {
+	for _, info := range members {
+		isMember := info.alive() || info.member.Status == api.MemberFailed
+		if isMember && info.report.ID != "" && info.report.LimitMessages < roster.LimitResets {
+			names = append(names, info.member.Name)
+		}
+	}
+	return names
+}
