@@ -3,6 +3,7 @@ package traefik
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -46,8 +47,12 @@ func (f *File) Add(name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	for key := range document {
-		if !slices.Contains([]string{"http", "tcp", "udp", "tls"}, strings.ToLower(key)) && !strings.HasPrefix(key, "x-") {
+	keys := slices.Sorted(maps.Keys(document))
+	isDynamic := slices.ContainsFunc(keys, func(key string) bool {
+		return slices.Contains([]string{"http", "tcp", "udp", "tls"}, strings.ToLower(key))
+	})
+	for _, key := range keys {
+		if !isDynamic && !strings.HasPrefix(key, "x-") { // Traefik lets one file have both kinds of configuration
 			return fmt.Errorf("the key %q is not part of Traefik's dynamic configuration, which has http, tcp, udp and tls", key)
 		}
 	}

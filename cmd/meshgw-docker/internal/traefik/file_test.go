@@ -25,6 +25,7 @@ func TestTheDynamicConfigurationIsRead(t *testing.T) {
 		"versions.yml":  {compress + "tls: {options: {default: {minVersion: VersionTLS13}}}", "upstream: a.default.web"},
 		"template.yml":  {"http:\n  middlewares: {{ env \"M\" }}", "line 2: Go templates"},
 		"static.yml":    {"entryPoints: {}", `"entryPoints" is not part of`},
+		"both.yml":      {"entryPoints: {}\n" + compress, "compress:"},
 		"malformed.yml": {"http: {", "line"},
 	} {
 		if got := translateWithFile(name, test.text); !strings.Contains(got, test.want) {
