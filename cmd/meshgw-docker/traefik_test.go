@@ -190,3 +190,52 @@ func TestMiddlewaresBehaveAsInTraefikOrCloseTheirRouter(t *testing.T) {
 	h.up("event-1") // otherwise the file is read again after ten seconds
 	h.await("http://file.test/", "file-1")
 }
+
+func TestAForgedProtocolDoesNotBypassAGuardOutsideTheContainer(t *testing.T) {
+	t.Parallel()
+	h := startTraefikHost(t, "a", nil)
+	h.node.Apply("routes: [{name: own, hosts: [own.test], listeners: [https], respond: {status: 403}}]")
+	secure := middleware + "secure.redirectscheme.scheme=https"
+	users := middleware + "users.basicauth.users=" + userLine(t, "ann")
+	for _, name := range []string{"open", "own", "login", "part"} {
+		h.up(name+"-1", site(name, "secure", secure)...)
+	}
+	h.up("tcp-1", site("tcp", "secure", "traefik.tcp.routers.tcp.rule=HostSNI(`tcp.test`)")...)
+	h.up("proxy-1", enable, router+"proxy.rule=Host(`login.test`)", router+"proxy.tls=true").Stop()
+	h.up("admin-1", site("admin", "users", users, router+"admin.rule=Host(`part.test`) && PathPrefix(`/admin`)")...)
+	h.up("deep-1", site("deep", "secure", router+"deep.rule=Host(`a.zone.test`)")...)
+	h.up("zone-1", enable, router+"zone.rule=Host(`*.zone.test`)", router+"zone.priority=1", router+"zone.tls=true", router+"zone.middlewares=users")
+	h.follow("--traefik")
+	h.await("http://open.test/", "307")
+	for url, want := range map[string]string{
+		"https://open.test/":      "open-1",
+		"https://own.test/":       "403",
+		"https://login.test/":     "503",
+		"https://tcp.test/":       "404",
+		"https://part.test/":      "part-1",
+		"https://part.test/admin": "503",
+		"https://a.zone.test/":    "401",
+	} {
+		if got, _ := h.get(url, "X-Forwarded-Proto: https"); got != want {
+			t.Errorf("%s: got %s, want %s", url, got, want)
+		}
+	}
+	h.awaitLog("open-1", "any client can reach it")
+}
+
+func TestARouterDoesNotBorrowTheServiceOfAHostWithOtherRouters(t *testing.T) {
+	t.Parallel()
+	a := startHost(t, "a", nil)
+	b := startHost(t, "b", a)
+	service := "traefik.http.services.db.loadbalancer.passhostheader=true"
+	a.up("db-a", enable, service)
+	a.up("front-a", site("open", "", router+"open.service=db")...)
+	b.up("db-b", enable, service)
+	b.up("front-b", site("guarded", "users", router+"guarded.service=db", middleware+"users.basicauth.users="+userLine(t, "ann"))...)
+	a.follow("--traefik")
+	b.follow("--traefik")
+	for _, h := range []*host{a, b} {
+		h.await("http://guarded.test/", "401")
+		h.await("http://open.test/", "db-a")
+	}
+}

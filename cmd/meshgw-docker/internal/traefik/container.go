@@ -20,6 +20,7 @@ type container struct {
 	routers, services, middlewares map[string]options
 
 	hasRouters, hasServices bool // its labels define them, so they are not Traefik's defaults
+	hasTCPRouters           bool
 
 	digest     string // of its routers and their middlewares
 	isMisspelt bool   // Traefik would reject its labels
@@ -83,6 +84,7 @@ func (t *translator) read(s *plan.Service, from *engine.Container) *container {
 	c.services = labels.takeBelow("http.services").split()
 	c.hasRouters = len(c.routers) > 0
 	c.hasServices = len(c.services) > 0
+	c.hasTCPRouters = len(maps.Clone(labels).takeBelow("tcp.routers")) > 0
 	labels.take("enable")
 	if labels.take("docker.network") == "" && len(from.Addresses) > 1 {
 		t.plan.Remark(from, Prefix+"docker.network", "the container has several networks; if Traefik's provider names a network, name it in --network")

@@ -72,7 +72,7 @@ func setPrecedences(all []*router) {
 	for _, r := range all {
 		if own := waiting[r.owner]; own != nil { // they keep their order, because another host may have a ready replica
 			slices.Sort(own)
-			r.precedence = lowestPrecedence + 1 + slices.Index(own, r.precedence)
+			r.precedence = lowestPrecedence + 2*(1+slices.Index(own, r.precedence))
 		}
 	}
 }

@@ -41,13 +41,21 @@ func (t *translator) fillSets(s *plan.Service, newest *container) {
 	}
 }
 
-// addSet adds the endpoint set for a container's service, and returns its name.
-func (t *translator) addSet(d definition) string {
+// addSet adds the endpoint set through which the routers of user reach a container's service, and returns its name. If
+// user has other labels than that container, the set is a copy that is named after both. Otherwise these routers would also
+// reach the service on a host where its routers have other guards.
+func (t *translator) addSet(d definition, user *container) string {
 	part := "" // a default name can differ between replicas
 	if d.owner.hasServices {
 		part = d.name
 	}
-	return t.plan.AddSet(d.owner.service, part, d.owner.digest)
+	own := t.plan.AddSet(d.owner.service, part, d.owner.digest)
+	if user.digest == d.owner.digest {
+		return own
+	}
+	borrowed := t.plan.AddSet(d.owner.service, part, plan.Digest(d.owner.digest, user.digest))
+	t.plan.Sets[borrowed] = t.plan.Sets[own]
+	return borrowed
 }
 
 // join adds a container to the set of one of its services. The default port is the lowest exposed port.
@@ -69,7 +77,7 @@ func (t *translator) join(d definition) {
 		t.plan.Fault(c, Prefix+"http.services."+d.name+"."+key, "%v; the container gets no requests", err)
 		return
 	}
-	t.plan.Join(t.addSet(d), c, port, Prefix+"docker.network")
+	t.plan.Join(t.addSet(d, d.owner), c, port, Prefix+"docker.network")
 }
 
 // isPlainBalancer reports whether a service only sends requests to a port of its container.
@@ -100,7 +108,7 @@ func (t *translator) upstream(r *router) (string, error) {
 		return u.Name, nil
 	}
 	for _, d := range definitions {
-		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "set+" + scheme + "://" + t.addSet(d)})
+		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "set+" + scheme + "://" + t.addSet(d, r.owner)})
 	}
 	if err := plan.Explain(routetable.ValidateObject(&u)); err != nil {
 		return "", fmt.Errorf("the service %s: %w", name, err)

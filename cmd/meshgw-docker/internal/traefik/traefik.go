@@ -6,7 +6,7 @@
 // container.go reads the labels, and file.go reads the dynamic configuration file. router.go parses routers, order.go
 // decides how they compete, route.go builds the routes, and service.go builds the upstreams. rule.go parses rules, and
 // paths.go and pattern.go convert path conditions. chain.go resolves the middlewares, which middleware.go, auth.go,
-// headers.go and redirect.go translate.
+// headers.go and redirect.go translate. proxied.go adds the routes for a load balancer that ends TLS.
 package traefik
 
 import (

@@ -1,0 +1,75 @@
+package traefik
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// addProxiedRoutes serves the requests whose TLS a load balancer has ended. If such a request matches a redirect to
+// HTTPS, the node matches it again on the listener https. A container that has only plain routers gets copies
+// of them there.
+//
+// A route cannot tell these requests from those of a client that forges X-Forwarded-Proto. The copies therefore never take
+// a request that another router or route is meant for.
+func (t *translator) addProxiedRoutes(all []*router) {
+	own := map[*container][]*router{}
+	for _, r := range all {
+		own[r.owner] = append(own[r.owner], r)
+	}
+	var copies []*router // of all their routers, because one router can guard a part of another router's requests
+	isCopied := map[*container]bool{}
+	for _, r := range all {
+		if r == own[r.owner][0] && needsCopies(own[r.owner], all) {
+			isCopied[r.owner] = true
+			t.plan.Remark(r.owner.Container, r.label, "the container redirects to HTTPS and has no router for it, so it is served as if behind a load balancer "+
+				"that ends TLS: any client can reach it on https with X-Forwarded-Proto: https")
+		}
+		if isCopied[r.owner] {
+			copies = append(copies, r.proxied())
+		}
+	}
+	served := slices.Clone(copies)
+	for _, r := range all {
+		isGuard := r.restricts && slices.Contains(r.listeners, "http") && !isCopied[r.owner]
+		if isGuard && slices.ContainsFunc(served, func(other *router) bool { return other.competesWith(r) }) {
+			closed := r.proxied()
+			closed.err = errClosed
+			copies = append(copies, closed)
+		}
+	}
+	for _, r := range copies {
+		t.addRoutes(r, copies)
+	}
+}
+
+// needsCopies reports whether a container's routers redirect to HTTPS, and nothing else is meant to get these requests.
+// The routers of stopped containers count too, because a login proxy may have the router for HTTPS.
+func needsCopies(own, all []*router) bool {
+	c := own[0].owner
+	isNeeded := slices.ContainsFunc(own, func(r *router) bool { return r.upgradesScheme })
+	isPlain := !slices.ContainsFunc(own, func(r *router) bool { return !slices.Equal(r.listeners, []string{"http"}) })
+	if !isNeeded || !isPlain || c.hasTCPRouters || len(own) < len(c.routers) {
+		return false
+	}
+	return !slices.ContainsFunc(all, func(other *router) bool {
+		return slices.Contains(other.listeners, "https") && slices.ContainsFunc(own, other.competesWith)
+	})
+}
+
+// proxied returns a copy of a plain router for the listener https. The copies keep their order, but their precedence is
+// negative, so that the user's own routes win.
+func (r *router) proxied() *router {
+	isSecure := routetable.NameValue{Name: "x-forwarded-proto", ValueRegex: "(?i).*https.*"}
+	proxied := *r
+	proxied.isProxied = true
+	proxied.listeners = []string{"https"}
+	proxied.precedence = (lowestPrecedence + r.precedence) / 2 // the precedence of a plain router is even
+	proxied.closedOn = nil
+	proxied.terms = slices.Clone(r.terms)
+	for i := range proxied.terms {
+		rest := &proxied.terms[i].rest
+		rest.Headers = append(slices.Clone(rest.Headers), isSecure)
+	}
+	return &proxied
+}
