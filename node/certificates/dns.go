@@ -85,9 +85,19 @@ func newDNSSolver(setting, keyFile string, wait time.Duration) (*dnsSolver, erro
 func (s *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 	r := txtRecord{name: dns.Fqdn(c.DNS01TXTRecordName()), value: c.DNS01KeyAuthorization()}
 	var err error
-	if r.at, err = s.records.locate(ctx, r.name); err != nil {
-		return err
+	r.at, err = s.records.locate(ctx, r.name)
+	if err == nil {
+		err = s.add(ctx, r)
 	}
+	if update, ok := s.records.(*dnsUpdate); ok && err != nil && r.at != r.name && update.isUnderWildcard(ctx, r.name) {
+		r.at = r.name // the wildcard is meant for visitors, and a record at the name itself wins over it
+		return s.add(ctx, r)
+	}
+	return err
+}
+
+// add makes a record, and remembers it for CleanUp.
+func (s *dnsSolver) add(ctx context.Context, r txtRecord) error {
 	s.mu.Lock()
 	s.added[r.value] = r
 	s.mu.Unlock()
@@ -192,12 +202,9 @@ func parseTSIGKey(data []byte) (k tsigKey, err error) {
 // zone only for challenges is elsewhere than the names whose CNAME records lead there.
 func (u *dnsUpdate) locate(ctx context.Context, name string) (string, error) {
 	return follow(ctx, name, func(ctx context.Context, name string) (string, error) {
-		answer, err := u.exchange(ctx, new(dns.Msg).SetQuestion(name, dns.TypeCNAME))
-		if err != nil {
-			return "", fmt.Errorf("ask %s for %s: %w", u.server, name, err)
-		}
-		if alias := aliasIn(answer, name); alias != "" {
-			return alias, nil
+		alias, err := u.ownAlias(ctx, name)
+		if err != nil || alias != "" {
+			return alias, err
 		}
 		_, err = u.zoneOf(ctx, name)
 		if err == nil {
@@ -210,6 +217,25 @@ func (u *dnsUpdate) locate(ctx context.Context, name string) (string, error) {
 		}
 		return "", err
 	})
+}
+
+// ownAlias returns the target of the server's CNAME record for name, or the empty string.
+func (u *dnsUpdate) ownAlias(ctx context.Context, name string) (string, error) {
+	answer, err := u.exchange(ctx, new(dns.Msg).SetQuestion(name, dns.TypeCNAME))
+	if err != nil {
+		return "", fmt.Errorf("ask %s for %s: %w", u.server, name, err)
+	}
+	return aliasIn(answer, name), nil
+}
+
+// isUnderWildcard reports whether the server has a wildcard CNAME record above name, and no other CNAME record for name.
+func (u *dnsUpdate) isUnderWildcard(ctx context.Context, name string) bool {
+	wildcard, err := u.ownAlias(ctx, wildcardOver(name))
+	if err != nil || wildcard == "" {
+		return false
+	}
+	own, err := u.ownAlias(ctx, name)
+	return err == nil && (own == wildcard || own == "") // another order may have made its record meanwhile
 }
 
 func (u *dnsUpdate) add(ctx context.Context, r txtRecord) error {

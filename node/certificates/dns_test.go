@@ -146,6 +146,34 @@ func TestTXTRecords(t *testing.T) {
 	}
 }
 
+func TestUpdatesIgnoreAWildcardCNAMEWhoseTargetTheyCannotChange(t *testing.T) {
+	t.Parallel()
+	z := &zone{aliases: map[string]string{
+		"*.example.com.":                    "lb.example.net.",
+		"_acme-challenge.example.com.":      "lb.example.net.",
+		"*.shop.example.com.":               "lb.example.net.",
+		"_acme-challenge.shop.example.com.": "challenges.example.net.",
+	}}
+	key := write(t, "tsig.key", `key "acme.example.com" { algorithm hmac-sha256; secret "`+secret+`"; };`, 0o600)
+	s, err := newDNSSolver(UpdateDNS+serveZone(t, z), key, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	withoutResolvers(s)
+	c := acme.Challenge{Type: acme.ChallengeTypeDNS01, KeyAuthorization: "token.key", Identifier: acme.Identifier{Type: "dns", Value: "example.com"}}
+	err = s.Present(t.Context(), c)
+	if want := "_acme-challenge.example.com. " + c.DNS01KeyAuthorization(); err != nil || !slices.Equal(z.records(), []string{want}) {
+		t.Errorf("got the records %q, want %q: %v", z.records(), want, err)
+	}
+	if err := s.CleanUp(t.Context(), c); err != nil || len(z.records()) > 0 {
+		t.Errorf("%v is left: %v", z.records(), err)
+	}
+	c.Identifier.Value = "shop.example.com"
+	if err := s.Present(t.Context(), c); err == nil {
+		t.Error("a name with a CNAME record of its own got a TXT record")
+	}
+}
+
 func TestRecordsAreMadeWhereACNAMELeads(t *testing.T) {
 	t.Parallel()
 	z := &zone{aliases: map[string]string{"_acme-challenge.own.example.com.": "a.example.com.", "a.example.com.": "B.example.com.", "_acme-challenge.loop.example.com.": "_acme-challenge.loop.example.com."}}
