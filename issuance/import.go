@@ -6,15 +6,15 @@ import (
 )
 
 // PrepareImport returns a message for Merge that stores certificates by name, and the names that it stores. A name
-// keeps a certificate that lasts at least as long. PrepareImport changes nothing itself, so the caller can save the
-// change first. The error is ErrNoRoom if the certificates do not fit.
-func (s *Store) PrepareImport(now time.Time, certificates map[string]Certificate) (change []byte, stored []string, err error) {
+// keeps its certificate unless isBetter prefers the new one. PrepareImport changes nothing itself, so the caller can save
+// the change first. The error is ErrNoRoom if the certificates do not fit.
+func (s *Store) PrepareImport(now time.Time, certificates map[string]Certificate, isBetter func(now time.Time, c, old Certificate) bool) (change []byte, stored []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entries, bytes := s.records.Size()
 	for name, c := range certificates {
-		old, has := s.certificates[name]
-		if has && !c.Until.After(old.Until) {
+		old, has := s.Certificate(name)
+		if has && !isBetter(now, c, old) {
 			continue
 		}
 		value := encode(c)

@@ -48,6 +48,9 @@ if it had to leave out a valid certificate because nothing uses its name.`,
 		for _, path := range found.Staging {
 			printf(cmd.ErrOrStderr(), "skipped %s: it is from a staging CA\n", path)
 		}
+		for _, path := range found.Unchained {
+			printf(cmd.ErrOrStderr(), "warning: %s has no intermediate certificate, so clients may reject it: import the full chain\n", path)
+		}
 		results, err := importCertificates(cmd.Context(), client, found.Certificates)
 		if err != nil {
 			return err

@@ -1,12 +1,14 @@
 package certificates
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/certs/pemfile"
@@ -35,7 +37,7 @@ func (a *Automatic) Import(offered []api.CertificateWithKey) ([]api.ImportedCert
 	for name, c := range byName {
 		c.OnDemand = a.renewalURL(n, name) != ""
 		switch {
-		case !a.isValid(c):
+		case !isValidAt(a.now(), c):
 			results[name] = api.ImportInvalid
 		case !c.OnDemand && !n.wants(name):
 			results[name] = api.ImportUnused
@@ -60,7 +62,7 @@ func (a *Automatic) Import(offered []api.CertificateWithKey) ([]api.ImportedCert
 
 func (a *Automatic) commitImport(certificates map[string]issuance.Certificate) (stored []string, err error) {
 	changed, err := a.file.Commit("import", func() (change []byte, err error) {
-		change, stored, err = a.store.PrepareImport(a.now(), certificates)
+		change, stored, err = a.store.PrepareImport(a.now(), certificates, isBetter)
 		return change, err
 	})
 	if err != nil {
@@ -74,12 +76,34 @@ func (a *Automatic) commitImport(certificates map[string]issuance.Certificate) (
 	return stored, nil
 }
 
-func (a *Automatic) isValid(c issuance.Certificate) bool {
-	now := a.now()
+func isValidAt(now time.Time, c issuance.Certificate) bool {
 	return !now.Before(c.From) && now.Before(c.Until)
 }
 
-// bestByName returns the valid certificate that lasts longest for each name, or else an invalid certificate.
+// isBetter reports whether clients are better served with c than with old.
+func isBetter(now time.Time, c, old issuance.Certificate) bool {
+	switch {
+	case isValidAt(now, c) != isValidAt(now, old):
+		return isValidAt(now, c)
+	case isSelfSigned(c) != isSelfSigned(old):
+		return isSelfSigned(old)
+	case c.Until.Equal(old.Until): // the old chain may lack an intermediate certificate
+		return len(c.Chain) > len(old.Chain)
+	}
+	return c.Until.After(old.Until)
+}
+
+func isSelfSigned(c issuance.Certificate) bool {
+	block, _ := pem.Decode([]byte(c.Chain))
+	if block == nil {
+		return false
+	}
+	leaf, err := x509.ParseCertificate(block.Bytes)
+	return err == nil && bytes.Equal(leaf.RawIssuer, leaf.RawSubject) &&
+		leaf.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
+}
+
+// bestByName returns the best certificate for each name, which may be invalid.
 func (a *Automatic) bestByName(offered []api.CertificateWithKey) (map[string]issuance.Certificate, error) {
 	byName := map[string]issuance.Certificate{}
 	for i, pair := range offered {
@@ -88,10 +112,14 @@ func (a *Automatic) bestByName(offered []api.CertificateWithKey) (map[string]iss
 			return nil, api.NewProblem(http.StatusUnprocessableEntity, "nothing was imported: certificates[%d]: %v", i, err)
 		}
 		for _, name := range names {
-			if other := byName[name]; !a.isValid(other) || (a.isValid(c) && c.Until.After(other.Until)) {
-				c.Renew = usualRenewal(c.Life)
-				byName[name] = c
+			if other, has := byName[name]; has && !isBetter(a.now(), c, other) {
+				continue
 			}
+			c.Renew = usualRenewal(c.Life)
+			if isSelfSigned(c) { // a placeholder, which may last for years
+				c.Renew = c.From
+			}
+			byName[name] = c
 		}
 	}
 	return byName, nil

@@ -249,7 +249,7 @@ func TestImportedCertificatesAreServedAndLaterRenewed(t *testing.T) {
 		ca := startValidatingCA(t, 90*day, nil, "a", "b")
 		a := ca.running["a"]
 		offer := func(left time.Duration, names ...string) api.CertificateWithKey {
-			id := pki.SelfSigned(t, &x509.Certificate{DNSNames: names, NotBefore: time.Now().Add(left - time.Hour), NotAfter: time.Now().Add(left)})
+			id := pki.NewCA(t, "Old CA").Sign(&x509.Certificate{DNSNames: names, NotBefore: time.Now().Add(left - time.Hour), NotAfter: time.Now().Add(left)})
 			return api.CertificateWithKey{Chain: string(id.CertPEM()), Key: string(id.KeyPEM())}
 		}
 		check := func(want []string, offered ...api.CertificateWithKey) {
@@ -275,5 +275,42 @@ func TestImportedCertificatesAreServedAndLaterRenewed(t *testing.T) {
 		time.Sleep(51 * time.Minute)
 		ca.mustGet("b", "good.a.example")
 		ca.mustGet("b", "good.b.example")
+	})
+}
+
+func TestAnImportPrefersWhatClientsTrust(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const name = "good.a.example"
+		ca := startValidatingCA(t, 90*day, nil, "a")
+		a := ca.running["a"]
+		offer := func(id *pki.Identity) api.CertificateWithKey {
+			return api.CertificateWithKey{Chain: string(id.CertPEM()), Key: string(id.KeyPEM())}
+		}
+		template := func(life time.Duration, names ...string) *x509.Certificate {
+			return &x509.Certificate{DNSNames: names, NotBefore: time.Now(), NotAfter: time.Now().Add(life)}
+		}
+		issuer := pki.NewCA(t, "Old CA")
+		placeholder := offer(pki.SelfSigned(t, template(3650*day, name, "good.b.example")))
+		leaf := offer(issuer.Sign(template(day, name)))
+		full := api.CertificateWithKey{Chain: leaf.Chain + string(issuer.CertPEM()), Key: leaf.Key}
+		for i, step := range []struct {
+			offered []api.CertificateWithKey
+			want    api.CertificateWithKey
+		}{
+			{[]api.CertificateWithKey{placeholder, leaf, placeholder}, leaf},
+			{[]api.CertificateWithKey{placeholder}, leaf},
+			{[]api.CertificateWithKey{full}, full},
+			{[]api.CertificateWithKey{leaf}, full},
+		} {
+			_, err := a.Import(step.offered)
+			if got, _ := a.store.Certificate(name); err != nil || got.Chain != step.want.Chain {
+				t.Errorf("import %d leaves the wrong certificate: %v", i+1, err)
+			}
+		}
+		time.Sleep(time.Minute)
+		if got, ok := a.store.Certificate("good.b.example"); !ok || got.Chain == placeholder.Chain {
+			t.Error("the self-signed certificate was not replaced within a minute")
+		}
 	})
 }

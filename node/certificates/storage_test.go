@@ -165,7 +165,7 @@ func TestACrashDuringAnImportKeepsAllOfItOrNothing(t *testing.T) {
 		mustSave(t, file)
 		d.left = crash
 		_, err := file.Commit("import", func() ([]byte, error) {
-			change, _, err := store.PrepareImport(time.Now(), imported)
+			change, _, err := store.PrepareImport(time.Now(), imported, isBetter)
 			return change, err
 		})
 		want := 300
@@ -199,6 +199,35 @@ func TestAKeyRotationEncryptsEveryFileAgain(t *testing.T) {
 		if got, _ := d.open(t, &keys); !bytes.Equal(got.Snapshot(), want.Snapshot()) {
 			t.Errorf("with key %s alone, %d of 300 certificates are left", last, len(got.Certificates()))
 		}
+	}
+}
+
+func TestAStartRewritesTheFilesOnlyIfOneHasAnOldKey(t *testing.T) {
+	t.Parallel()
+	keys := keysOf("a")
+	d, want := diskWithOneFile(300, &keys)
+	_, file := d.open(t, &keys)
+	mustSave(t, file)
+	d.written = 0
+	_, file = d.open(t, &keys)
+	mustSave(t, file)
+	if d.written > 0 {
+		t.Errorf("a start without changes wrote %d bytes", d.written)
+	}
+
+	keys = keysOf("b", "a")
+	d.left = 2
+	if file.Reseal() == nil {
+		t.Fatal("an interrupted rotation reports no error")
+	}
+	d.left = -1
+	_, file = d.open(t, &keys)
+	if err := file.Reseal(); err != nil {
+		t.Fatal(err)
+	}
+	keys = keysOf("b")
+	if got, _ := d.open(t, &keys); !bytes.Equal(got.Snapshot(), want.Snapshot()) {
+		t.Errorf("after a crash during the rotation, %d of 300 certificates have the new key", len(got.Certificates()))
 	}
 }
 

@@ -61,6 +61,9 @@ type Content struct {
 	// Records, if not nil, has the state saved in parts. Restore, Irreplaceable and Digest are then not used.
 	Records Records
 
+	// SameKey reports whether two files are encrypted with the same key. It is needed only for Records.
+	SameKey func(a, b []byte) bool
+
 	// Interval is the shortest time between two writes in the background. Zero means 100 ms.
 	Interval time.Duration
 }

@@ -25,7 +25,7 @@ import (
 // partRecords is the number of records in a full part. With certificates, that is about 250 KB.
 const partRecords = 128
 
-// unknownKey is the value of File.key while the parts are encrypted with different keys.
+// unknownKey is the value of File.key while a part may be encrypted with another key than the primary key.
 const unknownKey = "?"
 
 // Records is a state whose records can be saved separately. It has to report each change with File.Changed.
@@ -135,6 +135,7 @@ func (f *File) listParts() ([]int, error) {
 // openParts restores the state from all parts. A damaged part is set aside, and the other parts still count. The
 // caller holds f.mu.
 func (f *File) openParts() {
+	f.key = f.primaryKey() // until restoreFile finds another key
 	numbers, err := f.listParts()
 	if err != nil {
 		f.node.Dir.SetAside(folderOf(f.content.Name), err)
@@ -152,9 +153,6 @@ func (f *File) openParts() {
 	f.parts.pending, _, err = f.restoreFile(name)
 	if err != nil {
 		f.node.Dir.SetAside(name, err)
-	}
-	if len(f.parts.keys) == 0 && f.parts.pending == nil {
-		f.key = f.primaryKey() // there is nothing to encrypt again
 	}
 }
 
@@ -182,6 +180,9 @@ func (f *File) restoreFile(name string) (snapshot []byte, keys []string, err err
 	keys, err = f.content.Records.RestoreRecords(snapshot)
 	if err != nil {
 		return nil, nil, err
+	}
+	if !f.content.SameKey(file, f.encode(nil)) {
+		f.key = unknownKey
 	}
 	if snapshot == nil {
 		snapshot = []byte{}

@@ -43,6 +43,17 @@ func Open(keys [][]byte, file []byte) ([]byte, error) {
 	return nil, missingKeyError{}
 }
 
+// SameKey reports whether two files are sealed with the same key, or are both not sealed.
+func SameKey(a, b []byte) bool { return bytes.Equal(keyIDOf(a), keyIDOf(b)) }
+
+func keyIDOf(file []byte) []byte {
+	rest, ok := bytes.CutPrefix(file, []byte(header))
+	if !ok {
+		return nil
+	}
+	return rest[:min(len(rest), len(stream.KeyID(nil)))]
+}
+
 // fileCipher returns the cipher for files. It makes a random nonce for each.
 func fileCipher(key []byte) cipher.AEAD {
 	// None of the three fails with keys of 32 bytes.

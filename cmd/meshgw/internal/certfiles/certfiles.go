@@ -2,6 +2,7 @@
 package certfiles
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -24,6 +25,7 @@ const maxFile = 1 << 20 // bytes; a chain has a few KB
 type Found struct {
 	Certificates []api.CertificateWithKey
 	Staging      []string // the files that were skipped because no client trusts their CA
+	Unchained    []string // the files of Certificates that have no certificate of their issuer
 }
 
 // Read reads certificate files, and searches directories for them. keyFile is empty, or has the key of the only
@@ -83,6 +85,9 @@ func (f *Found) add(path string, pair tls.Certificate) error {
 	if strings.Contains(pair.Leaf.Issuer.CommonName, "(STAGING)") {
 		f.Staging = append(f.Staging, path)
 		return nil
+	}
+	if len(pair.Certificate) == 1 && !bytes.Equal(pair.Leaf.RawIssuer, pair.Leaf.RawSubject) {
+		f.Unchained = append(f.Unchained, path)
 	}
 	var chain []byte
 	for _, der := range pair.Certificate {

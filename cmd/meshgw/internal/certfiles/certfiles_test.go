@@ -51,6 +51,21 @@ func TestTheDirectoriesOfCaddyAndCertbotAreRead(t *testing.T) {
 	}
 }
 
+func TestACertificateWithoutItsIssuerIsNoted(t *testing.T) {
+	t.Parallel()
+	ca := pki.NewCA(t, "Test")
+	shop := ca.Sign(&x509.Certificate{DNSNames: []string{"shop.example"}})
+	root := tree(t, map[string][]byte{
+		"alone.crt": append(shop.CertPEM(), shop.KeyPEM()...),
+		"full.crt":  append(shop.CertPEM(), ca.CertPEM()...),
+		"full.key":  shop.KeyPEM(),
+	})
+	found, err := certfiles.Read([]string{root}, "")
+	if err != nil || len(found.Certificates) != 2 || len(found.Unchained) != 1 || filepath.Base(found.Unchained[0]) != "alone.crt" {
+		t.Errorf("got %d certificates, and noted %v: %v", len(found.Certificates), found.Unchained, err)
+	}
+}
+
 func TestEveryUnusableFileIsNamed(t *testing.T) {
 	t.Parallel()
 	shop := pki.ForHosts(t, "shop.example")
