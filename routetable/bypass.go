@@ -67,19 +67,27 @@ func (a *guardAudit) checkOverrides() {
 		}
 	}
 	for b := range a.Bypasses(changedProtected, allRivals) {
-		if b.Host == "" {
+		switch {
+		case b.IsUnanchored:
+			a.warn(warnBypassed, b.Protected, "%s, because its path_regex begins with .* and matches in every directory: "+
+				"remove that .*, or give this route a higher precedence", describeLoss(b))
+		case b.Host == "":
 			a.warn(warnBypassed, b.Protected, "%s, because its path_regex is tried first: "+
 				"give this route a higher precedence, or exclude its paths from the other route", describeLoss(b))
-		} else {
+		default:
 			a.warn(warnBypassed, b.Protected, "%s, because a route with hosts wins over a route without hosts: "+
 				"list the hosts that this route must protect", describeLoss(b))
 		}
 	}
 	for b := range a.Bypasses(keptProtected, changedRivals) {
-		if b.Host == "" {
+		switch {
+		case b.IsUnanchored:
+			a.warn(warnBypassed, b.Open, "%s, because this path_regex begins with .* and matches in every directory: "+
+				"remove that .*, or give the protected route a higher precedence", describeGain(b))
+		case b.Host == "":
 			a.warn(warnBypassed, b.Open, "%s, because this path_regex is tried first: "+
 				"give the protected route a higher precedence, or exclude its paths here", describeGain(b))
-		} else {
+		default:
 			a.warn(warnBypassed, b.Open, "%s, because a route with hosts wins over a route without hosts: "+
 				"add the host to the protected route", describeGain(b))
 		}

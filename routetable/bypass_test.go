@@ -81,6 +81,28 @@ func TestAnOpenRouteThatBypassesAProtectedRouteIsReported(t *testing.T) {
 	}
 }
 
+func TestTheWarningAboutAnUnanchoredPatternNamesAnUnintendedPath(t *testing.T) {
+	t.Parallel()
+	for pattern, want := range map[string]string{
+		`.*(/app)?/api.*`: "such as /x/api, because its path_regex begins with .*",
+		`.*?/api`:         "such as /x/api, because its path_regex begins with .*",
+		`.*\.css`:         "such as /.css, because its path_regex is tried first",
+		`(/app)?/api.*`:   "",
+	} {
+		spec := &routetable.Spec{Routes: []routetable.Route{
+			{Name: "site", Hosts: []string{"a.test"}, Respond: &routetable.Respond{Status: 403}},
+			tabletest.Respond("open", []string{"a.test"}, routetable.Match{PathRegex: pattern}),
+		}}
+		got := ""
+		for _, p := range compile(t, spec).Bypassed(spec, always) {
+			got += p.Message
+		}
+		if !strings.Contains(got, want) || (want == "" && got != "") {
+			t.Errorf("%s: got the warning %q, want %q", pattern, got, want)
+		}
+	}
+}
+
 func TestANotFoundResponseForAWholeHostIsAFallback(t *testing.T) {
 	t.Parallel()
 	for match, isReported := range map[string]bool{

@@ -21,6 +21,10 @@ type Bypass[R any] struct {
 
 	// Path is the path of such a request. It is empty if the search for a path was given up.
 	Path string
+
+	// IsUnanchored says that the open route's pattern would be a deliberate exception without the .* at its beginning.
+	// Path is then a path that the pattern matches only because of that .*.
+	IsUnanchored bool
 }
 
 // Audit looks for ways around the protected routes of an Index. The work that all its calls spend on comparing regular
@@ -62,6 +66,8 @@ type rival[R any] struct {
 	hosts []string
 	start string      // the result of Match.beginning
 	texts []fixedText // of the pattern; nil until they are needed
+
+	anchored *rival[R] // with the pattern after a leading .*; nil until it is needed
 }
 
 // rivalList is sorted by the beginnings of the paths. Rivals with the same beginning are in the order in which they are
@@ -170,8 +176,9 @@ func (a *Audit[R]) bypassByPattern(list rivalList[R], protected *Match[R], host 
 			if (open.Further != nil && open.hasSamePath(protected)) || open.namesPathsOf(protected) {
 				continue
 			}
-			if path, exists := a.sharedPath(host, open.Match, protected); exists {
-				return Bypass[R]{Protected: protected, Open: open.Match, Path: path}, true
+			intended := open.intendedPaths(protected)
+			if path, exists := a.sharedPath(host, open.Match, protected, intended...); exists {
+				return Bypass[R]{Protected: protected, Open: open.Match, Path: path, IsUnanchored: intended != nil}, true
 			}
 		}
 	}

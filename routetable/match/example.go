@@ -15,10 +15,10 @@ func (a *Audit[R]) Example(m *Match[R]) string {
 	return path
 }
 
-// sharedPath returns a path that both matches accept, and that reaches winner on a host. exists is false if there is
-// no such path. If the search is given up, the path is empty and exists is true.
-func (a *Audit[R]) sharedPath(host string, winner, protected *Match[R]) (path string, exists bool) {
-	forbidden := slices.Concat(winner.Further.exclusions(), protected.Further.exclusions())
+// sharedPath returns a path that both matches accept, and that reaches winner on a host. It skips the intended
+// paths. exists is false if there is no such path. If the search is given up, the path is empty and exists is true.
+func (a *Audit[R]) sharedPath(host string, winner, protected *Match[R], intended ...paths) (path string, exists bool) {
+	forbidden := slices.Concat(winner.Further.exclusions(), protected.Further.exclusions(), intended)
 	for range maxInterceptors {
 		path, isCertain := a.find([]paths{winner.paths, protected.paths}, forbidden)
 		if path == "" {

@@ -41,6 +41,25 @@ func (r *rival[R]) namesPathsOf(protected *Match[R]) bool {
 	})
 }
 
+// intendedPaths returns the paths of /api/.* if the pattern of r is .*/api/.*, and the shorter pattern would be a
+// deliberate exception to a protected match. Patterns that come from nginx often begin like this. For other patterns,
+// it returns nil.
+func (r *rival[R]) intendedPaths(protected *Match[R]) []paths {
+	rest, isUnanchored := strings.CutPrefix(r.pattern(), ".*")
+	if !isUnanchored {
+		return nil
+	}
+	if r.anchored == nil {
+		r.anchored = &rival[R]{Match: new(Match[R])}
+		r.anchored.PathRegex(strings.TrimPrefix(rest, "?")) // .*? matches the same paths as .*
+	}
+	isNoPath := func(f fixedText) bool { return !strings.HasPrefix(f.text, "/") }
+	if r.anchored.regex == nil || !r.anchored.namesPathsOf(protected) || slices.ContainsFunc(r.anchored.texts, isNoPath) {
+		return nil
+	}
+	return []paths{r.anchored.paths}
+}
+
 // fixedTexts returns texts such that everything that re matches begins with one of them.
 func fixedTexts(re *syntax.Regexp) (texts []fixedText) {
 	switch re.Op {
