@@ -50,6 +50,7 @@ func TestOnlyOperationsThatRunAModelAreCharged(t *testing.T) {
 		"a free operation":             {path: "/tokenize", request: prompt, response: `{"tokens":[1]}`},
 		"an update of a stored call":   {path: "/v1/chat/completions/chatcmpl-1", request: `{"metadata":{"a":"b"}}`, response: usage},
 		"a cancellation":               {path: "/v1/responses/resp_1/cancel", response: `{"background":true}`},
+		"a stored conversation":        {path: "/v1/conversations", request: `{"items":[]}`, response: `{"id":"conv_1"}`},
 		"a free path with a usage":     {path: "/tokenize", request: prompt, response: usage, want: 5000},
 		"a free path with events":      {path: "/tokenize", request: prompt, response: textEvent, want: 101},
 		"a cancellation with a prompt": {path: "/v1/messages/cancel", request: `{"messages":[]}`, response: usage, want: 5000},
@@ -68,13 +69,16 @@ func TestAReservationFollowsTheModelAndTheAllowedOutput(t *testing.T) {
 		path, body string
 		want       int
 	}{
-		"a small model":       {body: padded(100, `"model":"small-1","max_tokens":4`), want: 30},
-		"a model in the path": {path: "/v1beta/models/small-1:generateContent", body: padded(100, `"generationConfig":{"maxOutputTokens":4}`), want: 30},
-		"no model":            {body: padded(100, `"max_tokens":4`), want: 360},
-		"an unlisted model":   {body: padded(100, `"model":"new","max_tokens":4`), want: 360},
-		"two models":          {body: padded(100, `"model":"small-1","model":"small-2","max_tokens":4`), want: 360},
-		"no bound":            {body: padded(100, `"model":"small-1"`), want: 1275},
-		"a prompt of 5 MB":    {body: padded(1_250_000, `"model":"small-1","max_tokens":4`), want: 312_505},
+		"a small model":               {body: padded(100, `"model":"small-1","max_tokens":4`), want: 30},
+		"a model in the path":         {path: "/v1beta/models/small-1:generateContent", body: padded(100, `"generationConfig":{"maxOutputTokens":4}`), want: 30},
+		"no model":                    {body: padded(100, `"max_tokens":4`), want: 360},
+		"an unlisted model":           {body: padded(100, `"model":"new","max_tokens":4`), want: 360},
+		"two models":                  {body: padded(100, `"model":"small-1","model":"small-2","max_tokens":4`), want: 360},
+		"no bound":                    {body: padded(100, `"model":"small-1"`), want: 1275},
+		"a stored conversation":       {path: "/v1/conversations", body: `{"items":[{"content":"Hi"}],"metadata":{}}`, want: 1},
+		"a conversation with a model": {path: "/v1/conversations", body: padded(100, `"model":"small-1","completion_args":{"max_tokens":4}`), want: 30},
+		"a continued conversation":    {path: "/v1/conversations/conv_1", body: `{"inputs":"one"}`, want: 15_012},
+		"a prompt of 5 MB":            {body: padded(1_250_000, `"model":"small-1","max_tokens":4`), want: 312_505},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := start(t, budget, "limits: [budget]", respondWith(usage))

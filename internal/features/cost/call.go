@@ -46,7 +46,7 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 		pieces = proxy.RequireBody(x, longestRequest)
 	case hasParameters && slices.ContainsFunc(applicable, usesParameters):
 		pieces = proxy.PeekBody(x, longestRequest)
-	case x.Length == message.Chunked || x.Length > llmusage.FileSize || c.operation == llmusage.Update:
+	case x.Length == message.Chunked || x.Length > llmusage.FileSize || c.operation.DependsOnBody():
 		pieces = proxy.PeekBody(x, longestPrompt)
 	}
 	var scanned int64
@@ -56,8 +56,8 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 		scanned += int64(len(piece))
 	}
 	c.model = c.request.Model(path)
-	if c.operation == llmusage.Update && (c.request.MayHaveWork() || scanned < x.Length) {
-		c.operation = llmusage.Paid // a server that ignores the end of the path would run the model
+	if c.operation.DependsOnBody() && (c.request.MayHaveWork() || scanned < x.Length) {
+		c.operation = llmusage.Paid // a server may also ignore the end of the path and run the model
 	}
 	isReadable := c.request.IsObject() && scanned < longestRequest
 	if isRequired && c.operation == llmusage.Completion && !isReadable && x.Result.Problem == nil {
@@ -89,7 +89,7 @@ func upstreamPath(proxy filter.Proxy, x *exchange.Exchange) string {
 	return string(x.Rule.RewritePath(nil, x.Path, x.MatchedPrefix))
 }
 
-func (c *call) isFree() bool { return c.operation == llmusage.Free || c.operation == llmusage.Update }
+func (c *call) isFree() bool { return c.operation == llmusage.Free || c.operation.DependsOnBody() }
 
 // output returns the tokens that a limit expects of an output that it has not seen. isBounded says that the output
 // cannot be longer.

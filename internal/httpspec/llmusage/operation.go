@@ -10,10 +10,11 @@ type Operation uint8
 
 // The kinds of operations.
 const (
-	Paid       Operation = iota // any operation that is not listed
-	Completion                  // a paid operation whose stream reports its usage only with stream_options.include_usage
-	Free                        // runs no model, or is free of charge
-	Update                      // changes or cancels an earlier call, and repeats the usage of that call
+	Paid         Operation = iota // any operation that is not listed
+	Completion                    // a paid operation whose stream reports its usage only with stream_options.include_usage
+	Free                          // runs no model, or is free of charge
+	Update                        // changes or cancels an earlier call, and repeats the usage of that call
+	Conversation                  // only stores data at OpenAI, but runs a model at Mistral, so the body decides
 )
 
 // The patterns match the end of a path, because providers and proxies put different prefixes before it.
@@ -23,17 +24,21 @@ var (
 		`count_tokens`, `input_tokens`, `[^/]+:(countTokens|computeTokens)`, `tokenize`, `detokenize`, `apply-template`, `completions/render`,
 		// Storing files and conversations. Their tokens are reported by the calls that use them.
 		`files(:register)?`, `uploads(/upload_[\w-]+/(parts|complete))?`, `vector_stores(/vs_[\w-]+(/file_batches|/search|/files/[\w-]+)?)?`,
-		`conversations(/conv_[\w-]+(/items)?)?`, `assistants(/asst_[\w-]+)?`, `threads(/thread_[\w-]+(/messages(/msg_[\w-]+)?)?)?`,
+		`conversations/conv_[\w-]+/items`, `assistants(/asst_[\w-]+)?`, `threads(/thread_[\w-]+(/messages(/msg_[\w-]+)?)?)?`,
 		`containers`, `skills(/skill_[\w-]+(/versions)?)?`, `fileSearchStores`,
 		`moderations`,
 		// Managing vLLM, llama.cpp and Ollama.
 		`ping`, `(un)?load_lora_adapter`, `lora-adapters`, `props`, `slots/\d+`, `models/(un)?load`, `api/(show|pull|push|create|copy|blobs/[^/]+)`,
 	))
-	updatePath = regexp.MustCompile(pathEnding(`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`))
+	updatePath       = regexp.MustCompile(pathEnding(`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`))
+	conversationPath = regexp.MustCompile(pathEnding(`conversations(/conv_[\w-]+)?`))
 
 	// modelInPath finds the model of Gemini, the deployment of Azure, or the model of Bedrock.
 	modelInPath = regexp.MustCompile(`/models/([^/]+):\w+$|/(?:deployments|model)/([^/]+)/`)
 )
+
+// DependsOnBody reports whether the operation is free only if its request has no work for a model.
+func (o Operation) DependsOnBody() bool { return o == Update || o == Conversation }
 
 func pathEnding(endings ...string) string {
 	return `/(` + strings.Join(endings, "|") + `)/?$`
@@ -48,6 +53,8 @@ func OperationAt(path string) Operation {
 		return Free
 	case updatePath.MatchString(path):
 		return Update
+	case conversationPath.MatchString(path):
+		return Conversation
 	}
 	return Paid
 }

@@ -119,7 +119,8 @@ func (r *report) set(k key, count int64, in object) {
 		count = min(r.counts[k]+count, MaxCount)
 	}
 	r.counts[k] = count
-	if in != earlyUsageObject && in != detailsObject && k != countedInput {
+	isPart := k == cachedPart || k == writtenPart // is no usage by itself, and may be the only count that has a known name
+	if in != earlyUsageObject && !isPart && k != countedInput {
 		r.reported = r.events
 	}
 }

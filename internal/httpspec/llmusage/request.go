@@ -36,7 +36,7 @@ type parameters struct {
 	maxTokens int64 // zero if the request sets no bound
 	choices   int64 // how many outputs each prompt gets, or zero for one
 	prompts   int64 // in a list of prompts
-	hasWork   bool  // there is a key other than metadata
+	hasWork   bool  // there is a key other than metadata and the items of a conversation
 
 	isStream     bool
 	wantsUsage   bool
@@ -107,7 +107,7 @@ func (r *Request) Output() (tokens int64, isBounded bool) {
 	return int64(min(float64(each)*float64(max(1, r.choices))*float64(max(1, r.prompts)), MaxCount)), r.maxTokens > 0
 }
 
-// MayHaveWork reports whether the scanned bytes are more than an empty body or an object with only metadata.
+// MayHaveWork reports whether the scanned bytes are more than an empty body or an object with only data to store.
 func (r *Request) MayHaveWork() bool { return r.hasWork || r.isInvalid || r.depth > 0 }
 
 // IsObject reports whether the scanned bytes are one complete JSON object.
@@ -254,7 +254,7 @@ func (r *Request) setKey(key string) {
 		}
 		return
 	}
-	r.hasWork = r.hasWork || key != "metadata"
+	r.hasWork = r.hasWork || (key != "metadata" && key != "items")
 	if strings.EqualFold(key, "model") { // servers that are written in Go ignore the case
 		r.models++
 	}
@@ -279,9 +279,9 @@ func (r *Request) setValue(end int64) {
 
 func (r *Request) setNestedValue(end int64) {
 	switch r.keys[0] {
-	case "generationConfig", "generation_config", "options", "inferenceConfig":
+	case "generationConfig", "generation_config", "options", "inferenceConfig", "completion_args":
 		switch r.keys[1] {
-		case "maxOutputTokens", "max_output_tokens", "num_predict", "maxTokens":
+		case "maxOutputTokens", "max_output_tokens", "num_predict", "maxTokens", "max_tokens":
 			r.raise(&r.maxTokens)
 		case "candidateCount", "candidate_count":
 			r.raise(&r.choices)

@@ -75,7 +75,10 @@ func cacheSamples() map[string]sample {
 		"a cached interaction":       {body: `{"usage":{"total_input_tokens":9,"total_cached_tokens":4,"total_output_tokens":2}}`, want: cached(reported(9, 2), 4, 0)},
 		"DeepSeek":                   {body: `{"usage":{"prompt_tokens":9,"prompt_cache_hit_tokens":4,"completion_tokens":2}}`, want: cached(reported(9, 2), 4, 0)},
 		"more cached than the input": {body: `{"usage":{"prompt_tokens":9,"cached_tokens":40,"cache_creation_input_tokens":5}}`, want: cached(reported(9, 0), 9, 0)},
-		"Cohere's embeddings":        {body: `{"texts":["a"],"meta":{"billed_units":{"input_tokens":7}}}`, want: reported(7, 0)},
+		"only a cached count is known": {
+			body: `{"message":{"content":[{"text":"one two three four five"}]},"usage":{"billed_units":{"output_tokens":6},"cached_tokens":4}}`, want: estimated(estimatedInput, 5),
+		},
+		"Cohere's embeddings": {body: `{"texts":["a"],"meta":{"billed_units":{"input_tokens":7}}}`, want: reported(7, 0)},
 
 		"llama.cpp":                   {body: llama, want: cached(reported(9, 20), 6, 0)},
 		"llama.cpp with two prompts":  {body: "[" + llama + "," + llama + "]", want: cached(reported(18, 40), 12, 0)},
