@@ -130,7 +130,7 @@ func (h *h3Conn) hasTrustedCA(now time.Time) bool {
 	return isStillTrusted(h.port.TLS, h.conn.TLS(), now)
 }
 
-// leave waits for a client that may still be reading only while the node accepts other clients. That wait rests on
+// leave waits for a client that may still be receiving only while the node accepts other clients. That wait rests on
 // an estimate, which does not justify making the other clients wait too.
 func (h *h3Conn) leave(now time.Time, _ bool) (closed, busy bool) {
 	progress := h.conn.Leave(now)

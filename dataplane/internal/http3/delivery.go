@@ -9,6 +9,8 @@ const (
 	readAtOnce  = 64 << 10               // bytes of a response that a client is assumed to read as they arrive
 	minReadRate = 16 << 10               // bytes per second at which it is assumed to read the rest
 
+	maxChatter = 512 // bytes of pings and acknowledgements that a connection sends while it has no data to send
+
 	pingTimeout = 2 * time.Second // for the answer that precedes the reset of a response
 	pingPoll    = 10 * time.Millisecond
 	probeEvery  = 100 * time.Millisecond // an answer to a probe is valid for this long
@@ -19,6 +21,17 @@ type delivery struct {
 	readBy   time.Time // when a slow client will have read them
 	size     int64     // of the last response; zero if there was none
 	received uint64    // the number of packets from the client before the last response ended
+
+	check      arrivalCheck
+	hasArrived bool // the client has received them, but may not have read them
+}
+
+// arrivalCheck is a ping that finds out whether the client has received everything. QUIC sends data again until it is
+// acknowledged, so none is missing if the client answers and the connection then stays quiet.
+type arrivalCheck struct {
+	isAcknowledged func() bool // nil before the first ping
+	sent           uint64      // bytes that the connection had sent before the ping
+	answeredAt     time.Time   // zero until the client answers
 }
 
 // responseEnds records that the end of a response with the given size is about to be sent.
@@ -31,9 +44,34 @@ func (c *Conn) responseEnds(size int64) {
 	c.delivery = delivery{readBy: now.Add(min(left, closeAfter)), size: size, received: stats.PacketsReceived}
 }
 
-// isDeliveringLocked reports whether the client may still be receiving or reading a complete response.
+// checkArrivalLocked takes the next step of the arrivalCheck.
+func (c *Conn) checkArrivalLocked(now time.Time) {
+	d := &c.delivery
+	if d.hasArrived || len(c.streams) > 0 || !now.Before(d.readBy) {
+		return
+	}
+	stats := c.quic.ConnectionStats()
+	switch check := &d.check; {
+	case check.isAcknowledged == nil, stats.BytesSent-check.sent > maxChatter:
+		*check = arrivalCheck{isAcknowledged: c.pingLocked(), sent: stats.BytesSent}
+	case !check.answeredAt.IsZero():
+		d.hasArrived = now.Sub(check.answeredAt) >= settleTime+4*stats.SmoothedRTT
+	case check.isAcknowledged():
+		check.answeredAt = now
+	}
+}
+
+// isDeliveringLocked reports whether the client may still be receiving a complete response.
 func (c *Conn) isDeliveringLocked(now time.Time) bool {
+	if c.delivery.hasArrived {
+		return false
+	}
 	return now.Before(c.delivery.readBy) || (c.unacknowledgedLocked() > 0 && !c.isIdleLocked(now, closeAfter))
+}
+
+// mayBeReadingLocked reports whether closing the connection could discard a response that the client has received.
+func (c *Conn) mayBeReadingLocked(now time.Time) bool {
+	return now.Before(c.delivery.readBy) || !c.isIdleLocked(now, closeQuiet)
 }
 
 // Unacknowledged returns 0 if the client has sent a packet since the last complete response. Otherwise it returns the
@@ -77,9 +115,13 @@ func (c *Conn) Probe() (hasAnswered func() bool) {
 
 // ping sends a frame that the client ignores, but must acknowledge. The result reports whether a packet has arrived since.
 func (c *Conn) ping() (isAcknowledged func() bool) {
-	before := c.quic.ConnectionStats().PacketsReceived
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.pingLocked()
+}
+
+func (c *Conn) pingLocked() (isAcknowledged func() bool) {
+	before := c.quic.ConnectionStats().PacketsReceived
 	_ = c.control.TryWriteAll(appendFrame(nil, frameReserved)) // a client that accepts no data counts as silent
 	return func() bool { return c.quic.ConnectionStats().PacketsReceived != before }
 }

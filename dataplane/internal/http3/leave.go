@@ -25,8 +25,8 @@ type Progress int
 // The results of Leave, in the order in which a connection passes them.
 const (
 	Serving    Progress = iota // requests are in progress or may still arrive, or a response has only just been sent
-	Delivering                 // the client may not have read all responses yet
-	Delivered                  // the client can be assumed to have everything
+	Delivering                 // the client may not have received all responses yet
+	Delivered                  // the client has everything, but may still be reading it
 	Closed
 )
 
@@ -63,6 +63,7 @@ func (c *Conn) leave(now time.Time) Progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.goAwayLocked(now)
+	c.checkArrivalLocked(now)
 	isDelivering := c.isDeliveringLocked(now)
 	switch {
 	case len(c.streams) == 0 && c.quic.Context().Err() != nil:
@@ -71,7 +72,7 @@ func (c *Conn) leave(now time.Time) Progress {
 		return Serving
 	case isDelivering:
 		return Delivering
-	case !c.isIdleLocked(now, closeQuiet):
+	case c.mayBeReadingLocked(now):
 		return Delivered
 	}
 	return Closed
@@ -82,7 +83,7 @@ func (c *Conn) leave(now time.Time) Progress {
 func (c *Conn) Abandon() {
 	now := time.Now()
 	c.mu.Lock()
-	mayBeReading := len(c.streams) == 0 && c.delivery.size > 0 && (c.isDeliveringLocked(now) || !c.isIdleLocked(now, closeQuiet))
+	mayBeReading := len(c.streams) == 0 && c.delivery.size > 0 && (c.isDeliveringLocked(now) || c.mayBeReadingLocked(now))
 	c.mu.Unlock()
 	if !mayBeReading {
 		c.close(noError)

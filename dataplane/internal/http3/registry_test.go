@@ -21,7 +21,17 @@ import (
 // mortalSocket sends nothing once it is dead, like the socket of a killed process.
 type mortalSocket struct {
 	net.PacketConn
-	isDead atomic.Bool
+	isDead    atomic.Bool
+	dropsData atomic.Bool // large packets do not arrive
+}
+
+func (s *mortalSocket) ReadFrom(p []byte) (int, net.Addr, error) {
+	for {
+		n, from, err := s.PacketConn.ReadFrom(p)
+		if err != nil || n < 500 || !s.dropsData.Load() {
+			return n, from, err
+		}
+	}
 }
 
 func (s *mortalSocket) WriteTo(p []byte, to net.Addr) (int, error) {
@@ -214,6 +224,46 @@ func TestAStopLogsTheResponsesThatHaveNotArrived(t *testing.T) {
 			g.Stop()
 			if got := log.String(); !strings.Contains(got, test.want) {
 				t.Errorf("the log lacks %s:\n%s", test.want, got)
+			}
+		})
+	}
+}
+
+// Browsers keep their connection open after GOAWAY, as the client of this test does.
+func TestAStopWaitsOnlyUntilADownloadHasArrived(t *testing.T) {
+	t.Parallel()
+	const size, tail = 1 << 20, 2000
+	for name, loss := range map[string]time.Duration{"nothing is lost": 0, "the last packets are lost": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			release := make(chan struct{})
+			g := start(t, proxytest.Config{
+				Plane: dataplane.Config{DrainFinish: time.Minute},
+				Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					w.Write(make([]byte, size))
+					w.(http.Flusher).Flush()
+					select {
+					case <-release:
+						w.Write(make([]byte, tail))
+					case <-r.Context().Done():
+					}
+				}),
+			})
+			conn, socket := g.connectMortal(nil)
+			stream := begin(t, conn, head("GET", "shop.test"))
+			stream.Close()
+			_, err := io.CopyN(io.Discard, stream, size)
+			check(t, err)
+			socket.dropsData.Store(loss > 0)
+			close(release)
+			defer time.AfterFunc(loss, func() { socket.dropsData.Store(false) }).Stop()
+			began := time.Now()
+			g.Stop()
+			if took := time.Since(began); took > 25*time.Second {
+				t.Errorf("the stop took %v, as if the client did not answer", took)
+			}
+			if n, err := io.Copy(io.Discard, stream); n < tail || err != nil {
+				t.Errorf("got %d of the last %d bytes, and the error %v", n, tail, err)
 			}
 		})
 	}
