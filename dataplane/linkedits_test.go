@@ -3,11 +3,14 @@ package dataplane_test
 import (
 	"bufio"
 	"net"
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/link"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -40,6 +43,49 @@ func TestAForwardedRequestReachesOnlyTheEndpointsForWhichItWasAdmitted(t *testin
 			}
 		})
 	}
+}
+
+// A node before version 0.6.0 names only the upstream, and not its endpoints.
+func TestATCPConnectionFromAnOlderGatewayReachesNoHTTPUpstream(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		web := n.startRecorder(okay)
+		us := n.startLinked("us-1", "us", inUS(web.addr))
+		c, err := n.dial(t.Context(), "tcp", us.link)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		header := link.Header{Hop: 1, Node: []byte("eu-1"), Region: []byte("eu"), Upstream: []byte("up"), Route: []byte("db"), Attempt: 1, TCP: true}
+		head := "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: " + link.TCPUpgrade + "\r\nx-meshgw-link: "
+		_, _ = c.Write(append(header.Append([]byte(head)), "\r\n\r\n"...))
+		status, err := bufio.NewReader(c).ReadString('\n')
+		if !strings.HasPrefix(status, "HTTP/1.1 503") || len(web.seen()) > 0 {
+			t.Errorf("got %q and the error %v, and the endpoint saw %q", status, err, web.seen())
+		}
+	})
+}
+
+func TestAReplacedHTTP2EndpointStillServesForwardedRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		start := func(name string) *routetable.Spec {
+			spec := n.startHTTP2Upstream(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(name)) })
+			spec.Upstreams[0].Endpoints[0].Region = "us"
+			return spec
+		}
+		before := start("before")
+		eu, us := n.startLinked("eu-1", "eu", before), n.startLinked("us-1", "us", before)
+		eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
+		us.publish(t, start("after"))
+		for range 10 {
+			if status, body := eu.get(t, "/"); status != 200 || body != "before" {
+				t.Fatalf("got %d %s, want the response of the previous endpoint", status, body)
+			}
+		}
+	})
 }
 
 func TestAForwardedRequestWaitsForTheEditThatItsSenderHas(t *testing.T) {

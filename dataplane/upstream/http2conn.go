@@ -17,6 +17,8 @@ type HTTP2Conn struct {
 	expires time.Time
 	opened  time.Time
 	used    atomic.Int64 // end of the latest exchange, in ns since opened
+
+	isSingleUse bool // a retired pool has opened it for one exchange
 }
 
 // reserve reserves an exchange, and reports whether the endpoint allows another one.
@@ -40,7 +42,12 @@ func (c *HTTP2Conn) Extended() bool { return c.conn.Extended() }
 func (c *HTTP2Conn) CancelReserve() { c.conn.Unreserve() }
 
 // Release is called when the exchange has ended.
-func (c *HTTP2Conn) Release() { c.used.Store(int64(time.Since(c.opened))) }
+func (c *HTTP2Conn) Release() {
+	c.used.Store(int64(time.Since(c.opened)))
+	if c.isSingleUse {
+		c.conn.Leave()
+	}
+}
 
 // StopReuse prevents new exchanges on this connection: the endpoint did not respond in
 // time and has sent nothing since, so it may be unreachable. Exchanges in progress go

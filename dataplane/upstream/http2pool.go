@@ -135,14 +135,18 @@ func (o *opening) discard() {
 func (p *HTTP2Pool) add(o *opening) {
 	c, err := p.Dial(context.Background()) // has a timeout of its own
 	p.mu.Lock()
-	if err == nil {
+	switch {
+	case err != nil:
+	case p.retired.Load(): // Sweep would take the connection away before its exchange has begun
+		c.isSingleUse = true
+	default:
 		open := append(slices.Clone(*p.open.Load()), c)
 		p.open.Store(&open)
 	}
 	o.conn, o.err, p.opening = c, err, nil
 	p.mu.Unlock()
 	close(o.done)
-	if err == nil && (c.conn.Err() != nil || p.retired.Load()) {
+	if err == nil && c.conn.Err() != nil {
 		p.Sweep(time.Now()) // an earlier Sweep did not see this connection
 	}
 }
@@ -229,7 +233,8 @@ func (p *HTTP2Pool) Sweep(now time.Time) {
 	}
 }
 
-// Retire closes idle connections, and the others as soon as they are idle.
+// Retire closes idle connections, and the others as soon as they are idle. Each later exchange gets a connection of
+// its own.
 func (p *HTTP2Pool) Retire() {
 	p.retired.Store(true)
 	p.Sweep(time.Now())

@@ -141,6 +141,26 @@ func TestAConnectionOutlivesItsRetirementForItsExchanges(t *testing.T) {
 	poll.Until(t, "it is closed", func() bool { return peer.gone.Load() == 1 && registry.count() == 0 })
 }
 
+func TestARetiredPoolOpensAConnectionForEachExchange(t *testing.T) {
+	peer := &silentPeer{}
+	registry, conns := peer.conns(t)
+	conns.Retire()
+	for range 20 {
+		c, _, err := conns.Reserve(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		conns.Sweep(time.Now())
+		s, err := c.Open(block(), true, false, ours.Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Close(ours.Cancel)
+		c.Release()
+	}
+	poll.Until(t, "all connections are closed", func() bool { return peer.gone.Load() == 20 && registry.count() == 0 })
+}
+
 // An exchange that gives up waiting for a connection leaves it to others.
 func TestAConnectionThatNobodyWaitsForServesTheNext(t *testing.T) {
 	peer := &silentPeer{}
