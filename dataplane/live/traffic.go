@@ -52,6 +52,7 @@ const (
 	rateWindow     = time.Second
 	queueDrainTime = 2 * time.Second // the capacity offered to others is reduced so that a queue drains within this time
 	steadyRate     = 20              // requests/s; below it, a single slow request would make the service seem full
+	idleRate       = 500             // requests/s that an idle service is assumed to take, however few slots it has
 	maxMissRatio   = 1.04            // requests arrive at random, so up to 4 % find no free slot even if there is capacity
 )
 
@@ -111,14 +112,26 @@ func (t *Traffic) latestRates() TrafficRates {
 func (u *Upstream) Load(rate, cpu float64) failover.Load {
 	r, plan := u.Shared.Traffic.latestRates(), u.RegionPlan.Load()
 	local := r.demand()*plan.Share(0) + r.forwardedServed
-	mean := time.Duration(0)
-	if local >= steadyRate {
-		mean = time.Duration(r.inflight / local * float64(time.Second)) // Little's law
-	}
+	mean := slotTime(plan.MaxConcurrent, r.inflight, local)
 	return failover.Load{
 		Upstream: u.Name, Foreign: r.served(), Demand: r.demand(), Wanted: plan.Split.Wanted,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
+}
+
+// slotTime estimates how long a request holds one of the slots, from the average number in use and the rate of
+// requests. Without enough traffic to measure, a few slots are assumed to be fast. Too many requests then only wait in the
+// queue until the next report, whereas too low an estimate would reject requests for an idle service.
+func slotTime(slots int, used, rate float64) time.Duration {
+	const longest = 0.1 // seconds
+	seconds := 0.0
+	if rate > 0 {
+		seconds = used / rate // Little's law
+	}
+	if rate < steadyRate || seconds < time.Microsecond.Seconds() {
+		seconds = min(longest, max(seconds, float64(slots)/idleRate))
+	}
+	return time.Duration(seconds * float64(time.Second))
 }
 
 // maxConcurrent returns how many concurrent requests the usable endpoints of this region

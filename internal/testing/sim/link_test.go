@@ -18,6 +18,7 @@ func TestSettingsForNearbyEndpointsDoNotFailForwardedRequests(t *testing.T) {
 	}{
 		"max_connections with a steady load": {routetable.Upstream{MaxConnections: 4}, 22 * time.Millisecond},
 		"max_connections with a burst":       {routetable.Upstream{MaxConnections: 4, Timeouts: &routetable.Timeouts{Response: short}}, 0},
+		"max_connections of one":             {routetable.Upstream{MaxConnections: 1}, 37 * time.Millisecond},
 		"max_pending":                        {routetable.Upstream{MaxConnections: 4, MaxPending: new(0)}, 30 * time.Millisecond},
 		"timeouts.connect":                   {routetable.Upstream{Timeouts: &routetable.Timeouts{Connect: short}}, 30 * time.Millisecond},
 		"timeouts.response":                  {routetable.Upstream{Timeouts: &routetable.Timeouts{Response: short}}, 30 * time.Millisecond},
