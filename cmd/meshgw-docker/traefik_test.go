@@ -144,6 +144,11 @@ func TestMiddlewaresBehaveAsInTraefikOrCloseTheirRouter(t *testing.T) {
 	h.up("moved-1", site("moved", "old,home,docs", middleware+"old.redirectregex.regex=^https?://([^/]+)/old/([0-9]+)/(.*)", middleware+"old.redirectregex.replacement=https://$1/new/$3?id=$2",
 		middleware+`home.redirectregex.regex=^https?://moved\.test/?$`, middleware+"home.redirectregex.replacement=/admin/",
 		middleware+"docs.redirectregex.regex=^http://moved.test(/docs.*)", middleware+"docs.redirectregex.replacement=https://docs.test${1}")...)
+	h.up("blog-1", site("blog", "hide,panel,alias,preflight",
+		middleware+"hide.redirectregex.regex=^http://(.*)wp-login(.*)$", middleware+"hide.redirectregex.replacement=http://blog.test/",
+		middleware+"panel.redirectregex.regex=(?i)^http://(.*)-panel/users", middleware+"panel.redirectregex.replacement=http://blog.test/",
+		middleware+`alias.redirectregex.regex=^http://(.+\.old\.test)/(.*)`, middleware+"alias.redirectregex.replacement=http://blog.test/$2",
+		middleware+"preflight.headers.accessControlAllowMethods=GET,PUT", middleware+"preflight.headers.accessControlMaxAge=100")...)
 	h.up("upload-1", site("upload", "again,small", middleware+"again.retry.attempts=4", middleware+"small.buffering.maxRequestBodyBytes=10")...)
 	h.up("shared-1", site("shared", "", "traefik.http.services.shared.loadbalancer.passhostheader=true")...)
 	h.up("private-1", site("private", "users", "traefik.http.services.private.loadbalancer.passhostheader=true")...)
@@ -158,6 +163,10 @@ func TestMiddlewaresBehaveAsInTraefikOrCloseTheirRouter(t *testing.T) {
 	for _, test := range []struct{ url, send, want, header, value string }{
 		{url: "http://proxied.test/a", want: "307", header: "Location", value: "https://proxied.test/a"},
 		{url: "http://proxied.test/", send: viaProxy, want: "proxied-1"},
+		{url: "http://proxied.test/", send: "X-Forwarded-Proto: wss", want: "proxied-1"},
+		{url: "http://blog.test/", want: "blog-1"},
+		{url: "http://blog.test/wp-login.php", want: "503"},
+		{url: "http://blog.test/admin-Panel/users/1", want: "503"},
 		{url: "http://half.test/", send: viaProxy, want: "404"},
 		{url: "http://guess.test/", want: "503"},
 		{url: "http://forged.test/", want: "503"},
@@ -221,6 +230,7 @@ func TestAForgedProtocolDoesNotBypassAGuardOutsideTheContainer(t *testing.T) {
 		}
 	}
 	h.awaitLog("open-1", "any client can reach it")
+	h.awaitLog("login-1", "the container proxy-1 has one")
 }
 
 func TestARouterDoesNotBorrowTheServiceOfAHostWithOtherRouters(t *testing.T) {

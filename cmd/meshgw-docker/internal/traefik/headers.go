@@ -33,7 +33,7 @@ func (c *chain) headers(d definition, o options) error {
 	maps.Copy(c.request, request)
 	maps.Copy(response, c.response) // a response passes the middlewares in reverse order, so the earlier one wins
 	c.response = response
-	c.cors(o)
+	c.cors(d, o)
 
 	host := o.take("sslhost")
 	status := map[bool]int{false: 301, true: 307}[o.takeBool("ssltemporaryredirect")]
@@ -75,11 +75,15 @@ func (c *chain) securityHeaders(o options) options {
 	return headers
 }
 
-// cors takes the options for cross-origin requests. Without origins they stay, and count as unsupported.
-func (c *chain) cors(o options) {
+// cors takes the options for cross-origin requests. Without origins, it ignores the options for preflight requests, and
+// the others count as unsupported.
+func (c *chain) cors(d definition, o options) {
 	o.take("addvaryheader") // the gateway always adds it
 	origins := o.takeList("accesscontrolalloworiginlist")
 	if len(origins) == 0 {
+		if o.take("accesscontrolallowmethods")+o.take("accesscontrolallowheaders")+o.take("accesscontrolmaxage") != "" {
+			c.remark(d, "the CORS options are ignored because they allow no origin, so the container responds to preflight requests")
+		}
 		return
 	}
 	c.route.CORS = &routetable.CORS{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -104,6 +105,32 @@ func isSimple(expression *regexp.Regexp) bool {
 		}
 	}
 	return expression.NumSubexp() <= 7
+}
+
+// cutAtWildcard returns the expressions before and after the first .* or .+ of a valid expression, without their groups.
+// It reports whether there is such a wildcard with something other than an anchor after it.
+func cutAtWildcard(pattern string) (before, after string, ok bool) {
+	parsed, _ := syntax.Parse(pattern, syntax.Perl)
+	parts := sequenceOf(parsed)
+	i := slices.IndexFunc(parts, func(part *syntax.Regexp) bool {
+		return (part.Op == syntax.OpStar || part.Op == syntax.OpPlus) && part.Sub[0].Op == syntax.OpAnyCharNotNL
+	})
+	if i < 0 || i == len(parts)-1 || parts[i+1].Op == syntax.OpEndText {
+		return "", "", false
+	}
+	join := func(parts []*syntax.Regexp) string { return (&syntax.Regexp{Op: syntax.OpConcat, Sub: parts}).String() }
+	return join(parts[:i]), join(parts[i+1:]), true
+}
+
+// sequenceOf returns the parts of an expression that follow each other, including the parts inside its groups.
+func sequenceOf(expression *syntax.Regexp) (parts []*syntax.Regexp) {
+	if expression.Op != syntax.OpConcat && expression.Op != syntax.OpCapture {
+		return []*syntax.Regexp{expression}
+	}
+	for _, sub := range expression.Sub {
+		parts = append(parts, sequenceOf(sub)...)
+	}
+	return parts
 }
 
 // reachesEnd reports whether each match of an expression extends to the end of the text.

@@ -20,10 +20,8 @@ func (t *translator) addProxiedRoutes(all []*router) {
 	var copies []*router // of all their routers, because one router can guard a part of another router's requests
 	isCopied := map[*container]bool{}
 	for _, r := range all {
-		if r == own[r.owner][0] && needsCopies(own[r.owner], all) {
-			isCopied[r.owner] = true
-			t.plan.Remark(r.owner.Container, r.label, "the container redirects to HTTPS and has no router for it, so it is served as if behind a load balancer "+
-				"that ends TLS: any client can reach it on https with X-Forwarded-Proto: https")
+		if r == own[r.owner][0] {
+			isCopied[r.owner] = t.needsCopies(own[r.owner], all)
 		}
 		if isCopied[r.owner] {
 			copies = append(copies, r.proxied())
@@ -44,23 +42,31 @@ func (t *translator) addProxiedRoutes(all []*router) {
 }
 
 // needsCopies reports whether a container's routers redirect to HTTPS, and nothing else is meant to get these requests.
-// The routers of stopped containers count too, because a login proxy may have the router for HTTPS.
-func needsCopies(own, all []*router) bool {
+// The routers of stopped containers count too, because a login proxy may have the router for HTTPS. Either result gets a note.
+func (t *translator) needsCopies(own, all []*router) bool {
 	c := own[0].owner
 	isNeeded := slices.ContainsFunc(own, func(r *router) bool { return r.upgradesScheme })
 	isPlain := !slices.ContainsFunc(own, func(r *router) bool { return !slices.Equal(r.listeners, []string{"http"}) })
 	if !isNeeded || !isPlain || c.hasTCPRouters || len(own) < len(c.routers) {
 		return false
 	}
-	return !slices.ContainsFunc(all, func(other *router) bool {
-		return slices.Contains(other.listeners, "https") && slices.ContainsFunc(own, other.competesWith)
-	})
+	const cause = "the container redirects to HTTPS and has no router for it"
+	for _, other := range all {
+		if slices.Contains(other.listeners, "https") && slices.ContainsFunc(own, other.competesWith) {
+			t.plan.Remark(c.Container, own[0].label, cause+", but the container %s has one: "+
+				"to serve this container behind a load balancer that ends TLS, add websecure to its entrypoints", other.owner.Name)
+			return false
+		}
+	}
+	t.plan.Remark(c.Container, own[0].label, cause+", so it is served as if behind a load balancer that ends TLS: "+
+		"any client can reach it on https with X-Forwarded-Proto: https")
+	return true
 }
 
 // proxied returns a copy of a plain router for the listener https. The copies keep their order, but their precedence is
 // negative, so that the user's own routes win.
 func (r *router) proxied() *router {
-	isSecure := routetable.NameValue{Name: "x-forwarded-proto", ValueRegex: "(?i).*https.*"}
+	isSecure := routetable.NameValue{Name: "x-forwarded-proto", ValueRegex: "(?i).*(?:https|wss).*"} // the node accepts both
 	proxied := *r
 	proxied.isProxied = true
 	proxied.listeners = []string{"https"}

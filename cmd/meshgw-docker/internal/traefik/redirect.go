@@ -70,6 +70,9 @@ func (c *chain) redirectRegex(d definition, o options) error {
 	if ignoresPath.MatchString(strings.ReplaceAll(pattern, "[^/]", ".")) { // one sample shows its effect on every path
 		const sample = "/a/b?c=d"
 		target := expression.ReplaceAllString(origin+sample, replacement)
+		if !expression.MatchString(origin + sample) {
+			return c.closePathMatches(d, pattern, origin)
+		}
 		if target == origin+sample {
 			return nil
 		}
@@ -80,10 +83,32 @@ func (c *chain) redirectRegex(d definition, o options) error {
 	}
 	c.remark(d, "the redirect looks only at the beginning of a request's path, and not at its query")
 	s, err := substituteURL(expression, replacement, origin)
-	if s == nil {
+	switch {
+	case err != nil:
 		return err
+	case s == nil:
+		return c.closePathMatches(d, pattern, origin)
 	}
 	return c.addDetour(s, status)
+}
+
+// closePathMatches handles an expression that does not match the host, but whose wildcard can extend into the path, as in
+// https://(.*)admin(.*). Such a redirect may hide these paths, so they respond with 503.
+func (c *chain) closePathMatches(d definition, pattern, origin string) error {
+	before, after, ok := cutAtWildcard(pattern)
+	if !ok || !regexp.MustCompile(before).MatchString(origin) {
+		return nil
+	}
+	regex := ".*" + after + ".*"
+	match, err := c.alternative.path.within(regex)
+	if err != nil {
+		return err
+	}
+	c.remark(d, "if the text after the expression's wildcard is in the path instead of the host, the request gets 503 instead of the redirect")
+	closed := c.finish(branch{match: match})
+	c.detours = append(c.detours, plan.StandIn(&closed))
+	c.redirected = append(c.redirected, routetable.Paths{PathRegex: regex})
+	return nil
 }
 
 func redirectTo(to *url.URL, status int) *routetable.Redirect {
