@@ -22,7 +22,7 @@ func conditions() map[string]verb {
 		"serves": {3, "serves PATH STATUS NODE...", "each answers so", (*scenarioRun).serves},
 		"out":    {3, "out ENDPOINT... at NODE...", "none of the nodes that are not frozen uses them", (*scenarioRun).isOut},
 		"usable": {3, "usable ENDPOINT... at NODE...", "all of the nodes do", (*scenarioRun).isUsable},
-		"metric": {4, "metric NODE NAME{LABELS} OP N", "the sum of what begins so; OP is <=, >= or ==", (*scenarioRun).metric},
+		"metric": {4, "metric NODE NAME{LABELS} OP N [LABEL...]", "the sum of what begins so, without the samples that have a LABEL; OP is <=, >= or ==", (*scenarioRun).metric},
 		"log":    {2, "log NODE TEXT", "a line of its log has it", (*scenarioRun).logged},
 		"ended":  {2, "ended NODE CODE", "the process, with that exit code", (*scenarioRun).hasEnded},
 		"knows":  {3, "knows NODE OTHER TEXT", "what it tells of the other has it", (*scenarioRun).knows},
@@ -175,7 +175,7 @@ func (w *scenarioRun) endpointsAre(usable bool, words []string) error {
 
 func (w *scenarioRun) metric(words []string) error {
 	return w.each(words[:1], func(m *machine) error {
-		sum, err := w.sample(m, words[1])
+		sum, err := w.sample(m, words[1], words[4:])
 		if err != nil {
 			return err
 		}
@@ -183,15 +183,16 @@ func (w *scenarioRun) metric(words []string) error {
 	})
 }
 
-// sample adds up the samples of a node whose line begins with prefix.
-func (w *scenarioRun) sample(m *machine, prefix string) (sum float64, err error) {
+// sample adds up the samples of a node whose line begins with prefix and has none of the skipped labels.
+func (w *scenarioRun) sample(m *machine, prefix string, skipped []string) (sum float64, err error) {
 	samples, err := get(w.ctx, "http://"+m.IP+":"+adminPort+"/metrics", adminToken)
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(samples.body) {
 		line = strings.TrimSpace(line)
-		if !strings.HasPrefix(line, prefix) {
+		isSkipped := slices.ContainsFunc(skipped, func(label string) bool { return strings.Contains(line, label) })
+		if !strings.HasPrefix(line, prefix) || isSkipped {
 			continue
 		}
 		n, err := strconv.ParseFloat(line[strings.LastIndexByte(line, ' ')+1:], 64)
