@@ -65,11 +65,10 @@ func newAuthority(settings config.ACME, userAgent string, solvers map[string]acm
 
 // client returns a client for one order, and what tells how long the authority wants it to wait.
 func (a *authority) client() (*acmez.Client, *retryAfter) {
-	return a.clientThrough(a.transport)
+	return a.clientThrough(newValidations(a.transport))
 }
 
-func (a *authority) clientThrough(transport http.RoundTripper) (*acmez.Client, *retryAfter) {
-	transport = &validations{RoundTripper: &boundedAnswers{RoundTripper: transport}, requested: map[string]time.Time{}}
+func (a *authority) clientThrough(transport *validations) (*acmez.Client, *retryAfter) {
 	waits := &retryAfter{RoundTripper: transport, began: time.Now()}
 	return &acmez.Client{
 		Client: &acme.Client{
@@ -90,7 +89,8 @@ func (a *authority) order(ctx context.Context, key, name string, previous *x509.
 func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solver, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
 	line := &contact{RoundTripper: a.transport}
 	ctx, finish := line.watch(ctx)
-	client, waits := a.clientThrough(line)
+	results := newValidations(line)
+	client, waits := a.clientThrough(results)
 	client.ChallengeSolvers = solvers
 	defer func() {
 		retry = waits.time()
@@ -133,7 +133,7 @@ func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solv
 	chains, err := obtain(ctx, client, order)
 	if err != nil {
 		a.forgetAccount(err)
-		return c, retry, err
+		return c, retry, results.cause(err, name)
 	}
 	if len(chains) == 0 {
 		return c, retry, errors.New("the CA sent no certificate")

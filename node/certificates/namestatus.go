@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 const notSelected = "neither a route nor --tls gets a certificate for this name"
@@ -25,6 +27,8 @@ func (a *Automatic) NameStatus(name string) (api.CertificateStatus, error) {
 	case n.wants(name) || d.HasCertificate() || !d.Order.Requested.IsZero():
 	case isOnDemand:
 		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q has no certificate and no request: there was no handshake for it, or the application has refused it", name)
+	case !isAddress(name) && !canonical.IsHost(strings.TrimPrefix(name, "*.")):
+		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q is not a host name: leave out the scheme and the port, and write an international name in Punycode (xn--)", name)
 	default:
 		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q: %s", name, notSelected)
 	}

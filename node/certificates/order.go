@@ -80,8 +80,11 @@ func (a *Automatic) obtain(ctx context.Context, o order) (issuance.Certificate, 
 		return c, failure
 	}
 	c, second, _ := a.attempt(ctx, o, !o.lane.byDNS)
-	if second == nil || second.Limit != issuance.NoLimit {
+	if second == nil || second.Limit == issuance.AccountLimit || second.Limit == issuance.DomainLimit {
 		return c, second
+	}
+	if second.Retry.After(failure.Retry) { // the first failure may have used up the name's limit
+		failure.Retry = second.Retry
 	}
 	failure.Problem = oneLine(failure.Problem + "; the other kind of challenge has failed too: " + second.Problem)
 	return c, failure

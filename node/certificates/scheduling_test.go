@@ -220,6 +220,11 @@ func TestARetryNeedsNoHandshakeAndNoWait(t *testing.T) {
 		if _, err := b.NameStatus(name); err == nil {
 			t.Error("an unknown name has a status")
 		}
+		for _, text := range []string{"bücher.example", "https://shop.example/", "shop.example:443"} {
+			if _, err := b.RetryName(t.Context(), text); err == nil || !strings.Contains(err.Error(), "not a host name") {
+				t.Errorf("%s: got %v", text, err)
+			}
+		}
 		ca.handshake("a", name)
 		ca.handshake("a", name)
 		got, err := b.NameStatus("Invalid.example.")
@@ -311,6 +316,38 @@ func TestAnImportPrefersWhatClientsTrust(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got, ok := a.store.Certificate("good.b.example"); !ok || got.Chain == placeholder.Chain {
 			t.Error("the self-signed certificate was not replaced within a minute")
+		}
+	})
+}
+
+func TestTheLimitOnFailedValidationsHidesNeitherTheCauseNorTheBackoff(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const onDemand, listed = "invalid.customer.example", "invalid.own.example"
+		ca := startValidatingCA(t, 90*day, withDNS, "a")
+		ca.limitsFailures.Store(true)
+		a := ca.running["a"]
+		a.SetRoutes([]*routetable.Rule{
+			{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}},
+			{Spec: &routetable.Route{Hosts: []string{listed}}},
+		})
+		for range 3 {
+			if _, err := a.RetryName(t.Context(), onDemand); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		time.Sleep(20 * time.Minute)
+		for _, name := range []string{onDemand, listed} {
+			if got, err := a.NameStatus(name); err != nil || !strings.Contains(got.Problem, "NXDOMAIN") {
+				t.Errorf("got %+v, %v, want the cause of the failure", got, err)
+			}
+		}
+		time.Sleep(6 * time.Hour)
+		for name, want := range map[string]int{onDemand: 5, listed: 12} {
+			if got := len(ca.challengesOf(name)); got > want {
+				t.Errorf("%s has had %d validations, want at most %d", name, got, want)
+			}
 		}
 	})
 }

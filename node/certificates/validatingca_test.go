@@ -42,15 +42,20 @@ type validatingCA struct {
 	lines    sync.Map // by node
 	isClosed atomic.Bool
 
-	ordersMu sync.Mutex // guards orders
+	// limitsFailures allows five orders for a name, and one more every twelve minutes. Let's Encrypt does that to
+	// names whose validations fail.
+	limitsFailures atomic.Bool
+
+	ordersMu sync.Mutex // guards the fields below
 	orders   []*validation
+	refilled map[string]time.Time // when the limit of each name has its full capacity again
 }
 
 type validation struct{ name, challenge string }
 
 func startValidatingCA(t *testing.T, lifetime time.Duration, prepare func(*Automatic), members ...string) *validatingCA {
 	t.Helper()
-	ca := &validatingCA{hosting: startHosting(t, lifetime)}
+	ca := &validatingCA{hosting: startHosting(t, lifetime), refilled: map[string]time.Time{}}
 	asks := ca.prepare
 	ca.prepare = func(a *Automatic) {
 		asks(a)
@@ -148,11 +153,28 @@ func (ca *validatingCA) newOrder(r *http.Request) (*http.Response, error) {
 	time.Sleep(300 * time.Millisecond)
 	ca.ordersMu.Lock()
 	defer ca.ordersMu.Unlock()
+	if refusal := ca.limit(order.Identifiers[0].Value); refusal != nil {
+		return refusal, nil
+	}
 	order.Status = acme.StatusPending
 	order.Finalize = authorityURL + "/finalize"
 	order.Authorizations = []string{fmt.Sprint(authorityURL, "/authz/", len(ca.orders))}
 	ca.orders = append(ca.orders, &validation{name: order.Identifiers[0].Value})
 	return jsonResponse(http.StatusCreated, "application/json", order), nil
+}
+
+// limit counts an order for name, or returns the response that refuses it. The caller holds ca.ordersMu.
+func (ca *validatingCA) limit(name string) *http.Response {
+	const refill = 12 * time.Minute
+	backlog := max(time.Until(ca.refilled[name]), 0)
+	if !ca.limitsFailures.Load() || backlog <= 4*refill {
+		ca.refilled[name] = time.Now().Add(backlog + refill)
+		return nil
+	}
+	problem := acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: fmt.Sprintf("too many failed authorizations (5) for %q", name)}
+	response := jsonResponse(http.StatusTooManyRequests, "application/problem+json", problem)
+	response.Header.Set("Retry-After", strconv.Itoa(int((backlog-4*refill).Seconds())+1))
+	return response
 }
 
 func (ca *validatingCA) outcome(v validation) string {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/meshgw/meshgw/issuance"
 )
 
 // How long the error of a challenge is ignored after the request for its validation.
@@ -24,8 +26,13 @@ const (
 type validations struct {
 	http.RoundTripper
 
-	mu        sync.Mutex           // guards requested
+	mu        sync.Mutex           // guards the fields below
 	requested map[string]time.Time // when each URL was last requested
+	failure   error                // why the most recent validation has failed; nil if it has not
+}
+
+func newValidations(transport http.RoundTripper) *validations {
+	return &validations{RoundTripper: &boundedAnswers{RoundTripper: transport}, requested: map[string]time.Time{}}
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -41,6 +48,7 @@ func (v *validations) RoundTrip(request *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(original)
 	if err == nil {
 		body = v.invalidateFailed(body)
+		v.noteResult(body)
 	}
 	response.Body = struct {
 		io.Reader
@@ -74,6 +82,37 @@ func (v *validations) invalidateFailed(body []byte) []byte {
 		}
 	}
 	return body
+}
+
+// noteResult remembers the result of the validation if body is an authorization that has one.
+func (v *validations) noteResult(body []byte) {
+	var authorization acme.Authorization
+	if json.Unmarshal(body, &authorization) != nil {
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, c := range authorization.Challenges {
+		switch {
+		case authorization.Status == acme.StatusValid:
+			v.failure = nil
+		case authorization.Status == acme.StatusInvalid && c.Error != nil:
+			problem := *c.Error
+			problem.Resource = authorization
+			v.failure = problem
+		}
+	}
+}
+
+// cause returns the failed validation in place of err if the CA's limit for name has kept acmez from trying the next
+// challenge. Otherwise the name would not count as failed, and would use up that limit each time it refills.
+func (v *validations) cause(err error, name string) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.failure != nil && describe(err, name, time.Time{}).Limit == issuance.NameLimit {
+		return v.failure
+	}
+	return err
 }
 
 func hasMediaType(response *http.Response, want string) bool {
