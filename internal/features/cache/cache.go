@@ -95,7 +95,7 @@ func (c *cache) build(rule *routetable.Rule) (filter.Filter, error) {
 	switch {
 	case rule.Spec.Cache != nil:
 		return newRoute(c, rule), nil
-	case c.routes.Load().rules[rule.Name] != nil:
+	case c.routes.Load().rules[rule.Name] != nil && len(rule.Targets) > 0:
 		return uncachedRoute{c}, nil
 	}
 	return nil, nil

@@ -41,3 +41,35 @@ func TestATrialComparesOnlyTheLatenciesOfURLsThatNeitherTableHasStored(t *testin
 		})
 	}
 }
+
+func TestATrialComparesTheLatenciesOfRequestsThatCannotUseTheStoredResponse(t *testing.T) {
+	const keys = `"cache": {"ignore_cookies": ["_ga"]}`
+	for header, isCompared := range map[string]bool{
+		"Authorization: Bearer abc": true,
+		"Cookie: session=abc":       true,
+		"Cookie: _ga=abc":           false,
+	} {
+		t.Run(header, func(t *testing.T) {
+			g := start(t, `"upstream": "a", `+keys, func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Vary", "Cookie")
+				w.Header().Set("Cache-Control", "max-age=3000")
+				if r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != "" {
+					w.Header().Set("Cache-Control", "private")
+				}
+			})
+			g.send("GET", "/")
+			next, counter := g.compile(`"routes": [{"name": "shop", "upstream": "b", `+keys+`}]`), new(trial.Counter)
+			g.feature.Prepare(g.Table, next)
+			g.Server.PublishWithTrial(g.Table, &dataplane.Trial{
+				Ref: "trial", Table: next, Key: trial.ByRequest, Split: new(trial.Trial).Split(2500), Counter: counter,
+			})
+			for range 100 {
+				g.send("GET", "/", header)
+			}
+			counts := counter.Counts()
+			if (counts.Candidate().Typical > 0) != isCompared || (counts.Current().Typical > 0) != isCompared {
+				t.Errorf("the tables have %+v and %+v, want latencies: %t", counts.Candidate(), counts.Current(), isCompared)
+			}
+		})
+	}
+}
