@@ -137,7 +137,7 @@ func (u *Upstream) idleCapacity(region string) float64 {
 			slots += u.MaxConnections
 		}
 	}
-	return failover.Headroom(0, 0, slots, 0, slotTime(slots, 0, 0))
+	return failover.Headroom(0, 0, slots, 0, slotTime(slots, 0, 0, 0))
 }
 
 // outdated reports whether the address or protocol of a remote gateway has changed.

@@ -52,6 +52,7 @@ const (
 	rateWindow     = time.Second
 	queueDrainTime = 2 * time.Second // the capacity offered to others is reduced so that a queue drains within this time
 	steadyRate     = 20              // requests/s; below it, a single slow request would make the service seem full
+	recentQueue    = 0.1             // waiting requests on average; a queue falls below it a few seconds after it has drained
 	idleRate       = 500             // requests/s that an idle service is assumed to take, however few slots it has
 	maxMissRatio   = 1.04            // requests arrive at random, so up to 4 % find no free slot even if there is capacity
 )
@@ -112,23 +113,27 @@ func (t *Traffic) latestRates() TrafficRates {
 func (u *Upstream) Load(rate, cpu float64) failover.Load {
 	r, plan := u.Shared.Traffic.latestRates(), u.RegionPlan.Load()
 	local := r.demand()*plan.Share(0) + r.forwardedServed
-	mean := slotTime(plan.MaxConcurrent, r.inflight, local)
+	mean := slotTime(plan.MaxConcurrent, r.inflight, local, r.pending)
 	return failover.Load{
 		Upstream: u.Name, Foreign: r.served(), Demand: r.demand(), Wanted: plan.Split.Wanted,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
 }
 
-// slotTime estimates how long a request holds one of the slots, from the average number in use and the rate of
-// requests. Without enough traffic to measure, a few slots are assumed to be fast. Too many requests then only wait in the
-// queue until the next report, whereas too low an estimate would reject requests for an idle service.
-func slotTime(slots int, used, rate float64) time.Duration {
+// slotTime estimates how long a request holds one of the slots, from the average number in use, the rate of requests
+// and the average number that wait. A low rate is enough to measure by if requests have just waited, because it is then
+// all that the service can take.
+//
+// Without enough traffic to measure, a few slots are assumed to be fast. Too many requests then only wait in the queue
+// until the next report, whereas too low an estimate would reject requests for an idle service.
+func slotTime(slots int, used, rate, pending float64) time.Duration {
 	const longest = 0.1 // seconds
 	seconds := 0.0
 	if rate > 0 {
 		seconds = used / rate // Little's law
 	}
-	if rate < steadyRate || seconds < time.Microsecond.Seconds() {
+	isMeasured := rate >= steadyRate || pending >= recentQueue
+	if !isMeasured || seconds < time.Microsecond.Seconds() {
 		seconds = min(longest, max(seconds, float64(slots)/idleRate))
 	}
 	return time.Duration(seconds * float64(time.Second))
