@@ -161,6 +161,28 @@ func TestPurgesAndWritesRemoveEverySpellingOfAURL(t *testing.T) {
 	}
 }
 
+func TestAPurgeRemovesTheResponseToARequestThatWasHandedOver(t *testing.T) {
+	g := start(t, plain, with(oneMinute))
+	g.publish(`"routes": [{"name": "rest", "upstream": "a"},
+		{"name": "shop", "upstream": "a", "cache": {}, "match": [{"path_prefix": "/search"}], "allow": {"cidrs": ["127.0.0.0/8"]}}]`)
+	const link = "/search;q=shoes/page;n=2?lang=de"
+	g.expect("fwd=miss", "/search/other")
+	g.expect("fwd=miss", link)
+	for _, ask := range []api.PurgeRequest{
+		{URLs: []string{link}},
+		{URLs: []string{"/search/page?lang=de"}},
+		{Prefixes: []string{"/search;q=shoes/page;n="}},
+	} {
+		g.expect("hit", link)
+		ask.Route = "shop"
+		result, err := g.Admin("cache", "POST /purge", ask)
+		must(t, err)
+		equal(t, fmt.Sprintf("warnings about %+v", ask), strings.Join(result.(api.Purge).Warnings, "\n"), "")
+		g.expect("fwd=miss", link)
+	}
+	g.expect("hit", "/search/other")
+}
+
 func TestAPurgeThatCanNeverMatchGetsAWarning(t *testing.T) {
 	g := start(t, website+`, "hosts": ["*.shop.test"], "match": [{"path_prefix": "/api"}, {"path": "/a@b"}, {"path_regex": "/v[0-9]/.*"}]`, with(oneMinute))
 	for _, c := range []struct{ url, prefix, want string }{

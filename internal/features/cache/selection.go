@@ -57,7 +57,7 @@ func newSelection(all []*purge, rules rulesByName) selection {
 
 func (s *selectors) add(p *purge, ignoredQueries []patterns) {
 	s.everything = s.everything || len(p.URLs)+len(p.Prefixes)+len(p.Tags) == 0
-	for _, text := range p.URLs {
+	for _, text := range withBarePaths(p.URLs...) {
 		host, path, query := parseSelector(text)
 		s.urls[newURL(host, path, query)] = true
 		for _, ignored := range ignoredQueries {
@@ -65,7 +65,7 @@ func (s *selectors) add(p *purge, ignoredQueries []patterns) {
 			s.urls[newURL(host, path, kept)] = true
 		}
 	}
-	for _, text := range p.Prefixes {
+	for _, text := range withBarePaths(p.Prefixes...) {
 		host, path, query := parseSelector(text)
 		u := newURL(host, path, query)
 		if len(query) == 0 && strings.HasSuffix(text, "?") {

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -29,6 +30,23 @@ func parseSelector(text string) (host, path, query []byte) {
 	text, queryText, _ := strings.Cut(text, "?")
 	slash := max(0, strings.IndexByte(text, '/'))
 	return []byte(text[:slash]), []byte(text[slash:]), []byte(queryText)
+}
+
+// pathParameter finds the parameters of a segment in a result of selectorPath.
+var pathParameter = regexp.MustCompile(`(?:;|%3B)[^/]*`)
+
+// withBarePaths adds the form without path parameters for each URL or prefix that has some. The response to
+// /search;q=shoes has the URL /search if the request was handed over to the route of that path.
+func withBarePaths(selectors ...string) (all []string) {
+	for _, text := range selectors {
+		all = append(all, text)
+		host, path, _ := parseSelector(text)
+		if pathParameter.Match(path) {
+			bare := selectorPath(pathParameter.ReplaceAll(path, nil))
+			all = append(all, string(host)+string(bare)+text[len(host)+len(path):])
+		}
+	}
+	return all
 }
 
 // selectorPath returns the path for a purge from a valid canonical.Target.Sent. Unlike the canonical path, it keeps an

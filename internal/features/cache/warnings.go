@@ -33,7 +33,11 @@ func warningsOf(p *purge, rules []*routetable.Rule) (warnings []string) {
 func whyNoMatch(route *routetable.Route, selector string, isPrefix bool) string {
 	host, path, query := parseSelector(selector)
 	servesHost := func(pattern string) bool { return match.HostMatches(pattern, string(host)) }
-	servesPath := func(m routetable.Match) bool { return mayServe(&m, path, isPrefix && len(query) == 0) }
+	servesPath := func(m routetable.Match) bool {
+		return slices.ContainsFunc(withBarePaths(string(path)), func(form string) bool {
+			return mayServe(&m, []byte(form), isPrefix && len(query) == 0)
+		})
+	}
 	_, hasIgnored := withoutParameters(query, route.Cache.IgnoreQuery)
 	switch {
 	case len(host) > 0 && !slices.ContainsFunc(match.Hosts(route.Hosts), servesHost):
