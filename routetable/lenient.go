@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 // slashInParameter finds a path parameter that ends earlier for a server that decodes slashes first.
@@ -21,9 +23,12 @@ func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver 
 	if len(rule.Targets) == 0 {
 		return nil, false
 	}
-	withoutBreak, hasBreak := bytes.CutSuffix(r.Path, []byte("%0A"))
+	hasBreak := bytes.HasSuffix(r.Path, []byte("%0A"))
 	bare := *r
-	bare.Path = withoutParameters(withoutBreak)
+	bare.Path = r.barePath()
+	if hasBreak {
+		bare.Path = bytes.TrimSuffix(bare.Path, []byte("%0A"))
+	}
 	hit, ok := t.Match(&bare)
 	other := hit.Rule
 	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
@@ -65,7 +70,17 @@ func namesSemicolon(m Match) bool {
 	return strings.Contains(text, ";") || strings.Contains(strings.ToUpper(text), "%3B")
 }
 
-// withoutParameters returns a canonical path without the parameters of its segments.
+// barePath returns the canonical path of r without the parameters of its segments.
+func (r *Request) barePath() []byte {
+	if r.SentPath != nil {
+		if path, err := canonical.AppendPath(nil, withoutParameters(r.SentPath)); err == nil {
+			return path
+		}
+	}
+	return withoutParameters(r.Path)
+}
+
+// withoutParameters returns a path without the parameters of its segments.
 func withoutParameters(path []byte) []byte {
 	segments := bytes.Split(path, []byte("/"))
 	for i := range segments {

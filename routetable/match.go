@@ -16,6 +16,10 @@ type Request struct {
 	Host     []byte // canonical: lower case, without port
 	Path     []byte // canonical, without query
 	Fields   Fields // used only if a route matches on headers, query parameters, cookies or the client's address
+
+	// SentPath is the path as the upstream gets it. ProtectedPath needs it, because an escaped semicolon does not begin a
+	// parameter. If it is nil, every semicolon in Path begins a parameter.
+	SentPath []byte
 }
 
 // Fields gives access to headers and query parameters. Returned values are valid only

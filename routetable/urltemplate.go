@@ -183,7 +183,11 @@ func (r *Rule) filledPath(from *Origin) []byte {
 
 // group returns what a group of the rule's path_regex has matched in a path.
 func (r *Rule) group(path []byte, n int) []byte {
-	if groups := r.groupsOf(path); n < len(groups) {
+	groups := r.groupsOf(path)
+	if groups == nil {
+		groups = r.groupsOf(withoutParameters(path)) // the request was handed over; see ProtectedPath
+	}
+	if n < len(groups) {
 		return groups[n]
 	}
 	return nil

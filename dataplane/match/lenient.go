@@ -13,6 +13,7 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 	if bytes.IndexByte(x.UpstreamPath, ';') < 0 && !bytes.HasSuffix(x.Path, []byte("%0A")) || x.Preflight {
 		return true
 	}
+	x.Scratch.Match.SentPath = x.UpstreamPath
 	switch path, canHandOver := x.Table.Compiled.ProtectedPath(&x.Scratch.Match, x.Rule.Rule); {
 	case path == nil:
 		return true

@@ -156,7 +156,7 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 	if err != nil {
 		return nil, bad(err)
 	}
-	request.Path = target.Path
+	request.Path, request.SentPath = target.Path, target.Sent
 	return request, nil
 }
 
