@@ -31,6 +31,8 @@ func TestCheckTranslatesLabels(t *testing.T) {
 		"second action":     {labels: []string{shopHosts, "meshgw.route={files: {dir: /etc}}"}, want: []string{"status: 503"}, fails: true},
 		"direct":            {labels: []string{shopHosts, "meshgw.upstream={failover: {via: direct}}"}, want: []string{"meshgw.upstream: failover.via"}, fails: true},
 		"not a mapping":     {labels: []string{shopHosts, "meshgw.route=[a]"}, want: []string{"must be a YAML mapping"}, fails: true},
+		"two documents":     {labels: []string{shopHosts, "meshgw.route=max_body: 1GiB\n---\nallow: {cidrs: [192.0.2.0/24]}"}, want: []string{"several YAML documents", "status: 503"}, fails: true},
+		"one document":      {labels: []string{shopHosts, "meshgw.route=---\nmax_body: 1GiB\n", "meshgw.upstream=# no keys"}, want: []string{`max_body: "1GiB"`}},
 		"unknown label":     {labels: []string{shopHosts, "meshgw.routes={}"}, want: []string{`did you mean "meshgw.route"`, "status: 503"}, fails: true},
 		"port":              {labels: []string{shopHosts, "meshgw.port=http"}, want: []string{`meshgw.port: "http" is not a port`}, fails: true},
 		"host":              {labels: []string{"meshgw.hosts=https://shop.test"}, want: []string{"is not a host name", "routes: 0"}, fails: true},

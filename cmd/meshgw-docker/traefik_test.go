@@ -13,7 +13,9 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/meshgw/meshgw/internal/testing/dockertest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
 const (
@@ -247,5 +249,62 @@ func TestARouterDoesNotBorrowTheServiceOfAHostWithOtherRouters(t *testing.T) {
 	for _, h := range []*host{a, b} {
 		h.await("http://guarded.test/", "401")
 		h.await("http://open.test/", "db-a")
+	}
+}
+
+func TestARouterDoesNotBypassTheOtherLabelsOfItsContainer(t *testing.T) {
+	t.Parallel()
+	h := startTraefikHost(t, "a", nil)
+	guard := "meshgw.route={allow: {cidrs: [192.0.2.0/24]}}"
+	h.up("route-1", site("route", "", guard)...)
+	h.up("typo-1", site("typo", "", "meshgw.host=typo.test")...)
+	h.up("named-1", site("named", "", "meshgw.service=other")...)
+	h.up("hide-1", enable, router+"all.rule=Host(`hide.test`)", router+"all.entrypoints=web,websecure",
+		router+"admin.rule=Host(`hide.test`) && PathPrefix(`/admin`)", router+"admin.middlewares=gone", middleware+"gone.replacepath.path=/gone",
+		router+"debug.rule=Host(`hide.test`) && PathPrefix(`/debug`)", router+"debug.middlewares=away",
+		middleware+"away.replacepathregex.regex=^/debug(.*)", middleware+"away.replacepathregex.replacement=/gone")
+	h.follow("--traefik")
+	h.await("http://named.test/", "named-1")
+	for _, url := range []string{"http://route.test/", "http://typo.test/"} {
+		if got, _ := h.get(url); got != "503" {
+			t.Errorf("%s: got %s, want 503", url, got)
+		}
+	}
+	h.awaitLog("route-1", "meshgw.route", "respond with 503")
+	for _, url := range []string{"https://hide.test/admin", "https://hide.test/debug"} {
+		if got, header := h.get(url); header.Get("X-Uri") != "/gone" {
+			t.Errorf("%s: got %s for the path %q, want the path /gone", url, got, header.Get("X-Uri"))
+		}
+	}
+}
+
+func TestARefusedListOfUsersDoesNotLeaveThePreviousUsersInForce(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, "a", nil)
+	const url = "http://wiki.test/"
+	up := func(name, users string) *dockertest.Container {
+		return h.up(name, site("wiki", "users", middleware+"users.basicauth.users="+users)...)
+	}
+	logIn := func(user string) string {
+		got, _ := h.get(url, "Authorization: Basic "+base64.StdEncoding.EncodeToString([]byte(user+":secret")))
+		return got
+	}
+	old := up("wiki-1", userLine(t, "ann"))
+	h.follow("--traefik")
+	poll.Until(t, "ann can log in", func() bool { return logIn("ann") == "wiki-1" })
+
+	old.Stop()
+	broken := up("wiki-2", "bob:$2y$05$truncated")
+	h.awaitLog("wiki-2", "the mesh refuses")
+	h.await(url, "503")
+	if got := logIn("ann"); got != "503" {
+		t.Errorf("the removed user got %s, want 503", got)
+	}
+
+	broken.Stop()
+	up("wiki-3", userLine(t, "bob"))
+	poll.Until(t, "bob can log in", func() bool { return logIn("bob") == "wiki-3" })
+	if got := logIn("ann"); got != "401" {
+		t.Errorf("the removed user got %s, want 401", got)
 	}
 }

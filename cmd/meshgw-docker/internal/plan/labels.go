@@ -3,6 +3,7 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ const (
 	labelNetwork  = Prefix + "network"
 	labelService  = Prefix + "service"
 )
+
+var knownLabels = map[string]struct{}{LabelHosts: {}, labelPort: {}, labelRoute: {}, labelUpstream: {}, labelNetwork: {}, labelService: {}}
 
 // addLabels adds the route, the upstream and the sets of a service.
 func (p *Plan) addLabels(s *Service, cache *Cache) {
@@ -93,16 +96,23 @@ func (p *Plan) readLabels(c *engine.Container, name string, cache *Cache) (d dec
 }
 
 func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {
-	known := map[string]struct{}{LabelHosts: {}, labelPort: {}, labelRoute: {}, labelUpstream: {}, labelNetwork: {}, labelService: {}}
 	isValid = true
 	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
-		if _, ok := known[label]; !ok && strings.HasPrefix(strings.ToLower(label), Prefix) {
-			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, known))
+		if isUnknown(label) {
+			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels))
 			isValid = false
 		}
 	}
 	return isValid
 }
+
+func isUnknown(label string) bool {
+	_, isKnown := knownLabels[label]
+	return !isKnown && strings.HasPrefix(strings.ToLower(label), Prefix)
+}
+
+// MayGuard reports whether a label of this program may be meant to protect its container.
+func MayGuard(label string) bool { return label == labelRoute || isUnknown(label) }
 
 // hosts returns the valid names in the label meshgw.hosts.
 func (p *Plan) hosts(c *engine.Container) (hosts []string) {
@@ -201,14 +211,17 @@ func salvage(label, name string, hosts []string) routetable.Route {
 
 // parseKeys returns the keys and values of the YAML mapping in a label, in turn.
 func parseKeys(label string, reserved ...string) ([]*yaml.Node, error) {
-	var document yaml.Node
-	if err := yaml.Unmarshal([]byte(label), &document); err != nil {
+	documents, err := parseDocuments(label)
+	if err != nil {
 		return nil, fmt.Errorf("the label is not valid YAML: %w", textfile.SyntaxError([]byte(label), err))
 	}
-	if len(document.Content) == 0 {
+	if len(documents) == 0 {
 		return nil, nil
 	}
-	mapping := document.Content[0]
+	if len(documents) > 1 {
+		return nil, errors.New("the label has several YAML documents: remove the line ---")
+	}
+	mapping := documents[0]
 	if mapping.Kind != yaml.MappingNode {
 		return nil, errors.New("the label must be a YAML mapping, such as {key: value}")
 	}
@@ -218,6 +231,20 @@ func parseKeys(label string, reserved ...string) ([]*yaml.Node, error) {
 		}
 	}
 	return mapping.Content, nil
+}
+
+// parseDocuments returns the root of each YAML document in a label.
+func parseDocuments(label string) (roots []*yaml.Node, err error) {
+	loader, err := yaml.NewLoader(strings.NewReader(label))
+	for err == nil {
+		var document yaml.Node
+		err = loader.Load(&document)
+		roots = append(roots, document.Content...)
+	}
+	if errors.Is(err, io.EOF) {
+		return roots, nil
+	}
+	return nil, err
 }
 
 // decode reads keys as the only object in a list of a route file. The file cannot use this program's environment.

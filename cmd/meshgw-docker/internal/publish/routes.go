@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/source"
+	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 )
@@ -47,11 +49,29 @@ func (w *routeWriter) write(ctx context.Context, current *plan.Plan) ([]plan.Not
 	if err := w.secrets.Put(ctx, current.Secrets, refused); err != nil {
 		return nil, err
 	}
+	closeWithoutSecret(table.Routes, refused)
 	if err := w.table.Apply(ctx, table, refused); err != nil {
 		return nil, err
 	}
 	w.hasRefusals = len(refused) > 0
 	return slices.Concat(current.Notes, disagreements, refusals(current, refused)), w.secrets.RemoveOthers(ctx, current.Secrets)
+}
+
+// closeWithoutSecret replaces the routes whose password file the mesh has refused. The secret keeps its previous content,
+// so these routes would admit users that the labels no longer name.
+func closeWithoutSecret(routes []routetable.Route, refused map[string]string) {
+	isRefused := func(method routetable.Auth) bool {
+		if method.Basic == nil {
+			return false
+		}
+		name, isSecret := strings.CutPrefix(method.Basic.File, "secret:")
+		return isSecret && refused["secret/"+name] != ""
+	}
+	for i := range routes {
+		if slices.ContainsFunc(routes[i].Auth, isRefused) {
+			routes[i] = plan.StandIn(&routes[i])
+		}
+	}
 }
 
 func (w *routeWriter) compare(ctx context.Context) error {

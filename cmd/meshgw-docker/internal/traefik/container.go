@@ -79,6 +79,7 @@ func (t *translator) read(s *plan.Service, from *engine.Container) *container {
 		return c
 	}
 	t.checkSpelling(c, labels)
+	t.checkOtherGuards(c)
 	c.middlewares = labels.takeBelow("http.middlewares").split()
 	c.routers = labels.takeBelow("http.routers").split()
 	c.services = labels.takeBelow("http.services").split()
@@ -106,6 +107,16 @@ func (t *translator) checkSpelling(c *container, labels options) {
 			c.isMisspelt = true
 			c.isClosed = true
 			delete(labels, key)
+		}
+	}
+}
+
+// checkOtherGuards closes a container whose meshgw labels may ask for a guard, because its routers would lack that guard.
+func (t *translator) checkOtherGuards(c *container) {
+	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
+		if plan.MayGuard(label) {
+			t.plan.Fault(c.Container, label, "the label does not apply to Traefik's routers; all routers of the container respond with 503, because the label may guard them")
+			c.isClosed = true
 		}
 	}
 }

@@ -45,8 +45,8 @@ func (t *translator) parseRouter(d definition) *router {
 	r := &router{definition: d, label: Prefix + "http.routers." + d.name, service: localName(o.take("service")), closedOn: map[string]error{}}
 	r.middlewares, r.chainErr = t.resolve(c, o.takeList("middlewares"))
 	r.guards = guardsOf(r.middlewares, r.chainErr)
-	redirects := slices.ContainsFunc(r.middlewares, func(d definition) bool { return d.hasType("redirectregex") })
-	r.restricts = len(r.guards) > 0 || redirects || (r.service != "" && c.services[r.service] == nil)
+	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool { return d.hasType("redirectregex", "replacepath", "replacepathregex") })
+	r.restricts = len(r.guards) > 0 || hidesPaths || (r.service != "" && c.services[r.service] == nil)
 	if o.take("rule") == "" {
 		t.plan.Remark(c.Container, r.label, "the router has no rule, so it gets %s; Traefik's defaultRule is not read", c.ruleOf(d.name))
 	}
