@@ -252,7 +252,8 @@ func TestTheModelIsTheFirstThatTheResponseNames(t *testing.T) {
 func TestScanningAllocatesNothing(t *testing.T) {
 	body := []byte(events(chatText, `{"a":`+strings.Repeat(`[{"`+strings.Repeat("k", 100)+`":`, 10_000), chatUsage))
 	var s llmusage.Scanner
-	if allocations := testing.AllocsPerRun(1, func() { s.Scan(body) }); allocations != 0 {
+	const runs = 20 // the count includes other goroutines, and their rare allocations vanish in the average
+	if allocations := testing.AllocsPerRun(runs, func() { s.Scan(body) }); allocations != 0 {
 		t.Errorf("got %v allocations, want none", allocations)
 	}
 	if got := s.Usage(true, 0); got != cached(reported(12, 34), 8, 0) {
