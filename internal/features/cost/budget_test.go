@@ -105,6 +105,28 @@ func TestABackgroundResponseCostsTheOutputThatItAllows(t *testing.T) {
 	g.expectUsed("budget", 300_300)
 }
 
+func TestOutputInAnUnknownFormatIsEstimated(t *testing.T) {
+	const limit = `{name: output, rate: 100000000/d, cost: llm_tokens, reserve_max_tokens: true}`
+	text := strings.Repeat("one ", 4000)
+	for name, c := range map[string]struct {
+		keys, response string
+		want           int
+	}{
+		"an unknown key":           {`"max_tokens":8000`, `{"generation":"` + text + `"}`, 4002},
+		"a tool call beside text":  {`"max_tokens":8000`, `{"text":"Here","toolUse":{"input":{"a":"` + text + `"}}}`, 4005},
+		"a stream":                 {`"max_tokens":8000`, `data: {"next":"` + text + `"}` + "\n\n", 4001},
+		"more text than the bound": {`"max_tokens":500`, `{"generation":"` + text + `"}`, 500},
+		"an image":                 {`"n":1`, `{"b64_json":"` + strings.Repeat("AAAA", 50_000) + `"}`, 1000},
+		"an embedding":             {`"n":1`, `{"embedding":[` + strings.Repeat("0.25,", 4000) + `1]}`, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := start(t, limit, "limits: [output]", respondWith(c.response))
+			g.send(g.post("/", padded(100, c.keys)))
+			g.expectUsed("output", 100+c.want)
+		})
+	}
+}
+
 func TestTheChargeFollowsTheModelOfTheResponse(t *testing.T) {
 	const counts = `"usage":{"input_tokens":1000,"cache_read_input_tokens":90000,"cache_creation_input_tokens":2000,"output_tokens":312}}`
 	for _, c := range []struct {

@@ -164,6 +164,9 @@ func (m *meter) countTokens(x *exchange.Exchange, isFree, isComplete bool) llmus
 	isUnscanned := m.hasResponse && m.body.ResponseBody == nil
 	if tokens.Estimated && (isUnscanned || m.body.scanner.IsBackground()) {
 		tokens.Output = m.unseenOutput(tokens.Output)
+	} else if tokens.Estimated && isComplete {
+		// An unknown format must not be free. Its strings may also be images, so they count only up to the expected output.
+		tokens.Output = max(tokens.Output, min(m.body.scanner.PossibleOutput(), m.unseenOutput(0)))
 	}
 	return tokens
 }

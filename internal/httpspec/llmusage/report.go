@@ -20,6 +20,7 @@ type report struct {
 	isEventStream bool  // a line has begun like a field of server-sent events
 
 	textBytes, deltaBytes int64 // the length of the output in the strings of textKey and of deltaKey
+	otherBytes            int64 // the length of all other strings, except in events that match the template
 
 	// iterations is the sum of the last iterationsArray. It includes compaction and advisors, which Anthropic leaves
 	// out of the other counts.
@@ -72,6 +73,16 @@ func (r *report) Usage(isComplete bool, estimatedInput int64) Usage {
 		u.Estimated = true
 	}
 	return u
+}
+
+// PossibleOutput returns how many tokens the strings of a response without a usage could hold, whatever their keys.
+// It returns zero for a stream with output under a known key, because the other strings are repeated in each event.
+func (r *report) PossibleOutput() int64 {
+	known := r.textBytes + r.deltaBytes
+	if r.reported > 0 || (r.isEventStream && known > 0) {
+		return 0
+	}
+	return (known + r.otherBytes) / bytesPerToken
 }
 
 // reportedUsage combines the counts of all formats.
@@ -147,10 +158,13 @@ func (r *report) addToIterations(k key, count int64) {
 
 // addOutput counts bytes of a string that is the value of k.
 func (r *report) addOutput(k key, size int) {
-	if k == deltaKey {
+	switch {
+	case k == deltaKey:
 		r.deltaBytes += int64(size)
-	} else if k.hasOutput() {
+	case k.hasOutput():
 		r.textBytes += int64(size)
+	default:
+		r.otherBytes += int64(size)
 	}
 }
 
