@@ -50,11 +50,19 @@ func TestEditsHoldForTheFieldsThatTheGatewayAdds(t *testing.T) {
 			if got := strings.Join(a.Header.Values("vary"), ", "); removed && got != "" || !removed && !strings.HasPrefix(got, "edited, origin") {
 				t.Errorf("request %d, removed %v: vary is %q", i, removed, got)
 			}
-			if a.StatusCode == 200 && len(a.Header.Values("set-cookie")) != 1 {
-				t.Errorf("request %d, removed %v: the cookies are %v, want the sticky cookie", i, removed, a.Header.Values("set-cookie"))
+			wantCookies := 1
+			if removed {
+				wantCookies = 0
+			}
+			if got := a.Header.Values("set-cookie"); a.StatusCode == 200 && len(got) != wantCookies {
+				t.Errorf("request %d, removed %v: the cookies are %v, want %d", i, removed, got, wantCookies)
 			}
 			for name := range strings.FieldsSeq(ownOfAnswers) {
-				if got := a.Header.Values(name); removed && len(got) > 0 || !removed && (len(got) != 1 || got[0] != "edited") {
+				want := "edited"
+				if name == "content-type" && a.StatusCode == 429 {
+					want = "application/problem+json" // a route does not relabel the gateway's errors
+				}
+				if got := a.Header.Values(name); (removed && len(got) > 0) || (!removed && (len(got) != 1 || got[0] != want)) {
 					t.Errorf("request %d, removed %v: %s is %q", i, removed, name, got)
 				}
 			}
