@@ -165,13 +165,13 @@ func TestAPurgeRemovesTheResponseToARequestThatWasHandedOver(t *testing.T) {
 	g := start(t, plain, with(oneMinute))
 	g.publish(`"routes": [{"name": "rest", "upstream": "a"},
 		{"name": "shop", "upstream": "a", "cache": {}, "match": [{"path_prefix": "/search"}], "allow": {"cidrs": ["127.0.0.0/8"]}}]`)
-	const link = "/search;q=shoes/page;n=2?lang=de"
+	const link = "/search;q=shoes/a%3Bb/page;n=2?lang=de"
 	g.expect("fwd=miss", "/search/other")
 	g.expect("fwd=miss", link)
 	for _, ask := range []api.PurgeRequest{
 		{URLs: []string{link}},
-		{URLs: []string{"/search/page?lang=de"}},
-		{Prefixes: []string{"/search;q=shoes/page;n="}},
+		{URLs: []string{"/search/a%3Bb/page?lang=de"}},
+		{Prefixes: []string{"/search;q=shoes/a%3Bb/page;n="}},
 	} {
 		g.expect("hit", link)
 		ask.Route = "shop"

@@ -32,8 +32,8 @@ func parseSelector(text string) (host, path, query []byte) {
 	return []byte(text[:slash]), []byte(text[slash:]), []byte(queryText)
 }
 
-// pathParameter finds the parameters of a segment in a result of selectorPath.
-var pathParameter = regexp.MustCompile(`(?:;|%3B)[^/]*`)
+// pathParameter finds the parameters of a segment in a result of selectorPath. An escaped semicolon is part of a name.
+var pathParameter = regexp.MustCompile(`;[^/]*`)
 
 // withBarePaths adds the form without path parameters for each URL or prefix that has some. The response to
 // /search;q=shoes has the URL /search if the request was handed over to the route of that path.
