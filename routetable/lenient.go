@@ -40,7 +40,7 @@ func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver 
 	if !isGuarded && (reachesUpstream || !t.withholds(rule, r, &bare)) {
 		return nil, false
 	}
-	if !isForwarded || hasBreak || other.missingGuard(rule) != noGuard {
+	if !isForwarded || hasBreak || other.missingGuard(rule) != noGuard || t.restrictsAsSent(rule, other, r, &bare) {
 		return bare.Path, false
 	}
 	return bare.Path, other.Spec.EncodedSlashes == "keep" || !slashInParameter.Match(r.Path)
@@ -56,6 +56,20 @@ func (t *Table) withholds(rule *Rule, sent, bare *Request) bool {
 		}
 	}
 	return !rule.conditions.MatchesAsWritten(sent.Path)
+}
+
+// restrictsAsSent reports whether the text of the parameters brings a request under an exclusion or a limit, which it
+// would escape if rule handed it over to other. Most servers read /users/1;.json as a path that ends with .json.
+func (t *Table) restrictsAsSent(rule, other *Rule, sent, bare *Request) bool {
+	if other.sharesUpstream(rule) {
+		return other.skipsLimitOf(rule) && !rule.conditions.MatchesAsWritten(bare.Path)
+	}
+	for m := range t.index.Candidates(bare.forMatch()) {
+		if m.Excludes(sent.Path) && !m.Excludes(bare.Path) && m.Of.sharesUpstream(other) {
+			return true
+		}
+	}
+	return false
 }
 
 // skipsLimitOf reports whether r leads to an upstream of other without one of the limits of other.

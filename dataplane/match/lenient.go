@@ -4,17 +4,15 @@ import (
 	"bytes"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // CheckLenientServers keeps a matched request from getting past a protected route by a part of its path that some servers
-// ignore. An escaped semicolon does not begin a parameter.
+// ignore.
 func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
-	if bytes.IndexByte(x.UpstreamPath, ';') < 0 && !bytes.HasSuffix(x.Path, []byte("%0A")) || x.Preflight {
-		return true
-	}
-	x.Scratch.Match.SentPath = x.UpstreamPath
-	switch path, canHandOver := x.Table.Compiled.ProtectedPath(&x.Scratch.Match, x.Rule.Rule); {
+	switch path, canHandOver := protectedPath(x, x.Table, x.Rule.Rule); {
 	case path == nil:
 		return true
 	case canHandOver:
@@ -22,4 +20,15 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 		return m.Match(x)
 	}
 	return x.Result.Reject(*problem.Invalid(400, "The path has a semicolon or ends with a line break. Some servers ignore that part, and would serve a path that is protected."))
+}
+
+// protectedPath calls routetable.Table.ProtectedPath if a lenient server would ignore a part of the path. An escaped
+// semicolon does not begin a parameter.
+func protectedPath(x *exchange.Exchange, p *live.Table, rule *routetable.Rule) (path []byte, canHandOver bool) {
+	hasIgnoredPart := bytes.IndexByte(x.UpstreamPath, ';') >= 0 || bytes.HasSuffix(x.Path, []byte("%0A"))
+	if !hasIgnoredPart || x.Preflight {
+		return nil, false
+	}
+	x.Scratch.Match.SentPath = x.UpstreamPath
+	return p.Compiled.ProtectedPath(&x.Scratch.Match, rule)
 }

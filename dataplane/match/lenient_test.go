@@ -5,7 +5,11 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/trial"
 )
 
 func TestARequestWithPathParametersIsServedByTheRouteThatGuardsItsPath(t *testing.T) {
@@ -47,5 +51,68 @@ routes:
 	}
 	if got, want := gateway.Get("/search;q=1/a%3bb").Body, "/search/a;b"; got != want {
 		t.Errorf("the route judged the path %q, want %s", got, want)
+	}
+}
+
+func TestAHandOverSkipsNoExclusionOrLimitThatTheParametersSelect(t *testing.T) {
+	t.Parallel()
+	table := proxytest.Start(t, proxytest.Config{}).Compile(`
+upstreams: [{name: app, endpoints: ["http://127.0.0.1:1"]}, {name: site, endpoints: ["http://127.0.0.1:2"]}]
+limits: [{name: strict, rate: 1/m}, {name: loose, rate: 100/s}]
+routes:
+- {name: rest, upstream: site}
+- {name: users, upstream: app, match: [{path_prefix: /users, exclude: [{path_regex: ".*[.]json"}]}], deny: {cidrs: [10.0.0.0/8]}}
+- {name: reports, upstream: app, match: [{path_prefix: /reports}], limits: [loose]}
+- {name: yearly, upstream: app, match: [{path_prefix: /reports/yearly}], limits: [strict]}
+- {name: pdf, upstream: app, match: [{path_regex: "/reports/.*[.]pdf"}], limits: [strict]}`)
+	for path, want := range map[string]bool{
+		"/users/1;.json":      false,
+		"/reports/a;.pdf":     false,
+		"/users;page=2":       true,
+		"/reports/yearly;y=1": true,
+	} {
+		request := &routetable.Request{Method: []byte("GET"), Path: []byte(path)}
+		hit, _ := table.Match(request)
+		if bare, got := table.ProtectedPath(request, hit.Rule); bare == nil || got != want {
+			t.Errorf("%s has the protected path %q, and canHandOver is %t, want a path and %t", path, bare, got, want)
+		}
+	}
+}
+
+func TestARequestIsOnTrialIfTheRouteThatItIsHandedOverToChanges(t *testing.T) {
+	t.Parallel()
+	const secret = "0123456789abcdef"
+	gateway := proxytest.Start(t, proxytest.Config{
+		Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = fmt.Fprint(w, r.URL.RawQuery) }),
+	})
+	search := func(query string) routetable.Route {
+		return *gateway.Compile(`
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
+routes: [{name: search, upstream: app, match: [{path_prefix: /search}], allow: {cidrs: [127.0.0.0/8]}, rewrite: {query: ` + query + `}}]`).Rule("search").Spec
+	}
+	store := replica.NewStore("a")
+	prepare := func(spec routetable.Spec) *replica.PreparedEdit {
+		edit, err := store.Prepare(replica.Edit{Spec: &spec})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return edit
+	}
+	current := prepare(routetable.Spec{
+		Upstreams: []routetable.Upstream{{Name: "app", Endpoints: []routetable.Endpoint{{URL: gateway.Service.URL}}}},
+		Routes:    []routetable.Route{{Name: "rest", Upstream: "app"}, search("v=old")},
+	})
+	if err := store.Commit(current); err != nil {
+		t.Fatal(err)
+	}
+	candidate := prepare(routetable.Spec{Routes: []routetable.Route{search("v=new")}})
+	gateway.Server.PublishWithTrial(store.Table(), &dataplane.Trial{
+		Ref: "2@a/5", Table: candidate.Table(), Preview: secret, Counter: new(trial.Counter), Split: new(trial.Trial).Split(0),
+	})
+	if got := gateway.Get("/search;q=shoes").Body; got != "v=old" {
+		t.Errorf("a client got %q, want v=old", got)
+	}
+	if got := gateway.Get("/search;q=shoes", dataplane.PreviewHeader+": "+secret).Body; got != "v=new" {
+		t.Errorf("the preview got %q, want v=new", got)
 	}
 }

@@ -43,11 +43,23 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	}
 }
 
-// ruleOf returns the rule for a request in one of the tables, or nil.
+// ruleOf returns the rule that would serve a request in one of the tables, or nil. It follows CheckLenientServers.
 func (m *Matcher) ruleOf(x *exchange.Exchange, p *live.Table) *routetable.Rule {
 	x.Scratch.Match.Listener = x.Listener // find may have changed it for the other table
-	hit, _ := m.find(x, p)
-	return hit.Rule
+	hit, ok := m.find(x, p)
+	if !ok {
+		return nil
+	}
+	switch path, canHandOver := protectedPath(x, p, hit.Rule); {
+	case path == nil:
+		return hit.Rule
+	case canHandOver:
+		bare := x.Scratch.Match
+		bare.Path = path
+		hit, _ = p.Compiled.Match(&bare)
+		return hit.Rule
+	}
+	return nil
 }
 
 // isPreview reports whether a request asks for the table on trial.
