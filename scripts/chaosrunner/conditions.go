@@ -22,7 +22,7 @@ func conditions() map[string]verb {
 		"serves": {3, "serves PATH STATUS NODE...", "each answers so", (*scenarioRun).serves},
 		"out":    {3, "out ENDPOINT... at NODE...", "none of the nodes that are not frozen uses them", (*scenarioRun).isOut},
 		"usable": {3, "usable ENDPOINT... at NODE...", "all of the nodes do", (*scenarioRun).isUsable},
-		"metric": {4, "metric NODE NAME{LABELS} OP N [LABEL...]", "the sum of what begins so, without the samples that have a LABEL; OP is <=, >= or ==", (*scenarioRun).metric},
+		"metric": {4, "metric NODE NAME{LABELS} OP N [except LABEL...]", "the sum of the samples that begin with this text and have no LABEL; OP is <=, >= or ==", (*scenarioRun).metric},
 		"log":    {2, "log NODE TEXT", "a line of its log has it", (*scenarioRun).logged},
 		"ended":  {2, "ended NODE CODE", "the process, with that exit code", (*scenarioRun).hasEnded},
 		"knows":  {3, "knows NODE OTHER TEXT", "what it tells of the other has it", (*scenarioRun).knows},
@@ -174,8 +174,15 @@ func (w *scenarioRun) endpointsAre(usable bool, words []string) error {
 }
 
 func (w *scenarioRun) metric(words []string) error {
+	var skipped []string
+	if len(words) > 4 {
+		if words[4] != "except" {
+			return fmt.Errorf("got %q after the number, want except", words[4])
+		}
+		skipped = words[5:]
+	}
 	return w.each(words[:1], func(m *machine) error {
-		sum, err := w.sample(m, words[1], words[4:])
+		sum, err := w.sample(m, words[1], skipped)
 		if err != nil {
 			return err
 		}
