@@ -15,12 +15,14 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// Each release wrote its directory with this keyring. It has routes, the usage of a limit, and a ban. The last two end
-// by the clock, so their packages test them. Since 0.3.0 it also has an endpoint set, a secret and a removed secret.
+// Each release wrote its directory with this keyring. It has routes, and up to 0.4.0 also the usage of a limit and a ban.
+// The last two end by the clock, so their packages test them.
+// Since 0.3.0 it also has an endpoint set, a secret and a removed secret.
 // The directory of 0.4.0 adds the IDs of writes, and an upstream of a controller with the time of its write.
+// The directory of 0.5.0 has a set with a lifetime, for one node only.
 func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0"} {
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -46,6 +48,9 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			}
 			if release == "0.4.0" {
 				w.says(a, 0, []string{"status"}, "nomad owns 1 object, last wrote at")
+			}
+			if release == "0.5.0" {
+				w.says(a, 0, []string{"endpoint-set", "list", "-o", "json"}, `"127.0.0.1:3001"`, `"lifetime": "24h0m0s"`, `"node": "a"`)
 			}
 		})
 	}
