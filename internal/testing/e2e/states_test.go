@@ -49,8 +49,8 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			if release == "0.4.0" {
 				w.says(a, 0, []string{"status"}, "nomad owns 1 object, last wrote at")
 			}
-			if release == "0.5.0" {
-				w.says(a, 0, []string{"endpoint-set", "list", "-o", "json"}, `"127.0.0.1:3001"`, `"lifetime": "24h0m0s"`, `"node": "a"`)
+			if release == "0.5.0" { // a restarted node uses the addresses of such a set only after the next write
+				w.says(a, 0, []string{"endpoint-set", "list", "-o", "json"}, `"web.shop"`, `"lifetime": "24h0m0s"`, `"node": "a"`)
 			}
 		})
 	}
