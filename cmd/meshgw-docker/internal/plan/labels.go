@@ -30,7 +30,9 @@ const (
 	labelService  = Prefix + "service"
 )
 
-var knownLabels = map[string]struct{}{LabelHosts: {}, labelPort: {}, labelRoute: {}, labelUpstream: {}, labelNetwork: {}, labelService: {}}
+func knownLabels() map[string]struct{} {
+	return map[string]struct{}{LabelHosts: {}, labelPort: {}, labelRoute: {}, labelUpstream: {}, labelNetwork: {}, labelService: {}}
+}
 
 // addLabels adds the route, the upstream and the sets of a service.
 func (p *Plan) addLabels(s *Service, cache *Cache) {
@@ -99,7 +101,7 @@ func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {
 	isValid = true
 	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
 		if isUnknown(label) {
-			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels))
+			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels()))
 			isValid = false
 		}
 	}
@@ -107,8 +109,11 @@ func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {
 }
 
 func isUnknown(label string) bool {
-	_, isKnown := knownLabels[label]
-	return !isKnown && strings.HasPrefix(strings.ToLower(label), Prefix)
+	if !strings.HasPrefix(strings.ToLower(label), Prefix) {
+		return false
+	}
+	_, isKnown := knownLabels()[label]
+	return !isKnown
 }
 
 // MayGuard reports whether a label of this program may be meant to protect its container.
