@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -240,7 +241,7 @@ func (r Survey) strays() (strays groups[Stray]) {
 	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool {
 		return (len(strays.nodes[s]) == 1 && r.reached(s.Name)) || r.wasOnlyLate(s, strays.nodes[s])
 	})
-	slices.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
+	smallsort.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
 	return strays
 }
 

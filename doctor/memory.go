@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Past is a finding that a node remembers, by its clock.
@@ -71,7 +72,7 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 		age := d.Time.Sub(p.Last)
 		return age > rememberFor || age > apart && !p.counts() || age < -apart // after the clock was set back
 	})
-	slices.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
+	smallsort.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
 	return past[:min(len(past), maxPast)]
 }
 
@@ -190,6 +191,6 @@ func (r Survey) past(check string) (all []Past) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Past) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What)) })
+	smallsort.SortStableFunc(all, func(a, b Past) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What)) })
 	return all
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/machine"
@@ -51,7 +52,7 @@ func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 		redactFacts(&a.Value)
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
 	}
-	slices.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
+	smallsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
 	for _, u := range unanswered {
 		round.Silent = append(round.Silent, n.silentNode(u))
 	}
@@ -149,7 +150,7 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 		}
 		out = append(out, sick)
 	}
-	slices.SortStableFunc(out, func(a, b doctor.Upstream) int { return len(b.Bad) - len(a.Bad) })
+	smallsort.SortStableFunc(out, func(a, b doctor.Upstream) int { return len(b.Bad) - len(a.Bad) })
 	return out[:min(len(out), maxUpstreams)]
 }
 
@@ -279,7 +280,7 @@ func recentFailures(requests *telemetry.Ring, now time.Time) []doctor.Failure {
 	for _, sum := range sums {
 		all = append(all, *sum)
 	}
-	slices.SortFunc(all, func(a, b doctor.Failure) int {
+	smallsort.SortFunc(all, func(a, b doctor.Failure) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Error, b.Error))
 	})
 	return all[:min(len(all), maxFailures)]
@@ -329,7 +330,7 @@ func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
 	for name, c := range n.automatic.certificates.Lives() {
 		all = append(all, doctor.Certificate{Use: doctor.ByACME, Names: name, From: c.From, Until: c.Until, Renew: c.Renew})
 	}
-	slices.SortFunc(all, func(a, b doctor.Certificate) int {
+	smallsort.SortFunc(all, func(a, b doctor.Certificate) int {
 		return cmp.Or(a.ReplaceBy().Compare(b.ReplaceBy()), cmp.Compare(a.Names, b.Names))
 	})
 	return all[:min(len(all), most)]
@@ -362,7 +363,7 @@ func trafficHistory(traffic *telemetry.Traffic) []doctor.Traffic {
 	for route, h := range traffic.History() {
 		all = append(all, doctor.Traffic{Route: route, Age: h.Age, Busy: h.Busy, Rate: h.Rate, UsualRate: h.UsualRate, Errors: h.Errors, UsualErrors: h.UsualErrors})
 	}
-	slices.SortFunc(all, func(a, b doctor.Traffic) int {
+	smallsort.SortFunc(all, func(a, b doctor.Traffic) int {
 		return cmp.Or(cmp.Compare(max(b.Rate, b.UsualRate), max(a.Rate, a.UsualRate)), cmp.Compare(a.Route, b.Route))
 	})
 	return all[:min(len(all), maxTraffic)]

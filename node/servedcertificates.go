@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // listenerCertificates returns the certificates from files, for the listeners of the settings and of the route table.
@@ -14,7 +15,7 @@ func (n *Node) listenerCertificates() []*x509.Certificate {
 	for _, certificates := range n.ports.certificates {
 		leaves = append(leaves, certificates.Leaves()...)
 	}
-	slices.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
+	smallsort.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
 	return slices.CompactFunc(leaves, (*x509.Certificate).Equal) // several listeners may have the same certificate
 }
 
@@ -29,7 +30,7 @@ func (n *Node) ServedCertificates() []api.ServedCertificate {
 			all = append(all, api.ServedCertificate{Names: []string{name}, Automatic: true, Until: life.Until, Renew: life.Renew})
 		}
 	}
-	slices.SortFunc(all, func(a, b api.ServedCertificate) int {
+	smallsort.SortFunc(all, func(a, b api.ServedCertificate) int {
 		return cmp.Or(a.Until.Compare(b.Until), slices.Compare(a.Names, b.Names))
 	})
 	return all
