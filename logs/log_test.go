@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -109,6 +110,32 @@ func TestAFileThatTakesNothingMakesNobodyWait(t *testing.T) {
 			t.Fatalf("line %q", line)
 		}
 	}
+}
+
+// slowFile takes a millisecond for each write.
+type slowFile struct{ file }
+
+func (f *slowFile) Write(p []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return f.file.Write(p)
+}
+
+func TestAStopWritesTheBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &slowFile{}
+		log := Open(f, Config{})
+		stop := running(log.Run)
+		log.Requests.Info().Msg("first")
+		synctest.Wait() // the writer is busy with that line, so the others become a backlog
+		const backlog = 1000
+		for range backlog {
+			log.Requests.Info().Str("path", strings.Repeat("p", 200)).Msg("request")
+		}
+		stop()
+		if got := len(f.lines()); got != 1+backlog {
+			t.Errorf("%d lines were written when Run returned, want %d", got, 1+backlog)
+		}
+	})
 }
 
 func TestAFileThatTakesNothingKeepsNobodyFromEnding(t *testing.T) {
