@@ -58,14 +58,14 @@ func TestNamespaceSplitOfAMinuteCausesNoSecondCertificate(t *testing.T) {
 	for i, name := range []string{"b", "c"} {
 		nodes = append(nodes, w.start(name, append(a.flags(i+1), "--join", nodes[0].listen.Gossip)...))
 	}
-	allSee(t, 5*time.Second, nodes...)
+	allSee(t, nodes...)
 	names := make([]string, 24)
 	for i := range names {
 		names[i] = fmt.Sprintf("n%d.example", i)
 	}
 	w.run("meshgw", "routes", "apply", "--wait", "all", "--admin", "http://"+nodes[0].listen.Admin, w.hostsFile(names, upstream(t, "shop").URL))
 	issued := func() int { return strings.Count(a.log.String(), "Issued certificate") }
-	eventually(t, 10*time.Second, "orders are under way", func() error {
+	eventually(t, "orders are under way", func() error {
 		if issued() == 0 {
 			return errors.New("no certificate yet")
 		}
@@ -78,7 +78,7 @@ func TestNamespaceSplitOfAMinuteCausesNoSecondCertificate(t *testing.T) {
 	if err := rig.Run("", "nft", "delete", "table", "inet", "split"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 30*time.Second, "every node serves every name", func() error { return a.served(names, nodes...) })
+	eventually(t, "every node serves every name", func() error { return a.served(names, nodes...) })
 	// A refused order takes two, one for each kind of challenge, and each name is tried once more.
 	if issued() != len(names) || a.orders() > 4*len(names) {
 		t.Errorf("%d certificates by %d orders for %d names", issued(), a.orders(), len(names))

@@ -136,7 +136,7 @@ func (w *world) fetchRoot(ca, url string) *x509.CertPool {
 	trusted, roots := x509.NewCertPool(), x509.NewCertPool()
 	trusted.AppendCertsFromPEM(data)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}, DisableKeepAlives: true}, Timeout: 10 * time.Second}
-	eventually(w.t, 2*time.Second, "pebble answers", func() error {
+	eventually(w.t, "pebble answers", func() error {
 		resp, err := client.Get(url)
 		if err != nil {
 			return err
@@ -280,7 +280,7 @@ func TestAMeshGetsOneCertificateForEachName(t *testing.T) {
 	for i, name := range []string{"b", "c"} {
 		nodes = append(nodes, w.start(name, append(a.flags(i+1), "--join", nodes[0].listen.Gossip)...))
 	}
-	allSee(t, 5*time.Second, nodes...)
+	allSee(t, nodes...)
 	names := make([]string, 6)
 	if full() {
 		names = make([]string, 200)
@@ -289,12 +289,12 @@ func TestAMeshGetsOneCertificateForEachName(t *testing.T) {
 		names[i] = fmt.Sprintf("n%d.example", i)
 	}
 	w.run("meshgw", "routes", "apply", "--admin", "http://"+nodes[0].listen.Admin, w.hostsFile(names, upstream(t, "shop").URL))
-	eventually(t, 10*time.Second+time.Duration(len(names))*time.Second/2, "every node serves every name", func() error { return a.served(names, nodes...) })
+	eventuallyWithin(t, patience+time.Duration(len(names))*time.Second/2, "every node serves every name", func() error { return a.served(names, nodes...) })
 	if placed := a.orders(); placed != len(names) {
 		t.Errorf("%d orders for %d names", placed, len(names))
 	}
 	late := w.start("late", append(a.flags(3), "--join", nodes[1].listen.Gossip)...)
-	eventually(t, 5*time.Second, "a node that joins serves every name", func() error { return a.served(names, nodes[0], late) })
+	eventually(t, "a node that joins serves every name", func() error { return a.served(names, nodes[0], late) })
 	if placed := a.orders(); placed != len(names) {
 		t.Errorf("%d orders for %d names after a node has joined", placed, len(names))
 	}
@@ -340,7 +340,7 @@ func TestARenewalFailsNoConnection(t *testing.T) {
 	const name = "shop.example"
 	p := w.start("a", append(a.flags(0), "--routes", w.hostsFile([]string{name}, upstream(t, "shop").URL))...)
 	var first *x509.Certificate
-	eventually(t, 3*time.Second, "the first certificate", func() (err error) {
+	eventually(t, "the first certificate", func() (err error) {
 		first, err = a.handshake(t.Context(), p, name)
 		return err
 	})
@@ -350,7 +350,7 @@ func TestARenewalFailsNoConnection(t *testing.T) {
 	for _, keeps := range []bool{true, true, false, false} { // its connection
 		clients.Go(func() { a.request(ctx, p, name, keeps) })
 	}
-	eventually(t, 20*time.Second, "the renewal", func() error {
+	eventually(t, "the renewal", func() error {
 		c, err := a.handshake(t.Context(), p, name)
 		if err != nil {
 			t.Fatal(err)
@@ -381,13 +381,13 @@ func TestWithoutAKeyringEachNodeOrdersForItselfAndSaysSo(t *testing.T) {
 	names := []string{"a.example", "b.example"}
 	file := w.hostsFile(names, upstream(t, "shop").URL)
 	first := w.start("a", append(a.flags(0), "--routes", file)...)
-	eventually(t, 5*time.Second, "the first node serves every name", func() error { return a.served(names, first) })
+	eventually(t, "the first node serves every name", func() error { return a.served(names, first) })
 	if status := w.run("meshgw", "status", "--admin", "http://"+first.listen.Admin); strings.Contains(status, "--keyring") {
 		t.Errorf("a node that is alone asks for a keyring:\n%s", status)
 	}
 	second := w.start("b", append(a.flags(1), "--join", first.listen.Gossip)...)
-	allSee(t, 10*time.Second, first, second)
-	eventually(t, 10*time.Second, "the second node serves every name", func() error { return a.served(names, second) })
+	allSee(t, first, second)
+	eventually(t, "the second node serves every name", func() error { return a.served(names, second) })
 	if placed := a.orders(); placed != 2*len(names) {
 		t.Errorf("%d orders for %d names at two nodes", placed, len(names))
 	}
@@ -400,7 +400,7 @@ func TestWithoutAKeyringEachNodeOrdersForItselfAndSaysSo(t *testing.T) {
 		}
 	}
 	second.terminate()
-	second.end(10 * time.Second)
+	second.end()
 	second = w.start("b", append(a.flags(1), "--join", first.listen.Gossip)...)
 	if err := a.served(names, second); err != nil || a.orders() != 2*len(names) {
 		t.Errorf("after a restart there are %d orders: %v", a.orders(), err)
@@ -417,7 +417,7 @@ func TestAnOldGossipKeyStaysUntilCertificatesAreSavedWithTheNewOne(t *testing.T)
 	first := w.start("a", append(a.flags(0), "--keyring", w.ownKeyring("a"), "--routes", w.hostsFile(names, upstream(t, "shop").URL))...)
 	flags := append(a.flags(1), "--keyring", w.ownKeyring("b"))
 	second := w.start("b", append(flags, "--join", first.listen.Gossip)...)
-	eventually(t, 10*time.Second, "every node serves every name", func() error { return a.served(names, first, second) })
+	eventually(t, "every node serves every name", func() error { return a.served(names, first, second) })
 	limit := func(bytes uint64) {
 		if err := unix.Prlimit(second.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil); err != nil {
 			t.Fatal(err)
@@ -478,7 +478,7 @@ func TestACertificateForAWildcardNeedsADNSRecord(t *testing.T) {
 	a := w.startAuthority(1, time.Hour)
 	p := w.start("a", append(a.flags(0), "--acme-dns", "rfc2136:"+a.nameServer, "--acme-dns-wait", "0s",
 		"--routes", w.hostsFile([]string{"*.shop.example"}, upstream(t, "shop").URL))...)
-	eventually(t, 5*time.Second, "a name below it is served", func() error { return a.served([]string{"any.shop.example"}, p) })
+	eventually(t, "a name below it is served", func() error { return a.served([]string{"any.shop.example"}, p) })
 }
 
 func TestACertificateForAnAddress(t *testing.T) {
@@ -487,7 +487,7 @@ func TestACertificateForAnAddress(t *testing.T) {
 	a := w.startAuthority(1, time.Hour)
 	flags := slices.DeleteFunc(a.flags(0), func(flag string) bool { return flag == "auto" || flag == "--tls" })
 	p := w.start("a", append(flags, "--tls", "a.example,"+a.hosts[0])...)
-	eventually(t, 10*time.Second, "clients by name and by address get their certificates", func() error {
+	eventually(t, "clients by name and by address get their certificates", func() error {
 		return a.served([]string{"a.example", a.hosts[0]}, p) // crypto/tls sends no address as a server name
 	})
 }
@@ -497,9 +497,9 @@ func TestWhyACertificateIsMissing(t *testing.T) {
 	w := newWorld(t)
 	a := w.startAuthority(1, time.Hour)
 	p := w.start("a", append(a.flags(0), "--routes", w.hostsFile([]string{unresolved, unserved, "shop.example"}, upstream(t, "shop").URL))...)
-	eventually(t, 5*time.Second, "the third name is served", func() error { return a.served([]string{"shop.example"}, p) })
+	eventually(t, "the third name is served", func() error { return a.served([]string{"shop.example"}, p) })
 	for _, says := range []string{unresolved + ` has no certificate: the CA rejected the certificate request (Could not resolve`, unserved + " has no certificate"} {
-		p.finds(t, 10*time.Second, "certificates", []string{"a"}, says, "next try at")
+		p.finds(t, "certificates", []string{"a"}, says, "next try at")
 	}
 	status := w.run("meshgw", "status", "--admin", "http://"+p.listen.Admin)
 	for _, want := range []string{"1 of 3 names by ACME", unresolved + " has no certificate", "next try at"} {
@@ -529,7 +529,7 @@ func TestOthersOrderInPlaceOfAKilledNode(t *testing.T) {
 	for i := 1; i < 5; i++ {
 		nodes = append(nodes, w.start(fmt.Sprintf("n%d", i), append(a.flags(i), "--join", nodes[0].listen.Gossip)...))
 	}
-	allSee(t, 10*time.Second, nodes...)
+	allSee(t, nodes...)
 	all, names := []string{"n0", "n1", "n2", "n3", "n4"}, []string(nil)
 	stages := []string{"Added order ", " set VALID by ", "Issued certificate"}
 	for i, stage := range stages {
@@ -541,7 +541,7 @@ func TestOthersOrderInPlaceOfAKilledNode(t *testing.T) {
 		names = append(names, name)
 		before := strings.Count(a.log.String(), stage)
 		w.run("meshgw", "routes", "apply", "--admin", "http://"+nodes[0].listen.Admin, w.hostsFile(names, upstream(t, "shop").URL))
-		eventually(t, 20*time.Second, stage, func() error {
+		eventually(t, stage, func() error {
 			if strings.Count(a.log.String(), stage) == before {
 				return errors.New("not yet")
 			}
@@ -550,7 +550,7 @@ func TestOthersOrderInPlaceOfAKilledNode(t *testing.T) {
 		victim.kill()
 		t.Logf("%s is killed after %q", victim.name, stage)
 	}
-	eventually(t, issuance.Takeover+90*time.Second, "the others serve every name", func() error { return a.served(names, nodes[:2]...) })
+	eventuallyWithin(t, issuance.Takeover+90*time.Second, "the others serve every name", func() error { return a.served(names, nodes[:2]...) })
 	if placed := a.orders(); placed > 2*len(names) {
 		t.Errorf("%d orders for %d names", placed, len(names))
 	}

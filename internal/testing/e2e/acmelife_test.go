@@ -36,14 +36,14 @@ func TestEveryNameKeepsACertificateWhileNodesRestart(t *testing.T) {
 	}
 	start(1)
 	start(2)
-	eventually(t, 20*time.Second+time.Duration(len(names))*time.Second/2, "every node serves every name", func() error { return a.served(names, nodes...) })
+	eventuallyWithin(t, patience+time.Duration(len(names))*time.Second/2, "every node serves every name", func() error { return a.served(names, nodes...) })
 	for i := range restarts {
 		victim := 1 + i%2
 		if i%4 < 2 {
 			nodes[victim].kill()
 		} else {
 			nodes[victim].terminate()
-			nodes[victim].end(time.Minute)
+			nodes[victim].endWithin(time.Minute)
 		}
 		start(victim)
 		for end := time.Now().Add(min(lifetime/4, 20*time.Second)); time.Now().Before(end); time.Sleep(time.Second) { // or the mesh is never whole
@@ -59,7 +59,7 @@ func TestEveryNameKeepsACertificateWhileNodesRestart(t *testing.T) {
 		}
 		return a.served(names, nodes...)
 	}
-	eventually(t, lifetime, "every node serves every renewed name", renewed)
+	eventuallyWithin(t, max(lifetime, patience), "every node serves every renewed name", renewed)
 }
 
 func isExpired(err error) bool {

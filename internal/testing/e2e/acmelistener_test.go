@@ -34,7 +34,7 @@ routes:
 	w.run("meshgw", "routes", "apply", "--admin", "http://"+node.listen.Admin, w.save("routes.yaml", []byte(routes)))
 
 	for host, address := range addresses {
-		eventually(t, 15*time.Second, "the listener serves "+host, func() error {
+		eventually(t, "the listener serves "+host, func() error {
 			dialer := &tls.Dialer{Config: &tls.Config{ServerName: host, RootCAs: a.roots}}
 			c, err := dialer.DialContext(t.Context(), "tcp", address)
 			if err != nil {

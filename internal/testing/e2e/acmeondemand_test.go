@@ -51,7 +51,7 @@ func (w *world) startHosting(a *acmeAuthority, app *hostingApp) []*process {
 	}
 	first := w.start("a", flags(0, "--routes", routes)...)
 	nodes := []*process{first, w.start("b", flags(1, "--join", first.listen.Gossip)...), w.start("c", flags(2, "--join", first.listen.Gossip)...)}
-	allSee(w.t, 5*time.Second, nodes...)
+	allSee(w.t, nodes...)
 	return nodes
 }
 
@@ -62,7 +62,7 @@ func TestCustomersGetCertificatesAtTheirFirstHandshake(t *testing.T) {
 	a := w.startAuthority(3, time.Hour, "PEBBLE_WFE_NONCEREJECT=0")
 	app := startHostingApp(t)
 	nodes := w.startHosting(a, app)
-	eventually(t, 20*time.Second, "the mesh has settled", func() error { return a.served([]string{"first.example"}, nodes...) })
+	eventually(t, "the mesh has settled", func() error { return a.served([]string{"first.example"}, nodes...) })
 	var clients sync.WaitGroup
 	for i := range 50 {
 		clients.Go(func() {
@@ -77,7 +77,7 @@ func TestCustomersGetCertificatesAtTheirFirstHandshake(t *testing.T) {
 		t.Errorf("got %d orders for two allowed names", placed)
 	}
 	asked := app.calls.Load()
-	eventually(t, 5*time.Second, "the application is asked again after the scan", func() error {
+	eventually(t, "the application is asked again after the scan", func() error {
 		if _, err := a.handshake(t.Context(), nodes[0], unresolved); err == nil {
 			t.Error("a name without an address has a certificate")
 		}
@@ -93,10 +93,10 @@ func TestCustomersGetCertificatesAtTheirFirstHandshake(t *testing.T) {
 
 	app.removed.Store(name, true)
 	nodes[2].terminate()
-	nodes[2].end(time.Minute)
+	nodes[2].endWithin(time.Minute)
 	w.run("meshgw", "cert", "forget", name, "--admin", "http://"+nodes[0].listen.Admin)
 	nodes[2] = w.start("c", append(a.flags(2), "--join", nodes[0].listen.Gossip)...)
-	a.awaitGone(name, 5*time.Second, nodes)
+	a.awaitGone(name, patience, nodes)
 }
 
 // scan sends handshakes for many refused names, and checks that a known name is served meanwhile.
@@ -128,7 +128,7 @@ func (a *acmeAuthority) scan(nodes []*process, known string) {
 
 func (p *process) awaitStatus(text string) {
 	p.w.t.Helper()
-	eventually(p.w.t, 5*time.Second, "the status says "+text, func() error {
+	eventually(p.w.t, "the status says "+text, func() error {
 		if status := p.w.run("meshgw", "status", "--admin", "http://"+p.listen.Admin); !strings.Contains(status, text) {
 			return errors.New(status)
 		}
@@ -137,9 +137,9 @@ func (p *process) awaitStatus(text string) {
 }
 
 // awaitGone waits until no node presents a certificate for name, not even an expired certificate.
-func (a *acmeAuthority) awaitGone(name string, usual time.Duration, nodes []*process) {
+func (a *acmeAuthority) awaitGone(name string, within time.Duration, nodes []*process) {
 	a.w.t.Helper()
-	eventually(a.w.t, usual, "no node has "+name, func() error {
+	eventuallyWithin(a.w.t, within, "no node has "+name, func() error {
 		for _, p := range nodes {
 			if _, err := a.handshake(a.w.t.Context(), p, name); err == nil || !strings.Contains(err.Error(), "unrecognized name") {
 				return fmt.Errorf("%s ends the handshake with %w", p.name, err)
@@ -157,7 +157,7 @@ func TestNamesOnDemandEndWithARefusalButNotWithAnOutage(t *testing.T) {
 	app := startHostingApp(t)
 	nodes := w.startHosting(a, app)
 	kept := []string{"a.example", "b.example", "c.example"}
-	eventually(t, 20*time.Second, "every node serves every name", func() error { return a.served(append(kept, "gone.example"), nodes...) })
+	eventually(t, "every node serves every name", func() error { return a.served(append(kept, "gone.example"), nodes...) })
 	app.removed.Store("gone.example", true)
 	a.awaitGone("gone.example", 3*lifetime, nodes)
 
@@ -166,14 +166,14 @@ func TestNamesOnDemandEndWithARefusalButNotWithAnOutage(t *testing.T) {
 		p.terminate()
 	}
 	for _, p := range nodes {
-		p.end(time.Minute)
+		p.endWithin(time.Minute)
 	}
 	restarted := time.Now()
 	nodes[0] = w.start("a", a.flags(0)...)
 	for i, name := range []string{"b", "c"} {
 		nodes[i+1] = w.start(name, append(a.flags(i+1), "--join", nodes[0].listen.Gossip)...)
 	}
-	eventually(t, 2*lifetime, "every name is renewed without the application", func() error {
+	eventuallyWithin(t, 2*lifetime, "every name is renewed without the application", func() error {
 		for _, name := range kept {
 			if c, err := a.handshake(t.Context(), nodes[0], name); err != nil || c.NotBefore.Before(restarted) {
 				return errors.Join(err, errors.New(name+" is not renewed"))
@@ -203,7 +203,7 @@ func gossipForOneMoreName(t *testing.T, stored int) float64 {
 	w.storeCertificates(a.directory, stored, "a", "b", "c")
 	nodes := w.startHosting(a, startHostingApp(t))
 	nodes[2].awaitStatus(fmt.Sprintf("on demand: %d valid", stored))
-	eventually(t, time.Minute, "the mesh has settled", func() error { return a.served([]string{"first.example"}, nodes...) })
+	eventuallyWithin(t, time.Minute, "the mesh has settled", func() error { return a.served([]string{"first.example"}, nodes...) })
 	for _, p := range nodes {
 		t.Logf("with %d certificates, %s was ready after %v, and has %d KiB resident", stored, p.name, p.took, p.resident())
 		if p.took > 10*time.Second {

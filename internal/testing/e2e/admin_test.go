@@ -95,7 +95,7 @@ func TestTheAdminListenerKnowsClientsByCertificate(t *testing.T) {
 	w.run("meshgw", "status", "--admin", "https://127.0.0.1"+port, "--ca", caFile) // with the token for local commands
 	opsCert, opsKey := w.savePair("ops", ops)
 	w.run("meshgw", "undrain", "--admin", "https://127.0.0.1"+port, "--ca", caFile, "--cert", opsCert, "--key", opsKey)
-	eventually(t, 5*time.Second, "the log says who", func() error {
+	eventually(t, "the log says who", func() error {
 		return logged(a, `"by":"ops@127.0.0.1","method":"POST","path":"/v1/undrain","status":200`)
 	})
 	if out, err := w.try("meshgw", "status", "--admin", "https://127.0.0.1"+port); err == nil {

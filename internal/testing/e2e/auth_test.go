@@ -150,7 +150,7 @@ tenants:
 		if c.status == 0 {
 			continue
 		}
-		eventually(t, 5*time.Second, c.what+" is logged", func() error {
+		eventually(t, c.what+" is logged", func() error {
 			line := a.log.String()[before:]
 			if !strings.Contains(line, `"path":"`+c.path+`"`) {
 				return fmt.Errorf("not logged yet: %s", line)
@@ -167,7 +167,7 @@ tenants:
 	}
 	issuer.Start()
 	defer issuer.Close()
-	eventually(t, 90*time.Second, "the issuer's keys are had", func() error {
+	eventuallyWithin(t, 90*time.Second, "the issuer's keys are had", func() error {
 		if got := ask("/issuer", "Authorization", ours.bearer("EdDSA", time.Hour), nil); got != 200 {
 			return fmt.Errorf("status %d", got)
 		}

@@ -30,7 +30,7 @@ func (p *process) statusFor(address string) (int, error) {
 // answersFor waits until every process answers a client so.
 func answersFor(t *testing.T, client string, status int, ps ...*process) time.Duration {
 	t.Helper()
-	return eventually(t, 5*time.Second, fmt.Sprintf("%s gets %d", client, status), func() error {
+	return eventually(t, fmt.Sprintf("%s gets %d", client, status), func() error {
 		for _, p := range ps {
 			if got, err := p.statusFor(client); err != nil || got != status {
 				return fmt.Errorf("%s: %d, %w", p.name, got, err)
@@ -48,7 +48,7 @@ func TestABanHoldsAtEveryNodeAndOutlivesRestarts(t *testing.T) {
 	a := w.start("a", behind...)
 	joined := append(behind, "--join", a.listen.Gossip)
 	b, c := w.start("b", joined...), w.start("c", joined...)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	w.run("meshgw", "routes", "apply", w.save("routes.yaml", []byte("routes: [{name: all, respond: {status: 200, body: ok}}]\n")), "--admin", "http://"+a.listen.Admin, "--wait", "all")
 	answersFor(t, "192.0.2.7", 200, a, b, c)
 
@@ -57,7 +57,7 @@ func TestABanHoldsAtEveryNodeAndOutlivesRestarts(t *testing.T) {
 		t.Errorf("it took %v until every node knew, want a second at most", took)
 	}
 	answersFor(t, "198.51.100.1", 200, a, b, c)
-	eventually(t, 10*time.Second, "b says who banned from where", func() error { return logged(b, `"by":"local@127.0.0.1"`) })
+	eventually(t, "b says who banned from where", func() error { return logged(b, `"by":"local@127.0.0.1"`) })
 	var bans []api.Ban
 	out := w.run("meshgw", "ban", "list", "-o", "json", "--admin", "http://"+c.listen.Admin)
 	if err := json.Unmarshal([]byte(out), &bans); err != nil || len(bans) != 1 || bans[0].CIDR != "192.0.2.0/24" || bans[0].Reason != "scraping" || bans[0].Node != "b" || bans[0].LeftMillis > time.Hour.Milliseconds() {

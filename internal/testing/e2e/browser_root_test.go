@@ -124,7 +124,7 @@ func is[T any](p *tab, expression string) (value T) {
 // shows waits until the text of an element contains all parts.
 func (p *tab) shows(selector string, parts ...string) {
 	p.t.Helper()
-	eventually(p.t, 40*time.Second, fmt.Sprintf("%s shows %q", selector, parts), func() error {
+	eventuallyWithin(p.t, 40*time.Second, fmt.Sprintf("%s shows %q", selector, parts), func() error {
 		text := is[string](p, fmt.Sprintf("[...document.querySelectorAll(%q)].map((e) => e.innerText).join('\\n')", selector))
 		for _, part := range parts {
 			if !strings.Contains(text, part) {
@@ -133,6 +133,22 @@ func (p *tab) shows(selector string, parts ...string) {
 		}
 		return nil
 	})
+}
+
+// holdAnswers keeps the answers to POST requests from the page until release is called.
+func (p *tab) holdAnswers() (release func()) {
+	p.t.Helper()
+	is[bool](p, `(() => {
+		const fetch = window.fetch;
+		const released = new Promise((resolve) => (window.releaseAnswers = () => resolve() ?? true));
+		window.fetch = async (path, options) => {
+			const response = await fetch(path, options);
+			if (options?.method === "POST") await released;
+			return response;
+		};
+		return true;
+	})()`)
+	return func() { is[bool](p, "releaseAnswers()") }
 }
 
 func (p *tab) complained() []string {
@@ -191,7 +207,7 @@ func (p *tab) types(selector, text string) {
 // the page may move meanwhile.
 func (p *tab) press(selector string) {
 	p.t.Helper()
-	eventually(p.t, 40*time.Second, "there is "+selector, func() error {
+	eventuallyWithin(p.t, 40*time.Second, "there is "+selector, func() error {
 		if !is[bool](p, fmt.Sprintf("(() => { const b = document.querySelector(%q); if (!b?.checkVisibility() || b.disabled) return false; b.click(); return true; })()", selector)) {
 			return fmt.Errorf("no such button; the page complains: %q", p.complained())
 		}

@@ -72,9 +72,9 @@ func TestAServerThatIsBusyForAnotherNodeKeepsItsUsers(t *testing.T) {
 			a := w.start("a", "--routes", w.save("routes.yaml", fmt.Appendf(nil,
 				"upstreams: [{name: o, endpoints: [%q, %q], balance: {sticky: {}}}]\nroutes: [{name: o, upstream: o}]\n", servers["s0"].url, servers["s1"].url)))
 			b := w.start("b", "--join", a.listen.Gossip)
-			allSee(t, 10*time.Second, a, b)
+			allSee(t, a, b)
 			var who, cookie string
-			eventually(t, 10*time.Second, "both nodes serve", func() (err error) {
+			eventually(t, "both nodes serve", func() (err error) {
 				if who, cookie, err = a.visit(""); err != nil {
 					return err
 				}
@@ -96,7 +96,7 @@ func TestAServerThatIsBusyForAnotherNodeKeepsItsUsers(t *testing.T) {
 				}
 				report <- err
 			}()
-			eventually(t, 5*time.Second, "the long request begins", func() error {
+			eventually(t, "the long request begins", func() error {
 				if busy.begun.Load() == 0 {
 					return errors.New("not yet")
 				}

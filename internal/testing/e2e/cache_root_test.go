@@ -22,7 +22,7 @@ import (
 func TestNamespaceThatWasCutOffAppliesAPurgeWhenItIsBack(t *testing.T) {
 	l := newLAN(t, 2)
 	a, b := l.hosts[0], l.hosts[1]
-	seeAlive(t, 30*time.Second, 2, a, b)
+	seeAlive(t, 2, a, b)
 	c := &catalog{}
 	service := httptest.NewUnstartedServer(c)
 	_ = service.Listener.Close()
@@ -47,7 +47,7 @@ func TestNamespaceThatWasCutOffAppliesAPurgeWhenItIsBack(t *testing.T) {
 
 	l.cut(l.hosts[:1], l.hosts[1:])
 	l.cut(l.hosts[1:], l.hosts[:1])
-	seeAlive(t, time.Minute, 1, a, b)
+	seeAliveWithin(t, time.Minute, 1, a, b)
 	c.version.Add(1)
 	meshgw("cache", "purge", "catalog", "--url", "/a")
 	a.kill()
@@ -56,8 +56,8 @@ func TestNamespaceThatWasCutOffAppliesAPurgeWhenItIsBack(t *testing.T) {
 		t.Fatalf("during the partition: %v", err)
 	}
 	l.heal()
-	seeAlive(t, 2*time.Minute, 2, b)
-	took := eventually(t, 5*time.Second, "the node drops the response", func() error { return b.answers("/a", "1") })
+	seeAliveWithin(t, 2*time.Minute, 2, b)
+	took := eventually(t, "the node drops the response", func() error { return b.answers("/a", "1") })
 	t.Logf("the response was gone %v after the node had rejoined", took)
 }
 
@@ -95,7 +95,7 @@ func TestTheCachePassesHTTPCacheTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Kill()
-	eventually(t, 30*time.Second, "the server of the tests listens", func() error {
+	eventually(t, "the server of the tests listens", func() error {
 		c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
 		if err != nil {
 			return err

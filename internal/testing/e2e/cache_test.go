@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 // catalog is a service whose responses have its current version, and may be cached for an hour.
@@ -28,7 +27,7 @@ func (c *catalog) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 func (c *catalog) awaitFetches(t *testing.T, want int64) {
 	t.Helper()
-	eventually(t, 30*time.Second, "the service gets the requests", func() error {
+	eventually(t, "the service gets the requests", func() error {
 		if got := c.fetches.Load(); got < want {
 			return fmt.Errorf("%d of %d", got, want)
 		}
@@ -48,7 +47,7 @@ func cachingMesh(t *testing.T) (w *world, c *catalog, a, b *process) {
 	t.Cleanup(service.Close)
 	a = w.start("a", "--routes", w.save("routes.yaml", cachedRoute(service.URL)))
 	b = w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 30*time.Second, a, b)
+	allSee(t, a, b)
 	return w, c, a, b
 }
 
@@ -124,7 +123,7 @@ func TestAPurgeReachesAllNodesAndTheirFetches(t *testing.T) {
 	}
 	resp.Body.Close()
 	serves("/a", "3", a)
-	eventually(t, 30*time.Second, "the POST invalidates its URL on the other node", func() error { return b.answers("/a", "3") })
+	eventually(t, "the POST invalidates its URL on the other node", func() error { return b.answers("/a", "3") })
 	serves("/b", "2", a, b)
 
 	b.kill()

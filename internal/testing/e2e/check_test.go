@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestNodesAreAskedBeforeAChange(t *testing.T) {
@@ -14,7 +13,7 @@ func TestNodesAreAskedBeforeAChange(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	apply := func(file string, args ...string) (out string, code int) {
 		t.Helper()
 		out, err := w.try("meshgw", append([]string{"routes", "apply", file, "--admin", a.listen.Admin}, args...)...)
@@ -51,7 +50,7 @@ func TestAChangedRouteFileWaitsUntilItCanBeServed(t *testing.T) {
 	a := w.start("a", "--routes", w.save("routes.yaml", routeTo("r", "before")))
 	ca := filepath.Join(w.dir, "authority.pem")
 	w.save("routes.yaml", []byte("upstreams: [{name: u, tls: {ca: "+ca+"}, endpoints: ['https://127.0.0.1:1']}]\nroutes: [{name: r, respond: {status: 204}}]"))
-	eventually(t, 10*time.Second, "the doctor says what is missing", func() error {
+	eventually(t, "the doctor says what is missing", func() error {
 		if out, _ := w.try("meshgw", "doctor", "--admin", a.listen.Admin); !strings.Contains(out, ca) {
 			return errors.New(out)
 		}
@@ -61,7 +60,7 @@ func TestAChangedRouteFileWaitsUntilItCanBeServed(t *testing.T) {
 		t.Error(err)
 	}
 	w.ownCertificate("127.0.0.1")
-	eventually(t, 15*time.Second, "the change is served", func() error {
+	eventually(t, "the change is served", func() error {
 		if got, err := a.get("/r"); err != nil || got.status != 204 {
 			return fmt.Errorf("%d, %w", got.status, err)
 		}

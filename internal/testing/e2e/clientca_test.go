@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"testing"
-	"time"
 )
 
 func TestAnOpenConnectionEndsWhenItsCAIsNoLongerTrusted(t *testing.T) {
@@ -43,7 +42,7 @@ routes: [{name: all, auth: [{mtls: {}}], respond: {status: 200}}]`, address, w.d
 		if err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, 10*time.Second, host+" accepts the client "+client, func() error {
+		eventually(t, host+" accepts the client "+client, func() error {
 			conn, err := tls.Dial("tcp", address, &tls.Config{ServerName: host, InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
 			if err != nil {
 				return err
@@ -67,7 +66,7 @@ routes: [{name: all, auth: [{mtls: {}}], respond: {status: 200}}]`, address, w.d
 	}
 	expect := func(when string, ended, kept func() error) {
 		t.Helper()
-		eventually(t, 10*time.Second, when+", the connection ends", func() error {
+		eventually(t, when+", the connection ends", func() error {
 			if ended() == nil {
 				return os.ErrExist
 			}

@@ -70,8 +70,8 @@ func TestEveryCommandOfAFindingWorksAsPrinted(t *testing.T) {
 			other, wrong := w.routeFile("other.yaml", "/other", urls...), w.save("wrong.yaml", []byte("rutes: []\n"))
 			a := w.start("a", "--routes", w.routeFile("routes.yaml", "/", urls...))
 			b := w.start("b", "--join", a.listen.Gossip)
-			allSee(t, 10*time.Second, a, b)
-			eventually(t, 30*time.Second, "half of the endpoints are out", func() error {
+			allSee(t, a, b)
+			eventually(t, "half of the endpoints are out", func() error {
 				for range endpoints {
 					_, _ = a.get("/")
 				}

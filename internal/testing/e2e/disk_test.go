@@ -23,7 +23,7 @@ func TestADamagedTableIsSetAsideAndTheMeshBringsItBack(t *testing.T) {
 	a := w.start("a")
 	where := []string{"--bind", freePort(t), "--join", a.listen.Gossip}
 	b := w.start("b", where...)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	snapshot := filepath.Join(w.dir, "b", "routes.snapshot")
 	rounds := 8
 	if full() {
@@ -34,15 +34,15 @@ func TestADamagedTableIsSetAsideAndTheMeshBringsItBack(t *testing.T) {
 		if _, err := a.client().Apply(t.Context(), routeTo("r", text), api.ApplyOptions{Wait: "all"}); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, 10*time.Second, "b has it on disk", func() error {
+		eventually(t, "b has it on disk", func() error {
 			_, err := os.Stat(snapshot)
 			return err
 		})
 		b.kill()
 		how := damage(t, snapshot, i)
 		b = w.start("b", where...)
-		eventually(t, 10*time.Second, "b says so, "+how, func() error { return logged(b, "set aside") })
-		eventually(t, 15*time.Second, "b serves it again, "+how, func() error { return b.answers("/r", text) })
+		eventually(t, "b says so, "+how, func() error { return logged(b, "set aside") })
+		eventually(t, "b serves it again, "+how, func() error { return b.answers("/r", text) })
 	}
 }
 
@@ -77,7 +77,7 @@ func TestADiskThatTakesNothingHarmsNoRequestAndMendsItself(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	limit := func(bytes uint64) {
 		if err := unix.Prlimit(b.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil); err != nil {
 			t.Fatal(err)
@@ -94,7 +94,7 @@ func fullDisk(t *testing.T, a, b *process, fill, free func()) {
 	if _, err := a.client().Apply(ctx, routeTo("r", "before"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, "b has saved the route", func() error {
+	eventually(t, "b has saved the route", func() error {
 		data, err := os.ReadFile(filepath.Join(b.w.dir, b.name, "routes.snapshot"))
 		if err == nil && !bytes.Contains(data, []byte("before")) {
 			err = errors.New("the snapshot lacks the route")
@@ -116,9 +116,9 @@ func fullDisk(t *testing.T, a, b *process, fill, free func()) {
 	if _, err := a.client().Apply(ctx, routeTo("r", "of another"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, "b serves what another took", func() error { return b.answers("/r", "of another") })
-	eventually(t, 5*time.Second, "b says that it cannot keep it", func() error { return logged(b, "table not saved") })
-	a.finds(t, 10*time.Second, api.CheckLoad, []string{"b"}, "b serves the newest routes, but cannot save them")
+	eventually(t, "b serves what another took", func() error { return b.answers("/r", "of another") })
+	eventually(t, "b says that it cannot keep it", func() error { return logged(b, "table not saved") })
+	a.finds(t, api.CheckLoad, []string{"b"}, "b serves the newest routes, but cannot save them")
 	free()
 	if _, err := b.client().Apply(ctx, routeTo("s", "taken"), api.ApplyOptions{}); err != nil {
 		t.Fatal(err)
@@ -141,7 +141,7 @@ func TestADiskThatDoesNotAnswerHoldsUpNobody(t *testing.T) {
 	behind := []string{"--trusted-proxies", "127.0.0.1/32"}
 	a := w.start("a", behind...)
 	b := w.start("b", append(behind, "--join", a.listen.Gossip)...)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	table := func(status int) string {
 		return w.save("routes.yaml", fmt.Appendf(nil, `routes: [{name: all, limits: [paced, long], respond: {status: %d}}]
 limits: [{name: paced, rate: 20/s, burst: 1, wait: 500ms}, {name: long, rate: 100000/d}]
@@ -168,7 +168,7 @@ limits: [{name: paced, rate: 20/s, burst: 1, wait: 500ms}, {name: long, rate: 10
 	for _, pipe := range pipes {
 		answer(t, pipe)
 	}
-	eventually(t, 20*time.Second, "all is on disk", func() error {
+	eventually(t, "all is on disk", func() error {
 		for _, name := range stalled() {
 			if data, err := os.ReadFile(filepath.Join(w.dir, "b", name)); err != nil || len(data) == 0 {
 				return fmt.Errorf("%s: %d bytes, %w", name, len(data), err)

@@ -119,7 +119,7 @@ zone "." { type hint; file "root.hints"; };
 
 func (w *zoneWorld) awaitServer(server string) {
 	w.t.Helper()
-	eventually(w.t, 5*time.Second, server+" answers", func() error {
+	eventually(w.t, server+" answers", func() error {
 		_, err := resolveAt(server, "ns1.example.com.")
 		return err
 	})
@@ -131,7 +131,7 @@ func (w *zoneWorld) startMesh(args ...string) {
 	routes := w.save("routes.yaml", []byte("routes: [{name: shop, respond: {status: 200, body: shop}}]"))
 	w.args = args
 	w.nodes = []*process{w.startNode(0, "--routes", routes), w.startNode(1), w.startNode(2)}
-	allSee(w.t, 10*time.Second, w.nodes...)
+	allSee(w.t, w.nodes...)
 	w.awaitAllAddresses()
 }
 
@@ -154,7 +154,7 @@ func (w *zoneWorld) startNode(i int, more ...string) *process {
 func (w *zoneWorld) awaitAllAddresses() {
 	w.t.Helper()
 	for name, resolver := range resolvers {
-		eventually(w.t, 2*zoneTTL, name+" returns all nodes", func() error {
+		eventually(w.t, name+" returns all nodes", func() error {
 			got, err := resolveAt(resolver, "shop.example.com.")
 			if slices.Sort(got); err == nil && !slices.Equal(got, zoneAddresses) {
 				err = fmt.Errorf("got %v", got)
@@ -241,7 +241,7 @@ func freezeNodes(t *testing.T, profile string, victims ...int) {
 	for i, victim := range victims {
 		if i > 0 {
 			w.nodes[victims[i-1]].Thaw()
-			allSee(t, time.Minute, w.nodes...)
+			allSeeWithin(t, time.Minute, w.nodes...)
 			w.awaitAllAddresses()
 		}
 		w.freeze(victim)
@@ -271,7 +271,7 @@ func (w *zoneWorld) freeze(victim int) {
 	}
 	frozen := time.Now()
 	w.nodes[victim].Freeze()
-	eventually(t, 4*time.Minute, "the other nodes mark the node as failed", func() error {
+	eventuallyWithin(t, 4*time.Minute, "the other nodes mark the node as failed", func() error {
 		for _, p := range slices.Delete(slices.Clone(w.nodes), victim, victim+1) {
 			if s, err := p.status(); err != nil || s.Members[victim].Status != api.MemberFailed {
 				return errors.Join(err, errors.New(p.name+" has not"))
@@ -280,7 +280,7 @@ func (w *zoneWorld) freeze(victim int) {
 		return nil
 	})
 	failed := time.Now()
-	eventually(t, 2*zoneTTL, "the resolvers drop the address", func() error {
+	eventually(t, "the resolvers drop the address", func() error {
 		mu.Lock()
 		defer mu.Unlock()
 		if len(goneSince) < len(resolvers) {
@@ -330,7 +330,7 @@ func TestNamespaceDNSHidesARollingRestart(t *testing.T) {
 	}
 	for i, p := range w.nodes {
 		p.terminate()
-		p.end(time.Minute)
+		p.endWithin(time.Minute)
 		w.nodes[i] = w.startNode(i)
 		w.awaitAllAddresses()
 	}
@@ -352,7 +352,7 @@ func TestNamespaceDNSAnswersDuringAPartition(t *testing.T) {
 	}
 	isolate(t, w.nodes[:1]) // all nodes have this gossip port
 	for _, server := range zoneAddresses[:2] {
-		eventually(t, time.Minute, server+" answers with itself", func() error {
+		eventuallyWithin(t, time.Minute, server+" answers with itself", func() error {
 			got, err := resolveAt(server, "gw.example.com.")
 			if err == nil && !slices.Equal(got, []string{server}) {
 				err = fmt.Errorf("got %v", got)
@@ -383,10 +383,10 @@ func TestNamespaceDNSProvesAWildcardName(t *testing.T) {
 	// server the time to receive the challenges.
 	w.startMesh("--tls", "*.example.com,gw.example.com,unprepared.example.org", "--https", "127.0.0.1:0", "--rpc-auth", "for-tests",
 		"--acme-directory", a.directory, "--acme-ca", a.ca, "--acme-dns", "mesh", "--profile", "lan")
-	eventually(t, time.Minute, "every node serves the certificates", func() error {
+	eventuallyWithin(t, time.Minute, "every node serves the certificates", func() error {
 		return a.served([]string{"shop.example.com", "gw.example.com"}, w.nodes...)
 	})
-	eventually(t, time.Minute, "the status names the missing record", func() error {
+	eventuallyWithin(t, time.Minute, "the status names the missing record", func() error {
 		out := w.run("meshgw", "status", "--admin", w.nodes[0].listen.Admin)
 		if !strings.Contains(out, "_acme-challenge.unprepared.example.org must be a CNAME for _acme-challenge.gw.example.com") {
 			return errors.New(out)
@@ -407,13 +407,13 @@ func TestNamespaceDNSOnAllAddressesRepliesFromTheRightOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := w.launch("a", args...)
-	if p.end(time.Minute) == 0 || !strings.Contains(p.Log(), "give --dns a specific address") {
+	if p.endWithin(time.Minute) == 0 || !strings.Contains(p.Log(), "give --dns a specific address") {
 		t.Errorf("beside a local resolver, the node logs:\n%s", p.Log())
 	}
 	stub.Close()
 	w.start("a", args...)
 	for _, server := range []string{"127.0.0.1", "127.0.0.9", "[::1]"} {
-		eventually(t, time.Second, server+" answers", func() error {
+		eventually(t, server+" answers", func() error {
 			_, err := resolveAt(server, "gw.example.com.")
 			return err
 		})

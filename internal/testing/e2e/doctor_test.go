@@ -53,9 +53,14 @@ func (p *process) found(check string, nodes []string, says ...string) (api.Findi
 	return api.Finding{}, fmt.Errorf("exit %d, %s: %+v", exit, check, checks[check])
 }
 
-func (p *process) finds(t *testing.T, within time.Duration, check string, nodes []string, says ...string) (f api.Finding) {
+func (p *process) finds(t *testing.T, check string, nodes []string, says ...string) api.Finding {
 	t.Helper()
-	eventually(t, within, fmt.Sprintf("doctor at %s finds %q of %v", p.name, says, nodes), func() (err error) {
+	return p.findsWithin(t, patience, check, nodes, says...)
+}
+
+func (p *process) findsWithin(t *testing.T, within time.Duration, check string, nodes []string, says ...string) (f api.Finding) {
+	t.Helper()
+	eventuallyWithin(t, within, fmt.Sprintf("doctor at %s finds %q of %v", p.name, says, nodes), func() (err error) {
 		f, err = p.found(check, nodes, says...)
 		return err
 	})
@@ -125,11 +130,11 @@ routes:
 	w.cwd = filepath.Join(w.dir, "without")
 	b := w.start("b", "--rpc-auth", "secret", "--join", a.listen.Gossip, "--https", "127.0.0.1:0",
 		"--tls-cert", filepath.Join(w.dir, "b.crt"), "--tls-key", filepath.Join(w.dir, "b.key"))
-	allSee(t, 15*time.Second, a, b, c)
-	eventually(t, 10*time.Second, "a serves", func() error { return a.answers("/steady", "ok") })
+	allSee(t, a, b, c)
+	eventually(t, "a serves", func() error { return a.answers("/steady", "ok") })
 	load := startLoad(t, "GET", "/steady", 20, a)
 	began := time.Now()
-	eventually(t, 15*time.Second, "nothing is wrong", func() error {
+	eventually(t, "nothing is wrong", func() error {
 		out, err := w.try("meshgw", "doctor", "--admin", c.listen.Admin)
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -145,25 +150,25 @@ routes:
 	if _, err := a.client().Apply(t.Context(), []byte("routes:\n  - {name: secret, match: [{path: /secret}], respond: {status: 200}, auth: [{basic: {file: users}}]}\n"), api.ApplyOptions{Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	c.finds(t, 10*time.Second, api.CheckRoutes, []string{"b"}, "route secret is not served", "users: no such file")
+	c.finds(t, api.CheckRoutes, []string{"b"}, "route secret is not served", "users: no such file")
 
 	dead.kill()
-	eventually(t, 2*time.Second, "the breaker is open", func() error { // what fails while the node itself has no CPU is blamed on nobody
+	eventually(t, "the breaker is open", func() error { // what fails while the node itself has no CPU is blamed on nobody
 		if _, err := a.get("/orders"); err != nil {
 			return err
 		}
 		return out(dead, a)
 	})
-	c.finds(t, 10*time.Second, api.CheckUpstreams, []string{"a"}, "orders", dead.addr, "is unhealthy")
+	c.finds(t, api.CheckUpstreams, []string{"a"}, "orders", dead.addr, "is unhealthy")
 
 	var got answerOf
-	eventually(t, time.Second, "a request to the slow upstream times out", func() (err error) {
+	eventually(t, "a request to the slow upstream times out", func() (err error) {
 		if got, err = b.get("/slow"); err == nil && got.status != 504 {
 			err = fmt.Errorf("%+v", got)
 		}
 		return err
 	})
-	timeout := c.finds(t, 10*time.Second, api.CheckErrors, []string{"b"}, "1 request failed with upstream_timeout on route slow, upstream slow")
+	timeout := c.finds(t, api.CheckErrors, []string{"b"}, "1 request failed with upstream_timeout on route slow, upstream slow")
 	if timeout.RequestID != got.header.Get("x-request-id") || timeout.Next != "meshgw trace "+timeout.RequestID {
 		t.Errorf("%+v, want the id of %v", timeout, got.header)
 	}
@@ -173,12 +178,12 @@ routes:
 	if err := b.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	c.finds(t, 10*time.Second, api.CheckCertificates, []string{"b"}, "the HTTPS certificate for localhost has expired")
+	c.finds(t, api.CheckCertificates, []string{"b"}, "the HTTPS certificate for localhost has expired")
 
 	before := b.limitFiles(uint64(b.openFiles()))
-	c.finds(t, 15*time.Second, api.CheckLoad, []string{"b"}, "file descriptors") // "are open", or "were" where none is left to answer with
+	c.finds(t, api.CheckLoad, []string{"b"}, "file descriptors") // "are open", or "were" where none is left to answer with
 	b.limitFiles(before)
-	eventually(t, 15*time.Second, "b answers again", func() error {
+	eventually(t, "b answers again", func() error {
 		checks, _, err := c.diagnose()
 		if err == nil && (!checks[api.CheckLoad].OK || !checks[api.CheckMembers].OK) {
 			err = fmt.Errorf("%+v", checks)
@@ -186,7 +191,7 @@ routes:
 		return err
 	})
 
-	eventually(t, 5*time.Second, "traffic is steady before the jump", func() error {
+	eventually(t, "traffic is steady before the jump", func() error {
 		checks, _, err := c.diagnose()
 		if err == nil && !checks[api.CheckTraffic].OK {
 			err = fmt.Errorf("%+v", checks[api.CheckTraffic])
@@ -195,7 +200,7 @@ routes:
 	})
 	time.Sleep(time.Until(began.Add(65 * time.Second))) // a past to judge by
 	jump := startLoad(t, "GET", "/steady", 400, a)
-	c.finds(t, 10*time.Second, api.CheckTraffic, []string{"a"}, "route steady: ", "times the usual")
+	c.finds(t, api.CheckTraffic, []string{"a"}, "route steady: ", "times the usual")
 	jump.stop()
 	load.stop()
 	t.Log(w.try("meshgw", "doctor", "--admin", c.listen.Admin))
@@ -225,20 +230,20 @@ func TestTheDoctorFindsWhatTimeDoes(t *testing.T) {
 	}
 	a := w.start("a", "--rpc-auth", "secret", "--routes", file, "--allow-chaos")
 	b := w.start("b", "--rpc-auth", "secret", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b)
-	eventually(t, 10*time.Second, "the upstream answers over TLS", func() error {
+	allSee(t, a, b)
+	eventually(t, "the upstream answers over TLS", func() error {
 		got, err := a.get("/")
 		if err == nil && got.status != http.StatusOK {
 			err = fmt.Errorf("status %d", got.status)
 		}
 		return err
 	})
-	b.finds(t, 10*time.Second, api.CheckCertificates, []string{"a"}, "the certificate of upstream orders for localhost expires in")
+	b.finds(t, api.CheckCertificates, []string{"a"}, "the certificate of upstream orders for localhost expires in")
 
 	if err := a.client().SetClock(t.Context(), 5*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	b.finds(t, 10*time.Second, api.CheckMembers, []string{"a"}, "the clock of a is ", "ahead of that of b")
+	b.finds(t, api.CheckMembers, []string{"a"}, "the clock of a is ", "ahead of that of b")
 	if err := a.client().SetClock(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
@@ -249,14 +254,14 @@ func TestTheDoctorFindsWhatTimeDoes(t *testing.T) {
 	}
 	key := keys.Keys[0].Fingerprint
 	b.terminate()
-	b.end(20 * time.Second)
+	b.end()
 	counts := filepath.Join(w.dir, "b", "sealed.json")
 	if err := os.WriteFile(counts, fmt.Appendf(nil, "{%q: %d}", key, uint64(3)<<30), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	b = w.start("b", "--rpc-auth", "secret", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b)
-	a.finds(t, 10*time.Second, api.CheckCertificates, []string{"a", "b"}, "the gossip key "+key+" has encrypted 32", " 75 % of the safe maximum")
+	allSee(t, a, b)
+	a.finds(t, api.CheckCertificates, []string{"a", "b"}, "the gossip key "+key+" has encrypted 32", " 75 % of the safe maximum")
 }
 
 // Who looks after a restart, for example of an upgrade, has to learn what was wrong before it.
@@ -271,10 +276,10 @@ func TestTheDoctorRemembersOverARestart(t *testing.T) {
 		}
 	}
 	a.terminate()
-	a.end(10 * time.Second)
+	a.end()
 	w.save("routes.yaml", []byte("routes: [{name: orders, respond: {status: 200}}]\n"))
 	a = w.start("a", "--routes", routes)
-	f := a.finds(t, 5*time.Second, api.CheckErrors, []string{"a"}, "failed with", "on route orders")
+	f := a.finds(t, api.CheckErrors, []string{"a"}, "failed with", "on route orders")
 	if f.Last.IsZero() || f.Since.IsZero() {
 		t.Errorf("no times: %+v", f)
 	}
@@ -286,5 +291,5 @@ func TestTheDoctorChecksTheCertificatesOfTheRouteTablesListeners(t *testing.T) {
 	w.certificateUntil("old.crt", "old.key", time.Now().Add(time.Hour/8))
 	a := w.start("a", "--routes", w.save("routes.yaml", fmt.Appendf(nil, "listeners: [{name: secure, address: %q, tls: {certificates: [{cert: %q, key: %q}]}}]\n",
 		ownAddress(endpointPort), filepath.Join(w.dir, "old.crt"), filepath.Join(w.dir, "old.key"))))
-	a.finds(t, 10*time.Second, api.CheckCertificates, []string{"a"}, "the HTTPS certificate for localhost expires in")
+	a.finds(t, api.CheckCertificates, []string{"a"}, "the HTTPS certificate for localhost expires in")
 }

@@ -82,7 +82,7 @@ func TestDownloadsOutliveRestarts(t *testing.T) {
 		balancers[1].set(i, "")
 		began := time.Now()
 		node.terminate()
-		if code := node.end(2 * time.Minute); code != 0 {
+		if code := node.endWithin(2 * time.Minute); code != 0 {
 			t.Errorf("%s ended with %d", node.name, code)
 		}
 		t.Logf("%s took %v to stop", node.name, time.Since(began).Round(time.Millisecond))

@@ -5,7 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -16,11 +15,11 @@ func TestDriftNamesWhoLagsAndWhy(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	if _, err := a.client().Apply(t.Context(), routeTo("r", "one"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, "there is no drift", func() error {
+	eventually(t, "there is no drift", func() error {
 		out, err := w.try("meshgw", "status", "--drift", "--admin", c.listen.Admin)
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -32,7 +31,7 @@ func TestDriftNamesWhoLagsAndWhy(t *testing.T) {
 	if _, err := a.client().Apply(t.Context(), routeTo("r", "two"), api.ApplyOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 30*time.Second, "b is named, with the reason", func() error {
+	eventually(t, "b is named, with the reason", func() error {
 		out, err := w.try("meshgw", "status", "--drift", "-o", "json", "--admin", c.listen.Admin)
 		if exitCode(err) != 1 {
 			return fmt.Errorf("exit %d: %s", exitCode(err), out)
@@ -51,7 +50,7 @@ func TestEveryNodeExplainsAndTheSilentAreNamed(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	if _, err := a.client().Apply(t.Context(), routeTo("r", "one"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +64,7 @@ func TestEveryNodeExplainsAndTheSilentAreNamed(t *testing.T) {
 		t.Errorf("exit %d", exitCode(err))
 	}
 	wantIn(t, "one is stopped", out, "node a, version 1", "b did not respond")
-	eventually(t, 30*time.Second, "a knows that b failed", func() error { return a.sees("a") })
+	eventually(t, "a knows that b failed", func() error { return a.sees("a") })
 	out, err = w.try("meshgw", "routes", "explain", "GET", "/r", "--mesh", "--admin", a.listen.Admin)
 	if exitCode(err) != 1 {
 		t.Errorf("exit %d", exitCode(err))

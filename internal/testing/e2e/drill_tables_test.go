@@ -21,7 +21,7 @@ func TestDrillBadTables(t *testing.T) {
 	for i := range more {
 		nodes = append(nodes, w.start(fmt.Sprintf("n%d", i+1), "--access-log", "off", "--join", nodes[0].listen.Gossip))
 	}
-	allSee(t, 15*time.Second, nodes...)
+	allSee(t, nodes...)
 	service := upstream(t, "good").URL
 	table := func(endpoint, tls, path string) string {
 		return w.save("routes.yaml", fmt.Appendf(nil, `
@@ -33,7 +33,7 @@ routes: [{name: orders, match: [{path_prefix: %s}], upstream: orders}]
 	w.run("meshgw", "routes", "apply", table(service, "", "/"), "--admin", nodes[0].listen.Admin, "--wait", "all")
 	const rate, mostFailed = 200, 60
 	users := startLoad(t, "GET", "/orders", rate, nodes...)
-	eventually(t, 5*time.Second, "the load is there", func() error {
+	eventually(t, "the load is there", func() error {
 		if all := users.soFar(); len(all) < rate || count(all, failed) > 0 {
 			return fmt.Errorf("%d requests, %d failed", len(all), count(all, failed))
 		}
@@ -54,7 +54,7 @@ routes: [{name: orders, match: [{path_prefix: %s}], upstream: orders}]
 		if (exitCode(err) != 0) != bad.refused {
 			t.Fatalf("%s: %v\n%s", bad.name, err, out)
 		}
-		took := eventually(t, 20*time.Second, bad.name+" is taken back", func() error {
+		took := eventually(t, bad.name+" is taken back", func() error {
 			for _, p := range nodes {
 				if s, err := p.status(); err != nil || s.Routes.Trial != nil {
 					return errors.Join(err, fmt.Errorf("the trial is running at %s", p.name))

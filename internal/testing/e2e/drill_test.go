@@ -76,7 +76,7 @@ func TestDrillRegionOutage(t *testing.T) {
 			all, nodes[region] = append(all, p), append(nodes[region], p)
 		}
 	}
-	allSee(t, 15*time.Second, all...)
+	allSee(t, all...)
 	serve(t, all...)
 	haveRoom(t, "us", nodes["eu"]...)
 

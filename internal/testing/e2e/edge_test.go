@@ -142,7 +142,7 @@ func TestARollingRestartLosesNothing(t *testing.T) {
 	}
 	for i, p := range nodes {
 		p.terminate()
-		if code := p.end(20 * time.Second); code != 0 {
+		if code := p.end(); code != 0 {
 			t.Errorf("%s ended with %d", p.name, code)
 		}
 		again := w.start(p.name, "--config", settings, "--http", p.listen.HTTP, "--join", nodes[(i+1)%3].listen.Gossip, "--join", nodes[(i+2)%3].listen.Gossip)
@@ -151,7 +151,7 @@ func TestARollingRestartLosesNothing(t *testing.T) {
 		mu.Lock()
 		all[i] = again
 		mu.Unlock()
-		eventually(t, time.Second, "the load balancer uses "+again.name, func() error {
+		eventually(t, "the load balancer uses "+again.name, func() error {
 			mu.Lock()
 			defer mu.Unlock()
 			if !slices.Contains(ready, again) {
@@ -160,7 +160,7 @@ func TestARollingRestartLosesNothing(t *testing.T) {
 			return nil
 		})
 		before := served.Load()
-		eventually(t, time.Second, "50 more requests have ended", func() error {
+		eventually(t, "50 more requests have ended", func() error {
 			if more := served.Load() - before; more < 50 {
 				return fmt.Errorf("only %d have ended", more)
 			}
@@ -296,7 +296,7 @@ routes:
 		defer c.Close()
 		_, _ = io.WriteString(c, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
 	}
-	eventually(t, time.Second, "400 requests wait for the slow endpoint", func() error {
+	eventually(t, "400 requests wait for the slow endpoint", func() error {
 		state, err := a.endpointState(slow)
 		if err == nil && state.Inflight < 400 {
 			err = fmt.Errorf("only %d are in flight", state.Inflight)

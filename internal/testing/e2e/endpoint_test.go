@@ -141,7 +141,7 @@ func (l *traffic) soFar() []result {
 func (l *traffic) awaitMore(t *testing.T, n int) {
 	t.Helper()
 	began := time.Now()
-	eventually(t, 10*time.Second, fmt.Sprintf("%d more requests have ended", n), func() error {
+	eventually(t, fmt.Sprintf("%d more requests have ended", n), func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if ended := count(l.results, func(r result) bool { return r.sent().After(began) }); ended < n {

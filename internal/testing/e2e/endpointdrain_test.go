@@ -23,7 +23,7 @@ routes: [{name: all, upstream: all}]
 `, one.addr, two.addr))
 	a := w.start("a", "--routes", routes)
 	b, c := w.start("b", "--join", a.listen.Gossip), w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	serve(t, a, b, c)
 	load := startLoad(t, http.MethodPost, "/", 60, a, b, c)
 	url, admin := "http://"+one.addr, "http://"+b.listen.Admin
@@ -33,7 +33,7 @@ routes: [{name: all, upstream: all}]
 		}
 		one.kill()
 		before := len(load.soFar())
-		eventually(t, 10*time.Second, "requests go on", func() error {
+		eventually(t, "requests go on", func() error {
 			if n := len(load.soFar()) - before; n < 30 {
 				return fmt.Errorf("%d answered", n)
 			}

@@ -41,7 +41,7 @@ func TestTheEndpointsOfASetAreReplacedUnderLoad(t *testing.T) {
 routes: [{name: all, upstream: cart}]
 `)))
 	b, c := w.start("b", "--join", a.listen.Gossip), w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	put := func(p *process, endpoints ...*endpoint) {
 		t.Helper()
 		args := []string{"endpoint-set", "put", "cart.shop", "--admin", p.listen.Admin}
@@ -49,7 +49,7 @@ routes: [{name: all, upstream: cart}]
 			args = append(args, e.addr)
 		}
 		w.run("meshgw", args...)
-		eventually(t, 10*time.Second, "all nodes use the set", func() error {
+		promised(t, time.Second, "all nodes use the set", func() error {
 			for _, p := range []*process{a, b, c} {
 				if err := p.usesOnly(endpoints...); err != nil {
 					return err
@@ -91,7 +91,7 @@ routes: [{name: all, upstream: cart}]
 		p.kill()
 	}
 	a = w.start("a") // which has taken the last change, alone
-	eventually(t, 10*time.Second, "the set has outlived all nodes", func() error { return a.usesOnly(endpoints...) })
+	eventually(t, "the set has outlived all nodes", func() error { return a.usesOnly(endpoints...) })
 	answersFor(t, "", 200, a)
 	w.run("meshgw", "endpoint-set", "remove", "cart.shop", "--admin", a.listen.Admin)
 	answersFor(t, "", 503, a)

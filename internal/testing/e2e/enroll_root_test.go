@@ -126,7 +126,7 @@ func TestNamespacesOfSixNodesAreSetUpByTheDeploymentGuide(t *testing.T) {
 		own := strings.NewReplacer("mgw1-...", token, "us-1", m.name, "region us", "region "+region)
 		m.follow(own.Replace(blocks[4]), own.Replace(blocks[5]))
 	}
-	seeAlive(t, 15*time.Second, 6, hosts...)
+	seeAlive(t, 6, hosts...)
 	if took := time.Since(began); took > time.Minute {
 		t.Errorf("the mesh was set up in %v, want under a minute", took)
 	} else {
@@ -145,7 +145,7 @@ func TestNamespacesOfSixNodesAreSetUpByTheDeploymentGuide(t *testing.T) {
 		services[region], routes = service, routes+fmt.Sprintf("  - {url: %q, region: %s}\n", service.URL, region)
 	}
 	w.save("routes.yaml", []byte(routes))
-	eventually(t, 10*time.Second, "the routes are applied and the doctor finds nothing", func() error {
+	eventually(t, "the routes are applied and the doctor finds nothing", func() error {
 		if out, err := machines[3].shell(blocksOf(t, "Apply your routes", 1)[0]).CombinedOutput(); err != nil {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
@@ -156,7 +156,7 @@ func TestNamespacesOfSixNodesAreSetUpByTheDeploymentGuide(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	services["eu"].Close()
-	eventually(t, 15*time.Second, "another region takes over", func() error {
+	eventually(t, "another region takes over", func() error {
 		if got, err := first.get("/"); err != nil || got.status != 200 || got.header.Get("x-meshgw-via") != "eu-1" {
 			return fmt.Errorf("got %+v, %w", got, err)
 		}

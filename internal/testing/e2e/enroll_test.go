@@ -67,7 +67,7 @@ func (p *process) invite(args ...string) []string {
 
 func (p *process) awaitLog(text string, times int) {
 	p.w.t.Helper()
-	eventually(p.w.t, time.Minute, fmt.Sprintf("%s logs %q", p.name, text), func() error {
+	eventuallyWithin(p.w.t, time.Minute, fmt.Sprintf("%s logs %q", p.name, text), func() error {
 		if n := strings.Count(p.log.String(), text); n < times {
 			return fmt.Errorf("%d of %d times", n, times)
 		}
@@ -191,7 +191,7 @@ func TestAJoinTokenLetsInOnlyTheMachineThatUsedItFirst(t *testing.T) {
 	}
 
 	b := w.enroll("b", join, "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	if s, err := b.status(); err != nil || s.Node.Region != "us" {
 		t.Errorf("b is in the region %q: %v", s.Node.Region, err)
 	}
@@ -208,7 +208,7 @@ func startEnrolledRegions(w *world, flags ...string) (a, b *process) {
 	w.t.Helper()
 	a = w.enroll("a", []string{"init", "--region", "eu"}, flags...)
 	b = w.enroll("b", a.invite("--region", "us"), flags...)
-	allSee(w.t, 10*time.Second, a, b)
+	allSee(w.t, a, b)
 	w.run("meshgw", "routes", "apply", w.upstreamFile(map[string][]*endpoint{"us": {startEndpoint(w.t, 0)}}), "--wait", "all", "--admin", a.listen.Admin)
 	serve(w.t, a, b)
 	return a, b
@@ -229,7 +229,7 @@ func TestMeshCertificatesAreRenewedUnderLoadWhileNodesAreDown(t *testing.T) {
 	short := []string{"--mesh-cert-lifetime", "12s"}
 	a, b := startEnrolledRegions(w, short...)
 	down, expired := w.enroll("down", a.invite(), "--mesh-cert-lifetime", "1h"), w.enroll("expired", b.invite("--region", "eu"))
-	allSee(t, 10*time.Second, a, b, down, expired)
+	allSee(t, a, b, down, expired)
 	down.awaitLog(renewed, 1) // it has joined with the short lifetime of the mesh
 	down.kill()
 	expired.kill()
@@ -239,7 +239,7 @@ func TestMeshCertificatesAreRenewedUnderLoadWhileNodesAreDown(t *testing.T) {
 		p.awaitLog(renewed, before+5)
 	}
 	down = w.start("down", w.enrolledArgs("down", "--mesh-cert-lifetime", "1h")...)
-	allSee(t, 15*time.Second, a, b, down)
+	allSee(t, a, b, down)
 	serve(t, down) // over a new link
 	checkNoneFailed(t, load.stop())
 	if !bytes.Equal(key, w.read("a", "mesh-key.pem")) {
@@ -249,7 +249,7 @@ func TestMeshCertificatesAreRenewedUnderLoadWhileNodesAreDown(t *testing.T) {
 	w.run("meshgw", "agent", "--check", "--config", filepath.Join(w.dir, "expired.yaml"))
 	expired = w.start("expired", w.enrolledArgs("expired")...)
 	expired.awaitLog("has issued a new certificate", 1)
-	allSee(t, 15*time.Second, a, b, down, expired)
+	allSee(t, a, b, down, expired)
 }
 
 func TestJoinWaitsForTheInvitingNodeAndCanBeRepeated(t *testing.T) {
@@ -269,7 +269,7 @@ func TestJoinWaitsForTheInvitingNodeAndCanBeRepeated(t *testing.T) {
 	}
 	w.save("b.yaml", fmt.Appendf(nil, "data_dir: %s\n", filepath.Join(w.dir, "b"))) // as from a template
 	b := w.start("b", w.enrolledArgs("b")...)
-	allSee(t, 15*time.Second, a, b)
+	allSee(t, a, b)
 	w.run("meshgw", "ready", "--admin", a.listen.Admin)
 	w.save("typo.yaml", fmt.Appendf(nil, "typo: 1\nlisten: {admin: %q}\n", a.listen.Admin))
 	w.run("meshgw", "ready", "--config", filepath.Join(w.dir, "typo.yaml"))
@@ -365,9 +365,9 @@ func TestARevokedNodeCannotRejoinWithACopyOfItsDisk(t *testing.T) {
 	a, b := startEnrolledRegions(w)
 	x := w.enroll("x", b.invite()) // it is a gateway for the requests to a
 	c := w.enroll("c", x.invite("--region", "eu"))
-	allSee(t, 10*time.Second, a, b, c, x)
+	allSee(t, a, b, c, x)
 	w.run("meshgw", "secret", "put", "shop-key", w.save("secret", []byte("content")), "--admin", a.listen.Admin)
-	eventually(t, 10*time.Second, "all nodes can take part", func() error {
+	eventually(t, "all nodes can take part", func() error {
 		if out, err := w.try("meshgw", "remove", "x", "--revoke", "--dry-run", "--admin", b.listen.Admin); err != nil {
 			return errors.New(out)
 		}
@@ -395,7 +395,7 @@ func TestARevokedNodeCannotRejoinWithACopyOfItsDisk(t *testing.T) {
 	if revoked, remaining := fromRevoked(), fromRemaining(); revoked == nil || remaining != nil {
 		t.Errorf("want an error only on the open link of the revoked node, got %v there and %v on the link of a remaining node", revoked, remaining)
 	}
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	serve(t, c)
 	checkNoneFailed(t, load.stop())
 	newKey := w.gossipKeyOf("a")
@@ -425,7 +425,7 @@ func TestARevokedNodeCannotRejoinWithACopyOfItsDisk(t *testing.T) {
 	if out, err := w.setUp("x", join...); err == nil || !strings.Contains(out, "--force") {
 		t.Errorf("join replaced credentials without --force: %v\n%s", err, out)
 	}
-	allSee(t, 15*time.Second, a, w.enroll("x", append(join, "--force")))
+	allSee(t, a, w.enroll("x", append(join, "--force")))
 }
 
 func TestAutomaticAndExternalCertificatesWorkInOneMesh(t *testing.T) {
@@ -445,8 +445,8 @@ func TestAutomaticAndExternalCertificatesWorkInOneMesh(t *testing.T) {
 	a := w.start("a", w.enrolledArgs("a")...)
 	w.run("serf", "join", "-rpc-addr", a.listen.RPC, manual.listen.Gossip)
 	b := w.enroll("b", a.invite())
-	allSee(t, 10*time.Second, manual, a, b)
-	eventually(t, 10*time.Second, "the doctor finds nothing", func() error {
+	allSee(t, manual, a, b)
+	eventually(t, "the doctor finds nothing", func() error {
 		if out, err := w.try("meshgw", "doctor", "--admin", b.listen.Admin); err != nil {
 			return errors.New(out)
 		}

@@ -74,7 +74,7 @@ func out(e *endpoint, nodes ...*process) error {
 func serve(t *testing.T, nodes ...*process) {
 	t.Helper()
 	for _, p := range nodes {
-		eventually(t, 10*time.Second, p.name+" serves", func() error {
+		eventually(t, p.name+" serves", func() error {
 			got, err := p.get("/")
 			if err == nil && got.status != 200 {
 				err = fmt.Errorf("status %d: %s", got.status, got.body)
@@ -88,7 +88,7 @@ func serve(t *testing.T, nodes ...*process) {
 // The checking nodes are chosen again whenever a node joins, so there can be more or fewer for a while.
 func awaitCheckers(t *testing.T, nodes ...*process) {
 	t.Helper()
-	eventually(t, 10*time.Second, "two nodes check each endpoint", func() error {
+	eventually(t, "two nodes check each endpoint", func() error {
 		for _, p := range nodes {
 			s, err := p.status()
 			if err != nil {
@@ -118,12 +118,12 @@ func TestADeadEndpointIsOutEverywhereByChecksAlone(t *testing.T) {
 	for _, name := range []string{"b", "c", "d"} {
 		nodes = append(nodes, w.start(name, "--region", "eu", "--join", a.listen.Gossip))
 	}
-	allSee(t, 15*time.Second, nodes...)
+	allSee(t, nodes...)
 	serve(t, nodes...)
 	awaitCheckers(t, nodes...)
 	one.kill()
-	eventually(t, 4*time.Second, "the killed endpoint is out everywhere", func() error { return out(one, nodes...) })
-	eventually(t, 2*time.Second, "a tells why", func() error {
+	promised(t, 4*time.Second, "the killed endpoint is out everywhere", func() error { return out(one, nodes...) })
+	eventually(t, "a tells why", func() error {
 		state, err := a.endpointState(one)
 		down := 0 // two of the three who check are enough: the other may find it later
 		for _, v := range state.Verdicts {
@@ -137,10 +137,10 @@ func TestADeadEndpointIsOutEverywhereByChecksAlone(t *testing.T) {
 		return err
 	})
 	_ = two.Freeze()
-	eventually(t, 6*time.Second, "the frozen endpoint is out everywhere", func() error { return out(two, nodes...) })
+	promised(t, 6*time.Second, "the frozen endpoint is out everywhere", func() error { return out(two, nodes...) })
 	_ = two.Thaw()
 	one.start()
-	eventually(t, 10*time.Second, "both are back everywhere", func() error {
+	eventually(t, "both are back everywhere", func() error {
 		for _, p := range nodes {
 			for _, e := range []*endpoint{one, two} {
 				if state, err := p.endpointState(e); err != nil || !state.Healthy {
@@ -197,7 +197,7 @@ func TestAKilledAndAFrozenEndpointCostNoRequest(t *testing.T) {
 	l.awaitMore(t, 200)
 	frozen := time.Now()
 	_ = two.Freeze()
-	eventually(t, 3*time.Second, "the frozen endpoint is out", func() error { return out(two, a) })
+	promised(t, 3*time.Second, "the frozen endpoint is out", func() error { return out(two, a) })
 	l.awaitMore(t, 400)
 	results := l.stop()
 	_ = two.Thaw()
@@ -219,7 +219,7 @@ func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
 	serve(t, a)
 	one.kill()
 	two.kill()
-	eventually(t, 5*time.Second, "both breakers are open", func() error {
+	eventually(t, "both breakers are open", func() error {
 		_, _ = a.get("/")
 		return errors.Join(out(one, a), out(two, a))
 	})
@@ -234,8 +234,11 @@ func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
 	}
 	slices.Sort(took)
 	t.Logf("a refusal takes %v, at most %v", took[10], took[19])
+	if full() && took[10] > 10*time.Millisecond {
+		t.Errorf("a refusal usually takes %v, want at most 10ms", took[10])
+	}
 	one.start()
-	eventually(t, 2*time.Second, "the first 200", func() error { // 1 s on a machine of its own
+	promised(t, 2*time.Second, "the first 200", func() error {
 		got, err := a.get("/")
 		if err == nil && got.status != 200 {
 			err = fmt.Errorf("status %d", got.status)
@@ -254,7 +257,7 @@ func TestARegionsOutageMovesItsTrafficOverTheLink(t *testing.T) {
 	eu2 := w.start("eu-2", append(w.secured("eu-2"), "--region", "eu", "--join", eu1.listen.Gossip)...)
 	us1 := w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu1.listen.Gossip)...)
 	us2 := w.start("us-2", append(w.secured("us-2"), "--region", "us", "--join", eu1.listen.Gossip)...)
-	allSee(t, 15*time.Second, eu1, eu2, us1, us2)
+	allSee(t, eu1, eu2, us1, us2)
 	serve(t, eu1, eu2, us1, us2)
 	haveRoom(t, "us", eu1, eu2)
 
@@ -294,7 +297,7 @@ func TestARegionsOutageMovesItsTrafficOverTheLink(t *testing.T) {
 	movedTo(t, "us", eu1, eu2)
 	t.Logf("%d of %d requests failed until all went by the other gateway", count(l.soFar(), failed), len(l.soFar()))
 	us2.terminate() // and the last one leaves
-	us2.end(10 * time.Second)
+	us2.end()
 	results = l.stop()
 	if n := count(results, func(r result) bool { return r.status == 0 }); n > 0 {
 		t.Errorf("%d requests got no answer", n)
@@ -305,11 +308,11 @@ func TestAWeightIsChangedAtOneNodeAndKnownAtTheOthers(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b)
+	allSee(t, a, b)
 	if out := w.run("meshgw", "weight", "300", "--admin", a.listen.Admin); out != "a has weight 300\n" {
 		t.Errorf("it prints %q", out)
 	}
-	eventually(t, 5*time.Second, "b knows the weight of a", func() error {
+	eventually(t, "b knows the weight of a", func() error {
 		s, err := b.status()
 		if err == nil && (s.Members[0].Weight != 300 || s.Members[1].Weight != 100) {
 			err = fmt.Errorf("the members of b: %+v", s.Members)
@@ -345,7 +348,7 @@ func TestARegionsOutageMovesItsTrafficDirectly(t *testing.T) {
 func haveRoom(t *testing.T, region string, nodes ...*process) {
 	t.Helper()
 	for _, p := range nodes {
-		eventually(t, 5*time.Second, p.name+" knows of room in "+region, func() error {
+		eventually(t, p.name+" knows of room in "+region, func() error {
 			s, err := p.status()
 			if err != nil {
 				return err
@@ -365,7 +368,7 @@ func haveRoom(t *testing.T, region string, nodes ...*process) {
 func movedTo(t *testing.T, region string, nodes ...*process) time.Time {
 	t.Helper()
 	for _, p := range nodes {
-		eventually(t, time.Second, fmt.Sprintf("requests to %s are served in %s", p.name, region), func() error {
+		eventually(t, fmt.Sprintf("requests to %s are served in %s", p.name, region), func() error {
 			for range 20 {
 				got, err := p.get("/")
 				if by := got.header.Get("x-meshgw-region"); err != nil || got.status != 200 || by != region {
@@ -410,9 +413,9 @@ func TestAFrozenCheckerDoesNotHoldTheOthersUp(t *testing.T) {
 	for _, name := range []string{"b", "c", "d"} {
 		nodes[name] = w.start(name, "--region", "eu", "--join", a.listen.Gossip)
 	}
-	allSee(t, 15*time.Second, nodes["a"], nodes["b"], nodes["c"], nodes["d"])
+	allSee(t, nodes["a"], nodes["b"], nodes["c"], nodes["d"])
 	var checkers []string
-	eventually(t, 10*time.Second, "two nodes check the endpoint", func() error {
+	eventually(t, "two nodes check the endpoint", func() error {
 		state, err := a.endpointState(one)
 		checkers = nil
 		for _, v := range state.Verdicts {
@@ -429,7 +432,7 @@ func TestAFrozenCheckerDoesNotHoldTheOthersUp(t *testing.T) {
 	_ = frozen.Freeze()
 	delete(nodes, checkers[0])
 	one.kill()
-	eventually(t, 5*time.Second, "the dead endpoint is out at the others", func() error {
+	promised(t, 5*time.Second, "the dead endpoint is out at the others", func() error {
 		for _, p := range nodes {
 			if err := out(one, p); err != nil {
 				return err
@@ -449,13 +452,13 @@ func TestAFrozenGatewayIsLeftSoon(t *testing.T) {
 	eu1 := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--routes", file)...)
 	us1 := w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu1.listen.Gossip)...)
 	us2 := w.start("us-2", append(w.secured("us-2"), "--region", "us", "--join", eu1.listen.Gossip)...)
-	allSee(t, 15*time.Second, eu1, us1, us2)
+	allSee(t, eu1, us1, us2)
 	serve(t, eu1, us1, us2)
 	haveRoom(t, "us", eu1)
 	l := startLoad(t, "GET", "/", 100, eu1)
 	// Gateways get requests by the capacity that they report, so either may get nearly all of them.
 	var busy *process
-	eventually(t, 3*time.Second, "a gateway serves 100 requests", func() error {
+	eventually(t, "a gateway serves 100 requests", func() error {
 		for _, busy = range []*process{us1, us2} {
 			if count(l.soFar(), func(r result) bool { return r.header.Get("x-meshgw-node") == busy.name }) >= 100 {
 				return nil

@@ -58,7 +58,7 @@ tenants:
 	ctx, cancel := context.WithCancel(t.Context())
 	var noise sync.WaitGroup
 	noise.Go(func() { p.busy(ctx, "noisy", 50*share) })
-	eventually(t, 20*time.Second, "the line is long", func() error {
+	eventually(t, "the line is long", func() error {
 		s, err := p.status()
 		if err == nil && (len(s.Upstreams) == 0 || s.Upstreams[0].Pending < 40*share) {
 			err = fmt.Errorf("%+v", s.Upstreams)

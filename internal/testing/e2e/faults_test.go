@@ -89,7 +89,7 @@ func TestAClosedPortCostsNoRequest(t *testing.T) {
 	all[0].kill()
 	a := w.start("a", "--region", "eu", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": all}))
 	gets, posts := startLoad(t, "GET", "/", 100, a), startLoad(t, "POST", "/", 100, a)
-	eventually(t, 5*time.Second, "the closed port is out", func() error { return out(all[0], a) })
+	eventually(t, "the closed port is out", func() error { return out(all[0], a) })
 	posts.awaitMore(t, 50)
 	for method, results := range map[string][]result{"GET": gets.stop(), "POST": posts.stop()} {
 		if n := count(results, failed); n > 0 {
@@ -111,7 +111,7 @@ func twoRegions(t *testing.T, more ...string) (eu, us []*endpoint, eu1, eu2 *pro
 	eu1 = w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--access-log", "off", "--routes", file)...)
 	eu2 = w.start("eu-2", append(w.secured("eu-2"), "--region", "eu", "--access-log", "off", "--join", eu1.listen.Gossip)...)
 	us1 := w.start("us-1", append(w.secured("us-1"), "--region", "us", "--access-log", "off", "--join", eu1.listen.Gossip)...)
-	allSee(t, 15*time.Second, eu1, eu2, us1)
+	allSee(t, eu1, eu2, us1)
 	serve(t, eu1, eu2, us1)
 	haveRoom(t, "us", eu1, eu2)
 	return eu, us, eu1, eu2
@@ -226,7 +226,7 @@ func TestARegionWhoseGatewaysAndEndpointsAllDieIsServedByTheNext(t *testing.T) {
 	for _, name := range []string{"us-1", "us-2", "ap-1", "ap-2"} {
 		all = append(all, w.start(name, append(w.secured(name), "--region", name[:2], "--access-log", "off", "--join", eu1.listen.Gossip)...))
 	}
-	allSee(t, 15*time.Second, all...)
+	allSee(t, all...)
 	serve(t, all...)
 	haveRoom(t, "us", eu1)
 	haveRoom(t, "ap", eu1)
@@ -329,7 +329,7 @@ func TestTenNodesCheckAHundredEndpointsTwiceEach(t *testing.T) {
 	began := time.Now()
 	dead.CloseClientConnections()
 	_ = dead.Listener.Close()
-	eventually(t, 5*time.Second, "the dead endpoint is out everywhere", func() error {
+	eventually(t, "the dead endpoint is out everywhere", func() error {
 		return out(&endpoint{addr: strings.TrimPrefix(dead.URL, "http://")}, nodes...)
 	})
 	if took := time.Since(began); took > 2500*time.Millisecond {

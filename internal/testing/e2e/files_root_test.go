@@ -108,11 +108,11 @@ func TestAViteAppWithGunicornRunsOnTwoNodes(t *testing.T) {
 	}
 	a, stopAPI := start("a")
 	b, _ := start("b", "--join", a.listen.Gossip)
-	allSee(t, 30*time.Second, a, b)
+	allSee(t, a, b)
 	w.run("meshgw", "routes", "apply", w.save("routes.yaml", []byte(strings.ReplaceAll(appRoutes, "MACHINE", machine))), "--admin", a.listen.Admin, "--wait", "all")
 	answers := func(p *process, want int) {
 		t.Helper()
-		eventually(t, 30*time.Second, fmt.Sprintf("the API at %s answers %d", p.name, want), func() error {
+		eventually(t, fmt.Sprintf("the API at %s answers %d", p.name, want), func() error {
 			if got, err := p.get("/api/"); err != nil || got.status != want {
 				return fmt.Errorf("got %v, %w", got, err)
 			}
@@ -144,7 +144,7 @@ func TestAViteAppWithGunicornRunsOnTwoNodes(t *testing.T) {
 
 	stopAPI()
 	runIn(t, top, "mv", "a/www", "a/gone")
-	eventually(t, 30*time.Second, "the doctor names the socket and the directory", func() error {
+	eventually(t, "the doctor names the socket and the directory", func() error {
 		out, _ := w.try("meshgw", "doctor", "--admin", b.listen.Admin)
 		if !strings.Contains(out, "app.sock is unhealthy") || !strings.Contains(out, machine+"/www does not exist") {
 			return fmt.Errorf("it says: %s", out)
@@ -210,7 +210,7 @@ func TestConditionalAndRangeRequestsGetTheAnswersOfNginx(t *testing.T) {
 	nginx := fmt.Sprintf("127.0.0.1:%d", rig.FreePort(t))
 	startServer(t, w.dir, "nginx", "-p", w.dir, "-e", "stderr", "-c", w.save("nginx.conf", fmt.Appendf(nil, nginxFiles, nginx, www)))
 	node := w.start("a", "--files-root", www, "--routes", w.save("routes.yaml", []byte("routes: [{name: www, files: {dir: "+www+"}}]")))
-	eventually(t, 30*time.Second, "nginx answers", func() error {
+	eventually(t, "nginx answers", func() error {
 		_, err := askFile("GET", "http://"+nginx+"/small", "Accept: */*")
 		return err
 	})

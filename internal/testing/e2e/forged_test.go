@@ -179,7 +179,7 @@ func TestTheMeshLinkBelievesNodesInTheirOwnNameAlone(t *testing.T) {
 			t.Errorf("%s: answered %d, want %d", what, status, tt.status)
 		}
 	}
-	eventually(t, time.Second, "one request was taken from the link", func() error {
+	eventually(t, "one request was taken from the link", func() error {
 		if got := a.metric(`meshgw_forwarded_requests_total{from="us",upstream="orders"}`); got != 1 {
 			return fmt.Errorf("%v: %s", got, linesWith(a.metrics(t), "forwarded_requests"))
 		}

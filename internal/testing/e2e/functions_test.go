@@ -169,7 +169,7 @@ func TestFunctionsStartQueueAndAreGathered(t *testing.T) {
 		}
 	}
 
-	eventually(t, 30*time.Second, "the function is stopped", func() error {
+	eventually(t, "the function is stopped", func() error {
 		if f.stops.Load() == 0 {
 			return fmt.Errorf("it was not")
 		}
@@ -195,8 +195,8 @@ func (w *world) growTo(size int, prefix string, nodes []*process) []*process {
 	for len(nodes) < size {
 		nodes = append(nodes, w.start(fmt.Sprint(prefix, len(nodes)), "--access-log", "off", "--profile", "lan", "--join", nodes[0].listen.Gossip))
 	}
-	allSee(w.t, 20*time.Second, nodes...)
-	eventually(w.t, 10*time.Second, "all have the routes", func() error {
+	allSee(w.t, nodes...)
+	eventually(w.t, "all have the routes", func() error {
 		for _, p := range nodes {
 			if s, err := p.status(); err != nil || len(s.Upstreams) == 0 {
 				return fmt.Errorf("%s has none: %w", p.name, err)
@@ -218,7 +218,7 @@ func callsOf(nodes []*process) (calls []int) {
 // callerSince returns the node that has called since callsOf returned before.
 func (f *function) callerSince(before []int, nodes []*process) (caller *process) {
 	f.t.Helper()
-	eventually(f.t, 10*time.Second, "a node calls", func() error {
+	eventually(f.t, "a node calls", func() error {
 		for i, calls := range callsOf(nodes) {
 			if calls > before[i] {
 				caller = nodes[i]
@@ -242,7 +242,7 @@ func (f *function) killCaller(clients int, nodes []*process) time.Duration {
 	}()
 	caller := f.callerSince(calls, nodes)
 	started := func(times int64) time.Duration {
-		return eventually(f.t, 4*time.Second, "the scheduler is called", func() error {
+		return promised(f.t, 4*time.Second, "the scheduler is called", func() error {
 			if n := f.starts.Load() - starts; n < times {
 				return fmt.Errorf("%d times", n)
 			}
@@ -282,7 +282,7 @@ routes:
 		"/guarded": "address not allowed",
 		"/page":    "<p>One moment</p>",
 	} {
-		eventually(t, 5*time.Second, path+" says "+says, func() error {
+		eventually(t, path+" says "+says, func() error {
 			got, err := a.get(path)
 			if err == nil && (got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") == "" || !strings.Contains(got.body, says)) {
 				err = fmt.Errorf("got %+v", got)
@@ -290,7 +290,7 @@ routes:
 			return err
 		})
 	}
-	a.finds(t, 5*time.Second, "upstreams", []string{"a"}, "unknown", "status 404")
+	a.finds(t, "upstreams", []string{"a"}, "unknown", "status 404")
 	if out := w.run("meshgw", "status", "--admin", a.listen.Admin); !strings.Contains(out, "the call that starts it failed: status 404") {
 		t.Errorf("status does not show why it fails to start:\n%s", out)
 	}

@@ -49,7 +49,7 @@ func TestGRPCInteropPassesInClearAndOverTLS(t *testing.T) {
 	unverified := &tls.Config{ServerName: "localhost", InsecureSkipVerify: true}
 	t.Run("clear", func(t *testing.T) { grpctest.Run(t, grpctest.Dial(t, clear.listen.HTTP, nil)) })
 	t.Run("tls", func(t *testing.T) { grpctest.Run(t, grpctest.Dial(t, secure.listen.HTTPS, unverified)) })
-	eventually(t, time.Second, "the two calls that are not implemented are counted", func() error {
+	eventually(t, "the two calls that are not implemented are counted", func() error {
 		if got := clear.metrics(t); !strings.Contains(got, `meshgw_grpc_calls_total{grpc_status="UNIMPLEMENTED",route="grpc",upstream="grpc"} 2`) {
 			return errors.New(linesWith(got, "grpc_calls"))
 		}
@@ -68,7 +68,7 @@ func TestGRPCInteropPassesInClearAndOverTLS(t *testing.T) {
 	if _, err := stream.Recv(); status.Code(err) != codes.DeadlineExceeded {
 		t.Errorf("a call that nobody answers: %v", err)
 	}
-	eventually(t, 10*time.Second, "the call that ran out of time is logged", func() error { // client and gateway both notice
+	eventually(t, "the call that ran out of time is logged", func() error { // client and gateway both notice
 		if logged(clear, `"error":"client_gone"`) == nil {
 			return nil
 		}
@@ -82,13 +82,13 @@ func TestGRPCGoesThroughTheMeshLink(t *testing.T) {
 	routes := w.serviceFile("h2c", "", "{url: http://"+up+", region: eu}")
 	us := w.start("us-1", "--region", "us", "--mesh", "127.0.0.1:0", "--insecure", "--routes", routes)
 	eu := w.start("eu-1", "--region", "eu", "--mesh", "127.0.0.1:0", "--insecure", "--join", us.listen.Gossip)
-	allSee(t, 10*time.Second, us, eu)
+	allSee(t, us, eu)
 	haveRoom(t, "eu", us)
 	grpctest.Run(t, grpctest.Dial(t, us.listen.HTTP, nil))
-	eventually(t, 10*time.Second, "what came over the link is logged", func() error {
+	eventually(t, "what came over the link is logged", func() error {
 		return logged(eu, `"protocol":"HTTP/2","attempts"`, `"via":"us-1"`)
 	})
-	eventually(t, time.Second, "a call is traced", func() error {
+	eventually(t, "a call is traced", func() error {
 		out, err := w.try("meshgw", "trace", "--admin", "http://"+us.listen.Admin, lastRequest(t, us))
 		if err != nil {
 			err = fmt.Errorf("%w: %s", err, out)
@@ -107,7 +107,7 @@ func TestGRPCIsRefusedInItsOwnTerms(t *testing.T) {
 	if s := status.Convert(err); s.Code() != codes.Unavailable || !strings.Contains(s.Message(), "could not be reached") {
 		t.Errorf("a dead endpoint: %v", err)
 	}
-	eventually(t, 10*time.Second, "it is logged", func() error {
+	eventually(t, "it is logged", func() error {
 		return logged(n, `"error":"connect_failure","grpc_status":"UNAVAILABLE"`)
 	})
 }

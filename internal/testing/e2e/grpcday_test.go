@@ -4,7 +4,9 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,7 +31,7 @@ var (
 
 // dayFinish is how long a stopping node lets streams go on that never end. Clients keep calling that node meanwhile, and
 // their last calls get only a sixth of this time. That has to be enough on a machine with little CPU.
-const dayFinish = "24s"
+var dayFinish = flag.String("day.finish", "24s", "the --drain-finish of its nodes")
 
 // dayHang is the time after which a call, or a stream without its first message, counts as hanging.
 const dayHang = 10 * time.Second
@@ -45,12 +47,58 @@ type grpcDay struct {
 
 	mu     sync.Mutex // guards the rest
 	failed map[string]int
+	admins map[string]string // the address of each node's admin API
 }
 
+// fail counts a failure. At the first one, it also logs what the nodes are doing.
 func (d *grpcDay) fail(what string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if len(d.failed) == 0 {
+		for name, admin := range d.admins {
+			d.t.Logf("the goroutines of %s at %s:\n%s", name, time.Now().Format(time.RFC3339Nano), goroutinesAt(admin))
+		}
+	}
 	d.failed[what+": "+err.Error()]++
+}
+
+// failIfHanging counts a failure unless done is called within dayHang. The call is then still in progress, so the
+// goroutines show where it hangs.
+func (d *grpcDay) failIfHanging(what string, cancel func()) (done func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(dayHang, func() {
+		defer close(reported)
+		d.fail(what, fmt.Errorf("it had no message for %v", dayHang))
+		cancel()
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
+}
+
+func (d *grpcDay) start(w *world, name string, args ...string) *process {
+	node := w.start(name, append(args, "--drain-finish", *dayFinish)...)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.admins[name] = node.listen.Admin
+	return node
+}
+
+// goroutinesAt returns the stacks of the node with that admin address, or why there are none.
+func goroutinesAt(admin string) string {
+	client := http.Client{Timeout: dayHang}
+	resp, err := client.Get("http://" + admin + "/debug/pprof/goroutine?debug=1")
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	stacks, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return err.Error()
+	}
+	return string(stacks)
 }
 
 // Clients keep their connections for a day, with streams and calls, while services renew
@@ -66,11 +114,11 @@ func TestADayOfGRPC(t *testing.T) {
 	}
 	w := newWorld(t)
 	routes := w.serviceFile("h2c", "    max_connections: 5000\n    timeouts: {connect: 10s}\n", urls...)
+	d := &grpcDay{t: t, over: make(chan struct{}), failed: map[string]int{}, admins: map[string]string{}}
 	nodes := make([]*process, 3)
 	for i := range nodes {
-		nodes[i] = w.start(fmt.Sprintf("day%d", i), "--routes", routes, "--drain-finish", dayFinish)
+		nodes[i] = d.start(w, fmt.Sprintf("day%d", i), "--routes", routes)
 	}
-	d := &grpcDay{t: t, over: make(chan struct{}), failed: map[string]int{}}
 	var all sync.WaitGroup
 	for i := range *dayClients {
 		c := d.client(i, nodes)
@@ -81,10 +129,10 @@ func TestADayOfGRPC(t *testing.T) {
 		time.Sleep(*dayLasts / 12)
 		node := nodes[i%len(nodes)]
 		node.terminate()
-		if code := node.end(2 * patience); code != 0 {
+		if code := node.endWithin(2 * patience); code != 0 {
 			t.Errorf("%s ends with %d", node.name, code)
 		}
-		nodes[i%len(nodes)] = w.start(node.name, "--routes", routes, "--drain-finish", dayFinish, "--http", node.listen.HTTP)
+		nodes[i%len(nodes)] = d.start(w, node.name, "--routes", routes, "--http", node.listen.HTTP)
 	}
 	close(d.over)
 	all.Wait()
@@ -140,9 +188,12 @@ func (d *grpcDay) call(c *grpc.ClientConn) {
 		case <-time.After(time.Duration(rand.Int64N(int64(pause)))):
 		}
 		began := time.Now()
-		ctx, cancel := context.WithTimeout(context.Background(), dayHang)
+		ctx, cancel := context.WithCancel(context.Background())
 		in, out := []byte("a"), []byte(nil)
-		if err := c.Invoke(ctx, "/t.T/Echo", &in, &out); err != nil {
+		done := d.failIfHanging("a call hangs", cancel)
+		err := c.Invoke(ctx, "/t.T/Echo", &in, &out)
+		done()
+		if err != nil {
 			d.fail(fmt.Sprintf("a call fails after %v", time.Since(began).Round(100*time.Millisecond)), err)
 		}
 		cancel()
@@ -160,15 +211,14 @@ func (d *grpcDay) watch(c *grpc.ClientConn) {
 	}()
 	for {
 		began := time.Now()
+		done := d.failIfHanging("a stream hangs", cancel)
 		s, err := c.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/t.T/Watch")
 		if err == nil {
 			_ = s.SendMsg(&[]byte{'a'}) // RecvMsg tells why it fails
 			_ = s.CloseSend()
 			err = s.RecvMsg(new([]byte))
 		}
-		if waited := time.Since(began); waited > dayHang {
-			d.fail("a stream hangs", fmt.Errorf("it had no message for %v", waited.Round(time.Second)))
-		}
+		done()
 		if ctx.Err() != nil {
 			return
 		}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/programs"
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
@@ -173,9 +172,14 @@ func (p *process) kill()      { p.Kill() }
 func (p *process) terminate() { _ = p.Signal(syscall.SIGTERM) }
 
 // end waits for the process to end by itself and returns its exit code.
-func (p *process) end(within time.Duration) int {
+func (p *process) end() int {
 	p.w.t.Helper()
-	within = max(within, patience)
+	return p.endWithin(patience)
+}
+
+// endWithin is like end, for a process that can take longer than patience.
+func (p *process) endWithin(within time.Duration) int {
+	p.w.t.Helper()
 	select {
 	case <-p.Ended():
 		return p.ExitCode()
@@ -219,13 +223,18 @@ func (p *process) sees(names ...string) error {
 }
 
 // allSee waits until every process sees all of them, and no others.
-func allSee(t *testing.T, within time.Duration, ps ...*process) time.Duration {
+func allSee(t *testing.T, ps ...*process) {
+	t.Helper()
+	allSeeWithin(t, patience, ps...)
+}
+
+func allSeeWithin(t *testing.T, within time.Duration, ps ...*process) {
 	t.Helper()
 	var names []string
 	for _, p := range ps {
 		names = append(names, p.name)
 	}
-	return eventually(t, within, fmt.Sprintf("all see %v", names), func() error {
+	eventuallyWithin(t, within, fmt.Sprintf("all see %v", names), func() error {
 		for _, p := range ps {
 			if err := p.sees(names...); err != nil {
 				return err
@@ -233,21 +242,6 @@ func allSee(t *testing.T, within time.Duration, ps ...*process) time.Duration {
 		}
 		return nil
 	})
-}
-
-const patience = poll.Patience
-
-// eventually waits until ok returns nil, and returns how long that took. usual is the time that this takes on an idle
-// machine. A longer wait is only logged, unless it also exceeds patience.
-func eventually(t *testing.T, usual time.Duration, what string, ok func() error) time.Duration {
-	t.Helper()
-	took := poll.Within(t, max(usual, patience), what, ok)
-	if took > usual {
-		t.Logf("%s after %v, which is later than the usual %v", what, took.Round(time.Millisecond), usual)
-	} else {
-		t.Logf("%s after %v", what, took.Round(time.Millisecond))
-	}
-	return took
 }
 
 // upstream is a real HTTP server that says its name and what it was asked. No other test takes

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestIncludedRouteFilesAreWatched(t *testing.T) {
@@ -21,7 +20,7 @@ func TestIncludedRouteFilesAreWatched(t *testing.T) {
 	if err := a.answers("/one", "first"); err != nil {
 		t.Fatal(err)
 	}
-	soon := func(what string, ok func() error) { eventually(t, 10*time.Second, what, ok) }
+	soon := func(what string, ok func() error) { eventually(t, what, ok) }
 	write("parts/one.yaml", string(routeTo("one", "second")))
 	soon("a change of an included file is served", func() error { return a.answers("/one", "second") })
 	write("parts/two.yaml", string(routeTo("two", "new")))

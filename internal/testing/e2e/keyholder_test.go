@@ -143,7 +143,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 	calm := []string{"--access-log", "errors", "--shed-cpu", "0"} // however busy the machine is
 	a := w.start("a", append(calm, "--routes", w.upstreamFile(map[string][]*endpoint{"default": {e}}))...)
 	b := w.start("b", append(calm, "--join", a.listen.Gossip)...)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	serve(t, a, b)
 	before, err := a.status()
 	if err != nil {
@@ -153,7 +153,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 	rss := a.warmMiB()
 	eve := keyHolder(t, w, a)
 	allSees := []string{"a", "b", "eve"}
-	eventually(t, 10*time.Second, "eve is a member", func() error { return errors.Join(a.sees(allSees...), b.sees(allSees...), seesAlive(eve, "a", "b")) })
+	eventually(t, "eve is a member", func() error { return errors.Join(a.sees(allSees...), b.sees(allSees...), seesAlive(eve, "a", "b")) })
 
 	ask := func(service string, request []byte) error { // again where the answer takes longer than 5 s, for want of CPU
 		ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -192,7 +192,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 		eve.SendDatagram("a", "limits", junk[:i%len(junk)])
 		eve.SendDatagram("a", "none", junk)
 	}
-	eventually(t, time.Second, "datagrams are refused", func() error {
+	eventually(t, "datagrams are refused", func() error {
 		if refusals(t, a, `what="limit_report"`)+refusals(t, a, `what="frame"`) == 0 {
 			return errors.New("none")
 		}
@@ -219,7 +219,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 		}
 	}
 	w.run("meshgw", "routes", "apply", w.save("more.yaml", []byte("routes: [{name: more, match: [{path: /more}], respond: {status: 200}}]\n")), "--admin", "http://"+b.listen.Admin)
-	eventually(t, 10*time.Second, "an edit is served by all", func() error { return errors.Join(a.answers("/more", ""), b.answers("/more", "")) })
+	eventually(t, "an edit is served by all", func() error { return errors.Join(a.answers("/more", ""), b.answers("/more", "")) })
 }
 
 // refusals is the sum of what a node has refused, of a kind.

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -42,7 +41,7 @@ func (p *process) keys() (k api.GossipKeys) {
 // with: it tells what the others answer in time.
 func (p *process) keysOf(keys, sealing int) (k api.GossipKeys) {
 	p.w.t.Helper()
-	eventually(p.w.t, time.Second, fmt.Sprintf("%s tells of %d keys, %d seal with the first", p.name, keys, sealing), func() error {
+	eventually(p.w.t, fmt.Sprintf("%s tells of %d keys, %d seal with the first", p.name, keys, sealing), func() error {
 		if k = p.keys(); len(k.Keys) != keys || len(k.Keys[0].Primary) != sealing {
 			return fmt.Errorf("%+v", k)
 		}
@@ -58,23 +57,23 @@ func TestKeysRotateWaitsForANodeThatIsRestarted(t *testing.T) {
 	c := w.start("c", "--keyring", w.ownKeyring("c"), "--join", a.listen.Gossip)
 	where := []string{"--keyring", w.ownKeyring("b"), "--join", a.listen.Gossip}
 	b := w.start("b", where...)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	b.terminate()
-	b.end(15 * time.Second)
+	b.end()
 	rotate := exec.CommandContext(t.Context(), filepath.Join(bin, "meshgw"), "keys", "rotate", "--timeout", "2m", "--admin", "http://"+a.listen.Admin)
 	var said nodetest.Buffer
 	rotate.Stdout, rotate.Stderr = &said, &said
 	if err := rotate.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, "the rotation waits", func() error {
+	eventually(t, "the rotation waits", func() error {
 		if !strings.Contains(said.String(), "nodes are unreachable, because they could not rejoin: b.") {
 			return errors.New(said.String())
 		}
 		return nil
 	})
 	b = w.start("b", where...)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	if err := rotate.Wait(); err != nil {
 		t.Errorf("%v: %s", err, said.String())
 	}
@@ -92,7 +91,7 @@ func TestKeysRotateRemovesAKeyThatOnlyAnotherNodeStillHas(t *testing.T) {
 	missed := w.save("b.keyring", fmt.Appendf(nil, "[%q, %q]", ring[0], base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32))))
 	a := w.start("a", "--keyring", w.ownKeyring("a"))
 	b := w.start("b", "--keyring", missed, "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	a.keysOf(2, 2)
 	w.run("meshgw", "keys", "rotate", "--admin", "http://"+a.listen.Admin)
 	b.keysOf(1, 2)
@@ -104,7 +103,7 @@ func TestKeysRotateWalksTheMeshAndWaitsForWhoLags(t *testing.T) {
 	a := w.start("a", "--keyring", w.ownKeyring("a"))
 	b := w.start("b", "--keyring", w.ownKeyring("b"), "--join", a.listen.Gossip)
 	c := w.start("c", "--keyring", w.ownKeyring("c"), "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	before := a.keysOf(1, 3)
 	if before.Keys[0].Sealed == 0 {
 		t.Fatalf("before: %+v", before)
@@ -134,7 +133,7 @@ func TestKeysRotateWalksTheMeshAndWaitsForWhoLags(t *testing.T) {
 	a.serfSays([]string{"keys", "-list"}, rings[0]+"  [3/3]")
 
 	c.kill() // who comes back with the old key alone must be able to read
-	eventually(t, 20*time.Second, "c is failed", func() error {
+	eventually(t, "c is failed", func() error {
 		if k := a.keys(); len(k.Failed) != 1 {
 			return fmt.Errorf("%+v", k)
 		}
@@ -148,7 +147,7 @@ func TestKeysRotateWalksTheMeshAndWaitsForWhoLags(t *testing.T) {
 		t.Fatalf("with a node away: %+v", k)
 	}
 	c = w.start("c", "--keyring", filepath.Join(w.dir, "c.keyring"), "--join", a.listen.Gossip) // with the old key alone
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	w.run("meshgw", append([]string{"keys", "rotate"}, admin...)...)
 	c.keysOf(1, 3)
 	for _, wrong := range [][]string{{"use", "0000000000000000"}, {"remove", c.keys().Keys[0].Fingerprint}} {
@@ -165,7 +164,7 @@ func TestAFullDiskKeepsTheKeyring(t *testing.T) {
 	file := w.ownKeyring("b")
 	where := []string{"--keyring", file, "--join", a.listen.Gossip}
 	b := w.start("b", where...)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	before, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -182,7 +181,7 @@ func TestAFullDiskKeepsTheKeyring(t *testing.T) {
 		t.Errorf("b's keyring changed to %d bytes, %v", len(after), err)
 	}
 	b.terminate()
-	b.end(15 * time.Second)
+	b.end()
 	b = w.start("b", where...)
-	allSee(t, 15*time.Second, a, b)
+	allSee(t, a, b)
 }

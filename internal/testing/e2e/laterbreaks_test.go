@@ -146,19 +146,19 @@ func TestWhatARegionOrAControllerLeftIsReportedAndCanBeRemoved(t *testing.T) {
 	w := newWorld(t)
 	eu := w.start("eu", "--region", "eu-west")
 	us := w.start("us", "--region", "us-east", "--join", eu.listen.Gossip)
-	allSee(t, 10*time.Second, eu, us)
+	allSee(t, eu, us)
 	w.says(eu, 0, w.applying(`upstreams: [{name: cart, endpoints: [{url: "http://127.0.0.1:1", region: eu-wets}]}]`, "--source", "nomad"),
 		`no node is in region "eu-wets"`, `eu-west, us-east, did you mean "eu-west"?`)
 	w.says(us, 0, []string{"endpoint-set", "put", "cart.shop", "127.0.0.1:1"})
-	eventually(t, 10*time.Second, "the set reaches the other region", func() error {
+	eventually(t, "the set reaches the other region", func() error {
 		if out := w.run("meshgw", "endpoint-set", "list", "--admin", eu.listen.Admin); !strings.Contains(out, "cart.shop") {
 			return fmt.Errorf("got %s", out)
 		}
 		return nil
 	})
 	us.terminate()
-	us.end(30 * time.Second)
-	eventually(t, 10*time.Second, "the doctor reports the set", func() error {
+	us.end()
+	eventually(t, "the doctor reports the set", func() error {
 		if out, _ := w.try("meshgw", "doctor", "--admin", eu.listen.Admin); !strings.Contains(out, "meshgw endpoint-set remove cart.shop --region us-east") {
 			return fmt.Errorf("got %s", out)
 		}

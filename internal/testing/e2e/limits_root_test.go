@@ -21,7 +21,7 @@ func TestNamespaceSplitHoldsALimitToItsParts(t *testing.T) {
 	}
 	const nodes, length = 10, 20 * time.Second
 	l := newLAN(t, nodes, "--access-log", "off")
-	seeAlive(t, 20*time.Second, nodes, l.hosts...)
+	seeAlive(t, nodes, l.hosts...)
 	file := filepath.Join(l.w.dir, "limits.yaml")
 	doc := "routes:\n  - name: all\n    limits: [l]\n    respond: {status: 200, body: ok}\nlimits:\n  - {name: l, rate: 1000/s, burst: 100}\n"
 	if err := os.WriteFile(file, []byte(doc), 0o600); err != nil {

@@ -32,7 +32,7 @@ func limitedTo(t *testing.T, nodes int, action, limits string) (*world, []*proce
 	for i := 1; i < nodes; i++ {
 		ps = append(ps, w.start(string(rune('a'+i)), "--access-log", "off", "--join", ps[0].listen.Gossip))
 	}
-	allSee(t, 10*time.Second, ps...)
+	allSee(t, ps...)
 	w.limit(ps[0], action, limits)
 	return w, ps
 }
@@ -406,7 +406,7 @@ func TestSmokeRequestsAtOnceAreBoundedOverTheMesh(t *testing.T) {
 			_, _ = io.Copy(io.Discard, resp.Body)
 		})
 	}
-	eventually(t, 5*time.Second, "all eight are answered", func() error {
+	eventually(t, "all eight are answered", func() error {
 		if streaming.Load()+refused.Load() < 8 {
 			return fmt.Errorf("%d stream, %d refused", streaming.Load(), refused.Load())
 		}
@@ -417,7 +417,7 @@ func TestSmokeRequestsAtOnceAreBoundedOverTheMesh(t *testing.T) {
 	}
 	unblock()
 	wg.Wait()
-	eventually(t, 5*time.Second, "the slots come back", func() error {
+	eventually(t, "the slots come back", func() error {
 		got, err := ps[0].get("/quick")
 		if err == nil && got.status != http.StatusOK {
 			err = fmt.Errorf("answered %d", got.status)
@@ -431,7 +431,7 @@ func TestANodeThatIsStoppedHandsItsLeasesBack(t *testing.T) {
 	_, ps := limited(t, 2, "  - {name: l, rate: 200/s, burst: 100}\n")
 	home, user := ps[0], ps[1]
 	l := offer(t, map[*process]int{ps[0]: 20, ps[1]: 200})
-	eventually(t, 5*time.Second, "one leases to the other", func() error {
+	eventually(t, "one leases to the other", func() error {
 		for _, p := range ps {
 			other := ps[0]
 			if p == ps[0] {
@@ -445,7 +445,7 @@ func TestANodeThatIsStoppedHandsItsLeasesBack(t *testing.T) {
 		return fmt.Errorf("nobody leases")
 	})
 	for _, p := range ps {
-		eventually(t, 5*time.Second, p.name+" tells of both users", func() error {
+		eventually(t, p.name+" tells of both users", func() error {
 			users := p.usersOf(t, true)
 			if len(users) != 2 || users[0].Node != ps[1].name || users[0].Demand < users[1].Demand || users[1].Demand == 0 {
 				return fmt.Errorf("%+v", users)
@@ -454,10 +454,10 @@ func TestANodeThatIsStoppedHandsItsLeasesBack(t *testing.T) {
 		})
 	}
 	user.terminate()
-	if code := user.end(15 * time.Second); code != 0 {
+	if code := user.end(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	eventually(t, time.Second, "its lease comes back", func() error {
+	eventually(t, "its lease comes back", func() error {
 		if u, ok := home.leasedTo(t, user.name); ok && (u.Silent || u.Lease > 0) {
 			return fmt.Errorf("%+v", u)
 		}
@@ -482,7 +482,7 @@ func TestSmokeALongQuotaSurvivesARestart(t *testing.T) {
 		t.Fatalf("%d of 3 allowed", got)
 	}
 	ps[0].terminate()
-	if code := ps[0].end(15 * time.Second); code != 0 {
+	if code := ps[0].end(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	again := w.start("a", "--access-log", "off")

@@ -141,7 +141,7 @@ func TestCertificatesAreReplacedWithoutADroppedRequest(t *testing.T) {
 	for range 3 {
 		next := w.certificate("edge.crt", "edge.key")
 		_ = a.Signal(syscall.SIGHUP)
-		eventually(t, 10*time.Second, "the new certificate is shown", func() error {
+		eventually(t, "the new certificate is shown", func() error {
 			if got := serial(); got != next {
 				return fmt.Errorf("serial %s, want %s", got, next)
 			}
@@ -153,7 +153,7 @@ func TestCertificatesAreReplacedWithoutADroppedRequest(t *testing.T) {
 	}
 	now := serial()
 	_ = a.Signal(syscall.SIGHUP)
-	eventually(t, 10*time.Second, "a says so", func() error { return logged(a, "certificates not reloaded") })
+	eventually(t, "a says so", func() error { return logged(a, "certificates not reloaded") })
 	if serial() != now {
 		t.Error("a broken file has replaced a good certificate")
 	}

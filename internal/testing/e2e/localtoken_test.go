@@ -43,7 +43,7 @@ func TestCommandsOnTheMachineOfANodeFindItsToken(t *testing.T) {
 		t.Error("the log does not say who has drained the node, or blames the command")
 	}
 	a.terminate()
-	a.end(0)
+	a.end()
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
 		t.Errorf("a node that has stopped leaves its token: %v", err)
 	}

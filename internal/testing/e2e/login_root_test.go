@@ -41,7 +41,7 @@ func TestLoginWithAnOpenIDConnectProvider(t *testing.T) {
 // reaches waits until a tab has loaded a page with a text. The page may be replaced meanwhile.
 func (p *tab) reaches(text string) {
 	p.t.Helper()
-	eventually(p.t, 10*time.Second, "the tab shows "+text, func() error {
+	eventually(p.t, "the tab shows "+text, func() error {
 		got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText"))
 		if err == nil && !strings.Contains(got, text) {
 			err = fmt.Errorf("got %q", got)
@@ -81,7 +81,7 @@ func logInWithABrowser(s *loginSite) {
 	}
 
 	first.run(chromedp.Navigate(s.origin + "/.meshgw/logout"))
-	eventually(t, time.Second, "all nodes reject a copy of the cookie", func() error { return s.allAnswer(cookie, 401) })
+	eventually(t, "all nodes reject a copy of the cookie", func() error { return s.allAnswer(cookie, 401) })
 	first.press("#yes")
 	first.reaches("/bye user=[]")
 
@@ -191,7 +191,7 @@ func logOutByBackChannel(s *loginSite) {
 		s.t.Error(err)
 	}
 	s.expect("the logout token", deliver(logouts[0]), 200, "")
-	eventually(s.t, time.Second, "all nodes reject the cookie", func() error { return s.allAnswer(v.cookie(), 401) })
+	eventually(s.t, "all nodes reject the cookie", func() error { return s.allAnswer(v.cookie(), 401) })
 	if err := s.allAnswer(otherDevice, 200); err != nil {
 		s.t.Errorf("the user's other session: %v", err)
 	}
@@ -223,7 +223,7 @@ func reportWrongSecret(s *loginSite) {
 	}
 	put(clientSecret)
 	for _, p := range s.nodes {
-		eventually(s.t, 10*time.Second, p.name+" has the right secret", func() error {
+		eventually(s.t, p.name+" has the right secret", func() error {
 			if got := s.ask(p, "/api", "Authorization", "Bearer any"); got.status != 401 {
 				return fmt.Errorf("got %+v", got)
 			}

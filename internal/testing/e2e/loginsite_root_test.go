@@ -20,7 +20,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/rig"
@@ -80,7 +79,7 @@ func startLoginSite(t *testing.T) *loginSite {
 	s.run("meshgw", "secret", "put", "wiki-client", s.save("secret", []byte(clientSecret+"\n")), "--issuer", s.issuer, "--admin", admin)
 	s.run("meshgw", "routes", "apply", s.save("routes.yaml", fmt.Appendf(nil, loginRoutes, s.issuer, wiki.URL, s.origin)), "--admin", admin)
 	for _, p := range s.nodes {
-		eventually(t, 10*time.Second, p.name+" has the routes and the secret", func() error {
+		eventually(t, p.name+" has the routes and the secret", func() error {
 			if got := s.ask(p, "/api", "Authorization", "Bearer unknown"); got.status != http.StatusUnauthorized {
 				return fmt.Errorf("got %+v", got)
 			}
@@ -122,7 +121,7 @@ func (s *loginSite) startNodes() {
 	for _, name := range []string{"b", "c"} {
 		nodes = append(nodes, s.start(name, "--trusted-proxies", "127.0.0.1", "--join", nodes[0].listen.Gossip))
 	}
-	allSee(s.t, 10*time.Second, nodes...)
+	allSee(s.t, nodes...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.nodes = nodes

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // events returns the lines of a process's log that have this msg.
@@ -29,7 +28,7 @@ func (p *process) events(msg string) []map[string]any {
 // tells waits for an event in a process's log, with all of these fields.
 func (p *process) tells(msg string, fields map[string]any) {
 	p.w.t.Helper()
-	eventually(p.w.t, 20*time.Second, p.name+" tells: "+msg, func() error {
+	eventually(p.w.t, p.name+" tells: "+msg, func() error {
 		for _, line := range p.events(msg) {
 			same := line["node"] == p.name && line["region"] != nil && line["time"] != nil && line["level"] != nil
 			for key, want := range fields {
@@ -76,7 +75,7 @@ func TestEventsOfTheMeshAreLoggedInOneSchema(t *testing.T) {
 	a := w.start("a", "--region", "eu", "--routes", file)
 	b := w.start("b", "--region", "eu", "--join", a.listen.Gossip)
 	c := w.start("c", "--region", "eu", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	serve(t, a)
 	for _, member := range []string{"b", "c"} {
 		a.tells("member joined", map[string]any{"member": member, "member_region": "eu", "level": "info"})
@@ -87,7 +86,7 @@ func TestEventsOfTheMeshAreLoggedInOneSchema(t *testing.T) {
 	a.tells("version applied", map[string]any{"routes_version": 3.0})
 
 	near.kill()
-	eventually(t, 10*time.Second, "the breaker is asked for", func() error {
+	eventually(t, "the breaker is asked for", func() error {
 		_, _ = a.get("/")
 		if len(a.events("breaker opened")) == 0 {
 			return fmt.Errorf("not yet")
@@ -113,7 +112,7 @@ func TestIsolationAndSheddingAreLogged(t *testing.T) {
 	a := w.start("a", "--routes", file, "--shed-cpu", "0.02")
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	load := startLoad(t, "GET", "/", 2000, a) // so many that the node always has work, however little CPU it gets
 	a.tells("shedding began", map[string]any{"level": "warn"})
 	load.stop()
@@ -154,7 +153,7 @@ func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
 			}
 			ask()
 			if !dies {
-				eventually(t, patience, "lines are dropped and counted", func() error {
+				eventually(t, "lines are dropped and counted", func() error {
 					ask()
 					if a.metric(`meshgw_log_dropped_total{kind="request"}`) == 0 {
 						return errors.New("none yet")
@@ -163,7 +162,7 @@ func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
 				})
 			}
 			a.terminate()
-			if code := a.end(20 * time.Second); code != 0 {
+			if code := a.end(); code != 0 {
 				t.Errorf("exit code %d, %v", code, a.Err())
 			}
 		})

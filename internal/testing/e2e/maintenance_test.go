@@ -3,7 +3,6 @@ package e2e
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestMaintenanceClosesAHostOnAllNodes(t *testing.T) {
@@ -11,7 +10,7 @@ func TestMaintenanceClosesAHostOnAllNodes(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a", "--routes", w.save("routes.yaml", []byte("routes: [{name: all, respond: {status: 200}}, {name: cart, match: [{path: /cart}], respond: {status: 200}}]")))
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	serve(t, a, b)
 	meshgw := func(at *process, want string, args ...string) {
 		t.Helper()

@@ -27,7 +27,7 @@ func TestAChangedSetHoldsEverywhereSoon(t *testing.T) {
 	}
 	a := w.start("a", "--routes", w.save("routes.yaml", []byte(table)))
 	nodes := []*process{a, w.start("b", "--join", a.listen.Gossip), w.start("c", "--join", a.listen.Gossip)}
-	allSee(t, 15*time.Second, nodes...)
+	allSee(t, nodes...)
 	clients := make([]*api.Client, len(nodes))
 	for i, p := range nodes {
 		var err error
@@ -69,7 +69,7 @@ func TestAChangedSetHoldsEverywhereSoon(t *testing.T) {
 		if _, err := clients[try%len(clients)].PutEndpointSet(t.Context(), target); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, 30*time.Second, "all nodes use the change", func() error {
+		eventually(t, "all nodes use the change", func() error {
 			for _, p := range nodes {
 				if !answers(p, status) {
 					return fmt.Errorf("%s does not respond with %d", p.name, status)

@@ -20,7 +20,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -298,7 +297,7 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 	b := w.start("b", append(flags, "--join", a.listen.Gossip, "--routes", w.save("routes.yaml", []byte("routes: []")))...)
 	shows := func(target string, texts ...string) {
 		t.Helper()
-		eventually(t, 10*time.Second, target+" shows "+strings.Join(texts, ", "), func() error {
+		eventually(t, target+" shows "+strings.Join(texts, ", "), func() error {
 			_, got := a.callAs("read", http.MethodGet, target, "")
 			if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(got, text) }) {
 				return fmt.Errorf("got %s", got)
@@ -352,7 +351,7 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 	if got, want := len(anyMarker.FindAllString(backup, -1)), strings.Count(markedRoutes, "CONFIG_"); got != want {
 		t.Errorf("the role write reads %d of %d secrets in the table", got, want)
 	}
-	eventually(t, 10*time.Second, "traces arrive", func() error {
+	eventually(t, "traces arrive", func() error {
 		if !strings.Contains(traces.String(), "/guarded") {
 			return io.EOF
 		}

@@ -13,7 +13,7 @@ func TestADeadNodeIsRemovedWithoutTheSerfCommand(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 30*time.Second, a, b, c)
+	allSee(t, a, b, c)
 
 	for line, want := range map[string]string{"meshgw remove c": "c is alive", "meshgw remove a": "a is alive", "meshgw remove d": `no member "d"`} {
 		if out, err := a.typed(line); exitCode(err) != 1 || !strings.Contains(out, want) {
@@ -23,7 +23,7 @@ func TestADeadNodeIsRemovedWithoutTheSerfCommand(t *testing.T) {
 
 	c.kill()
 	for _, p := range []*process{a, b} {
-		eventually(t, time.Minute, "only c is listed as failed", func() error {
+		eventuallyWithin(t, time.Minute, "only c is listed as failed", func() error {
 			out, err := p.typed("meshgw members --status failed")
 			if lines := strings.Split(strings.TrimSpace(out), "\n"); err != nil || len(lines) != 2 || !strings.HasPrefix(lines[1], "c ") {
 				return fmt.Errorf("exit code %d: %s", exitCode(err), out)
@@ -31,12 +31,12 @@ func TestADeadNodeIsRemovedWithoutTheSerfCommand(t *testing.T) {
 			return nil
 		})
 	}
-	advice := a.finds(t, time.Minute, "members", []string{"c"}, "c has failed").Next
+	advice := a.findsWithin(t, time.Minute, "members", []string{"c"}, "c has failed").Next
 	if out, err := a.typed(advice); err != nil || !strings.HasPrefix(advice, "meshgw remove c") || out != "c was removed from the mesh\n" {
 		t.Fatalf("%s: got %q, %v", advice, out, err)
 	}
 	for _, p := range []*process{a, b} {
-		eventually(t, time.Minute, "c is no longer listed", func() error {
+		eventuallyWithin(t, time.Minute, "c is no longer listed", func() error {
 			if out, err := p.typed("meshgw members"); err != nil || strings.Contains(out, "\nc ") || !strings.Contains(out, "\nb ") {
 				return fmt.Errorf("exit code %d: %s", exitCode(err), out)
 			}
@@ -53,7 +53,7 @@ func TestSeveralDeadNodesAreRemovedAtOnce(t *testing.T) {
 	for _, name := range []string{"b", "c", "d", "e"} {
 		all = append(all, w.start(name, "--join", a.listen.Gossip))
 	}
-	allSee(t, 30*time.Second, all...)
+	allSee(t, all...)
 	for _, line := range []string{"meshgw remove", "meshgw remove b --failed", "meshgw remove b c --revoke", "meshgw remove --failed --revoke"} {
 		if out, err := a.typed(line); exitCode(err) != 2 {
 			t.Errorf("%s: got exit code %d and %q, want a usage error", line, exitCode(err), out)
@@ -62,7 +62,7 @@ func TestSeveralDeadNodesAreRemovedAtOnce(t *testing.T) {
 	for _, p := range all[2:] {
 		p.kill()
 	}
-	eventually(t, time.Minute, "three nodes are listed as failed", func() error {
+	eventuallyWithin(t, time.Minute, "three nodes are listed as failed", func() error {
 		if out, err := a.typed("meshgw members --status failed"); err != nil || strings.Count(out, " failed ") != 3 {
 			return fmt.Errorf("exit code %d: %s", exitCode(err), out)
 		}
@@ -76,7 +76,7 @@ func TestSeveralDeadNodesAreRemovedAtOnce(t *testing.T) {
 	if err != nil || !strings.Contains(out, "d was removed from the mesh\ne was removed from the mesh\n") {
 		t.Errorf("got %q, %v, want d and e removed", out, err)
 	}
-	eventually(t, time.Minute, "nothing is left to remove", func() error {
+	eventuallyWithin(t, time.Minute, "nothing is left to remove", func() error {
 		if out, err := a.typed("meshgw remove --failed"); err != nil || out != "no member has failed\n" {
 			return fmt.Errorf("exit code %d: %s", exitCode(err), out)
 		}
@@ -104,7 +104,7 @@ func TestANodeRemovesMembersThatFailedBeforeItJoined(t *testing.T) {
 	for _, name := range []string{"b", "c", "d"} {
 		all = append(all, w.start(name, "--join", a.listen.Gossip))
 	}
-	allSee(t, 30*time.Second, all...)
+	allSee(t, all...)
 	for _, p := range all[1:] {
 		p.kill()
 	}
@@ -116,7 +116,7 @@ func TestANodeRemovesMembersThatFailedBeforeItJoined(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, time.Minute, "three nodes are listed as failed", listsAsFailed(3))
+	eventuallyWithin(t, time.Minute, "three nodes are listed as failed", listsAsFailed(3))
 	replacement := w.start("e", "--join", a.listen.Gossip)
 	if out, err := replacement.typed("meshgw remove b"); err != nil || out != "b was removed from the mesh\n" {
 		t.Errorf("got %q, %v, want b removed", out, err)
@@ -125,5 +125,5 @@ func TestANodeRemovesMembersThatFailedBeforeItJoined(t *testing.T) {
 	if err != nil || !strings.HasSuffix(out, "c was removed from the mesh\nd was removed from the mesh\n") {
 		t.Errorf("got %q, %v, want c and d removed", out, err)
 	}
-	eventually(t, time.Minute, "no node is listed as failed", listsAsFailed(0))
+	eventuallyWithin(t, time.Minute, "no node is listed as failed", listsAsFailed(0))
 }

@@ -75,10 +75,10 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 func awaitRoom(t *testing.T, p *process) {
 	t.Helper()
 	fresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-	eventually(t, 2*time.Minute, "a client behind the others is served", func() error { return getSmall(fresh, p) })
+	eventuallyWithin(t, 2*time.Minute, "a client behind the others is served", func() error { return getSmall(fresh, p) })
 	// Requests that were accepted may not have begun yet, so one look at the budget is not enough.
 	full := time.Now()
-	eventually(t, 2*time.Minute, "the budget has room again", func() error {
+	eventuallyWithin(t, 2*time.Minute, "the budget has room again", func() error {
 		used, limit := memoryBudget(t, p)
 		if used > 0.65*limit {
 			full = time.Now()
@@ -150,7 +150,7 @@ routes:
 	}
 	us := start("us", append(w.secured("us"), "--routes", routes)...)
 	eu := start("eu", append(w.secured("eu"), "--join", us.listen.Gossip)...)
-	eventually(t, time.Minute, "the link is in use", func() error { return getSmall(http.DefaultClient, eu) })
+	eventuallyWithin(t, time.Minute, "the link is in use", func() error { return getSmall(http.DefaultClient, eu) })
 	return []*process{eu, us}
 }
 

@@ -21,7 +21,7 @@ func TestSmokeThreeNodesStartedAtOnceFormAMesh(t *testing.T) {
 	c := w.launch("c", "--region", "apac", "--join", a.listen.Gossip)
 	b.waitReady()
 	c.waitReady()
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 
 	s, err := a.status()
 	if err != nil {
@@ -30,7 +30,7 @@ func TestSmokeThreeNodesStartedAtOnceFormAMesh(t *testing.T) {
 	if s.Node.State != "serving" || s.Node.Region != "us" || len(s.Members) != 3 {
 		t.Errorf("status: %+v", s)
 	}
-	eventually(t, 5*time.Second, "a knows c's word", func() error { return knows(a, "c", "apac") })
+	eventually(t, "a knows c's word", func() error { return knows(a, "c", "apac") })
 }
 
 //test:http2
@@ -40,12 +40,12 @@ func TestTheSeedKilledComesBackAtAnotherPort(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	a.kill()
 	// At once, so that the others still believe the old address alive; its own
 	// peers file is its only way back.
 	a = w.start("a")
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 }
 
 func TestANodeStartedBeforeItsSeedJoinsWhenItComes(t *testing.T) {
@@ -57,7 +57,7 @@ func TestANodeStartedBeforeItsSeedJoinsWhenItComes(t *testing.T) {
 		t.Error(err)
 	}
 	a := w.start("a", "--bind", seed)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 }
 
 // uncachedCopy returns a copy of a program that is not in the page cache, as after a boot. The kernel maps
@@ -95,15 +95,15 @@ func TestANameInUseIsRefused(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	impostor := w.launch("b", "--data-dir", t.TempDir(), "--ready-file", w.dir+"/impostor", "--join", a.listen.Gossip)
-	if code := impostor.end(20 * time.Second); code != 1 {
+	if code := impostor.end(); code != 1 {
 		t.Errorf("exit code %d, want 1", code)
 	}
 	if log := impostor.log.String(); !strings.Contains(log, "node name in use") {
 		t.Errorf("it does not say why:\n%s", log)
 	}
-	allSee(t, time.Second, a, b)
+	allSee(t, a, b)
 }
 
 func TestWhatCannotWorkIsSaidAtStart(t *testing.T) {
@@ -122,7 +122,7 @@ func TestWhatCannotWorkIsSaidAtStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := w.launch("x-"+strings.ReplaceAll(name, " ", "-"), tt.args...)
-			if code := p.end(10 * time.Second); code != 1 {
+			if code := p.end(); code != 1 {
 				t.Errorf("exit code %d, want 1", code)
 			}
 			if log := p.log.String(); !strings.Contains(log, tt.want) {
@@ -138,7 +138,7 @@ func TestAWrongKeyServesAloneAndSaysSo(t *testing.T) {
 	a := w.start("a")
 	other := newWorld(t)
 	stranger := w.start("b", "--keyring", other.keyring, "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "it says so", func() error { return logged(stranger, "does not know our gossip key") })
+	eventually(t, "it says so", func() error { return logged(stranger, "does not know our gossip key") })
 	for _, p := range []*process{a, stranger} {
 		if err := p.sees(p.name); err != nil {
 			t.Error(err)

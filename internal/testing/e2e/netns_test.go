@@ -83,9 +83,14 @@ func (h *host) status() (s api.Status, err error) {
 }
 
 // seeAlive waits until every host sees exactly count members alive.
-func seeAlive(t *testing.T, within time.Duration, count int, hosts ...*host) time.Duration {
+func seeAlive(t *testing.T, count int, hosts ...*host) {
 	t.Helper()
-	return eventually(t, within, fmt.Sprintf("%d hosts see %d alive", len(hosts), count), func() error {
+	seeAliveWithin(t, patience, count, hosts...)
+}
+
+func seeAliveWithin(t *testing.T, within time.Duration, count int, hosts ...*host) {
+	t.Helper()
+	eventuallyWithin(t, within, fmt.Sprintf("%d hosts see %d alive", len(hosts), count), func() error {
 		for _, h := range hosts {
 			s, err := h.status()
 			if err != nil {
@@ -130,11 +135,11 @@ func places(hosts []*host) (all []rig.Host) {
 func TestNamespaceOfALinkThatIsCut(t *testing.T) {
 	t.Parallel()
 	l := newLAN(t, 3)
-	seeAlive(t, 15*time.Second, 3, l.hosts...)
+	seeAlive(t, 3, l.hosts...)
 	a, b, c := l.hosts[:1], l.hosts[1:2], l.hosts[2]
 	finds := func(what string) {
 		t.Helper()
-		eventually(t, 60*time.Second, "doctor finds that "+what, func() error {
+		eventuallyWithin(t, 60*time.Second, "doctor finds that "+what, func() error {
 			out, err := c.meshgw("doctor")
 			if exitCode(err) != 1 || !strings.Contains(string(out), what) {
 				return fmt.Errorf("exit %d: %s", exitCode(err), out)
@@ -147,5 +152,5 @@ func TestNamespaceOfALinkThatIsCut(t *testing.T) {
 	finds(fmt.Sprintf("packets from %s do not reach %s, but packets from %s reach %s: the link works only one way", a[0].name, b[0].name, b[0].name, a[0].name))
 	l.cut(b, a)
 	finds(fmt.Sprintf("%s and %s cannot reach each other by UDP", a[0].name, b[0].name))
-	seeAlive(t, 15*time.Second, 3, l.hosts...) // who reaches a third is alive
+	seeAlive(t, 3, l.hosts...) // who reaches a third is alive
 }

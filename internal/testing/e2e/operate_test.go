@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestANodeIsDrainedFromAnyNode(t *testing.T) {
@@ -14,7 +13,7 @@ func TestANodeIsDrainedFromAnyNode(t *testing.T) {
 	a := w.start("a", "--routes", w.routeFile("routes.yaml", "/", upstream(t, "one").URL))
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	ready := func(p *process, want int) {
 		t.Helper()
 		resp, err := http.Get("http://" + p.listen.Admin + "/readyz")
@@ -48,7 +47,7 @@ func TestANodeIsDrainedFromAnyNode(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	c.kill()
-	eventually(t, 15*time.Second, "c has failed", func() error { return b.sees("a", "b") })
+	eventually(t, "c has failed", func() error { return b.sees("a", "b") })
 	if out, err := w.try("meshgw", "drain", "c", "--admin", b.listen.Admin); exitCode(err) != 1 || !strings.Contains(out, "c cannot be reached from b (failed)") {
 		t.Errorf("%v: %s", err, out)
 	}
@@ -66,8 +65,8 @@ routes: [{name: orders, upstream: orders}]
 `, upstream(t, "eu").URL, upstream(t, "us").URL))
 	a := w.start("a", "--region", "eu", "--routes", routes)
 	b := w.start("b", "--region", "us", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
-	f := a.finds(t, 10*time.Second, "upstreams", []string{"a"}, "region us cannot take over for eu", "--mesh-cert", "via: direct")
+	allSee(t, a, b)
+	f := a.finds(t, "upstreams", []string{"a"}, "region us cannot take over for eu", "--mesh-cert", "via: direct")
 	a.works(f.Next)
 	if a.metric(`meshgw_region_unreachable{region="us"}`) != 1 {
 		t.Error("the metrics do not show that region us cannot take over")
@@ -84,6 +83,6 @@ func TestASecretThatDiffersIsToldByBothSides(t *testing.T) {
 	other := newWorld(t)
 	b := other.start("b", "--join", a.listen.Gossip)
 	for _, p := range []*process{a, b} {
-		p.finds(t, 15*time.Second, "members", []string{p.name}, "127.0.0.1", "no gossip key in common")
+		p.finds(t, "members", []string{p.name}, "127.0.0.1", "no gossip key in common")
 	}
 }

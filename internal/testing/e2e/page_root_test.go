@@ -61,7 +61,7 @@ func pageOfAMesh(t *testing.T, browser context.Context) {
 	b := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--join", a.listen.Gossip)...)
 	third := append(w.secured("eu-2"), "--region", "eu", "--join", a.listen.Gossip)
 	c := w.start("eu-2", third...)
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	serve(t, a, b)
 	load := startLoad(t, "GET", "/orders", 40, a, b)
 
@@ -166,12 +166,23 @@ func operate(t *testing.T, a *process, p, reader *tab, e *endpoint) {
 		p.press(button)
 		p.shows("#confirm", question)
 		p.press("#confirm-do")
+		p.shows("#confirm:not([open]) #confirm-cancel", "Cancel") // a user can press nothing else until it has closed
 	}
-	confirm(`[aria-label="Drain eu-2"]`, "other node of its region stays in service")
+	release := p.holdAnswers()
+	p.press(`[aria-label="Drain eu-2"]`)
+	p.shows("#confirm", "other node of its region stays in service")
+	p.press("#confirm-do")
 	for _, tab := range []*tab{p, reader} {
 		tab.shows("#nodes-body", "draining")
 	}
-	confirm(`[aria-label="Undrain eu-2"]`, "gets requests again")
+	// The late answer to one question does not close the next one.
+	p.press("#confirm-cancel")
+	p.press(`[aria-label="Undrain eu-2"]`)
+	p.shows("#confirm", "gets requests again")
+	release()
+	p.shows("#notice", "eu-2 is draining")
+	p.press("#confirm-do")
+	p.shows("#notice", "eu-2 gets requests again")
 	p.shows("#figure-nodes", "3 of 3")
 
 	url := "http://" + e.addr

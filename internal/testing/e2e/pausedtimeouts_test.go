@@ -122,7 +122,7 @@ routes:
 	time.Sleep(time.Second)
 	close(resume)
 	ended.Wait()
-	eventually(t, 10*time.Second, "the mirror has answered", func() error {
+	eventually(t, "the mirror has answered", func() error {
 		if !strings.Contains(p.metrics(t), `meshgw_mirrored_requests_total{outcome="sent",upstream="copy"} 1`) {
 			return errors.New("the copy does not count as sent")
 		}

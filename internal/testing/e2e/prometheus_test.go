@@ -85,7 +85,7 @@ func (p *prometheusServer) query(expr string) (int, error) {
 // fires waits for alerts.
 func (p *prometheusServer) fires(names ...string) {
 	p.t.Helper()
-	eventually(p.t, time.Minute, fmt.Sprint("alerts fire: ", names), func() error {
+	eventuallyWithin(p.t, time.Minute, fmt.Sprint("alerts fire: ", names), func() error {
 		var got struct {
 			Alerts []struct {
 				State  string
@@ -166,7 +166,7 @@ func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 		return w.start(name, append(w.secured(name), "--region", region, "--join", a.listen.Gossip, "--shed-cpu", "0")...)
 	}
 	b, c := calm("eu-2", "eu"), calm("us-1", "us")
-	allSee(t, 15*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	serve(t, b, c)
 	p := startPrometheus(t, a, b, c)
 
@@ -192,7 +192,7 @@ func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 
 	// What has not happened in this mesh has no series yet.
 	mayBeEmpty := regexp.MustCompile(`meshgw_gossip_refused_total|changes\(`)
-	eventually(t, 30*time.Second, "every query of the dashboard is answered", func() error {
+	eventually(t, "every query of the dashboard is answered", func() error {
 		for _, q := range dashboard(t) {
 			switch n, err := p.query(q); {
 			case err != nil:
@@ -208,7 +208,7 @@ func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 		Exemplars []struct{ Labels map[string]string }
 	}
 	now := time.Now()
-	eventually(t, 5*time.Second, "there are exemplars", func() error {
+	eventually(t, "there are exemplars", func() error {
 		err := p.ask("/api/v1/query_exemplars", url.Values{"query": {"meshgw_request_duration_seconds_bucket"}, "start": {now.Add(-time.Hour).Format(time.RFC3339)}, "end": {now.Add(time.Minute).Format(time.RFC3339)}}, &exemplars)
 		if err != nil || !slices.ContainsFunc(exemplars, func(s struct {
 			Exemplars []struct{ Labels map[string]string }

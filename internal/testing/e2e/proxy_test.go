@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 )
 
 //test:http2
@@ -19,7 +18,7 @@ func TestSmokeEveryNodeProxiesWhatOneFileSays(t *testing.T) {
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
 	for _, p := range []*process{a, b, c} {
-		eventually(t, 10*time.Second, p.name+" serves the route", func() error {
+		eventually(t, p.name+" serves the route", func() error {
 			got, err := p.get("/orders/7")
 			if err == nil && got.status != 200 {
 				err = fmt.Errorf("status %d: %s", got.status, got.body)
@@ -76,14 +75,14 @@ func TestSmokeAChangedFileIsServedAndABrokenOneChangesNothing(t *testing.T) {
 			return err
 		}
 	}
-	eventually(t, 10*time.Second, "b serves one", answeredBy(b, "one"))
+	eventually(t, "b serves one", answeredBy(b, "one"))
 
 	w.routeFile("routes.yaml", "/", two.URL)
-	eventually(t, 10*time.Second, "a serves two", answeredBy(a, "two"))
-	eventually(t, 5*time.Second, "b serves two", answeredBy(b, "two"))
+	eventually(t, "a serves two", answeredBy(a, "two"))
+	eventually(t, "b serves two", answeredBy(b, "two"))
 
 	w.save("routes.yaml", []byte("routes:\n  - nam: x\n"))
-	eventually(t, 10*time.Second, "a says what is wrong", func() error { return logged(a, "routes.yaml:2:5") })
+	eventually(t, "a says what is wrong", func() error { return logged(a, "routes.yaml:2:5") })
 	if err := answeredBy(a, "two")(); err != nil {
 		t.Error(err)
 	}
@@ -107,8 +106,8 @@ func TestSmokeTheTableSurvivesKillAndServesWithNoPeerInSight(t *testing.T) {
 		}
 		return err
 	}
-	eventually(t, 10*time.Second, "b holds version 1", holds)
-	eventually(t, 5*time.Second, "b has it on disk", func() error {
+	eventually(t, "b holds version 1", holds)
+	eventually(t, "b has it on disk", func() error {
 		_, err := os.Stat(w.dir + "/b/routes.snapshot")
 		return err
 	})
@@ -153,12 +152,12 @@ func TestSmokeSIGTERMDrainsAndEndsWithZero(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	b.terminate()
-	if code := b.end(15 * time.Second); code != 0 {
+	if code := b.end(); code != 0 {
 		t.Errorf("exit code %d, want 0\n%s", code, b.log.String())
 	}
-	eventually(t, 5*time.Second, "a saw it leave", func() error {
+	eventually(t, "a saw it leave", func() error {
 		s, err := a.status()
 		if err != nil {
 			return err

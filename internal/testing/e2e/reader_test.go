@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/docpage"
 	"github.com/meshgw/meshgw/internal/testing/programs"
@@ -125,7 +124,7 @@ func (r *reader) expect(place string, block docpage.Block, shown string) {
 		return hasLines(out, shown)
 	}
 	if r.once == "" || block.Section != r.once {
-		eventually(r.t, 10*time.Second, place+" prints its output", attempt)
+		eventually(r.t, place+" prints its output", attempt)
 		return
 	}
 	if err := attempt(); err != nil {

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestTheReferenceNamesEveryMetricOfANode(t *testing.T) {
@@ -19,7 +18,7 @@ func TestTheReferenceNamesEveryMetricOfANode(t *testing.T) {
 	one := upstream(t, "one")
 	a := w.start("a", "--routes", w.routeFile("routes.yaml", "/orders", one.URL))
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	if got, err := a.get("/orders/1"); err != nil || got.status != http.StatusOK {
 		t.Fatalf("%+v, %v", got, err)
 	}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 )
 
 // reload saves the settings of a node in mine.yaml, and wants that exit code and those texts from meshgw reload.
@@ -71,7 +70,7 @@ func TestANodeTakesNewSettingsWhileItRuns(t *testing.T) {
 	throughProxy := func(path string) { t.Helper(); get(a.listen.HTTP+path, "X-Forwarded-For", "192.0.2.9") }
 	hasClient := func(path, client string) {
 		t.Helper()
-		eventually(t, 5*time.Second, path+" is logged as of "+client, func() error {
+		eventually(t, path+" is logged as of "+client, func() error {
 			for line := range strings.Lines(a.log.String()) {
 				if strings.Contains(line, path) && strings.Contains(line, `"client_ip":"`+client+`"`) {
 					return nil

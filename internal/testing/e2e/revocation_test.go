@@ -49,7 +49,7 @@ routes:
 	}
 	expect := func(what string, client *http.Client, host, want string) {
 		t.Helper()
-		eventually(t, 10*time.Second, what, func() error {
+		eventually(t, what, func() error {
 			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+address, nil)
 			if err != nil {
 				return err
@@ -97,7 +97,7 @@ func TestACertificateThatIsBoundToAHostIsShownOnlyForThatHost(t *testing.T) {
 			`listeners: [{name: shared, address: %q, tls: {%shost_certificates: {"*.shop.test": [%s], pay.shop.test: [%s]}}}]`,
 			address, certificates, files("wildcard"), files("exact"))), "--admin", a.listen.Admin)
 		for host, want := range map[string]string{"PAY.shop.test": "exact", "www.shop.test": "wildcard", "shop.test": others, "": others} {
-			eventually(t, 10*time.Second, "the certificate of "+host, func() error {
+			eventually(t, "the certificate of "+host, func() error {
 				got := "refused"
 				if conn, err := tls.Dial("tcp", address, &tls.Config{ServerName: host, InsecureSkipVerify: true}); err == nil {
 					got = conn.ConnectionState().PeerCertificates[0].Subject.CommonName

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -33,7 +32,7 @@ func TestEachRoleWritesOnlyWhatItMay(t *testing.T) {
 	tokens := w.save("tokens", []byte(roleTokens))
 	a := w.start("a", "--admin-tokens", tokens, "--config", settings("here"))
 	w.start("b", "--admin-tokens", tokens, "--config", settings("elsewhere"), "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "a knows the listeners of b", func() error {
+	eventually(t, "a knows the listeners of b", func() error {
 		if _, mesh := a.callAs("read", http.MethodGet, "/v1/mesh", ""); !strings.Contains(mesh, `"elsewhere"`) {
 			return fmt.Errorf("got %s", mesh)
 		}

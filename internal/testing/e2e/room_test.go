@@ -112,7 +112,7 @@ func TestConnectionsOfOperatorsLeaveRoomForClients(t *testing.T) {
 			t.Cleanup(func() { _ = c.Close() })
 		}
 	}
-	eventually(t, patience, "the node has accepted them", func() error {
+	eventually(t, "the node has accepted them", func() error {
 		if open := a.openFiles(); open < 256+64 {
 			return fmt.Errorf("%d files are open", open)
 		}

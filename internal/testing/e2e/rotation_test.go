@@ -19,7 +19,7 @@ func reload(t *testing.T, nodes []*process) {
 		before[p] = said(p)
 		_ = p.Signal(syscall.SIGHUP)
 	}
-	eventually(t, 10*time.Second, "all have reloaded", func() error {
+	eventually(t, "all have reloaded", func() error {
 		for _, p := range nodes {
 			if said(p) == before[p] {
 				return errors.New(p.name)
@@ -54,7 +54,7 @@ func TestKeysLeavesAndCAAreChangedUnderLoad(t *testing.T) {
 	for _, name := range []string{"eu-2", "us-1", "us-2", "us-3"} {
 		nodes = append(nodes, w.start(name, append(w.secured(name), "--region", name[:2], "--keyring", w.ownKeyring(name), "--access-log", "errors", "--join", nodes[0].listen.Gossip)...))
 	}
-	allSee(t, 15*time.Second, nodes...)
+	allSee(t, nodes...)
 	serve(t, nodes...)
 	haveRoom(t, "us", nodes[:2]...)
 	late := w.secured("us-4") // for a node that begins when all is done
@@ -90,7 +90,7 @@ func TestKeysLeavesAndCAAreChangedUnderLoad(t *testing.T) {
 	w.certify(next, nextKey, []*process{{name: "us-4"}})
 	last := w.start("us-4", append(late, "--region", "us", "--keyring", filepath.Join(w.dir, "eu-1.keyring"), "--join", nodes[0].listen.Gossip)...)
 	w.run("meshgw", "routes", "apply", w.save("more.yaml", []byte("routes: [{name: more, match: [{path: /more}], respond: {status: 200}}]\n")), "--wait", "all", "--admin", admin)
-	eventually(t, 15*time.Second, "every node answers over streams", func() error {
+	eventually(t, "every node answers over streams", func() error {
 		if out, err := w.try("meshgw", "routes", "explain", "GET", "http://h/more", "--mesh", "--admin", admin); err != nil {
 			return errors.New(out)
 		}
@@ -101,7 +101,7 @@ func TestKeysLeavesAndCAAreChangedUnderLoad(t *testing.T) {
 	if l.failed.Load() > 0 || l.allowed.Load() < 100 {
 		t.Errorf("%d requests failed, %d did not", l.failed.Load(), l.allowed.Load())
 	}
-	allSee(t, 5*time.Second, append(nodes, last)...)
+	allSee(t, append(nodes, last)...)
 	for _, p := range nodes {
 		if strings.Contains(p.log.String(), "not reloaded") {
 			t.Errorf("%s could not reload", p.name)
@@ -115,7 +115,7 @@ func TestANodeWithoutACertificateOfTheMeshIsRefused(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a", w.secured("a")...)
 	b := w.start("b", append(w.secured("b"), "--join", a.listen.Gossip)...)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	other := newWorld(t)
 	other.keyring = w.keyring
 	for name, flags := range map[string][]string{
@@ -123,7 +123,7 @@ func TestANodeWithoutACertificateOfTheMeshIsRefused(t *testing.T) {
 		"stranger": other.secured("stranger"),
 	} {
 		c := other.start(name, append(flags, "--join", a.listen.Gossip)...)
-		eventually(t, 10*time.Second, name+" is refused", func() error {
+		eventually(t, name+" is refused", func() error {
 			if got := a.metric(`meshgw_gossip_refused_total{reason="greeting",what="stream"}`); got == 0 {
 				return errors.New("no stream was refused")
 			}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // ready asks a node as a load balancer does, and says why it is not ready.
@@ -46,7 +45,7 @@ func TestAMeshThatStartsAtOnceIsReadyOnceItHasRoutes(t *testing.T) {
 		p := w.launch(name, args...)
 		p.listen.HTTP = web
 		watching.Go(func() {
-			eventually(t, 5*time.Second, name+" is ready", func() error {
+			eventually(t, name+" is ready", func() error {
 				if ok, why := p.ready(t.Context(), admin); !ok {
 					return errors.New(why)
 				}
@@ -79,7 +78,7 @@ func TestAFileThatChangedLastHoldsThoughItsNodeStartsAlone(t *testing.T) {
 	a := w.start("a", "--bind", bound)
 	file := w.save("b.yaml", routeTo("r", "first"))
 	b := w.start("b", "--routes", file, "--join", bound)
-	eventually(t, 10*time.Second, "a serves b's file", func() error { return a.answers("/r", "first") })
+	eventually(t, "a serves b's file", func() error { return a.answers("/r", "first") })
 	b.kill()
 	for i := range 3 {
 		w.run("meshgw", "routes", "apply", w.save("edit.yaml", routeTo("r", fmt.Sprint("edit ", i))), "--admin", a.listen.Admin)
@@ -91,7 +90,7 @@ func TestAFileThatChangedLastHoldsThoughItsNodeStartsAlone(t *testing.T) {
 		t.Error(err)
 	}
 	a = w.start("a", "--bind", bound)
-	eventually(t, 10*time.Second, "both serve the last edit", func() error {
+	eventually(t, "both serve the last edit", func() error {
 		return errors.Join(a.answers("/r", "last"), b.answers("/r", "last"))
 	})
 }
@@ -101,11 +100,11 @@ func TestANodeThatIsStartedWithAnotherFileDeletesWhatItsLastOneHad(t *testing.T)
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--routes", w.save("old.yaml", routeTo("old", "first")), "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "a serves b's file", func() error { return a.answers("/old", "first") })
+	eventually(t, "a serves b's file", func() error { return a.answers("/old", "first") })
 	b.terminate()
-	b.end(20 * time.Second)
+	b.end()
 	w.start("b", "--routes", w.save("new.yaml", routeTo("new", "second")), "--join", a.listen.Gossip)
-	eventually(t, 15*time.Second, "a serves only b's new file", func() error {
+	eventually(t, "a serves only b's new file", func() error {
 		table := w.run("meshgw", "routes", "get", "--admin", a.listen.Admin)
 		if strings.Contains(table, "old") || !strings.Contains(table, "new") {
 			return errors.New(table)
@@ -119,9 +118,9 @@ func TestToWaitForAllIsToWaitForWhoIsOutOfReach(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	b.kill()
-	eventually(t, 15*time.Second, "b is out of reach", func() error { return a.sees("a") })
+	eventually(t, "b is out of reach", func() error { return a.sees("a") })
 	out, err := w.try("meshgw", "routes", "apply", w.save("routes.yaml", routeTo("one", "first")), "--admin", a.listen.Admin, "--wait", "all", "--timeout", "1s")
 	if exitCode(err) != 1 || !strings.Contains(out, "1 of 2 nodes serve version 1") || !strings.Contains(out, "late: b ") {
 		t.Errorf("%v\n%s", err, out)

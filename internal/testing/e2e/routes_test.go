@@ -48,7 +48,7 @@ func TestSmokeAnEditGoesInAtAnyNodeAndIsServedByAll(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
 	c := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	file := w.dir + "/one.yaml"
 	if err := os.WriteFile(file, routeTo("one", "first"), 0o600); err != nil {
 		t.Fatal(err)
@@ -83,11 +83,11 @@ func TestSmokeAnEditGoesInAtAnyNodeAndIsServedByAll(t *testing.T) {
 	b.kill()
 	w.run("meshgw", "routes", "rollback", "1@b", "--admin", c.listen.Admin)
 	for _, p := range []*process{a, c} {
-		eventually(t, 5*time.Second, p.name+" is back at the first", func() error { return p.answers("/one", "first") })
+		eventually(t, p.name+" is back at the first", func() error { return p.answers("/one", "first") })
 	}
 	// What was written while a node was away is there when it returns.
 	b = w.start("b")
-	eventually(t, 10*time.Second, "b caught up", func() error {
+	eventually(t, "b caught up", func() error {
 		s, err := b.status()
 		if err == nil && s.Routes.Version != 3 {
 			err = fmt.Errorf("version %d", s.Routes.Version)
@@ -118,7 +118,7 @@ func TestTwoEditsOfOneVersionBothSurviveOrAreShown(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	ctx := t.Context()
 	var wg sync.WaitGroup
 	for i := range 20 {
@@ -131,7 +131,7 @@ func TestTwoEditsOfOneVersionBothSurviveOrAreShown(t *testing.T) {
 		}
 		wg.Wait()
 	}
-	eventually(t, 10*time.Second, "both hold the same", func() error {
+	eventually(t, "both hold the same", func() error {
 		sa, err1 := a.status()
 		sb, err2 := b.status()
 		if err := errors.Join(err1, err2); err != nil {

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/crypto/bcrypt"
 )
@@ -38,7 +37,7 @@ func TestARouteFileNamesSecretsOfTheMesh(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	address := ownAddress(endpointPort)
 	host, _, _ := net.SplitHostPort(address)
 	cert, key := w.ownCertificate(host)
@@ -60,7 +59,7 @@ routes:
 	w.run("meshgw", "routes", "apply", routes, "--wait", "all", "--admin", a.listen.Admin)
 	answers := func(path string, status int, ps ...*process) {
 		t.Helper()
-		eventually(t, 10*time.Second, fmt.Sprintf("%s gets %d", path, status), func() error {
+		eventually(t, fmt.Sprintf("%s gets %d", path, status), func() error {
 			for _, p := range ps {
 				if got, err := p.get(path); err != nil || got.status != status {
 					return fmt.Errorf("%s: %d, %w", p.name, got.status, err)

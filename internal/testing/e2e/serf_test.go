@@ -30,7 +30,7 @@ func (p *process) serf(command string, args ...string) string {
 func (p *process) serfSays(command []string, want ...string) {
 	p.w.t.Helper()
 	args := append([]string{command[0], "-rpc-addr=" + p.listen.RPC}, command[1:]...)
-	eventually(p.w.t, 15*time.Second, "serf "+strings.Join(command, " "), func() error {
+	eventually(p.w.t, "serf "+strings.Join(command, " "), func() error {
 		out, err := p.w.try("serf", args...)
 		for _, text := range want {
 			if err == nil && !strings.Contains(out, text) {
@@ -59,7 +59,7 @@ func TestSmokeTheStockSerfCLIWorks(t *testing.T) {
 	a, b, c := w.start("a", "--region", "us"), w.start("b", "--region", "eu"), w.start("c", "--region", "apac")
 	wantIn(t, "join", b.serf("join", a.listen.Gossip), "Successfully joined cluster by contacting 1 nodes")
 	c.serf("join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 
 	wantIn(t, "members", a.serf("members", "-detailed"), "a ", "b ", "c ", "alive", "role=meshgw", "region=eu", "pv=1", "Protocol Version: 5")
 	wantIn(t, "event", a.serf("event", "-coalesce=false", "deploy", "v2"), "dispatched")
@@ -79,7 +79,7 @@ func TestSmokeTheStockSerfCLIWorks(t *testing.T) {
 	if err := monitor.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 10*time.Second, "monitor shows an event", func() error {
+	eventually(t, "monitor shows an event", func() error {
 		a.serf("event", "-coalesce=false", "shown-in-monitor")
 		if !strings.Contains(seen.String(), "shown-in-monitor") {
 			return fmt.Errorf("%q", seen.String())
@@ -90,20 +90,20 @@ func TestSmokeTheStockSerfCLIWorks(t *testing.T) {
 	_ = monitor.Wait()
 
 	wantIn(t, "leave", c.serf("leave"), "Graceful leave complete")
-	if code := c.end(15 * time.Second); code != 0 {
+	if code := c.end(); code != 0 {
 		t.Errorf("after serf leave: exit code %d, want 0\n%s", code, c.log.String())
 	}
-	allSee(t, 5*time.Second, a, b)
+	allSee(t, a, b)
 
 	b.kill()
-	eventually(t, 20*time.Second, "b has failed", func() error {
+	eventually(t, "b has failed", func() error {
 		if out := a.serf("members", "-status=failed"); !strings.Contains(out, "b ") {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
 	})
 	a.serf("force-leave", "b")
-	eventually(t, 5*time.Second, "b has left", func() error {
+	eventually(t, "b has left", func() error {
 		if out := a.serf("members", "-status=left"); !strings.Contains(out, "b ") {
 			return fmt.Errorf("%s", out)
 		}
@@ -116,7 +116,7 @@ func TestAfterSerfLeaveANodeServesUntilLoadBalancersKnow(t *testing.T) {
 	w := newWorld(t)
 	p := w.start("a", "--routes", w.save("routes.yaml", []byte("routes: [{name: r, respond: {status: 200}}]")), "--drain", "1h")
 	w.run("serf", "leave", "-rpc-addr="+p.listen.RPC)
-	eventually(t, 5*time.Second, "it is not ready", func() error {
+	eventually(t, "it is not ready", func() error {
 		resp, err := http.Get("http://" + p.listen.Admin + "/readyz")
 		if err != nil {
 			t.Fatal(err)
@@ -145,7 +145,7 @@ func TestSerfLeaveKeepsTheCountsOfLimits(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a", "--routes", w.save("routes.yaml", []byte(routes.String())))
 	b := w.start("b", "--join", a.listen.Gossip, "--drain", "1h")
-	allSee(t, 5*time.Second, a, b)
+	allSee(t, a, b)
 	admitted := make([]int, keys)
 	send := func(p *process, requests int) {
 		for i := range keys * requests {
@@ -193,7 +193,7 @@ func TestSerfKeysRotatesTheKeyringUnderAWorkingMesh(t *testing.T) {
 	a := w.start("a", "--keyring", ring("a"))
 	b := w.start("b", "--keyring", ring("b"), "--join", a.listen.Gossip)
 	c := w.start("c", "--keyring", ring("c"), "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, c)
+	allSee(t, a, b, c)
 	key := strings.TrimSpace(w.run("meshgw", "keygen"))
 	if raw, err := base64.StdEncoding.DecodeString(key); err != nil || len(raw) != 32 {
 		t.Fatalf("keygen printed %q", key)
@@ -214,8 +214,8 @@ func TestSerfKeysRotatesTheKeyringUnderAWorkingMesh(t *testing.T) {
 	// The state streams follow the new key too: a change reaches everybody.
 	one := upstream(t, "one")
 	d := w.start("d", "--keyring", filepath.Join(w.dir, "a.keyring"), "--join", b.listen.Gossip, "--routes", w.routeFile("late.yaml", "/", one.URL))
-	allSee(t, 10*time.Second, a, b, c, d)
-	eventually(t, 15*time.Second, "c serves what d brought", func() error {
+	allSee(t, a, b, c, d)
+	eventually(t, "c serves what d brought", func() error {
 		got, err := c.get("/x")
 		if err == nil && got.status != 200 {
 			err = fmt.Errorf("status %d", got.status)
@@ -236,7 +236,7 @@ func TestAStockSerfAgentIsAPlainMemberAndHarmsNothing(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	var keys []string
 	if err := json.Unmarshal([]byte(must(os.ReadFile(w.keyring))), &keys); err != nil {
 		t.Fatal(err)
@@ -250,7 +250,7 @@ func TestAStockSerfAgentIsAPlainMemberAndHarmsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cancel(); _ = stock.Wait() })
-	eventually(t, 10*time.Second, "both see the stock agent", func() error {
+	eventually(t, "both see the stock agent", func() error {
 		for _, p := range []*process{a, b} {
 			if err := p.sees("a", "b", "stock"); err != nil {
 				return fmt.Errorf("%w\n%s", err, log.String())
@@ -261,7 +261,7 @@ func TestAStockSerfAgentIsAPlainMemberAndHarmsNothing(t *testing.T) {
 	// State still travels between the nodes, and nobody takes the agent for one.
 	one := upstream(t, "one")
 	c := w.start("c", "--join", a.listen.Gossip, "--routes", w.routeFile("late.yaml", "/", one.URL))
-	eventually(t, 15*time.Second, "a serves what c brought", func() error {
+	eventually(t, "a serves what c brought", func() error {
 		got, err := a.get("/x")
 		if err == nil && got.status != 200 {
 			err = fmt.Errorf("status %d", got.status)

@@ -18,14 +18,14 @@ func TestANodeThatDiesOfATableServesTheLastOneAndSaysSo(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip, "--allow-chaos")
 	away := w.start("c", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b, away)
+	allSee(t, a, b, away)
 	if _, err := a.client().Apply(t.Context(), routeTo("r", "one"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
 	away.terminate()
-	away.end(10 * time.Second)
+	away.end()
 	ahead := time.Duration(0)
-	eventually(t, 5*time.Second, "the table has served for a minute", func() error {
+	eventually(t, "the table has served for a minute", func() error {
 		ahead += time.Minute
 		if err := b.client().SetClock(t.Context(), ahead); err != nil {
 			return err
@@ -39,14 +39,14 @@ func TestANodeThatDiesOfATableServesTheLastOneAndSaysSo(t *testing.T) {
 	}
 	b.kill()
 	b = w.start("b", "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "one kill proves nothing", func() error { return b.answers("/r", "two") })
+	eventually(t, "one kill proves nothing", func() error { return b.answers("/r", "two") })
 	b.kill()
 	b = w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	if err := errors.Join(a.answers("/r", "two"), b.answers("/r", "one")); err != nil {
 		t.Error(err)
 	}
-	eventually(t, 10*time.Second, "everybody says so", func() error {
+	eventually(t, "everybody says so", func() error {
 		status := w.run("meshgw", "status", "--admin", b.listen.Admin)
 		doctor, _ := w.try("meshgw", "doctor", "--admin", a.listen.Admin)
 		for what, said := range map[string]bool{
@@ -63,7 +63,7 @@ func TestANodeThatDiesOfATableServesTheLastOneAndSaysSo(t *testing.T) {
 	})
 
 	away = w.start("c", "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "a node that was away waits with the table", func() error {
+	eventually(t, "a node that was away waits with the table", func() error {
 		if status := w.run("meshgw", "status", "--admin", away.listen.Admin); !strings.Contains(status, "version 2@a is not served: it crashed another node") {
 			return errors.New(status)
 		}

@@ -33,7 +33,7 @@ func tenNodes(t *testing.T) []*process {
 	for _, p := range nodes[1:] {
 		p.waitReady()
 	}
-	allSee(t, 20*time.Second, nodes...)
+	allSee(t, nodes...)
 	return nodes
 }
 

@@ -60,7 +60,7 @@ func startByOneName(t *testing.T) time.Duration {
 	for _, n := range nodes {
 		n.waitReady()
 	}
-	allSee(t, soonWhole, nodes...)
+	allSee(t, nodes...)
 	return time.Since(last)
 }
 
@@ -86,7 +86,7 @@ func TestNamespaceOfANodeWhoseDiskIsReadOnly(t *testing.T) {
 		if err := a.answers("/r", "kept"); err != nil {
 			t.Error(err)
 		}
-		a.finds(t, 10*time.Second, api.CheckLoad, []string{"a"}, "read-only file system")
+		a.finds(t, api.CheckLoad, []string{"a"}, "read-only file system")
 		a.kill()
 	}
 }
@@ -96,7 +96,7 @@ func TestNamespaceOfANodeWhoseDiskIsReadOnly(t *testing.T) {
 func TestNamespaceOfANodeWhoseAddressChanges(t *testing.T) {
 	l := newLAN(t, 2, "--bind", ":7946")
 	a, b := l.hosts[0], l.hosts[1]
-	seeAlive(t, 10*time.Second, 2, a, b)
+	seeAlive(t, 2, a, b)
 	isAt := func(ip string) func() error {
 		return func() error {
 			s, err := a.status()
@@ -120,12 +120,12 @@ func TestNamespaceOfANodeWhoseAddressChanges(t *testing.T) {
 	}
 	change("del", b.IP)
 	change("add", another)
-	eventually(t, 15*time.Second, "b is known at its new address", isAt(another))
+	eventually(t, "b is known at its new address", isAt(another))
 
 	b.kill()
 	change("del", another)
 	l.start(b)
 	time.Sleep(2 * time.Second)
 	change("add", b.IP)
-	eventually(t, 30*time.Second, "b is known at its first address again", isAt(b.IP))
+	eventually(t, "b is known at its first address again", isAt(b.IP))
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -73,7 +72,7 @@ func TestANodeIsNotReadyUntilItsListenersAreOpen(t *testing.T) {
 	a, address := w.start("a"), ownAddress(endpointPort)
 	w.run("meshgw", "routes", "apply", w.save("routes.yaml", fmt.Appendf(nil, "listeners: [{name: shop, address: %q}]\n", address)), "--admin", a.listen.Admin)
 	a.terminate()
-	a.end(10 * time.Second)
+	a.end()
 	if _, err := os.Stat(filepath.Join(w.dir, "a.ready")); err == nil {
 		t.Error("the ready file outlives the node")
 	}
@@ -86,9 +85,9 @@ func TestANodeIsNotReadyUntilItsListenersAreOpen(t *testing.T) {
 	if got := a.readiness(); !strings.Contains(got, "listener shop is not open") {
 		t.Errorf("while the port is in use, /readyz says %q", got)
 	}
-	a.finds(t, 10*time.Second, api.CheckLoad, []string{"a"}, "has not become ready since it started")
+	a.finds(t, api.CheckLoad, []string{"a"}, "has not become ready since it started")
 	other.Close()
-	eventually(t, 10*time.Second, "a is ready", func() error {
+	eventually(t, "a is ready", func() error {
 		if got := a.readiness(); got != "ready" {
 			return errors.New(got)
 		}
@@ -102,7 +101,7 @@ func TestTheReadyFileOfAKilledNodeIsRemovedAtTheNextStart(t *testing.T) {
 	w := newWorld(t)
 	ready := filepath.Join(w.dir, "a.ready")
 	leaveFile := func(*process) { w.save("a.ready", []byte(`{"http":"127.0.0.1:1"}`)) }
-	w.launchWith("a", leaveFile, "--mesh-ca", "missing.pem", "--mesh-cert", "missing.pem", "--mesh-key", "missing.pem").end(10 * time.Second)
+	w.launchWith("a", leaveFile, "--mesh-ca", "missing.pem", "--mesh-cert", "missing.pem", "--mesh-key", "missing.pem").end()
 	if _, err := os.Stat(ready); err == nil {
 		t.Error("the file is there, although the node has never served")
 	}
@@ -122,10 +121,10 @@ func TestSecretsOutliveAReplacedKeyring(t *testing.T) {
 	w.run("meshgw", "secret", "put", "users", w.save("users", []byte("x")), "--admin", a.listen.Admin)
 	b := w.start("b", "--join", a.listen.Gossip)
 	b.terminate()
-	b.end(10 * time.Second)
+	b.end()
 	a.kill()
 	setKeys("[%q]", newKey)
-	if a = w.launch("a"); a.end(10*time.Second) == 0 || !strings.Contains(a.log.String(), "secrets.snapshot.locked is encrypted") {
+	if a = w.launch("a"); a.end() == 0 || !strings.Contains(a.log.String(), "secrets.snapshot.locked is encrypted") {
 		t.Fatal("a did not refuse to start without its secrets")
 	}
 	setKeys("[%q, %q]", newKey, oldKey)
@@ -136,7 +135,7 @@ func TestSecretsOutliveAReplacedKeyring(t *testing.T) {
 	if list := w.run("meshgw", "secret", "list", "--admin", b.listen.Admin); !strings.Contains(list, "users") {
 		t.Errorf("after a has started once with the old key, b has: %s", list)
 	}
-	b.finds(t, 10*time.Second, api.CheckLoad, []string{"b"}, "secrets.snapshot.locked")
+	b.finds(t, api.CheckLoad, []string{"b"}, "secrets.snapshot.locked")
 }
 
 //test:http2
@@ -152,6 +151,6 @@ func TestADailyLimitOfANodeOutlivesRestarts(t *testing.T) {
 			}
 		}
 		a.terminate()
-		a.end(10 * time.Second)
+		a.end()
 	}
 }

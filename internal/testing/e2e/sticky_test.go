@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // visit asks with a cookie, or without, and returns which endpoint answered and the
@@ -42,7 +41,7 @@ func TestACookieHoldsAtEveryNodeAndAfterARestart(t *testing.T) {
 	}
 	a := w.start("a", "--routes", file)
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	who, cookie := "", ""
 	same := func(p *process) func() error {
 		return func() error {
@@ -56,14 +55,14 @@ func TestACookieHoldsAtEveryNodeAndAfterARestart(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, 10*time.Second, "a cookie of a's is honoured at b", func() (err error) {
+	eventually(t, "a cookie of a's is honoured at b", func() (err error) {
 		if who, cookie, err = a.visit(""); err == nil && cookie == "" {
 			err = errors.New("no cookie")
 		}
 		return errors.Join(err, same(b)())
 	})
 	b.terminate()
-	b.end(10 * time.Second)
+	b.end()
 	b = w.start("b", "--join", a.listen.Gossip)
-	eventually(t, 10*time.Second, "the cookie is honoured after a restart", same(b))
+	eventually(t, "the cookie is honoured after a restart", same(b))
 }

@@ -219,13 +219,13 @@ func TestStrangersAtTheGossipPortAreBelievedInNothing(t *testing.T) {
 	tap.lead(bound)
 	a := w.start("a", "--bind", bound, "--access-log", "errors", "--routes", w.upstreamFile(map[string][]*endpoint{"default": {e}}), "--advertise", tap.addr)
 	b := w.start("b", "--join", tap.addr)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	serve(t, a, b)
 	if _, err := w.try("meshgw", "ban", "add", "203.0.113.9", "--for", "10m", "--admin", "http://"+b.listen.Admin); err != nil {
 		t.Fatal(err)
 	}
 	var recorded, talks [][]byte
-	eventually(t, 10*time.Second, "there is something to repeat", func() error {
+	eventually(t, "there is something to repeat", func() error {
 		if recorded, talks = tap.tapped(); len(recorded) < 10 || len(talks) < 3 {
 			return fmt.Errorf("%d packets, %d streams", len(recorded), len(talks))
 		}
@@ -272,9 +272,9 @@ func TestStrangersAtTheGossipPortAreBelievedInNothing(t *testing.T) {
 	if after.Routes.Digest != before.Routes.Digest || after.Routes.Version != before.Routes.Version {
 		t.Errorf("the table is %+v, was %+v", after.Routes, before.Routes)
 	}
-	allSee(t, time.Second, a, b)
+	allSee(t, a, b)
 	for _, series := range []string{`{reason="undecryptable",what="packet"}`, `{reason="greeting",what="stream"}`, `{reason="broken",what="stream"}`} {
-		eventually(t, time.Second, series+" is counted", func() error {
+		eventually(t, series+" is counted", func() error {
 			if a.metric("meshgw_gossip_refused_total"+series) == 0 {
 				return errors.New("none")
 			}
@@ -289,9 +289,9 @@ func TestStrangersAtTheGossipPortAreBelievedInNothing(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, 5*time.Second, "a knows the ban", bans(a, 1))
+	eventually(t, "a knows the ban", bans(a, 1))
 	w.run("meshgw", "ban", "remove", "203.0.113.9", "--admin", "http://"+a.listen.Admin)
-	eventually(t, 5*time.Second, "the mesh works on", bans(b, 0))
+	eventually(t, "the mesh works on", bans(b, 0))
 }
 
 // attack is what strangers do to one node.

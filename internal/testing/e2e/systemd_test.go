@@ -155,7 +155,7 @@ func TestARestartUnderSystemdRefusesNobody(t *testing.T) {
 		}
 	})
 	p.terminate()
-	if code := p.end(patience); code != 0 {
+	if code := p.end(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	next := m.start("a", args...)
@@ -166,11 +166,11 @@ func TestARestartUnderSystemdRefusesNobody(t *testing.T) {
 
 	// It opens other ports where its settings name others, and the old ones are closed.
 	next.terminate()
-	next.end(patience)
+	next.end()
 	args[1] = freePort(t)
 	moved := m.start("a", args...)
 	serve(t, moved)
-	eventually(t, patience, "the old port is closed", func() error {
+	eventually(t, "the old port is closed", func() error {
 		c, err := net.Dial("tcp", next.listen.HTTP)
 		if err != nil {
 			return nil
@@ -192,7 +192,7 @@ func TestARestartUnderSystemdLosesNoDNSQuery(t *testing.T) {
 	}
 	for range 2 { // the second process has to store the sockets again
 		p.terminate()
-		p.end(patience)
+		p.end()
 		waiting := map[string]*dns.Conn{}
 		for _, network := range []string{"udp", "tcp"} {
 			waiting[network] = sendQuery(t, network, s.Listen.DNS, new(dns.Msg).SetQuestion("gw.example.", dns.TypeSOA))
@@ -229,7 +229,7 @@ func TestANodeThatIsKilledWhileItDrainsHasLeft(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip, "--drain", "1h")
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	b.terminate()
 	status := func(want string) func() error {
 		return func() error {
@@ -245,7 +245,7 @@ func TestANodeThatIsKilledWhileItDrainsHasLeft(t *testing.T) {
 			return fmt.Errorf("%+v", s.Members)
 		}
 	}
-	eventually(t, 10*time.Second, "a knows that b drains", func() error {
+	eventually(t, "a knows that b drains", func() error {
 		out, err := w.try("meshgw", "status", "--admin", a.listen.Admin)
 		if err == nil && !strings.Contains(out, "draining") {
 			err = errors.New(out)
@@ -256,7 +256,7 @@ func TestANodeThatIsKilledWhileItDrainsHasLeft(t *testing.T) {
 		t.Errorf("b is no member while it drains: %v", err)
 	}
 	b.kill()
-	eventually(t, patience, "b has left", status("left"))
+	eventually(t, "b has left", status("left"))
 }
 
 // startChat starts a service with WebSockets, on which it says nothing, and with pages.

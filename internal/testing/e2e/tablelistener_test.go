@@ -21,7 +21,7 @@ func TestNodesOpenAndCloseTheListenersOfTheTable(t *testing.T) {
 	slow := startEndpoint(t, time.Second)
 	a := w.start("a", "--region", "eu")
 	b := w.start("b", "--region", "us", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	shop, wiki := ownAddress(endpointPort), ownAddress(endpointPort)
 	apply := func(listeners string) (string, error) {
 		t.Helper()
@@ -51,7 +51,7 @@ routes:
 	}
 	answers := func(url, host string, want int) {
 		t.Helper()
-		eventually(t, 10*time.Second, fmt.Sprintf("%s of %s gets %d", url, host, want), func() error {
+		eventually(t, fmt.Sprintf("%s of %s gets %d", url, host, want), func() error {
 			if got, err := ask(url, host); err != nil || got != want {
 				return fmt.Errorf("%d, %w", got, err)
 			}
@@ -88,7 +88,7 @@ routes:
 		defer close(done)
 		status, failure = ask("http://"+shop+"/slow", "www.example.com")
 	}()
-	eventually(t, 10*time.Second, "the request is in progress", func() error {
+	eventually(t, "the request is in progress", func() error {
 		s, err := a.status()
 		if err == nil && s.Load.Inflight == 0 {
 			err = errors.New("none")
@@ -121,7 +121,7 @@ routes:
 	secure("")
 	answers("https://"+shop+"/", "www.example.org", 200)
 	secure(", client_cert_required: true")
-	eventually(t, 10*time.Second, "a client without a certificate is refused", func() error {
+	eventually(t, "a client without a certificate is refused", func() error {
 		if status, err := ask("https://"+shop+"/", "www.example.org"); err == nil {
 			return fmt.Errorf("it got %d", status)
 		}
@@ -141,7 +141,7 @@ routes:
 	if out, err := apply("[]"); err != nil {
 		t.Fatalf("%v %s", err, out)
 	}
-	eventually(t, 10*time.Second, "the ports are closed", func() error {
+	eventually(t, "the ports are closed", func() error {
 		for _, address := range []string{shop, wiki} {
 			if _, err := ask("http://"+address+"/", "www.example.com"); !errors.Is(err, syscall.ECONNREFUSED) {
 				return fmt.Errorf("%s: %w", address, err)
@@ -179,7 +179,7 @@ func TestListenersComeAndGoUnderLoadAtOthers(t *testing.T) {
 	}
 	a.kill()
 	a = w.start("a")
-	eventually(t, 10*time.Second, "the listener is there again", func() error {
+	eventually(t, "the listener is there again", func() error {
 		resp, err := client.Get("http://" + address)
 		if err == nil {
 			err = resp.Body.Close()

@@ -147,7 +147,7 @@ func postgresURL(addr string) string {
 // awaitAnswer waits until psql prints want for a query.
 func awaitAnswer(t *testing.T, addr, query, want string) {
 	t.Helper()
-	eventually(t, 10*time.Second, fmt.Sprintf("%q at %s gives %q", query, addr, want), func() error {
+	eventually(t, fmt.Sprintf("%q at %s gives %q", query, addr, want), func() error {
 		out, err := asPostgres(t, "psql", "-XAtq", "-c", query, postgresURL(addr)).CombinedOutput()
 		if strings.TrimSpace(string(out)) != want {
 			return errors.Join(errors.New(string(out)), err)
@@ -171,7 +171,7 @@ upstreams:
     health_check: {path: /primary, port: %d, strict: true, interval: 1s}
 routes: [{name: db, listeners: [eu, us], upstream: primary}]`, gateways[0], gateways[1], inEU.addr, inUS.addr, roleCheckPort))
 	eu := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--routes", file)...)
-	allSee(t, 15*time.Second, eu, w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu.listen.Gossip)...))
+	allSee(t, eu, w.start("us-1", append(w.secured("us-1"), "--region", "us", "--join", eu.listen.Gossip)...))
 
 	const sessions = "select count(*) from pg_stat_activity where query like 'select pg_sleep%'"
 	var sleepers []*rig.Process
@@ -183,7 +183,7 @@ routes: [{name: db, listeners: [eu, us], upstream: primary}]`, gateways[0], gate
 	awaitAnswer(t, inEU.addr, sessions, "2")
 	awaitAnswer(t, gateways[1], "create table moves (region text); insert into moves values ('eu') returning region", "eu")
 	awaitAnswer(t, inUS.addr, "select region from moves", "eu")
-	eventually(t, 10*time.Second, "the doctor does not take the replica for an outage", func() error {
+	eventually(t, "the doctor does not take the replica for an outage", func() error {
 		out, _ := w.try("meshgw", "doctor", "--admin", eu.listen.Admin)
 		if !strings.Contains(out, "all healthy") {
 			return errors.New(out)
@@ -230,7 +230,7 @@ func TestNoWriteReachesThePrimaryOfANamespaceThatWasCutOff(t *testing.T) {
 	eu, us := hosts[0], hosts[1]
 	old := startPostgresAt(t, &us.Host, "us", nil)
 	promoted := startPostgresAt(t, &eu.Host, "eu", old)
-	seeAlive(t, 15*time.Second, 2, hosts...)
+	seeAlive(t, 2, hosts...)
 	file := l.w.save("routes.yaml", fmt.Appendf(nil, `
 listeners: [{name: db, address: ":6432", protocol: tcp}]
 upstreams:
@@ -298,7 +298,7 @@ routes: [{name: db, listeners: [db], upstream: primary}]`, promoted.addr, old.ad
 	if err := l.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	seeAlive(t, time.Minute, 2, hosts...)
+	seeAliveWithin(t, time.Minute, 2, hosts...)
 	awaitAnswer(t, us.IP+":6432", "show cluster_name", "eu")
 	awaitAnswer(t, old.addr, countWrites, strings.TrimSpace(string(before)))
 }
@@ -356,7 +356,7 @@ http { access_log off; server {
 listeners: [{name: %[1]s, address: %[2]q, protocol: tcp}]
 upstreams: [{name: %[1]s, protocol: tcp, endpoints: ["tcp://%[3]s"], proxy_protocol: %[1]s, health_check: {strict: true}}]
 routes: [{name: %[1]s, listeners: [%[1]s], hosts: [mail.example.com], tls: passthrough, upstream: %[1]s}]`, version, at, nginx)))
-		eventually(t, 10*time.Second, "nginx reports the client's address by "+version, func() error {
+		eventually(t, "nginx reports the client's address by "+version, func() error {
 			c, err := tls.Dial("tcp", at, &tls.Config{ServerName: "mail.example.com", InsecureSkipVerify: true})
 			if err != nil {
 				return err

@@ -73,12 +73,12 @@ limits: [{name: connections, concurrency: 20}]
 upstreams: [{name: db, protocol: tcp, endpoints: ["tcp://%s"]}]
 routes: [{name: db, listeners: [a, b, c], upstream: db, limits: [connections]}]`, at[0], at[1], at[2], db.addr))
 	a := w.start("a", "--region", "a")
-	allSee(t, 15*time.Second, a, w.start("b", "--region", "b", "--join", a.listen.Gossip), w.start("c", "--region", "c", "--join", a.listen.Gossip))
+	allSee(t, a, w.start("b", "--region", "b", "--join", a.listen.Gossip), w.start("c", "--region", "c", "--join", a.listen.Gossip))
 	w.run("meshgw", "routes", "apply", file, "--wait", "all", "--admin", a.listen.Admin)
 	var open []net.Conn
 	fill := func(addrs ...string) {
 		t.Helper()
-		eventually(t, 10*time.Second, "20 connections are open", func() error {
+		eventually(t, "20 connections are open", func() error {
 			for _, addr := range addrs {
 				if c, err := greeted(t, addr); err == nil {
 					open = append(open, c)
@@ -124,7 +124,7 @@ routes:
 	for version := range 101 {
 		apply(version)
 		if version%10 == 0 {
-			eventually(t, 5*time.Second, "a connection is accepted", func() error {
+			eventually(t, "a connection is accepted", func() error {
 				c, err := greeted(t, at)
 				if err == nil {
 					open = append(open, c)
@@ -151,7 +151,7 @@ upstreams: [{name: db, protocol: tcp, endpoints: ["tcp://%s"]}]
 routes: [{name: db, listeners: [db], upstream: db}]`, at, db.addr)))
 	says := func(command string, wants ...string) {
 		t.Helper()
-		eventually(t, 10*time.Second, command, func() error {
+		eventually(t, command, func() error {
 			out, _ := w.try("meshgw", append(strings.Fields(command), "--admin", a.listen.Admin)...)
 			if slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(out, want) }) {
 				return fmt.Errorf("want %q in:\n%s", wants, out)
@@ -160,7 +160,7 @@ routes: [{name: db, listeners: [db], upstream: db}]`, at, db.addr)))
 		})
 	}
 	var c net.Conn
-	eventually(t, 10*time.Second, "a connection is accepted", func() (err error) {
+	eventually(t, "a connection is accepted", func() (err error) {
 		c, err = greeted(t, at)
 		return err
 	})
@@ -186,7 +186,7 @@ listeners: [{name: db, address: %q, protocol: tcp, tls: {certificates: [{cert: %
 upstreams: [{name: db, protocol: tcp, endpoints: ["tcp://%s"]}]
 routes: [{name: db, listeners: [db], upstream: db}]`, gateway, w.save("cert.pem", identity.CertPEM()), w.save("key.pem", identity.KeyPEM()), startEchoServer(t).addr)))
 	for asked, want := range map[string]string{"h2 postgresql": "postgresql", "": "", "h2": "remote error: tls: no application protocol"} {
-		eventually(t, 10*time.Second, "the handshake for "+asked+" ends as expected", func() error {
+		eventually(t, "the handshake for "+asked+" ends as expected", func() error {
 			var got string
 			c, err := tls.Dial("tcp", gateway, &tls.Config{NextProtos: strings.Fields(asked), InsecureSkipVerify: true})
 			if err != nil {

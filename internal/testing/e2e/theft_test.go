@@ -15,9 +15,9 @@ func TestStolenCertificatesAreReplacedAndRevoked(t *testing.T) {
 	names := []string{"a.example", "b.example", "c.example", "d.example"}
 	nodes := []*process{w.start("a", a.flags(0)...)}
 	nodes = append(nodes, w.start("b", append(a.flags(1), "--join", nodes[0].listen.Gossip)...))
-	allSee(t, 5*time.Second, nodes...)
+	allSee(t, nodes...)
 	w.run("meshgw", "routes", "apply", "--admin", nodes[0].listen.Admin, w.hostsFile(names, upstream(t, "shop").URL))
-	eventually(t, 15*time.Second, "every node serves every name", func() error { return a.served(names, nodes...) })
+	eventually(t, "every node serves every name", func() error { return a.served(names, nodes...) })
 	stolen := map[string]*x509.Certificate{}
 	for _, name := range names {
 		var err error

@@ -46,7 +46,7 @@ func TestAClientResumesItsTLSSessionAtAnotherNode(t *testing.T) {
 	ann := ca.Issue("ann", 10)
 	a := w.start("a", "--region", "a", "--https", "127.0.0.1:0", "--tls-cert", w.dir+"/server.crt", "--tls-key", w.dir+"/server.key")
 	b := w.start("b", "--region", "b", "--https", "127.0.0.1:0", "--tls-cert", w.dir+"/server.crt", "--tls-key", w.dir+"/server.key", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	revoke := func(who ...*pki.Identity) {
 		w.run("meshgw", "secret", "put", "crl", w.save("ca.crl", ca.Revoke(time.Now().Add(time.Hour), who...)), "--admin", a.listen.Admin)
 	}
@@ -68,7 +68,7 @@ routes: [{name: all, respond: {status: 200}, response_headers: {set: {x-client: 
 	}
 	expect := func(what, address string, config *tls.Config, want string) {
 		t.Helper()
-		eventually(t, 10*time.Second, what, func() error {
+		eventually(t, what, func() error {
 			if got := handshake(address, config); got != want {
 				return fmt.Errorf("got %q, want %q", got, want)
 			}
@@ -93,7 +93,7 @@ routes: [{name: all, respond: {status: 200}, response_headers: {set: {x-client: 
 		expect("a session begins with a certificate", partners, certified[len(certified)-1], "resumed=true a SUCCESS")
 	}
 	a.terminate()
-	a.end(patience)
+	a.end()
 	a = b
 	listenAt("b")
 	for _, client := range certified {

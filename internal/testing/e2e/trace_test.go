@@ -61,7 +61,7 @@ func twoHops(t *testing.T) (w *world, in, out []*process) {
 	}
 	out = []*process{us, start("us-2", "us")}
 	in = []*process{start("eu-1", "eu"), start("eu-2", "eu"), start("eu-3", "eu")}
-	allSee(t, 15*time.Second, append(slices.Clone(in), out...)...)
+	allSee(t, append(slices.Clone(in), out...)...)
 	serve(t, in...)
 	haveRoom(t, "us", in...)
 	return w, in, out
@@ -135,7 +135,7 @@ func TestARequestIsFoundByItsIDAtEveryHop(t *testing.T) {
 	}
 
 	out[0].kill()
-	eventually(t, time.Second, "with a node killed it is found at the others", func() error {
+	eventually(t, "with a node killed it is found at the others", func() error {
 		text, err := w.try("meshgw", "trace", "req-17", "--admin", in[0].listen.Admin)
 		if err != nil || !strings.Contains(text, "us-1 did not respond") || !strings.Contains(text, "mesh://us-") {
 			return fmt.Errorf("%w: %s", err, text)
@@ -156,7 +156,7 @@ func TestARequestThatFailedSaysWhy(t *testing.T) {
 	if err != nil || got.status < 500 {
 		t.Fatalf("got %+v, %v", got, err)
 	}
-	eventually(t, time.Second, "it is traced", func() error { // remembered a moment after it was answered
+	eventually(t, "it is traced", func() error { // remembered a moment after it was answered
 		printed, err := w.try("meshgw", "trace", got.header.Get("x-request-id"), "--admin", a.listen.Admin, "-o", "json")
 		var trace api.RequestTrace
 		if err == nil {
@@ -188,7 +188,7 @@ func TestTopShowsTheTrafficOfAllNodes(t *testing.T) {
 	})
 	defer wg.Wait()
 	defer close(stop)
-	eventually(t, 15*time.Second, "every node's traffic is seen at another", func() error {
+	eventually(t, "every node's traffic is seen at another", func() error {
 		traffic, err := out[1].client().Traffic(t.Context(), true)
 		if err != nil {
 			return err
@@ -203,7 +203,7 @@ func TestTopShowsTheTrafficOfAllNodes(t *testing.T) {
 		}
 		return nil
 	})
-	eventually(t, time.Second, "top shows it", func() error {
+	eventually(t, "top shows it", func() error {
 		printed := w.run("meshgw", "top", "--admin", out[0].listen.Admin)
 		for _, want := range []string{"5 nodes", "eu-1 (eu)", "us-2 (us)", "orders", "P99 MS"} {
 			if !strings.Contains(printed, want) {

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/collector"
 )
@@ -69,13 +68,13 @@ func TestTracesOfAllHopsReachTheCollector(t *testing.T) {
 	file := w.upstreamFile(map[string][]*endpoint{"us": {up}})
 	us := w.start("us-1", append(w.secured("us-1"), "--region", "us", "--routes", file, "--otlp", server.URL, "--trace-ratio", "0")...)
 	eu := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--join", us.listen.Gossip, "--otlp", server.URL, "--trace-ratio", "0")...)
-	allSee(t, 15*time.Second, us, eu)
+	allSee(t, us, eu)
 	serve(t, eu)
 	haveRoom(t, "us", eu)
 
 	whole := func(what, id string, spans int) {
 		t.Helper()
-		eventually(t, 10*time.Second, what, func() error {
+		eventually(t, what, func() error {
 			if got := c.Of(id); len(got) < spans { // a try that found no connection in time is one more
 				return fmt.Errorf("%d spans: %+v", len(got), got)
 			}
@@ -97,7 +96,7 @@ func TestTracesOfAllHopsReachTheCollector(t *testing.T) {
 	if err != nil || status < 500 {
 		t.Fatalf("status %d, %v", status, err)
 	}
-	eventually(t, 10*time.Second, "a failure is traced, though not sampled", func() error { return hops(c.Of(failed), "eu-1", "us-1") })
+	eventually(t, "a failure is traced, though not sampled", func() error { return hops(c.Of(failed), "eu-1", "us-1") })
 	if spans := c.Of(quiet); len(spans) > 0 {
 		t.Errorf("what neither failed nor is sampled was traced: %+v", spans)
 	}
@@ -108,7 +107,7 @@ func TestTracesOfAllHopsReachTheCollector(t *testing.T) {
 		t.Errorf("without a collector: %v", err)
 	}
 	eu.terminate()
-	if code := eu.end(15 * time.Second); code != 0 {
+	if code := eu.end(); code != 0 {
 		t.Errorf("a node without its collector ended with %d", code)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -41,7 +40,7 @@ func TestATrialWithADeadUpstreamIsTakenBack(t *testing.T) {
 	joined := append(behind, "--join", a.listen.Gossip)
 	b, c := w.start("b", joined...), w.start("c", joined...)
 	nodes := []*process{a, b, c}
-	allSee(t, 10*time.Second, nodes...)
+	allSee(t, nodes...)
 	w.run("meshgw", "routes", "apply", w.routeFile("routes.yaml", "/", upstream(t, "good").URL), "--admin", a.listen.Admin, "--wait", "all")
 
 	out := w.run("meshgw", "routes", "apply", w.routeFile("bad.yaml", "/", deadEndpoint(t)), "--trial", "25%", "--admin", b.listen.Admin)
@@ -56,7 +55,7 @@ func TestATrialWithADeadUpstreamIsTakenBack(t *testing.T) {
 	}
 	failed := map[string]bool{}
 	requests := 0
-	took := eventually(t, 10*time.Second, "the trial is taken back", func() error {
+	took := eventually(t, "the trial is taken back", func() error {
 		for i, address := range clients {
 			status, err := nodes[(i+requests)%len(nodes)].statusFor(address)
 			if err != nil {
@@ -110,7 +109,7 @@ func TestAPreviewIsAppliedForAll(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
-	allSee(t, 10*time.Second, a, b)
+	allSee(t, a, b)
 	ctx := t.Context()
 	if _, err := a.client().Apply(ctx, routeTo("r", "old"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
@@ -129,7 +128,7 @@ func TestAPreviewIsAppliedForAll(t *testing.T) {
 		}
 	}
 	w.run("meshgw", "routes", "trial", "promote", "--admin", b.listen.Admin)
-	eventually(t, 5*time.Second, "both serve the new table", func() error { return errors.Join(a.answers("/r", "new"), b.answers("/r", "new")) })
+	eventually(t, "both serve the new table", func() error { return errors.Join(a.answers("/r", "new"), b.answers("/r", "new")) })
 	w.run("meshgw", "routes", "rollback", "1", "--wait", "all", "--admin", a.listen.Admin)
 	if err := errors.Join(a.answers("/r", "old"), b.answers("/r", "old")); err != nil {
 		t.Error(err)
