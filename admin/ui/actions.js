@@ -14,12 +14,16 @@ byID("confirm-form").addEventListener("submit", async (event) => {
   const button = byID("confirm-do");
   button.disabled = true;
   put(byID("confirm-wrong"), "");
+  // The user may close the question, and open another one, before the node answers.
+  const change = run;
+  const isStillAsked = () => dialog.open && run === change;
   try {
-    const done = await run();
-    dialog.close();
+    const done = await change();
+    if (isStillAsked()) dialog.close();
     notify(done);
   } catch (error) {
-    put(byID("confirm-wrong"), error.message);
+    if (isStillAsked()) put(byID("confirm-wrong"), error.message);
+    else notify(error.message);
   }
   button.disabled = false;
 });
