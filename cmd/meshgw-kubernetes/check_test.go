@@ -51,15 +51,15 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 	}
 }
 
-func TestTheGuideListsTheDifferencesThatCheckPrints(t *testing.T) {
+func TestTheReferenceListsTheDifferencesThatCheckPrints(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../docs/ingress.md")
+	guide, err := os.ReadFile("../../docs/reference/ingress.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range commonDifferences() {
 		if !strings.Contains(strings.ReplaceAll(string(guide), "`", ""), text) {
-			t.Errorf("docs/ingress.md lacks %q", text)
+			t.Errorf("docs/reference/ingress.md lacks %q", text)
 		}
 	}
 }

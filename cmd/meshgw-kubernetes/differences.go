@@ -1,7 +1,7 @@
 package main
 
 // commonDifferences returns how every Ingress is served differently than by ingress-nginx. check prints the list once, and
-// does not count it against single Ingresses. docs/ingress.md has the same list, with details.
+// does not count it against single Ingresses. docs/reference/ingress.md has the same list, with details.
 func commonDifferences() []string {
 	return []string{
 		"A chunked request body gets no Content-Length if it exceeds 16 MiB, or if the node is short of memory",

@@ -20,7 +20,7 @@ const (
 )
 
 // comparedScenes has the defaults of ingress-nginx that no annotation mentions. The expected values are those of
-// ingress-nginx 1.15, unless docs/ingress.md lists a difference.
+// ingress-nginx 1.15, unless docs/reference/ingress.md lists a difference.
 func comparedScenes() []scene {
 	return slices.Concat(corsScenes(), loginPageScenes(), headerScenes(), []scene{
 		{name: "defaults", asks: [][]string{
