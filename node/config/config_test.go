@@ -515,6 +515,8 @@ To give a list in a flag or a variable, separate the values with commas. You can
 	}
 	b.WriteString(`
 ` + "`listen.https`" + ` may also be a plain address instead of a map. An address has the form ` + "`HOST:PORT` or `:PORT`" + `, and port 0 selects a free port.
+
+Your editor can [complete and check the settings file](editors.md).
 `)
 	return b.String()
 }
