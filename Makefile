@@ -40,6 +40,13 @@ dist: ## dist/: archives, packages, container image, Helm chart, bill of materia
 	go -C scripts/dist build -o $(CURDIR)/bin/dist .
 	GOFLAGS="$(GOFLAGS) -pgo=$(PGO)" bin/dist $(DIST)
 
+.PHONY: site
+site: scripts/site/node_modules/.package-lock.json ## scripts/site/.vitepress/dist: the manual as a website, with its links checked (needs Node.js 20 and npm)
+	npm --prefix scripts/site run build
+
+scripts/site/node_modules/.package-lock.json: scripts/site/package.json scripts/site/package-lock.json
+	npm --prefix scripts/site ci --prefer-offline --ignore-scripts --no-audit --no-fund
+
 .PHONY: run
 run: PGO := off
 run: ## a gateway with the routes of deploy/example, or, with UPSTREAM=URL, in front of that service

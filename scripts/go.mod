@@ -3,6 +3,9 @@ module github.com/meshgw/meshgw/scripts
 
 go 1.26.4
 
+// The site has no Go code, but its npm packages could have some.
+ignore ./site
+
 require (
 	github.com/envoyproxy/go-control-plane/envoy v1.40.0
 	github.com/hashicorp/go-msgpack/v2 v2.1.5

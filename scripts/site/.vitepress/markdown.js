@@ -1,0 +1,57 @@
+import path from 'node:path'
+
+import { docs, root, sources } from './project.js'
+
+// gitHubMarkdown is a markdown-it plugin with which the pages mean the same on the site as on GitHub.
+export function gitHubMarkdown(md) {
+  keepTextLiteral(md)
+  rewriteLinks(md)
+  markDiagrams(md)
+}
+
+// VitePress compiles each page as a Vue template, in which {{ and <name> would be code.
+function keepTextLiteral(md) {
+  md.disable(['html_block', 'emoji'])
+  md.renderer.rules.html_inline = (tokens, i) => {
+    const html = tokens[i].content
+    if (html.startsWith('<!--')) {
+      return ''
+    }
+    return /^<br ?\/?>$/.test(html) ? html : html.replaceAll('<', '&lt;')
+  }
+  md.renderer.rules.softbreak = () => ' ' // Vue would drop a newline between two elements, such as links.
+  const render = md.renderer.render.bind(md.renderer)
+  md.renderer.render = (...args) => `<div v-pre>${render(...args)}</div>`
+}
+
+function rewriteLinks(md) {
+  const render = md.renderer.rules.link_open
+  md.renderer.rules.link_open = (tokens, i, options, env, self) => {
+    tokens[i].attrSet('href', siteLink(tokens[i].attrGet('href'), env.path))
+    return render(tokens, i, options, env, self)
+  }
+}
+
+// siteLink returns the address of a link in the page at the path from. Files that are not pages stay in the repository.
+export function siteLink(href, from) {
+  if (/^(#|[a-z]+:)/.test(href)) {
+    return href
+  }
+  const [file, hash = ''] = href.split(/(?=#)/)
+  const target = path.join(file.startsWith('/') ? root : path.dirname(from), file)
+  if (!target.startsWith(docs + path.sep) || !target.endsWith('.md')) {
+    return sources + path.relative(root, target) + hash
+  }
+  return '/' + path.relative(docs, target).replace(/^README\.md$/, 'index.md') + hash
+}
+
+// The browser draws the diagrams: see theme/index.js.
+function markDiagrams(md) {
+  const render = md.renderer.rules.fence
+  md.renderer.rules.fence = (tokens, i, ...rest) => {
+    if (tokens[i].info.trim() !== 'mermaid') {
+      return render(tokens, i, ...rest)
+    }
+    return `<div class="diagram" data-source="${md.utils.escapeHtml(tokens[i].content)}"></div>`
+  }
+}

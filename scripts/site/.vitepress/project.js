@@ -1,0 +1,19 @@
+// The addresses and paths that the configuration and the tests share.
+import path from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+export const root = fileURLToPath(new URL('../../..', import.meta.url))
+export const docs = path.join(root, 'docs')
+
+export const site = new URL('https://meshgw.github.io/meshgw/')
+export const repository = 'https://github.com/meshgw/meshgw'
+
+// Links to files that are not pages lead here. The release workflow sets SITE_REF to its tag.
+export const sources = `${repository}/blob/${process.env.SITE_REF || 'main'}/`
+
+// The files that the site serves unchanged, by address. Users' files refer to these addresses, so never change one.
+export const downloads = {
+  'schemas/routes.json': 'routetable/schema.json',
+  'schemas/settings.json': 'docs/reference/settings.schema.json',
+  'openapi.json': 'docs/reference/openapi.json',
+}

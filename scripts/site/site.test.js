@@ -1,0 +1,84 @@
+// These tests check the built site.
+import assert from 'node:assert/strict'
+import fs from 'node:fs'
+import path from 'node:path'
+import test from 'node:test'
+import { pathToFileURL } from 'node:url'
+import Slugger from 'github-slugger'
+import MiniSearch from 'minisearch'
+import { createMarkdownRenderer } from 'vitepress'
+
+import config from './.vitepress/config.js'
+import { docs, root, site, sources } from './.vitepress/project.js'
+
+const built = path.join(root, 'scripts/site/.vitepress/dist')
+const files = fs.readdirSync(built, { recursive: true })
+const pages = new Map(files.filter((file) => file.endsWith('.html')).map((file) => [file, read(built, file)]))
+
+function read(...parts) {
+  return fs.readFileSync(path.join(...parts), 'utf8')
+}
+
+// matches returns the first group of each match.
+function matches(text, pattern) {
+  return Array.from(text.matchAll(pattern), (match) => match[1])
+}
+
+// gitHubAnchors returns the anchors that GitHub makes of the headings of a Markdown file.
+function gitHubAnchors(file) {
+  const slugger = new Slugger()
+  const prose = read(file).replace(/^ *```[^]*?^ *```/gm, '')
+  return matches(prose, /^#+ (.*)/gm).map((heading) => slugger.slug(heading.replace(/\]\(.*?\)/g, '')))
+}
+
+// isBroken reports whether a link into the site or the repository leads to no file or no heading.
+function isBroken(url) {
+  const [address, anchor] = decodeURI(url.href).split('#')
+  if (address.startsWith(sources)) {
+    const file = path.join(root, address.slice(sources.length))
+    return !fs.existsSync(file) || (anchor && file.endsWith('.md') && !gitHubAnchors(file).includes(anchor))
+  }
+  if (url.origin !== site.origin) {
+    return false
+  }
+  const file = address.slice(site.href.length) || 'index.html'
+  return !files.includes(file) || (anchor && !pages.get(file)?.includes(` id="${anchor}"`))
+}
+
+test('every link leads to a file and a heading that exist', () => {
+  const addressInText = new RegExp(`(${site.href}[\\w/.-]*\\w)`, 'g')
+  const broken = []
+  for (const [page, html] of pages) {
+    for (const link of new Set([...matches(html, /<a [^>]*?href="([^"]*)"/g), ...matches(html, addressInText)])) {
+      if (isBroken(new URL(link, site + page))) {
+        broken.push(`${page}: ${link}`)
+      }
+    }
+  }
+  assert.deepEqual(broken, [])
+})
+
+test('no page loads anything from another host', () => {
+  for (const [page, html] of pages) {
+    assert.deepEqual(matches(html, /<(?:img|link|script) [^>]*?(?:src|href)="((?:https?:)?\/\/[^"]*)"/g), [], page)
+  }
+})
+
+test('text that looks like a template or HTML stays text', async () => {
+  const md = await createMarkdownRenderer(docs, config.markdown)
+  const html = md.render('<name> has {{ .Name }},\n:100: and ${VAR} {a=b}<!-- a comment -->')
+  assert.equal(html, '<div v-pre><p>&lt;name> has {{ .Name }}, :100: and ${VAR} {a=b}</p>\n</div>')
+})
+
+for (const [query, wanted] of [
+  ['429', /\/(limits|troubleshooting)\.html/],
+  ['websocket', /\/websocket-and-grpc\.html/],
+  ['wildcard certificate', /\/https\.html/],
+]) {
+  test(`the right page is among the first three results for "${query}"`, async () => {
+    const index = await import(pathToFileURL(path.join(built, files.find((file) => file.includes('@localSearchIndex')))))
+    const search = MiniSearch.loadJSON(index.default, { fields: ['title', 'titles', 'text'], ...config.themeConfig.search.options.miniSearch })
+    const results = search.search(query).slice(0, 3)
+    assert.match(results.map((result) => result.id).join(' '), wanted)
+  })
+}
