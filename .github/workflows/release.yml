@@ -30,3 +30,21 @@ jobs:
           prerelease=false
           case $GITHUB_REF_NAME in *-*) prerelease=true ;; esac
           gh release create "$GITHUB_REF_NAME" --prerelease="$prerelease" --notes-file "$RUNNER_TEMP/notes.md" dist/*
+  site: # the manual and the schemas describe the latest release, so a prerelease leaves them alone
+    needs: release
+    if: ${{ !contains(github.ref_name, '-') }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    permissions: {contents: read, pages: write, id-token: write}
+    concurrency: pages
+    environment: {name: github-pages, url: "${{ steps.deploy.outputs.page_url }}"}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: {node-version: 22}
+      - run: make site
+        env: {SITE_REF: "${{ github.ref_name }}"}
+      - uses: actions/upload-pages-artifact@v3
+        with: {path: scripts/site/.vitepress/dist}
+      - id: deploy
+        uses: actions/deploy-pages@v4
