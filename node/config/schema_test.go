@@ -112,12 +112,13 @@ const (
 	integerPattern  = `^\+?[0-9]+$`
 	sharePattern    = `^(0?\.[0-9]+|0|1(\.0+)?)$`
 	durationPattern = `^(0|([0-9]*\.?[0-9]+(ns|us|µs|ms|s|m|h|d))+)$`
-	sizePattern     = `^[0-9]+(\.[0-9]+)? ?([kKMGT]i?B|B)?$`
+	sizePattern     = `^[0-9]*\.?[0-9]+ ?(([kKmMgGtT][iI]?)?[bB])?$`
 )
 
-// valueSchema describes one value of a setting. The setting's own error for a wrong value lists the range or the keywords.
+// valueSchema describes one value of a setting. The setting's own error for a wrong value names its type, range or keywords.
 func valueSchema(s Setting) object {
-	_, want, _ := strings.Cut(fmt.Sprint(s.set([]string{"?"})), "want ")
+	mistake := fmt.Sprint(s.set([]string{"?"}))
+	_, want, _ := strings.Cut(mistake, "want ")
 	if keywords, ok := strings.CutPrefix(want, "one of "); ok {
 		return keywordSchema(strings.Split(keywords, ", "))
 	}
@@ -133,7 +134,7 @@ func valueSchema(s Setting) object {
 		return object{"type": []string{"boolean", "integer", "string", "null"}, "pattern": booleanPattern, "minimum": 0, "maximum": 1, "examples": []bool{true, false}}
 	case s.Value == "D":
 		return durationSchema()
-	case s.Value == "SIZE":
+	case strings.Contains(mistake, "a size"):
 		return object{"type": []string{"string", "integer", "null"}, "pattern": sizePattern, "minimum": 0}
 	case s.Value == "F":
 		return share

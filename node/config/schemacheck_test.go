@@ -96,7 +96,7 @@ func TestTheSchemaAcceptsShortForms(t *testing.T) {
 		`insecure: "true"`,
 		`trusted_proxies: 10.0.0.0/8`,
 		`cache: {size: 10MB}`,
-		`cache: {size: 512kB}`,
+		`cache: {size: 1.5gb}`,
 		`gossip: {forget_failed_after: 1d}`,
 		`drain: {accept_for: 0, finish_in: 1m30s}`,
 		`log: {access: off}`,
