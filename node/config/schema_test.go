@@ -53,7 +53,7 @@ func settingsSchema() object {
 			addKey(root, "#", s.Key, settingSchema(s))
 		}
 	}
-	addKey(root, "#", certificateList, described(listOf(reference("#/$defs/certificate")), "Certificates for HTTPS, each with its private key."))
+	addKey(root, "#", certificateList, described(listSchema(reference("#/$defs/certificate")), "Certificates for HTTPS, each with its private key."))
 
 	// listen.https is either a section or an address.
 	https := root["properties"].(object)["listen"].(object)["properties"].(object)["https"].(object)
@@ -90,7 +90,7 @@ func addKey(section object, pointer, key string, schema object) {
 func settingSchema(s Setting) object {
 	schema := valueSchema(s)
 	if s.Many {
-		schema = listOf(schema)
+		schema = listSchema(schema)
 	}
 	text := strings.ToUpper(s.Help[:1]) + s.Help[1:] + "."
 	if value := s.Default + s.Absent; value != "" {
@@ -165,7 +165,7 @@ func durationSchema() object {
 
 func listenerSchema() object {
 	tls := sectionSchema(object{
-		"certificates": described(listOf(reference("#/$defs/certificate")), "Certificates, each with its private key. The first is for clients that send no host name."),
+		"certificates": described(listSchema(reference("#/$defs/certificate")), "Certificates, each with its private key. The first is for clients that send no host name."),
 		"client_ca":    described(textSchema(), "PEM certificates of the CAs that sign client certificates."),
 	})
 	tls["required"] = []string{"certificates"}
@@ -189,8 +189,8 @@ func addressSchema() object {
 	return object{"type": []string{"string", "null"}, "pattern": addressPattern}
 }
 
-// listOf accepts a list, or a single item in place of the list.
-func listOf(item object) object {
+// listSchema accepts a list, or a single item in place of the list.
+func listSchema(item object) object {
 	return object{"anyOf": []object{{"type": "array", "items": item}, item}}
 }
 
