@@ -48,9 +48,24 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 	return true
 }
 
+// isRefusable reports whether x cannot end up holding large socket buffers while memory is short. A large response to
+// GET is refused when it begins. Other responses are always delivered, because the request may have changed something.
+func isRefusable(x *exchange.Exchange) bool {
+	return (string(x.Method) == "GET" || x.IsHead()) && x.Body == nil && x.Upgrade == nil
+}
+
 // awaitMemory waits while slow clients may still give way to x, and reports whether there is room for x.
 // Requests of other gateways do not wait, since these can try elsewhere.
 func (lc *Load) awaitMemory(x *exchange.Exchange) bool {
+	admits := lc.Memory.Admits
+	shouldWait := lc.Memory.ShouldWaitForSockets
+	if isRefusable(x) {
+		admits = lc.Memory.AdmitsRefusable
+		shouldWait = lc.Memory.ShouldWait
+	}
+	if admits(x.Priority) {
+		return true
+	}
 	if x.Link || !lc.Memory.Enqueue() {
 		return false
 	}
@@ -58,11 +73,11 @@ func (lc *Load) awaitMemory(x *exchange.Exchange) bool {
 	x.Disconnect.Start(lc.Pauses.Now())
 	defer x.Disconnect.Stop()
 	began := time.Now()
-	for since := lc.Memory.Now(); !lc.Memory.Admits(x.Priority) && lc.Memory.ShouldWait(since) && !x.Disconnect.HasClosed(); {
+	for since := lc.Memory.Now(); !admits(x.Priority) && shouldWait(since) && !x.Disconnect.HasClosed(); {
 		time.Sleep(budget.Poll)
 	}
 	x.Queued += time.Since(began)
-	return lc.Memory.Admits(x.Priority)
+	return admits(x.Priority)
 }
 
 // Tarpit delays the error response to a request that was rejected before any attempt,

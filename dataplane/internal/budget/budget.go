@@ -10,6 +10,9 @@
 //  5. It rejects all requests, lowest priority first, unless slow clients give way while a request waits.
 //  6. It accepts no connections and no HTTP/2 streams.
 //
+// Socket buffers count only for steps 1 to 3, and for requests whose response could not be refused. They belong to
+// large transfers, so turning away connections and small downloads would not make them smaller.
+//
 // The basic cost of a request is derived from the number of requests in flight, which the node counts
 // anyway. A small request therefore only reads the budget, and never writes to it.
 package budget
@@ -38,7 +41,8 @@ var rejectFrom = [failover.Priorities]int64{failover.Critical: 98, failover.High
 // Budget is the memory budget of a node. It is safe for concurrent use. A nil Budget has no limit.
 type Budget struct {
 	limit       atomic.Int64 // a Meter lowers it for a large route table
-	unexplained atomic.Int64 // set by a Meter
+	unexplained atomic.Int64 // heap that the reservations do not explain; set by a Meter
+	sockets     atomic.Int64 // socket buffers; set by a Meter
 	inflight    *atomic.Int64
 	requestCost int64
 	held        atomic.Int64
@@ -65,13 +69,20 @@ func (b *Budget) Used() int64 {
 	if b == nil {
 		return 0
 	}
-	return b.reserved() + b.unexplained.Load()
+	return b.usedByProcess() + b.sockets.Load()
 }
+
+// usedByProcess is Used without the socket buffers.
+func (b *Budget) usedByProcess() int64 { return b.reserved() + b.unexplained.Load() }
 
 func (b *Budget) reserved() int64 { return b.held.Load() + b.inflight.Load()*b.requestCost }
 
 func (b *Budget) exceeds(percent int64) bool {
 	return b != nil && b.Used()*100 > b.limit.Load()*percent
+}
+
+func (b *Budget) processExceeds(percent int64) bool {
+	return b != nil && b.usedByProcess()*100 > b.limit.Load()*percent
 }
 
 // IsTight reports whether the node should do without optional memory.
@@ -80,17 +91,25 @@ func (b *Budget) IsTight() bool { return b.exceeds(tightFrom) }
 // Excess returns how many bytes the node should free by disconnecting slow clients.
 func (b *Budget) Excess() int64 { return max(0, b.Used()-b.Limit()*shortFrom/100) }
 
-// IsCrowded reports whether the budget is too full for new connections and for large requests of normal priority.
-func (b *Budget) IsCrowded() bool { return b.exceeds(crowdedFrom) }
+// IsCrowded reports whether the budget is too full for new connections and HTTP/2 streams.
+func (b *Budget) IsCrowded() bool { return b.processExceeds(crowdedFrom) }
 
 // Admits reports whether there is room for a request that is already counted as in flight. Requests
 // that wait for room are left out, so that they do not displace requests of a higher priority.
-func (b *Budget) Admits(p failover.Priority) bool {
-	return b == nil || (b.Used()-b.heldByQueue())*100 <= b.limit.Load()*rejectFrom[p]
+func (b *Budget) Admits(p failover.Priority) bool { return b == nil || b.admits(b.Used(), p) }
+
+// AdmitsRefusable is Admits for a request that is refused later if its response turns out to be large. Such a request
+// needs no room for socket buffers.
+func (b *Budget) AdmitsRefusable(p failover.Priority) bool {
+	return b == nil || b.admits(b.usedByProcess(), p)
+}
+
+func (b *Budget) admits(used int64, p failover.Priority) bool {
+	return (used-b.heldByQueue())*100 <= b.limit.Load()*rejectFrom[p]
 }
 
 // IsExhausted reports whether there is not even room to reject a request.
-func (b *Budget) IsExhausted() bool { return b.exceeds(100) }
+func (b *Budget) IsExhausted() bool { return b.processExceeds(100) }
 
 // Add counts n bytes that are in use whether or not they fit. A negative n gives bytes back.
 func (b *Budget) Add(n int64) {

@@ -40,7 +40,6 @@ type Meter struct {
 	maxBase     int64
 	lasting     int64 // the lowest value of unreserved in the last few collections
 	survived    int   // the number of these collections
-	sockets     int64
 }
 
 // NewMeter returns a Meter for b, whose node may use nodeLimit bytes in all.
@@ -67,12 +66,7 @@ func (m *Meter) ObserveNewTable(h Heap) {
 }
 
 // ObserveSockets brings the budget up to date with the bytes that the kernel holds for the node's sockets.
-func (m *Meter) ObserveSockets(bytes int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.sockets = bytes
-	m.apply()
-}
+func (m *Meter) ObserveSockets(bytes int64) { m.budget.sockets.Store(bytes) }
 
 // MayBeTooLow reports whether so much was allocated since the last collection that the node could miss its limit.
 // Only a collection shows how much of it is still in use, and the runtime may wait with that until the limit is reached.
@@ -120,7 +114,7 @@ func (m *Meter) apply() {
 	m.base = min(m.maxBase, max(m.base, m.unreserved))
 	room := m.nodeLimit - m.nodeLimit/garbageShare - m.base
 	m.budget.limit.Store(min(sizeFor(m.nodeLimit), max(room, m.nodeLimit/minShare)))
-	m.budget.unexplained.Store(m.unexplainedHeap() + m.sockets)
+	m.budget.unexplained.Store(m.unexplainedHeap())
 }
 
 // unexplainedHeap returns the part of the heap that is neither reserved nor provided for outside the budget. The

@@ -3,6 +3,7 @@ package budget_test
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/failover"
@@ -122,5 +123,30 @@ func TestMemoryThatStaysEndsUpOutsideTheBudget(t *testing.T) {
 	}
 	if n.Admits(failover.Normal) {
 		t.Error("requests are admitted although the node is close to its limit")
+	}
+}
+
+func TestSocketBuffersHoldBackOnlyWorkThatCouldAddToThem(t *testing.T) {
+	n := startMetered(5)
+	n.meter.ObserveSockets(3 * nodeLimit)
+	since := n.Now()
+	if !n.AdmitsRefusable(failover.Low) || n.IsCrowded() || n.IsExhausted() || n.ShouldWait(since) {
+		t.Error("small requests or new connections are held back")
+	}
+	var download budget.Account
+	download.Open(n.Budget)
+	if download.Take(1, failover.Critical) || n.Admits(failover.Critical) || n.Excess() == 0 {
+		t.Error("the socket buffers do not count")
+	}
+	waited := time.Duration(0)
+	for ; n.ShouldWaitForSockets(since) && waited < time.Minute; waited += 100 * time.Millisecond {
+		n.Tick(100 * time.Millisecond)
+	}
+	if waited != 3*time.Second {
+		t.Errorf("a request that needs room for sockets waits for %v, want 3s", waited)
+	}
+	n.Add(190 * mebibyte)
+	if n.AdmitsRefusable(failover.Normal) || !n.ShouldWait(n.Now()) {
+		t.Error("small requests do not wait although the process is short of memory")
 	}
 }

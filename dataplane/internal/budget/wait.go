@@ -27,15 +27,20 @@ type Moment time.Duration
 
 // waits is the part of a Budget that decides for how long new work waits.
 type waits struct {
-	clock  atomic.Int64 // a Moment
-	roomAt atomic.Int64 // the last Moment at which the budget was not crowded
-	queued atomic.Int64 // requests between Enqueue and Dequeue
+	clock        atomic.Int64 // a Moment
+	roomAt       atomic.Int64 // the last Moment at which the budget was not crowded
+	socketRoomAt atomic.Int64 // the same if the socket buffers count too
+	queued       atomic.Int64 // requests between Enqueue and Dequeue
 }
 
 // Tick advances the clock after a search for slow clients. elapsed is the time since the previous search.
 func (b *Budget) Tick(elapsed time.Duration) {
-	if now := b.clock.Add(int64(min(elapsed, maxTick))); !b.IsCrowded() {
+	now := b.clock.Add(int64(min(elapsed, maxTick)))
+	if !b.IsCrowded() {
 		b.roomAt.Store(now)
+	}
+	if !b.exceeds(crowdedFrom) {
+		b.socketRoomAt.Store(now)
 	}
 }
 
@@ -50,15 +55,21 @@ func (b *Budget) Now() Moment {
 // ShouldWait reports whether new work that has waited since the given moment should wait longer. Nothing
 // waits once the budget has been crowded for maxWait, so a node that is simply full rejects requests at once.
 func (b *Budget) ShouldWait(since Moment) bool {
-	if b == nil {
-		return false
+	return b != nil && b.shouldWait(since, b.IsCrowded(), &b.roomAt)
+}
+
+// ShouldWaitForSockets is ShouldWait for work that also needs room for socket buffers.
+func (b *Budget) ShouldWaitForSockets(since Moment) bool {
+	return b != nil && b.shouldWait(since, b.exceeds(crowdedFrom), &b.socketRoomAt)
+}
+
+func (b *Budget) shouldWait(since Moment, isCrowded bool, roomAt *atomic.Int64) bool {
+	now := b.clock.Load()
+	if isCrowded {
+		return now-min(int64(since), roomAt.Load()) < int64(maxWait)
 	}
-	now, roomAt := b.clock.Load(), b.roomAt.Load()
-	if b.IsCrowded() {
-		return now-min(int64(since), roomAt) < int64(maxWait)
-	}
-	if roomAt != now {
-		b.roomAt.Store(now)
+	if roomAt.Load() != now {
+		roomAt.Store(now)
 	}
 	return false
 }

@@ -8,6 +8,9 @@ import (
 // smallBody is the size of a body that the basic cost of a request covers, in bytes.
 const smallBody = 8 << 10
 
+// downloadBody is the size above which a body can fill a slow client's socket, so that it needs room in the budget.
+const downloadBody = 64 << 10
+
 // loan counts a stored body against the node's memory budget while a request uses it. A slow client keeps the body
 // in memory even after the store has evicted it. The body counts once, however many requests use it.
 type loan struct {

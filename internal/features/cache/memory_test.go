@@ -48,3 +48,15 @@ func TestANodeThatIsShortOfMemoryStoresNothing(t *testing.T) {
 	g.Server.Proxy().CountMemory(-memoryBudget * 55 / 100)
 	g.expect("fwd=miss; stored", "/new")
 }
+
+func TestANodeWithoutRoomForDownloadsRefusesLargeHits(t *testing.T) {
+	g := start(t, plain, largeResponses)
+	g.expect("fwd=miss; stored", "/")
+	used, _ := g.Server.Memory()
+	ballast := memoryBudget*85/100 - used
+	g.Server.Proxy().CountMemory(ballast)
+	equal(t, "the error of GET", g.send("GET", "/").header.Get("X-Meshgw-Error"), "overloaded")
+	equal(t, "the error of HEAD", g.send("HEAD", "/").header.Get("X-Meshgw-Error"), "")
+	g.Server.Proxy().CountMemory(-ballast)
+	g.expect("hit", "/")
+}

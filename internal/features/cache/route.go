@@ -144,9 +144,13 @@ func (l *lookup) find(x *exchange.Exchange) {
 
 // serve answers the request from l.entry, without an upstream.
 func (l *lookup) serve(x *exchange.Exchange, as result) (*filter.Response, filter.Hook) {
+	r := l.adapt(x, l.entry.hit(l.now))
+	if len(r.Body) > downloadBody && !x.IsHead() && !filter.Reserve(x, 0) {
+		filter.RejectOutOfMemory(x)
+		return nil, nil
+	}
 	l.route.count(x, as)
 	filter.RespondForTarget(x)
-	r := l.adapt(x, l.entry.hit(l.now))
 	if lent := l.route.cache.store.lend(l.entry); lent != nil {
 		return r, lent
 	}
