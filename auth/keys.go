@@ -1,15 +1,11 @@
 package auth
 
 import (
-	"crypto/sha256"
 	"sync/atomic"
 	"time"
 )
 
-const (
-	cachedTokens = 4096 // per issuer
-	maxKeysTried = 8    // keys to try for a token without a key ID
-)
+const maxKeysTried = 8 // keys to try for a token without a key ID
 
 // Keys verifies the tokens of one issuer with its latest key set. The zero Keys has no key
 // set and rejects all tokens.
@@ -19,11 +15,12 @@ type Keys struct {
 	reload     atomic.Pointer[func()]
 }
 
-// generation is a key set with the tokens that it has verified. A new key set starts with
-// an empty cache, so that tokens of a removed key are no longer valid.
+// generation is a key set with the tokens that it has verified. A new key set finds none of
+// the cached tokens, so that tokens of a removed key are no longer valid.
 type generation struct {
 	set   *KeySet
-	cache *cache[Token]
+	id    uint64      // unique in the process; see cacheKey
+	cache fixedTokens // for callers without a cache of their own
 }
 
 // Set replaces the key set. It keeps the cache if the new key set is the same.
@@ -31,7 +28,7 @@ func (k *Keys) Set(set *KeySet) {
 	if old := k.current.Load(); old != nil && old.set.Equal(set) {
 		return
 	}
-	k.current.Store(&generation{set: set, cache: newCache[Token](cachedTokens)})
+	k.current.Store(newGeneration(set))
 }
 
 // Unusable returns why keys of the key set were skipped, or nil; see KeySet.Unusable.
@@ -63,6 +60,11 @@ func (k *Keys) Reload() bool {
 // Verify returns the claims of token if one of the keys has signed it and p accepts it at
 // now. It does not allocate for a token that it has verified before.
 func (k *Keys) Verify(now time.Time, token []byte, p *Policy) (*Token, error) {
+	return k.VerifyWith(nil, now, token, p)
+}
+
+// VerifyWith is Verify with the caller's cache, which many Keys may share. If cache is nil, k caches 4,096 tokens itself.
+func (k *Keys) VerifyWith(cache TokenCache, now time.Time, token []byte, p *Policy) (*Token, error) {
 	g := k.current.Load()
 	switch {
 	case g == nil:
@@ -70,14 +72,17 @@ func (k *Keys) Verify(now time.Time, token []byte, p *Policy) (*Token, error) {
 	case len(token) > MaxTokenSize:
 		return nil, ErrTooLarge
 	}
-	sum := sha256.Sum256(token) // the cache holds only this hash, not the token
-	t := g.cache.get(sum)
+	if cache == nil {
+		cache = g.cache
+	}
+	key := g.cacheKey(token)
+	t := cache.Get(key)
 	if t == nil {
 		var err error
 		if t, err = k.verifyNew(now, g, token, p); err != nil {
 			return nil, err
 		}
-		g.cache.put(sum, t)
+		cache.Put(key, t, t.size(), time.Unix(t.expires, 0).Add(Leeway))
 	}
 	if err := p.check(now, t); err != nil {
 		return nil, err

@@ -15,9 +15,9 @@ func ParseClaims(data []byte) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Token{claims: make(map[string][]string, len(all))}
-	t.addClaims("", all)
-	return t.claims, nil
+	claims := make(map[string][]string, len(all))
+	visitClaims("", all, func(string) bool { return true }, func(path string, value json.RawMessage) { claims[path] = claimValues(value) })
+	return claims, nil
 }
 
 // ParseClientSecret returns the OAuth client secret in the content of a file, without the space around it. It rejects

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,20 +22,47 @@ const (
 	maxTime = 253402300799 // the last second of the year 9999
 )
 
-// Token holds the claims of a verified token. It is immutable.
+// Token holds the claims of a verified token. It is safe for concurrent use.
 type Token struct {
 	algorithm Algorithm
 	issuer    string
 	audience  []string
 	expires   int64 // seconds since 1970
 	notBefore int64
-	claims    map[string][]string
+	subject   []string
+	claims    []byte                       // JSON; most claims are never read, so Claim decodes each on first use
+	decoded   atomic.Pointer[decodedClaim] // a list, which is short because the routes name the claims
+}
+
+type decodedClaim struct {
+	name   string
+	values []string
+	next   *decodedClaim
 }
 
 // Claim returns the values of a claim: one for a string, number or boolean (the last two as
 // written in JSON), and all such elements of an array. It returns nil for an absent claim
 // and for other types. A member of an object is named with dots, as in realm_access.roles.
-func (t *Token) Claim(name string) []string { return t.claims[name] }
+func (t *Token) Claim(name string) []string {
+	if name == "sub" {
+		return t.subject
+	}
+	first := t.decoded.Load()
+	for c := first; c != nil; c = c.next {
+		if c.name == name {
+			return c.values
+		}
+	}
+	c := &decodedClaim{name: strings.Clone(name), next: first}
+	all, _ := parseObject(t.claims) // parseClaims has accepted them
+	visitClaims("", all, func(path string) bool { return strings.HasPrefix(c.name, path) }, func(path string, value json.RawMessage) {
+		if path == c.name {
+			c.values = claimValues(value)
+		}
+	})
+	t.decoded.CompareAndSwap(first, c) // if another claim came first, the next call decodes this claim again
+	return c.values
+}
 
 // unverifiedToken is a parsed token before verification: nothing in it can be trusted yet.
 type unverifiedToken struct {
@@ -104,8 +132,10 @@ func parseClaims(a Algorithm, data []byte) (*Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Token{algorithm: a, claims: make(map[string][]string, len(all))}
-	t.addClaims("", all)
+	t := &Token{algorithm: a, claims: data}
+	if value, ok := all["sub"]; ok { // every request needs it for its user
+		t.subject = claimValues(value)
+	}
 	if t.issuer, err = parseString(all["iss"]); err != nil {
 		return nil, err
 	}
@@ -127,16 +157,22 @@ const (
 	maxClaimPrefix = 128 // bytes
 )
 
-// addClaims adds the members of a JSON object with a prefix. A name that itself has dots replaces a nested claim.
-func (t *Token) addClaims(prefix string, members map[string]json.RawMessage) {
+// visitClaims visits the members of a JSON object, and those of nested objects, with their dotted paths. It skips a
+// member and its contents unless isWanted accepts the path. A name that itself has dots is visited after the nested
+// claim of the same path, which it replaces.
+func visitClaims(prefix string, members map[string]json.RawMessage, isWanted func(path string) bool, visit func(path string, value json.RawMessage)) {
 	for _, name := range slices.Sorted(maps.Keys(members)) { // so that "a.b" comes after "a"
-		path, value := prefix+name, members[name]
-		t.claims[path] = claimValues(value)
+		path := prefix + name
+		if !isWanted(path) {
+			continue
+		}
+		value := members[name]
+		visit(path, value)
 		if value[0] != '{' || len(path) >= maxClaimPrefix || strings.Count(prefix, ".") >= maxClaimDepth {
 			continue
 		}
 		if nested, err := parseObject(value); err == nil {
-			t.addClaims(path+".", nested)
+			visitClaims(path+".", nested, isWanted, visit)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -506,5 +507,58 @@ func BenchmarkToken(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func TestClaimsThatAreDecodedOneByOneAgreeWithAllAtOnce(t *testing.T) {
+	i := newIssuer()
+	claims := good()
+	claims["a"] = map[string]any{"b": "nested", "c": []any{1, 2}, "d": map[string]any{"e": true}}
+	claims["a.b"] = "dotted"
+	claims["ab"] = map[string]any{"c": "other"}
+	text, _ := json.Marshal(claims)
+	all, err := auth.ParseClaims(text)
+	if err != nil || !slices.Equal(all["a.b"], []string{"dotted"}) {
+		t.Fatalf("got %v with the error %v", all, err)
+	}
+	token, err := i.verify.Verify(start, []byte(i.token("EdDSA", nil, claims)), policy(t, "EdDSA"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"a", "a.b", "a.c", "a.d.e", "a.d", "ab.c", "a.x", "sub", "iss", "", "a.b"} {
+		if got := token.Claim(name); !slices.Equal(got, all[name]) {
+			t.Errorf("%q: got %q, want %q", name, got, all[name])
+		}
+	}
+}
+
+// mapCache is a TokenCache that drops nothing.
+type mapCache map[[32]byte]*auth.Token
+
+func (c mapCache) Get(key [32]byte) *auth.Token { return c[key] }
+
+func (c mapCache) Put(key [32]byte, t *auth.Token, _ int, _ time.Time) { c[key] = t }
+
+func TestASharedCacheGivesATokenOnlyToTheKeysThatVerifiedIt(t *testing.T) {
+	i := newIssuer()
+	cache := mapCache{}
+	token := []byte(i.token("EdDSA", nil, good()))
+	p := policy(t, "EdDSA")
+	if _, err := i.verify.VerifyWith(cache, start, token, p); err != nil || len(cache) != 1 {
+		t.Fatalf("%d tokens are cached, and the error is %v", len(cache), err)
+	}
+	public, _, _ := ed25519.GenerateKey(nil)
+	set, err := auth.ParseKeySet([]byte(`{"kty":"OKP","crv":"Ed25519","x":"` + b64(public) + `"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := new(auth.Keys)
+	other.Set(set)
+	if _, err := other.VerifyWith(cache, start, token, p); err == nil {
+		t.Error("another issuer's keys accepted the token")
+	}
+	i.verify.Set(set)
+	if _, err := i.verify.VerifyWith(cache, start, token, p); err == nil {
+		t.Error("the token outlived its key")
 	}
 }

@@ -20,9 +20,9 @@ const (
 	maxPassword  = 1024 // bytes; bcrypt compares the first 72
 	maxName      = 255
 	maxLine      = 64 << 10
-	maxCost      = 14 // one check takes about a second of CPU time
-	bcryptLength = 60 // of a hash
-	cachedLogins = 4096
+	maxCost      = 14   // one check takes about a second of CPU time
+	bcryptLength = 60   // of a hash
+	cachedLogins = 4096 // wrong logins
 )
 
 // Passwords is a parsed password file. It is immutable.
@@ -126,8 +126,9 @@ type Users struct{ current atomic.Pointer[logins] }
 // logins is a password file with the cached results of logins.
 type logins struct {
 	*Passwords
-	secret             [32]byte
-	accepted, rejected *cache[struct{}]
+	secret   [32]byte
+	accepted map[string]*atomic.Pointer[[32]byte] // the sum of each user's last correct login, so no user displaces another
+	rejected *cache[struct{}]
 }
 
 // Set replaces the password file. The cache is keyed by a hash of the login and secret,
@@ -136,7 +137,11 @@ func (u *Users) Set(p *Passwords, secret [32]byte) {
 	if old := u.current.Load(); old != nil && bytes.Equal(old.content, p.content) {
 		return
 	}
-	u.current.Store(&logins{Passwords: p, secret: secret, accepted: newCache[struct{}](cachedLogins), rejected: newCache[struct{}](cachedLogins)})
+	accepted := make(map[string]*atomic.Pointer[[32]byte], len(p.hashes))
+	for name := range p.hashes {
+		accepted[name] = new(atomic.Pointer[[32]byte])
+	}
+	u.current.Store(&logins{Passwords: p, secret: secret, accepted: accepted, rejected: newCache[struct{}](cachedLogins)})
 }
 
 // Ready reports whether a password file is loaded.
@@ -153,7 +158,7 @@ func (u *Users) Cached(l Login) Verdict {
 	}
 	sum := n.sum(l)
 	switch {
-	case n.accepted.get(sum) != nil:
+	case n.hasAccepted(l.Name, sum):
 		return Admitted
 	case n.rejected.get(sum) != nil:
 		return Refused
@@ -174,11 +179,20 @@ func (u *Users) Check(l Login) bool {
 	}
 	right := hash.matches(l.Password) && known
 	if right {
-		n.accepted.put(n.sum(l), &struct{}{})
+		n.accepted[string(l.Name)].Store(new(n.sum(l)))
 	} else {
 		n.rejected.put(n.sum(l), &struct{}{})
 	}
 	return right
+}
+
+func (n *logins) hasAccepted(name []byte, sum [32]byte) bool {
+	slot := n.accepted[string(name)]
+	if slot == nil {
+		return false
+	}
+	last := slot.Load()
+	return last != nil && *last == sum
 }
 
 func (l Login) hasValidLength() bool {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/quick"
@@ -275,6 +276,24 @@ func BenchmarkLoginSeen(b *testing.B) {
 	for b.Loop() {
 		if u.Cached(login("ann", "apple")) != auth.Admitted {
 			b.Fatal("forgotten")
+		}
+	}
+}
+
+func TestNoUserDisplacesTheLoginOfAnother(t *testing.T) {
+	const users = 1200
+	var lines []string
+	for i := range users {
+		lines = append(lines, strconv.Itoa(i)+":$apr1$lZL6V/ci$PR6QJXkRFUzdUuaYcwrI//")
+	}
+	var u auth.Users
+	u.Set(passwords(t, lines...), [32]byte{1})
+	for i := range users {
+		u.Check(login(strconv.Itoa(i), "secret"))
+	}
+	for i := range users {
+		if got := u.Cached(login(strconv.Itoa(i), "secret")); got != auth.Admitted {
+			t.Fatalf("user %d: got the verdict %d, want Admitted", i, got)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -455,4 +456,30 @@ func BenchmarkAdmitted(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestVerifiedTokensTakeAShareOfTheBudgetUntilTheyExpire(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const size = 4 << 20
+		n := newVirtualNet(t)
+		creds := newCredentials(t)
+		g := n.startGateway(dataplane.Config{Credentials: creds, MemoryBudget: size}, behind(n.startRecorder(okay).addr, jwt("keys")))
+		c := g.dial(t)
+		for i := range 100 {
+			token := creds.token(map[string]any{"sub": i, "exp": time.Now().Unix() + 1, "filler": strings.Repeat("x", 4000)})
+			if a, _, err := c.send("GET / HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer " + token + "\r\n\r\n").answer("GET"); err != nil || a.StatusCode != 200 {
+				t.Fatalf("got %d with the error %v", a.StatusCode, err)
+			}
+		}
+		c.Close()
+		synctest.Wait()
+		if used, _ := g.Memory(); used < size/20 || used > size/16 {
+			t.Errorf("the tokens take %d bytes, want nearly a sixteenth of %d", used, size)
+		}
+		time.Sleep(3 * time.Minute)
+		if used, _ := g.Memory(); used != 0 {
+			t.Errorf("expired tokens take %d bytes", used)
+		}
+	})
 }

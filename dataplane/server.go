@@ -47,6 +47,7 @@ type Server struct {
 	matcher   match.Matcher
 	access    admit.Access
 	authn     admit.Authentication
+	tokens    tokenCache
 	limits    admit.Limits
 	sticky    live.StickySessions
 	headers   *headers.Writer
@@ -138,9 +139,10 @@ func (s *Server) initSteps() {
 	s.limits.Limiter, s.limits.Pending, s.sticky.Secret = s.cfg.Limiter, &s.background, s.cfg.Secret
 	s.sticky.Mesh = &s.regions.Mesh
 	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, s.cfg.Traced != nil, &s.sticky, &s.table, &s.pauses)
+	s.tokens = newTokenCache(s.Proxy())
 	s.authn = admit.Authentication{
 		Now: s.cfg.Now, Log: s.log, Headers: s.headers, PasswordChecks: make(chan struct{}, admit.MaxPasswordChecks()),
-		Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
+		Tokens: s.tokens, Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
 	}
 	s.forwarder = forward.Forwarder{
 		Log: s.log, Metrics: s.requestMetrics, Headers: s.headers, Sticky: &s.sticky, Regions: s.regions, Endpoints: s.endpoints,

@@ -14,6 +14,7 @@ func (s *Server) watch(stop <-chan struct{}) {
 	defer tick.Stop()
 	defer s.regions.Close()
 	sweptAt, outliersAt := time.Now(), time.Now()
+	tokensSweptAt := time.Now()
 	for {
 		select {
 		case <-stop:
@@ -30,6 +31,10 @@ func (s *Server) watch(stop <-chan struct{}) {
 			if now.Sub(sweptAt) >= sweepEvery {
 				sweptAt = now
 				table.Sweep(now)
+			}
+			if now.Sub(tokensSweptAt) >= sweepTokensEvery {
+				tokensSweptAt = now
+				s.tokens.Sweep(s.cfg.Now())
 			}
 			detectOutliers := now.Sub(outliersAt) >= failover.OutlierInterval
 			if detectOutliers {

@@ -27,7 +27,8 @@ type Authentication struct {
 	Now            func() time.Time
 	Log            zerolog.Logger
 	Headers        *headers.Writer
-	PasswordChecks chan struct{} // semaphore
+	PasswordChecks chan struct{}   // semaphore
+	Tokens         auth.TokenCache // if nil, each key set has a small cache
 
 	Conns           *upstream.Registry // of connections to auth services
 	ResponseBuffers *sync.Pool
@@ -183,11 +184,11 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	if !ok {
 		return missingCredentials(x)
 	}
-	t, err := m.Keys.Verify(an.Now(), token, &m.Policy)
+	t, err := m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
 	if errors.Is(err, auth.ErrUnknownKey) {
 		load.waiting.Add(1) // or invented tokens could use up the limit
 		if m.Keys.Reload() {
-			t, err = m.Keys.Verify(an.Now(), token, &m.Policy)
+			t, err = m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
 		}
 		load.waiting.Add(-1)
 	}

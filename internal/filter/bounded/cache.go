@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxBytes      = 16 << 20 // the limit of a cache, however large the budget is
+	maxBytes      = 16 << 20 // the usual limit of a cache, however large the budget is
 	entryOverhead = 512      // an estimate of the bytes that the map and the structs of an entry take
 )
 
@@ -19,6 +19,7 @@ const (
 type Cache[V any] struct {
 	host    *filter.Host
 	divisor int64
+	most    int64 // bytes
 
 	mu      sync.RWMutex
 	entries map[string]entry[V]
@@ -39,7 +40,12 @@ func (e *entry[V]) hasExpired(now time.Time) bool {
 // a feature together should not take more than an eighth of the budget. A feature's constructor may call New, but
 // Put needs host.Proxy.
 func New[V any](host *filter.Host, divisor int64) *Cache[V] {
-	return &Cache[V]{host: host, divisor: divisor, entries: map[string]entry[V]{}}
+	return NewUpTo[V](host, divisor, maxBytes)
+}
+
+// NewUpTo is New for a cache that holds at most the given number of bytes instead of 16 MiB.
+func NewUpTo[V any](host *filter.Host, divisor, most int64) *Cache[V] {
+	return &Cache[V]{host: host, divisor: divisor, most: most, entries: map[string]entry[V]{}}
 }
 
 // Get returns the value for key, unless it has expired by now. It does not allocate.
@@ -99,9 +105,9 @@ func (c *Cache[V]) Bytes() int64 {
 
 func (c *Cache[V]) limit() int64 {
 	if budget := c.host.Proxy.MemoryBudget(); budget > 0 {
-		return min(maxBytes, budget/c.divisor)
+		return min(c.most, budget/c.divisor)
 	}
-	return maxBytes
+	return c.most
 }
 
 // change runs edit under the lock, and reports the difference in size to the memory budget.
