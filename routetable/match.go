@@ -143,7 +143,7 @@ func firstOfEach(list []NameValue, canonical func(string) string) []match.Value 
 	for _, nv := range list {
 		name := canonical(nv.Name)
 		if !slices.ContainsFunc(out, func(o match.Value) bool { return o.Name == name }) {
-			out = append(out, match.Value{Name: name, Value: nv.Value, IgnoreCase: nv.IgnoreCase, Regex: match.ValueRegex(nv.ValueRegex, nv.IgnoreCase)})
+			out = append(out, match.NewValue(name, nv.Value, nv.ValueRegex, nv.IgnoreCase))
 		}
 	}
 	return out

@@ -61,6 +61,18 @@ type Value struct {
 	Value      string
 	IgnoreCase bool
 	Regex      *regexp.Regexp // if not nil, it replaces Value and IgnoreCase
+
+	words *wordSearch // if not nil, a faster equivalent of Regex
+}
+
+// NewValue returns the condition that a value equals value, or matches pattern if that is not empty. The pattern must be
+// valid; see CheckRegex.
+func NewValue(name, value, pattern string, ignoreCase bool) Value {
+	v := Value{Name: name, Value: value, IgnoreCase: ignoreCase, Regex: ValueRegex(pattern, ignoreCase)}
+	if v.Regex != nil {
+		v.words = newWordSearch(v.Regex.String())
+	}
+	return v
 }
 
 // ExactPath makes m match only this path.
@@ -174,6 +186,9 @@ func hasHeaders(fields Fields, want []Value) bool {
 }
 
 func (v *Value) accepts(got []byte) bool {
+	if v.words != nil && isASCII(got) {
+		return v.words.isIn(got)
+	}
 	if v.Regex != nil {
 		return v.Regex.Match(got)
 	}
