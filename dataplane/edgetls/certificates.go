@@ -64,7 +64,7 @@ type Certificates struct {
 	hostFiles map[string][]File // see LoadForHosts
 	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
-	pairs     atomic.Pointer[[]tls.Certificate]
+	pairs     atomic.Pointer[nameIndex]
 	hostPairs atomic.Pointer[map[string][]*tls.Certificate] // by the keys of hostFiles
 	pools     atomic.Pointer[map[string]*x509.CertPool]     // by file
 	revoked   atomic.Pointer[map[string]*revocation.Lists]  // by file
@@ -115,7 +115,7 @@ func (c *Certificates) Reload() error {
 	if err := errors.Join(append(errs, hostErr, revokedErr)...); err != nil {
 		return err
 	}
-	c.pairs.Store(&pairs)
+	c.pairs.Store(indexNames(pairs))
 	c.hostPairs.Store(&hostPairs)
 	c.revoked.Store(&revoked)
 	c.pools.Store(&pools)
@@ -129,7 +129,7 @@ func (c *Certificates) poolFor(serverName string) *x509.CertPool {
 
 // Leaves returns the certificates without their chains.
 func (c *Certificates) Leaves() (all []*x509.Certificate) {
-	for _, pair := range *c.pairs.Load() {
+	for _, pair := range c.pairs.Load().all {
 		all = append(all, pair.Leaf)
 	}
 	for _, pairs := range *c.hostPairs.Load() {
@@ -219,10 +219,9 @@ func (c *Certificates) ofAddress(hello *tls.ClientHelloInfo) *tls.Certificate {
 		return nil // not a TCP connection
 	}
 	address := to.Addr().Unmap().WithZone("").String()
-	pairs := *c.pairs.Load()
-	for i := range pairs {
-		if pairs[i].Leaf.VerifyHostname(address) == nil && hello.SupportsCertificate(&pairs[i]) == nil {
-			return &pairs[i]
+	for _, pair := range c.pairs.Load().candidates(address) {
+		if pair.Leaf.VerifyHostname(address) == nil && hello.SupportsCertificate(pair) == nil {
+			return pair
 		}
 	}
 	if c.automatic == nil {
@@ -242,10 +241,10 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 	if found := c.ofHost(hello); found != nil {
 		return found, nil
 	}
-	pairs := *c.pairs.Load()
-	for i := range pairs {
-		if hello.SupportsCertificate(&pairs[i]) == nil {
-			return &pairs[i], nil
+	pairs := c.pairs.Load()
+	for _, pair := range pairs.candidates(hello.ServerName) {
+		if hello.SupportsCertificate(pair) == nil {
+			return pair, nil
 		}
 	}
 	if c.automatic != nil {
@@ -256,8 +255,8 @@ func (c *Certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 			return found, nil
 		}
 	}
-	if len(pairs) == 0 {
+	if len(pairs.all) == 0 {
 		return nil, nil // makes the alert
 	}
-	return &pairs[0], nil
+	return pairs.all[0], nil
 }

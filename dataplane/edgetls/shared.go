@@ -8,10 +8,9 @@ import (
 // Certificate returns the certificate that is valid for a host name or an IP address, from a file or else by ACME. It
 // returns nil if there is none. An empty name asks for any certificate.
 func (c *Certificates) Certificate(name string) *tls.Certificate {
-	pairs := *c.pairs.Load()
-	for i := range pairs {
-		if name == "" || pairs[i].Leaf.VerifyHostname(name) == nil {
-			return &pairs[i]
+	for _, pair := range c.pairs.Load().candidates(name) {
+		if name == "" || pair.Leaf.VerifyHostname(name) == nil {
+			return pair
 		}
 	}
 	if c.automatic == nil {
