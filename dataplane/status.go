@@ -160,10 +160,12 @@ func (s *Server) Checks() bool {
 
 // Verdicts returns what this node reports on endpoints: the results of its health checks,
 // and open breakers.
-func (s *Server) Verdicts() []failover.Verdict {
-	var all []failover.Verdict
+func (s *Server) Verdicts() []failover.Verdict { return s.AppendVerdicts(nil) }
+
+// AppendVerdicts appends the result of Verdicts to all.
+func (s *Server) AppendVerdicts(all []failover.Verdict) []failover.Verdict {
 	for u := range live.InSteps(s.table.Load().Upstreams) {
-		all = append(all, u.Verdicts()...)
+		all = u.AppendVerdicts(all)
 	}
 	return all
 }

@@ -53,6 +53,8 @@ type healthExchange struct {
 	requests uint64    // received until usedAt
 	usedAt   time.Time // when one was last seen
 
+	collected, spare []failover.Verdict // see collectVerdicts
+
 	unreached unreachedNodes
 	reporting failover.Reporting
 	loads     failover.LoadSender
@@ -80,7 +82,8 @@ func (x *healthExchange) run(ctx context.Context) {
 		if !due && x.isIdle(now) {
 			return
 		}
-		if x.health.SetVerdicts(x.verdicts(now)) {
+		mayDiffer := x.collectVerdicts()
+		if (mayDiffer || due) && x.health.SetVerdicts(x.verdicts(now)) {
 			x.mesh.Push(healthState)
 		}
 		if due {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
@@ -39,10 +40,20 @@ func (x *healthExchange) reportLoads(now time.Time) {
 	x.health.SetSum(x.health.Told.Of(now, view, loads))
 }
 
-// verdicts returns what this node reports on endpoints.
+// collectVerdicts reads the state of the endpoints, and reports whether the result of verdicts may have changed. Encoding
+// thousands of unchanged verdicts ten times a second would cost a third as much as the health checks themselves.
+func (x *healthExchange) collectVerdicts() (mayDiffer bool) {
+	earlier := x.collected
+	x.collected = x.plane.AppendVerdicts(x.spare[:0])
+	x.spare = earlier
+	isOpen := func(v failover.Verdict) bool { return v.Open } // the report of an open breaker may be delayed
+	return !slices.Equal(x.collected, earlier) || slices.ContainsFunc(x.collected, isOpen)
+}
+
+// verdicts returns what this node reports on endpoints, as of the last call of collectVerdicts.
 func (x *healthExchange) verdicts(now time.Time) []failover.Verdict {
 	x.breakers.All = !x.isLarge()
-	return x.breakers.Filter(now, x.known.View, x.plane.Verdicts(), rand.N)
+	return x.breakers.Filter(now, x.known.View, x.collected, rand.N)
 }
 
 // isLarge reports whether the mesh is large and all its nodes understand how reports are then sent.

@@ -43,7 +43,7 @@ func (e *Endpoint) exchange(ctx context.Context, spec *routetable.HealthCheck, m
 	if err != nil {
 		return 0, err
 	}
-	c, err := upstream.NewConn(raw, time.Time{}, e.node.Conns)
+	c, err := upstream.NewCheckConn(raw, e.node.Conns)
 	if err != nil {
 		return 0, err
 	}

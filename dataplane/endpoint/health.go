@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane/dial"
+	"github.com/meshgw/meshgw/dataplane/internal/stack"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
@@ -208,6 +209,7 @@ func CheckInterval(service *routetable.Service) time.Duration {
 
 // runCheck does one health check and records the result.
 func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
+	stack.Grow()
 	failure, begun := "", time.Now()
 	status, err := e.sendCheck(spec)
 	switch {

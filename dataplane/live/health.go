@@ -179,11 +179,14 @@ func (p *RegionPlan) IsPassedOver(region string) bool {
 
 // Verdicts returns what this node reports on the endpoints of u: results of health checks,
 // and open breakers.
-func (u *Upstream) Verdicts() (all []failover.Verdict) {
+func (u *Upstream) Verdicts() (all []failover.Verdict) { return u.AppendVerdicts(nil) }
+
+// AppendVerdicts appends the result of Verdicts to all.
+func (u *Upstream) AppendVerdicts(all []failover.Verdict) []failover.Verdict {
 	if u.OnDemand != nil {
-		return nil // each node finds out by itself whether it runs
+		return all // each node finds out by itself whether it runs
 	}
-	first := 0
+	first := len(all)
 	for i, e := range u.Endpoints {
 		if v, ok := e.Verdict(u.Name); ok {
 			all = append(all, v)

@@ -63,11 +63,21 @@ type Conn struct {
 // registered until it is closed. If the registry was aborted, NewConn closes c and
 // returns an error.
 func NewConn(c net.Conn, expires time.Time, registry *Registry) (*Conn, error) {
-	uc := &Conn{Conn: c, expires: expires, registry: registry, maxIdle: MaxIdle}
+	uc, err := NewCheckConn(c, registry)
+	if err != nil {
+		return nil, err
+	}
+	uc.expires = expires
+	uc.isNear = socket.LimitUnread(socket.Raw(socket.Unwrap(c)), usualUnread)
+	return uc, nil
+}
+
+// NewCheckConn is NewConn for a single small exchange. It saves the system calls that size the socket for downloads.
+func NewCheckConn(c net.Conn, registry *Registry) (*Conn, error) {
+	uc := &Conn{Conn: c, registry: registry, maxIdle: MaxIdle}
 	if !registry.add(uc, c) {
 		return nil, errors.Join(net.ErrClosed, c.Close())
 	}
-	uc.isNear = socket.LimitUnread(socket.Raw(socket.Unwrap(c)), usualUnread)
 	uc.tls, _ = c.(*tls.Conn)
 	uc.raw = socket.Raw(c)
 	uc.writeThenRead = func(fd uintptr) bool {
