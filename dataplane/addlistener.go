@@ -9,6 +9,7 @@ import (
 // AddListener serves the clients of ln besides those of Serve, from when that runs until it ends or
 // RemoveListener is called. An error of ln is logged, and ends only this listener.
 func (s *Server) AddListener(ln *Listener) {
+	ln.speedUp()
 	a := &s.added
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -89,9 +89,7 @@ func (c *clientConn) run(serve func(*servedConn)) {
 	if served.isParked && c.SetDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
 		return // resume may be running already
 	}
-	c.closeGracefully()
-	served.reportLoss()
-	c.unregister()
+	served.end()
 }
 
 // unregister is called once, after the connection has been closed.

@@ -65,7 +65,8 @@ type clientConns struct {
 	idle          *socket.IdlePoller // set by Serve; nil = connections keep their goroutines
 	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
 
-	relays tcpproxy.Registry // the connections of TCP routes, and upgraded connections
+	relays   tcpproxy.Registry // the connections of TCP routes, and upgraded connections
+	finished finishedConns
 
 	memory          *budget.Budget // may be nil
 	cost            int64          // what the connections count for in memory; guarded by mu
@@ -100,6 +101,14 @@ const (
 // add registers a connection, or returns why it is refused. The connection counts against the limit of the client at
 // the address from, unless that address is invalid.
 func (c *clientConns) add(conn trackedConn, from netip.Addr) (refused string) {
+	if c.tryAdd(conn, from) == "" {
+		return ""
+	}
+	c.finished.closeAll()
+	return c.tryAdd(conn, from)
+}
+
+func (c *clientConns) tryAdd(conn trackedConn, from netip.Addr) (refused string) {
 	_, isQUIC := conn.(*h3Conn)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -128,6 +137,14 @@ func (c *clientConns) hasRoomLocked(isQUIC bool) bool {
 
 // setPeer sets the client's address, once the PROXY header has been read. It then counts the connection as add does.
 func (c *clientConns) setPeer(conn *clientConn, peer, from netip.Addr) (refused string) {
+	if c.trySetPeer(conn, peer, from) == "" {
+		return ""
+	}
+	c.finished.closeAll()
+	return c.trySetPeer(conn, peer, from)
+}
+
+func (c *clientConns) trySetPeer(conn *clientConn, peer, from netip.Addr) (refused string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn.peer = peer
@@ -225,6 +242,7 @@ func (c *clientConns) drain(by time.Time) bool {
 // everything. It reports whether all have by the given time. With unused, it also closes those of clients
 // that have only just connected.
 func (c *clientConns) finish(by time.Time, unused bool) bool {
+	c.finished.closeAll()
 	return finishAll(c.all(), by, unused)
 }
 

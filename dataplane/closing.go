@@ -32,13 +32,15 @@ func (c *clientConn) corkLastResponse(size int) {
 // closeGracefully closes the connection once the client has everything. Before that it closes only the
 // sending side: a socket that is closed while the client still sends, be it WINDOW_UPDATE frames,
 // answers with a reset, and drops what has not arrived.
-func (c *clientConn) closeGracefully() {
-	if c.state.Swap(connLingering) != connClosed && !c.resets.Load() && socket.CloseWrite(c.Conn) == nil {
-		if c.mayCloseAtOnce() {
-			c.state.Store(connClosed)
-			_ = c.tcp.Close()
-			return
-		}
+func (c *clientConn) closeGracefully() { c.finishClosing(c.beginClosing()) }
+
+// beginClosing closes the sending side, and reports whether to wait for the client.
+func (c *clientConn) beginClosing() (waits bool) {
+	return c.state.Swap(connLingering) != connClosed && !c.resets.Load() && socket.CloseWrite(c.Conn) == nil
+}
+
+func (c *clientConn) finishClosing(waits bool) {
+	if waits {
 		c.server.load.Memory.Add(lingerCost)
 		c.linger()
 		c.server.load.Memory.Add(-lingerCost)
@@ -47,10 +49,20 @@ func (c *clientConn) closeGracefully() {
 	_ = c.Close()
 }
 
-// mayCloseAtOnce reports whether the connection, whose sending side is closed, need not wait for the client. The client
-// must have acknowledged everything, because the kernel repeats no lost packet once further input has reset the connection.
-func (c *clientConn) mayCloseAtOnce() bool {
-	return c.isFinished && c.tcp.TCPConn != nil && c.tcp.IsFlushed()
+// end closes the connection as closeGracefully does, and unregisters it. It may return before that.
+func (c *servedConn) end() {
+	waits := c.beginClosing()
+	if waits && c.isFinished && c.tcp.TCPConn != nil {
+		c.server.clients.finished.add(c)
+		return
+	}
+	c.finishEnding(waits)
+}
+
+func (c *servedConn) finishEnding(waits bool) {
+	c.finishClosing(waits)
+	c.reportLoss()
+	c.unregister()
 }
 
 // linger reads until the client has closed its side. It gives up if the client accepts nothing more, or

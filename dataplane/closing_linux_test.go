@@ -47,6 +47,7 @@ func TestAClientThatAskedForTheCloseIsNotWaitedFor(t *testing.T) {
 			if got := c.rest(); !strings.HasSuffix(got, "last") {
 				t.Fatalf("%q got %q", request, got)
 			}
+			time.Sleep(200 * time.Millisecond) // longer than a batch of closes takes, and much shorter than lingering
 			return c.isResetBySending()
 		})
 	}

@@ -57,7 +57,7 @@ func (e *evictor) readLimit() int {
 func (e *evictor) freeDescriptors(stop <-chan struct{}, spare func(limit int) int) bool {
 	for limit := e.readLimit(); socket.DescriptorsScarce(limit, spare(limit)); limit = e.readLimit() {
 		wait := descriptorPoll
-		if e.evictConns(limit, e.clients.withDescriptor) > 0 {
+		if e.clients.finished.closeAll() || e.evictConns(limit, e.clients.withDescriptor) > 0 {
 			wait = 0
 		}
 		select {
@@ -95,7 +95,7 @@ func (e *evictor) evictForNextConn(c *clientConn, stop <-chan struct{}) {
 	if c.usesReserve(int(e.descriptorLimit.Load())) {
 		e.freeDescriptors(stop, clientReserve)
 	}
-	if limit, full := e.clients.isFull(); full {
+	if limit, full := e.clients.isFull(); full && !e.clients.finished.closeAll() {
 		e.evictConns(limit, e.clients.all)
 	}
 }

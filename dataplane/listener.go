@@ -54,6 +54,14 @@ func isSocket(ln Listener) bool {
 	return ok
 }
 
+// speedUp lets a listener for plain HTTP accept with less overhead. Other connections always have to wait for their
+// clients, and would gain nothing.
+func (ln *Listener) speedUp() {
+	if ln.TLS == nil && !ln.TCP && !ln.Link {
+		ln.Listener = socket.NewListener(ln.Listener)
+	}
+}
+
 // Serve serves the clients of lns until ctx ends or a listener fails, and returns the listener's
 // error. It then waits up to Config.DrainFinish for requests in flight, and accepts clients meanwhile,
 // before it closes all connections. All its goroutines have ended when it returns.
@@ -66,6 +74,10 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 		if s.clients.idle = socket.NewIdlePoller(); s.clients.idle != nil {
 			s.spawn(s.clients.idle.Run)
 		}
+	}
+	lns = slices.Clone(lns)
+	for i := range lns {
+		lns[i].speedUp()
 	}
 	s.http3.start() // first, so that every response announces it
 	s.added.start(s)

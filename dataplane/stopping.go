@@ -3,6 +3,8 @@ package dataplane
 import (
 	"slices"
 	"time"
+
+	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
 const (
@@ -28,8 +30,10 @@ func (s *Server) lastRequestsFrom() time.Time {
 // there are always long ones: then it comes shortly before Config.DrainFinish is over. It returns when
 // that is.
 func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
+	awaitDeferred := stopDeferring(lns)
 	for {
 		s.FinishRequests()
+		awaitDeferred()
 		by = timeOf(s.finishBy.Load())
 		closed := time.Now()
 		setAccepting(lns, false)
@@ -56,6 +60,26 @@ func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
 		finishAll(s.clients.openedSince(earlier), least, true)
 	}
 	return by
+}
+
+// stopDeferring makes the kernel pass on new clients before they have sent anything. The function that it returns waits
+// for the earlier clients that are still silent, for as long as clientConn.leave waits for an accepted client.
+func stopDeferring(lns []Listener) (await func()) {
+	var closing []*socket.Listener
+	for _, ln := range lns {
+		if l, ok := ln.Listener.(*socket.Listener); ok {
+			l.StopDeferring()
+			if !ln.Kept {
+				closing = append(closing, l)
+			}
+		}
+	}
+	by := time.Now().Add(doorClosed)
+	return func() {
+		for time.Now().Before(by) && slices.ContainsFunc(closing, (*socket.Listener).HasDeferred) {
+			time.Sleep(drainPoll)
+		}
+	}
 }
 
 // setAccepting lets clients wait in the queues of the listeners, or accepts them again.

@@ -2,12 +2,15 @@ package socket
 
 import (
 	"errors"
+	"io"
 	"net"
 	"syscall"
 	"time"
 )
 
 // Conn is a TCP connection that reads with TryRead and writes with TryWrite. It is safe for concurrent use.
+//
+// A connection from a Listener has no open net.TCPConn. Its methods that Conn does not override return an error.
 type Conn struct {
 	*net.TCPConn
 	raw  syscall.RawConn
@@ -25,6 +28,61 @@ func Wrap(c net.Conn) net.Conn {
 		return c
 	}
 	return &Conn{TCPConn: tcp, raw: raw}
+}
+
+// owner is what holds the descriptor of a Conn: a net.TCPConn or a lazySocket.
+type owner interface {
+	Close() error
+	LocalAddr() net.Addr
+	RemoteAddr() net.Addr
+	SetDeadline(by time.Time) error
+	SetReadDeadline(by time.Time) error
+	SetWriteDeadline(by time.Time) error
+	SetLinger(seconds int) error
+}
+
+func (c *Conn) owner() owner {
+	if lazy := asLazy(c.raw); lazy != nil {
+		return lazy
+	}
+	return c.TCPConn
+}
+
+// Close implements net.Conn.
+func (c *Conn) Close() error { return c.owner().Close() }
+
+// LocalAddr implements net.Conn.
+func (c *Conn) LocalAddr() net.Addr { return c.owner().LocalAddr() }
+
+// RemoteAddr implements net.Conn.
+func (c *Conn) RemoteAddr() net.Addr { return c.owner().RemoteAddr() }
+
+// SetDeadline implements net.Conn.
+func (c *Conn) SetDeadline(by time.Time) error { return c.owner().SetDeadline(by) }
+
+// SetReadDeadline implements net.Conn.
+func (c *Conn) SetReadDeadline(by time.Time) error { return c.owner().SetReadDeadline(by) }
+
+// SetWriteDeadline implements net.Conn.
+func (c *Conn) SetWriteDeadline(by time.Time) error { return c.owner().SetWriteDeadline(by) }
+
+// SetLinger is like that of net.TCPConn.
+func (c *Conn) SetLinger(seconds int) error { return c.owner().SetLinger(seconds) }
+
+// ReadFrom implements io.ReaderFrom.
+func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
+	if asLazy(c.raw) != nil {
+		return io.Copy(struct{ io.Writer }{c}, r)
+	}
+	return c.TCPConn.ReadFrom(r)
+}
+
+// WriteTo implements io.WriterTo.
+func (c *Conn) WriteTo(w io.Writer) (int64, error) {
+	if asLazy(c.raw) != nil {
+		return io.Copy(w, struct{ io.Reader }{c})
+	}
+	return c.TCPConn.WriteTo(w)
 }
 
 // SyscallConn implements syscall.Conn. Unlike that of net.TCPConn it allocates nothing.

@@ -1,0 +1,93 @@
+package dataplane_test
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/internal/testing/poll"
+)
+
+func TestAStoppingNodeServesAClientThatHasConnectedButNotSent(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	// A stopping node waits only half a second for the request, so an attempt of a starved test does not count.
+	poll.Until(t, "the client has sent in time", func() bool {
+		g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
+		g.dial(t).send(lastRequest).rest() // the node has begun to serve
+		began := time.Now()
+		c := g.dial(t)
+		go g.stop()
+		time.Sleep(200 * time.Millisecond)
+		_, _ = io.WriteString(c, lastRequest)
+		got := c.rest()
+		isServed := strings.HasPrefix(got, "HTTP/1.1 200")
+		if !isServed && time.Since(began) < 400*time.Millisecond {
+			t.Fatalf("got %q", got)
+		}
+		c.Close()
+		return isServed
+	})
+}
+
+func TestFinishedConnectionsMakeRoomForNewConnections(t *testing.T) {
+	t.Parallel()
+	const header = "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n"
+	balancers := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	up := startRecorder(t, nil)
+	for name, test := range map[string]struct {
+		cfg    dataplane.Config
+		header string
+	}{
+		"of the node":                   {cfg: dataplane.Config{MaxConns: 8}},
+		"of a client":                   {cfg: dataplane.Config{MaxConnsPerIP: 8}},
+		"of a client behind a balancer": {dataplane.Config{MaxConnsPerIP: 8, ProxyProtocol: balancers}, header},
+	} {
+		g := startGateway(t, test.cfg, toUpstream(up.addr))
+		for i := range 40 {
+			c := g.dial(t).send(test.header + lastRequest)
+			if got := c.rest(); !strings.HasPrefix(got, "HTTP/1.1 200") {
+				t.Fatalf("the limit %s: connection %d got %q", name, i, got)
+			}
+			c.Close()
+		}
+	}
+}
+
+func TestOnlyListenersForPlainHTTPWaitForTheClientToSpeak(t *testing.T) {
+	t.Parallel()
+	g := startGateway(t, dataplane.Config{}, toUpstream(startRecorder(t, nil).addr))
+	add := func(ln *dataplane.Listener) (isDeferring bool) {
+		var err error
+		if ln.Listener, err = socket.Listen("127.0.0.1:0"); err != nil {
+			t.Fatal(err)
+		}
+		g.AddListener(ln)
+		_, isDeferring = ln.Listener.(*socket.Listener)
+		return isDeferring
+	}
+	web := &dataplane.Listener{Name: "web"}
+	if !add(web) || add(&dataplane.Listener{Name: "db", TCP: true}) {
+		t.Error("want a deferring listener for HTTP, and an ordinary listener for TCP routes")
+	}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get("http://" + web.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	g.RemoveListener(web)
+	poll.Until(t, "the removed listener refuses connections", func() bool {
+		c, err := net.Dial("tcp", web.Addr().String())
+		if err == nil {
+			c.Close()
+		}
+		return err != nil
+	})
+}
