@@ -60,6 +60,12 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 	$(BUILD) ./cmd/meshgw
 	bin/meshgw demo --for 3m
 
+# go test compiles some packages while it runs the tests of others. With -exec true, it only compiles.
+.PHONY: compile
+compile: ## compile the tests and the programs that they start, so that no compiler runs beside them
+	go build $(PROGRAMS) github.com/hashicorp/serf/cmd/serf
+	for m in . $(MODULES); do go -C $$m test -vet=off -exec true ./... >/dev/null || exit; done
+
 .PHONY: test
 test: ## unit tests, simulations, and smoke tests with real processes; needs only Go
 	$(GO_TEST) -short -parallel 16 ./dataplane ./... # dataplane takes longest, so it starts first
@@ -79,11 +85,13 @@ test-long: ## what make test leaves out: all tests with real processes, and the 
 # failover and the simulation, it runs the tests that are marked //test:race. race-e2e runs the tests with processes.
 UNRACED := /(cmd/meshgw|cmd/meshgw-kubernetes/internal/(derive|ingress|policy)|internal/testing/(e2e|sim|scalesim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
+RACED = $$($(TESTED) | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
 RACE := -race -exec '"$(CURDIR)/scripts/race-test"'
 .PHONY: race
 race race-e2e: CGO_ENABLED := 1
 race: ## the short tests of all five programs under the race detector (needs a C compiler)
-	$(GO_TEST) $(RACE) -short $$($(TESTED) | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
+	go test -vet=off -race -exec true $(RACED) >/dev/null # compiles, so that no compiler runs beside the tests
+	$(GO_TEST) $(RACE) -short $(RACED)
 	tests=$$(scripts/marked-tests race quota failover) && $(GO_TEST) $(RACE) -run "$$tests" ./quota ./failover
 	tests=$$(scripts/marked-tests race internal/testing/sim) && $(GO_TEST) $(RACE) -short -run "$$tests" ./internal/testing/sim
 	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaosrunner
@@ -281,31 +289,28 @@ fuzz-short: ## every fuzz target for 200 inputs, the same in every run
 	FUZZSEED=1 FUZZTIME=200x scripts/fuzz.sh
 
 .PHONY: check
-check: test build cross lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
+check: compile test build cross lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
 
 .PHONY: tools
 tools: ## install the Debian packages that make ci needs, as root
 	scripts/install-tools.sh
 	scripts/install-tools.sh rpm:rpm
 
-# Work that mostly waits runs beside work that mostly computes. chaos-short and test-dist stay apart,
-# because a chaos scenario writes to directories that the tests of the packages expect to be absent.
-SIDE_BY_SIDE := --no-print-directory --output-sync=target -j 3
-.PHONY: ci ci-waiting ci-computing
-ci: tools test ## what CI runs for every change: check, test-root, chaos-short and test-dist, as root (Debian)
-	$(MAKE) $(SIDE_BY_SIDE) ci-waiting ci-computing
-	$(MAKE) $(SIDE_BY_SIDE) chaos-short race
+# The workflow .github/workflows/ci.yml runs each of these groups as a job.
+ci-tests := compile test test-long
+ci-system := test-root chaos-short
+ci-race := race
+ci-checks := lint apidiff cross fuzz-short
+ci-packages := build test-dist
+.PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
+ci: ## what CI runs for every change: check, test-root, chaos-short and test-dist, as root (Debian)
+	scripts/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
 
-ci-waiting:
-	$(MAKE) test-long
-	$(MAKE) test-root
-
-# At a low priority, so that it does not delay the processes under test.
-ci-computing:
-	nice $(MAKE) test-dist fuzz-short lint apidiff build cross
+ci-tests ci-system ci-race ci-checks ci-packages:
+	scripts/run-steps tools $($@)
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job.
 NIGHTLY := build test-full sim-full test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
 .PHONY: nightly
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
-	$(MAKE) --keep-going $(NIGHTLY)
+	scripts/run-steps $(NIGHTLY)

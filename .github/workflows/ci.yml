@@ -4,15 +4,19 @@ on:
   pull_request:
   schedule: [{cron: "17 3 * * *"}]
 jobs:
-  check:
+  check: # make ci, with one job for each group of its steps
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [ci-tests, ci-system, ci-race, ci-checks, ci-packages]
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # the last release is compared with
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
-      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run
+      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run ${{ matrix.group }}
       - run: sudo chown -R "$USER" "$(go env GOCACHE)" "$(go env GOMODCACHE)" # so that the caches can be saved
   benchmarks: # to read, not to pass
     runs-on: ubuntu-latest
