@@ -159,7 +159,7 @@ func TestCountsMoveExactlyOnceWhenSeveralNodesJoinAndLeaveTogether(t *testing.T)
 		for _, change := range []struct{ joins, departures int }{{4, 0}, {0, 2}, {0, 4}, {1, 1}, {2, 2}} {
 			t.Run(fmt.Sprintf("%s, %+v", l.Name, change), func(t *testing.T) {
 				t.Parallel()
-				for seed := range uint64(1000) {
+				for seed := range draws(1000) {
 					checkCountDuringBatch(t, newBatch(t, l, change.joins, change.departures, seed), l, seed)
 				}
 			})

@@ -130,6 +130,7 @@ func TestTakeAllocatesNothing(t *testing.T) {
 }
 
 func TestHundredThousandActiveKeysFitIntoFortyMiB(t *testing.T) {
+	skipLarge(t)
 	l := &quota.Limit{Name: "l", Rate: 100, Burst: 100, Hold: quota.HoldAuto, Isolated: 0.5}
 	before := heapInUse()
 	e, asks := singleNode(manyKeys, l)

@@ -16,10 +16,15 @@ import (
 // table in docs/limits.md.
 func TestLimitsKeepTheTableOfBounds(t *testing.T) {
 	sizes, seeds := []int{2, 4}, 1
-	if os.Getenv("MESHGW_FULL") == "1" {
+	events := meshEvents
+	switch {
+	case testing.Short():
+		sizes = []int{2}
+		events = events[:3]
+	case os.Getenv("MESHGW_FULL") == "1":
 		sizes, seeds = []int{2, 3, 4, 7}, 2
 	}
-	for _, e := range meshEvents {
+	for _, e := range events {
 		for _, nodes := range sizes {
 			for seed := range seeds {
 				t.Run(fmt.Sprintf("%s/%d nodes/seed %d", e.name, nodes, seed), func(t *testing.T) {

@@ -30,7 +30,7 @@ func newDepartures(t *testing.T, l *quota.Limit, gap time.Duration) *batch {
 func TestANewKeyIsAdmittedWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
 	l := rate("per day", 20.0/86400, 20)
 	for _, gap := range []time.Duration{1300 * ms, 2 * time.Second, 2900 * ms} {
-		for key := range 300 {
+		for key := range int(draws(300)) {
 			b := newDepartures(t, l, gap)
 			b.run(batchBegins + gap - b.now)
 			if b.send(0, ask(l, strconv.Itoa(key)), 1, 0) == 0 {
@@ -43,7 +43,7 @@ func TestANewKeyIsAdmittedWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
 func TestNoCountIsGivenOutTwiceWhenTwoNodesLeaveOneAfterTheOther(t *testing.T) {
 	for _, l := range []*quota.Limit{rate("per day", 20.0/86400, 20), rate("slow", 1.0/60, 20)} {
 		for gap := time.Duration(0); gap < 3*time.Second; gap += 325 * ms {
-			for key := range 120 {
+			for key := range int(draws(120)) {
 				b := newDepartures(t, l, gap)
 				a := ask(l, strconv.Itoa(key))
 				b.run(batchBegins - time.Second - b.now)

@@ -62,6 +62,7 @@ func TestAKeyStaysUsedUpIfGossipIsFasterThanItsHandover(t *testing.T) {
 }
 
 func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
+	skipLarge(t)
 	daily := rate("daily", 1000.0/86400, 1000)
 	l := rate("l", 0.5, 30)
 	m := newMesh(t, 2, daily, l)

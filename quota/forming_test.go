@@ -27,7 +27,7 @@ func TestNothingIsDeniedEarlyWhileAMeshForms(t *testing.T) {
 		t.Run(tt.limit.Name, func(t *testing.T) {
 			t.Parallel()
 			refused := 0
-			for seed := range uint64(meshes) {
+			for seed := range draws(meshes) {
 				if why := formed(t, tt.limit, seed); why != "" {
 					refused++
 					t.Logf("seed %d: %s", seed, why)

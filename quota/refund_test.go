@@ -50,7 +50,7 @@ func (m *changingMesh) leaveOrReturn(node int) {
 
 func TestRefundsSurviveASeriesOfDeparturesAndJoins(t *testing.T) {
 	l := rate("l", 0.001, 100_000)
-	for seed := range uint64(300) {
+	for seed := range draws(300) {
 		m := &changingMesh{batch: batch{mesh: newMesh(t, 4, l)}}
 		m.rng = newRand(seed)
 		m.cut = func(from, to int) bool { return m.isAway[from] || m.isAway[to] }

@@ -163,7 +163,7 @@ func TestAQuietTenantIsNotRejectedDuringEditsAndRestarts(t *testing.T) {
 		4094,       // the home took its own outdated report for proof that the slots were used up
 		3639, 8992, // a lease from the time of the queue said that the slots were used up
 	}
-	for seed := range uint64(100) {
+	for seed := range draws(100) {
 		seeds = append(seeds, seed)
 	}
 	for _, seed := range seeds {

@@ -121,7 +121,7 @@ func restartOfTheHome(t *testing.T, seed uint64, l *quota.Limit, clients int) *s
 func TestSlotsAreNotGivenOutTwiceWhileTheHomeRestartsInAnotherRegion(t *testing.T) {
 	for name, wait := range map[string]time.Duration{"without a queue": quota.HoldAuto, "with a queue": 10 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
+			for seed := range draws(200) {
 				l := slots(5 + int64(seed%26))
 				l.Hold = wait
 				if s := restartOfTheHome(t, seed, l, int(l.Slots)*(4+int(seed%7))/4); s.peak > int(l.Slots) {

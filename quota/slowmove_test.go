@@ -39,7 +39,7 @@ func TestAUsedUpKeyStaysUsedUpWhileGossipAnnouncesANewNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			l := daily()
-			for seed := range uint64(1000) {
+			for seed := range draws(1000) {
 				b := newSlowJoin(t, l, time.Second, seed)
 				a := ask(l, strconv.FormatUint(seed, 10))
 				b.charge(0, a, quota.ChargeReservation, 1000)
@@ -64,7 +64,7 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			l := daily()
-			for seed := range uint64(1000) {
+			for seed := range draws(1000) {
 				b := newSlowJoin(t, l, time.Second, seed)
 				a := ask(l, strconv.FormatUint(seed, 10))
 				b.charge(0, a, quota.ChargeReservation, 500)
@@ -96,7 +96,7 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 
 func TestCostsAndRefundsReachTheNewHomeAfterTheirWait(t *testing.T) {
 	l := daily()
-	for seed := range uint64(2000) {
+	for seed := range draws(2000) {
 		b := newSlowJoin(t, l, time.Second, seed)
 		a := ask(l, strconv.FormatUint(seed, 10))
 		b.charge(0, a, quota.ChargeReservation, 500)
@@ -180,7 +180,7 @@ func TestUsedUpKeysStayUsedUpWhenAFarewellOvertakesTheirHandover(t *testing.T) {
 func TestAnUnusedKeyIsAdmittedWhileABusyHomeLeaves(t *testing.T) {
 	l := daily()
 	for name, kind := range kindsOfCharge {
-		for seed := range 100 {
+		for seed := range int(draws(100)) {
 			m := busyMesh(t, l)
 			m.distance = func(int, int) time.Duration { return 35 * ms }
 			m.engines[1].Retire(m.now)

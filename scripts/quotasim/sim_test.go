@@ -9,6 +9,9 @@ import (
 // This checks the acceptance table without its slow scenarios, and with fewer seeds than
 // the command uses.
 func TestRequirementsAreMet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many meshes; make test-long runs it")
+	}
 	slow := func(name string) bool {
 		isLarge := strings.HasSuffix(name, "N200") || strings.HasSuffix(name, "N1000")
 		return isLarge || strings.HasPrefix(name, "crash-equal") && !strings.HasSuffix(name, "-3")
@@ -29,6 +32,9 @@ func TestRequirementsAreMet(t *testing.T) {
 }
 
 func TestTrafficOfManyTenants(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates many tenants; make test-long runs it")
+	}
 	if b := tenantsTraffic(1); b > 150e3 || b < 1e3 {
 		t.Errorf("%.0f B/s per node, want at most 150 kB/s", b)
 	}

@@ -15,6 +15,9 @@ import (
 )
 
 func TestManyBlockedAgentsAndManyPathsFitInTheTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a large table; make test-long runs it")
+	}
 	t.Parallel()
 	agents, paths := "~*bot", make([]string, 150)
 	for i := range paths {

@@ -25,6 +25,9 @@ import (
 )
 
 func TestObjectsOfOneNamespaceDoNotChangeAnother(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries many changes; make test-long runs it")
+	}
 	t.Parallel()
 	ingresses, gateways := twoTenants(t), shopGateway(t)
 	for i := range ingresses.Secrets {

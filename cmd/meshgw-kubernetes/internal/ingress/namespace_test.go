@@ -212,6 +212,9 @@ func (l *logins) loginOf(name string) string {
 
 // Three namespaces create Ingresses on each other's hosts, and use each other's paths as login services.
 func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries 100 seeds; make test-long runs it")
+	}
 	t.Parallel()
 	hosts := []string{"a.test", "b.test", "c.x.test"}
 	namespaceOf := func(name string) string { return strings.Split(name, "/")[0] }
