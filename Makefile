@@ -300,7 +300,7 @@ tools: ## install the Debian packages that make ci needs, as root
 ci-tests := compile test test-long
 ci-system := test-root chaos-short
 ci-race := race
-ci-checks := lint apidiff cross fuzz-short
+ci-checks := lint apidiff cross fuzz-short site
 ci-packages := build test-dist
 .PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
 ci: ## what CI runs for every change: check, test-root, chaos-short and test-dist, as root (Debian)
