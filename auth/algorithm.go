@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/hmac"
 	"crypto/rsa"
 	_ "crypto/sha256" // for crypto.Hash
 	_ "crypto/sha512" // for crypto.Hash
@@ -12,8 +13,8 @@ import (
 	"slices"
 )
 
-// Algorithm is a signature algorithm of tokens (RFC 7518, section 3.1; RFC 8037). HMAC
-// algorithms and "none" are not supported.
+// Algorithm is a signature algorithm of tokens (RFC 7518, section 3.1; RFC 8037). The algorithm
+// "none" is not supported.
 type Algorithm uint8
 
 // The supported algorithms.
@@ -28,11 +29,14 @@ const (
 	ES384
 	ES512
 	EdDSA
+	HS256
+	HS384
+	HS512
 )
 
 // algorithmNames returns the names of the algorithms as tokens have them, in the order of the constants.
 func algorithmNames() []string {
-	return []string{"unknown", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+	return []string{"unknown", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512"}
 }
 
 // algorithmOf returns the algorithm with exactly this name, or 0.
@@ -45,7 +49,7 @@ func algorithmOf(name string) Algorithm {
 
 // String returns the name of the algorithm as tokens have it.
 func (a Algorithm) String() string {
-	if a > EdDSA {
+	if a > HS512 {
 		a = 0
 	}
 	return algorithmNames()[a]
@@ -73,11 +77,11 @@ func (s Algorithms) Has(a Algorithm) bool { return a != 0 && s&(1<<a) != 0 }
 // hash is what the algorithm signs; 0 for EdDSA, which signs the message.
 func (a Algorithm) hash() crypto.Hash {
 	switch a {
-	case RS256, PS256, ES256:
+	case RS256, PS256, ES256, HS256:
 		return crypto.SHA256
-	case RS384, PS384, ES384:
+	case RS384, PS384, ES384, HS384:
 		return crypto.SHA384
-	case RS512, PS512, ES512:
+	case RS512, PS512, ES512, HS512:
 		return crypto.SHA512
 	case EdDSA:
 	}
@@ -93,7 +97,7 @@ func (a Algorithm) curveBits() int {
 		return 384
 	case ES512:
 		return 521
-	case RS256, RS384, RS512, PS256, PS384, PS512, EdDSA:
+	case RS256, RS384, RS512, PS256, PS384, PS512, EdDSA, HS256, HS384, HS512:
 	}
 	return 0
 }
@@ -107,6 +111,8 @@ func (a Algorithm) fits(key crypto.PublicKey) bool {
 		return a.curveBits() == k.Curve.Params().BitSize
 	case ed25519.PublicKey:
 		return a == EdDSA
+	case SharedSecret: // no key set has this type, so a public key never serves as a secret
+		return HS256 <= a && a <= HS512
 	}
 	return false
 }
@@ -117,6 +123,11 @@ func (a Algorithm) verify(key crypto.PublicKey, message, signature []byte) bool 
 		return ed25519.Verify(k, message, signature)
 	}
 	hash := a.hash()
+	if secret, ok := key.(SharedSecret); ok {
+		mac := hmac.New(hash.New, secret)
+		mac.Write(message)
+		return hmac.Equal(mac.Sum(nil), signature)
+	}
 	h := hash.New()
 	h.Write(message)
 	sum := h.Sum(nil)

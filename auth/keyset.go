@@ -25,7 +25,7 @@ const (
 	maxExponent = 1<<31 - 1
 )
 
-// KeySet holds the public keys of an issuer. It is immutable.
+// KeySet holds the public keys of an issuer, or its shared secret. It is immutable.
 type KeySet struct {
 	keys    []key
 	content []byte
@@ -34,9 +34,9 @@ type KeySet struct {
 
 // key is a public key and its permitted use.
 type key struct {
-	id        string    // kid; may be empty
-	algorithm Algorithm // 0 = any that fits the key type
-	public    crypto.PublicKey
+	id        string           // kid; may be empty
+	algorithm Algorithm        // 0 = any that fits the key type
+	public    crypto.PublicKey // or a SharedSecret
 }
 
 // Len returns the number of usable keys.
@@ -125,7 +125,7 @@ func parseKey(data []byte) (key, error) {
 	switch {
 	case !parsed.IsPublic():
 		return key{}, errors.New("not a public key")
-	case parsed.Algorithm != "" && k.algorithm == 0:
+	case parsed.Algorithm != "" && (k.algorithm == 0 || k.algorithm >= HS256):
 		return key{}, fmt.Errorf("unsupported \"alg\" %.20q: expected one such as RS256", parsed.Algorithm)
 	case k.algorithm != 0 && !k.algorithm.fits(k.public):
 		return key{}, errors.New("the \"alg\" of the key does not match its \"kty\"")

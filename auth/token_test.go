@@ -407,7 +407,7 @@ func TestANewKeyIsLookedForOnlyIfItCouldHelp(t *testing.T) {
 }
 
 func TestAlgorithmsAreNamedExactly(t *testing.T) {
-	for _, name := range []string{"none", "HS256", "es256", "", "unknown", "RS256 "} {
+	for _, name := range []string{"none", "hs256", "es256", "", "unknown", "RS256 "} {
 		if _, err := auth.ParseAlgorithms([]string{name}); !errors.Is(err, auth.ErrAlgorithm) {
 			t.Errorf("%q: got %v", name, err)
 		}
