@@ -24,6 +24,8 @@ type field struct {
 	required bool
 	nonZero  bool   // an optional number that must not be 0, because 0 means that it is absent
 	or       string // the key that can take the place of a required key
+	typ      reflect.Type
+	isNested bool // the value may be a list or a mapping
 }
 
 // path is the field path of a value. It is only converted to a string for an error.
@@ -74,13 +76,15 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
 	}
+	if rate, ok := reflect.TypeAssert[*routetable.Rate](v.Addr()); ok {
+		var written writtenRate
+		d.text(n, at, &written)
+		*rate = written.rate
+		return
+	}
 	if u, ok := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); ok {
 		d.text(n, at, u)
 		return
-	}
-	// endpoints: ["http://10.0.0.1"] is short for endpoints: [{url: "http://10.0.0.1"}].
-	if n.shape == scalar && v.Type() == reflect.TypeFor[routetable.Endpoint]() {
-		n = n.asValueOf("url")
 	}
 	want := scalar
 	switch v.Kind() {
@@ -90,11 +94,7 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		want = list
 	}
 	if n.shape != want {
-		hint := ""
-		if want == list && n.shape == scalar && v.Type().Elem().Kind() != reflect.Struct {
-			hint = ": put it in brackets"
-		}
-		d.report(n, at, "expected %s, got %s%s", expected(v.Type()), n.shape, hint)
+		d.report(n, at, "expected %s, got %s", expected(v.Type()), n.shape)
 		return
 	}
 	switch v.Kind() {
@@ -112,15 +112,6 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 	}
 }
 
-// asValueOf returns a mapping with n as the value of the key name.
-func (n *node) asValueOf(name string) *node {
-	key := *n
-	key.text, key.quoted, key.placeholders = name, false, false
-	out := key
-	out.shape, out.children = mapping, &children{keys: []*node{&key}, items: []*node{n}}
-	return &out
-}
-
 func (d *decoder) text(n *node, at *path, u encoding.TextUnmarshaler) {
 	if n.shape != scalar {
 		d.report(n, at, "expected a value, got %s", n.shape)
@@ -133,7 +124,7 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 	fields := d.fieldsOf(v.Type())
 	for i, k := range n.keys {
 		under := &path{above: at, key: k.text}
-		f := slices.IndexFunc(fields, func(f field) bool { return f.name == k.text })
+		f := indexOfField(fields, k.text)
 		if f < 0 {
 			if len(d.problems) <= maxProblems {
 				d.report(k, under, "unknown key %q%s", k.text, suggestion(k.text, fields))
@@ -160,13 +151,25 @@ func (d *decoder) fieldsOf(t reflect.Type) []field {
 	}
 	var fields []field
 	for f := range t.Fields() {
-		fields = append(fields, field{fieldName(f), required(f), isNumber(f.Type) && !required(f), f.Tag.Get("or")})
+		fields = append(fields, field{
+			name: fieldName(f), required: required(f), nonZero: isNumber(f.Type) && !required(f), or: f.Tag.Get("or"),
+			typ: f.Type, isNested: slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Struct}, f.Type.Kind()),
+		})
 	}
 	if d.fields == nil {
 		d.fields = map[reflect.Type][]field{}
 	}
 	d.fields[t] = fields
 	return fields
+}
+
+func indexOfField(fields []field, name string) int {
+	for i := range fields {
+		if fields[i].name == name {
+			return i
+		}
+	}
+	return -1
 }
 
 func (p *path) inDefaults() bool { return strings.HasPrefix(p.String(), "defaults.") }
@@ -244,24 +247,21 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 		}
 		return
 	case reflect.Bool:
-		if x, ok := parseBool(n.text); ok && !n.quoted {
+		if x, ok := parseBool(n.text); ok {
 			v.SetBool(x)
 			return
 		}
 	case reflect.Int, reflect.Int64:
-		if x, err := strconv.ParseInt(n.text, 10, 64); err == nil && !n.quoted {
+		digits := strings.TrimSuffix(n.text, ".0") // as tools write whole numbers that they have computed
+		if x, err := strconv.ParseInt(digits, 10, 64); err == nil {
 			v.SetInt(x)
 			return
 		}
 	case reflect.Float64:
-		if x, err := strconv.ParseFloat(n.text, 64); err == nil && !n.quoted && !math.IsNaN(x) && !math.IsInf(x, 0) {
+		if x, err := strconv.ParseFloat(n.text, 64); err == nil && !math.IsNaN(x) && !math.IsInf(x, 0) {
 			v.SetFloat(x)
 			return
 		}
-	}
-	if n.quoted && parsesAs(n.text, v.Kind()) {
-		d.report(n, at, "expected %s, got the text %q: remove the quotes", expected(v.Type()), n.text)
-		return
 	}
 	d.report(n, at, "expected %s, got %q", expected(v.Type()), n.text)
 }
@@ -275,21 +275,6 @@ func parseBool(text string) (value, ok bool) {
 		return false, true
 	}
 	return false, false
-}
-
-// parsesAs reports whether text without its quotes would be valid for a field of this kind.
-func parsesAs(text string, kind reflect.Kind) bool {
-	var err error
-	switch kind {
-	case reflect.Bool:
-		_, ok := parseBool(text)
-		return ok
-	case reflect.Float64:
-		_, err = strconv.ParseFloat(text, 64)
-	default:
-		_, err = strconv.ParseInt(text, 10, 64)
-	}
-	return err == nil
 }
 
 // expected describes the type of a field in error messages.

@@ -2,6 +2,7 @@
 //
 // Decode (file.go) reads a file into a routetable.Spec in two steps: tree.go and json.go
 // parse YAML and JSON into the same kind of tree, and decode.go fills the Spec from it.
+// In between, shortforms.go and rate.go turn short forms into the forms that tables store.
 // Every error has a line and column. include.go finds included files, expand.go replaces
 // environment variables, and encode.go writes files.
 //

@@ -32,6 +32,8 @@ type File struct {
 // limit, tenant, access). They apply to the objects of the same file. Mappings are merged
 // key by key; other values of the object replace the default.
 //
+// Short forms, such as a single value for a list or a URL for an upstream, become their long forms.
+//
 // Top-level keys that begin with "x-" are ignored. They may hold values that aliases refer to.
 //
 // ${NAME} and ${NAME:-default} are replaced by env. env may be nil where the sender of a
@@ -72,6 +74,8 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 	for _, n := range f.objects[trialKey] { // one at most
 		d.value(n, &path{key: trialKey}, reflect.ValueOf(&f.Spec.Trial).Elem())
 	}
+	f.addSchemes(&d)
+	f.addBursts(&d)
 	problems = append(problems, d.problems...)
 	problems = append(problems, f.duplicates()...)
 	if n := len(problems); n > 0 && n < maxProblems {
@@ -150,6 +154,7 @@ func (f *File) collect(root *node) routetable.Problems {
 	}
 	lists := map[string]string{"upstreams": routetable.KindUpstream, "routes": routetable.KindRoute, "limits": routetable.KindLimit, "tenants": routetable.KindTenant, "access": routetable.KindAccess, "listeners": routetable.KindListener, trialKey: routetable.KindSetting}
 	defaults := d.defaults(root.get("defaults"))
+	earlierRoutes := len(f.objects["routes"])
 	for i, k := range root.keys {
 		value, kind := root.items[i], lists[k.text]
 		switch {
@@ -173,12 +178,24 @@ func (f *File) collect(root *node) routetable.Problems {
 		case value.shape != list:
 			d.report(value, &path{key: k.text}, "expected a list, got %s", value.shape)
 		default:
+			typ := reflect.TypeOf(routetable.NewObject(kind))
 			for _, object := range value.items {
-				f.objects[k.text] = append(f.objects[k.text], withDefaults(object, defaults[kind]))
+				f.objects[k.text] = append(f.objects[k.text], withDefaults(d.longShape(object, typ), defaults[kind]))
 			}
 		}
 	}
+	f.addImpliedUpstreams(f.objects["routes"][earlierRoutes:], defaults[routetable.KindUpstream])
 	return d.problems
+}
+
+// addImpliedUpstreams adds the upstreams that routes define by a URL, and changes these routes to refer to them.
+func (f *File) addImpliedUpstreams(routes []*node, defaults *node) {
+	for i := range routes {
+		if route, upstream := splitOffUpstream(routes[i]); upstream != nil {
+			routes[i] = route
+			f.objects["upstreams"] = append(f.objects["upstreams"], withDefaults(upstream, defaults))
+		}
+	}
 }
 
 // trial adds the trial of a file to f. All files together can have one.
@@ -216,6 +233,7 @@ func (d *decoder) defaults(block *node) map[string]*node {
 		if name := part.get("name"); name != nil {
 			d.report(name, &path{above: at, key: "name"}, "name cannot have a default")
 		}
+		part = d.longShape(part, reflect.TypeOf(into))
 		d.value(part, at, reflect.ValueOf(into).Elem())
 		if part.shape == mapping {
 			parts[k.text] = part
@@ -254,13 +272,22 @@ func (f *File) duplicates() routetable.Problems {
 				continue
 			}
 			if other := first[name.text]; other != nil && len(problems) <= maxProblems {
-				problems = append(problems, name.problem((&path{&path{&path{key: list}, "", i}, "name", 0}).String(), "duplicate name %q: already defined at %s%d:%d", name.text, other.file.prefix(), other.line, other.column))
+				problems = append(problems, duplicate(&path{&path{&path{key: list}, "", i}, "name", 0}, object, other))
 			} else {
-				first[name.text] = name
+				first[name.text] = object
 			}
 		}
 	}
 	return problems
+}
+
+// duplicate returns the error for an object that has the same name as an earlier object.
+func duplicate(at *path, object, earlier *node) routetable.Problem {
+	name, other, reason := object.get("name"), earlier.get("name"), ""
+	if object.isImplied || earlier.isImplied {
+		reason = ". A URL in a route's upstream defines an upstream with the name of that route"
+	}
+	return name.problem(at.String(), "duplicate name %q: already defined at %s%d:%d%s", name.text, other.file.prefix(), other.line, other.column, reason)
 }
 
 // withoutDuplicates removes duplicates. An error in a default value is found again in each object that

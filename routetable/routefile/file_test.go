@@ -100,7 +100,7 @@ routes: [{name: r, upstream: u, max_body: 0, cors: {origins: ["*"], max_age: 0s}
 func TestDecodeReportsEveryMistakeAtItsPlace(t *testing.T) {
 	t.Parallel()
 	_, err := routefile.Decode(tabletest.Env, tabletest.File("routes:\n  - name: x\n    hots: [a]\n    upstream: [1]\n"+
-		"    max_body: 3furlongs\n    timeouts: {request: abc, idle: }\n  - {name: x, name: y, split: {a: b}}\nfoo: 1\nlimits: 3\n"+
+		"    max_body: 3furlongs\n    timeouts: {request: abc, idle: }\n  - {name: x, name: y, split: b}\nfoo: 1\nlimits: 3\n"+
 		"tenants:\n- name: ${NOPE}\n- {priority: high}\n"))
 	got := err.Error()
 	for _, want := range []string{
@@ -111,7 +111,7 @@ func TestDecodeReportsEveryMistakeAtItsPlace(t *testing.T) {
 		"f.yaml:6:36: routes[0].timeouts.idle: expected a duration, got nothing",
 		`f.yaml:7:12: routes[1].name: duplicate name "x": already defined at f.yaml:2:11`,
 		`f.yaml:7:15: duplicate key "name": already set in line 7`,
-		"f.yaml:7:32: routes[1].split: expected a list of mappings with upstream, respond, weight, request_headers, response_headers, keep_sessions, got a mapping",
+		"f.yaml:7:31: routes[1].split: expected a list of mappings with upstream, respond, weight, request_headers, response_headers, keep_sessions, got a value",
 		`f.yaml:8:1: unknown key "foo"`,
 		"f.yaml:9:9: limits: expected a list, got a value",
 		"f.yaml:11:3: tenants[0].identify (tenant/): expected how to recognize requests",
@@ -205,15 +205,14 @@ func TestAFileMayHaveKeysOfItsOwnForAnchors(t *testing.T) {
 func TestMistakesOfOtherFormatsAreNamed(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"{\n  // mine\n  \"routes\": []\n}":             "f.yaml:2:3: expected a key, got a comment: comments begin with #",
-		"/* mine */\n{\"routes\": []}":                  "f.yaml:1:1: expected a key, got a comment: comments begin with #",
-		"{\"routes\": []}\n{\"routes\": []}":            "f.yaml:2:1: expected the end of the file",
-		"{“routes”: []}":                                `unknown key "“routes”", did you mean "routes"?`,
-		"Routes: []":                                    `unknown key "Routes", did you mean "routes"?`,
-		"access: [{name: a, deny: [10.0.0.0/8]}]":       "f.yaml:1:26: access[0].deny: expected a mapping with cidrs, got a list",
-		"routes: {r: {respond: {status: 200}}}":         "f.yaml:1:10: routes: expected a list, got a mapping: begin each object with - name: NAME",
-		"routes: [{name: r, hosts: a.io, upstream: u}]": "f.yaml:1:27: routes[0].hosts: expected a list, got a value: put it in brackets",
-		"routes: []\n---\nroutes: []":                   "f.yaml:3:1: expected one YAML document, this is number 2: move its lists into the first document",
+		"{\n  // mine\n  \"routes\": []\n}":     "f.yaml:2:3: expected a key, got a comment: comments begin with #",
+		"/* mine */\n{\"routes\": []}":          "f.yaml:1:1: expected a key, got a comment: comments begin with #",
+		"{\"routes\": []}\n{\"routes\": []}":    "f.yaml:2:1: expected the end of the file",
+		"{“routes”: []}":                        `unknown key "“routes”", did you mean "routes"?`,
+		"Routes: []":                            `unknown key "Routes", did you mean "routes"?`,
+		"routes: {r: {respond: {status: 200}}}": "f.yaml:1:10: routes: expected a list, got a mapping: begin each object with - name: NAME",
+		"routes: [{name: r, hosts: {a: b}}]":    "f.yaml:1:28: routes[0].hosts: expected a list, got a mapping",
+		"routes: []\n---\nroutes: []":           "f.yaml:3:1: expected one YAML document, this is number 2: move its lists into the first document",
 	} {
 		if _, err := routefile.Decode(nil, tabletest.File(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -369,7 +368,7 @@ func TestSyntaxIsExplainedAtItsPlace(t *testing.T) {
 func TestAWrongFormHidesNoOtherMistake(t *testing.T) {
 	t.Parallel()
 	_, err := routefile.Decode(nil, tabletest.File(`upstreams:
-  - {name: u, endpoints: [{url: "10.0.0.1:80", weigth: 5}]}
+  - {name: u, endpoints: [{url: "10.0.0.1/80", weigth: 5}]}
 routes:
   - {name: r, hosts: ["api.*.com"], upstrem: u}
   - {name: r, match: [{path_regex: "("}], upstream: v}

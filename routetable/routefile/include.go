@@ -80,7 +80,7 @@ func (in *includer) add(file Source) {
 		return
 	}
 	in.stack = append(in.stack, filepath.Clean(file.Name))
-	if patterns := root.get("include"); patterns != nil {
+	if patterns := root.get("include"); patterns != nil && patterns.shape == list {
 		for _, pattern := range patterns.items {
 			in.follow(filepath.Dir(file.Name), pattern)
 		}

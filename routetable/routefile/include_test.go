@@ -97,11 +97,11 @@ func TestWhatCannotBeIncluded(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "f.yaml:1:10: include: the gateway does not include files") {
 		t.Errorf("a document of the API: %v", err)
 	}
-	all, err := inMemory(nil).Include(tabletest.Env, tabletest.File("include: a.yaml\n"))
+	all, err := inMemory(nil).Include(tabletest.Env, tabletest.File("include: {a: b}\n"))
 	if err == nil {
 		_, err = routefile.Decode(tabletest.Env, all...)
 	}
-	if err == nil || !strings.Contains(err.Error(), "f.yaml:1:10: include: expected a list, got a value") {
+	if err == nil || !strings.Contains(err.Error(), "f.yaml:1:11: include: expected a list, got a mapping") {
 		t.Errorf("no list: %v", err)
 	}
 }

@@ -159,7 +159,7 @@ func (r *jsonReader) string(n *node) {
 	if escaped {
 		text = r.unescaped(n, r.text[begin:r.at])
 	}
-	r.setText(n, text, true)
+	r.setText(n, text)
 }
 
 func (r *jsonReader) unescaped(n *node, quoted string) (text string) {

@@ -88,7 +88,7 @@ func TestAMistakeInALongLineIsShownWithWhatIsAroundIt(t *testing.T) {
 		"unknown upstream": inOneLine(3000, "shp", ""),
 		"unknown key":      inOneLine(3000, "shop", `,"prioriti":"high"`),
 		"duplicate key":    inOneLine(3000, "shop", `,"name":"x"`),
-		"wrong form":       inOneLine(3000, "shop", `,"hosts":7`),
+		"wrong form":       inOneLine(3000, "shop", `,"match":7`),
 		"long text":        inOneLine(100, "shop", `,"priority":"`+strings.Repeat("x", 10_000)+`"`),
 		"long key":         inOneLine(100, "shop", `,"`+strings.Repeat("x", 10_000)+`":1`),
 		"long name":        inOneLine(100, strings.Repeat("x", 10_000), ""),

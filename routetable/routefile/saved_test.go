@@ -54,7 +54,7 @@ upstreams:
 	if got := [][]routetable.Endpoint{f.Spec.Upstreams[0].Endpoints, f.Spec.Upstreams[1].Endpoints}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
-	f, err = routefile.Decode(nil, tabletest.File("{\"upstreams\":[{\"name\":\"u\",\"endpoints\":[\"http://a\",\n\"10.0.0.1:80\"]}]}"))
+	f, err = routefile.Decode(nil, tabletest.File("{\"upstreams\":[{\"name\":\"u\",\"endpoints\":[\"http://a\",\n\"10.0.0.1\"]}]}"))
 	if err == nil {
 		err = f.Validate().Err()
 	}
@@ -66,13 +66,13 @@ upstreams:
 func TestMessagesNameTheCause(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		`upstreams: [{name: u, endpoints: [{url: "http://a", weight: "5"}]}]`: `expected a whole number, got the text "5": remove the quotes`,
-		`{"routes": [{"name": "r", "cors": {"credentials": "true"}}]}`:        `expected true or false, got the text "true": remove the quotes`,
-		"routes: [{name: \"a\u00a0b\", respond: {status: 200}}]":              `got "a\u00a0b"; the quoted text contains a no-break space (U+00A0)`,
-		"routes: [{name: a\u200bb, respond: {status: 200}}]":                  "contains a zero-width space (U+200B)",
-		"routes: [{name: r, upstream: \"shop\u00a0\"}]":                       `upstream "shop\u00a0" does not exist; the quoted text contains a no-break space`,
-		"routes:\n  - name: r\n\tupstream: u\n":                               "f.yaml:3:1: expected spaces, got a tab",
-		"routes:\n  - name: r\n    # gr\xfc\xdfe\n":                           "f.yaml:3:9: expected UTF-8, got the byte 0xfc: save the file again as UTF-8",
+		`upstreams: [{name: u, endpoints: [{url: "http://a", weight: "5x"}]}]`: `expected a whole number, got "5x"`,
+		`{"routes": [{"name": "r", "cors": {"credentials": "yes"}}]}`:          `expected true or false, got "yes"`,
+		"routes: [{name: \"a\u00a0b\", respond: {status: 200}}]":               `got "a\u00a0b"; the quoted text contains a no-break space (U+00A0)`,
+		"routes: [{name: a\u200bb, respond: {status: 200}}]":                   "contains a zero-width space (U+200B)",
+		"routes: [{name: r, upstream: \"shop\u00a0\"}]":                        `upstream "shop\u00a0" does not exist; the quoted text contains a no-break space`,
+		"routes:\n  - name: r\n\tupstream: u\n":                                "f.yaml:3:1: expected spaces, got a tab",
+		"routes:\n  - name: r\n    # gr\xfc\xdfe\n":                            "f.yaml:3:9: expected UTF-8, got the byte 0xfc: save the file again as UTF-8",
 	} {
 		f, err := routefile.Decode(nil, tabletest.File(text))
 		if err == nil {

@@ -31,7 +31,7 @@ const (
 // node is a value with its position, parsed from YAML or JSON.
 type node struct {
 	shape        shape
-	quoted       bool // the text had quotes, so it is not a number or boolean
+	isImplied    bool // the object is an upstream that a route defines by a URL
 	placeholders bool // text contains placeholders
 
 	page         *string // if not nil, replaces text in the body of an error page; see asPage
@@ -141,7 +141,9 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 	root := &node{children: g.noChildren, file: file, line: 1, column: 1}
 	g.overflow = root
 	if isJSON(data) {
-		root = g.json()
+		if root = g.json(); root != nil {
+			listTopLevel(root)
+		}
 		return root, g.problems
 	}
 	docs, err := documents(textfile.JSONAsYAML(data))
@@ -160,6 +162,7 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 	if g.nodes > maxNodes {
 		return nil, g.problems[:1]
 	}
+	listTopLevel(root)
 	return root, g.problems
 }
 
@@ -321,11 +324,11 @@ func (g *treeBuilder) merge(n, from *node) {
 
 func (g *treeBuilder) scalar(at *yaml.Node) *node {
 	n := g.node(at, scalar)
-	g.setText(n, at.Value, quoted(at))
+	g.setText(n, at.Value)
 	return n
 }
 
-func (g *treeBuilder) setText(n *node, text string, quoted bool) {
+func (g *treeBuilder) setText(n *node, text string) {
 	expanded, placeholders, err := expand(text, g.env, nil)
 	if err != nil {
 		g.reportNode(n, "%v", err)
@@ -335,7 +338,6 @@ func (g *treeBuilder) setText(n *node, text string, quoted bool) {
 		page, _, _ := expand(text, g.env, asPage) // the error is already reported
 		n.page = &page
 	}
-	n.quoted = quoted && expanded == text // in a flow mapping ${ needs quotes, but the variable may contain a number
 }
 
 func quoted(at *yaml.Node) bool {

@@ -1,0 +1,111 @@
+package routefile
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/text/values"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+const day = 24 * time.Hour
+
+var errRate = errors.New("expected a rate such as 100/s, 10/m, 5/h or 1/d")
+
+// writtenRate is a rate as a file has it, such as 100/min, 10r/s or 100/15m.
+type writtenRate struct {
+	rate  routetable.Rate // the same rate per second, minute, hour or day
+	burst int64           // the whole amount if the period is not one unit, and otherwise zero
+}
+
+// UnmarshalText parses a rate. It is an error if no unit gives the rate a whole number.
+func (w *writtenRate) UnmarshalText(text []byte) error {
+	number, per, _ := strings.Cut(string(text), "/")
+	amount, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(number), "r"), 10, 64)
+	period, unit := parsePeriod(strings.TrimSpace(per))
+	if err != nil || amount < 0 || period <= 0 {
+		return errRate
+	}
+	if period == unit {
+		*w = writtenRate{rate: routetable.Rate{N: amount, Per: unit}}
+		return nil
+	}
+	for _, larger := range []time.Duration{time.Second, time.Minute, time.Hour, day} {
+		n := big.NewRat(int64(larger), int64(period))
+		n.Mul(n, big.NewRat(amount, 1))
+		if larger < unit || !n.IsInt() {
+			continue
+		}
+		if !n.Num().IsInt64() {
+			return errRate
+		}
+		*w = writtenRate{rate: routetable.Rate{N: n.Num().Int64(), Per: larger}, burst: amount}
+		return nil
+	}
+	nearest := max(1, math.Round(float64(amount)*float64(day)/float64(period)))
+	return fmt.Errorf("expected a rate that is a whole number per second, minute, hour or day: the nearest is %.0f/d with burst: %d", nearest, amount)
+}
+
+// parsePeriod parses a period such as s, min or 15m. It returns zeros if text is not a period.
+func parsePeriod(text string) (period, unit time.Duration) {
+	name := strings.TrimLeft(text, "0123456789")
+	count := text[:len(text)-len(name)]
+	switch name = strings.TrimSpace(name); name {
+	case "s", "sec", "secs", "second", "seconds":
+		unit = time.Second
+	case "m", "min", "mins", "minute", "minutes":
+		unit = time.Minute
+	case "h", "hr", "hour", "hours":
+		unit = time.Hour
+	case "d", "day", "days":
+		unit = day
+	default: // such as 500ms or 1h30m
+		period, _ = values.ParseDuration(text)
+		return period, 0
+	}
+	if count == "" {
+		return unit, unit
+	}
+	period, _ = values.ParseDuration(count + name[:1])
+	return period, unit
+}
+
+// burstOf returns the burst that the rate in n implies, or nil. n may be nil.
+func burstOf(n *node) *int64 {
+	var w writtenRate
+	if n == nil || w.UnmarshalText([]byte(n.text)) != nil || w.burst == 0 {
+		return nil
+	}
+	return &w.burst
+}
+
+// addBursts gives each limit whose rate has a period of several units a burst of the whole amount, unless it has a burst.
+func (f *File) addBursts(d *decoder) {
+	for i := range f.Spec.Limits {
+		limit, written := &f.Spec.Limits[i], f.objects["limits"][i]
+		if limit.Burst == nil {
+			limit.Burst = burstOf(written.get("rate"))
+		}
+		rates := written.get("tenant_rates")
+		if rates == nil || limit.Burst != nil {
+			continue
+		}
+		for j, tenant := range rates.keys {
+			if burstOf(rates.items[j]) != nil { // the table has no place for the burst of one tenant
+				field := check.Element("limits", i) + ".tenant_rates." + tenant.text
+				d.report(rates.items[j], &path{key: field}, "a period of several units needs a limit with a burst, because the tenant's burst is derived from it: set burst")
+			}
+		}
+	}
+	for i := range f.Spec.Tenants {
+		if limits := f.Spec.Tenants[i].Limits; limits != nil && limits.Burst == nil {
+			limits.Burst = burstOf(f.objects["tenants"][i].get("limits").get("rate"))
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package routefile
+
+import (
+	"encoding"
+	"net"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/check"
+)
+
+// Short forms exist only in route files. Tables store the long forms, which every release understands.
+
+// within returns a list or mapping at the position of n, without children.
+func (n *node) within(s shape) *node {
+	return &node{shape: s, line: n.line, column: n.column, file: n.file, children: new(children)}
+}
+
+// asList returns a list with n as its only element.
+func (n *node) asList() *node {
+	out := n.within(list)
+	out.items = []*node{n}
+	return out
+}
+
+// asValueOf returns a mapping with n as the value of the key name.
+func (n *node) asValueOf(name string) *node {
+	out := n.within(mapping)
+	out.add(name, n)
+	return out
+}
+
+// add adds a key to the mapping n.
+func (n *node) add(name string, value *node) {
+	n.keys = append(n.keys, n.withText(name))
+	n.items = append(n.items, value)
+}
+
+// withText returns a scalar at the position of n.
+func (n *node) withText(text string) *node {
+	out := n.within(scalar)
+	out.text = text
+	return out
+}
+
+// listTopLevel turns a single object or included file at the top of a file into a list. A mapping without a name stays
+// an error, because its keys may be meant as the names of several objects.
+func listTopLevel(root *node) {
+	for i, k := range root.keys {
+		value := root.items[i]
+		isObject := value.get("name") != nil && k.text != trialKey && slices.Contains(objectLists(), k.text)
+		if isObject || (k.text == "include" && value.shape == scalar) {
+			root.items[i] = value.asList()
+		}
+	}
+}
+
+// longShape returns n with the lists and mappings that the type t has, and changes the children of n in place. It must
+// run before defaults are merged, because lists are replaced whereas mappings are merged.
+func (d *decoder) longShape(n *node, t reflect.Type) *node {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch {
+	case n.shape == null, reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		return n
+	case t == reflect.TypeFor[routetable.Endpoint]() && n.shape == scalar:
+		n = n.asValueOf("url")
+	case t == reflect.TypeFor[routetable.CIDRs]() && n.shape != mapping:
+		n = n.asValueOf("cidrs")
+	case t.Kind() == reflect.Slice && isElement(n, t.Elem()):
+		n = n.asList()
+	}
+	switch {
+	case t.Kind() == reflect.Slice && n.shape == list, t.Kind() == reflect.Map && n.shape == mapping:
+		for i, item := range n.items {
+			n.items[i] = d.longShape(item, t.Elem())
+		}
+	case t.Kind() == reflect.Struct:
+		fields := d.fieldsOf(t)
+		for i, k := range n.keys {
+			if f := indexOfField(fields, k.text); f >= 0 && fields[f].isNested {
+				n.items[i] = d.longShape(n.items[i], fields[f].typ)
+			}
+		}
+	}
+	return n
+}
+
+// isElement reports whether n has the shape of a value of the type t.
+func isElement(n *node, t reflect.Type) bool {
+	if t.Kind() == reflect.Struct {
+		return n.shape == mapping || (n.shape == scalar && t == reflect.TypeFor[routetable.Endpoint]())
+	}
+	return n.shape == scalar
+}
+
+// splitOffUpstream replaces a URL in the key upstream of a route by the route's name. It returns the new route, and the
+// upstream that the URL defines. upstream is nil if the route has no such URL.
+func splitOffUpstream(route *node) (changed, upstream *node) {
+	name, url := route.get("name"), route.get("upstream")
+	if name == nil || name.shape != scalar || url == nil || !strings.Contains(url.text, ":") { // no name has a colon
+		return route, nil
+	}
+	reference := url.withText(name.text)
+	upstream = reference.asValueOf("name")
+	upstream.isImplied = true
+	upstream.add("endpoints", url.asValueOf("url").asList())
+	if scheme, _, _ := strings.Cut(url.text, "://"); strings.HasSuffix(scheme, "tcp") || strings.HasSuffix(scheme, "tls") {
+		upstream.add("protocol", url.withText("tcp"))
+	}
+	changed = route.within(mapping)
+	changed.keys = route.keys
+	changed.items = slices.Clone(route.items)
+	changed.items[route.position("upstream")] = reference
+	return changed, upstream
+}
+
+// addSchemes turns the endpoints that are written as HOST:PORT into URLs. It does not choose cleartext for an endpoint
+// that may expect TLS.
+func (f *File) addSchemes(d *decoder) {
+	for i := range f.Spec.Upstreams {
+		u := &f.Spec.Upstreams[i]
+		plain, secure := "http://", "https://"
+		if u.Protocol == "tcp" {
+			plain, secure = "tcp://", "tls://"
+		}
+		for j := range u.Endpoints {
+			address := u.Endpoints[j].URL
+			port, isAddress := portOf(address)
+			switch {
+			case !isAddress:
+			case u.TLS == nil && u.Protocol != "h2" && port != 443:
+				u.Endpoints[j].URL = plain + address
+			default:
+				field := check.Element("upstreams", i) + "." + check.Element("endpoints", j) + ".url"
+				d.report(f.find(field), &path{key: field}, "expected a URL, because this endpoint may use TLS: write %s, or %s for cleartext", secure+address, plain+address)
+			}
+		}
+	}
+}
+
+// portOf returns the port of an address of the form HOST:PORT.
+func portOf(address string) (port uint64, isAddress bool) {
+	host, digits, err := net.SplitHostPort(address)
+	if err != nil || host == "" || host == "unix" || strings.ContainsAny(host, "/@") {
+		return 0, false
+	}
+	port, err = strconv.ParseUint(digits, 10, 16)
+	return port, err == nil && port > 0
+}
