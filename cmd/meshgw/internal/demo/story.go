@@ -49,7 +49,7 @@ func (d *demo) tell(ctx context.Context) error {
 	if len(scenes) == 0 {
 		return nil
 	}
-	d.screen.printf("\n%d requests/s arrive, as from a load balancer. Now watch what breaks, and what clients notice.\n", d.Rate)
+	d.screen.printf("\nUp to %d requests/s arrive, as from a load balancer. Now watch what breaks, and what clients notice.\n", d.Rate)
 	rows := []row{{"none, for comparison", d.clients.count()}}
 	d.countdown(ctx, calm, "the first fault comes")
 	for _, s := range scenes {
@@ -202,24 +202,30 @@ func (d *demo) regionGoesDark() scene {
 func (d *demo) tenantFloods() scene {
 	flood := &tally{}
 	var stop func()
+	var began time.Time
 	return scene{
-		happens: fmt.Sprintf("A tenant floods: %s sends %d requests/s, and may send %d.", floodTenant, floodRate, floodLimit),
+		happens: fmt.Sprintf("A tenant floods: %s tries to send %d requests/s, and may send %d.", floodTenant, floodRate, floodLimit),
 		fault:   "tenant flood",
 		command: d.command("limits show tenant="+floodTenant, d.mesh.nodes[0]),
 		takes:   watching + lingers + time.Second,
 		strike: func(ctx context.Context) error {
 			ctx, cancel := context.WithCancel(ctx)
+			began = time.Now()
 			var flooding sync.WaitGroup
 			flooding.Go(func() { d.clients.load(ctx, floodRate, floodTenant, func() *tally { return flood }) })
 			stop = func() { cancel(); flooding.Wait() }
 			return nil
 		},
 		repair: func(context.Context) error { stop(); return nil },
-		extra: func() string {
-			n := flood.read()
-			return fmt.Sprintf("%s itself: %d of %d requests were rejected with status 429", floodTenant, n.limited, n.requests)
-		},
+		extra:  func() string { return describeFlood(flood.read(), time.Since(began)) },
 	}
+}
+
+// describeFlood reports the rates that the flood has achieved. A slow machine sends fewer requests than it tries to.
+func describeFlood(n noticed, took time.Duration) string {
+	admitted := n.requests - n.limited - n.cut - n.failed
+	return fmt.Sprintf("%s itself: sent %.0f requests/s, of which %.0f/s were admitted; %d of %d requests were rejected with status 429",
+		floodTenant, float64(n.requests)/took.Seconds(), float64(admitted)/took.Seconds(), n.limited, n.requests)
 }
 
 func (d *demo) endpointsIn(region string) (all []*endpoint) {

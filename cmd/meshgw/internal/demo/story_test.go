@@ -2,6 +2,7 @@ package demo
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -29,5 +30,13 @@ func TestScenesThatFit(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%v has time for %q, want %q", within, got, want)
 		}
+	}
+}
+
+func TestTheFloodReportsTheRateThatItAchieved(t *testing.T) {
+	t.Parallel()
+	const want = "sent 80 requests/s, of which 50/s were admitted"
+	if got := describeFlood(noticed{requests: 400, limited: 150}, 5*time.Second); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
