@@ -52,6 +52,7 @@ not change the data directory, so you can run it beside a running node.`,
 	for _, s := range config.Settings() {
 		addSetting(cmd, s, given)
 	}
+	groupFlagsInHelp(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			if len(given["routes"]) > 0 {
