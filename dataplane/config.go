@@ -51,6 +51,9 @@ type Config struct {
 	// are used in redirects and forwarded to endpoints, never for routing or access. Empty = not
 	// used.
 	ForwardedHost, ForwardedPrefix string
+	// ForwardedHeaders names further headers, in lower case, that endpoints get from trusted proxies and from no
+	// other client.
+	ForwardedHeaders []string
 	// ForwardedCert names the header field, in lower case, in which trusted proxies send the
 	// client's certificate. The proxies must verify it, and drop the field where a client sends it.
 	// Empty = not used.
@@ -148,6 +151,12 @@ type Credentials interface {
 	Keys(source string) *auth.Keys
 	// Users returns the users of a password file.
 	Users(file string) *auth.Users
+}
+
+// SharedSecrets is implemented by Credentials that also have the shared secrets of token issuers.
+type SharedSecrets interface {
+	// SharedSecret returns the keys for the secret in a file or in a secret of the mesh.
+	SharedSecret(location string) *auth.Keys
 }
 
 // AccessLog selects the requests that are written to the access log. The zero value selects all.

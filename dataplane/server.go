@@ -157,6 +157,9 @@ func (s *Server) initSteps() {
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys, s.tables.Auth.Users = c.Keys, c.Users
 	}
+	if c, ok := s.cfg.Credentials.(SharedSecrets); ok {
+		s.tables.Auth.SharedSecret = c.SharedSecret
+	}
 	s.responder.Log, s.responder.Headers, s.responder.Draining = s.log, s.headers, &s.draining
 }
 

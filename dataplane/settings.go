@@ -22,6 +22,7 @@ func (s *Server) Reconfigure(cfg Config) {
 	next := s.cfg
 	next.TrustedProxies, next.ProxyProtocol = cfg.TrustedProxies, cfg.ProxyProtocol
 	next.ForwardedHost, next.ForwardedPrefix, next.ForwardedCert = cfg.ForwardedHost, cfg.ForwardedPrefix, cfg.ForwardedCert
+	next.ForwardedHeaders = cfg.ForwardedHeaders
 	next.MaxInflight, next.MaxConns, next.MaxConnsPerIP = cfg.MaxInflight, cfg.MaxConns, cfg.MaxConnsPerIP
 	next.IdleTimeout, next.ProxyIdleTimeout, next.DrainFinish = cfg.IdleTimeout, cfg.ProxyIdleTimeout, cfg.DrainFinish
 	next.AccessLog, next.TraceRatio = cfg.AccessLog, cfg.TraceRatio
@@ -33,6 +34,7 @@ func (s *Server) use(cfg Config) {
 	next := &settings{Config: cfg, identity: match.Identifier{
 		TrustedProxies: cfg.TrustedProxies, Via: s.via, Log: s.log,
 		ForwardedHost: cfg.ForwardedHost, ForwardedPrefix: cfg.ForwardedPrefix, ForwardedCert: cfg.ForwardedCert,
+		ForwardedHeaders: cfg.ForwardedHeaders,
 	}, recorder: observe.Recorder{
 		Region: cfg.Region, Selection: observe.AccessLog(cfg.AccessLog), AccessLog: s.log, Metrics: s.requestMetrics,
 		Traffic: cfg.Traffic, UnroutedTraffic: s.unroutedTraffic, Requests: cfg.Requests, Traced: cfg.Traced, Table: &s.table,

@@ -32,6 +32,9 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		errorPages:      compileErrorPages(route.ErrorPages),
 		hasPathKeys:     route.keepsEncodedSlashes(),
 		upgrade:         route.Upgrade,
+
+		ResponseCookies:      route.ResponseCookies,
+		UnderscoresInHeaders: route.UnderscoresInHeaders,
 	}
 	if r.ResponseHeaders.names("content-encoding") {
 		r.Compress = nil // the route itself sets the encoding

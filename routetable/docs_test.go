@@ -43,7 +43,7 @@ func blocksOf(top reflect.StructField) []*block {
 	all := []*block{{path: []string{keyOf(top)}, typ: typ}}
 	children := map[*block][]*block{}
 	for i := 0; i < len(all); i++ {
-		for f := range all[i].typ.Fields() {
+		for _, f := range orderedFields(all[i].typ) {
 			_, inner := valueType(f.Type)
 			if inner == nil {
 				continue
@@ -145,11 +145,11 @@ func joinWith(all []string, conjunction string) string {
 	return strings.Join(all[:len(all)-1], ", ") + " " + conjunction + " " + all[len(all)-1]
 }
 
-// keyTable returns the table of the keys of typ. link returns the address of a block's section.
-func keyTable(typ reflect.Type, comments map[string]string, link func(key string, inner reflect.Type) string) string {
+// keyTable returns the table of some fields of typ. link returns the address of a block's section.
+func keyTable(typ reflect.Type, fields []reflect.StructField, comments map[string]string, link func(key string, inner reflect.Type) string) string {
 	var b strings.Builder
 	b.WriteString("| Key | Type and values | Default | Description |\n| --- | --- | --- | --- |\n")
-	for f := range typ.Fields() {
+	for _, f := range fields {
 		key := "`" + keyOf(f) + "`"
 		kind, inner := valueType(f.Type)
 		if inner != nil {
@@ -192,15 +192,32 @@ func sections(t *testing.T, blocks []*block, comments map[string]string) string 
 		return "#" + strings.ReplaceAll(blockOfType(blocks, inner).title(), ".", "")
 	}
 	var page strings.Builder
-	for _, b := range blocks {
-		if len(b.path) > 1 {
-			fmt.Fprintf(&page, "%s `%s`\n\n", strings.Repeat("#", len(b.path)), b.title())
-		}
+	introduce := func(b *block) {
 		page.WriteString(comments[b.typ.Name()])
 		if len(b.aliases) > 0 {
 			fmt.Fprintf(&page, "\n\nThe same keys apply to %s.", joinWith(b.aliases, "and"))
 		}
-		fmt.Fprintf(&page, "\n\n```yaml\n%s```\n\n%s\n", readExample(t, b), keyTable(b.typ, comments, link))
+		fmt.Fprintf(&page, "\n\n```yaml\n%s```\n\n", readExample(t, b))
+	}
+	// describe writes the table of some top-level fields, and then the blocks below these fields.
+	describe := func(fields []reflect.StructField, extraDepth int) {
+		fmt.Fprintf(&page, "%s\n", keyTable(blocks[0].typ, fields, comments, link))
+		for _, b := range blocks[1:] {
+			if slices.ContainsFunc(fields, func(f reflect.StructField) bool { return keyOf(f) == b.path[1] }) {
+				fmt.Fprintf(&page, "%s `%s`\n\n", strings.Repeat("#", len(b.path)+extraDepth), b.title())
+				introduce(b)
+				fmt.Fprintf(&page, "%s\n", keyTable(b.typ, orderedFields(b.typ), comments, link))
+			}
+		}
+	}
+	introduce(blocks[0])
+	groups := subjects()[blocks[0].typ.Name()]
+	if groups == nil {
+		describe(orderedFields(blocks[0].typ), 0)
+	}
+	for _, s := range groups {
+		fmt.Fprintf(&page, "## %s\n\n", s.title)
+		describe(s.fieldsIn(blocks[0].typ), 1)
 	}
 	return page.String()
 }
@@ -208,7 +225,7 @@ func sections(t *testing.T, blocks []*block, comments map[string]string) string 
 func TestTheReferenceHasEveryKeyOfARouteFile(t *testing.T) {
 	t.Parallel()
 	comments, spec := specComments(t), reflect.TypeFor[routetable.Spec]()
-	pages := map[string]string{"route-file": keyTable(spec, comments, func(key string, _ reflect.Type) string { return key + ".md" })}
+	pages := map[string]string{"route-file": keyTable(spec, orderedFields(spec), comments, func(key string, _ reflect.Type) string { return key + ".md" })}
 	for top := range spec.Fields() {
 		pages[keyOf(top)] = sections(t, blocksOf(top), comments)
 	}

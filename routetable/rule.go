@@ -52,6 +52,9 @@ type Rule struct {
 	RequestHeaders  *HeaderEdit  // nil = no changes
 	ResponseHeaders *HeaderEdit
 
+	ResponseCookies      []CookieRule
+	UnderscoresInHeaders bool
+
 	Allow    []netip.Prefix // empty = all clients
 	Deny     []netip.Prefix // checked before Allow
 	Auth     []Auth         // one of them must accept the request; empty = no authentication. LoginURL ends with LoginParameter and "="

@@ -2,7 +2,9 @@ package routetable_test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"flag"
 	"os"
 	"reflect"
@@ -38,7 +40,8 @@ func words() map[string][]any {
 		"Compress.encodings":      {"zstd", "gzip"},
 		"Upstream.host_header":    {"client", "endpoint"},
 		"Limit.scope":             {"mesh", "node"},
-		"JWT.algorithms":          {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"},
+		"JWT.algorithms":          {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519", "HS256", "HS384", "HS512"},
+		"CookieRule.same_site":    {"lax", "strict", "none", "omit"},
 	}
 }
 
@@ -55,7 +58,47 @@ type schemas struct {
 	defs     object
 }
 
-func (s *schemas) of(t reflect.Type) object {
+// withShortForms returns a schema that also accepts the short forms of t. The long form is the last choice, which is
+// where the OpenAPI description and the Kubernetes Policy look for it.
+func (s *schemas) withShortForms(t reflect.Type, long object) object {
+	text := func(name, pattern string) object {
+		s.defs[name] = object{"type": "string", "pattern": "^(" + pattern + ")$"}
+		return object{"anyOf": []any{object{"$ref": "#/$defs/" + name}, long}}
+	}
+	const decimal = `[0-9]+(\.[0-9]+)?`
+	switch t {
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
+		return text("Days", decimal+`d(`+decimal+`(ns|us|µs|ms|s|m|h))*`)
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
+		return text("OtherSize", decimal+` ?([kKmMgGtT][iI]?)?[bB]`)
+	case reflect.TypeFor[routetable.Rate]():
+		return text("OtherRate", `[0-9]+r? */ *([0-9]* *(s|secs?|seconds?|m|mins?|minutes?|h|hr|hours?|d|days?)|(`+decimal+`(ms|s|m|h|d))+)`)
+	case reflect.TypeFor[routetable.Share]():
+		return long
+	case reflect.TypeFor[routetable.Endpoint]():
+		return object{"anyOf": []any{object{"type": "string"}, long}}
+	case reflect.TypeFor[routetable.CIDRs]():
+		return object{"anyOf": []any{s.of(reflect.TypeFor[[]string]()), long}}
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return s.withShortForms(t.Elem(), long)
+	case reflect.Slice:
+		return object{"anyOf": []any{long["items"], long}}
+	case reflect.Bool:
+		return text("QuotedBoolean", `true|True|TRUE|false|False|FALSE`)
+	case reflect.Int, reflect.Int64:
+		return text("QuotedInteger", `-?[0-9]+`)
+	case reflect.Float64:
+		return text("QuotedNumber", `-?`+decimal)
+	}
+	return long
+}
+
+// of returns the schema of t with its short forms.
+func (s *schemas) of(t reflect.Type) object { return s.withShortForms(t, s.longForm(t)) }
+
+func (s *schemas) longForm(t reflect.Type) object {
 	const reference = `|\$\{.*`
 	switch t {
 	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
@@ -69,11 +112,8 @@ func (s *schemas) of(t reflect.Type) object {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return s.of(t.Elem())
+		return s.longForm(t.Elem())
 	case reflect.Slice:
-		if t.Elem() == reflect.TypeFor[routetable.Endpoint]() { // an endpoint may be a URL alone
-			return object{"type": "array", "items": object{"anyOf": []any{object{"type": "string"}, s.of(t.Elem())}}}
-		}
 		return object{"type": "array", "items": s.of(t.Elem())}
 	case reflect.Map:
 		return object{"type": "object", "additionalProperties": s.of(t.Elem())}
@@ -105,7 +145,7 @@ func (s *schemas) structure(t reflect.Type) object {
 		if options == "" && f.Tag.Get("or") == "" {
 			required = append(required, name)
 		}
-		property := s.of(f.Type)
+		property := s.longForm(f.Type)
 		if options != "" && f.Type.Kind() == reflect.Int {
 			property["minimum"] = 1 // 0 would mean that the key is absent
 		}
@@ -119,6 +159,7 @@ func (s *schemas) structure(t reflect.Type) object {
 		if t.Name()+"."+name == "ErrorPage.on" { // any status of an error, or a keyword
 			property["items"] = object{"type": []string{"string", "integer"}, "pattern": `^([45]([0-9]{2}|xx)|` + errorCodes + `)$`, "minimum": 400, "maximum": 599}
 		}
+		property = s.withShortForms(f.Type, property)
 		if comment := s.comments[t.Name()+"."+f.Name]; comment != "" {
 			property["description"] = comment
 		}
@@ -165,7 +206,7 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 		"description": "Default values for the objects of this file, by kind. An object's own values win.",
 	}
 	root["properties"].(object)["include"] = object{
-		"type": "array", "items": object{"type": "string"},
+		"type": []string{"array", "string"}, "items": object{"type": "string"},
 		"description": "Other files to read with this file. The paths are relative to this file, and can be patterns such as routes/*.yaml.",
 	}
 	root["patternProperties"] = object{"^x-": object{"description": "Ignored. Use such keys to hold values with YAML anchors."}}
@@ -181,11 +222,22 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 		if err := os.WriteFile("schema.json", want.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}
+		writeCompressed(t, "schema.json.gz", want.Bytes())
 	}
 	if got, err := os.ReadFile("schema.json"); err != nil || !bytes.Equal(got, want.Bytes()) {
 		t.Errorf("schema.json is outdated. Run: go generate ./internal/testing/docpage (%v)", err)
 	}
-	if !json.Valid(routetable.Schema()) {
-		t.Error("the embedded schema is not JSON")
+	if !*update && !bytes.Equal(routetable.Schema(), want.Bytes()) {
+		t.Error("schema.json.gz is outdated. Run: go generate ./internal/testing/docpage")
+	}
+}
+
+func writeCompressed(t *testing.T, file string, content []byte) {
+	t.Helper()
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err := w.Write(content)
+	if err := errors.Join(err, w.Close(), os.WriteFile(file, compressed.Bytes(), 0o644)); err != nil {
+		t.Fatal(err)
 	}
 }

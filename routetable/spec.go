@@ -64,8 +64,8 @@ type Upstream struct {
 	// Default: `http1`.
 	Protocol string `json:"protocol,omitempty"`
 
-	// The instances of the service. An element can be a URL alone, which is short for `{url: URL}`. An upstream
-	// without endpoints responds with 503.
+	// The instances of the service. An element can be a URL or `HOST:PORT` alone, which is short for `{url: URL}`. An
+	// upstream without endpoints responds with 503.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
 
 	// The load balancing policy and sticky sessions.
@@ -539,7 +539,8 @@ type Route struct {
 	// Default: no certificates on demand.
 	TLSAsk string `json:"tls_ask,omitempty"`
 
-	// An action that proxies the request to the upstream with this name.
+	// An action that proxies the request to the upstream with this name. In a route file, a URL in its place defines an
+	// upstream that has this one endpoint and the name of the route.
 	Upstream string `json:"upstream,omitempty"`
 
 	// An action that divides the requests between several upstreams by weight.
@@ -662,6 +663,50 @@ type Route struct {
 
 	// Serves the route over plain HTTP even if the node setting `--https-redirect` redirects its host to HTTPS.
 	AllowHTTP bool `json:"allow_http,omitempty"`
+
+	// Changes the attributes of the cookies that responses set. The gateway's cookies for logins and sticky sessions stay
+	// as they are.
+	ResponseCookies []CookieRule `json:"response_cookies,omitempty"`
+
+	// Passes on request headers with an underscore in their name, such as `api_key`. A header is still dropped if it
+	// imitates a header that the gateway or the route sets or removes, as `x_forwarded_for` does.
+	UnderscoresInHeaders bool `json:"underscores_in_headers,omitempty"`
+}
+
+// CookieRule changes attributes in the Set-Cookie headers of a response. If several rules would change the same attribute
+// of a cookie, the first rule wins.
+type CookieRule struct {
+	// The name of the cookie. A final `*` matches any text.
+	// Default: all cookies.
+	Name string `json:"name,omitempty"`
+
+	// Changes the Path attribute. `from` matches whole path segments, and the rest of the path is kept.
+	Path *CookieChange `json:"path,omitempty"`
+
+	// Changes the Domain attribute. `from` must equal the domain, apart from case and a leading dot.
+	Domain *CookieChange `json:"domain,omitempty"`
+
+	// Adds the Secure attribute, or removes it with `false`.
+	// Default: unchanged.
+	Secure *bool `json:"secure,omitempty"`
+
+	// Adds the HttpOnly attribute, or removes it with `false`.
+	// Default: unchanged.
+	HTTPOnly *bool `json:"http_only,omitempty"`
+
+	// Sets the SameSite attribute, or removes it with `omit`. Browsers accept `none` only together with Secure.
+	// Default: unchanged.
+	SameSite string `json:"same_site,omitempty"`
+}
+
+// CookieChange replaces the path or the domain of a cookie.
+type CookieChange struct {
+	// The value to replace. Cookies with another value, or without the attribute, stay as they are.
+	// Default: every cookie gets the value of `to`.
+	From string `json:"from,omitempty"`
+
+	// The new value. An empty text removes the attribute.
+	To string `json:"to"`
 }
 
 // Match is a set of conditions that a request must all meet. Set at most one of `path`, `path_prefix` and
@@ -886,10 +931,10 @@ type Auth struct {
 }
 
 // JWT accepts requests with a valid JSON Web Token in the header `Authorization: Bearer TOKEN`. The token must have
-// the claim `exp`.
+// the claim `exp`. Set either `jwks` or `secret`.
 type JWT struct {
 	// The issuer's public keys (JWKS), as a URL, a file or `secret:NAME`.
-	JWKS string `json:"jwks"`
+	JWKS string `json:"jwks,omitempty"`
 
 	// The value that the claim `iss` must have.
 	// Default: any issuer is accepted.
@@ -899,7 +944,8 @@ type JWT struct {
 	// Default: any audience is accepted.
 	Audience string `json:"audience,omitempty"`
 
-	// The signature algorithms that are accepted.
+	// The signature algorithms that are accepted. `HS256`, `HS384` and `HS512` require `secret`, and the others
+	// require `jwks`.
 	Algorithms []string `json:"algorithms"`
 
 	// The claims that a token must have. Each claim must have at least one of the listed values.
@@ -909,11 +955,16 @@ type JWT struct {
 	// Lets the claim `email` satisfy `require` even if the token has `email_verified: false`.
 	// Default: `false`.
 	AllowUnverifiedEmail bool `json:"allow_unverified_email,omitempty"`
+
+	// The shared secret with which the issuer signs tokens, as a file or `secret:NAME`. A secret of the mesh must have
+	// been stored with `meshgw secret put --jwt`.
+	Secret string `json:"secret,omitempty"`
 }
 
 // APIKey accepts requests with an API key that a tenant lists in `identify.api_key_sha256`.
 type APIKey struct {
-	// The request header that carries the key. With `authorization`, clients can send `Bearer KEY`.
+	// The request header that carries the key. With `authorization`, clients can send `Bearer KEY`, and the
+	// tenant can list the hash of the key or of the whole value.
 	// Default: `x-api-key`.
 	Header string `json:"header,omitempty"`
 }

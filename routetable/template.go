@@ -43,7 +43,7 @@ const (
 
 	RequestAuthority // the Host header as the client sent it, including a port
 
-	RequestParameter // the decoded value of the named query parameter; for rewrites and redirects only
+	RequestParameter // the decoded value of the named query parameter, which is escaped for its place
 )
 
 const (
@@ -57,7 +57,7 @@ func variables() []string {
 		"", "request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query", "request.attempt", "request.timeout_ms",
 		"client.ip", "tenant.name", "route.name", "node.name", "node.region", "error.status", "error.reason", headerPlaceholder + "NAME",
 		"request.port", "request.uri", "client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
-		claimPlaceholder + "NAME", "request.authority",
+		claimPlaceholder + "NAME", "request.authority", parameterPlaceholder + "NAME",
 	}
 }
 

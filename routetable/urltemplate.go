@@ -171,7 +171,7 @@ func (r *Rule) filledPath(from *Origin) []byte {
 			if len(value) == 0 || bytes.ContainsAny(value, `/\`) {
 				return nil
 			}
-			path = appendEscaped(path, value)
+			path = canonical.AppendEscaped(path, value)
 		}
 	}
 	path = slices.CompactFunc(path, func(a, b byte) bool { return a == '/' && b == '/' })
@@ -218,7 +218,7 @@ func (r *Rule) appendParameter(dst []byte, pieces []urlPiece, from *Origin) []by
 		case p.Variable == NoVariable:
 			dst = append(dst, p.Text...)
 		default:
-			dst = appendEscaped(dst, from.Value(&p.Part))
+			dst = canonical.AppendEscaped(dst, from.Value(&p.Part))
 		}
 	}
 	return dst
@@ -247,17 +247,4 @@ func (t *urlTemplate) sets(parameter string) bool {
 		}
 	}
 	return false
-}
-
-// appendEscaped percent-encodes all bytes of a value except the unreserved characters of RFC 3986.
-func appendEscaped(dst, value []byte) []byte {
-	const hex = "0123456789ABCDEF"
-	for _, c := range value {
-		if canonical.IsLetterOrDigit(c) || strings.IndexByte("-._~", c) >= 0 {
-			dst = append(dst, c)
-		} else {
-			dst = append(dst, '%', hex[c>>4], hex[c&15])
-		}
-	}
-	return dst
 }

@@ -54,7 +54,7 @@ func TestURLTemplatesAreValidated(t *testing.T) {
 		`redirect: {query: "a=1&$args"}`:                                     "write ${request.query}",
 		`upstream: u, rewrite: {query: "user=${claim.sub}"}`:                 "the route verifies no claims",
 		`upstream: u, rewrite: {host: "${request.header.x-host}"}`:           "unknown placeholder",
-		`upstream: u, request_headers: {set: {x-id: "${request.query.id}"}}`: "unknown placeholder",
+		`upstream: u, request_headers: {set: {x-id: "${request.cookie.i}"}}`: "unknown placeholder",
 		`upstream: u, match: [{client_ip: {cidrs: [office]}}]`:               "match[0].client_ip.cidrs[0]",
 	} {
 		expectFinding(t, `{upstreams: [{name: u, endpoints: ["http://10.0.0.1"]}], routes: [{name: a, `+keys+`}]}`, want)

@@ -110,17 +110,42 @@ func (f *ForwardAuth) loginPrefix() string {
 
 func (v *validator) jwt(at string, j *JWT) {
 	switch {
-	case j.JWKS == "":
-		v.errorf(at+".jwks", "expected the key set (JWKS) of the issuer, a file or URL")
+	case j.JWKS != "" && j.Secret != "":
+		v.errorf(at+".secret", "cannot be combined with jwks: to accept both kinds of tokens, list jwt twice in auth")
+	case j.JWKS == "" && j.Secret == "":
+		v.errorf(at+".jwks", "expected the key set (JWKS) of the issuer as a file or URL, or a shared secret in secret")
 	case strings.Contains(j.JWKS, "://") && !check.IsWebURL(j.JWKS):
 		v.errorf(at+".jwks", "expected a file or an http:// or https:// URL, got %q", j.JWKS)
+	case j.Secret != "" && !isSecretLocation(j.Secret): // the value may be the secret itself, so it is not quoted
+		v.errorf(at+".secret", "expected secret:NAME or the path of a file, which begins with / or ./: store the secret itself with meshgw secret put NAME FILE --jwt")
+	}
+	v.jwtAlgorithms(at+".algorithms", j)
+}
+
+// isSecretLocation reports whether text names a secret of the mesh or a file. It rejects other relative paths, so that
+// a secret that was pasted into the route file is not stored in the table as the name of a file.
+func isSecretLocation(text string) bool {
+	return strings.HasPrefix(text, "secret:") || strings.HasPrefix(text, "/") || strings.HasPrefix(text, "./") || strings.HasPrefix(text, "../")
+}
+
+func (v *validator) jwtAlgorithms(at string, j *JWT) {
+	shared := []string{"HS256", "HS384", "HS512"}
+	public := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"}
+	known, example := public, "ES256"
+	if j.Secret != "" {
+		known, example = shared, "HS256"
 	}
 	if len(j.Algorithms) == 0 {
-		v.errorf(at+".algorithms", "expected the algorithms that are accepted, such as [ES256]")
+		v.errorf(at, "expected the algorithms that are accepted, such as [%s]", example)
 	}
-	known := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"}
-	for field, alg := range v.Each(at+".algorithms", j.Algorithms) {
-		if !slices.Contains(known, alg) {
+	for field, alg := range v.Each(at, j.Algorithms) {
+		switch {
+		case slices.Contains(known, alg):
+		case slices.Contains(shared, alg):
+			v.errorf(field, "%s needs a shared secret: set secret instead of jwks", alg)
+		case slices.Contains(public, alg):
+			v.errorf(field, "%s needs public keys: set jwks instead of secret", alg)
+		default:
 			v.errorf(field, "expected one of %s, got %q", strings.Join(known, ", "), alg)
 		}
 	}

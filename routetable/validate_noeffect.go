@@ -63,7 +63,7 @@ func (v *validator) sharedAuthorization(r *Route) {
 	if r.Satisfy != "all" {
 		return
 	}
-	var needsBasic, needsBearer bool
+	var needsBasic, needsBearer, needsSecret, needsKeys bool
 	for i := range r.Auth {
 		a := &r.Auth[i]
 		needsBasic = needsBasic || a.Basic != nil
@@ -72,8 +72,15 @@ func (v *validator) sharedAuthorization(r *Route) {
 			v.warnf(warnDeniesAll, "satisfy", "no client is admitted: basic needs a password and jwt or introspect a token, but a request has only one Authorization header")
 			return
 		}
+		needsSecret = needsSecret || (a.JWT != nil && a.JWT.Secret != "")
+		needsKeys = needsKeys || (a.JWT != nil && a.JWT.JWKS != "")
+		if needsSecret && needsKeys {
+			v.warnf(warnDeniesAll, "satisfy", "no client is admitted: a token is signed either with a shared secret or with a key in jwks")
+			return
+		}
 		if a.Forward != nil && slices.Contains(lowerCased(a.Forward.CopyHeaders), "authorization") {
 			needsBasic, needsBearer = false, false // the later methods read the header of the auth service
+			needsSecret, needsKeys = false, false
 		}
 	}
 }

@@ -40,6 +40,7 @@ func (v *validator) route(r *Route) {
 	v.foreignTargets(r)
 	v.headerOps("request_headers", r.RequestHeaders)
 	v.headerOps("response_headers", r.ResponseHeaders)
+	v.responseCookies(r.ResponseCookies)
 	v.cidrs("allow", r.Allow)
 	v.cidrs("deny", r.Deny)
 	if deniesAll(parseCIDRs(r.Allow), parseCIDRs(r.Deny)) {

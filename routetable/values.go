@@ -9,10 +9,10 @@ import (
 	"github.com/meshgw/meshgw/internal/text/values"
 )
 
-// Duration is a duration in Go syntax: 500ms, 30s, 5m. 0 needs no unit.
+// Duration is a duration such as 500ms, 30s, 5m or 1d. 0 needs no unit.
 type Duration time.Duration
 
-// Bytes is a size with a binary unit: 512, 64KiB, 10MiB, 1GiB.
+// Bytes is a size such as 512, 64KiB or 10MB.
 type Bytes int64
 
 // Rate is a number of events per second, minute, hour or day: 100/s, 10/m, 5/h, 1/d.
@@ -29,7 +29,7 @@ func (d Duration) String() string { return values.Duration(d).String() }
 // MarshalText returns the same as String.
 func (d Duration) MarshalText() ([]byte, error) { return values.Duration(d).MarshalText() }
 
-// UnmarshalText parses the syntax of time.ParseDuration. A negative duration is an error.
+// UnmarshalText parses the syntax of time.ParseDuration, and days. A negative duration is an error.
 func (d *Duration) UnmarshalText(text []byte) error { return (*values.Duration)(d).UnmarshalText(text) }
 
 // UnmarshalJSON parses a string, or the number 0.
@@ -38,7 +38,7 @@ func (d *Duration) UnmarshalJSON(data []byte) error { return (*values.Duration)(
 // MarshalText uses the largest unit that gives a whole number.
 func (b Bytes) MarshalText() ([]byte, error) { return values.Bytes(b).MarshalText() }
 
-// UnmarshalText parses a whole number of bytes, KiB, MiB, GiB or TiB.
+// UnmarshalText parses a number of bytes, or a number with a unit such as MiB or MB.
 func (b *Bytes) UnmarshalText(text []byte) error { return (*values.Bytes)(b).UnmarshalText(text) }
 
 // UnmarshalJSON parses a string, or a number of bytes.

@@ -39,7 +39,10 @@ to that provider. Repeat the flag whenever you replace the secret.
 
 Store the credential of an upstream with --origin. Upstreams can then send the secret only to
 these origins, and only if the system's CAs verify the server's certificate for its host. Repeat
-the flags whenever you replace the secret.`,
+the flags whenever you replace the secret.
+
+Store the shared secret of a JWT issuer with --jwt. Routes can then use it only to verify tokens.
+Repeat the flag whenever you replace the secret.`,
 		Args: cobra.ExactArgs(2),
 	}
 	issuer := cmd.Flags().String("issuer", "", "FILE is a client secret that only the login provider with this issuer `URL` may get")
@@ -47,6 +50,8 @@ the flags whenever you replace the secret.`,
 	headers := cmd.Flags().StringArray("header", nil,
 		"with --origin: `NAME` of a header that may carry the credential; can be repeated (default: authorization, x-api-key, api-key and x-goog-api-key)")
 	customTLS := cmd.Flags().Bool("allow-custom-tls", false, "with --origin: upstreams may set tls.ca, tls.server_name, tls.subject_alt_names and tls.insecure_skip_verify")
+	isJWT := cmd.Flags().Bool("jwt", false, "FILE is a shared secret that routes may use only to verify JWTs")
+	isBase64 := cmd.Flags().Bool("base64", false, "with --jwt: FILE has the secret in base64, and tokens are signed with the decoded bytes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		var content []byte
 		var err error
@@ -65,6 +70,12 @@ the flags whenever you replace the secret.`,
 			err = errors.New("--header needs --origin")
 		case *customTLS && !hasOrigin:
 			err = errors.New("--allow-custom-tls needs --origin")
+		case *isJWT && (hasIssuer || hasOrigin):
+			err = errors.New("--jwt cannot be combined with --issuer or --origin")
+		case *isBase64 && !*isJWT:
+			err = errors.New("--base64 needs --jwt")
+		case *isJWT:
+			content, err = bindToJWTs(cmd.ErrOrStderr(), content, *isBase64)
 		case hasIssuer:
 			content, err = bindToIssuer(content, *issuer)
 		case hasOrigin:
@@ -93,6 +104,20 @@ func bindToIssuer(content []byte, issuer string) ([]byte, error) {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}
 	return []byte(auth.ClientSecret{Issuer: issuer, Secret: secret}.Encode()), nil
+}
+
+// bindToJWTs returns the content of a secret that verifies JWTs. It warns if the secret is weak.
+func bindToJWTs(stderr io.Writer, content []byte, isBase64 bool) ([]byte, error) {
+	parse := auth.ParseSharedSecret
+	if isBase64 {
+		parse = auth.ParseBase64Secret
+	}
+	secret, err := parse(content)
+	if err != nil {
+		return nil, fmt.Errorf("read the secret: %w", err)
+	}
+	printWarnings(stderr, secret.Weakness())
+	return secret.Encode(), nil
 }
 
 // printWarnings prints each line of text as a warning.

@@ -34,7 +34,7 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	b = h.appendForwardedToAuth(b, x)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
-		if f := &x.Fields[i]; h.sentToAuthService(f) && !isReplacedCertHeader(x, f.Name) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
+		if f := &x.Fields[i]; (h.sentToAuthService(f) || isUnderscoredForAuth(x, f)) && !isReplacedCertHeader(x, f.Name) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
 			b = f.AppendTo(b)
 		}
 	}
@@ -51,7 +51,9 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 
 // removeEditedLines removes the headers that edit sets or removes from the lines at head[from:], in place.
 func removeEditedLines(head []byte, from int, edit *routetable.HeaderEdit) []byte {
-	return removeLines(head, from, func(name []byte) bool { return live.IsEdited(edit, name) })
+	return removeLines(head, from, func(name []byte) bool {
+		return live.IsEdited(edit, name) || (bytes.IndexByte(name, '_') >= 0 && live.IsEdited(edit, message.AppendWithDashes(nil, name)))
+	})
 }
 
 // removeLines removes the headers whose names are unwanted from the lines at head[from:], in place.
@@ -96,15 +98,21 @@ func (h *Writer) sentToAuthService(f *message.Field) bool {
 	if !h.tracing && (f.ID == message.Traceparent || f.ID == message.Tracestate) {
 		return true
 	}
-	if f.ID != message.Other && f.ID != message.ClientIdentity {
-		return false
-	}
+	return (f.ID == message.Other || f.ID == message.ClientIdentity) && !isWithheldFromAuth(f.Name)
+}
+
+// isUnderscoredForAuth reports whether an auth service gets f although its name has an underscore.
+func isUnderscoredForAuth(x *exchange.Exchange, f *message.Field) bool {
+	return f.ID == message.Underscored && x.Rule.UnderscoresInHeaders && !isWithheldFromAuth(f.Name) && !isImitation(x, f.Name)
+}
+
+func isWithheldFromAuth(name []byte) bool {
 	for _, prefix := range []string{"x-forwarded-", "x-original-", "content-", "if-", "range", "accept-encoding"} {
-		if len(f.Name) >= len(prefix) && message.SharesVariable(f.Name[:len(prefix)], prefix) {
-			return false
+		if len(name) >= len(prefix) && message.SharesVariable(name[:len(prefix)], prefix) {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // appendAuthFields appends the headers for the upstream from auth services.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
@@ -61,17 +60,3 @@ func typeOfError(fields []message.Field, edit *routetable.HeaderEdit) (contentTy
 }
 
 func isContentType(f message.Field) bool { return message.EqualFold(f.Name, "content-type") }
-
-// isMetadata reports whether f, whose name has an underscore, may be sent to e as metadata of a
-// gRPC call. Some applications read "_" as "-", so it must not stand for a header that clients must
-// not set.
-func isMetadata(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoint) bool {
-	if !x.GRPC || f.ID != message.Underscored || e.Protocol() == routetable.HTTP1 {
-		return false
-	}
-	alias := message.AppendWithDashes(x.Scratch.Small[:0], f.Name)
-	x.Scratch.Small = alias
-	edit := x.Rule.RequestHeaders
-	return message.Identify(alias) == message.Other && !message.ContainsToken(x.Scratch.ConnectionOptions, alias) &&
-		!live.IsEdited(edit, alias) && !live.IsAdded(edit, alias) && !x.IsReplacedByAuth(alias) && !HasField(x.AuthUpstreamFields, alias)
-}

@@ -194,7 +194,7 @@ func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.
 			}
 			continue
 		default:
-			if !setByForwarder(x, f) && !isMetadata(x, f, e) {
+			if !setByForwarder(x, f) && !keepsUnderscored(x, f, e) {
 				continue
 			}
 		}
@@ -294,7 +294,7 @@ func MayOmitLength(method []byte) bool {
 // are prepared, unless the rule may change them or another gateway has sent some.
 func (h *Writer) RelayedFields(x *exchange.Exchange) ([]message.Field, *exchange.PreparedHeaders) {
 	from := x.Attempt.Response.Fields
-	if x.Rule.CORS != nil || x.Rule.ResponseHeaders != nil || x.Attempt.Endpoint.Gateway != "" {
+	if x.Rule.CORS != nil || x.Rule.ResponseHeaders != nil || x.Rule.ResponseCookies != nil || x.Attempt.Endpoint.Gateway != "" {
 		return h.ResponseFields(x, nil, from), nil
 	}
 	older := sendsXRateLimit(x)
@@ -314,6 +314,9 @@ func (h *Writer) ResponseFields(x *exchange.Exchange, own, from []message.Field)
 	cors := corsOf(x)
 	older := sendsXRateLimit(x)
 	fields, dated := appendRelayed(append(x.Scratch.ResponseFields[:0], own...), x, from, cors != nil, older)
+	if x.Rule != nil && x.Rule.ResponseCookies != nil {
+		editCookies(x, fields)
+	}
 	if !dated {
 		fields = append(fields, h.gatewayHeaders.date(h.pauses.Now()).field)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 // appendValue appends the value of a header that a rule sets.
@@ -31,10 +32,15 @@ func (h *Writer) editedField(x *exchange.Exchange, f *routetable.Field) message.
 }
 
 // AppendParts appends a text with its placeholders replaced. The values contain no control characters:
-// they are parts of a parsed head, or claims that AppendClaim has checked.
+// they are parts of a parsed head, claims that AppendClaim has checked, or percent-encoded query parameters.
 func (h *Writer) AppendParts(b []byte, x *exchange.Exchange, parts []routetable.Part) []byte {
 	for i := range parts {
-		b = h.appendPart(b, x, &parts[i])
+		if p := &parts[i]; p.Variable == routetable.RequestParameter {
+			value, _ := x.Scratch.View.Query(p.Text)
+			b = canonical.AppendEscaped(b, value) // so that it can end neither the header, nor a quoted text or a parameter in it
+		} else {
+			b = h.appendPart(b, x, p)
+		}
 	}
 	return b
 }
@@ -85,7 +91,7 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.RequestHeader:
 		value, _ := x.Header(p.Text)
 		return append(b, value...)
-	case routetable.RequestParameter: // it may have control characters, so only URL templates allow it
+	case routetable.RequestParameter: // it may have control characters, so the caller must escape it
 		value, _ := x.Scratch.View.Query(p.Text)
 		return append(b, value...)
 	case routetable.Claim:

@@ -39,6 +39,8 @@ type AuthBuilder struct {
 	Keys  func(source string) *auth.Keys // see Credentials; nil = there are none
 	Users func(file string) *auth.Users  // the same
 
+	SharedSecret func(location string) *auth.Keys // see SharedSecrets; if nil, no such token is accepted
+
 	Resolve discovery.Lookup
 	Dialer  *dial.Dialer // to auth services
 	Spawn   func(func())
@@ -87,7 +89,10 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 		if m.Policy.Algorithms, err = auth.ParseAlgorithms(a.JWT.Algorithms); err != nil {
 			m.Policy.Algorithms = 0 // from a newer version: accept no token
 		}
-		if b.Keys != nil {
+		switch {
+		case a.JWT.Secret != "" && b.SharedSecret != nil:
+			m.Keys = b.SharedSecret(a.JWT.Secret)
+		case a.JWT.Secret == "" && b.Keys != nil:
 			m.Keys = b.Keys(a.JWT.JWKS)
 		}
 	case a.Basic != nil:

@@ -52,28 +52,3 @@ func parseForwardedCertificate(value []byte) (*x509.Certificate, error) {
 	}
 	return x509.ParseCertificate(der)
 }
-
-// dropProxyHeaders removes what only trusted proxies may say from a request of an untrusted client:
-// endpoints may believe it.
-func (id *Identifier) dropProxyHeaders(x *exchange.Exchange) {
-	if x.FieldIDs.Has(message.ClientIdentity) {
-		for i := range x.Fields {
-			if x.Fields[i].ID == message.ClientIdentity {
-				x.Fields[i].ID = message.HopByHop
-			}
-		}
-	}
-	if len(id.ForwardedHost)+len(id.ForwardedPrefix)+len(id.ForwardedCert) == 0 {
-		return
-	}
-	for _, name := range [...]string{id.ForwardedHost, id.ForwardedPrefix, id.ForwardedCert} {
-		if name == "" {
-			continue
-		}
-		for i := range x.Fields {
-			if message.EqualFold(x.Fields[i].Name, name) {
-				x.Fields[i].ID = message.HopByHop
-			}
-		}
-	}
-}

@@ -18,6 +18,7 @@ import (
 type Identifier struct {
 	TrustedProxies                                []netip.Prefix // see dataplane.Config
 	ForwardedHost, ForwardedPrefix, ForwardedCert string         // the same
+	ForwardedHeaders                              []string       // the same
 
 	Via          []byte // this node's name in Via
 	SampledBelow uint64 // traces started by this node are sampled if their id is below this
@@ -30,9 +31,8 @@ func (id *Identifier) Identify(x *exchange.Exchange) bool {
 	x.Client, x.HTTPS = x.Peer, x.Secure
 	if x.Trusted {
 		id.applyProxyHeaders(x)
-	} else {
-		id.dropProxyHeaders(x)
 	}
+	id.screenProxyHeaders(x)
 	id.setRequestIDs(x)
 	return id.checkLoop(x)
 }

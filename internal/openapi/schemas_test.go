@@ -68,7 +68,11 @@ func newSchemas(t *testing.T) *schemas {
 // nearly everywhere, which would leave generated clients without types. The result has only the form that the API returns.
 func (s *schemas) canonical(from, defs object) object {
 	if choices, ok := from["anyOf"].([]any); ok {
-		return s.canonical(choices[len(choices)-1].(object), defs)
+		long := s.canonical(choices[len(choices)-1].(object), defs)
+		if description, ok := from["description"]; ok {
+			long["description"] = description
+		}
+		return long
 	}
 	to := object{}
 	for key, value := range from {

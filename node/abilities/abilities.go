@@ -41,7 +41,7 @@ func (n Node) Lacks(rules []*routetable.Rule, upstreams []*routetable.Service) [
 }
 
 func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
-	read := map[string]error{} // by file
+	read := map[string]error{} // by field and file, because each field expects other content
 	for _, rule := range rules {
 		object := rule.Spec.ID().String()
 		for _, missing := range n.Missing(rule) {
@@ -52,10 +52,10 @@ func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
 			if file == "" {
 				continue
 			}
-			err, known := read[file]
+			err, known := read[field+file]
 			if !known {
 				err = credentials.CheckSource(method, n.Secrets)
-				read[file] = err
+				read[field+file] = err
 			}
 			if err != nil {
 				problems = append(problems, api.Mistake{Object: object, Field: field, Detail: err.Error()})

@@ -42,6 +42,8 @@ type Config struct {
 	MaxRequestLine  int            // bytes of a request's path and query
 	MaxHeader       int            // bytes of a request's header
 
+	ForwardedHeaders []string // lower-case names of the headers that endpoints get only from trusted proxies
+
 	FilesRoots []string // absolute paths of the directories whose files routes may serve
 	SocketDirs []string // absolute paths of the directories with the unix sockets that routes may reach
 	CacheSize  int64    // bytes of memory for the responses of routes with a cache

@@ -96,26 +96,27 @@ func TestLoadReadsEveryKeyOfTheFile(t *testing.T) {
 			Zone: "gw.example.com", NameServers: []string{"ns1.example.com", "ns2.example.com"}, TTL: 20 * time.Second, RateLimit: 200,
 			PublicAddresses: []netip.Addr{netip.MustParseAddr("203.0.113.10"), netip.MustParseAddr("2001:db8::10")},
 		},
-		Drain:          Drain{AcceptFor: time.Second, FinishIn: time.Minute},
-		Tracing:        Tracing{OTLP: "https://otel.example.com:4318", Ratio: 0.5},
-		ACME:           ACME{Directory: "https://acme.example.com/directory", CA: "acme-ca.pem", Email: "admin@example.com", Profile: "shortlived", KeyID: "id", MACKey: "bWFj", DNS: "rfc2136:ns.example.com", DNSKeyFile: "tsig.key", DNSWait: 2 * time.Second, NewNames: 1000},
-		Requests:       Requests{Records: 5000, Bytes: 8 << 20},
-		Log:            Log{Level: zerolog.WarnLevel, Format: "json", Access: AccessLog{Ratio: 0.01, Slow: 250 * time.Millisecond}, AccessFile: "/var/log/meshgw/access.log", AccessFormat: "combined"},
-		DataDir:        "/var/lib/meshgw",
-		RoutesFile:     "/etc/meshgw/routes.yaml",
-		ReadyFile:      "/run/meshgw/ready.json",
-		FilesRoots:     []string{"/srv/www"},
-		SocketDirs:     []string{"/run/shop", "/run/blog"},
-		CacheSize:      256 << 20,
-		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("192.0.2.7/32")},
-		ProxyProtocol:  []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
-		Forwarded:      Forwarded{Host: "x-forwarded-host", Prefix: "x-forwarded-prefix", Cert: "client-cert"},
-		AdminTLS:       AdminTLS{Certificate: Certificate{Cert: "admin.pem", Key: "admin.key"}, ClientCA: "ops.pem"},
-		MeshTLS:        MeshTLS{CA: "ca.pem", Cert: "node.pem", Key: "node.key"},
-		ShedCPU:        0.7,
-		MaxConns:       20000,
-		MaxConnsPerIP:  100,
-		MaxRequestLine: 16384, MaxHeader: 65536, IdleTimeout: 2 * time.Minute, ProxyIdleTimeout: 10 * time.Minute,
+		Drain:            Drain{AcceptFor: time.Second, FinishIn: time.Minute},
+		Tracing:          Tracing{OTLP: "https://otel.example.com:4318", Ratio: 0.5},
+		ACME:             ACME{Directory: "https://acme.example.com/directory", CA: "acme-ca.pem", Email: "admin@example.com", Profile: "shortlived", KeyID: "id", MACKey: "bWFj", DNS: "rfc2136:ns.example.com", DNSKeyFile: "tsig.key", DNSWait: 2 * time.Second, NewNames: 1000},
+		Requests:         Requests{Records: 5000, Bytes: 8 << 20},
+		Log:              Log{Level: zerolog.WarnLevel, Format: "json", Access: AccessLog{Ratio: 0.01, Slow: 250 * time.Millisecond}, AccessFile: "/var/log/meshgw/access.log", AccessFormat: "combined"},
+		DataDir:          "/var/lib/meshgw",
+		RoutesFile:       "/etc/meshgw/routes.yaml",
+		ReadyFile:        "/run/meshgw/ready.json",
+		FilesRoots:       []string{"/srv/www"},
+		SocketDirs:       []string{"/run/shop", "/run/blog"},
+		CacheSize:        256 << 20,
+		TrustedProxies:   []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("192.0.2.7/32")},
+		ProxyProtocol:    []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
+		Forwarded:        Forwarded{Host: "x-forwarded-host", Prefix: "x-forwarded-prefix", Cert: "client-cert"},
+		ForwardedHeaders: []string{"x-real-ip"},
+		AdminTLS:         AdminTLS{Certificate: Certificate{Cert: "admin.pem", Key: "admin.key"}, ClientCA: "ops.pem"},
+		MeshTLS:          MeshTLS{CA: "ca.pem", Cert: "node.pem", Key: "node.key"},
+		ShedCPU:          0.7,
+		MaxConns:         20000,
+		MaxConnsPerIP:    100,
+		MaxRequestLine:   16384, MaxHeader: 65536, IdleTimeout: 2 * time.Minute, ProxyIdleTimeout: 10 * time.Minute,
 		MaxInflight: 1000, AdminTokensFile: "/etc/meshgw/tokens", AdminTrustLocal: true, Insecure: true, AllowChaos: true,
 		secretFile: secretFile{"gossip.rpc_auth and acme.key in", "testdata/full.yaml"},
 	}
@@ -148,7 +149,7 @@ func TestEverySettingCanBeGivenByFlagAndEnvironment(t *testing.T) {
 		"max-inflight": "9", "max-connections": "99", "max-connections-per-client": "9", "idle-timeout": "9s", "proxy-idle-timeout": "99s", "max-request-line": "9999", "max-header": "99999", "drain": "1s", "drain-finish": "2s", "requests": "99", "requests-bytes": "2000000", "log-level": "debug", "log-format": "console", "access-log": "off", "access-log-slow": "2s", "access-log-format": "combined", "allow-chaos": "true", "admin-trust-local": "true", "otlp": "http://h:4318", "trace-ratio": "0.2",
 		"http3": "true", "https-redirect": "true", "https-redirect-port": "4443",
 		"acme-directory": "https://h/directory", "acme-email": "a@h", "acme-dns": "rfc2136:h", "acme-dns-wait": "1s", "acme-new-names": "9", "files-root": "/srv/www", "cache-size": "1GiB",
-		"forget-failed-after": "30m", "reclaim-limits-after": "10m",
+		"forwarded-headers": "x-real-ip", "forget-failed-after": "30m", "reclaim-limits-after": "10m",
 
 		"dns": ":53", "dns-name-servers": "ns.example", "dns-ttl": "5s", "dns-rate-limit": "9", "public-addresses": "192.0.2.1",
 	}
@@ -543,7 +544,7 @@ func TestAnUpstreamStandsForARouteFile(t *testing.T) {
 	if want := []string{"http://127.0.0.1:3000", "https://app.internal/base"}; err != nil || !slices.Equal(cfg.Upstream, want) {
 		t.Errorf("got %q, %v", cfg.Upstream, err)
 	}
-	for _, bad := range []string{"127.0.0.1:3000", "ftp://a", "http://", "http://user:password@a"} {
+	for _, bad := range []string{"127.0.0.1:443", "ftp://a", "http://", "http://user:password@a"} {
 		if _, err := Load(map[string][]string{"upstream": {bad}}, nil, ""); !errors.Is(err, ErrSettings) {
 			t.Errorf("%s: got %v", bad, err)
 		}

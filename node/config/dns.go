@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/text/values"
 )
 
 // DNS describes the zone in which the mesh publishes the addresses of its serving nodes. Names are in lower case and
@@ -83,7 +85,7 @@ func domainName(value, example string) (string, error) {
 
 func dnsTTL(field *time.Duration) func([]string) error {
 	return parsed(field, "whole seconds from 1s to 1h, such as 30s", func(value string) (time.Duration, bool) {
-		ttl, err := time.ParseDuration(value)
+		ttl, err := values.ParseDuration(value)
 		return ttl, err == nil && ttl >= time.Second && ttl <= time.Hour && ttl%time.Second == 0
 	})
 }

@@ -84,7 +84,7 @@ func (f *settingsFile) node(key string, n *yaml.Node) {
 	switch value, plain := scalar(n); {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null": // the same as a missing key
 	case n.Kind == yaml.MappingNode && (key == moreKey || key == certificateList):
-		f.mistake(n, fmt.Errorf("%s: want a list: begin each element with -", key))
+		f.sequence(key, listOf(n))
 	case n.Kind == yaml.MappingNode:
 		for i := 0; i < len(n.Content); i += 2 {
 			f.entry(key, n.Content, i)
@@ -96,6 +96,11 @@ func (f *settingsFile) node(key string, n *yaml.Node) {
 	default:
 		f.mistake(n, fmt.Errorf("%s: want a plain value, without anchor, alias or tag", cmp.Or(key, "settings")))
 	}
+}
+
+// listOf returns a list with n as its only element.
+func listOf(n *yaml.Node) *yaml.Node {
+	return &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: n.Line, Column: n.Column, Content: []*yaml.Node{n}}
 }
 
 // entry sets one key of a section. Keys and values alternate in pairs.

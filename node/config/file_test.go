@@ -1,6 +1,7 @@
 package config
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,10 @@ func TestSettingsHoweverTheFileIsSaved(t *testing.T) {
 	for saved, want := range map[string]string{
 		"node:\n\tname: eu-1\n":           ":2:1: expected spaces, got a tab",
 		"- node: {name: a}\n":             ":1:1: want settings with keys",
-		"listen: {more: {name: a}}\n":     ":1:16: listen.more: want a list",
+		"listen: {more: a}\n":             ":1:16: listen.more: want a list",
+		"cache: {size: 10m}\n":            "10MiB",
+		"upstream: a.test:443\n":          "write https://a.test:443",
+		"forwarded: {headers: Via}\n":     "sets this header itself",
 		"listen: {more: [{name: [a]}]}\n": ":1:24: expected a text, got a list",
 		"listen: {http: *a}\nnode: &a b":  ":1:16: * refers to an anchor",
 		"node:\n  name: gr\xfc\xdfe\n":    ":2:11: expected UTF-8, got the byte 0xfc",
@@ -29,6 +33,16 @@ func TestSettingsHoweverTheFileIsSaved(t *testing.T) {
 		if _, err := Load(nil, nil, write(t, saved)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", saved, err, want)
 		}
+	}
+}
+
+func TestSettingsAcceptShortForms(t *testing.T) {
+	short, err := Load(nil, nil, write(t, `{upstream: "127.0.0.1:1", cache: {size: 10MB}, limits: {max_header: 64kB, idle_timeout: 1d},
+  listen: {https: {certificates: {cert: a, key: b}}, more: {name: c, address: ":1", tls: {certificates: {cert: d, key: e}}}}}`))
+	long, longErr := Load(nil, nil, write(t, `{upstream: ["http://127.0.0.1:1"], cache: {size: 10000000}, limits: {max_header: 64000, idle_timeout: 24h},
+  listen: {https: {certificates: [{cert: a, key: b}]}, more: [{name: c, address: ":1", tls: {certificates: [{cert: d, key: e}]}}]}}`))
+	if err != nil || longErr != nil || !reflect.DeepEqual(short, long) {
+		t.Errorf("got %+v, %v, want %+v, %v", short, err, long, longErr)
 	}
 }
 

@@ -35,6 +35,7 @@ var moreFields = map[string]struct{}{ //nolint:gochecknoglobals // a table, neve
 // more loads the list of additional listeners.
 func (f *settingsFile) more(list *yaml.Node) {
 	for _, item := range list.Content {
+		listCertificates(item)
 		var l MoreListener
 		err := item.Load(&l, yaml.WithKnownFields())
 		if wrong := textfile.TypeErrors(err); wrong != nil {
@@ -55,6 +56,18 @@ func (f *settingsFile) more(list *yaml.Node) {
 			continue
 		}
 		f.Listen.More = append(f.Listen.More, l)
+	}
+}
+
+// listCertificates turns a single certificate below n into a list.
+func listCertificates(n *yaml.Node) {
+	for i := 1; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		switch key, value := n.Content[i-1].Value, n.Content[i]; {
+		case key == "tls":
+			listCertificates(value)
+		case key == "certificates" && value.Kind == yaml.MappingNode:
+			n.Content[i] = listOf(value)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/internal/text/values"
 	"github.com/meshgw/meshgw/tracing"
 )
@@ -146,14 +147,15 @@ func (d *draft) serveSettings() []Setting {
 		{Live: true, Flag: "forwarded-host", Key: "forwarded.host", Value: "FIELD", Absent: "only the Host header", Help: "header in which trusted proxies send the host that the client requested; it is used in redirects and passed to endpoints, but never affects routing", set: field(&d.Forwarded.Host)},
 		{Live: true, Flag: "forwarded-prefix", Key: "forwarded.prefix", Value: "FIELD", Absent: "none", Help: "header in which trusted proxies send the path prefix that they removed; it is used in redirects and passed to endpoints", set: field(&d.Forwarded.Prefix)},
 		{Live: true, Flag: "forwarded-cert", Key: "forwarded.cert", Value: "FIELD", Absent: "none is accepted", Help: "header in which trusted proxies send the client certificate; the proxies must verify the certificate and remove the header from client requests", set: field(&d.Forwarded.Cert)},
+		{Live: true, Flag: "forwarded-headers", Key: "forwarded.headers", Value: "FIELD", Absent: "none", Many: true, Help: "header that endpoints get from trusted proxies and from no other client, such as X-Real-IP or X-Forwarded-User; the proxies must set it or remove it in every request", set: forwardedHeaders(&d.ForwardedHeaders)},
 		{Live: true, Flag: "proxy-protocol", Key: "proxy_protocol", Value: "CIDR", Absent: "none", Many: true, Help: "network of load balancers that use the PROXY protocol, version 1 or 2; their connections are closed if they lack the PROXY header", set: networks(&d.ProxyProtocol)},
 		{Live: true, Flag: "max-inflight", Key: "limits.max_inflight", Value: "N", Absent: "depends on the memory", Help: "maximum number of concurrent requests; further requests are rejected. The memory budget always applies as well", set: number(&d.MaxInflight, 1, 1<<24)},
 		{Live: true, Flag: "max-connections", Key: "limits.max_connections", Value: "N", Default: "50000", Help: "maximum number of open client connections", set: number(&d.MaxConns, 1, 1<<24)},
 		{Live: true, Flag: "max-connections-per-client", Key: "limits.max_connections_per_client", Value: "N", Absent: "no limit", Help: "maximum number of connections from one client address (for IPv6, one /64 network); trusted proxies and gateways are not counted", set: number(&d.MaxConnsPerIP, 1, 1<<24)},
 		{Live: true, Flag: "idle-timeout", Key: "limits.idle_timeout", Value: "D", Default: "60s", Help: "how long a client's connection may be idle between requests", set: atLeastASecond(&d.IdleTimeout)},
 		{Live: true, Flag: "proxy-idle-timeout", Key: "limits.proxy_idle_timeout", Value: "D", Default: "620s", Help: "idle timeout for connections from trusted proxies; it must be longer than the proxy's own idle timeout, or the proxy loses requests", set: atLeastASecond(&d.ProxyIdleTimeout)},
-		{Flag: "max-request-line", Key: "limits.max_request_line", Value: "N", Default: "8192", Help: "maximum size in bytes of a request line, which includes the path and the query", set: number(&d.MaxRequestLine, 1<<10, 1<<20)},
-		{Flag: "max-header", Key: "limits.max_header", Value: "N", Default: "32768", Help: "maximum size in bytes of a request's headers, including the request line; use the same value on all nodes", set: number(&d.MaxHeader, 4<<10, 1<<20)},
+		{Flag: "max-request-line", Key: "limits.max_request_line", Value: "N", Default: "8192", Help: "maximum size in bytes of a request line, which includes the path and the query", set: byteCount(&d.MaxRequestLine, 1<<10, 1<<20)},
+		{Flag: "max-header", Key: "limits.max_header", Value: "N", Default: "32768", Help: "maximum size in bytes of a request's headers, including the request line; use the same value on all nodes", set: byteCount(&d.MaxHeader, 4<<10, 1<<20)},
 		{Flag: "cache-size", Key: "cache.size", Value: "SIZE", Default: "64MiB", Help: "maximum memory for cached responses; the cache never takes more than a quarter of the memory budget", set: size(&d.CacheSize)},
 		{Live: true, Flag: "shed-cpu", Key: "shedding.cpu", Value: "F", Default: "0.80", Help: "CPU usage above which requests are rejected, lowest priority first; 0 turns this off", set: share(&d.ShedCPU)},
 		{Live: true, Flag: "drain", Key: "drain.accept_for", Value: "D", Default: "5s", Help: "how long the node keeps accepting requests after SIGTERM or SIGINT", set: duration(&d.Drain.AcceptFor)},
@@ -161,7 +163,7 @@ func (d *draft) serveSettings() []Setting {
 		{Live: true, Flag: "log-level", Key: "log.level", Value: "LEVEL", Default: "info", Help: "lowest level that is logged: debug, info, warn or error", set: d.logLevel},
 		{Flag: "log-format", Key: "log.format", Value: "json|console", Absent: "console on a terminal, otherwise json", Help: "format of the log", set: choice(&d.Log.Format, "json", "console")},
 		{Flag: "requests", Key: "requests.records", Value: "N", Default: "100000", Help: "number of recent requests kept for meshgw trace", set: number(&d.Requests.Records, 16, 1<<24)},
-		{Flag: "requests-bytes", Key: "requests.bytes", Value: "N", Default: "67108864", Help: "maximum memory in bytes for the requests kept for meshgw trace", set: number(&d.Requests.Bytes, 1<<20, 1<<34)},
+		{Flag: "requests-bytes", Key: "requests.bytes", Value: "N", Default: "67108864", Help: "maximum memory in bytes for the requests kept for meshgw trace", set: byteCount(&d.Requests.Bytes, 1<<20, 1<<34)},
 		{Live: true, Flag: "access-log", Key: "log.access", Value: "all|errors|off|RATIO", Default: "all", Help: "which requests are logged; with a ratio, errors and slow requests are always logged", set: d.accessLog},
 		{Live: true, Flag: "access-log-slow", Key: "log.slow", Value: "D", Default: "1s", Help: "requests that take longer than this count as slow; slow requests are kept longer for meshgw trace, and are logged even if --access-log is a ratio", set: duration(&d.Log.Access.Slow)},
 		{Flag: "access-log-file", Key: "log.access_file", Value: "FILE", Absent: "standard error", Help: "file to which the access log is appended; SIGUSR1 and a reload reopen it", set: text(&d.Log.AccessFile)},
@@ -234,6 +236,24 @@ func field(of *string) func([]string) error {
 	})
 }
 
+// forwardedHeaders rejects the headers that the gateway writes itself, because endpoints would get them twice.
+func forwardedHeaders(names *[]string) func([]string) error {
+	allowed := []message.ID{message.Other, message.XForwardedOther, message.ClientIdentity, message.Forwarded}
+	return func(values []string) error {
+		all := make([]string, len(values))
+		for i := range values {
+			if err := field(&all[i])(values[i:]); err != nil {
+				return err
+			}
+			if !slices.Contains(allowed, message.Identify([]byte(all[i]))) || all[i] == "x-forwarded-port" || all[i] == "x-forwarded-prefix" {
+				return fmt.Errorf("%q: the gateway sets this header itself; see --trusted-proxies, --forwarded-host and --forwarded-prefix", values[i])
+			}
+		}
+		*names = all
+		return nil
+	}
+}
+
 func name(field *string, shortest, longest int) func([]string) error {
 	return checked(field, func(value string) error { return checkName(value, shortest, longest) })
 }
@@ -257,11 +277,27 @@ func number(field *int, low, high int) func([]string) error {
 }
 
 func size(field *int64) func([]string) error {
-	return parsed(field, "a size such as 64MiB or 1GiB", func(value string) (int64, bool) {
-		var n values.Bytes
-		err := n.UnmarshalText([]byte(value))
-		return int64(n), err == nil && n >= 0
-	})
+	return func(texts []string) error {
+		if err := (*values.Bytes)(field).UnmarshalText([]byte(texts[0])); err != nil {
+			return fmt.Errorf("%q: %w", texts[0], err)
+		}
+		return nil
+	}
+}
+
+// byteCount is like number, but also accepts a size with a unit.
+func byteCount(field *int, low, high int) func([]string) error {
+	return func(texts []string) error {
+		var n int64
+		if err := size(&n)(texts); err != nil {
+			return err
+		}
+		if n < int64(low) || n > int64(high) {
+			return fmt.Errorf("%q: want %d to %d bytes", texts[0], low, high)
+		}
+		*field = int(n)
+		return nil
+	}
 }
 
 func share(field *float64) func([]string) error {
@@ -275,21 +311,21 @@ func parseShare(value string) (float64, bool) {
 
 func duration(field *time.Duration) func([]string) error {
 	return parsed(field, "a duration such as 500ms, 30s or 5m", func(value string) (time.Duration, bool) {
-		v, err := time.ParseDuration(value)
-		return v, err == nil && v >= 0
+		v, err := values.ParseDuration(value)
+		return v, err == nil
 	})
 }
 
 func atLeastASecond(field *time.Duration) func([]string) error {
 	return parsed(field, "a duration of at least 1s", func(value string) (time.Duration, bool) {
-		v, err := time.ParseDuration(value)
+		v, err := values.ParseDuration(value)
 		return v, err == nil && v >= time.Second
 	})
 }
 
 func atLeastAMinute(field *time.Duration) func([]string) error {
 	return parsed(field, "a duration of at least 1m", func(value string) (time.Duration, bool) {
-		v, err := time.ParseDuration(value)
+		v, err := values.ParseDuration(value)
 		return v, err == nil && v >= time.Minute
 	})
 }
@@ -297,7 +333,7 @@ func atLeastAMinute(field *time.Duration) func([]string) error {
 // certificateLifetime has a minimum because certificates state their validity in whole seconds.
 func certificateLifetime(field *time.Duration) func([]string) error {
 	return parsed(field, "a duration of at least 5s, such as 720h", func(value string) (time.Duration, bool) {
-		v, err := time.ParseDuration(value)
+		v, err := values.ParseDuration(value)
 		return v, err == nil && v >= 5*time.Second
 	})
 }
@@ -403,9 +439,17 @@ func checkEmail(value string) error {
 }
 
 func (d *draft) upstreamURLs(values []string) error {
-	for _, value := range values {
+	urls := slices.Clone(values)
+	for i, value := range values {
 		if strings.HasPrefix(value, "unix:/") {
 			continue
+		}
+		if checkAddress(value) == nil && value[0] != ':' && !strings.ContainsAny(value, "/@") {
+			if strings.HasSuffix(value, ":443") {
+				return fmt.Errorf("%q: this service may use TLS: write https://%[2]s, or http://%[2]s for cleartext", value, value)
+			}
+			value = "http://" + value
+			urls[i] = value
 		}
 		if u, err := url.Parse(value); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			if strings.Contains(value, "@") { // don't quote a password
@@ -414,7 +458,7 @@ func (d *draft) upstreamURLs(values []string) error {
 			return fmt.Errorf("%q: must be a URL like http://127.0.0.1:3000", value)
 		}
 	}
-	d.Upstream = values
+	d.Upstream = urls
 	return nil
 }
 

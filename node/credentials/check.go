@@ -15,6 +15,8 @@ import (
 // The file is empty if there is none, as with a key set at a URL.
 func FileOf(a routetable.Auth) (file, field string) {
 	switch {
+	case a.JWT != nil && a.JWT.Secret != "":
+		return a.JWT.Secret, "auth.jwt.secret"
 	case a.JWT != nil && !strings.Contains(a.JWT.JWKS, "://"):
 		return a.JWT.JWKS, "auth.jwt.jwks"
 	case a.Basic != nil:
@@ -40,6 +42,8 @@ func CheckSource(a routetable.Auth, secrets files.Secrets) error {
 	case err != nil:
 	case a.Basic != nil:
 		_, err = auth.ParsePasswords(data)
+	case a.JWT.Secret != "":
+		_, err = parseSharedSecret(file, data)
 	default:
 		_, err = auth.ParseKeySet(data)
 	}
@@ -47,4 +51,12 @@ func CheckSource(a routetable.Auth, secrets files.Secrets) error {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	return nil
+}
+
+// parseSharedSecret parses the content of the file or secret at location.
+func parseSharedSecret(location string, content []byte) (auth.SharedSecret, error) {
+	if files.NamesSecret(location) {
+		return auth.DecodeSharedSecret(content)
+	}
+	return auth.ParseSharedSecret(content)
 }

@@ -20,6 +20,7 @@ const (
 	maxRetry       = time.Minute
 
 	keysPrefix, usersPrefix = "keys ", "users " // of the names of sources
+	sharedPrefix            = "shared "
 )
 
 // source is one file or URL. Either keys or users is set.
@@ -27,6 +28,7 @@ type source struct {
 	location string
 	keys     *auth.Keys
 	users    *auth.Users
+	isShared bool // keys has a shared secret, which never comes from a URL
 
 	mu       sync.Mutex // guards the fields below
 	fetching bool
@@ -36,6 +38,7 @@ type source struct {
 	failures int
 	err      error      // of the last attempt
 	unusable error      // keys that were skipped, as logged last
+	weakness string     // of the shared secret
 	seen     files.Seen // the file when it was read
 	version  uint64     // of the secret when it was read
 
@@ -47,10 +50,15 @@ func (s *source) name() string {
 	if s.users != nil {
 		return usersPrefix + s.location
 	}
+	if s.isShared {
+		return sharedPrefix + s.location
+	}
 	return keysPrefix + s.location
 }
 
-func (s *source) isURL() bool { return s.keys != nil && strings.Contains(s.location, "://") }
+func (s *source) isURL() bool {
+	return s.keys != nil && !s.isShared && strings.Contains(s.location, "://")
+}
 
 // redacted is the location without the query of a URL, which may contain a secret.
 func (s *source) redacted() string {
@@ -86,6 +94,14 @@ func (s *source) load(data []byte, secret [32]byte) (changed bool, err error) {
 		p, err := auth.ParsePasswords(data)
 		if err == nil {
 			s.users.Set(p, secret)
+		}
+		return false, err
+	}
+	if s.isShared {
+		shared, err := parseSharedSecret(s.location, data)
+		if err == nil {
+			s.keys.Set(shared.KeySet())
+			s.weakness = shared.Weakness()
 		}
 		return false, err
 	}

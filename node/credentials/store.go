@@ -67,6 +67,11 @@ func (s *Store) Keys(location string) *auth.Keys {
 	return s.source(&source{location: location, keys: new(auth.Keys)}).keys
 }
 
+// SharedSecret returns the keys for tokens that are signed with the secret in a file or in a secret of the mesh.
+func (s *Store) SharedSecret(location string) *auth.Keys {
+	return s.source(&source{location: location, keys: new(auth.Keys), isShared: true}).keys
+}
+
 // Users returns the users of a password file.
 func (s *Store) Users(file string) *auth.Users {
 	return s.source(&source{location: file, users: new(auth.Users)}).users
@@ -104,6 +109,8 @@ func (s *Store) source(added *source) *source {
 // nameOf returns the name of the source that an authentication method needs; "" for none.
 func nameOf(a routetable.Auth) string {
 	switch {
+	case a.JWT != nil && a.JWT.Secret != "":
+		return sharedPrefix + a.JWT.Secret
 	case a.JWT != nil:
 		return keysPrefix + a.JWT.JWKS
 	case a.Basic != nil:
@@ -227,6 +234,9 @@ func (s *Store) recordResult(source *source, err error) {
 		s.log.Error().Err(err).Str("source", source.redacted()).Bool("old_ones_hold", source.ready()).Msg("could not load credentials; the old ones stay in use, if there are any")
 	case err == nil && source.err != nil:
 		s.log.Info().Str("source", source.redacted()).Msg("credentials loaded again")
+	}
+	if source.weakness != "" && err == nil {
+		s.log.Warn().Str("source", source.redacted()).Msg(source.weakness)
 	}
 	if source.keys != nil && err == nil {
 		unusable := source.keys.Unusable()

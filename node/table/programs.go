@@ -22,7 +22,7 @@ func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) 
 	table := r.store.Table()
 	for _, rule := range table.Rules() {
 		for _, a := range rule.Auth {
-			isGuarded := a.Basic != nil && a.Basic.File == file || a.JWT != nil && a.JWT.JWKS == file || a.ProviderCA() == file
+			isGuarded := (a.Basic != nil && a.Basic.File == file) || (a.JWT != nil && (a.JWT.JWKS == file || a.JWT.Secret == file)) || a.ProviderCA() == file
 			if isGuarded && r.store.ProgramOf(rule.Spec.ID()) != program {
 				return rule.Spec.ID(), true
 			}

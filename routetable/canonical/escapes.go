@@ -52,3 +52,16 @@ func delimitersOf(part string) string {
 		return -1
 	}, delimiters)
 }
+
+// AppendEscaped percent-encodes all bytes of a value except the unreserved characters of RFC 3986.
+func AppendEscaped(dst, value []byte) []byte {
+	const hex = "0123456789ABCDEF"
+	for _, c := range value {
+		if IsLetterOrDigit(c) || c == '-' || c == '.' || c == '_' || c == '~' {
+			dst = append(dst, c)
+		} else {
+			dst = append(dst, '%', hex[c>>4], hex[c&15])
+		}
+	}
+	return dst
+}

@@ -271,6 +271,12 @@ func authentication() []*entry {
 		Stranger:    func(r *request) { r.with("authorization", "Bearer a.b.c") },
 		Effect:      authenticates(""),
 	}, {
+		Name:        "jwt-secret",
+		Route:       `auth: [{jwt: {secret: "secret:jwt-key", issuer: "$PROVIDER", algorithms: [HS256]}}]`,
+		Credentials: func(p *probe, r *request) { r.with("authorization", "Bearer "+p.mesh.provider.sharedTokens[r.user]) },
+		Stranger:    func(r *request) { r.with("authorization", "Bearer a.b.c") },
+		Effect:      authenticates(""),
+	}, {
 		Name:        "jwt-claim",
 		Route:       `{auth: [` + jwtMethod + `], request_headers: {set: {x-user: "${claim.sub}"}}}`,
 		Credentials: withToken,
@@ -410,6 +416,14 @@ func requestChanges() []*entry {
 		Route:  `request_headers: {set: {x-route: "of ${route.name}"}}`,
 		Effect: func(p *probe) { p.received(p.get("private"), "x-route", "of "+p.id) },
 	}, {
+		Name:  "underscores",
+		Route: `underscores_in_headers: true`,
+		Effect: func(p *probe) {
+			if p.isProxied() {
+				p.received(p.send(p.request("private").with("shop_id", "7")), "shop_id", "7")
+			}
+		},
+	}, {
 		Name:    "remove-request-headers",
 		Route:   `request_headers: {remove: [x-api-key, x-affinity, x-internal]}`,
 		Removes: []string{"x-api-key", "x-affinity", "x-internal"},
@@ -451,6 +465,24 @@ func responseChanges() []*entry {
 		Name:   "set-vary",
 		Route:  `response_headers: {set: {vary: x-theme}}`,
 		Effect: func(p *probe) { p.header(p.get("private"), "vary", "x-theme") },
+	}, {
+		Name:  "query-in-header",
+		Route: `response_headers: {set: {x-download: "name=${request.query.dl}"}}`,
+		Effect: func(p *probe) {
+			r := p.request("private")
+			r.path += "?dl=a%0D%0Ab"
+			p.header(p.send(r), "x-download", "name=a%0D%0Ab")
+		},
+	}, {
+		Name:  "cookie-attributes",
+		Route: `response_cookies: [{path: {to: /shop}, domain: {from: in.test, to: out.test}, secure: true, http_only: true, same_site: strict}]`,
+		Effect: func(p *probe) {
+			for _, cookie := range p.get("private").Header.Values("set-cookie") {
+				isOwn := strings.HasPrefix(cookie, "app-session=") || strings.HasPrefix(cookie, "fixed=")
+				isChanged := strings.HasSuffix(cookie, "; Path=/shop; Secure; HttpOnly; SameSite=Strict")
+				p.expect(isOwn == isChanged, "got the cookie %q, but exactly the application's cookies must change", cookie)
+			}
+		},
 	}, {
 		Name:  "remove-set-cookie",
 		Route: `response_headers: {remove: [set-cookie]}`,

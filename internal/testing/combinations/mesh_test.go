@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/internal/boundsecret"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
@@ -101,7 +102,7 @@ func startMeshOf(t *testing.T, meshgw string, issuer *provider, behind *services
 	}
 	m.nodes[0] = startNode(t, meshgw, dir, "eu", args)
 	m.nodes[1] = startNode(t, meshgw, dir, "us", append(args, "--join", m.nodes[0].Listen.Gossip))
-	m.putServiceKey()
+	m.putSecrets()
 	m.chooseLimits()
 	m.nodes[0].Apply(string(m.document(nil)))
 	for _, host := range []string{"open.test", "mirror.test", "pages.test"} {
@@ -124,19 +125,23 @@ func (m *mesh) chooseLimits() {
 	}
 }
 
-// putServiceKey stores a credential that all services may get, so that only the route keeps it from most of them.
-func (m *mesh) putServiceKey() {
+// putSecrets stores the provider's shared secret. It also stores a credential that all services may get, so that only
+// the route keeps it from most of them.
+func (m *mesh) putSecrets() {
 	origins := strings.Fields(m.services.expand("$APP1 $APP2 $APP3 $BROKEN $SECURE $MIRROR $PAGES $AUTH"))
 	content, err := boundsecret.Bind([]byte(serviceKey), origins, true)
 	if err == nil {
 		_, err = m.nodes[0].Admin.PutSecret(m.t.Context(), api.SecretRequest{Name: "service-key", Content: string(content)})
 	}
+	if err == nil {
+		_, err = m.nodes[0].Admin.PutSecret(m.t.Context(), api.SecretRequest{Name: "jwt-key", Content: string(auth.SharedSecret(sharedSecret).Encode())})
+	}
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	poll.Until(m.t, "the node in us has the secret", func() bool {
+	poll.Until(m.t, "the node in us has the secrets", func() bool {
 		secrets, err := m.nodes[1].Admin.Secrets(m.t.Context())
-		return err == nil && len(secrets) > 0
+		return err == nil && len(secrets) == 2
 	})
 }
 

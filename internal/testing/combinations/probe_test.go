@@ -56,6 +56,7 @@ func (p *probe) requestOf(user, resource string) *request {
 			r.with(name, forged)
 			r.with(strings.ReplaceAll(name, "-", "."), forged) // PHP reads this as the same header
 			r.with(strings.ReplaceAll(name, "-", "~"), forged) // so does a CGI script behind lighttpd
+			r.with(strings.ReplaceAll(name, "-", "_"), forged) // and most frameworks read this as the same header
 		}
 		// A login is bound to the scheme, so all requests of the combination use the same scheme.
 		r.tls = r.tls || strings.HasPrefix(e.Name, "mtls")

@@ -20,12 +20,17 @@ import (
 // from then on each of their responses carries a login.
 const firstTokenLifetime = time.Second
 
+// sharedSecret is in the secret jwt-key of the mesh.
+const sharedSecret = "the provider and the mesh share this secret"
+
 // provider is an OpenID Connect provider that knows the users.
 type provider struct {
 	t      *testing.T
 	url    string
 	signer jose.Signer
 	tokens map[string]string // a JWT for each user
+
+	sharedTokens map[string]string // a JWT for each user that is signed with sharedSecret
 }
 
 func startProvider(t *testing.T) *provider {
@@ -35,7 +40,7 @@ func startProvider(t *testing.T) *provider {
 		t.Fatal(err)
 	}
 	private := jose.JSONWebKey{Key: key, KeyID: "1", Algorithm: "ES256", Use: "sig"}
-	p := &provider{t: t, tokens: map[string]string{}}
+	p := &provider{t: t, tokens: map[string]string{}, sharedTokens: map[string]string{}}
 	if p.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: private}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +60,13 @@ func startProvider(t *testing.T) *provider {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	p.url = server.URL
+	shared, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: []byte(sharedSecret)}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, user := range users() {
 		p.tokens[user] = p.sign(user, "")
+		p.sharedTokens[user] = p.signWith(shared, user, "")
 	}
 	return p
 }
@@ -68,9 +78,11 @@ func (p *provider) describe(*http.Request) any {
 	}
 }
 
-func (p *provider) sign(user, nonce string) string {
+func (p *provider) sign(user, nonce string) string { return p.signWith(p.signer, user, nonce) }
+
+func (p *provider) signWith(signer jose.Signer, user, nonce string) string {
 	now := time.Now()
-	token, err := jwt.Signed(p.signer).Claims(object{"iss": p.url, "aud": "site", "sub": user, "nonce": nonce, "iat": now.Unix(), "exp": now.Add(24 * time.Hour).Unix()}).Serialize()
+	token, err := jwt.Signed(signer).Claims(object{"iss": p.url, "aud": "site", "sub": user, "nonce": nonce, "iat": now.Unix(), "exp": now.Add(24 * time.Hour).Unix()}).Serialize()
 	if err != nil {
 		p.t.Error(err)
 	}
@@ -95,7 +107,7 @@ func (p *provider) issue(r *http.Request) any {
 func (p *provider) introspect(r *http.Request) any {
 	token := r.PostFormValue("token")
 	for _, user := range users() {
-		if token == "opaque-"+user || token == p.tokens[user] {
+		if token == "opaque-"+user || token == p.tokens[user] || token == p.sharedTokens[user] {
 			return object{"active": true, "token_type": "Bearer", "aud": "site", "sub": user}
 		}
 	}

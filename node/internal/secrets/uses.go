@@ -24,6 +24,7 @@ const (
 	revocationLists
 	passwords
 	keySet
+	sharedSecret
 	clientSecret
 	upstreamCredential
 )
@@ -66,6 +67,8 @@ func (n need) check(secrets files.Secrets) (err error) {
 		_, err = boundsecret.Load(secrets, n.upstream, n.upstream.Endpoints...)
 	case keySet:
 		err = credentials.CheckSource(routetable.Auth{JWT: &routetable.JWT{JWKS: n.path}}, secrets)
+	case sharedSecret:
+		err = credentials.CheckSource(routetable.Auth{JWT: &routetable.JWT{Secret: n.path}}, secrets)
 	}
 	return err
 }
@@ -121,6 +124,7 @@ func usesIn(t *routetable.Table) map[string][]use {
 			add(rule.Spec.ID(), need{content: authorities, path: a.ProviderCA()})
 			if a.JWT != nil {
 				add(rule.Spec.ID(), need{content: keySet, path: a.JWT.JWKS})
+				add(rule.Spec.ID(), need{content: sharedSecret, path: a.JWT.Secret})
 			}
 		}
 	}

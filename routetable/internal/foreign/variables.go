@@ -22,6 +22,7 @@ type dialect struct {
 	syntax  *regexp.Regexp    // the first group is the whole variable, and the second group is its name
 	known   map[string]string // our placeholder, by name
 	headers []string          // the beginnings of the names that stand for request headers
+	queries []string          // the beginnings of the names of query parameters
 	others  []string          // the beginnings of the other names
 }
 
@@ -42,7 +43,8 @@ var dialects = []dialect{
 			"hostname": "node.name", "is_args": "", "msec": "", "https": "",
 		},
 		headers: []string{"http_"},
-		others:  []string{"arg_", "connection_", "cookie_", "geoip", "proxy_", "realip_", "remote_", "request_", "sent_http_", "server_", "ssl_", "time_", "upstream_"},
+		queries: []string{"arg_"},
+		others:  []string{"connection_", "cookie_", "geoip", "proxy_", "realip_", "remote_", "request_", "sent_http_", "server_", "ssl_", "time_", "upstream_"},
 	},
 	{
 		proxy:  "Caddy",
@@ -58,7 +60,8 @@ var dialects = []dialect{
 			"tls_client_subject": "client.cert.subject", "tls_client_issuer": "client.cert.issuer", "tls_client_serial": "client.cert.serial",
 		},
 		headers: []string{"header.", "http.request.header.", ">"},
-		others:  []string{"cookie.", "env.", "err.", "http.", "labels.", "path.", "query.", "re.", "remote_", "rp.", "time.", "tls_", "upstream_", "vars."},
+		queries: []string{"query.", "http.request.uri.query."},
+		others:  []string{"cookie.", "env.", "err.", "http.", "labels.", "path.", "re.", "remote_", "rp.", "time.", "tls_", "upstream_", "vars."},
 	},
 	{
 		proxy:  "HAProxy",
@@ -108,6 +111,11 @@ func (d *dialect) translate(name string) (placeholder string, isVariable bool) {
 		if header, ok := strings.CutPrefix(name, prefix); ok && header != "" {
 			header, _, _ = strings.Cut(header, ")")
 			return "request.header." + strings.ToLower(strings.ReplaceAll(header, "_", "-")), true
+		}
+	}
+	for _, prefix := range d.queries {
+		if parameter, ok := strings.CutPrefix(name, prefix); ok && parameter != "" {
+			return "request.query." + parameter, true
 		}
 	}
 	return "", slices.ContainsFunc(d.others, func(prefix string) bool { return strings.HasPrefix(name, prefix) })

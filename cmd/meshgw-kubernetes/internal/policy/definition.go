@@ -76,7 +76,12 @@ func routeSchema() object {
 	}
 	limit := d.without("Limit", "name", "descriptor", "tenant_rates")
 	delete(limit, "required")
-	jwt := d.without("JWT")
+	jwt := d.without("JWT", "secret") // it could name a file of the nodes
+	jwt["description"] = strings.TrimSuffix(jwt["description"].(string), " Set either `jwks` or `secret`.")
+	jwt["required"] = []any{"jwks", "algorithms"}
+	algorithms := jwt["properties"].(object)["algorithms"].(object)
+	algorithms["description"] = "The signature algorithms that are accepted."
+	algorithms["items"].(object)["enum"] = slices.DeleteFunc(algorithms["items"].(object)["enum"].([]any), func(name any) bool { return strings.HasPrefix(name.(string), "HS") })
 	jwt["properties"].(object)["jwks"] = object{"type": "string", "pattern": "^https://", "description": "URL of the issuer's key set"}
 	forward := d.without("ForwardAuth", "url")
 	forward["required"] = []any{"service"}
@@ -149,8 +154,14 @@ func (d types) without(name string, keys ...string) object {
 // structural converts a schema to the structural form that the API server requires, in which each value has one type and
 // there are no references. Values cannot refer to environment variables.
 func (d types) structural(from object) object {
+	var inner object
 	if name, isReference := from["$ref"].(string); isReference {
-		to := d.structural(d[strings.TrimPrefix(name, "#/$defs/")].(object))
+		inner = d[strings.TrimPrefix(name, "#/$defs/")].(object)
+	} else if forms, ok := from["anyOf"].([]any); ok {
+		inner = forms[len(forms)-1].(object) // the others are short forms, which only route files have
+	}
+	if inner != nil {
+		to := d.structural(inner)
 		if about, ok := from["description"]; ok {
 			to["description"] = about
 		}

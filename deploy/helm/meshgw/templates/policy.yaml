@@ -60,8 +60,9 @@ spec:
                           properties:
                             header:
                               description: 'The request header that carries the key.
-                                With `authorization`, clients can send `Bearer KEY`.
-                                Default: `x-api-key`.'
+                                With `authorization`, clients can send `Bearer KEY`,
+                                and the tenant can list the hash of the key or of
+                                the whole value. Default: `x-api-key`.'
                               type: string
                           type: object
                         basic:
