@@ -19,6 +19,7 @@ type action struct {
 	servicePath string           // path of the service
 	endpoint    *endpoint        // the converted service
 	acl         *plugin          // the plugin that selects the consumers
+	keyClaim    string           // the claim that names the credential, if the plugin jwt authenticates clients
 
 	written bool // a route with this name is written already
 }
@@ -50,7 +51,9 @@ func (i *importer) action(r *route) *action {
 			i.plugin(a, p)
 		}
 	}
-	if len(a.to.Auth) > 0 {
+	if a.keyClaim != "" {
+		i.limitTokens(a)
+	} else if len(a.to.Auth) > 0 {
 		i.limitConsumers(a)
 	}
 	if r.to == nil && len(r.Service) == 0 && a.to.Respond == nil && a.to.Redirect == nil && !a.routeClosed {

@@ -88,9 +88,11 @@ func (i *importer) acl(a *action, p *plugin) error {
 		return errors.New("it has neither allow nor deny")
 	}
 	if _, there := i.admitted[p]; !there {
-		i.admitted[p] = slices.DeleteFunc(slices.Clone(i.keyHolders), func(holder *consumer) bool {
-			return len(allow) > 0 && !holder.isOneOf(allow, c.OfConsumers) || holder.isOneOf(deny, c.OfConsumers)
-		})
+		allows := func(holder *consumer) bool {
+			return (len(allow) == 0 || holder.isOneOf(allow, c.OfConsumers)) && !holder.isOneOf(deny, c.OfConsumers)
+		}
+		i.allows[p] = allows
+		i.admitted[p] = slices.DeleteFunc(slices.Clone(i.keyHolders), func(holder *consumer) bool { return !allows(holder) })
 	}
 	a.acl = p
 	return nil
@@ -148,7 +150,7 @@ func (i *importer) admits(a *action, c *consumer) bool {
 		}
 		switch name {
 		case "rate-limiting", "rate-limiting-advanced":
-			if i.tenantLimits[c] != p {
+			if i.tenantLimits[c] != p || a.keyClaim != "" {
 				i.note(about, "its own %s for %s is not imported: limits of a tenant apply to all routes", name, a.object)
 			}
 		case "request-transformer", "response-transformer", "cors", "request-size-limiting":
@@ -177,7 +179,9 @@ func (i *importer) consumers() {
 		}
 		id := &routetable.Identify{APIKeySHA256: i.usableKeys(c, owner)}
 		if len(id.APIKeySHA256) == 0 {
-			keyless = append(keyless, c.title())
+			if len(c.JWTSecrets) == 0 {
+				keyless = append(keyless, c.title())
+			}
 			if i.plugins.consumers[c] {
 				i.note(about, "its plugins are not imported: write them to the tenant that replaces it")
 			}

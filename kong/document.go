@@ -25,7 +25,10 @@ type document struct {
 	Plugins        []*plugin            `yaml:"plugins"`
 	Keys           []*credential        `yaml:"keyauth_credentials"`
 	ACLs           []*aclGroup          `yaml:"acls"`
+	JWTSecrets     []*jwtSecret         `yaml:"jwt_secrets"`
 	Rest           unknownFields        `yaml:",inline"`
+
+	jwtSecrets []*jwtSecret // of all consumers
 }
 
 // unknownFields holds the fields of a mapping that its type does not have.
@@ -152,14 +155,15 @@ type target struct {
 }
 
 type consumer struct {
-	common   `yaml:",inline"`
-	Username string        `yaml:"username"`
-	CustomID string        `yaml:"custom_id"`
-	Keys     []*credential `yaml:"keyauth_credentials"`
-	ACLs     []*aclGroup   `yaml:"acls"`
-	Groups   []reference   `yaml:"groups"`
-	Plugins  []*plugin     `yaml:"plugins"`
-	Rest     unknownFields `yaml:",inline"`
+	common     `yaml:",inline"`
+	Username   string        `yaml:"username"`
+	CustomID   string        `yaml:"custom_id"`
+	Keys       []*credential `yaml:"keyauth_credentials"`
+	JWTSecrets []*jwtSecret  `yaml:"jwt_secrets"`
+	ACLs       []*aclGroup   `yaml:"acls"`
+	Groups     []reference   `yaml:"groups"`
+	Plugins    []*plugin     `yaml:"plugins"`
+	Rest       unknownFields `yaml:",inline"`
 
 	in []*consumerGroup
 }

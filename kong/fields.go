@@ -48,7 +48,7 @@ func fileAdvice() advice {
 		"rbac_roles":      "admin.token in the settings of the nodes",
 		"rbac_users":      "admin.token in the settings of the nodes",
 		"keys":            "auth: [{jwt: {jwks: FILE or URL}}] of the routes", "key_sets": "auth: [{jwt: {jwks: FILE or URL}}] of the routes",
-		"basicauth_credentials": login, "hmacauth_credentials": login, "jwt_secrets": login, "oauth2_credentials": login, "oauth2_tokens": login,
+		"basicauth_credentials": login, "hmacauth_credentials": login, "oauth2_credentials": login, "oauth2_tokens": login,
 		"oauth2_authorization_codes": login, "mtls_auth_credentials": login, "keyauth_enc_credentials": login,
 		"partials": "", "plugins_partials": "", "custom_plugins": "", "cloned_plugins": "", "custom_entities": "",
 	}
@@ -57,7 +57,7 @@ func fileAdvice() advice {
 func consumerAdvice() advice {
 	const login = "routes that need such credentials answer 503"
 	return advice{
-		"basicauth_credentials": login, "hmacauth_credentials": login, "jwt_secrets": login, "oauth2_credentials": login, "mtls_auth_credentials": login,
+		"basicauth_credentials": login, "hmacauth_credentials": login, "oauth2_credentials": login, "mtls_auth_credentials": login,
 		"keyauth_enc_credentials": login, "type": "",
 	}
 }

@@ -54,7 +54,8 @@ type importer struct {
 	tenants         map[*consumer]string  // name of the tenant of each consumer
 	tenantLimits    map[*consumer]*plugin // the plugin that set the limits of a tenant
 	admitted        map[*plugin][]*consumer
-	balancers       map[string]*upstream // Kong upstreams by name
+	allows          map[*plugin]func(*consumer) bool // whether an acl plugin allows a consumer
+	balancers       map[string]*upstream             // Kong upstreams by name
 	endpoints       map[*service]locateResult
 	limits          map[limitKey]string
 	names           struct{ routes, upstreams, limits, tenants objectname.Names }
@@ -64,6 +65,7 @@ func newImporter(d *document) *importer {
 	i := &importer{
 		doc: d, plugins: d.plugins(), kinds: kinds(), spec: &routetable.Spec{},
 		tenants: map[*consumer]string{}, tenantLimits: map[*consumer]*plugin{}, admitted: map[*plugin][]*consumer{},
+		allows:    map[*plugin]func(*consumer) bool{},
 		balancers: map[string]*upstream{}, endpoints: map[*service]locateResult{}, limits: map[limitKey]string{},
 	}
 	for _, u := range d.Upstreams {

@@ -38,7 +38,7 @@ func kinds() map[string]kind {
 		"proxy-cache": cache, "proxy-cache-advanced": cache,
 
 		"basic-auth":     login("auth: [{basic: {file: FILE}}], made by htpasswd -B"),
-		"jwt":            login("auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}]"),
+		"jwt":            {convert: (*importer).jwt, login: true, instead: "auth: [{jwt: ...}]"},
 		"ldap-auth":      login("auth: [{forward: {url: ...}}]"),
 		"mtls-auth":      login("auth: [{mtls: {}}]"),
 		"openid-connect": login("auth: [{jwt: ...}] for bearer tokens, or auth: [{login: ...}] for a login page"),

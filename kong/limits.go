@@ -147,6 +147,9 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 		if key = "client_ip"; len(a.to.Auth) > 0 {
 			key = "tenant"
 		}
+		if a.keyClaim != "" {
+			key = "claim:" + a.keyClaim
+		}
 		if l.by == "consumer-group" {
 			i.note(i.noteObject(a, p), "%s: each consumer has the limit for itself, in Kong its group shares it", p.Name)
 		}

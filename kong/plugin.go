@@ -39,12 +39,13 @@ var errUnknown = errors.New("it may control access and cannot be imported")
 
 func (i *importer) apply(a *action, p *plugin) error {
 	known := i.kinds[p.Name]
-	if known.convert == nil {
+	isBesideKeys := known.login && i.plugins.inForce("key-auth", a.route, nil) != nil
+	if known.convert == nil || isBesideKeys {
 		if i.isOneOfSeveralLogins(a, p) {
 			i.note(a.object, "plugin %s is an alternative to key-auth and is not imported%s", p.Name, strings.TrimSuffix(": "+known.instead, ": "))
 			return nil
 		}
-		if known.login && i.plugins.inForce("key-auth", a.route, nil) != nil {
+		if isBesideKeys {
 			return errors.New("it asks for credentials besides a key, but any one method of auth is enough here; use auth: [{forward: {url: ...}}] to check both")
 		}
 		if known.instead != "" {

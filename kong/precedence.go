@@ -56,7 +56,7 @@ func (d *document) plugins() *plugins {
 // executionOrder returns the position of a plugin among those whose order matters.
 func executionOrder(name string) int {
 	return slices.Index([]string{
-		"cors", "key-auth", "ip-restriction", "request-size-limiting", "acl", "rate-limiting", "rate-limiting-advanced", "request-transformer", "response-transformer", "redirect", "request-termination",
+		"cors", "jwt", "key-auth", "ip-restriction", "request-size-limiting", "acl", "rate-limiting", "rate-limiting-advanced", "request-transformer", "response-transformer", "redirect", "request-termination",
 	}, name)
 }
 

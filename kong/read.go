@@ -113,7 +113,7 @@ func emptyObject(n *yaml.Node) *yaml.Node {
 
 func isObjectList(key string) bool {
 	_, is := lists()[key]
-	return is || key == "consumer_group_consumers" || key == "consumer_group_plugins"
+	return is || key == "consumer_group_consumers" || key == "consumer_group_plugins" || key == "jwt_secrets"
 }
 
 // decode decodes one field of a mapping if it is present.

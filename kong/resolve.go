@@ -92,6 +92,17 @@ func (d *document) resolveConsumers(x index) {
 			c.Keys = append(c.Keys, k)
 		}
 	}
+	for _, s := range d.JWTSecrets {
+		if c := find(x.consumers, s.Consumer); c != nil {
+			c.JWTSecrets = append(c.JWTSecrets, s)
+		}
+	}
+	for _, c := range d.Consumers {
+		for _, s := range c.JWTSecrets {
+			s.owner = c
+			d.jwtSecrets = append(d.jwtSecrets, s)
+		}
+	}
 	for _, a := range d.ACLs {
 		if c := find(x.consumers, a.Consumer); c != nil {
 			c.ACLs = append(c.ACLs, a)

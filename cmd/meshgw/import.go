@@ -31,9 +31,9 @@ func importKongCommand() *cobra.Command {
 		Long: `kong converts a Kong declarative configuration, as written by "deck gateway dump" or "kong
 config db_export", and prints a route file. It converts services, routes, upstreams with
 their targets, consumers with their keys and groups, and the plugins acl, cors,
-ip-restriction, key-auth, rate-limiting, redirect, request-size-limiting,
-request-termination, request-transformer and response-transformer. FILE may be - for
-standard input.
+ip-restriction, jwt with one shared secret, key-auth, rate-limiting, redirect,
+request-size-limiting, request-termination, request-transformer and response-transformer.
+FILE may be - for standard input.
 
 Everything that will behave differently, or that you have to write by hand, is listed on
 standard error and in comments in the route file. If an access rule cannot be converted,
