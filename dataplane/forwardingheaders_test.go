@@ -104,13 +104,16 @@ func checkAcceptedWith(t *testing.T, flag, name string) {
 
 func TestUnderscoresArePassedOnUnlessTheyImitateAProtectedHeader(t *testing.T) {
 	t.Parallel()
-	const edits = `request_headers: {set: {x-user: ann}, add: {x-team: a}, remove: [x-debug, my_own_key]}`
+	const edits = `request_headers: {set: {x-user: ann}, add: {x-team: a, my_tags: a}, remove: [x-debug, my_own_key]}`
 	if got := fateOf(startHeaderMirror(t, edits, dataplane.Config{}), "api_key"); got != "Dropped" {
 		t.Errorf("without the switch, api_key is %q", got)
 	}
 	g := startHeaderMirror(t, "underscores_in_headers: true, "+edits, dataplane.Config{})
 	if got := fateOf(g, "api_key"); got != "Passed on" {
 		t.Errorf("with the switch, api_key is %q", got)
+	}
+	if got := fateOf(g, "my_tags"); got != "Extended" {
+		t.Errorf("my_tags, to which the route adds a value, is %q", got)
 	}
 	for name := range strings.FieldsSeq("X_Forwarded_For x_real-ip x_meshgw_link Content_Length ssl_client_cert x_request_id X_User x_team x_debug my-own_key") {
 		if got := fateOf(g, name); got != "Dropped" {

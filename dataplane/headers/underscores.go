@@ -31,7 +31,8 @@ func isImitation(x *exchange.Exchange, name []byte) bool {
 	edit := x.Rule.RequestHeaders
 	isNamed := func(edited string) bool { return message.SharesVariable(name, edited) }
 	isSet := func(f routetable.Field) bool { return isNamed(f.Name) }
-	return edit != nil && (slices.ContainsFunc(edit.Remove, isNamed) || slices.ContainsFunc(edit.Set, isSet) || slices.ContainsFunc(edit.Add, isSet))
+	isAdded := func(f routetable.Field) bool { return isSet(f) && !message.EqualFold(name, f.Name) } // add keeps the same name
+	return edit != nil && (slices.ContainsFunc(edit.Remove, isNamed) || slices.ContainsFunc(edit.Set, isSet) || slices.ContainsFunc(edit.Add, isAdded))
 }
 
 // imitatesCredential reports whether name imitates a header that an upstream with credentials must not get from a client.
