@@ -57,7 +57,7 @@ func measure(ctx context.Context, args []string) error {
 	against := f.String("against", "", "another meshgw, of an earlier commit say, to measure beside it")
 	nginx := f.String("nginx", "nginx", "the nginx to measure")
 	only := f.String("only", "", "names of the peers to measure, with commas; empty = all that are installed")
-	what := f.String("measure", "page,workloads", "page,workloads = the tables of docs/performance.md; or some of plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,hung,reload,scale,cores,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo")
+	what := f.String("measure", "page,workloads,sizes", "page,workloads,sizes = the tables of docs/performance.md; or some of plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,hung,reload,scale,cores,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo")
 	rounds := f.Int("rounds", 3, "rounds of each measurement")
 	seconds := f.Int("seconds", 2, "length of a run")
 	together := f.Bool("together", false, "load all peers at the same time, on their one core: each has fewer requests/s, but a busy machine slows all alike")
@@ -73,7 +73,7 @@ func measure(ctx context.Context, args []string) error {
 	b.heading(args)
 	for name := range strings.SplitSeq(*what, ",") {
 		step, ok := map[string]func() error{
-			"page": b.page, "workloads": b.workloads, "plain": b.plain, "features": b.features, "tls": b.tls, "http2": b.http2, "grpc": b.grpc, "abuse": b.abuse, "latency": b.latency, "memory": b.memory,
+			"page": b.page, "workloads": b.workloads, "sizes": b.sizes, "plain": b.plain, "features": b.features, "tls": b.tls, "http2": b.http2, "grpc": b.grpc, "abuse": b.abuse, "latency": b.latency, "memory": b.memory,
 			"failover": b.failover, "hung": b.failoverRow, "reload": b.reloads, "scale": b.ofMeshgw(b.scale), "limits": b.ofMeshgw(b.limits), "seeing": b.ofMeshgw(b.observability),
 			"cores": b.ofMeshgw(b.cores), "busy": b.ofMeshgw(b.busy), "tail": b.ofMeshgw(b.tail), "instructions": b.instructions, "profile": b.profile,
 		}[name]

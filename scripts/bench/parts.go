@@ -35,6 +35,7 @@ type plan struct {
 	Patience         time.Duration // how long a client of an open load waits for a response; zero means defaultPatience
 	Attack           string        // the name of an attackCase
 	Workload         string        // the name of a workload
+	Tokens           string        // the directory of writeTokens
 
 	SecureAddr, Certificate string // for TLS, where a part uses two addresses
 }

@@ -38,6 +38,7 @@ type setup struct {
 
 	Service      *plan  // the upstream of the workloads, which have their own templates; nil for other measurements
 	SecureListen string // where the workloads connect with TLS
+	Extras       extras
 
 	Node, Bind, Join string // of meshgw; empty = "bench", any port, a mesh of its own
 }
@@ -147,8 +148,16 @@ func meshgwAgent(s *setup) ([]string, error) {
 	if s.Certificate != "" {
 		args = append(args, "--http", "127.0.0.1:0", "--https", s.Listen, "--tls-cert", s.Certificate, "--tls-key", s.Certificate)
 	}
-	if s.Service != nil {
+	switch {
+	case s.Extras.Certificates != nil:
+		settings, writeErr := s.write("settings.yaml")
+		args = append(args, "--config", settings)
+		err = errors.Join(err, writeErr)
+	case s.Service != nil:
 		args = append(args, "--https", s.SecureListen, "--tls-cert", s.Service.Certificate, "--tls-key", s.Service.Certificate)
+	}
+	if s.Extras.Log {
+		args = append(args, "--access-log", "all", "--access-log-file", s.Dir+"/access.log")
 	}
 	if s.Join != "" {
 		args = append(args, "--join", s.Join)

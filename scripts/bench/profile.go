@@ -45,7 +45,7 @@ func (b *bench) profileSmallRequests(meshgw *peer, file string) error {
 // profileWorkloads gives each workload an eighth of the time of a load of small requests. The compiler optimises
 // only the hottest code, and the cryptography and compression of longer runs would displace the request path.
 func (b *bench) profileWorkloads(meshgw *peer, file string) error {
-	nodes, err := b.launchForWorkloads([]*peer{meshgw})
+	nodes, err := b.launchForWorkloads([]*peer{meshgw}, b.dir, extras{})
 	if err != nil {
 		return err
 	}

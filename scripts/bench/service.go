@@ -18,11 +18,14 @@ const (
 	eventPause   = 20 * time.Millisecond
 )
 
-// service is the upstream of the workloads. It listens at p.Addr, and with TLS at p.SecureAddr.
+// service is the upstream of the workloads. It listens at p.Addr and at checkedAddrs, and with TLS at p.SecureAddr.
 func service(p plan) error {
-	failed := make(chan error, 2)
-	go func() { failed <- http.ListenAndServeTLS(p.SecureAddr, p.Certificate, p.Certificate, serviceHandler()) }()
-	go func() { failed <- http.ListenAndServe(p.Addr, serviceHandler()) }()
+	failed := make(chan error, 2+checkedEndpoints)
+	handler := serviceHandler()
+	go func() { failed <- http.ListenAndServeTLS(p.SecureAddr, p.Certificate, p.Certificate, handler) }()
+	for _, addr := range append(checkedAddrs(), p.Addr) {
+		go func() { failed <- http.ListenAndServe(addr, handler) }()
+	}
 	return <-failed
 }
 
@@ -31,6 +34,7 @@ func serviceHandler() http.Handler {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it never fails
 	mux := http.NewServeMux()
 	mux.Handle("/", repeated("application/octet-stream", noise[:1<<10], 1))
+	mux.Handle("/tiny", repeated("application/octet-stream", noise[:20], 1))
 	mux.Handle("/download", repeated("application/octet-stream", noise, downloadSize/mib))
 	mux.Handle("/json", repeated("application/json", catalogue(), 1))
 	mux.HandleFunc("/events", sendEvents)

@@ -35,19 +35,24 @@ func (b *bench) overTLS(pair string) (all []*peer) {
 
 // certificate makes a file with a key (ECDSA, P-256) and its certificate.
 func (b *bench) certificate() (path string, err error) {
+	path = filepath.Join(b.dir, "pair.pem")
+	return path, writeCertificate(path, "localhost")
+}
+
+// writeCertificate writes a self-signed certificate and its key to one file.
+func writeCertificate(path, host string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return "", err
+		return err
 	}
 	now := time.Now()
-	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: now, NotAfter: now.Add(24 * time.Hour)}
+	template := &x509.Certificate{DNSNames: []string{host}, NotBefore: now, NotAfter: now.Add(24 * time.Hour)}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return "", err
+		return err
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	path = filepath.Join(b.dir, "pair.pem")
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
-	return path, errors.Join(err, os.WriteFile(path, text, 0o600))
+	return errors.Join(err, os.WriteFile(path, text, 0o600))
 }

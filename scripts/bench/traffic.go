@@ -8,9 +8,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,7 +31,11 @@ type trafficClient func(p plan, until time.Time, sum *carried) error
 
 // traffic plays the clients of the workload that p names.
 func traffic(p plan) error {
-	for _, w := range workloads() {
+	all := workloads()
+	for _, c := range sizeCases() {
+		all = append(all, c.workload)
+	}
+	for _, w := range all {
 		if w.name == p.Workload {
 			sum, err := w.carry(p)
 			if err != nil {
@@ -60,7 +68,10 @@ type requests struct {
 	upload     int // the size of the body; zero sends GET requests
 	tls, http2 bool
 	gzip       bool
-	once       bool // each request has its own connection
+	once       bool   // each request has its own connection
+	serverName string // if set, handshakes name it, and offer only X25519, which all proxies support
+	agent      string // the User-Agent, if not Go's
+	tokens     bool   // each request has the JWT of a random user
 }
 
 // client returns a client whose copies share their connections, so that HTTP/2 multiplexes their requests.
@@ -69,10 +80,21 @@ func (q requests) client() trafficClient {
 		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // the benchmark made the certificate
 		ForceAttemptHTTP2: q.http2, DisableKeepAlives: q.once, DisableCompression: true, MaxIdleConnsPerHost: 64,
 	}
+	if q.serverName != "" {
+		transport.TLSClientConfig.ServerName = q.serverName
+		transport.TLSClientConfig.CurvePreferences = []tls.CurveID{tls.X25519}
+	}
 	body := make([]byte, q.upload)
+	var once sync.Once
+	var headers []http.Header
+	var readErr error
 	return func(p plan, until time.Time, sum *carried) error {
+		once.Do(func() { headers, readErr = q.headers(p) })
+		if readErr != nil {
+			return readErr
+		}
 		for buffer := make([]byte, 256<<10); time.Now().Before(until); sum.Units++ {
-			n, err := q.send(transport, p, body, buffer)
+			n, err := q.send(transport, p, headers[rand.IntN(len(headers))], body, buffer)
 			if err != nil {
 				return err
 			}
@@ -82,8 +104,29 @@ func (q requests) client() trafficClient {
 	}
 }
 
+// headers returns the headers from which each request takes one at random.
+func (q requests) headers(p plan) (all []http.Header, err error) {
+	common := http.Header{}
+	if q.gzip {
+		common.Set("Accept-Encoding", "gzip")
+	}
+	if q.agent != "" {
+		common.Set("User-Agent", q.agent)
+	}
+	if !q.tokens {
+		return []http.Header{common}, nil
+	}
+	text, err := os.ReadFile(filepath.Join(p.Tokens, "tokens"))
+	for token := range strings.FieldsSeq(string(text)) {
+		header := common.Clone()
+		header.Set("Authorization", "Bearer "+token)
+		all = append(all, header)
+	}
+	return all, err
+}
+
 // send sends one request, and returns the size of the response's body. A response of the wrong kind is an error.
-func (q requests) send(transport *http.Transport, p plan, body, buffer []byte) (int64, error) {
+func (q requests) send(transport *http.Transport, p plan, header http.Header, body, buffer []byte) (int64, error) {
 	method, url := http.MethodGet, "http://"+p.Addr+q.path
 	if q.upload > 0 {
 		method = http.MethodPost
@@ -95,9 +138,7 @@ func (q requests) send(transport *http.Transport, p plan, body, buffer []byte) (
 	if err != nil {
 		return 0, err
 	}
-	if q.gzip {
-		req.Header.Set("Accept-Encoding", "gzip")
-	}
+	req.Header = header
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return 0, err

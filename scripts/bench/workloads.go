@@ -35,6 +35,7 @@ func workloads() []workload {
 		{name: "gzip of 32 KiB", unit: "request", units: 1, clients: 16, client: requests{path: "/json", gzip: true}.client, compressed: true},
 		{name: "TLS on both sides", unit: "request", units: 1, clients: 32, client: requests{path: "/secure", tls: true}.client},
 		{name: "one request per connection", unit: "request", units: 1, clients: 16, client: requests{path: "/", once: true}.client},
+		{name: "one request per connection, 20 bytes", unit: "request", units: 1, clients: 16, client: requests{path: "/tiny", once: true}.client},
 		{name: "server-sent events", unit: "event", units: 1, clients: 200, client: func() trafficClient { return followEvents }},
 		{name: "WebSocket messages", unit: "echo", units: 1, clients: 64, client: func() trafficClient { return exchangeMessages }},
 	}
@@ -43,7 +44,7 @@ func workloads() []workload {
 // workloads compares the CPU time that the proxies take for each workload.
 func (b *bench) workloads() error {
 	peers := slices.DeleteFunc(slices.Clone(b.peers), func(p *peer) bool { return !p.workloads })
-	subjects, err := b.launchForWorkloads(peers)
+	subjects, err := b.launchForWorkloads(peers, b.dir, extras{})
 	if err != nil {
 		return err
 	}
@@ -89,7 +90,7 @@ func (w workload) cells(got samples, proxies []string) (cells []string) {
 }
 
 // launchForWorkloads starts the service of the workloads, and the proxies in front of it.
-func (b *bench) launchForWorkloads(peers []*peer) (subjects []*process, err error) {
+func (b *bench) launchForWorkloads(peers []*peer, dir string, e extras) (subjects []*process, err error) {
 	upstream := plan{Addr: "127.0.0.1:9201", SecureAddr: "127.0.0.1:9202"}
 	if upstream.Certificate, err = b.certificate(); err != nil {
 		return nil, err
@@ -102,7 +103,7 @@ func (b *bench) launchForWorkloads(peers []*peer) (subjects []*process, err erro
 	}
 	for i, p := range peers {
 		address := func(first int) string { return fmt.Sprintf("127.0.0.1:%d", first+i) }
-		s := &setup{Service: &upstream, Dir: filepath.Join(b.dir, p.name+"-workloads"), Listen: address(8100), Admin: address(8200), SecureListen: address(8400)}
+		s := &setup{Service: &upstream, Extras: e, Dir: filepath.Join(dir, p.name+"-workloads"), Listen: address(8100), Admin: address(8200), SecureListen: address(8400)}
 		run, err := b.serve(p, s, proxyCore)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", p.name, err)
@@ -114,7 +115,7 @@ func (b *bench) launchForWorkloads(peers []*peer) (subjects []*process, err erro
 
 // carry sends the traffic of a workload through a proxy.
 func (b *bench) carry(p *process, w workload, length time.Duration) (sum carried, err error) {
-	clients := plan{Workload: w.name, Addr: p.setup.Listen, SecureAddr: p.setup.SecureListen, Length: length}
+	clients := plan{Workload: w.name, Addr: p.setup.Listen, SecureAddr: p.setup.SecureListen, Length: length, Tokens: p.setup.Extras.Tokens}
 	if err = b.client(b.part("traffic", clients), &sum, nil); err == nil && sum.Units == 0 {
 		err = errors.New("no traffic went through")
 	}
