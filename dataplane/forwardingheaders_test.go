@@ -102,6 +102,21 @@ func checkAcceptedWith(t *testing.T, flag, name string) {
 	}
 }
 
+func TestARouteCannotReadAForgedForwardedHeader(t *testing.T) {
+	t.Parallel()
+	plane := dataplane.Config{ForwardedHeaders: []string{"remote-user"}}
+	direct, proxied := startHeaderMirror(t, "", plane), startHeaderMirror(t, "", trustingLoopback(plane))
+	for g, want := range map[*proxytest.Gateway]string{direct: "guest ()", proxied: "staff (ann)"} {
+		g.Apply(`routes:
+  - {name: guest, upstream: "${SERVICE}", request_headers: &who {set: {x-who: "${route.name} (${request.header.remote-user})"}}}
+  - {name: staff, upstream: guest, request_headers: *who, match: {headers: {name: remote-user, value: ann}}}`)
+		got := g.Get("/", "Remote-User: ann", "X-Other: kept").Header
+		if got.Get("Got-X-Who") != want || got.Get("Got-X-Other") != "kept" {
+			t.Errorf("got the headers %v, want %q and the other header", got, want)
+		}
+	}
+}
+
 func TestUnderscoresArePassedOnUnlessTheyImitateAProtectedHeader(t *testing.T) {
 	t.Parallel()
 	const edits = `request_headers: {set: {x-user: ann}, add: {x-team: a, my_tags: a}, remove: [x-debug, my_own_key]}`

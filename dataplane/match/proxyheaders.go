@@ -1,6 +1,8 @@
 package match
 
 import (
+	"slices"
+
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
 )
@@ -19,22 +21,23 @@ func (id *Identifier) screenProxyHeaders(x *exchange.Exchange) {
 		return
 	}
 	for _, name := range [...]string{id.ForwardedHost, id.ForwardedPrefix, id.ForwardedCert} {
-		dropForgeries(x, name)
+		for i := range x.Fields {
+			if isForged(x, x.Fields[i].Name, name) {
+				x.Fields[i].ID = message.HopByHop
+			}
+		}
 	}
 	for _, name := range id.ForwardedHeaders {
-		dropForgeries(x, name)
+		// A forgery is deleted, so that matches, limits and placeholders cannot read it either.
+		x.Fields = slices.DeleteFunc(x.Fields, func(f message.Field) bool { return isForged(x, f.Name, name) })
 		accept(x, name)
 	}
 }
 
-// dropForgeries drops the header called name unless it comes from a trusted proxy. It always drops spellings such as
-// x_real_ip, because a proxy passes them on from its client.
-func dropForgeries(x *exchange.Exchange, name string) {
-	for i := range x.Fields {
-		if f := &x.Fields[i]; message.SharesVariable(f.Name, name) && (!x.Trusted || !message.EqualFold(f.Name, name)) {
-			f.ID = message.HopByHop
-		}
-	}
+// isForged reports whether the header called sent stands for the header called name without coming from a trusted proxy.
+// A spelling such as x_real_ip is always forged, because a proxy passes it on from its client.
+func isForged(x *exchange.Exchange, sent []byte, name string) bool {
+	return message.SharesVariable(sent, name) && (!x.Trusted || !message.EqualFold(sent, name))
 }
 
 // accept passes on the header called name, unless it has been dropped. The header may name a user, so it counts as an
