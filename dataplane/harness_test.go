@@ -5,12 +5,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -148,13 +150,24 @@ func (g *gateway) dial(tb testing.TB) *client {
 		connect = new(net.Dialer).DialContext
 	}
 	c, err := connect(context.Background(), "tcp", g.addr)
-	if err != nil {
+	switch {
+	case errors.Is(err, syscall.ECONNRESET):
+		c, _ = net.Pipe()
+		c = resetEarly{c}
+	case err != nil:
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(patience))
 	return &client{Conn: c, t: tb, r: bufio.NewReader(c)}
 }
+
+// resetEarly is a connection that the gateway accepted and reset before the dialer had returned. The test then sees
+// the reset where it would see it a moment later.
+type resetEarly struct{ net.Conn }
+
+func (resetEarly) Read([]byte) (int, error)  { return 0, syscall.ECONNRESET }
+func (resetEarly) Write([]byte) (int, error) { return 0, syscall.ECONNRESET }
 
 // client speaks raw bytes.
 type client struct {
