@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Verdict is a node's report on an endpoint: the result of its health checks, and
@@ -40,7 +42,7 @@ func (v Verdicts) Sorted() Verdicts {
 		return v
 	}
 	v.Verdicts, v.sorted = slices.Clone(v.Verdicts), true
-	slices.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
+	smallsort.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
 	return v
 }
 
@@ -119,7 +121,7 @@ func (l Loads) Sorted() Loads {
 		return l
 	}
 	l.Loads, l.sorted = slices.Clone(l.Loads), true
-	slices.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
+	smallsort.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
 	for _, load := range l.Loads {
 		if load.Wanted > 0 {
 			l.wanting = append(l.wanting, load)
