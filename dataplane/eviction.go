@@ -212,7 +212,7 @@ func (c *clientConn) slowSince(now time.Time) int64 {
 	case since != 0 && socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))): // this node has not read it yet
 		return 0
 	}
-	return since
+	return c.waitingSince.Load() // not since: the node may have read the request meanwhile
 }
 
 // closeUnused closes the connection if no request is in progress, also in HTTP/2, and reports

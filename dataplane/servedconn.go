@@ -268,6 +268,9 @@ func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
 func (c *servedConn) acquireH1() (*downstreamH1, error) {
 	c.server.clients.pacer.Wait(1)
 	c.refundAdvance()
+	if c.waitingSince.Load() != 0 { // a busy node may come late, and the read empties the socket; see slowSince
+		c.waitingSince.Store(moment(time.Now()))
+	}
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
 	f.conn, f.closeAfter, f.headRead = c, false, false
 	f.takeBuffer()
