@@ -74,6 +74,10 @@ for (const [query, wanted] of [
   ['429', /\/(limits|troubleshooting)\.html/],
   ['websocket', /\/websocket-and-grpc\.html/],
   ['wildcard certificate', /\/https\.html/],
+  ["let's encrypt", /\/https\.html/],
+  ['basic auth', /\/(authentication|recipes)\.html/],
+  ['real ip', /\/deploy\.html/],
+  ['max body size', /\/applications\.html/],
 ]) {
   test(`the right page is among the first three results for "${query}"`, async () => {
     const index = await import(pathToFileURL(path.join(built, files.find((file) => file.includes('@localSearchIndex')))))
