@@ -108,6 +108,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case c.peer.isClosed:
 		c.wasRejected = !c.host.net.path(c.host.IP, c.peer.host.IP).Blocked
 	case len(b) > 0:
+		c.host.net.record(c.host.IP, c.peer.host.IP, b)
 		c.peer.receive(bytes.Clone(b))
 	}
 	return len(b), nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -18,7 +19,9 @@ import (
 // changed at any time.
 type Network struct {
 	mu        sync.Mutex // guards the rest
-	rng       *rand.Rand
+	seed      uint64
+	links     map[string]*rand.Rand // see link
+	trace     io.Writer
 	delay     time.Duration
 	jitter    time.Duration
 	loss      float64
@@ -38,7 +41,8 @@ type Network struct {
 // NewNetwork returns a network without faults. Random faults are drawn from seed.
 func NewNetwork(seed uint64) *Network {
 	return &Network{
-		rng:       rand.New(rand.NewPCG(seed, 0)),
+		seed:      seed,
+		links:     map[string]*rand.Rand{},
 		cut:       map[[2]string]bool{},
 		packets:   map[string]*packetConn{},
 		listeners: map[string]*listener{},
@@ -46,6 +50,18 @@ func NewNetwork(seed uint64) *Network {
 		names:     map[string][]string{},
 		conns:     map[*conn]struct{}{},
 	}
+}
+
+// link returns the random generator for the traffic from one host to another. Each link has its own, so that another
+// order of the packets on different links changes no loss or delay. The caller holds mu.
+func (n *Network) link(from, to string) *rand.Rand {
+	name := from + " " + to
+	if n.links[name] == nil {
+		h := fnv.New64a()
+		_, _ = h.Write([]byte(name))
+		n.links[name] = rand.New(rand.NewPCG(n.seed, h.Sum64()))
+	}
+	return n.links[name]
 }
 
 // Delay delays packets and writes to streams by d plus a random time up to jitter.
@@ -186,7 +202,7 @@ func (h *Host) LookupHost(ctx context.Context, host string) ([]string, error) {
 	if len(ips) == 0 {
 		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 	}
-	n.rng.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
+	n.link(h.IP, host).Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
 	return ips, nil
 }
 
@@ -292,19 +308,21 @@ func (p *packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	n.record(p.host.IP, host, b)
 	peer := n.packets[to.String()]
-	if peer == nil || p.host.dead || n.cut[[2]string{p.host.IP, host}] || n.rng.Float64() < n.loss {
+	rng := n.link(p.host.IP, host)
+	if peer == nil || p.host.dead || n.cut[[2]string{p.host.IP, host}] || rng.Float64() < n.loss {
 		return len(b), nil // the sender does not notice a lost packet
 	}
 	copies := 1
-	if n.rng.Float64() < n.duplicate {
+	if rng.Float64() < n.duplicate {
 		copies = 2
 	}
 	for range copies {
 		out := packet{data: append([]byte(nil), b...), from: p.addr}
 		wait := n.delay + p.host.slow
 		if n.jitter > 0 {
-			wait += time.Duration(n.rng.Int64N(int64(n.jitter)))
+			wait += time.Duration(rng.Int64N(int64(n.jitter)))
 		}
 		n.deliver(peer, out, p.host.IP, wait)
 	}
@@ -383,6 +401,7 @@ func (s *stream) Write(b []byte) (int, error) {
 	n := s.host.net
 	n.mu.Lock()
 	delay, cut := n.delay+s.host.slow, n.isCut(s.host.IP, s.peer.IP)
+	n.record(s.host.IP, s.peer.IP, b)
 	n.mu.Unlock()
 	if cut {
 		return 0, &net.OpError{Op: "write", Net: "tcp", Err: os.ErrDeadlineExceeded}

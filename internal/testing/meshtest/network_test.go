@@ -3,8 +3,10 @@ package meshtest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -154,4 +156,26 @@ func TestAKilledHostBreaksItsStreamsAndFreesItsAddress(t *testing.T) {
 			t.Errorf("listen twice: %v", err)
 		}
 	})
+}
+
+func TestTheLossesOfALinkDoNotDependOnOtherLinks(t *testing.T) {
+	arrivals := func(withReplies bool) (pattern string) {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPair(t)
+			p.net.Lose(0.5, 0)
+			for range 15 {
+				if withReplies {
+					send(t, p.fromB, addrA)
+				}
+				send(t, p.fromA, addrB)
+				time.Sleep(time.Second)
+				pattern += fmt.Sprint(len(p.arrB), " ")
+			}
+		})
+		return pattern
+	}
+	alone := arrivals(false)
+	if got := arrivals(true); got != alone || strings.HasSuffix(alone, " 15 ") || strings.HasSuffix(alone, " 0 ") {
+		t.Errorf("the packets that have arrived are %sand with replies %s; want the same, with some losses", alone, got)
+	}
 }

@@ -61,7 +61,8 @@ const maxUnread = 256
 // deliver hands a packet to its receiver after the path's delay plus extra. The caller holds mu.
 func (n *Network) deliver(to *packetConn, p packet, fromIP string, extra time.Duration) {
 	path := n.path(fromIP, to.host.IP)
-	if path.Blocked || path.Loss > 0 && n.rng.Float64() < path.Loss {
+	rng := n.link(fromIP, to.host.IP)
+	if path.Blocked || path.Loss > 0 && rng.Float64() < path.Loss {
 		return
 	}
 	if path.Unread {
@@ -71,7 +72,7 @@ func (n *Network) deliver(to *packetConn, p packet, fromIP string, extra time.Du
 		return
 	}
 	if path.Jitter > 0 {
-		extra += time.Duration(n.rng.Int64N(int64(path.Jitter)))
+		extra += time.Duration(rng.Int64N(int64(path.Jitter)))
 	}
 	time.AfterFunc(path.Delay+extra, func() {
 		select {
