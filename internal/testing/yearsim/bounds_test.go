@@ -30,6 +30,9 @@ type longLived struct {
 }
 
 func TestMemoryAtEachBoundAndAfterTheEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	sets := endpointset.New()
 	putSet := func(m *mesh, i int) {
 		part := endpointset.Part{Region: "eu", Addresses: []endpointset.Address{{Host: "10.0.0.1", Port: 1 + i%60_000}, {Host: "10.0.0.2", Port: 80}}}

@@ -28,6 +28,9 @@ type cost struct {
 
 func TestAYearLeavesNothingBehind(t *testing.T) {
 	days, users, flood := 40, 500, 5000
+	if testing.Short() {
+		days = 5
+	}
 	if os.Getenv("MESHGW_FULL") != "" {
 		days, users, flood = 365, 100_000, 300_000
 	}
