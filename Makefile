@@ -218,10 +218,32 @@ soak: ## random faults under load for MINUTES (default 10), as root
 	scripts/install-tools.sh
 	scripts/chaos --soak $(MINUTES)m
 
-SEEDS ?= 1000
+# With -C instead of a package, go test shows the table of judged responses even if all tests pass.
+SIM_TEST = tests=$$(scripts/marked-tests $(1) internal/testing/sim) && MESHGW_FROM=$(FROM) MESHGW_SEEDS=$(SEEDS) \
+	go test -C internal/testing/sim -vet=off -timeout 5h -run "$$tests"
+REPLAY_TEST = export MESHGW_REPLAY=1; $(SIM_TEST) -overlay $(CURDIR)/bin/replay/overlay.json
+FROM = 0
+SEEDS = 1000
 .PHONY: sim
-sim: ## whole meshes in virtual time with faults, SEEDS of them (default 1000; over two hours of CPU time)
-	tests=$$(scripts/marked-tests seeds internal/testing/sim) && MESHGW_SEEDS=$(SEEDS) go test -run "$$tests" -timeout 4h ./internal/testing/sim
+sim: ## whole meshes in virtual time with faults: SEEDS seeds (default 1000), beginning with FROM (hours)
+	$(call SIM_TEST,seeds)
+
+.PHONY: replay
+replay: FROM = $(or $(SEED),$(error name the seed, as in make replay SEED=17))
+replay: SEEDS = 1
+replay: replay-overlay ## the scenarios of one SEED, exactly alike in every run; V=1 prints all logs (minutes the first time)
+	$(call REPLAY_TEST,seeds) $(if $(V),-v)
+
+.PHONY: sim-new
+sim-new: FROM := $(shell date -u +%Y%m%d)000
+sim-new: SEEDS = 200
+sim-new: replay-overlay ## check that a seed replays, and try 200 seeds that are new every day, in the way of make replay (an hour)
+	$(call REPLAY_TEST,replay)
+	$(call REPLAY_TEST,seeds)
+
+.PHONY: replay-overlay
+replay-overlay:
+	go -C scripts run ./replayoverlay $(CURDIR)/bin/replay
 
 .PHONY: bench
 bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 15 minutes)
@@ -310,7 +332,7 @@ ci-tests ci-system ci-race ci-checks ci-packages:
 	scripts/run-steps tools $($@)
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job.
-NIGHTLY := build test-full sim-full test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
+NIGHTLY := build test-full sim-full sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
 .PHONY: nightly
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
 	scripts/run-steps $(NIGHTLY)

@@ -76,17 +76,23 @@ func (tr *traffic) followSession(r *rand.Rand, v *service) {
 // judgeAffinity judges a request that belongs to a server, provided that the server has been healthy and reachable for
 // the given time.
 func (tr *traffic) judgeAffinity(v *service, x *exchange, server int, since time.Duration) {
-	if x.status != http.StatusOK || x.server == server || !tr.servedThroughout(x) {
+	if x.status != http.StatusOK || server < 0 {
 		return
 	}
 	ways := slices.DeleteFunc(v.ways(tr.shape, x.node), func(w way) bool { return w.server != server })
-	if w, ok := tr.model.workingWay(x, ways, since); ok && !tr.model.isDetecting(x, ways) {
+	w, hasWay := tr.model.workingWay(x, ways, since)
+	isJudged := tr.judges("affinity", x.began,
+		when(!tr.servedThroughout(x), notServing),
+		when(!hasWay, "the endpoint had not been reachable"),
+		when(tr.model.isDetecting(x, ways), "detection time"))
+	if isJudged && x.server != server {
 		tr.broken("affinity", x, "it belongs to %s, which the node could reach through n%d", tr.shape.servers[server].ip, w.gateway+1)
 	}
 }
 
 // A gateway that loses its network takes all endpoints for unhealthy, and finds them healthy again one at a time.
 func TestSessionsStayOnTheirEndpointsWhenAGatewayComesBack(t *testing.T) {
+	skipIfShort(t)
 	const client, gateway = 0, 1
 	const near, far = time.Millisecond / 2, 30 * time.Millisecond
 	for seed := range uint64(4) {

@@ -41,7 +41,11 @@ func backupsRule(tr *traffic, r *rand.Rand) rule {
 }
 
 func (tr *traffic) judgeBackups(v *service, x *exchange, order []int) {
-	if x.status != http.StatusOK || !tr.servedThroughout(x) {
+	if x.status != http.StatusOK {
+		return
+	}
+	_, hasWay := tr.model.workingWay(x, v.ways(tr.shape, x.node), recovery)
+	if !tr.judges("backups", x.began, when(!tr.servedThroughout(x), notServing), when(!hasWay, "no endpoint had been reachable")) {
 		return
 	}
 	home, used := tr.shape.nodes[x.node].region, tr.shape.servers[x.server].region

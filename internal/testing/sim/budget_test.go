@@ -15,6 +15,9 @@ const (
 	tokenBudget    = 30_000 // a day
 	reservedTokens = 1001   // for a request without a body
 	mostTokens     = 2500   // that one response uses
+
+	budgetExcess    = "no excess: tokens"
+	budgetRejection = "no false rejection: tokens"
 )
 
 // budgetRule checks that a limit of tokens admits as much as docs/token-limits.md says. A new user begins every ten
@@ -83,56 +86,49 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	call.result = x
-	least, most := b.charged(user, call)
 	began := b.began.Add(time.Duration(user) * 10 * time.Second)
+	bound := b.tr.greedyBound(x.node, began, x.ended)
+	least, most := b.charged(user, call, &bound)
 	allowed := tokenBudget + int(tokenBudget*x.ended.Sub(began).Hours()/24) + 1
-	isHealthy := b.tr.wasHealthy(began, x.ended)
-	if !isHealthy {
-		allowed *= 2                                                     // a crash may lose the last counts, and nodes without an answer take their shares
-		allowed += len(b.tr.shape.nodes) * (mostTokens - reservedTokens) // the last requests of each count cost more than they reserved
-		allowed += b.lostInFurtherCrashes(user, began, x.ended)
+	if len(b.tr.model.outagesDuring(began, x.ended)) > 0 { // otherwise the home decides each reservation exactly
+		allowed += int(bound.excess(tokenBudget, reservedTokens))
 	}
-	switch {
-	case x.status == http.StatusOK && least+reservedTokens > allowed:
-		b.tr.broken(noExcess, x, "at least %d tokens were used or reserved before, and the limit allows %d", least, allowed)
-	case b.tr.waitedForSlowMove(x):
-	case x.status == http.StatusTooManyRequests && isHealthy && most < tokenBudget*4/5 && b.tr.servedThroughout(x):
-		b.tr.broken(noFalseRejection, x, "at most %d of %d tokens were used or reserved", most, tokenBudget)
+	if b.tr.judges(budgetExcess, x.began, bound.excuse) && x.status == http.StatusOK && least+reservedTokens > allowed {
+		b.tr.broken(budgetExcess, x, "at least %d tokens were used or reserved before, and the limit allows %d", least, allowed)
 	}
-}
-
-// recordTime is how long the use of a long quota may be known only to the node that keeps the count.
-const recordTime = 10*time.Second + settlingTime
-
-// lostInFurtherCrashes returns the tokens that a user has used just before each crash in a period, except the first.
-func (b *budgets) lostInFurtherCrashes(user int, from, to time.Time) (tokens int) {
-	crashes := b.tr.model.crashes(from, to)
-	for _, crashedAt := range crashes[min(1, len(crashes)):] {
-		for _, call := range b.calls[user] {
-			if x := call.result; x != nil && x.status == http.StatusOK && x.began.Before(crashedAt) && x.ended.After(crashedAt.Add(-recordTime)) {
-				tokens += call.tokens
-			}
-		}
+	if most >= tokenBudget*4/5 {
+		return
 	}
-	return tokens
+	mayLackRefunds := when(b.tr.outageExcuse(x.node, began, x.ended, 0) != "", "a fault may have lost refunds")
+	if b.tr.judges(budgetRejection, x.began, b.tr.modestExcuse(x, 0), mayLackRefunds) && x.status == http.StatusTooManyRequests {
+		b.tr.broken(budgetRejection, x, "at most %d of %d tokens were used or reserved", most, tokenBudget)
+	}
 }
 
 // charged returns the bounds of what the user's other calls had been charged when the gateway decided on a call.
-func (b *budgets) charged(user int, call *modelCall) (least, most int) {
+func (b *budgets) charged(user int, call *modelCall, bound *greedyBound) (least, most int) {
 	decided := call.result.began
 	for _, other := range b.calls[user] {
-		switch x := other.result; {
-		case other == call, x != nil && x.status == http.StatusTooManyRequests:
-		case x == nil || x.status != http.StatusOK:
+		x := other.result
+		if other == call || (x != nil && x.status == http.StatusTooManyRequests) {
+			continue
+		}
+		if x == nil || x.status != http.StatusOK {
 			most += max(other.tokens, reservedTokens)
-		case x.ended.Add(settlingTime).Before(decided):
-			least += other.tokens
+			continue
+		}
+		isSettled := x.ended.Add(settlingTime).Before(decided)
+		if isSettled {
 			most += other.tokens
-		default:
+		} else {
 			most += max(other.tokens, reservedTokens)
-			if x.began.Add(settlingTime).Before(decided) {
-				least += min(other.tokens, reservedTokens)
-			}
+		}
+		switch {
+		case !bound.counts(x.node, x.ended), bound.mayBeUnreported(x.began, x.ended):
+		case isSettled && (len(bound.events) == 0 || x.ended.Before(bound.events[0].at)):
+			least += other.tokens
+		case x.began.Add(settlingTime).Before(decided): // the table of bounds counts reservations
+			least += min(other.tokens, reservedTokens)
 		}
 	}
 	return least, most

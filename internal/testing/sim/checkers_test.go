@@ -45,6 +45,7 @@ func TestAnUnhealthyEndpointStaysOutOfUseWhileAnotherNodeTakesOverItsChecks(t *t
 
 // Three nodes check an endpoint, so the other nodes of the region depend on their reports.
 func TestANodeThatIsCutOffChecksItsEndpointsItself(t *testing.T) {
+	skipIfShort(t)
 	t.Run("alone", func(t *testing.T) { checkHungEndpointInSplitRegion(t, 1, 10*time.Second) })
 	t.Run("in a pair", func(t *testing.T) { checkHungEndpointInSplitRegion(t, 2, 14*time.Second) })
 }

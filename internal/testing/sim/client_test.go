@@ -134,7 +134,14 @@ func (tr *traffic) wait(d time.Duration) bool {
 	}
 }
 
-// broken fails the scenario because the response to a request violates a rule.
-func (tr *traffic) broken(rule string, x fmt.Stringer, format string, args ...any) {
-	tr.log.fail("rule %s: %v, but %s", rule, x, fmt.Sprintf(format, args...))
+// These excuses are common to several rules.
+const (
+	notServing  = "the node was not serving"
+	recentFault = "recent fault"
+	notCalm     = "recent fault or missing node"
+)
+
+// broken fails the scenario because the response to a request violates a promise.
+func (tr *traffic) broken(promise string, x fmt.Stringer, format string, args ...any) {
+	tr.log.fail("promise %q: %v, but %s", promise, x, fmt.Sprintf(format, args...))
 }

@@ -66,7 +66,7 @@ type session struct {
 }
 
 func (s *session) String() string {
-	return fmt.Sprintf("a connection to n%d that was open from %s for %v", s.node+1, s.began.Format(time.TimeOnly), s.ended.Sub(s.began))
+	return fmt.Sprintf("a connection to n%d that was opened at %s", s.node+1, s.began.Format(time.TimeOnly))
 }
 
 func connectionsRule(tr *traffic, r *rand.Rand) rule {
@@ -273,11 +273,14 @@ func (d *databases) judgeSessions() {
 	delivered := 0
 	for _, s := range d.sessions {
 		delivered += s.received
-		if late := s.lastAt.Sub(s.resetAt); !s.resetAt.IsZero() && late > flightTime && d.hadNoPause(s.began, s.lastAt) {
+		late := s.lastAt.Sub(s.resetAt)
+		hadPause := s.received > 0 && !d.hadNoPause(s.began, s.lastAt)
+		if d.tr.judges("connections", s.began, when(hadPause, "paused node")) && !s.resetAt.IsZero() && late > flightTime {
 			d.tr.broken("connections", s, "its data has reached the database %v after the client saw the reset", late)
 		}
-		if d.wasCalm(s) && (s.isRefused || !s.resetAt.IsZero() || s.received != s.sent) {
-			d.tr.broken("connections", s, "the mesh was calm, and it ended as %+v", *s)
+		hasFailed := s.isRefused || !s.resetAt.IsZero() || s.received != s.sent
+		if d.tr.judges("connections: delivery", s.began, when(!d.wasCalm(s), "recent fault or change")) && hasFailed {
+			d.tr.broken("connections: delivery", s, "the mesh was calm, and it ended as %+v", *s)
 		}
 	}
 	d.tr.log.logf("%d TCP connections have delivered %d lines", len(d.sessions), delivered)

@@ -17,6 +17,7 @@ import (
 // TestTheSecondDayIsLikeTheFirst lets a mesh serve users with a limit per day for two days. Unless
 // MESHGW_FULL is set, only the wall clock goes on for most of each day.
 func TestTheSecondDayIsLikeTheFirst(t *testing.T) {
+	skipIfShort(t)
 	s := draw(1)
 	s.nodes = 3
 	bubble(t, s, func(w *world) {

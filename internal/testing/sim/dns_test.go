@@ -82,7 +82,12 @@ func (tr *traffic) resolve(l *lookup) error {
 
 func (tr *traffic) judgeLookup(l *lookup) {
 	serves := func(t *truth) bool { return t.nodes[l.server] == nodeServing }
-	if !tr.model.always(l.began.Add(-time.Second), l.ended, serves) {
+	hasServed := tr.model.always(l.began.Add(-time.Second), l.ended, serves)
+	isHealthy := tr.wasHealthy(l.began.Add(-reportDelay), l.ended)
+	if tr.judges("dns: region", l.began, when(!tr.model.always(l.began.Add(-reportDelay), l.ended, serves), notServing), when(!isHealthy, recentFault)) {
+		tr.judgeHealthyLookup(l)
+	}
+	if !tr.judges("dns", l.began, when(!hasServed, notServing)) {
 		return
 	}
 	if len(l.nodes) == 0 {
@@ -98,9 +103,6 @@ func (tr *traffic) judgeLookup(l *lookup) {
 			tr.broken("dns", l, "n%d has not been serving for longer than the detection time", node+1)
 		}
 	}
-	if tr.wasHealthy(l.began.Add(-reportDelay), l.ended) {
-		tr.judgeHealthyLookup(l)
-	}
 }
 
 // isKnownToBeLost reports whether a node has been down or unreachable for so long that gossip must have marked it as
@@ -115,31 +117,14 @@ func (tr *traffic) isKnownToBeLost(l *lookup, node int) bool {
 	})
 }
 
-// sideOf returns the running nodes that a node reaches directly or through other nodes, including itself.
-func (t *truth) sideOf(node int) []int {
-	side := []int{node}
-	for i := 0; i < len(side); i++ {
-		for other, state := range t.nodes {
-			isRunning := state != nodeCrashed && state != nodeStopped
-			if isRunning && !slices.Contains(side, other) && t.nodesConnected(side[i], other) {
-				side = append(side, other)
-			}
-		}
-	}
-	return side
-}
-
 // judgeHealthyLookup checks that an answer has only serving nodes, and as many from its region as it can have.
 func (tr *traffic) judgeHealthyLookup(l *lookup) {
 	always := func(holds func(*truth) bool) bool { return tr.model.always(l.began.Add(-reportDelay), l.ended, holds) }
-	if !always(func(t *truth) bool { return t.nodes[l.server] == nodeServing }) {
-		return
-	}
 	serving, answered := 0, 0
 	for node, at := range tr.shape.nodes {
 		isAnswered := slices.Contains(l.nodes, node)
 		if isAnswered && always(func(t *truth) bool { return t.nodes[node] == nodeStopping || t.nodes[node] == nodeStopped }) {
-			tr.broken("dns", l, "n%d is stopping or has stopped", node+1)
+			tr.broken("dns: region", l, "n%d is stopping or has stopped", node+1)
 		}
 		if at.region != l.region {
 			continue
@@ -152,6 +137,6 @@ func (tr *traffic) judgeHealthyLookup(l *lookup) {
 		}
 	}
 	if answered < min(serving, 4) || len(l.nodes) > 4 || serving > 0 && answered < len(l.nodes) {
-		tr.broken("dns", l, "the region %s has %d serving nodes", tr.shape.regions[l.region], serving)
+		tr.broken("dns: region", l, "the region %s has %d serving nodes", tr.shape.regions[l.region], serving)
 	}
 }

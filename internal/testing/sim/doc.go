@@ -27,23 +27,8 @@
 // One more check needs no knowledge of a row, and so covers all rows (copies_test.go): merging an
 // earlier copy of a row into a node that has recovered must change nothing.
 //
-// Scenarios with clients (TestClientSeeds) judge responses while the faults last. The seed chooses regions,
-// latencies and servers (shape_test.go), and then faults and orderly events (faults_test.go). Clients send requests to
-// all nodes throughout. A model that shares no code with the product records the true state (model_test.go), and each
-// rule of docs/guarantees.md judges the responses by it. rules_test.go lists the rules. A failure prints the seed, the
-// rule, the request and the events before it.
-//
 // Scenarios with join tokens (nodenames_test.go) check that no two machines are admitted under one name.
 //
-// A seed does not determine the order in which goroutines run, so a failure may need
-// several runs to appear again.
-//
-//	go test ./internal/testing/sim                                      some seeds
-//	MESHGW_SEEDS=1000 go test -run Seeds -timeout 30m ./internal/testing/sim
-//	MESHGW_RULES=failover MESHGW_SEEDS=100 go test -run ClientSeeds ./internal/testing/sim   only one rule's clients
-//	MESHGW_FULL=1 go test -run SecondDay -timeout 2h ./internal/testing/sim   two days, hour by hour
-//	MESHGW_NODES=100 go test -run News -v ./internal/testing/sim   how fast changes spread in a mesh of that size
-//	MESHGW_FROM=17 MESHGW_SEEDS=1 go test -run 'Seeds$' -count 20 ./internal/testing/sim
-//
-// Disks are directories below TMPDIR; a TMPDIR in memory makes the tests faster.
+// Scenarios with clients (TestClientSeeds) judge responses during faults and after them. README.md describes
+// their rules, what they accept, and how to run and replay seeds.
 package sim

@@ -13,6 +13,7 @@ import (
 
 // TestTheDoctorOfALargeMesh checks that it finds a dead node and nothing else, although most nodes tell it only of those.
 func TestTheDoctorOfALargeMesh(t *testing.T) {
+	skipIfShort(t)
 	bubble(t, scenario{seed: 2, nodes: 12}, func(w *world) {
 		found := func(want ...string) func() error {
 			return func() error {

@@ -47,17 +47,18 @@ func (tr *traffic) judgeFailover(v *service, x *exchange) {
 		tr.broken("failover", x, "the upstream does not allow that region")
 		return
 	}
-	if x.status == http.StatusOK && (x.took() <= longestDelay || tr.mayWaitForConnection(v, x)) {
-		return
-	}
 	due := *x // a fault after the response was due is no excuse
 	if !tr.mayWaitForConnection(v, x) && x.took() > longestDelay {
 		due.ended = x.began.Add(longestDelay)
 	}
-	if !tr.servedThroughout(&due) || tr.model.isDetecting(&due, ways) || tr.hasUndetectableFault(v, &due, ways) {
-		return
-	}
-	if w, ok := tr.model.workingWay(&due, ways, recovery); ok {
+	w, hasWay := tr.model.workingWay(&due, ways, recovery)
+	isJudged := tr.judges("failover", x.began,
+		when(!tr.servedThroughout(&due), notServing),
+		when(!hasWay, "no endpoint had been reachable"),
+		when(tr.model.isDetecting(&due, ways), "detection time"),
+		when(tr.hasUndetectableFault(v, &due, ways), "no health check"))
+	isServed := x.status == http.StatusOK && (x.took() <= longestDelay || tr.mayWaitForConnection(v, x))
+	if isJudged && !isServed {
 		tr.broken("failover", x, "the node could reach %s through n%d", tr.shape.servers[w.server].ip, w.gateway+1)
 	}
 }

@@ -33,6 +33,15 @@ func (tr *traffic) faults() []event {
 	}
 }
 
+// lastingFaults returns the faults that may last for minutes. Each of them loses nodes, and divides the mesh into at most two sides.
+func (tr *traffic) lastingFaults() []func(*rand.Rand) {
+	all := []func(*rand.Rand){tr.isolateNode, tr.isolateNode, tr.killProcess}
+	if len(tr.shape.regions) > 1 {
+		all = append(all, tr.cutOffRegion, tr.cutOffRegion, tr.cutOffRegion, tr.crashRegion, tr.crashRegion)
+	}
+	return all
+}
+
 // oneIn returns a random machine whose node is in the given state, or nil if there is none.
 func (tr *traffic) oneIn(r *rand.Rand, state nodeState) *machine {
 	now := tr.model.now()
@@ -49,7 +58,6 @@ func (tr *traffic) start(m *machine) {
 	tr.change(func(t *truth) {
 		t.nodes[m.index] = nodeStarting
 		t.poweredOff[m.index] = false
-		t.startAt = time.Now()
 	})
 	m.start()
 	for _, notify := range tr.onStart {
@@ -117,7 +125,7 @@ func (tr *traffic) restartBatch(r *rand.Rand) {
 	stopping.Wait()
 	for _, m := range batch {
 		time.Sleep(time.Duration(r.IntN(50)) * time.Millisecond)
-		tr.startBesideOthers(m)
+		tr.start(m)
 	}
 }
 
@@ -135,15 +143,9 @@ func (tr *traffic) restartOverlapping(r *rand.Rand) {
 	var stopping sync.WaitGroup
 	stopping.Go(func() { tr.stop(second) })
 	time.Sleep(time.Duration(r.Int64N(int64(3 * time.Second))))
-	tr.startBesideOthers(first)
+	tr.start(first)
 	stopping.Wait()
-	tr.startBesideOthers(second)
-}
-
-// startBesideOthers starts a node while other nodes start or stop too.
-func (tr *traffic) startBesideOthers(m *machine) {
-	tr.model.change(func(t *truth) { t.batchAt = time.Now() })
-	tr.start(m)
+	tr.start(second)
 }
 
 func (tr *traffic) stopNode(r *rand.Rand) {
@@ -167,7 +169,6 @@ func (tr *traffic) joinNode(r *rand.Rand) {
 func (tr *traffic) startWithEmptyDisk(m *machine) {
 	m.dir = filepath.Join(tr.dir, fmt.Sprintf("%s.new%d", m.name, m.starts))
 	tr.log.logf("%s gets an empty disk", m.name)
-	tr.model.change(func(t *truth) { t.newNodeAt = time.Now() })
 	tr.start(m)
 }
 
@@ -181,6 +182,18 @@ func (tr *traffic) crashNode(r *rand.Rand) {
 	tr.crash(m, r.IntN(2) == 0)
 	if isReplaced {
 		tr.startWithEmptyDisk(m)
+	}
+}
+
+func (tr *traffic) loseMachine(r *rand.Rand) {
+	if m := tr.oneIn(r, nodeServing); m != nil {
+		tr.crash(m, true)
+	}
+}
+
+func (tr *traffic) killProcess(r *rand.Rand) {
+	if m := tr.oneIn(r, nodeServing); m != nil {
+		tr.crash(m, false)
 	}
 }
 
@@ -282,13 +295,7 @@ func (tr *traffic) repair(r *rand.Rand) {
 	all := r.IntN(2) == 0
 	part := r.IntN(3)
 	if all || part == 0 {
-		tr.log.logf("the network is repaired")
-		tr.change(func(t *truth) {
-			clear(t.cuts)
-			clear(t.isolated)
-			t.loss = 0
-			t.lateness = 0
-		})
+		tr.repairNetwork()
 	}
 	for _, m := range tr.machines {
 		if m.process == nil && (all || part == 1) {
@@ -299,6 +306,29 @@ func (tr *traffic) repair(r *rand.Rand) {
 		if all || part == 2 {
 			s.become(serverHealthy)
 		}
+	}
+}
+
+func (tr *traffic) repairNetwork() {
+	tr.log.logf("the network is repaired")
+	tr.change(func(t *truth) {
+		clear(t.cuts)
+		clear(t.isolated)
+		t.loss = 0
+		t.lateness = 0
+	})
+}
+
+// repairAll ends all faults. Nodes that have left in good order stay away.
+func (tr *traffic) repairAll() {
+	tr.repairNetwork()
+	for node, state := range tr.model.now().nodes {
+		if state == nodeCrashed {
+			tr.start(tr.machines[node])
+		}
+	}
+	for _, s := range tr.servers {
+		s.become(serverHealthy)
 	}
 }
 

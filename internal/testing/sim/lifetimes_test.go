@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -113,32 +112,37 @@ func (l *lessor) judge(node int, name string) {
 	after := l.known()
 	isKeeper := node == l.keeper
 	isNeighbour := !isKeeper && tr.shape.nodes[node].region == tr.shape.nodes[l.keeper].region
-	if x.status == http.StatusOK {
-		silence := x.began.Sub(after.lastCall)
-		switch {
-		case name == "private" && isNeighbour:
+	silence := x.began.Sub(after.lastCall)
+	isServed := x.status == http.StatusOK
+	switch {
+	case name == "private" && isNeighbour:
+		if tr.judges("lifetimes", x.began) && isServed {
 			tr.broken("lifetimes", x, "the set is only for n%d", l.keeper+1)
-		case isKeeper && silence > setLifetime+expiryDelay && !l.keeperWas(nodePaused, after.lastCall, x.ended), // a paused node reads calls late
-			silence > setLifetime+expiryDelay+setDelay && l.wasCalm(after.lastCall, x.ended):
+		}
+	case isKeeper && silence > setLifetime+expiryDelay:
+		isLate := l.keeperWas(nodePaused, after.lastCall, x.ended) // a paused node reads calls late
+		if tr.judges("lifetimes", x.began, when(isLate, notServing)) && isServed {
 			tr.broken("lifetimes", x, "the controller has been silent for %v", silence)
 		}
-		return
-	}
-	isValid := x.ended.Sub(before.confirmed) < setLifetime && tr.model.always(before.confirmed, x.ended, func(t *truth) bool { return t.nodes[l.keeper] == nodeServing })
-	hasSpread := name == "shared" && x.began.Sub(after.written) > setDelay && l.wasCalm(x.began, x.ended)
-	isInUse := isKeeper && x.began.Sub(after.written) > writeDelay
-	if isValid && (isInUse || hasSpread) {
-		tr.broken("lifetimes", x, "the set was renewed %v earlier", x.ended.Sub(before.confirmed))
+	case silence > setLifetime+expiryDelay+setDelay:
+		if tr.judges("lifetimes", x.began, when(!tr.wasQuiet(after.lastCall, x.ended), notCalm)) && isServed {
+			tr.broken("lifetimes", x, "the controller has been silent for %v", silence)
+		}
+	case x.ended.Sub(before.confirmed) < setLifetime && (isKeeper || name == "shared"):
+		delay := setDelay
+		if isKeeper {
+			delay = writeDelay
+		}
+		isJudged := tr.judges("lifetimes", x.began,
+			when(!tr.model.always(before.confirmed, x.ended, func(t *truth) bool { return t.nodes[l.keeper] == nodeServing }), notServing),
+			when(x.began.Sub(after.written) <= delay, "the set was new"),
+			when(!isKeeper && !tr.wasQuiet(x.began, x.ended), notCalm))
+		if isJudged && !isServed {
+			tr.broken("lifetimes", x, "the set was renewed %v earlier", x.ended.Sub(before.confirmed))
+		}
 	}
 }
 
 func (l *lessor) keeperWas(state nodeState, from, to time.Time) bool {
 	return !l.tr.model.always(from, to, func(t *truth) bool { return t.nodes[l.keeper] != state })
-}
-
-// wasCalm reports whether all nodes served in a healthy mesh that had recovered from earlier faults.
-func (l *lessor) wasCalm(from, to time.Time) bool {
-	return l.tr.model.always(from.Add(-recovery), to, func(t *truth) bool {
-		return t.isHealthy() && !slices.ContainsFunc(t.nodes, func(state nodeState) bool { return state != nodeServing })
-	})
 }

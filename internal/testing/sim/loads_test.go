@@ -12,6 +12,7 @@ import (
 // TestLoadsWhileAMeshBecomesLargeAndSmall checks that each node counts once, whether it tells its loads to all or to
 // reporters, while nodes come and go.
 func TestLoadsWhileAMeshBecomesLargeAndSmall(t *testing.T) {
+	skipIfShort(t)
 	bubble(t, scenario{seed: 1, nodes: 9, regions: []string{"us", "eu", "us"}}, func(w *world) {
 		ctx, cancel := w.ask()
 		defer cancel()

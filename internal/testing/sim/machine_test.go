@@ -113,9 +113,6 @@ func (m *machine) config() config.Config {
 	}
 	c.Gossip = config.Gossip{Bind: net.JoinHostPort(m.ip, gossipPort), KeyringFile: m.world.keys, Profile: cmp.Or(m.world.scenario.profile, "lan")}
 	c.Gossip.ForgetFailedAfter = m.world.scenario.forgetFailedAfter
-	if m.world.scenario.hasClients { // the rules expect that the sides of a partition share each limit
-		c.Gossip.ReclaimLimitsAfter = 10 * time.Minute
-	}
 	for _, seed := range m.world.machines[:m.world.seeds()] {
 		c.Gossip.Join = append(c.Gossip.Join, net.JoinHostPort(seed.ip, gossipPort))
 	}

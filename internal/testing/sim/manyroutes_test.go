@@ -12,6 +12,7 @@ import (
 )
 
 func TestADeletedRouteStaysDeletedWithoutItsTombstone(t *testing.T) {
+	skipIfShort(t)
 	const moreThanTombstones = 10_100
 	r := rand.New(rand.NewPCG(1, 0))
 	bubble(t, scenario{seed: 1, nodes: 2, intactDisks: true}, func(w *world) {

@@ -8,7 +8,8 @@ import (
 )
 
 // The model knows the true state of the network, the nodes and the servers at every moment of a scenario. The
-// rules judge responses by it. It imports nothing from the product, and never asks a node.
+// rules judge responses by it. It imports nothing from the product, and never asks a node. Only the beginning of a fault's
+// first minute is observed, because the promise defines it by gossip.
 
 // nodeState is the state of a node's process.
 type nodeState uint8
@@ -51,10 +52,6 @@ type truth struct {
 
 	loss     float64       // the share of the datagrams that are lost
 	lateness time.Duration // the longest time by which a datagram is late
-
-	startAt   time.Time // when a node last started
-	newNodeAt time.Time // when a node last started with an empty disk
-	batchAt   time.Time // when a node last started while other nodes started or stopped
 }
 
 // hasPromptNetwork reports whether no datagram is lost or late.
@@ -80,8 +77,9 @@ func (t *truth) isHealthy() bool {
 
 // model is the history of a scenario. It is safe for concurrent use.
 type model struct {
-	mu      sync.Mutex // guards history
+	mu      sync.Mutex // guards the rest
 	history []*truth
+	outages []outage
 }
 
 func newModel(s *shape) *model {
@@ -114,6 +112,7 @@ func (m *model) change(edit func(*truth)) {
 	next.servers = slices.Clone(next.servers)
 	next.cuts = maps.Clone(next.cuts)
 	edit(&next)
+	m.trackOutages(m.history[len(m.history)-1], &next)
 	m.history = append(m.history, &next)
 }
 
@@ -154,18 +153,4 @@ func (m *model) ended(from, to time.Time, holds func(*truth) bool) bool {
 		}
 	}
 	return false
-}
-
-// crashes returns the moments at which nodes have crashed from one time to another.
-func (m *model) crashes(from, to time.Time) (moments []time.Time) {
-	states := m.between(from, to)
-	for i := 1; i < len(states); i++ {
-		for node, state := range states[i].nodes {
-			if state == nodeCrashed && states[i-1].nodes[node] != nodeCrashed {
-				moments = append(moments, states[i].since)
-				break
-			}
-		}
-	}
-	return moments
 }

@@ -106,10 +106,11 @@ func (tr *traffic) askMoved(r *rand.Rand, delay time.Duration, firstServed time.
 			return
 		}
 		x := tr.send(request{node: node, method: method, path: "/moved", timeout: 4 * time.Second})
-		switch admitted := x.header.Get("X-Admitted-For"); {
-		case admitted != x.header.Get("X-Server"):
+		admitted := x.header.Get("X-Admitted-For")
+		if x.status == http.StatusOK && tr.judges("admission", x.began) && admitted != x.header.Get("X-Server") {
 			tr.broken("admission", x, "it was admitted for %s", admitted)
-		case x.status != http.StatusOK && x.began.After(firstServed) && tr.wasQuiet(x.began, x.ended):
+		}
+		if x.began.After(firstServed) && tr.judges("moves", x.began, when(!tr.wasQuiet(x.began, x.ended), notCalm)) && x.status != http.StatusOK {
 			tr.broken("moves", x, "each version of the route has a healthy endpoint")
 		}
 	})

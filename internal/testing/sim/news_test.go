@@ -16,6 +16,7 @@ import (
 // until all know that a node has died. MESHGW_NODES=100 takes a minute of CPU time; there about one death in twenty is known
 // later, since nodes probe each other at random.
 func TestNewsInALargeMesh(t *testing.T) {
+	skipIfShort(t)
 	nodes := int(number(t, "MESHGW_NODES", 30))
 	for seed := range seeds(t, 1) {
 		s := scenario{seed: seed, nodes: nodes, regions: []string{"r0", "r1", "r2", "r3", "r4", "r5"}}

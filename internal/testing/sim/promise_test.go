@@ -32,6 +32,7 @@ func TestAPartitionWithEditsOnBothSidesIsEqualWithin5sOfHealing(t *testing.T) {
 }
 
 func TestALossOfAFifthKillsNobodyIn10Minutes(t *testing.T) {
+	skipIfShort(t)
 	for seed := range seeds(t, 1) {
 		bubble(t, scenario{seed: seed, nodes: 6}, func(w *world) {
 			w.net.Lose(0.2, 0.02)
@@ -58,6 +59,7 @@ func (w *world) noneFailed() error {
 }
 
 func TestAnApplyIsEverywhereWithin2sAtALossOfAFifth(t *testing.T) {
+	skipIfShort(t)
 	for seed := range seeds(t, 1) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		bubble(t, scenario{seed: seed, nodes: 6}, func(w *world) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -9,7 +10,12 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-const noFalseRejection = `"no false rejection"`
+const (
+	rateRejection = "no false rejection: rate"
+	slotRejection = "no false rejection: slots"
+	oneRejection  = "no false rejection: limit of one"
+	standingShare = "standing share"
+)
 
 // quietRule checks that tenants who use at most 80 % of their limits get no 429.
 func quietRule(tr *traffic, r *rand.Rand) rule {
@@ -21,13 +27,16 @@ func quietRule(tr *traffic, r *rand.Rand) rule {
 	addLimit(&spec, routetable.Limit{Name: "quiet-rate", Rate: per(rate, time.Second), Burst: new(int64(burst))}, "")
 	addLimit(&spec, routetable.Limit{Name: "quiet-slots", Concurrency: slots}, "quiet")
 	addLimit(&spec, routetable.Limit{Name: "idle", Rate: per(1000, time.Second), Concurrency: 200, Key: []string{"header:x-user"}}, "")
+	addLimit(&spec, routetable.Limit{Name: "one-slot", Concurrency: 1, Key: []string{"header:x-user"}}, "")
+	addLimit(&spec, routetable.Limit{Name: "one-a-day", Rate: per(1, 24*time.Hour), Key: []string{"header:x-user"}}, "")
 	return rule{objects: spec, start: func() {
 		serve(func(_ http.ResponseWriter, req *http.Request) {
 			hold, _ := time.ParseDuration(req.Header.Get("X-Hold"))
 			time.Sleep(hold)
 		})
 		tr.useRate(r, 0.8*float64(rate), 0.8*float64(burst))
-		tr.useSlots(r, "/quiet-slots", slots*4/5)
+		tr.useSlots(r, slotRejection, "/quiet-slots", slots*4/5, tr.newLimitVersions(slots))
+		tr.useOnce(r)
 		tr.useLittle(r)
 	}}
 }
@@ -38,13 +47,17 @@ func (tr *traffic) useRate(r *rand.Rand, rate, burst float64) {
 	nodes := spread{r.Uint64()}
 	tokens := burst
 	filledAt := time.Now()
+	refill := time.Duration(5 * burst / rate * float64(time.Second)) // the client leaves a fifth of the rate unused
 	spend := func(r *rand.Rand, most float64) {
 		tokens = min(burst, tokens+rate*time.Since(filledAt).Seconds())
 		filledAt = time.Now()
 		for range int(min(tokens, most)) {
 			tokens--
 			if node, ok := nodes.node(tr, r); ok {
-				tr.clients.Go(func() { tr.expectAdmission(tr.send(request{node: node, path: "/quiet-rate"})) })
+				tr.clients.Go(func() {
+					x := tr.send(request{node: node, path: "/quiet-rate"})
+					tr.expectAdmission(rateRejection, x, tr.modestExcuse(x, refill))
+				})
 			}
 		}
 	}
@@ -58,14 +71,14 @@ func (tr *traffic) useRate(r *rand.Rand, rate, burst float64) {
 }
 
 // useSlots starts clients that each have one request in progress nearly all the time.
-func (tr *traffic) useSlots(r *rand.Rand, path string, clients int) {
+func (tr *traffic) useSlots(r *rand.Rand, promise, path string, clients int, versions *limitVersions) {
 	nodes := spread{r.Uint64()}
 	for range clients {
 		tr.repeat(r, 50*time.Millisecond, func(r *rand.Rand) {
 			hold := time.Duration(r.Int64N(int64(4 * time.Second)))
 			if node, ok := nodes.node(tr, r); ok {
 				x := tr.send(request{node: node, path: path, headers: []string{"X-Hold: " + hold.String()}})
-				tr.expectAdmission(x)
+				tr.expectAdmission(promise, x, tr.modestExcuse(x, 0), versions.excuse(x))
 				if x.status != http.StatusOK {
 					tr.wait(time.Second)
 				}
@@ -74,40 +87,21 @@ func (tr *traffic) useSlots(r *rand.Rand, path string, clients int) {
 	}
 }
 
-func (tr *traffic) expectAdmission(x *exchange) {
-	if x.status == http.StatusTooManyRequests && tr.servedThroughout(x) && tr.wasHealthy(x.began, x.ended) && !tr.waitedForSlowMove(x) {
-		tr.broken(noFalseRejection, x, "the tenant uses at most 80 %% of its limit, and the mesh is healthy")
+// useOnce starts clients that each send one request under a limit of one.
+func (tr *traffic) useOnce(r *rand.Rand) {
+	tr.repeat(r, 500*time.Millisecond, func(r *rand.Rand) {
+		if node, ok := tr.servingNode(r); ok {
+			path := []string{"/one-slot", "/one-a-day"}[r.IntN(2)]
+			x := tr.send(request{node: node, path: path, headers: []string{fmt.Sprint("X-User: ", r.Uint64())}})
+			tr.expectAdmission(oneRejection, x, tr.modestExcuse(x, 0))
+		}
+	})
+}
+
+func (tr *traffic) expectAdmission(promise string, x *exchange, excuses ...string) {
+	if tr.judges(promise, x.began, excuses...) && x.status == http.StatusTooManyRequests {
+		tr.broken(promise, x, "the tenant is a modest client")
 	}
-}
-
-// longestWait is how long a request waits for a count that moves.
-const longestWait = 500 * time.Millisecond
-
-// waitedForSlowMove reports whether a request has waited in vain for a move that may take longer than longestWait.
-// The node then rejects the request instead of risking an excess.
-func (tr *traffic) waitedForSlowMove(x *exchange) bool {
-	return tr.waitedForNewNode(x) || tr.waitedForBatch(x)
-}
-
-// waitedForNewNode reports whether a request has waited in vain while a new node joined a mesh with the wan profile.
-// Such a node knows only its seeds. The other nodes hear of it by gossip, whose rounds are 500 ms apart. That also
-// applies to a restarted node in a mesh of ten or more nodes, because it does not contact all of them itself.
-func (tr *traffic) waitedForNewNode(x *exchange) bool {
-	isJoining := x.ended.Sub(tr.model.now().newNodeAt) < 2*time.Second
-	isRejoining := len(tr.shape.nodes) >= 10 && x.ended.Sub(tr.model.now().startAt) < 2*time.Second
-	return tr.scenario.profile == "wan" && (isJoining || isRejoining) && x.took() >= longestWait
-}
-
-// waitedForBatch reports whether a request has waited in vain while several nodes restarted. A count can then move
-// several times in a row.
-func (tr *traffic) waitedForBatch(x *exchange) bool {
-	return x.ended.Sub(tr.model.now().batchAt) < 2*time.Second && x.took() >= longestWait
-}
-
-// countsMayMove reports whether a node has started so recently that it may still be learning its counts. If answers are
-// late during that time, a request is rejected instead of risking an excess.
-func (tr *traffic) countsMayMove(x *exchange) bool {
-	return !tr.model.always(x.began.Add(-joinTime), x.ended, func(t *truth) bool { return !slices.Contains(t.nodes, nodeStarting) })
 }
 
 // useLittle starts a client that sends one request at a time, for one of several tenants with large limits. A node's
@@ -119,16 +113,15 @@ func (tr *traffic) useLittle(r *rand.Rand) {
 			return
 		}
 		x := tr.send(request{node: node, path: "/idle", headers: []string{"X-User: " + string(rune('a'+r.IntN(8)))}})
-		hasJoined := !tr.model.always(x.began.Add(-joinTime), x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
-		wasAlone := slices.ContainsFunc(tr.model.between(x.began.Add(-joinTime), x.ended), (*truth).hasOneNode)
-		hasMetOthers := tr.model.ended(x.began.Add(-joinTime), x.ended, (*truth).hasOneNode)
+		from := x.began.Add(-changeTime)
+		hasServed := tr.model.always(from, x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
+		wasAlone := slices.ContainsFunc(tr.model.between(from, x.ended), (*truth).hasOneNode)
 		switch {
-		case hasJoined, hasMetOthers:
-		case tr.countsMayMove(x) && !tr.model.always(x.began.Add(-joinTime), x.ended, (*truth).hasPromptNetwork):
+		case !tr.judges(standingShare, x.began, when(!hasServed, notServing), when(tr.nodesChanged(from, x.ended), "orderly change")):
 		case x.status == http.StatusTooManyRequests:
-			tr.broken(noFalseRejection, x, "it is the tenant's only request, and the node's share of the limit is unused")
+			tr.broken(standingShare, x, "it is the tenant's only request, and the node's share of the limit is unused")
 		case x.took() > 20*time.Millisecond && !wasAlone && tr.wasHealthy(x.began, x.ended):
-			tr.broken(noFalseRejection, x, "the node has a standing share of the limit, and need not ask another node")
+			tr.broken(standingShare, x, "the node need not ask another node")
 		}
 	})
 }
@@ -138,6 +131,3 @@ func (t *truth) hasOneNode() bool {
 	first := slices.Index(t.nodes, nodeServing)
 	return first >= 0 && !slices.Contains(t.nodes[first+1:], nodeServing)
 }
-
-// joinTime is how long a node may lack its standing share after it became ready, or after it stopped being the only node.
-const joinTime = 5 * time.Second

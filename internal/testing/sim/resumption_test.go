@@ -56,7 +56,8 @@ func (tr *traffic) visitTwice(r *rand.Rand) {
 	if !ok || !tr.wait(ticketDelay+time.Duration(r.Int64N(int64(30*time.Second)))) {
 		return
 	}
-	if second, ok := tr.visit(r, client); ok && !second.resumed && tr.mustResume(first, second) {
+	second, ok := tr.visit(r, client)
+	if ok && tr.judges("resumption", second.began, when(!tr.mustResume(first, second), recentFault)) && !second.resumed {
 		tr.broken("resumption", second, "the client had a session of n%d that was %v old", first.node+1, second.began.Sub(first.ended))
 	}
 }

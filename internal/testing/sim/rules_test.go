@@ -28,28 +28,33 @@ type rule struct {
 
 // A namedRule makes a rule for one scenario. Each rule has its own random generator.
 type namedRule struct {
-	name string
-	make func(*traffic, *rand.Rand) rule
+	name        string
+	make        func(*traffic, *rand.Rand) rule
+	leastJudged floors
 }
+
+// floors say, for each promise of a rule, what percentage of the responses after a fault has to be judged in a run of many
+// seeds. They are at most two thirds of the usual shares.
+type floors map[string]int
 
 // allRules lists the rules. To add a rule, write its file and append a line here.
 func allRules() []namedRule {
 	return []namedRule{
-		{"failover", failoverRule},
-		{"affinity", affinityRule},
-		// One line for each rule.
-		{"budget", budgetRule},
-		{"connections", connectionsRule},
-		{"quiet", quietRule},
-		{"greedy", greedyRule},
-		{"dns", dnsRule},
-		{"backups", backupsRule},
-		{"lifetimes", lifetimesRule},
-		{"resumption", resumptionRule},
-		{"totals", totalsRule},
-		{"edits", editsRule},
-		{"usedup", usedUpRule},
-		{"moves", movesRule},
+		{"failover", failoverRule, floors{"failover": 45}},
+		{"affinity", affinityRule, floors{"affinity": 55}},
+		{"budget", budgetRule, floors{budgetExcess: 60, budgetRejection: 20}},
+		{"connections", connectionsRule, floors{"connections": 60, "connections: delivery": 15}},
+		{"quiet", quietRule, floors{rateRejection: 20, slotRejection: 20, oneRejection: 25, standingShare: 60}},
+		{"greedy", greedyRule, floors{"no excess: leased rate": 60, "no excess: small rate": 60, "no excess: slots": 60}},
+		{"daily", dailyRule, floors{dailyExcess: 60, dailyRejection: 20}},
+		{"dns", dnsRule, floors{"dns": 60, "dns: region": 18}},
+		{"backups", backupsRule, floors{"backups": 60}},
+		{"lifetimes", lifetimesRule, floors{"lifetimes": 35}},
+		{"resumption", resumptionRule, floors{"resumption": 30}},
+		{"totals", totalsRule, floors{"totals": 60}},
+		{"edits", editsRule, floors{"no excess: edited slots": 60, "no false rejection: edited slots": 20}},
+		{"usedup", usedUpRule, floors{firstRequest: 60, staysUsedUp: 10}},
+		{"moves", movesRule, floors{"moves": 35, "admission": 60}},
 	}
 }
 
@@ -60,11 +65,17 @@ func (r namedRule) isSelected() bool {
 	return names == "" || slices.Contains(strings.Split(names, ","), r.name)
 }
 
+func selectedRules() []namedRule {
+	return slices.DeleteFunc(allRules(), func(r namedRule) bool { return !r.isSelected() })
+}
+
 // TestClientSeeds runs scenarios in which the rules judge every response while the faults last.
 //
 //test:seeds
 func TestClientSeeds(t *testing.T) {
-	for seed := range seeds(t, 6) {
-		playWithClients(t, seed)
+	total := &summary{total: verdicts{}}
+	t.Cleanup(func() { total.report(t) })
+	for seed := range seeds(t, 7) {
+		playWithClients(t, seed, total)
 	}
 }

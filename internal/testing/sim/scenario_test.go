@@ -17,6 +17,8 @@ type scenario struct {
 
 	forgetFailedAfter time.Duration // the nodes' setting of that name
 
+	summary *summary // gets the verdicts; may be nil
+
 	hasClients   bool // the rules judge responses, and the ledger does not judge tables
 	intactDisks  bool // a crash never damages files
 	enrolled     bool // nodes have automatic mesh certificates, and admit machines with tokens

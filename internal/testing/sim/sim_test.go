@@ -5,7 +5,6 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"testing/synctest"
 
 	"github.com/valyala/fasthttp"
 	"go.uber.org/goleak"
@@ -42,6 +41,7 @@ func TestLargeSeeds(t *testing.T) {
 // TestSeedsThatFailedOnce runs scenarios that have found a bug, which is described beside
 // the seed.
 func TestSeedsThatFailedOnce(t *testing.T) {
+	skipIfShort(t)
 	for _, seed := range []uint64{
 		94,           // a peer that was cut off while a node changed its address kept the old one
 		74, 158, 311, // after a lost disk and a clock set back, peers used the node's former identity
@@ -54,12 +54,12 @@ func TestSeedsThatFailedOnce(t *testing.T) {
 	}
 }
 
-// seeds yields count seeds, fewer with the race detector, or MESHGW_SEEDS of them starting
+// seeds yields count seeds, fewer under -short, or MESHGW_SEEDS of them starting
 // at MESHGW_FROM.
 func seeds(t *testing.T, count uint64) iter.Seq[uint64] {
 	t.Helper()
-	if raceEnabled {
-		count = max(1, count/6)
+	if testing.Short() {
+		count = max(1, count/10)
 	}
 	from := number(t, "MESHGW_FROM", 0)
 	count = number(t, "MESHGW_SEEDS", count)
@@ -119,12 +119,17 @@ func bubble(t *testing.T, s scenario, f func(*world)) {
 func inBubble(t *testing.T, s scenario, f func(*world)) {
 	t.Helper()
 	t.Run("seed="+strconv.FormatUint(s.seed, 10), func(t *testing.T) {
-		t.Parallel()
-		dir := t.TempDir()
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, dir, s)
-			defer w.end()
-			f(w)
-		})
+		result := runWorld(t, s, f)
+		if s.summary != nil {
+			s.summary.add(result.Verdicts)
+		}
 	})
+}
+
+// skipIfShort leaves a slow test to make test-long.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow")
+	}
 }

@@ -16,6 +16,7 @@ import (
 // middle of each scenario, one node is away while the others delete its entries and then delete more entries than
 // they keep tombstones for.
 func TestStatesLoseNoWriteAndUndoNoDeletion(t *testing.T) {
+	skipIfShort(t)
 	for seed := range seeds(t, 3) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		bubble(t, scenario{seed: seed, nodes: 3 + r.IntN(2), intactDisks: true}, func(w *world) {

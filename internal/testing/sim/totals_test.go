@@ -17,6 +17,9 @@ import (
 // totalsDelay is how long a request may be missing from the totals, according to docs/guarantees.md.
 const totalsDelay = 2 * time.Second
 
+// joinTime is how long the totals may lack a node that has become ready.
+const joinTime = 5 * time.Second
+
 // A tally records the requests that an endpoint has really got. It is safe for concurrent use.
 type tally struct {
 	tr *traffic
@@ -89,7 +92,7 @@ func (c *tally) judge(node int) {
 	}
 	least, most := c.bounds(x, report.Unanswered)
 	switch {
-	case !c.tr.servedThroughout(x):
+	case !c.tr.judges("totals", x.began, when(!c.tr.servedThroughout(x), notServing)):
 	case err != nil:
 		c.tr.broken("totals", x, "a node reports what it can find out during any fault")
 	case failed > 0 && c.tr.wasHealthy(time.Time{}, x.ended):
@@ -109,8 +112,13 @@ func (c *tally) bounds(x *exchange, unanswered []api.Unanswered) (least, most ui
 			most++
 		}
 	}
+	healthyAt := x.began
+	for !c.tr.wasHealthy(healthyAt, healthyAt) {
+		healthyAt = healthyAt.Add(-joinTime)
+	}
+	metAt := healthyAt.Add(-joinTime)
 	for _, r := range c.answered {
-		if x.began.Sub(r.ended) > totalsDelay && c.mustInclude(x, r, unanswered) {
+		if x.began.Sub(r.ended) > totalsDelay && c.mustInclude(x, r, unanswered, metAt) {
 			least++
 		}
 	}
@@ -118,8 +126,9 @@ func (c *tally) bounds(x *exchange, unanswered []api.Unanswered) (least, most ui
 }
 
 // mustInclude reports whether the response to x must count a request. During a fault, the response may name the request's
-// node as unanswered instead. Two nodes may not know each other at all if one of them has started during the fault.
-func (c *tally) mustInclude(x *exchange, r receipt, unanswered []api.Unanswered) bool {
+// node as unanswered instead. Two nodes may not know each other at all if one of them has started during the fault,
+// that is, after metAt.
+func (c *tally) mustInclude(x *exchange, r receipt, unanswered []api.Unanswered, metAt time.Time) bool {
 	hasServed := func(node int, since time.Time) bool {
 		return c.tr.model.always(since, x.ended, func(t *truth) bool { return t.nodes[node] == nodeServing })
 	}
@@ -130,10 +139,5 @@ func (c *tally) mustInclude(x *exchange, r receipt, unanswered []api.Unanswered)
 	if isNamed && !c.tr.wasHealthy(x.began, x.ended) {
 		return false
 	}
-	healthyAt := x.began
-	for !c.tr.wasHealthy(healthyAt, healthyAt) {
-		healthyAt = healthyAt.Add(-joinTime)
-	}
-	metAt := healthyAt.Add(-joinTime)
 	return hasServed(r.node, r.began) && hasServed(r.node, metAt) && hasServed(x.node, metAt)
 }

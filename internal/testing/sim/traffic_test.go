@@ -32,16 +32,23 @@ type traffic struct {
 // warmUp is how long the clients run before the first fault.
 const warmUp = 5 * time.Second
 
-// playWithClients runs the scenario with clients that a seed chooses.
-func playWithClients(t *testing.T, seed uint64) {
+// playWithClients runs the scenario with clients that a seed chooses, and adds its verdicts to a summary.
+func playWithClients(t *testing.T, seed uint64, total *summary) {
 	t.Helper()
-	withTraffic(t, seed, drawShape(generator(seed, "shape")), (*traffic).play)
+	s := drawShape(generator(seed, "shape"))
+	settings := s.scenario(seed)
+	settings.summary = total
+	inBubble(t, settings, startTraffic(s, (*traffic).play))
 }
 
 // withTraffic starts the servers and the nodes of a shape, and calls play when the mesh has formed.
 func withTraffic(t *testing.T, seed uint64, s *shape, play func(*traffic)) {
 	t.Helper()
-	inBubble(t, s.scenario(seed), func(w *world) {
+	inBubble(t, s.scenario(seed), startTraffic(s, play))
+}
+
+func startTraffic(s *shape, play func(*traffic)) func(*world) {
+	return func(w *world) {
 		tr := &traffic{world: w, shape: s, model: newModel(s), done: make(chan struct{})}
 		w.log.logf("%v", s)
 		tr.change(func(*truth) {})
@@ -54,7 +61,7 @@ func withTraffic(t *testing.T, seed uint64, s *shape, play func(*traffic)) {
 		if w.within(time.Minute, "all see all", w.allSeeAll) {
 			play(tr)
 		}
-	})
+	}
 }
 
 // generator returns the random generator for one part of a scenario, so that the parts do not change each other.
@@ -97,44 +104,6 @@ func (tr *traffic) play() {
 		if r.finish != nil && !tr.failed() {
 			r.finish()
 		}
-	}
-}
-
-// An event is a step that a scenario can draw.
-type event struct {
-	weight  int
-	orderly bool // it is no fault, so it also happens in the scenarios that have no faults
-	do      func(*rand.Rand)
-}
-
-// runEvents draws and runs the scenario's steps. A quarter of the scenarios have only orderly events.
-func (tr *traffic) runEvents(events []event) {
-	r := generator(tr.scenario.seed, "events")
-	onlyOrderly := r.IntN(4) == 0
-	var lots []event
-	for _, e := range events {
-		for range e.weight {
-			if e.orderly || !onlyOrderly {
-				lots = append(lots, e)
-			}
-		}
-	}
-	pauses := []time.Duration{time.Second, 8 * time.Second, 15 * time.Second, 30 * time.Second}
-	for range 4 + r.IntN(4) {
-		lots[r.IntN(len(lots))].do(rand.New(rand.NewPCG(r.Uint64(), 0)))
-		longest := pauses[r.IntN(len(pauses))]
-		tr.pass(longest/2 + time.Duration(r.Int64N(int64(longest/2))))
-		if tr.failed() {
-			return
-		}
-	}
-	tr.pass(20 * time.Second)
-}
-
-// pass lets time pass, unless a rule is broken.
-func (tr *traffic) pass(d time.Duration) {
-	for end := time.Now().Add(d); time.Now().Before(end) && !tr.failed(); {
-		time.Sleep(min(time.Second, time.Until(end)))
 	}
 }
 

@@ -10,6 +10,14 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+const (
+	firstRequest = "no false rejection: wait 0"
+	staysUsedUp  = "no excess: wait 0"
+
+	// recordTime is how long the use of a long quota may be known only to the node that keeps the count.
+	recordTime = 10*time.Second + settlingTime
+)
+
 // usedUpRule checks that a daily quota with `wait: 0` stays used up, also at a node that has restarted or has
 // forgotten the key. A new user begins about every five seconds, and uses up the quota with the first request.
 func usedUpRule(tr *traffic, r *rand.Rand) rule {
@@ -25,7 +33,7 @@ func usedUpRule(tr *traffic, r *rand.Rand) rule {
 	return rule{objects: spec, start: func() { tr.repeat(r, 5*time.Second, beginUser) }}
 }
 
-// keepTrying sends the first request of a user, and then further requests after long pauses.
+// keepTrying sends the first request of a user, and then three more requests after long pauses.
 func keepTrying(tr *traffic, r *rand.Rand, user string) {
 	send := func() *exchange {
 		node, ok := tr.servingNode(r)
@@ -35,17 +43,21 @@ func keepTrying(tr *traffic, r *rand.Rand, user string) {
 		return tr.send(request{node: node, path: "/used-up", headers: []string{user}})
 	}
 	first := send()
-	if first.status == http.StatusTooManyRequests {
-		tr.broken(noFalseRejection, first, "it is the user's first request")
+	if tr.judges(firstRequest, first.began, when(first.status == 0, notServing)) && first.status == http.StatusTooManyRequests {
+		tr.broken(firstRequest, first, "it is the user's first request")
 	}
 	if first.status != http.StatusOK {
 		return
 	}
 	keepsCounts := func(t *truth) bool { return t.isHealthy() && slices.Contains(t.nodes, nodeServing) }
-	for tr.wait(recordTime + time.Duration(r.Int64N(int64(45*time.Second)))) {
+	for i := 0; i < 3 && tr.wait(recordTime+time.Duration(r.Int64N(int64(45*time.Second)))); i++ {
 		x := send()
-		if x.status == http.StatusOK && tr.servedThroughout(x) && tr.model.always(first.began.Add(-recoveryTime), x.ended, keepsCounts) {
-			tr.broken(noExcess, x, "the user has used up the quota %v earlier", x.began.Sub(first.ended).Round(time.Second))
+		from := first.began.Add(-recoveryTime)
+		keepsRecord := func(t *truth) bool { return t.nodes[x.node] == nodeServing }
+		hasRecord := tr.model.always(from, first.ended.Add(recordTime), keepsCounts) && tr.model.always(first.began, x.ended, keepsRecord)
+		mayLackCount := !hasRecord && !tr.model.always(from, x.ended, keepsCounts)
+		if tr.judges(staysUsedUp, x.began, when(x.status == 0, notServing), when(mayLackCount, "a fault may have lost the count")) && x.status == http.StatusOK {
+			tr.broken(staysUsedUp, x, "the user has used up the quota %v earlier", x.began.Sub(first.ended).Round(time.Second))
 		}
 	}
 }

@@ -28,6 +28,9 @@ type world struct {
 	cuts       map[[2]int]bool // blocked directions, by the machines' indexes
 	goroutines sync.WaitGroup  // all nodes ever started, and their watchers
 
+	verdictsMu sync.Mutex // guards verdicts
+	verdicts   verdicts
+
 	certificate *config.Certificate // of every node's HTTPS listener; nil if there is none
 }
 
@@ -36,7 +39,7 @@ func newWorld(t *testing.T, dir string, s scenario) *world {
 	w := &world{
 		t: t, scenario: s, dir: dir, keys: filepath.Join(dir, "keyring.json"),
 		log: &eventLog{began: time.Now()}, ledger: newLedger(),
-		net: meshtest.NewNetwork(s.seed), cuts: map[[2]int]bool{},
+		net: meshtest.NewNetwork(s.seed), cuts: map[[2]int]bool{}, verdicts: verdicts{},
 	}
 	w.operator = w.net.Host("10.9.9.9")
 	if err := os.WriteFile(w.keys, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600); err != nil {
