@@ -13,6 +13,7 @@ import (
 
 // A node that was cut off tells the others that its peers have failed. They believe it until each peer has refuted it.
 func TestAGatewayKeepsItsRequestsWhenAnotherNodeDeclaresItFailed(t *testing.T) {
+	skipIfShort(t)
 	const client, accuser, gateway = 0, 1, 2
 	const near, far = time.Millisecond / 2, 80 * time.Millisecond
 	s := &shape{

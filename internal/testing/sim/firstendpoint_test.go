@@ -49,6 +49,7 @@ func (tr *traffic) writeSet(nodeOnly bool) {
 }
 
 func TestTheFirstEndpointOfARegionGetsRequestsBeforeTheNextLoadReport(t *testing.T) {
+	skipIfShort(t)
 	changes := []struct {
 		name   string
 		before routetable.Endpoint

@@ -124,6 +124,7 @@ func (tr *traffic) wasQuiet(from, to time.Time) bool {
 }
 
 func TestEditsOfAnUpstreamFailNoForwardedRequestAndMisleadNone(t *testing.T) {
+	skipIfShort(t)
 	for seed, largeMesh := range []int{64, 2} {
 		withTraffic(t, uint64(seed), distantRegions(largeMesh), func(tr *traffic) {
 			tr.pass(warmUp)

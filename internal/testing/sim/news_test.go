@@ -50,6 +50,7 @@ func TestNewsInALargeMesh(t *testing.T) {
 
 // The nodes agree on the homes of keys only when all of them have the report of the new process.
 func TestAllNodesGetTheReportOfARestartedNodeAsItJoins(t *testing.T) {
+	skipIfShort(t)
 	const oneWay = 20 * time.Millisecond
 	bubble(t, scenario{seed: 1, nodes: 12, profile: "wan"}, func(w *world) {
 		w.net.Delay(oneWay, 0)

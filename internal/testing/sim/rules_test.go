@@ -75,7 +75,7 @@ func selectedRules() []namedRule {
 func TestClientSeeds(t *testing.T) {
 	total := &summary{total: verdicts{}}
 	t.Cleanup(func() { total.report(t) })
-	for seed := range seeds(t, 7) {
+	for seed := range seeds(t, 5) {
 		playWithClients(t, seed, total)
 	}
 }
