@@ -77,6 +77,7 @@ for (const [query, wanted] of [
   ["let's encrypt", /\/https\.html/],
   ['basic auth', /\/(authentication|recipes)\.html/],
   ['real ip', /\/deploy\.html/],
+  ['jwt', /\/authentication\.html/],
   ['max body size', /\/applications\.html/],
 ]) {
   test(`the right page is among the first three results for "${query}"`, async () => {
