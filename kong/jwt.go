@@ -47,7 +47,7 @@ func (i *importer) jwt(a *action, p *plugin) error {
 	if err := i.read(p, &c); err != nil {
 		return err
 	}
-	if err := cmp.Or(i.rejectUnknown(c.Rest, advice{"realm": ""}), c.check(), i.checkOneSecret(c.KeyClaim)); err != nil {
+	if err := cmp.Or(i.rejectUnknown(c.Rest, advice{"realm": ""}), c.check(), i.checkOneSecret()); err != nil {
 		return err
 	}
 	first := i.doc.jwtSecrets[0]
@@ -58,12 +58,16 @@ func (i *importer) jwt(a *action, p *plugin) error {
 	a.to.RequestHeaders = &routetable.HeaderOps{Remove: identityFields()}
 	if slices.ContainsFunc(i.doc.jwtSecrets, func(s *jwtSecret) bool { return s.owner != first.owner }) || first.owner.Username == "" {
 		a.to.RequestHeaders.Remove = append(a.to.RequestHeaders.Remove, "x-consumer-username")
-		i.note(i.noteObject(a, p), "jwt: services do not get x-consumer-username; they can read %s in the token", c.KeyClaim)
+		i.note(i.noteObject(a, p), "jwt: services do not get x-consumer-username; they can read the claim %s of the token", c.KeyClaim)
 	} else {
 		a.to.RequestHeaders.Set = map[string]string{"x-consumer-username": first.owner.Username}
 	}
 	return nil
 }
+
+// withoutKeyHint describes a route that accepts more tokens than Kong does. The importer leaves that choice to the user.
+const withoutKeyHint = "to accept every token that is signed with the secret, run meshgw secret put NAME FILE --jwt, " +
+	"and use auth: [{jwt: {secret: secret:NAME, algorithms: [HS256]}}]"
 
 // check returns an error if the route would accept tokens that Kong rejects, or no tokens at all.
 func (c *jwtConfig) check() error {
@@ -72,21 +76,14 @@ func (c *jwtConfig) check() error {
 		return errors.New("it accepts no token in the header Authorization, but meshgw accepts tokens only there")
 	case c.MaxExpiration > 0:
 		return errors.New("maximum_expiration is not supported")
-	case c.KeyClaim == "":
-		return errors.New("its key_claim_name is empty")
+	case c.KeyClaim == "" || c.KeyClaim == "kid":
+		return errors.New("its key_claim_name is not a claim of the token, so meshgw cannot check the key; " + withoutKeyHint)
 	}
 	return nil
 }
 
-// hasKeysIn reports whether a route can tell the JWT credentials apart by a claim. It cannot if Kong generates a key, or
-// if the key is in kid, which is in the header of a token.
-func (i *importer) hasKeysIn(claim string) bool {
-	return claim != "kid" && !slices.ContainsFunc(i.doc.jwtSecrets, func(s *jwtSecret) bool { return s.Key == "" })
-}
-
-// checkOneSecret returns an error unless all JWT credentials of the file have the same secret and algorithm, and differ
-// in keyClaim.
-func (i *importer) checkOneSecret(keyClaim string) error {
+// checkOneSecret returns an error unless all JWT credentials of the file have the same secret and algorithm.
+func (i *importer) checkOneSecret() error {
 	all := i.doc.jwtSecrets
 	if len(all) == 0 {
 		return errors.New("no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}], or secret in place of jwks")
@@ -101,12 +98,11 @@ func (i *importer) checkOneSecret(keyClaim string) error {
 			return errors.New("in jwt_secrets, " + strings.Join(unknown, ", ") + renderHint)
 		case s.Secret == "" && !isElsewhere:
 			return errors.New("one of the jwt_secrets lacks its secret, which Kong would generate")
+		case s.Key == "":
+			return errors.New("one of the jwt_secrets lacks its key, which Kong would generate: add the key that your tokens have, and import again; " + withoutKeyHint)
 		case len(all) > 1 && (isElsewhere || s.Secret != all[0].Secret || s.algorithm() != all[0].algorithm()):
 			return errors.New("the consumers have different secrets; for each of them, add {jwt: {secret: secret:NAME, issuer: KEY, algorithms: [HS256]}} to auth")
 		}
-	}
-	if len(all) > 1 && !i.hasKeysIn(keyClaim) {
-		return errors.New("no claim tells the consumers apart; to accept all of them, use auth: [{jwt: {secret: secret:NAME, algorithms: [HS256]}}]")
 	}
 	return nil
 }
@@ -122,9 +118,6 @@ func (i *importer) noteJWT(about string, c *jwtConfig, name string) {
 		first.owner.title(), name, flags)
 	if weakness := auth.SharedSecret(first.Secret).Weakness(); weakness != "" && first.Secret != "" {
 		i.note("secret/"+name, "%s", weakness)
-	}
-	if !i.hasKeysIn(c.KeyClaim) {
-		i.note(about, "jwt: every token that is signed with the secret is accepted, whatever its %s is", c.KeyClaim)
 	}
 	if len(c.Parameters)+len(c.Cookies) > 0 || len(c.Headers) > 1 {
 		i.note(about, "jwt: tokens are accepted only in the header Authorization, not in the query, cookies or other headers")
@@ -151,7 +144,6 @@ func (i *importer) limitTokens(a *action) {
 	switch method := a.to.Auth[0].JWT; {
 	case len(keys) == 0:
 		i.closeRoute(a, "it allows no consumer with a JWT secret")
-	case !i.hasKeysIn(a.keyClaim): // the secret alone identifies the only credential
 	case len(i.doc.jwtSecrets) == 1 && a.keyClaim == "iss":
 		method.Issuer = keys[0]
 	default:

@@ -33,23 +33,6 @@ func TestAJWTPluginWithOneSecretIsConvertedWithoutTheSecret(t *testing.T) {
 	}
 }
 
-func TestTheOnlyJWTCredentialNeedsNoKeyInAClaim(t *testing.T) {
-	t.Parallel()
-	want := []routetable.Auth{{JWT: &routetable.JWT{Secret: "secret:jwt-ann", Algorithms: []string{"HS256"}}}}
-	for plugin, consumer := range map[string]string{
-		"{name: jwt}": "{username: ann, jwt_secrets: [{secret: s3cret}]}",
-		"{name: jwt, config: {key_claim_name: kid}}": annWithSecret,
-	} {
-		i := readJWT(t, plugin+", {name: rate-limiting, config: {second: 5}}", consumer)
-		if got := i.routes["r"]; !reflect.DeepEqual(got.Auth, want) || got.Respond != nil || i.Limits[0].Key[0] != "none" {
-			t.Errorf("%s: got the route %+v and the limits %+v", plugin, got, i.Limits)
-		}
-		if !i.says("route/r", "every token that is signed with the secret") {
-			t.Errorf("%s: the notes do not say that the key is not checked: %v", plugin, i.notes)
-		}
-	}
-}
-
 func TestAnACLSelectsAmongTheConsumersOfOneSecret(t *testing.T) {
 	t.Parallel()
 	i := readJWT(t, "{name: jwt}, {name: acl, config: {allow: [staff]}}", annWithSecret+", {username: bob, jwt_secrets: [{key: other, secret: s3cret}]}")
@@ -64,8 +47,8 @@ func TestOtherJWTPluginsCloseTheRoute(t *testing.T) {
 		{"{name: jwt}", annWithSecret + ", {username: bob, jwt_secrets: [{key: b, secret: other}]}", "different secrets"},
 		{"{name: jwt}", "{username: bob, jwt_secrets: [{key: b, secret: x, algorithm: RS256, rsa_public_key: k}]}", "public key"},
 		{"{name: jwt}", "{username: bob, jwt_secrets: [{key: b}]}", "Kong would generate"},
-		{"{name: jwt}", annWithSecret + ", {username: bob, jwt_secrets: [{secret: s3cret}]}", "tells the consumers apart"},
-		{"{name: jwt, config: {key_claim_name: kid}}, {name: acl, config: {deny: [staff]}}", annWithSecret, "allows no consumer"},
+		{"{name: jwt}", "{username: bob, jwt_secrets: [{secret: s3cret}]}", "add the key that your tokens have"},
+		{"{name: jwt, config: {key_claim_name: kid}}", annWithSecret, "cannot check the key"},
 		{"{name: jwt, config: {maximum_expiration: 60}}", annWithSecret, "maximum_expiration"},
 		{"{name: jwt, config: {header_names: [x-token]}}", annWithSecret, "Authorization"},
 		{"{name: jwt}, {name: acl, config: {deny: [staff]}}", annWithSecret, "allows no consumer"},

@@ -148,10 +148,7 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 			key = "tenant"
 		}
 		if a.keyClaim != "" {
-			key = "none" // all tokens belong to the only credential
-			if i.hasKeysIn(a.keyClaim) {
-				key = "claim:" + a.keyClaim
-			}
+			key = "claim:" + a.keyClaim
 		}
 		if l.by == "consumer-group" {
 			i.note(i.noteObject(a, p), "%s: each consumer has the limit for itself, in Kong its group shares it", p.Name)
