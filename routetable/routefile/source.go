@@ -3,6 +3,7 @@ package routefile
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/meshgw/meshgw/internal/text/printable"
@@ -61,7 +62,7 @@ const (
 )
 
 // excerpt returns a line, or the part around the column if the line is long. skipped is the
-// number of characters that are cut off its start.
+// number of characters that are cut off its start. A line that may contain a secret is not returned.
 func (s *source) excerpt(line, column int) (text string, skipped int) {
 	at := s.find(line, column)
 	if at.line != line {
@@ -74,6 +75,10 @@ func (s *source) excerpt(line, column int) (text string, skipped int) {
 	for to < len(s.text) && s.text[to] != '\n' && (to-at.offset < shownAfter || !utf8.RuneStart(s.text[to])) {
 		to++
 	}
+	around := s.text[max(0, from-maxSecret):to]
+	if hasSecret(around[strings.LastIndexByte(around, '\n')+1:]) {
+		return "", 0
+	}
 	text = s.text[from:to]
 	if skipped = at.column - 1 - utf8.RuneCountInString(s.text[from:at.offset]); skipped > 0 {
 		const cut = "..."
@@ -83,6 +88,30 @@ func (s *source) excerpt(line, column int) (text string, skipped int) {
 		text += "..."
 	}
 	return printable.Pictured(text), skipped
+}
+
+// maxSecret is how far before an excerpt the key of a secret is looked for, in bytes.
+const maxSecret = 1 << 10
+
+// hasSecret reports whether line has a URL with a password, or a key such as secret or client_secret whose value is
+// neither the name of a secret nor the path of a file.
+func hasSecret(line string) bool {
+	if printable.HideUserinfo(line) != line {
+		return true
+	}
+	for {
+		_, rest, found := strings.Cut(line, "secret")
+		if !found {
+			return false
+		}
+		line = rest
+		value, hasColon := strings.CutPrefix(strings.TrimLeft(rest, `"' `), ":")
+		isKey := hasColon && (rest[0] != ':' || strings.IndexAny(value, " \t\"'") == 0) // unlike secret:NAME
+		value = strings.TrimLeft(value, " \t\"'")
+		if isKey && !strings.HasPrefix(value, "secret:") && !strings.HasPrefix(strings.TrimLeft(value, "."), "/") {
+			return true
+		}
+	}
 }
 
 // prefix returns the file name and a colon, or "" for a file without a name.
