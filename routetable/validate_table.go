@@ -3,6 +3,7 @@ package routetable
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/routetable/check"
 )
@@ -17,7 +18,11 @@ func (v *validator) references(all Objects) {
 		upstream := func(field, name string) {
 			if !upstreams.contains(name) && name != "" {
 				v.at("routes", i, r)
-				v.crossErrorf(field, "upstream %q does not exist%s", name, upstreams.suggest(name))
+				hint := upstreams.suggest(name)
+				if strings.Contains(name, "://") {
+					hint = ": define it in upstreams, and write its name here"
+				}
+				v.crossErrorf(field, "upstream %q does not exist%s", name, hint)
 			}
 		}
 		upstream("upstream", r.Upstream)
@@ -92,6 +97,17 @@ func (r *Route) upstreams() []string {
 		}
 	}
 	return all
+}
+
+// UpstreamUsers returns, for each upstream that the routes refer to, the name of one such route.
+func UpstreamUsers(routes []Route) map[string]string {
+	users := map[string]string{}
+	for i := range routes {
+		for _, upstream := range routes[i].allUpstreams() {
+			users[upstream] = routes[i].Name
+		}
+	}
+	return users
 }
 
 // nameSet is the set of names of one kind of object. It caches suggestions, because many

@@ -60,7 +60,7 @@ func (r *Route) allUpstreams() iter.Seq2[string, string] {
 
 func protocolMismatch(upstream string, isTCPRoute bool) string {
 	if isTCPRoute {
-		return fmt.Sprintf("upstream %q needs protocol: tcp, because this is a TCP route", upstream)
+		return fmt.Sprintf("upstream %q needs protocol: tcp, because this is a TCP route. A URL in the route's upstream must begin with tcp:// or tls://", upstream)
 	}
 	return fmt.Sprintf("upstream %q has protocol: tcp, so the route must name a listener with protocol: tcp or have tls: passthrough", upstream)
 }

@@ -199,7 +199,7 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{answer("timeouts: {connect: 1s}"), "only upstreams have a connect timeout"},
 		{route("retries: {on: [501]}"), "routes[0].retries.on[0] (route/r): expected connect_failure, reset"},
 		{route("retries: {budget_percent: 30}"), "only upstreams have a retry budget"},
-		{answer("timeouts: {idle: 48h}"), "expected at most 24h, got 48h"},
+		{answer("timeouts: {idle: 48h}"), "expected at most 24h, got 48h: write 0s for no limit"},
 		{
 			"routes: [{name: a, hosts: [x.io], respond: {status: 200}}, {name: b, hosts: [X.io], match: [{path_prefix: /}], respond: {status: 200}}]",
 			`warning: routes[1].match[0] (route/b): never gets a request: route "a" gets them all, because its name sorts first. In a running mesh, the older of the two routes wins`,

@@ -275,7 +275,11 @@ func (v *validator) timeouts(t *Timeouts) {
 		name string
 		v    *Duration
 	}{{"connect", t.Connect}, {"response", t.Response}, {"request", t.Request}, {"idle", t.Idle}} {
-		v.maxDuration("timeouts."+d.name, time.Duration(valueOr(d.v, 0)), 24*time.Hour)
+		if timeout := valueOr(d.v, 0); timeout > Duration(day) && d.name != "connect" {
+			v.errorf("timeouts."+d.name, "expected at most 24h, got %s: write 0s for no limit", timeout)
+		} else {
+			v.maxDuration("timeouts."+d.name, time.Duration(timeout), day)
+		}
 	}
 	if isLonger(t.Response, t.Request) {
 		v.errorf("timeouts.response", "%s for one attempt is longer than the request timeout for all attempts, %s", *t.Response, *t.Request)

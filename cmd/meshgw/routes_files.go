@@ -60,11 +60,31 @@ const notValid = "the route file is not valid"
 // apply sends the files to the node. It adds the place in the files to errors and
 // warnings, since the node does not know it.
 func (f *routeFiles) apply(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
+	if err := f.checkClashes(ctx, client, o); err != nil {
+		return api.Applied{}, err
+	}
 	applied, err := client.Apply(ctx, f.doc, o)
 	if len(applied.Warnings) > 0 {
 		printf(warn, "%v\n", f.located(routetable.Warning, applied.Warnings))
 	}
 	return applied, f.locatedError(err)
+}
+
+// checkClashes returns an error if a route's URL would replace an upstream of other routes. The node cannot check this,
+// because it gets the long forms.
+func (f *routeFiles) checkClashes(ctx context.Context, client *api.Client, o api.ApplyOptions) error {
+	if !f.file.HasUpstreamURLs() || o.Prune || o.Source != "" { // the change may delete the other routes
+		return nil
+	}
+	doc, _, err := client.Document(ctx, "", true)
+	if err != nil {
+		return err
+	}
+	stored, _ := routefile.Decode(nil, routefile.Source{Data: doc}) // a newer node may send keys that are unknown here
+	if err := f.file.Clashes(stored.Spec).Err(); err != nil {
+		return fmt.Errorf("%s:\n%w", notValid, err)
+	}
+	return nil
 }
 
 // ask asks all nodes whether they could serve the files, and prints the answers. It returns an error if

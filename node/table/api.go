@@ -178,6 +178,11 @@ func (r *Routes) prepare(file *routefile.File, e replica.Edit, dryRun bool) (p *
 
 // prepareFile is prepare without the warnings.
 func (r *Routes) prepareFile(file *routefile.File, e replica.Edit, dryRun bool) (*replica.PreparedEdit, error) {
+	if file.HasUpstreamURLs() && !e.Prune && e.Source == "" { // otherwise the edit may delete the other routes
+		if err := file.Clashes(r.store.Spec()).Err(); err != nil {
+			return nil, err
+		}
+	}
 	e.Spec = file.Spec
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Prepare(e) }, dryRun)
 	if mistakes, ok := errors.AsType[routetable.Problems](err); ok {

@@ -74,3 +74,20 @@ func TestHistorySaysWhichVersionARollbackRestored(t *testing.T) {
 		t.Errorf("an unknown version: got %v", err)
 	}
 }
+
+func TestAURLInAnEditCannotReplaceTheUpstreamOfAnotherRoute(t *testing.T) {
+	t.Parallel()
+	r := openIn(t, "", Hooks{})
+	const pay = "{upstreams: {name: api, endpoints: '127.0.0.1:1'}, routes: {name: pay, upstream: api}}"
+	if _, err := r.Apply(t.Context(), []byte(pay), api.ApplyOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	url := []byte("routes: {name: api, hosts: api.test, upstream: '127.0.0.1:2'}")
+	_, err := r.Apply(t.Context(), url, api.ApplyOptions{})
+	if p, ok := errors.AsType[*api.Problem](err); !ok || len(p.Errors) != 1 || !strings.Contains(p.Errors[0].Detail, `route "pay" uses`) {
+		t.Errorf("got %v, want an error that names the other route", err)
+	}
+	if _, err := r.Apply(t.Context(), url, api.ApplyOptions{Prune: true}); err != nil {
+		t.Errorf("got %v for an edit that deletes the other route", err)
+	}
+}

@@ -334,6 +334,7 @@ func (f *File) Locate(problems routetable.Problems) routetable.Problems {
 	for i, p := range problems {
 		if n := f.find(p.Path); n != nil && p.File == "" {
 			p.File, p.Line, p.Column = n.file.name, int(n.line), int(n.column)
+			p.Path = f.writtenPath(p.Path)
 			p.Quote(n.file.excerpt(p.Line, p.Column))
 		}
 		out[i] = p

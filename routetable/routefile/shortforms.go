@@ -119,6 +119,20 @@ func splitOffUpstream(route *node) (changed, upstream *node) {
 	return changed, upstream
 }
 
+// urlKey is the field path in an error about a URL that defines an upstream.
+const urlKey = "upstream"
+
+// writtenPath returns the field path to show for an error at field. The file has no path into an upstream that a URL
+// defines, unless the value comes from the defaults.
+func (f *File) writtenPath(field string) string {
+	if object := f.find(objectPath(field)); object != nil && object.isImplied {
+		if n := f.find(field); n.line == object.line && n.column == object.column {
+			return urlKey
+		}
+	}
+	return field
+}
+
 // addSchemes turns the endpoints that are written as HOST:PORT into URLs. It does not choose cleartext for an endpoint
 // that may expect TLS.
 func (f *File) addSchemes(d *decoder) {
@@ -137,7 +151,7 @@ func (f *File) addSchemes(d *decoder) {
 				u.Endpoints[j].URL = plain + address
 			default:
 				field := check.Element("upstreams", i) + "." + check.Element("endpoints", j) + ".url"
-				d.report(f.find(field), &path{key: field}, "expected a URL, because this endpoint may use TLS: write %s, or %s for cleartext", secure+address, plain+address)
+				d.report(f.find(field), &path{key: f.writtenPath(field)}, "expected a URL, because this endpoint may use TLS: write %s, or %s for cleartext", secure+address, plain+address)
 			}
 		}
 	}

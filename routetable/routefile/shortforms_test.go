@@ -82,6 +82,10 @@ func TestMistakesInShortFormsHaveAPositionAndAFix(t *testing.T) {
 		{`limits: {name: a, rate: 1/0s}`, "1:25", "expected a rate"},
 		{`limits: {name: a, rate: 1/s, cost: llm_tokens, key: tenant, tenant_rates: {b: 9/3m}}`, "1:79", "set burst"},
 		{`trial: {share: 5%, for: 999999d}`, "1:25", "expected a duration"},
+		{`routes: {name: a, upstream: "a.test:443"}`, "1:29", "1:29: upstream: expected a URL"},
+		{`routes: {name: a, upstream: ":1"}`, "1:29", "1:29: upstream (upstream/a): expected a URL"},
+		{`routes: {name: a, tls: passthrough, hosts: a.test, upstream: "a.test:1"}`, "1:62", "must begin with tcp://"},
+		{`routes: {name: a, split: {weight: 1, upstream: "http://a.test"}}`, "1:48", "define it in upstreams"},
 		{`routes: {a: {upstream: b}}`, "1:10", "begin each object with - name"},
 	} {
 		_, err := readValid(c.text)
