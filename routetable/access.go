@@ -20,6 +20,21 @@ func (a *AccessRule) Admits(ip netip.Addr) bool {
 	return a.allow == nil || a.allow.Lookup(ip)
 }
 
+// AdmitsAddress reports whether the route's allow and deny lists accept requests from ip. It does not allocate.
+func (r *Rule) AdmitsAddress(ip netip.Addr) bool { return r.access.Admits(ip) }
+
+// networkSet returns nil for an empty list.
+func networkSet(networks []netip.Prefix) *bart.Lite {
+	if len(networks) == 0 {
+		return nil
+	}
+	set := new(bart.Lite)
+	for _, p := range networks {
+		set.Insert(p)
+	}
+	return set
+}
+
 func compileAccess(all []*Access) (r AccessRule) {
 	for _, a := range all {
 		r.allow = addNetworks(r.allow, a.Allow)

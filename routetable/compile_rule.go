@@ -36,6 +36,7 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		ResponseCookies:      route.ResponseCookies,
 		UnderscoresInHeaders: route.UnderscoresInHeaders,
 	}
+	r.access = AccessRule{allow: networkSet(r.Allow), deny: networkSet(r.Deny)}
 	if r.ResponseHeaders.names("content-encoding") {
 		r.Compress = nil // the route itself sets the encoding
 	}

@@ -66,6 +66,7 @@ type Rule struct {
 	BufferBody int64 // the largest body of unknown length that is buffered, in bytes; zero means none
 
 	errorPages []PageRule
+	access     AccessRule // Allow and Deny, prepared for lookups
 
 	CORS     *CORSRule
 	Compress *Compress // all fields are set

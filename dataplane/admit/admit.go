@@ -19,7 +19,7 @@ func (a *Access) Admit(x *exchange.Exchange) bool {
 		return false
 	case r.Unservable != "":
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
-	case exchange.ContainsAddr(r.Deny, x.Client), len(r.Allow) > 0 && !exchange.ContainsAddr(r.Allow, x.Client):
+	case !r.AdmitsAddress(x.Client):
 		return denyAddress(x, a.Denied.Route)
 	case r.MaxBody > 0 && x.Length > r.MaxBody && !x.GRPC:
 		return x.Result.Reject(problem.BodyTooLarge())
