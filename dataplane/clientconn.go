@@ -116,6 +116,14 @@ func (c *clientConn) markActive() bool {
 	return since > 0 && c.state.CompareAndSwap(since, connActive)
 }
 
+// restartWaiting gives a new client its time again at each step towards its first request. A busy node may read late,
+// and slowSince would blame the client for that as soon as the socket is empty.
+func (c *clientConn) restartWaiting() {
+	if c.waitingSince.Load() != 0 {
+		c.waitingSince.Store(moment(time.Now()))
+	}
+}
+
 // clearWaiting records that nothing is awaited from the client.
 func (c *clientConn) clearWaiting() {
 	if c.waitingSince.Load() != 0 {

@@ -136,10 +136,12 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	c.refundAdvance()
 	c.server.load.Memory.Add(handshakeCost)
 	defer c.server.load.Memory.Add(-handshakeCost)
+	c.restartWaiting()
 	if err := errors.Join(shakeHands(conn), conn.SetDeadline(time.Time{})); err != nil {
 		c.server.warnOfRevocationList(err)
 		return "", false
 	}
+	c.restartWaiting()
 	state := conn.ConnectionState()
 	if c.isLink {
 		c.linkCert = linkCertificate(conn)
@@ -261,6 +263,7 @@ func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
 		return nil, err
 	}
 	c.peeked = c.peeked[:1]
+	c.restartWaiting() // the socket is empty already while the request waits for its turn
 	return c.acquireH1()
 }
 
@@ -268,9 +271,7 @@ func (c *servedConn) readFirstBytes() (*downstreamH1, error) {
 func (c *servedConn) acquireH1() (*downstreamH1, error) {
 	c.server.clients.pacer.Wait(1)
 	c.refundAdvance()
-	if c.waitingSince.Load() != 0 { // a busy node may come late, and the read empties the socket; see slowSince
-		c.waitingSince.Store(moment(time.Now()))
-	}
+	c.restartWaiting()
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
 	f.conn, f.closeAfter, f.headRead = c, false, false
 	f.takeBuffer()
