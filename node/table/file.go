@@ -356,6 +356,9 @@ func author(path string) string { return fileAuthor + path }
 // edit writes the changes to the table. If a changed route needs an upstream that was deleted
 // by another edit, the upstream is created again.
 func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.PreparedEdit, error) {
+	if err := f.checkClashes(file, c); err != nil {
+		return nil, err
+	}
 	ifDigest := ""
 	if f.isAwaitingMesh() { // the table of the mesh may arrive at any moment
 		ifDigest = replica.NewStore("").Table().Digest()

@@ -245,6 +245,28 @@ func TestAFileThatSaysNothingDeletesNothing(t *testing.T) {
 	}
 }
 
+func TestAURLInAWatchedFileCannotReplaceTheUpstreamOfAnotherRoute(t *testing.T) {
+	t.Parallel()
+	const (
+		pay = "{upstreams: {name: api, endpoints: '127.0.0.1:1'}, routes: {name: pay, hosts: pay.test, upstream: api}}"
+		url = "routes: {name: api, hosts: api.test, upstream: '127.0.0.1:2'}"
+	)
+	n := newFileNode(t, "a=1")
+	if _, err := n.Apply(t.Context(), []byte(pay), api.ApplyOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	n.write(url)
+	if err := n.file.applyIfChanged(); err == nil || !strings.Contains(err.Error(), `route "pay" uses`) {
+		t.Errorf("got %v, want an error that names the other route", err)
+	}
+
+	own := newFileNode(t, "a=1")
+	for _, text := range []string{pay, url, strings.Replace(url, ":2", ":3", 1), pay} {
+		own.write(text)
+		own.start() // fails if the file is rejected
+	}
+}
+
 // Who deleted an upstream did not know of the route to come.
 func TestWhatANewRouteNeedsComesBackWithIt(t *testing.T) {
 	t.Parallel()

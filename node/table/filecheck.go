@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
@@ -45,6 +46,25 @@ func (f *routeFile) check(part *routefile.File, edit replica.Edit) error {
 		return fmt.Errorf("the change waits until all nodes can serve it: %w", err)
 	}
 	return nil
+}
+
+// checkClashes returns an error if the change has a URL that would replace the upstream of a route outside the file.
+func (f *routeFile) checkClashes(file *routefile.File, c sourceChange) error {
+	if !file.HasUpstreamURLs() {
+		return nil
+	}
+	isRemoved := make(map[routetable.ID]bool, len(c.remove))
+	for _, object := range c.remove {
+		isRemoved[routetable.ParseID(object)] = true
+	}
+	stored, remaining := f.routes.store.Spec(), new(routetable.Spec)
+	for i := range stored.Routes {
+		if route := &stored.Routes[i]; !isRemoved[route.ID()] {
+			remaining.Add(route)
+		}
+	}
+	written := file.Part(func(id routetable.ID) bool { return id.Kind == routetable.KindRoute || c.write[id] })
+	return written.Clashes(remaining).Err()
 }
 
 // ownObstacle returns why this node could not serve a change of its route file. It is Hooks.Obstacle until Start,
