@@ -160,6 +160,10 @@ func (s *schemas) structure(t reflect.Type) object {
 			property["items"] = object{"type": []string{"string", "integer"}, "pattern": `^([45]([0-9]{2}|xx)|` + errorCodes + `)$`, "minimum": 400, "maximum": 599}
 		}
 		property = s.withShortForms(f.Type, property)
+		if name == "same_site" {
+			s.defs["SameSiteInAnyCase"] = object{"type": "string", "pattern": `^([lL][aA][xX]|[sS][tT][rR][iI][cC][tT]|[nN][oO][nN][eE]|[oO][mM][iI][tT])$`}
+			property = object{"anyOf": []any{object{"$ref": "#/$defs/SameSiteInAnyCase"}, property}}
+		}
 		if comment := s.comments[t.Name()+"."+f.Name]; comment != "" {
 			property["description"] = comment
 		}

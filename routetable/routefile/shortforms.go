@@ -84,6 +84,8 @@ func (d *decoder) longShape(n *node, t reflect.Type) *node {
 		for i, k := range n.keys {
 			if f := indexOfField(fields, k.text); f >= 0 && fields[f].isNested {
 				n.items[i] = d.longShape(n.items[i], fields[f].typ)
+			} else if value := n.items[i]; k.text == "same_site" && value.shape == scalar { // cookies spell it Lax
+				n.items[i] = value.withText(strings.ToLower(value.text))
 			}
 		}
 	}

@@ -37,6 +37,14 @@ func TestShortFormsMeanTheirLongForms(t *testing.T) {
 			`{defaults: {upstream: {endpoints: "[::1]:1"}}, upstreams: [{name: a}, {name: b, protocol: tcp}]}`,
 			`upstreams: [{name: a, endpoints: ["http://[::1]:1"]}, {name: b, protocol: tcp, endpoints: ["tcp://[::1]:1"]}]`,
 		},
+		{
+			`routes: {name: a, upstream: "a.test:1", response_cookies: {same_site: Lax}}`,
+			`routes: {name: a, upstream: "a.test:1", response_cookies: {same_site: lax}}`,
+		},
+		{
+			`upstreams: {name: a, endpoints: "a.test:1", balance: {sticky: {same_site: STRICT}}}`,
+			`upstreams: {name: a, endpoints: "a.test:1", balance: {sticky: {same_site: strict}}}`,
+		},
 		{`limits: {name: a, rate: 100/15m}`, `limits: [{name: a, rate: 400/h, burst: 100}]`},
 		{`limits: {name: a, rate: 100/15m, burst: 5}`, `limits: [{name: a, rate: 400/h, burst: 5}]`},
 		{`limits: {name: a, rate: 600/10min}`, `limits: [{name: a, rate: 60/m, burst: 600}]`},
