@@ -3,6 +3,8 @@ package sim
 import (
 	"cmp"
 	"slices"
+	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -110,4 +112,29 @@ func (b *greedyBound) mayBeUnreported(from, to time.Time) bool {
 		}
 		return to.After(e.at.Add(-announceTime)) && !from.After(until)
 	})
+}
+
+func TestGreedyClientsAreJudgedOnlyWhereTheTableApplies(t *testing.T) {
+	set := func(node int, state nodeState) func(*truth) { return func(t *truth) { t.nodes[node] = state } }
+	for name, c := range map[string]struct {
+		steps  []func(*truth)
+		excuse string
+	}{
+		"a crash and its repair":   {steps: []func(*truth){set(0, nodeCrashed), set(0, nodeStarting)}},
+		"a pause, and then a stop": {steps: []func(*truth){set(0, nodePaused), set(0, nodeServing), set(1, nodeStopping)}},
+		"a pause during a crash":   {[]func(*truth){set(0, nodeCrashed), set(1, nodePaused)}, "overlapping events"},
+		"a lossy network":          {[]func(*truth){func(t *truth) { t.loss = 0.1 }}, "lost or late datagrams"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &shape{nodes: make([]place, 3)}
+			tr := &traffic{shape: s, model: newModel(s)}
+			for _, step := range c.steps {
+				tr.model.change(step)
+				time.Sleep(time.Second)
+			}
+			if got := tr.greedyBound(2, time.Now(), time.Now()).excuse; got != c.excuse {
+				t.Errorf("%s: got the excuse %q, want %q", name, got, c.excuse)
+			}
+		})
+	}
 }

@@ -109,7 +109,9 @@ func (m *model) trackOutages(before, after *truth) {
 		m.outages = append(m.outages, outage{events: []outageEvent{{at: now, isCrash: true}}})
 	}
 	o := &m.outages[len(m.outages)-1]
-	if disturbsNetwork(before, after) || enters(before, after, nodeCrashed, nodePaused, nodeStarting, nodeStopping) {
+	disturbs := disturbsNetwork(before, after) || enters(before, after, nodeCrashed, nodePaused, nodeStopping)
+	overlaps := disturbs && !before.isHealthy() && now.After(o.events[len(o.events)-1].at)
+	if disturbs || enters(before, after, nodeStarting) {
 		o.addEvent(outageEvent{at: now, after: after, isCrash: enters(before, after, nodeCrashed)})
 	}
 	switch {
@@ -126,6 +128,10 @@ func (m *model) trackOutages(before, after *truth) {
 		o.uncovered = "all nodes were down"
 	case after.isPartitioned() && enters(before, after, nodeStarting):
 		o.uncovered = "a node started during a partition"
+	case !after.hasPromptNetwork():
+		o.uncovered = "lost or late datagrams"
+	case overlaps:
+		o.uncovered = "overlapping events"
 	}
 }
 
