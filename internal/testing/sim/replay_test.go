@@ -83,6 +83,7 @@ func replayInNewProcess(t *testing.T, name string, seed uint64) (result outcome)
 	file := filepath.Join(t.TempDir(), "outcome.json")
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run="+pattern, fmt.Sprint("-test.v=", testing.Verbose()))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=off", outcomeVariable+"="+file)
+	cmd.Env = append(cmd.Env, fmt.Sprint("MESHGW_FROM=", seed), "MESHGW_SEEDS=1") // the process must not depend on the other seeds of the run
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s\nTo replay this failure at the same commit, run: make replay SEED=%d", err, output, seed)
@@ -103,7 +104,7 @@ func TestASeedReplays(t *testing.T) {
 	if os.Getenv(replayVariable) == "" {
 		t.Skip("needs the overlay; run make sim-new")
 	}
-	seed := number(t, "MESHGW_FROM", 0)
+	seed := number(t, "MESHGW_FROM", 0)/4*4 + 1 // its plot has overlapping faults
 	hashes := map[string]bool{}
 	for _, test := range []string{"TestSeeds", "TestClientSeeds"} {
 		name := fmt.Sprintf("%s/seed=%d", test, seed)
