@@ -61,9 +61,11 @@ demo: ## three regions under load: what breaks, and what clients notice, for 3 m
 	bin/meshgw demo --for 3m
 
 # go test compiles some packages while it runs the tests of others. With -exec true, it only compiles.
-.PHONY: compile
-compile: ## compile the tests and the programs that they start, so that no compiler runs beside them
+.PHONY: compile compile-programs
+compile-programs:
 	go build $(PROGRAMS) github.com/hashicorp/serf/cmd/serf
+
+compile: compile-programs ## compile the tests and the programs that they start, so that no compiler runs beside them
 	for m in . $(MODULES); do go -C $$m test -vet=off -exec true ./... >/dev/null || exit; done
 
 .PHONY: test
@@ -74,9 +76,12 @@ test: ## unit tests, simulations, and smoke tests with real processes; needs onl
 # The packages below the current directory that leave out tests under -short. That includes all tests that start a node
 # as a process. dataplane marks its few long tests instead, so that its other tests are not repeated.
 LONG = $$(go list -f '{{.Dir}}' ./... | grep -v '/dataplane$$' | while read -r dir; do grep -qsE 'testing\.Short\(|programs\.Build\(|nodetest\.|\[short\]' "$$dir"/*_test.go "$$dir"/testdata/script/* && echo ".$${dir\#"$$PWD"}"; done)
+# These packages of LONG keep all processors busy, so they run after the tests with processes.
+HEAVY := ./internal/testing/sim ./internal/testing/scalesim ./internal/testing/yearsim ./quota ./routetable/replica
 .PHONY: test-long
 test-long: ## what make test leaves out: all tests with real processes, and the slowest others (needs bash, curl, Python 3)
-	$(GO_TEST) ./internal/testing/e2e $(LONG)
+	$(GO_TEST) ./internal/testing/e2e $$(echo "$(LONG)" | grep -vxF $(addprefix -e ,$(HEAVY)))
+	$(GO_TEST) $(HEAVY)
 	tests=$$(scripts/marked-tests long dataplane) && $(GO_TEST) -run "$$tests" ./dataplane
 	@# Go's test cache ignores files outside a test's own module, such as the sources of the gateway.
 	for m in $(MODULES); do (cd $$m && $(GO_TEST) -count=1 $(LONG)) || exit; done
@@ -320,7 +325,7 @@ tools: ## install the Debian packages that make ci needs, as root
 
 # The workflow .github/workflows/ci.yml runs each of these groups as a job.
 ci-tests := compile test test-long
-ci-system := test-root chaos-short
+ci-system := compile-programs test-root chaos-short
 ci-race := race
 ci-checks := lint apidiff cross fuzz-short site
 ci-packages := build test-dist

@@ -33,7 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [build, test-full, sim-full, test-http2, test-release, test-sso, test-llm, test-traefik, race-e2e, fuzz, chaos, test-kubernetes, test-gateway-api, test-events-full, test-machines, vuln]
+        target: [build, test-full, sim-full, sim-new, test-http2, test-release, test-sso, test-llm, test-traefik, race-e2e, fuzz, chaos, test-kubernetes, test-gateway-api, test-events-full, test-machines, vuln]
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # a chaos scenario and test-release run the last release
