@@ -246,9 +246,12 @@ sim-new: replay-overlay ## check that a seed replays, and try 200 seeds that are
 	$(call REPLAY_TEST,replay)
 	$(call REPLAY_TEST,seeds)
 
+# The program runs in this directory, so that it edits the Go that compiles the simulation. In scripts, Go may switch to a
+# newer toolchain.
 .PHONY: replay-overlay
 replay-overlay:
-	go -C scripts run ./replayoverlay $(CURDIR)/bin/replay
+	go -C scripts build -o ../bin/replayoverlay ./replayoverlay
+	bin/replayoverlay bin/replay
 
 .PHONY: bench
 bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 15 minutes)
@@ -330,7 +333,7 @@ ci-race := race
 ci-checks := lint apidiff cross fuzz-short site
 ci-packages := build test-dist
 .PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
-ci: ## what CI runs for every change: check, test-root, chaos-short and test-dist, as root (Debian)
+ci: ## what CI runs for every change: check, test-root, chaos-short, site and test-dist, as root (Debian, Node.js 20)
 	scripts/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
 
 ci-tests ci-system ci-race ci-checks ci-packages:
