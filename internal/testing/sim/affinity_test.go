@@ -17,6 +17,9 @@ import (
 // back within a minute.
 const keyReturn = recovery + time.Minute
 
+// longestBreakerPause is how long a circuit breaker stays open at most, if no health check closes it.
+const longestBreakerPause = 5 * time.Minute
+
 // affinityRule checks that a hash key or a sticky session stays on its endpoint while that endpoint is healthy and
 // reachable. No region is overloaded in these scenarios.
 func affinityRule(tr *traffic, r *rand.Rand) rule {
@@ -81,9 +84,13 @@ func (tr *traffic) judgeAffinity(v *service, x *exchange, server int, since time
 	}
 	ways := slices.DeleteFunc(v.ways(tr.shape, x.node), func(w way) bool { return w.server != server })
 	w, hasWay := tr.model.workingWay(x, ways, since)
+	hadNoErrors := tr.model.always(x.began.Add(-since-longestBreakerPause), x.ended, func(t *truth) bool {
+		return t.servers[server] != serverFailing && t.servers[server] != serverHung
+	})
 	isJudged := tr.judges("affinity", x.began,
 		when(!tr.servedThroughout(x), notServing),
 		when(!hasWay, "the endpoint had not been reachable"),
+		when(since == keyReturn && !v.checked && !hadNoErrors, "no health check closes the breaker"),
 		when(tr.model.isDetecting(x, ways), "detection time"))
 	if isJudged && x.server != server {
 		tr.broken("affinity", x, "it belongs to %s, which the node could reach through n%d", tr.shape.servers[server].ip, w.gateway+1)
