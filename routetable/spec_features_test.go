@@ -33,7 +33,7 @@ func specComments(t *testing.T) map[string]string {
 
 func TestOtherProgramsCanNameEveryTypeOfARouteFile(t *testing.T) {
 	t.Parallel()
-	aliases, seen := commentsOf(t, "aliases.go"), map[reflect.Type]bool{}
+	aliases, seen := commentsOf(t, "spec_aliases.go"), map[reflect.Type]bool{}
 	var visit func(reflect.Type)
 	visit = func(typ reflect.Type) {
 		if seen[typ] {
@@ -41,7 +41,7 @@ func TestOtherProgramsCanNameEveryTypeOfARouteFile(t *testing.T) {
 		}
 		seen[typ] = true
 		if _, has := aliases[typ.Name()]; !has && strings.Contains(typ.PkgPath(), "/internal/features/") {
-			t.Errorf("aliases.go has no alias %s for %v", typ.Name(), typ)
+			t.Errorf("spec_aliases.go has no alias %s for %v", typ.Name(), typ)
 		}
 		switch typ.Kind() {
 		case reflect.Pointer, reflect.Slice, reflect.Map:
