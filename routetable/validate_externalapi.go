@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file checks host_header and credentials, the keys of an upstream that is an outside API.
+// This file checks host_header and credentials, the keys of an upstream that is an external API.
 
 func (u *Upstream) sendsEndpointHost() bool {
 	return u.HostHeader == "endpoint" || u.Credentials != nil
