@@ -134,3 +134,37 @@ func TestEveryPageThatCodeRefersToExists(t *testing.T) {
 		}
 	}
 }
+
+// A comment can name a file without its directory only if the file is in the comment's own directory or below it.
+func TestEveryGoFileThatAPageOrACommentNamesExists(t *testing.T) {
+	t.Parallel()
+	sources := projectFiles(t, ".go")
+	mention := regexp.MustCompile("[\\s(`]((?:[a-z0-9-]+/)*[a-z0-9][a-z0-9_]*\\.go)\\b")
+	// These are the files of examples and of other projects.
+	elsewhere := regexp.MustCompile(`greeting|^(client|messages|nats|net|ratelimits/limiter|wfe2/wfe)\.go$`)
+	for _, path := range append(projectFiles(t, ".md"), sources...) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		isPage := filepath.Ext(path) == ".md"
+		for line := range strings.Lines(string(text)) {
+			isProse := isPage || strings.HasPrefix(strings.TrimSpace(line), "//")
+			if !isProse || !strings.Contains(line, ".go") {
+				continue
+			}
+			for _, match := range mention.FindAllStringSubmatch(line, -1) {
+				name, below := match[1], filepath.Dir(path)
+				if strings.Contains(name, "/") {
+					below = root
+				}
+				isNamed := func(source string) bool {
+					return strings.HasPrefix(source, below+"/") && strings.HasSuffix(source, "/"+name)
+				}
+				if !slices.ContainsFunc(sources, isNamed) && !elsewhere.MatchString(name) {
+					t.Errorf("%s names the file %s, which does not exist", path, name)
+				}
+			}
+		}
+	}
+}
