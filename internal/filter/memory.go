@@ -15,12 +15,6 @@ func Reserve(x *exchange.Exchange, n int) bool {
 	return x.Memory.Take(garbageFactor*int64(n), x.Priority)
 }
 
-// ReserveOptional is like Reserve, for memory that the request can do without, such as a copy of the
-// response. It fails long before the node rejects requests, and the feature should then carry on without.
-func ReserveOptional(x *exchange.Exchange, n int) bool {
-	return x.Memory.TakeOptional(garbageFactor * int64(n))
-}
-
 // Release gives n reserved bytes back before the request ends.
 func Release(x *exchange.Exchange, n int) { x.Memory.Add(-garbageFactor * int64(n)) }
 

@@ -79,13 +79,8 @@ func (a *authority) clientThrough(transport *validations) (*acmez.Client, *retry
 	}, waits
 }
 
-// order orders a certificate for name. key is the PEM key of the account. previous is the
-// certificate to replace; nil = none.
-func (a *authority) order(ctx context.Context, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
-	return a.orderWith(ctx, a.solvers, key, name, previous)
-}
-
-// orderWith is like order, but proves the name with the given solvers.
+// orderWith orders a certificate for name, and proves the name with the given solvers. key is the PEM key of the account.
+// previous is the certificate to replace, or nil.
 func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solver, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
 	line := &contact{RoundTripper: a.transport}
 	ctx, finish := line.watch(ctx)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
+	"github.com/meshgw/meshgw/issuance"
 	"github.com/meshgw/meshgw/node/config"
 )
 
@@ -270,4 +271,9 @@ func TestWhatAnAuthorityAsksForIsAHint(t *testing.T) {
 			t.Errorf("%d with %q: polls after %q, orders after %v", tt.status, tt.asked, response.Header.Get("Retry-After"), got)
 		}
 	}
+}
+
+// order is like orderWith, with all solvers of a.
+func (a *authority) order(ctx context.Context, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
+	return a.orderWith(ctx, a.solvers, key, name, previous)
 }

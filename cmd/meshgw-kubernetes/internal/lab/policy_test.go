@@ -3,21 +3,22 @@
 package lab
 
 import (
-	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
 )
 
 // The API server refuses a wrong value in each field of a Policy, and says in which.
 func TestEachFieldOfAPolicyIsChecked(t *testing.T) {
-	text, err := json.Marshal(policy.Definition())
+	text, err := os.ReadFile("../../../../deploy/kubernetes/policy.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +31,7 @@ func TestEachFieldOfAPolicyIsChecked(t *testing.T) {
 			} `json:"versions"`
 		} `json:"spec"`
 	}
-	if err := json.Unmarshal(text, &definition); err != nil {
+	if err := yaml.Unmarshal(text, &definition); err != nil {
 		t.Fatal(err)
 	}
 	fields := 0

@@ -7,15 +7,13 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
-
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
 )
 
 var update = flag.Bool("update", false, "write the definition anew")
 
 func TestTheDefinitionIsThatOfTheRouteFile(t *testing.T) {
 	t.Parallel()
-	text, err := yaml.Marshal(policy.Definition())
+	text, err := yaml.Marshal(definition())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 // Package policy defines the custom resource Policy. A Policy holds the route and upstream settings for which the
-// Gateway API has no field. definition.go generates its custom resource definition from the route file schema.
+// Gateway API has no field. The tests generate its custom resource definition from the route file schema.
 package policy
 
 import (
@@ -41,6 +41,17 @@ type Spec struct {
 	// InheritAuth makes the HTTPRoutes and GRPCRoutes of a Gateway keep this Policy's authentication, even if a nearer
 	// Policy applies to them. A nearer Policy that has auth still replaces it.
 	InheritAuth bool `json:"inheritAuth,omitempty"`
+}
+
+// RouteKeys returns the route keys that a Policy may set. None of them selects hosts, paths, listeners, endpoints, priority
+// or files. Headers, redirects, mirrors and CORS are left out because the Gateway API has filters for them.
+func RouteKeys() []string {
+	return []string{"allow", "auth", "buffer_body", "cache", "compress", "deny", "encoded_slashes", "error_pages", "limits", "max_body", "retries", "satisfy", "tenants", "timeouts", "upgrade"}
+}
+
+// UpstreamKeys returns the upstream keys that a Policy may set. TLS is configured with a BackendTLSPolicy instead.
+func UpstreamKeys() []string {
+	return []string{"balance", "circuit_breaker", "failover", "health_check", "max_connections", "max_pending", "outlier", "retries", "timeouts"}
 }
 
 // PolicyList is a list of Policies.

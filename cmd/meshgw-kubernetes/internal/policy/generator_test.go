@@ -1,4 +1,4 @@
-package policy
+package policy_test
 
 import (
 	"encoding/json"
@@ -7,24 +7,15 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
 )
-
-// RouteKeys returns the route keys that a Policy may set. None of them selects hosts, paths, listeners, endpoints, priority
-// or files. Headers, redirects, mirrors and CORS are left out because the Gateway API has filters for them.
-func RouteKeys() []string {
-	return []string{"allow", "auth", "buffer_body", "cache", "compress", "deny", "encoded_slashes", "error_pages", "limits", "max_body", "retries", "satisfy", "tenants", "timeouts", "upgrade"}
-}
-
-// UpstreamKeys returns the upstream keys that a Policy may set. TLS is configured with a BackendTLSPolicy instead.
-func UpstreamKeys() []string {
-	return []string{"balance", "circuit_breaker", "failover", "health_check", "max_connections", "max_pending", "outlier", "retries", "timeouts"}
-}
 
 // object is a JSON object: a schema, or a part of it.
 type object = map[string]any
 
-// Definition returns the custom resource definition.
-func Definition() object {
+// definition returns the custom resource definition.
+func definition() object {
 	spec := object{
 		"type": "object", "required": []any{"targetRefs"},
 		"properties": object{
@@ -37,7 +28,7 @@ func Definition() object {
 					"sectionName": object{"type": "string", "minLength": 1, "maxLength": 253, "description": "The name of one listener of the Gateway. Without it, the Policy applies to all listeners."},
 				}},
 			},
-			"route": routeSchema(), "upstream": definitions().pick("Upstream", UpstreamKeys()),
+			"route": routeSchema(), "upstream": definitions().pick("Upstream", policy.UpstreamKeys()),
 			"inheritAuth": object{"type": "boolean", "description": "Makes the Gateway's HTTPRoutes and GRPCRoutes keep the auth, satisfy and tenants of this Policy, unless their own Policy has auth."},
 		},
 		"x-kubernetes-validations": []any{object{
@@ -50,11 +41,11 @@ func Definition() object {
 	}
 	return object{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-		"metadata": object{"name": "policies." + Group, "labels": object{"gateway.networking.k8s.io/policy": "Inherited"}},
+		"metadata": object{"name": "policies." + policy.Group, "labels": object{"gateway.networking.k8s.io/policy": "Inherited"}},
 		"spec": object{
-			"group": Group, "scope": "Namespaced", "names": object{"kind": Kind, "listKind": Kind + "List", "plural": "policies", "singular": "policy", "categories": []any{"gateway-api"}},
+			"group": policy.Group, "scope": "Namespaced", "names": object{"kind": policy.Kind, "listKind": policy.Kind + "List", "plural": "policies", "singular": "policy", "categories": []any{"gateway-api"}},
 			"versions": []any{object{
-				"name": Version, "served": true, "storage": true, "subresources": object{"status": object{}},
+				"name": policy.Version, "served": true, "storage": true, "subresources": object{"status": object{}},
 				"schema": object{"openAPIV3Schema": object{
 					"type": "object", "required": []any{"spec"}, "description": "Settings of meshgw for which the Gateway API has no field",
 					"properties": object{"spec": spec, "status": object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}},
@@ -68,7 +59,7 @@ func Definition() object {
 // Services and Secrets are object references.
 func routeSchema() object {
 	d := definitions()
-	route := d.pick("Route", RouteKeys())
+	route := d.pick("Route", policy.RouteKeys())
 	reference := func(more object) object {
 		all := object{"name": object{"type": "string", "minLength": 1}, "namespace": object{"type": "string", "description": "default: that of the Policy; another one needs a ReferenceGrant"}}
 		maps.Copy(all, more)
