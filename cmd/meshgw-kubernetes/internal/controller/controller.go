@@ -180,10 +180,6 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 	if cluster, err = read(ctx, objects, w.kinds); err != nil {
 		return nil, v, err
 	}
-	now := time.Now()
-	if err = w.adaptToNodes(ctx, now); err != nil {
-		return nil, v, err
-	}
 	v.plan = derive.From(cluster, w.settings)
 	if w.ingresses != nil {
 		if v.ingress, err = w.ingresses.add(ctx, objects, v.plan, cluster); err != nil {
@@ -195,29 +191,9 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 		slog.Warn("the number of objects that do not fit in the mesh has changed; statuses and events name them", "objects", n)
 		w.leftOut = n
 	}
-	if v.answer.Refused, err = w.mesh.Write(ctx, now, v.plan); err != nil {
+	if v.answer.Refused, err = w.mesh.Write(ctx, time.Now(), v.plan); err != nil {
 		return nil, v, err
 	}
 	v.answer.Listening, err = w.mesh.Listening(ctx)
 	return cluster, v, err
-}
-
-// adaptToNodes makes the translation use only the keys that all nodes know.
-func (w *writer) adaptToNodes(ctx context.Context, now time.Time) error {
-	hasOlderNode, err := w.mesh.HasOlderNode(ctx, now)
-	if err != nil || hasOlderNode == w.settings.HasOlderNode {
-		return err
-	}
-	if hasOlderNode {
-		slog.Warn("a node runs an earlier release, so routes lack the features of this release until all nodes are upgraded")
-	} else {
-		slog.Info("all nodes are upgraded, so routes get the features of this release")
-	}
-	w.settings.HasOlderNode = hasOlderNode
-	if w.ingresses != nil {
-		for _, t := range w.ingresses.translators {
-			t.HasOlderNode = hasOlderNode
-		}
-	}
-	return nil
 }

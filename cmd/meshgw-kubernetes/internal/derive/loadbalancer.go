@@ -109,7 +109,7 @@ func (s Settings) LoadBalancer(name string, ports []corev1.ServicePort, own Serv
 // WithHTTP3 turns HTTP/3 on for a listener if the settings ask for it and the listener serves HTTPS. It then returns
 // ports with a UDP port like tcp, which is the Service's port for that listener.
 func (s Settings) WithHTTP3(ports []corev1.ServicePort, tcp corev1.ServicePort, l *routetable.Listener) []corev1.ServicePort {
-	if !s.HTTP3 || s.HasOlderNode || l.TLS == nil || l.IsTCP() {
+	if !s.HTTP3 || l.TLS == nil || l.IsTCP() {
 		return ports
 	}
 	l.HTTP3 = &routetable.ListenerHTTP3{}

@@ -26,10 +26,6 @@ type Settings struct {
 
 	Experimental bool // the cluster has the experimental channel of the Gateway API
 
-	// HasOlderNode says that a node of a release before 0.5 is in the mesh. That node would refuse the whole table if it had
-	// a newer key, so the plan gets such keys only where a Policy names them.
-	HasOlderNode bool
-
 	Checker *certificates.Checker // validates Secrets; may be nil
 }
 

@@ -193,7 +193,7 @@ func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route, m mod
 			continue
 		}
 		rule.needs = append(rule.needs, b.backends[share.Upstream].needs()...)
-		share.KeepSessions = share.Weight == 0 && rule.SessionPersistence != nil && !b.HasOlderNode // sessions take precedence over weights
+		share.KeepSessions = share.Weight == 0 && rule.SessionPersistence != nil // sessions take precedence over weights
 		if share.Weight > 0 || share.KeepSessions {
 			b.addShare(out, share)
 		}

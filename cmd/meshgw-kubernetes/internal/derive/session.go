@@ -19,9 +19,6 @@ func (b *builder) addSessions(r *route, index int, out *routetable.Route) {
 	if sticky == nil {
 		return
 	}
-	if b.HasOlderNode {
-		sticky.Path = ""
-	}
 	for i := range out.Split {
 		if s := &out.Split[i]; s.Upstream != "" {
 			to := b.backends[s.Upstream]

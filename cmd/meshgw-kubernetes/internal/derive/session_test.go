@@ -9,8 +9,6 @@ import (
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/meshgw/meshgw/routetable"
-
-	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
 func TestSessionPersistenceIsAppliedOrReported(t *testing.T) {
@@ -47,15 +45,6 @@ func TestABackendWithWeightZeroKeepsItsSessions(t *testing.T) {
 		if len(split) != want || want > 0 && (split[0].Weight != 0 || !split[0].KeepSessions) {
 			t.Errorf("beside a backend with weight %s: got %+v", weight, split)
 		}
-	}
-}
-
-func TestASessionCookieHasNoPathWhileANodeWouldRefuseIt(t *testing.T) {
-	t.Parallel()
-	c := shop(t, strings.Replace(cartRoute, "backendRefs:", "sessionPersistence: {sessionName: visit}, backendRefs:", 1))
-	plan := derive.From(c, derive.Settings{Controller: derive.DefaultController, Region: "eu", Namespace: "meshgw", HasOlderNode: true})
-	if got := *plan.Table.Upstreams[0].Balance.Sticky; got != (routetable.Sticky{Cookie: "visit"}) {
-		t.Errorf("got %+v", got)
 	}
 }
 

@@ -11,7 +11,7 @@ func (t *Translator) balance(of *object, sticky *routetable.Sticky) *routetable.
 	out := &routetable.Balance{Sticky: sticky}
 	switch by := of.text("upstream-hash-by", ""); {
 	case by != "":
-		if out.Hash = t.hashBy(of, by); out.Hash != nil {
+		if out.Hash = hashBy(of, by); out.Hash != nil {
 			out.Policy = "consistent_hash"
 		}
 	case of.text("load-balance", "") == "ewma":
@@ -25,13 +25,13 @@ func (t *Translator) balance(of *object, sticky *routetable.Sticky) *routetable.
 
 // hashBy returns the hash key for the value of upstream-hash-by, or nil if it has no supported variable. Of several
 // variables, the first supported one is enough to keep equal requests on one pod.
-func (t *Translator) hashBy(of *object, text string) *routetable.Hash {
+func hashBy(of *object, text string) *routetable.Hash {
 	const annotation = "upstream-hash-by"
 	variables := strings.Split(text, "$")[1:]
 	for _, rest := range variables {
 		name, _, _ := strings.Cut(strings.Trim(rest, "{-_:,/ "), "}") // the names of cookies can have hyphens and dots
 		hash := hashOf(name)
-		if hash == nil || hash.Query != "" && t.HasOlderNode {
+		if hash == nil {
 			continue
 		}
 		if len(variables) > 1 {

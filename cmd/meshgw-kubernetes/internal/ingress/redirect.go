@@ -106,7 +106,7 @@ func (t *translation) redirectRoot() {
 	}
 	r := t.bare()
 	r.Match, r.Listeners = []routetable.Match{{Path: "/"}}, t.listeners()
-	location := "${request.scheme}://" + t.authority() + to
+	location := "${request.scheme}://${request.authority}" + to
 	r.Respond = &routetable.Respond{Status: http.StatusFound, Headers: map[string]string{"location": location}}
 	t.addOne("root", r)
 }

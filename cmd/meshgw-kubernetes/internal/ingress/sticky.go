@@ -20,15 +20,12 @@ func (t *translation) sticky() *routetable.Sticky {
 		return nil
 	}
 	age := t.of.number("session-cookie-max-age", t.of.number("session-cookie-expires", 0))
-	out := &routetable.Sticky{Cookie: t.cookieName(), MaxAge: routetable.Duration(time.Duration(age) * time.Second)}
-	if !t.HasOlderNode {
-		out.SameSite = "omit"
-	}
+	out := &routetable.Sticky{Cookie: t.cookieName(), MaxAge: routetable.Duration(time.Duration(age) * time.Second), SameSite: "omit"}
 	if same := strings.ToLower(t.of.own("session-cookie-samesite")); slices.Contains([]string{"lax", "strict", "none"}, same) {
 		out.SameSite = same
 	}
-	// Nodes of version 0.4.0 know neither a path nor a domain, and browsers reject them for a __Host- cookie.
-	if t.HasOlderNode || strings.HasPrefix(strings.ToLower(out.Cookie), "__host-") {
+	// Browsers reject a path or a domain for a __Host- cookie.
+	if strings.HasPrefix(strings.ToLower(out.Cookie), "__host-") {
 		return out
 	}
 	scoped := *out

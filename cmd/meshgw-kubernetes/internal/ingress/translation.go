@@ -263,7 +263,7 @@ func (t *translation) splitWithCanary(primary, canary string) []routetable.Split
 	c := t.canary.of
 	total := max(100, c.number("canary-weight-total", 100))
 	weight := min(c.number("canary-weight", 0), total)
-	keepsSessions := t.of.own("affinity") == "cookie" && c.own("affinity-canary-behavior") != "legacy" && !t.HasOlderNode
+	keepsSessions := t.of.own("affinity") == "cookie" && c.own("affinity-canary-behavior") != "legacy"
 	if weight == 0 && !keepsSessions {
 		return []routetable.Split{{Upstream: primary, Weight: 1}}
 	}

@@ -73,7 +73,6 @@ type builder struct {
 // Add translates the Ingresses, and adds the result to a plan.
 func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	b := newBuilder(t, to, c)
-	before := *to.Table
 	b.addServers()
 	b.addCanaries()
 	for _, s := range b.sortedServers() {
@@ -81,9 +80,6 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	}
 	tcpPorts, tcpNotes := b.addTCPServices(c)
 	b.openPorts(tcpPorts)
-	if t.HasOlderNode {
-		omitNewKeys(to.Table, &before)
-	}
 	for _, o := range b.objects {
 		o.noteAnnotations()
 	}

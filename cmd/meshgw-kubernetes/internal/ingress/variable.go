@@ -37,7 +37,7 @@ func (t *translation) variable(name string) (value string, known bool) {
 	case "host":
 		return "${request.host}", true
 	case "http_host", "best_http_host":
-		return t.authority(), true
+		return "${request.authority}", true
 	case "server_name":
 		if strings.HasPrefix(t.server.host, "*") {
 			return "${request.host}", true

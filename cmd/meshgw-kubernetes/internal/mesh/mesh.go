@@ -29,8 +29,6 @@ type Mesh struct {
 	secrets  source.Values
 	table    source.Table
 	compared time.Time
-
-	hasOlderNode bool
 }
 
 // compareEvery is how often the mesh is read again, so that changes made by others are reverted.
@@ -86,16 +84,6 @@ func (m *Mesh) Write(ctx context.Context, now time.Time, plan *derive.Plan) (ref
 	return refused, m.secrets.RemoveOthers(ctx, plan.Secrets)
 }
 
-// keysRelease is the release that added the keys which derive.Settings.HasOlderNode leaves out. It does not follow this
-// program's version, because nodes of this release must keep these keys during later upgrades.
-const keysRelease = "0.5"
-
-// HasOlderNode reports whether a live node runs a release before keysRelease.
-func (m *Mesh) HasOlderNode(ctx context.Context, now time.Time) (bool, error) {
-	err := m.refresh(ctx, now)
-	return m.hasOlderNode, err
-}
-
 // refresh reads the mesh again if that is due.
 func (m *Mesh) refresh(ctx context.Context, now time.Time) error {
 	if now.Sub(m.compared) < compareEvery {
@@ -135,7 +123,6 @@ func (m *Mesh) compare(ctx context.Context) error {
 	}
 	m.table.Compare(source.OwnNode(&all).Routes.Digest)
 	m.table.OlderNode = nodeBefore(&all, version.Number)
-	m.hasOlderNode = nodeBefore(&all, keysRelease) != ""
 	return nil
 }
 

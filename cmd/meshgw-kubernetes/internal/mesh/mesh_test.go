@@ -271,17 +271,3 @@ func TestTheTableStaysWhileANodeOfAnEarlierReleaseRefusesARoute(t *testing.T) {
 		t.Errorf("after the upgrade: got %v, and the node has %+v", err, n.spec)
 	}
 }
-
-func TestAnOlderNodeIsKnownBeforeTheFirstWrite(t *testing.T) {
-	t.Parallel()
-	n := new(node)
-	m := open(t, n)
-	now := time.Now()
-	for _, version := range []string{"0.4.0", "0.5.0-dev", "0.5.0", "99.0.0", "0.4.0"} {
-		n.version = version
-		now = now.Add(time.Minute)
-		if got, err := m.HasOlderNode(t.Context(), now); err != nil || got != (version == "0.4.0") {
-			t.Errorf("with a node of %s: got %t, %v", version, got, err)
-		}
-	}
-}
