@@ -19,8 +19,8 @@ import (
 // unseen ID is a write that has not arrived yet, however old it is, and is accepted. This is the causal context
 // of an observed-remove set.
 //
-// Tombstones still spread a deletion quickly, and tell it to replicas of version 0.3.0, which know no IDs. An
-// entry that arrives without an ID gets an ID from the receiver.
+// Tombstones still spread a deletion quickly. An entry without an ID, as in a file that version 0.3.0 saved, gets
+// an ID from the receiver.
 //
 // Drop and Each also remove a key from the other replicas of a tracked Map.
 func NewTrackedMap(bounds Bounds, check func(key string, value []byte) error) *Map {

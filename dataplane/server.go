@@ -137,7 +137,6 @@ func (s *Server) initSteps() {
 	s.matcher = match.Matcher{Table: &s.table, Rules: &s.tables, Forwarded: s.requestMetrics.Forwarded}
 	s.access = admit.Access{Banned: s.cfg.Banned, Load: &s.load, Authn: &s.authn, Denied: &s.requestMetrics.Denied}
 	s.limits.Limiter, s.limits.Pending, s.sticky.Secret = s.cfg.Limiter, &s.background, s.cfg.Secret
-	s.sticky.Mesh = &s.regions.Mesh
 	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, s.cfg.Traced != nil, &s.sticky, &s.table, &s.pauses)
 	s.tokens = newTokenCache(s.Proxy())
 	s.authn = admit.Authentication{

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
@@ -159,22 +158,16 @@ func stickySplit(blue, green string, blueWeight, greenWeight int) *routetable.Sp
 func TestAClientKeepsItsNewSessionWhenAnUpstreamReturnsToTheSplit(t *testing.T) {
 	blue := named(t, "blue").URL
 	green := named(t, "green").URL
-	for name, besideOlderNode := range map[string]bool{"own name": false, "shared name": true} {
-		t.Run(name, func(t *testing.T) {
-			g := startGateway(t, dataplane.Config{}, stickySplit(blue, green, 1, 0))
-			view := failover.NewView(failover.Peer{ID: "self", Ready: true}, nil)
-			browser := newBrowser()
-			for i, step := range []struct {
-				blue, green int
-				want        string
-			}{{1, 0, "blue/"}, {0, 1, "green/"}, {99, 1, "green/"}, {1, 0, "blue/"}, {1, 99, "blue/"}} {
-				g.SetMesh(&dataplane.Mesh{View: view, SharedStickyName: besideOlderNode && i%3 == 0})
-				g.publish(t, stickySplit(blue, green, step.blue, step.green))
-				if got := g.page(t, browser, "/"); got != step.want {
-					t.Fatalf("with the weights %d and %d: got %s, want %s", step.blue, step.green, got, step.want)
-				}
-			}
-		})
+	g := startGateway(t, dataplane.Config{}, stickySplit(blue, green, 1, 0))
+	browser := newBrowser()
+	for _, step := range []struct {
+		blue, green int
+		want        string
+	}{{1, 0, "blue/"}, {0, 1, "green/"}, {99, 1, "green/"}, {1, 0, "blue/"}, {1, 99, "blue/"}} {
+		g.publish(t, stickySplit(blue, green, step.blue, step.green))
+		if got := g.page(t, browser, "/"); got != step.want {
+			t.Fatalf("with the weights %d and %d: got %s, want %s", step.blue, step.green, got, step.want)
+		}
 	}
 }
 
@@ -292,7 +285,7 @@ func TestTwoGatewaysInARowKeepTheirSessions(t *testing.T) {
 	}
 }
 
-func TestTheSharedCookieNameIsAlwaysReadAndIsSetBesideOlderNodes(t *testing.T) {
+func TestTheCookieNameWithoutASuffixIsRead(t *testing.T) {
 	g := startGateway(t, dataplane.Config{}, stickyTo(addressOf(named(t, "a").URL), addressOf(named(t, "b").URL)))
 	who, own, _ := g.visit(t, "")
 	_, value, _ := strings.Cut(own, "=")
@@ -301,10 +294,6 @@ func TestTheSharedCookieNameIsAlwaysReadAndIsSetBesideOlderNodes(t *testing.T) {
 		if got, _, set := g.visit(t, shared); got != who || set != "" {
 			t.Fatalf("went from %s to %s, set-cookie: %q", who, got, set)
 		}
-	}
-	g.SetMesh(&dataplane.Mesh{View: failover.NewView(failover.Peer{ID: "self", Ready: true}, nil), SharedStickyName: true})
-	if got, after, _ := g.visit(t, own); got != who || after != shared {
-		t.Errorf("beside an older node: got %s and the cookie %s, want %s and %s", got, after, who, shared)
 	}
 }
 

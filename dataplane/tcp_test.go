@@ -20,7 +20,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/proxyproto"
-	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/tabletest"
@@ -357,24 +356,6 @@ routes: [{name: %[1]s, listeners: [db], upstream: %[1]s}]`
 	eu.listenTCP(t, nil).dial(t).wantLine("")
 	poll.True(t, func() bool {
 		return strings.Contains(us.log.String(), `"status":503,"error":"no_healthy_upstream","protocol":"TCP"`)
-	})
-}
-
-func TestAGatewayOfAnOlderVersionGetsNoTCPConnection(t *testing.T) {
-	t.Parallel()
-	addr := startTCPEndpoint(t, greeter("us"))
-	eu, us := pair(t, oneTCPRoute(t, `{url: "tcp://`+addr+`", region: us}`, "", ""), newAuthority(t))
-	at := eu.listenTCP(t, nil)
-	at.dial(t).wantLine("us")
-	peer := failover.Peer{ID: "us-1", Region: "us", Incarnation: 1, Weight: 100, Ready: true, Heard: time.Now()}
-	eu.SetMesh(&dataplane.Mesh{
-		View:  failover.NewView(failover.Peer{ID: "eu-1", Region: "eu", Ready: true}, []failover.Peer{peer}),
-		Links: map[string]string{"us-1": us.link}, HTTPOnly: map[string]bool{"us-1": true},
-	})
-	poll.Until(t, "connections are refused", func() bool {
-		c := at.dial(t)
-		defer c.Close()
-		return c.line() == ""
 	})
 }
 

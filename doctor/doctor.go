@@ -18,6 +18,15 @@ type Survey struct {
 	Now     time.Time // by the clock of Node
 	Answers []NodeReport
 	Silent  []Unreachable
+
+	// Unsupported has the live nodes that are too old for this mesh. They are neither in Answers nor in Silent.
+	Unsupported []UnsupportedNode
+}
+
+// UnsupportedNode is a node whose release is too old for the mesh.
+type UnsupportedNode struct {
+	Name   string
+	Reason string // the version that it runs, and what to do; it continues a sentence that begins with the name
 }
 
 // NodeReport is the report of one node. Asked and Answered are the times of the request and

@@ -32,7 +32,7 @@ func (r Survey) partialMaintenance() (all []api.Finding) {
 		}
 		serving := r.nodesWhere(func(a NodeReport) bool { return !slices.Contains(a.Maintenance, host) })
 		all = append(all, api.Finding{
-			What: fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change, or runs a version before 0.4.0", host, joinSome(serving)),
+			What: fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change", host, joinSome(serving)),
 			Next: showStatus, Nodes: serving,
 		})
 	}

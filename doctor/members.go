@@ -27,6 +27,9 @@ func (r Survey) members() api.Check {
 	if len(r.Silent) > 0 {
 		c.Summary = fmt.Sprintf("%d of %s responded", len(r.Answers), plural(len(r.Answers)+len(r.Silent), "node"))
 	}
+	for _, u := range r.Unsupported {
+		c.Findings = append(c.Findings, api.Finding{What: u.Name + " " + u.Reason, Nodes: []string{u.Name}, Next: showStatus})
+	}
 	strays := r.strays()
 	c.Findings = append(c.Findings, strayFindings(strays)...)
 	lost := r.failedMembers(strays)

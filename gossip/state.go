@@ -36,11 +36,11 @@ type State interface {
 	Merge(data []byte) error
 }
 
-// An ExtendedState is a State whose digest has more parts than in version 0.3.0. Nodes of that version compare
-// only the base digest. They would otherwise take equal replicas for different, and exchange them without end.
+// An ExtendedState is a State whose digest has a base part and an extension. Nodes announce the hashes of both
+// separately. Version 0.5.0 compares them in that form, and would otherwise exchange equal replicas without end.
 type ExtendedState interface {
 	State
 
-	// BaseDigest returns the digest that version 0.3.0 computes for the same content.
+	// BaseDigest returns the digest without the extension.
 	BaseDigest() []byte
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
@@ -70,9 +69,6 @@ func moreOf(n int) string {
 	return fmt.Sprintf(", and %d more", n)
 }
 
-// olderRelease is api.NodeCheck.Unanswered of a node that does not have checkService.
-const olderRelease = "cannot be asked: older than meshgw 0.2.0"
-
 // checkOf interprets the answer of one node to checkService.
 func checkOf(r calls.Result) api.NodeCheck {
 	c := api.NodeCheck{Node: r.Node, Problems: []api.Mistake{}}
@@ -83,8 +79,6 @@ func checkOf(r calls.Result) api.NodeCheck {
 	switch {
 	case err == nil:
 		return c
-	case strings.HasSuffix(err.Error(), fmt.Sprintf("no service %q", checkService)): // errors of other nodes are text
-		c.Unanswered = olderRelease
 	case errors.Is(err, context.DeadlineExceeded):
 		c.Unanswered = "no answer within " + calls.Timeout.String()
 	case errors.Is(err, gossip.ErrNotAlive):

@@ -19,7 +19,6 @@ func TestANodeWithoutAnAnswerIsNamedWithTheReason(t *testing.T) {
 		want   string
 	}{
 		"ready":          {calls.Result{Data: []byte("[]")}, ""},
-		"older release":  {calls.Result{Err: errors.New(`check-routes failed: no service "check-routes"`)}, "cannot be asked: older than meshgw 0.2.0"},
 		"hangs":          {calls.Result{Err: fmt.Errorf("call: %w", context.DeadlineExceeded)}, "no answer within 3s"},
 		"failed":         {calls.Result{Err: gossip.ErrNotAlive}, "no answer: the node is not reachable"},
 		"wrong key":      {calls.Result{Err: errors.New("no common key")}, "no answer: no common key"},

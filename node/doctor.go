@@ -21,7 +21,6 @@ import (
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/smallsort"
-	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
@@ -42,46 +41,35 @@ const (
 
 // Doctor collects the facts of all nodes and returns a diagnosis.
 func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
-	round := doctor.Survey{Node: n.self.cfg.Node.Name, Now: n.self.env.now().UTC()}
-	answers, unanswered := calls.Decode[doctor.Facts](n.calls.callAll(ctx, factsService, nil))
+	now := n.self.env.now().UTC()
+	round := n.members.survey(n.calls.callSupported(ctx, factsService, nil))
+	round.Node, round.Now = n.self.cfg.Node.Name, now
+	return doctor.Diagnose(round)
+}
+
+// survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
+func (m members) survey(results []calls.Result) (round doctor.Survey) {
+	answers, unanswered := calls.Decode[doctor.Facts](results)
 	for _, a := range answers {
 		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
 			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
 			continue
 		}
-		redactFacts(&a.Value)
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
 	}
 	smallsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
 	for _, u := range unanswered {
-		round.Silent = append(round.Silent, n.silentNode(u))
-	}
-	return doctor.Diagnose(round)
-}
-
-// redactFacts removes secrets from the errors in the route file and settings of a node. Nodes of version 0.3.0
-// and earlier report them unchanged.
-func redactFacts(f *doctor.Facts) {
-	for i := range f.Routes.Pending {
-		f.Routes.Pending[i].Reason = redact.Problems(f.Routes.Pending[i].Reason)
-	}
-	for i, text := range f.Unfinished.BadSettings {
-		f.Unfinished.BadSettings[i] = redact.URLs(text)
-	}
-	for i := range f.Past {
-		f.Past[i].What = redact.Problems(f.Past[i].What)
-	}
-}
-
-// silentNode returns what gossip knows about a node that did not answer.
-func (n *Node) silentNode(u api.Unanswered) doctor.Unreachable {
-	s := doctor.Unreachable{Name: u.Node, Reason: u.Reason}
-	for _, v := range n.members.all() {
-		if v.member.Name == u.Node {
-			s.Region, s.Status, s.Descriptors = cmp.Or(v.report.Region, v.member.Region), v.member.Status, v.report.Load.Descriptors
+		info := m.find(u.Node)
+		if info.alive() && info.report.IsUnsupported() {
+			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: unsupportedError{info.report.Build}.Error()})
+			continue
 		}
+		round.Silent = append(round.Silent, doctor.Unreachable{
+			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.report.Region, info.member.Region),
+			Status: info.member.Status, Descriptors: info.report.Load.Descriptors,
+		})
 	}
-	return s
+	return round
 }
 
 // factsWith returns the facts of this node, without its traffic. reached says which nodes answer packets; those that it lacks count

@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/smallsort"
-	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/calls"
 )
 
@@ -34,31 +32,14 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 	all := api.Events{Events: []api.Event{}, Unanswered: []api.Unanswered{}}
 	if mesh {
 		var byNode [][]api.Event
-		byNode, all.Unanswered = calls.Values[[]api.Event](n.calls.callAll(ctx, eventsService, n.eventsQuery()))
+		byNode, all.Unanswered = calls.Values[[]api.Event](n.calls.callSupported(ctx, eventsService, n.eventsQuery()))
 		all.Events = append(all.Events, slices.Concat(byNode...)...)
-		for _, e := range all.Events {
-			redactFileProblems(e)
-		}
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
 	}
 	smallsort.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
 	all.Events = all.Events[:min(len(all.Events), maxEvents)]
 	return all
-}
-
-// redactFileProblems removes secrets from an event about the route file or the settings of a node. Nodes of
-// version 0.3.0 and earlier log the faulty lines of these files.
-func redactFileProblems(e api.Event) {
-	if !strings.HasPrefix(e.Message, "route file ") && !strings.HasPrefix(e.Message, "the settings ") {
-		return
-	}
-	for _, name := range [...]string{zerolog.ErrorFieldName, "reason"} {
-		var text string
-		if json.Unmarshal(e.Fields[name], &text) == nil {
-			e.Fields[name], _ = json.Marshal(redact.Problems(text)) // a string can always be encoded
-		}
-	}
 }
 
 // eventsQuery asks each node for fewer events in a large mesh.
@@ -71,11 +52,9 @@ func (n *Node) eventsQuery() []byte {
 }
 
 func (n *Node) serveEvents(request []byte) ([]byte, error) {
-	q := eventsQuery{Last: maxEvents} // nodes of older releases send no query
-	if len(request) > 0 {
-		if err := json.Unmarshal(request, &q); err != nil {
-			return nil, err
-		}
+	var q eventsQuery
+	if err := json.Unmarshal(request, &q); err != nil {
+		return nil, err
 	}
 	return json.Marshal(n.recentEvents(q.Last))
 }

@@ -309,6 +309,7 @@ func (g *gateway) loops() []func(context.Context) {
 		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
 		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.members, &g.drift) },
 		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },
+		func(ctx context.Context) { logUnsupported(ctx, &g.members, g.self.log) },
 		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },
 		func(ctx context.Context) { g.sets.Run(ctx, g.self.log) },
 		func(ctx context.Context) {

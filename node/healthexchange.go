@@ -42,13 +42,12 @@ type healthExchange struct {
 	trials  func() map[string]string // see dataplane.Mesh
 	revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
 
-	known      *dataplane.Mesh // the last snapshot
-	knownAt    time.Time
-	knownOf    [3]uint64 // revisions of what it was made of
-	shunned    string    // the result of revoked that it was made of
-	missing    []string  // the unreached nodes that it was made of
-	understood int       // see the function understood
-	living     int       // nodes, this one included
+	known   *dataplane.Mesh // the last snapshot
+	knownAt time.Time
+	knownOf [3]uint64 // revisions of what it was made of
+	shunned string    // the result of revoked that it was made of
+	missing []string  // the unreached nodes that it was made of
+	living  int       // nodes, this one included
 
 	requests uint64    // received until usedAt
 	usedAt   time.Time // when one was last seen
@@ -89,9 +88,6 @@ func (x *healthExchange) run(ctx context.Context) {
 		if due {
 			reported = now
 			x.reportLoads(now)
-			if x.plane.Checks() && x.understood < roster.HeartbeatDatagrams {
-				x.health.Heartbeat(now)
-			}
 		}
 		x.sendHeartbeats(now)
 	})
@@ -111,11 +107,7 @@ func (x *healthExchange) isIdle(now time.Time) bool {
 
 // sendHeartbeats sends one to each node that checks the same endpoints and has to hear from this one now.
 func (x *healthExchange) sendHeartbeats(now time.Time) {
-	due := x.health.Partners.Due(now, x.plane.CheckPartners())
-	if x.understood < roster.HeartbeatDatagrams {
-		return
-	}
-	for _, partner := range due {
+	for _, partner := range x.health.Partners.Due(now, x.plane.CheckPartners()) {
 		x.mesh.SendDatagram(partner, healthState, failover.AppendHeartbeat(nil, x.self().Name))
 	}
 }
@@ -160,13 +152,12 @@ func (x *healthExchange) noteIsolation(now time.Time) {
 
 // meshSnapshot returns what the data plane needs to know about the live nodes and the doubted gateways.
 func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
-	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, HTTPOnly: map[string]bool{}, Trials: x.trials()}
+	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.trials()}
 	m.Doubted = map[string]time.Time{}
 	m.Older = map[string]bool{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
-	x.understood = understood(all)
 	peers := make([]failover.Peer, 0, len(all))
 	for _, info := range all {
 		if isDoubted(now, info, own.Region) {
@@ -184,12 +175,6 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		if addr := reachable(report.Listen.Mesh, info.member.Addr); addr != "" && report.Name != x.shunned {
 			m.Links[report.Name] = addr
 		}
-		if !report.RelaysTCP() {
-			m.HTTPOnly[report.Name] = true
-		}
-		if sharesStickyName(report.Build) {
-			m.SharedStickyName = true
-		}
 		if isBefore060(report.Build) {
 			m.Older[report.Name] = true
 		}
@@ -205,15 +190,8 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	return m
 }
 
-// sharesStickyName reports whether a node of that build uses one default name for the sticky cookies of all upstreams.
-func sharesStickyName(build string) bool {
-	return strings.HasPrefix(build, "0.3.") || strings.HasPrefix(build, "0.4.")
-}
-
-// isBefore060 reports whether a build is older than version 0.6.0.
-func isBefore060(build string) bool {
-	return sharesStickyName(build) || strings.HasPrefix(build, "0.5.")
-}
+// isBefore060 reports whether a supported node's build is older than version 0.6.0.
+func isBefore060(build string) bool { return strings.HasPrefix(build, "0.5.") }
 
 // lostRegions returns the regions in which nodes have failed and no node is alive.
 func lostRegions(all []memberInfo) map[string]bool {
@@ -237,7 +215,7 @@ func (x *healthExchange) failoverPeer(report roster.Node) failover.Peer {
 	health := x.health.Of(report.ID)
 	return failover.Peer{
 		ID: report.Name, Region: report.Region, Incarnation: report.Incarnation, Weight: report.Weight,
-		Ready: report.Phase == roster.Serving, Heard: health.LastHeartbeat, Verdicts: health.Verdicts, Loads: health.Loads, Sum: health.Sum,
+		Ready: report.Phase == roster.Serving, Verdicts: health.Verdicts, Loads: health.Loads, Sum: health.Sum,
 	}
 }
 

@@ -95,26 +95,6 @@ func TestTheViewOfTheMeshIsMadeOnlyAfterAChange(t *testing.T) {
 	}
 }
 
-func TestHeartbeatsAreReplicatedWhileANodeOfAnOlderReleaseLives(t *testing.T) {
-	newest := roster.Node{Reports: roster.NewestReports}
-	for _, tt := range []struct {
-		name   string
-		status string // of a node of an older release
-		want   int
-	}{
-		{"alive", api.MemberAlive, roster.ReplicatedReports},
-		{"failed", api.MemberFailed, roster.NewestReports},
-		{"left", api.MemberLeft, roster.NewestReports},
-	} {
-		m := testMembers(t, map[string]roster.Node{"a": newest, "b": newest, "old": {}}, member("a", api.MemberAlive), member("b", api.MemberAlive), member("old", tt.status),
-			member("joining", api.MemberAlive), gossip.Member{Name: "a plain Serf agent", Status: api.MemberAlive})
-		x := healthExchange{health: health.New("id-b", 1, "eu"), members: m, self: func() roster.Node { return newest }, trials: func() map[string]string { return nil }}
-		if x.updateMesh(time.Now()); x.understood != tt.want {
-			t.Errorf("while the older node is %s, reports are sent as %d, want %d", tt.name, x.understood, tt.want)
-		}
-	}
-}
-
 // BenchmarkViewOfTheMesh is to stay below 5 ms for 1,000 nodes, and must not grow with the number of upstreams.
 func BenchmarkViewOfTheMesh(b *testing.B) {
 	for _, upstreams := range []int{20, 200} {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/roster"
 )
 
 // maxToldLoads is the size of loads in a datagram.
@@ -18,7 +17,7 @@ func (x *healthExchange) reportLoads(now time.Time) {
 		return // it may be about to join a large mesh, which needs no loads of single nodes
 	}
 	loads, view, self := x.offeredCapacity(), x.known.View, x.self()
-	x.reporting.Update(now, x.isLarge(), view.HasSum())
+	x.reporting.Update(now, x.members.isLarge(x.living), view.HasSum())
 	if x.reporting.ToAll {
 		x.health.SetLoads(loads)
 	} else {
@@ -52,11 +51,6 @@ func (x *healthExchange) collectVerdicts() (mayDiffer bool) {
 
 // verdicts returns what this node reports on endpoints, as of the last call of collectVerdicts.
 func (x *healthExchange) verdicts(now time.Time) []failover.Verdict {
-	x.breakers.All = !x.isLarge()
+	x.breakers.All = !x.members.isLarge(x.living)
 	return x.breakers.Filter(now, x.known.View, x.collected, rand.N)
-}
-
-// isLarge reports whether the mesh is large and all its nodes understand how reports are then sent.
-func (x *healthExchange) isLarge() bool {
-	return x.members.isLarge(x.living) && x.understood >= roster.LoadSums
 }

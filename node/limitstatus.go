@@ -69,9 +69,9 @@ func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse
 		return n.limitUse(key)
 	}
 	var sum limits.Sum
-	answers, unanswered := calls.Decode[[]api.LimitUse](n.calls.callAll(ctx, limitService, []byte(key)))
+	answers, unanswered := calls.Decode[[]api.LimitUse](n.calls.callSupported(ctx, limitService, []byte(key)))
 	for _, a := range answers {
-		sum.Add(a.Node, n.limiter.Redact(a.Value, key))
+		sum.Add(a.Node, a.Value)
 	}
 	return sum.Limits(unanswered)
 }

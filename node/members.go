@@ -95,21 +95,20 @@ func (m members) now() *membersAt {
 	return next
 }
 
+// find returns the member with a name. The member and its report are empty if there is none.
+func (m members) find(name string) memberInfo {
+	for _, info := range m.all() {
+		if info.member.Name == name {
+			return info
+		}
+	}
+	return memberInfo{report: new(roster.Node)}
+}
+
 // rttAge returns how old round-trip times may be in a mesh of so many members. A node probes about one of them a second,
 // so in a large mesh the times change slowly.
 func rttAge(members int) time.Duration {
 	return max(time.Second, time.Duration(members)*20*time.Millisecond)
-}
-
-// understood returns in which ways all live nodes can get reports: see roster.Node.Reports.
-func understood(all []memberInfo) int {
-	least := roster.NewestReports
-	for _, info := range all {
-		if info.alive() && info.report.ID != "" {
-			least = min(least, info.report.Reports)
-		}
-	}
-	return least
 }
 
 // measuresPeers reports whether this node has metrics of each peer. All nodes together would have millions in a large

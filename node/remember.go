@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
@@ -29,6 +30,9 @@ type memory struct {
 func (n *Node) rememberFindings(ctx context.Context) {
 	m := &n.memory
 	m.saved, _ = datadir.ReadJSON[[]doctor.Past](n.self.dir, findingsFile) // without it, the memory begins anew
+	for i := range m.saved {
+		m.saved[i].What = redact.Problems(m.saved[i].What) // version 0.3.0 saved the faulty lines of route files
+	}
 	m.past.Store(&m.saved)
 	loop.Every(ctx, doctor.LookEvery, func(time.Time) { n.remember(n.diagnoseSelf()) })
 	last := n.diagnoseSelf()

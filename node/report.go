@@ -26,8 +26,6 @@ type selfReport struct {
 	weight atomic.Int64
 	load   atomic.Pointer[roster.Load]
 
-	tallied func() bool // whether all nodes understand tallies
-
 	mu   sync.Mutex  // held while the report is built, so that no older one replaces a newer
 	sent roster.Node // the last report
 }
@@ -47,7 +45,6 @@ func newSelfReport(self *localNode, members *members, routes *table.Routes, addr
 		listeners: addresses.clientListeners,
 		routes:    routes.Report,
 		push:      push,
-		tallied:   func() bool { return understood(members.all()) >= roster.Tallies },
 
 		peerJoined: make(chan struct{}, 1),
 	}
@@ -91,7 +88,7 @@ func (r *selfReport) publish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	node := r.build()
-	if r.roster.HasSelf() && onlyTableChanged(r.sent, node) && r.tallied() {
+	if r.roster.HasSelf() && onlyTableChanged(r.sent, node) {
 		r.roster.SetServed(servedBy(&node))
 	} else if r.set(node) {
 		r.push()
@@ -129,24 +126,18 @@ func onlyTableChanged(sent, now roster.Node) bool {
 	return sent == now
 }
 
-// isOutdated reports whether the load has changed enough, another node has deleted the report, or there are nodes now
-// that rely on its table.
+// isOutdated reports whether the load has changed enough, or another node has deleted the report.
 func (r *selfReport) isOutdated() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return worthSending(r.sent.Load, *r.load.Load()) || r.isMissed()
+	return worthSending(r.sent.Load, *r.load.Load()) || !r.roster.HasSelf()
 }
 
 // differsLittle reports whether the last report is right but for a few requests.
 func (r *selfReport) differsLittle() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return differsLittle(r.sent.Load, *r.load.Load()) && !r.isMissed()
-}
-
-// isMissed reports whether other nodes lack the report, or the table in it. The caller holds r.mu.
-func (r *selfReport) isMissed() bool {
-	return !r.roster.HasSelf() || r.sent.Routes.Version != r.routes().Version && !r.tallied()
+	return differsLittle(r.sent.Load, *r.load.Load()) && r.roster.HasSelf()
 }
 
 func (r *selfReport) setPhase(p roster.Phase) {

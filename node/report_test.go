@@ -9,7 +9,6 @@ import (
 func newTestReport() (r *selfReport, sent *int) {
 	r, sent = new(selfReport), new(int)
 	r.constant, r.roster = roster.Node{ID: "id-a", Incarnation: 1, Name: "a", Region: "eu"}, roster.New("id-a", 1)
-	r.tallied = func() bool { return true }
 	r.listen, r.routes = func() roster.Listen { return roster.Listen{} }, func() roster.Routes { return roster.Routes{Version: 7} }
 	r.listeners = func() string { return "http" }
 	r.push = func() { *sent++ }
@@ -62,27 +61,20 @@ func TestAReportThatAnotherNodeDeletedIsOutdated(t *testing.T) {
 	}
 }
 
-func TestTheServedTableIsReportedToAllOnlyWhileANodeNeedsThat(t *testing.T) {
+func TestTheServedTableIsReportedToAllOnlyIfAPartIsHeldBack(t *testing.T) {
 	t.Parallel()
 	r, sent := newTestReport()
-	version, held, tallied := uint64(7), 0, true
+	version, held := uint64(7), 0
 	r.routes = func() roster.Routes { return roster.Routes{Version: version, Held: held} }
-	r.tallied = func() bool { return tallied }
 	r.publish()
 	version++
 	r.publish()
 	if a, _ := r.roster.ByName("a"); *sent != 1 || a.Routes.Version != 8 || r.isOutdated() {
 		t.Errorf("sent %d times, outdated: %v, version %d; want the tally to tell of version 8", *sent, r.isOutdated(), a.Routes.Version)
 	}
-	if tallied = false; !r.isOutdated() {
-		t.Error("a node of an older release has come, and will not learn which table is served")
-	}
-	version++
-	if r.publish(); *sent != 2 || r.isOutdated() {
-		t.Errorf("sent %d times, want another one for the older node", *sent)
-	}
-	tallied, version, held = true, version+1, 1
-	if r.publish(); *sent != 3 {
+	version, held = version+1, 1
+	r.publish()
+	if *sent != 2 {
 		t.Error("that this node cannot serve all of the table was not reported")
 	}
 }

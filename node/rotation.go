@@ -100,7 +100,7 @@ func (n *Node) requestRotation(ctx context.Context, name string, ask roster.Drai
 func (n *Node) awaitRotation(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
-	hint := "If it runs meshgw 0.1.0, use its own admin port"
+	hint := "Try its own admin port"
 	for {
 		now, ok := n.members.roster.ByName(name)
 		hasPhase := ok && now.ID == ask.Of && (now.Phase == roster.Draining) == ask.Drain

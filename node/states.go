@@ -39,9 +39,6 @@ func (g *gateway) stateRows() []states.Row {
 		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true},
 		{Name: secretsState, State: g.secrets, File: g.secrets.File, Encrypted: true, BeforeReady: true},
 		g.tickets.Row(),
-
-		// Nodes of version 0.3.0 send these datagrams. They are discarded without counting as errors.
-		{Name: "workload", Receive: func([]byte) {}},
 	}
 	if c := g.automatic.certificates; c != nil {
 		rows = append(rows, states.Row{Name: certificatesState, State: c.Store(), File: c.File(), Encrypted: true, BeforeReady: true})

@@ -13,7 +13,7 @@ import (
 // tallyPause is the time between two looks at the nodes while it is not known that all serve the same table.
 const tallyPause = 100 * time.Millisecond
 
-// tallies finds out which nodes serve which table, while all nodes can: see roster.Tally.
+// tallies finds out which nodes serve which table: see roster.Tally.
 type tallies struct {
 	inbox chan []byte   // messages of other nodes
 	moved chan struct{} // wakes run: this node may serve another table
@@ -36,10 +36,9 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 	var tally roster.Tally
 	var of [2]uint64 // revisions of the nodes that the tally knows
 	var updated time.Time
-	understands := false
 	for {
 		pause := tallyPause
-		if !understands || tally.IsSettled() {
+		if tally.IsSettled() {
 			pause = time.Second // only to notice other nodes
 		}
 		var message []byte
@@ -54,12 +53,7 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 		isDue := message == nil || now.Sub(updated) >= tallyPause // most messages change the roster, and the tally knows that
 		if current := [...]uint64{mesh.Revision(), members.roster.Revision()}; current != of && isDue {
 			of, updated = current, now
-			all := members.all()
-			understands = understood(all) >= roster.Tallies
-			tally.Update(now, id, servedByLive(all))
-		}
-		if !understands {
-			continue
+			tally.Update(now, id, servedByLive(members.all()))
 		}
 		if message != nil {
 			changed, answer, sender := tally.Receive(now, message)

@@ -2,14 +2,10 @@ package node
 
 import (
 	"context"
-	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/node/trials"
-	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -66,45 +62,25 @@ func (m trialRoutes) begin(ctx context.Context, doc []byte, o api.ApplyOptions, 
 		return applied, err
 	}
 	var check api.RoutesCheck
-	if !o.Force || changesLimits(applied.Changes) {
+	if !o.Force {
 		if check, err = m.CheckMesh(ctx, doc, o); err != nil {
 			return api.Applied{}, err
 		}
-	}
-	refusal := check.Obstacle()
-	if o.Strict {
-		refusal = check.Refusal()
-	}
-	if refusal != nil && !o.Force {
-		return api.Applied{}, refusal
-	}
-	if older := olderNodes(check); len(older) > 0 && changesLimits(applied.Changes) {
-		return api.Applied{}, api.NewProblem(http.StatusConflict,
-			"nothing was changed: limits cannot be on trial while nodes run meshgw 0.1.0, which would count wrongly: %s. With --now all clients get the change at once", strings.Join(older, ", "))
+		refusal := check.Obstacle()
+		if o.Strict {
+			refusal = check.Refusal()
+		}
+		if refusal != nil {
+			return api.Applied{}, refusal
+		}
 	}
 	begun, err := m.trials.Begin(ctx, plan, changes, applied.Version, o.By, o.Message)
 	if err != nil {
 		return api.Applied{}, err
 	}
 	applied.Trial = &begun
-	if !o.Force {
-		applied.Warnings = append(applied.Warnings, check.Warnings()...)
-	}
+	applied.Warnings = append(applied.Warnings, check.Warnings()...)
 	return applied, nil
-}
-
-// olderNodes returns the nodes that cannot be asked about a change.
-func olderNodes(c api.RoutesCheck) (all []string) {
-	for _, n := range c.Nodes {
-		if n.Unanswered == olderRelease {
-			all = append(all, n.Node)
-		}
-	}
-	return all
-}
-
-func changesLimits(changes []api.Change) bool {
-	return slices.ContainsFunc(changes, func(c api.Change) bool { return c.Kind == routetable.KindLimit || c.Kind == routetable.KindTenant })
 }
 
 // Trials returns the running trial and those that have ended.

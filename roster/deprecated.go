@@ -20,3 +20,8 @@ func (r *Roster) Told() bool { return r.HasSelf() }
 //
 //go:fix inline
 func (r *Roster) Forget(id string) { r.Delete(id) }
+
+// RelaysTCP reports whether the node accepts TCP connections from other gateways.
+//
+// Deprecated: every supported node does.
+func (n *Node) RelaysTCP() bool { return n.LimitMessages >= LimitCalls }

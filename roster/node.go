@@ -34,8 +34,8 @@ type Node struct {
 	DNSZone         string // the zone in the node's settings, or empty
 }
 
-// Values of Node.Reports. A node also knows those below its own. While a living node knows fewer, all report in a way
-// that it understands.
+// Values of Node.Reports. Every supported node knows all of them. Nodes must still report NewestReports, because
+// version 0.5.0 falls back to slower ways of reporting while a live node reports less.
 const (
 	ReplicatedReports  = 0 // each node replicates all that it reports
 	HeartbeatDatagrams = 1 // heartbeats are datagrams between the nodes that check the same endpoints
@@ -56,9 +56,12 @@ const LimitInquiries = 2
 // added it.
 const LimitResets = 3
 
-// RelaysTCP reports whether the node accepts TCP connections from other gateways. Version 0.4.0 added both
-// that and LimitCalls, so the report needs no field of its own.
-func (n *Node) RelaysTCP() bool { return n.LimitMessages >= LimitCalls }
+// OldestRelease is the oldest release whose nodes are supported in a mesh with this release.
+const OldestRelease = "0.5.0"
+
+// IsUnsupported reports whether the node runs a release before OldestRelease. It does not compare Build, because early
+// releases report a commit there. It returns false for an empty report.
+func (n *Node) IsUnsupported() bool { return n.ID != "" && n.LimitMessages < LimitInquiries }
 
 // Listen is where a node can be reached, each as host:port.
 type Listen struct {

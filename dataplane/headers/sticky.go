@@ -112,13 +112,13 @@ func stickyCookie(x *exchange.Exchange, sticky *routetable.Sticky, name, value s
 	return b
 }
 
-// hasCookie reports whether the client has the cookie for the endpoint that has responded, under a name that all nodes read.
+// hasCookie reports whether the client has the cookie for the endpoint that has responded.
 func hasCookie(x *exchange.Exchange, cookies *live.StickyCookies) bool {
 	e := x.Attempt.Endpoint
 	if e != x.StickyEndpoint {
 		return false
 	}
-	for _, name := range cookies.ReadByAll() {
+	for _, name := range cookies.Names {
 		for value := range x.StickyCookies(name) {
 			if string(value) == cookies.Values[e] {
 				return true

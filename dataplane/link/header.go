@@ -43,8 +43,8 @@ type Header struct {
 // TCPUpgrade is the value of Upgrade in the request for a connection to a TCP upstream.
 const TCPUpgrade = "meshgw-tcp"
 
-// tcpPrefix comes before the name of a TCP upstream. No name has a colon, so a node of version 0.3.0 finds
-// no such upstream, and cannot send the request to an HTTP upstream that once had the name.
+// tcpPrefix comes before the name of a TCP upstream. No name has a colon, so the receiver cannot mistake it for an
+// HTTP upstream that once had the name.
 const tcpPrefix = "tcp:"
 
 var errHeader = errors.New("malformed x-meshgw-link header")

@@ -32,3 +32,8 @@ func (*Upstream) DetectFrozen(time.Time, *RegionPlan) {}
 func (u *Upstream) HasOthers(plan *RegionPlan) bool {
 	return len(u.Endpoints) > 1 || plan.HasOtherRegion()
 }
+
+// ReadByAll returns t.Names.
+//
+// Deprecated: every supported node reads all of the names.
+func (t *StickyCookies) ReadByAll() []string { return t.Names }

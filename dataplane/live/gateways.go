@@ -56,8 +56,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	if g.planner.link != nil {
 		only := g.planner.addresses.onlyNodes(u.Service, g.region)
 		names, offers = mesh.viewFor(u).UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
-			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) &&
-				(u.Protocol != routetable.TCP || !mesh.HTTPOnly[node]) && (only == nil || slices.Contains(only, node))
+			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) && (only == nil || slices.Contains(only, node))
 		})
 	}
 	isLost := func(name string) bool {

@@ -12,7 +12,6 @@ type Mesh struct {
 	RoundTrip map[string]time.Duration // to the nearest node of each other region
 	Links     map[string]string        // by node: host:port of the listener for other gateways, if it has one
 	Trials    map[string]string        // by node: Trial.Ref of the table on trial that it has, if any
-	HTTPOnly  map[string]bool          // the nodes that are too old to relay TCP connections
 	Older     map[string]bool          // the nodes before version 0.6.0, which rely on the sender to queue forwarded requests
 	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
 
@@ -24,7 +23,14 @@ type Mesh struct {
 	// LostRegions has the regions in which nodes have failed and no node is alive.
 	LostRegions map[string]bool
 
-	// SharedStickyName is set while a live node is too old to read the sticky cookie of each upstream by its own name.
+	// HTTPOnly is ignored.
+	//
+	// Deprecated: every supported node relays TCP connections.
+	HTTPOnly map[string]bool
+
+	// SharedStickyName is ignored.
+	//
+	// Deprecated: every supported node reads the sticky cookie of each upstream by its own name.
 	SharedStickyName bool
 }
 

@@ -22,7 +22,6 @@ type StickyCookies struct {
 	Names []string
 
 	secret    *quota.Secret
-	shared    bool // Mesh.SharedStickyName when the names were made
 	Endpoints map[string]*endpoint.Endpoint
 	Values    map[*endpoint.Endpoint]string
 	remote    map[string]*endpoint.Endpoint // endpoints of other regions, by the first urlPart characters of their value
@@ -32,7 +31,7 @@ const (
 	stickyBytes = 16 // of the HMAC; the secret has as many
 
 	// urlPart is how many characters all addresses of a host name share in a session id. Nodes of other regions don't
-	// know the addresses, and find the region by this part. Cookies keep the values that version 0.3.0 understands.
+	// know the addresses, and find the region by this part. Only session ids in a header have it.
 	urlPart = 11
 
 	nameSuffix = 8 // characters of the HMAC in the default name of a cookie
@@ -44,14 +43,6 @@ func (t *StickyCookies) Find(value []byte) *endpoint.Endpoint {
 		return e
 	}
 	return t.remote[string(value[:urlPart])]
-}
-
-// ReadByAll returns those of t.Names that every node of the mesh reads.
-func (t *StickyCookies) ReadByAll() []string {
-	if t.shared {
-		return t.Names[:1]
-	}
-	return t.Names
 }
 
 // EndpointOfCookie returns the endpoint of u that a cookie names, or nil. It knows the cookies that
@@ -67,20 +58,21 @@ func (u *Upstream) EndpointOfCookie(name, value []byte) *endpoint.Endpoint {
 // StickySessions makes and reads the cookies of sticky sessions.
 type StickySessions struct {
 	Secret func() *quota.Secret
-	Mesh   *atomic.Pointer[Mesh] // nil means that the node is alone
+
+	// Mesh is ignored.
+	//
+	// Deprecated: the cookies no longer depend on the other nodes.
+	Mesh *atomic.Pointer[Mesh]
 }
 
-// Cookies returns the cookie names and values of u. They are made again when the secret changes, and when the last
-// older node leaves the mesh.
+// Cookies returns the cookie names and values of u. They are made again when the secret changes.
 func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 	secret := sessions.Secret()
-	shared := sessions.Mesh != nil && sessions.Mesh.Load().SharedStickyName
-	if t := u.stickyCookies.Load(); t != nil && t.secret == secret && t.shared == shared {
+	if t := u.stickyCookies.Load(); t != nil && t.secret == secret {
 		return t
 	}
 	t := &StickyCookies{secret: secret, Endpoints: map[string]*endpoint.Endpoint{}, Values: map[*endpoint.Endpoint]string{}}
-	t.shared = shared
-	t.Names = cookieNames(secret, u, shared)
+	t.Names = cookieNames(secret, u)
 	t.remote = map[string]*endpoint.Endpoint{}
 	byHeader := u.Sticky != nil && u.Sticky.Header != ""
 	for _, e := range u.Endpoints {
@@ -110,8 +102,9 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 }
 
 // cookieNames returns StickyCookies.Names. The default name has a suffix, so that neither another upstream nor another
-// mesh on the same host overwrites the cookie. Older nodes know only the name without the suffix.
-func cookieNames(secret *quota.Secret, u *Upstream, shared bool) []string {
+// mesh on the same host overwrites the cookie. The name without the suffix is read too, because clients may still
+// have a cookie from a release before 0.5.0.
+func cookieNames(secret *quota.Secret, u *Upstream) []string {
 	switch {
 	case u.Sticky == nil || u.Sticky.Header != "":
 		return nil
@@ -119,9 +112,6 @@ func cookieNames(secret *quota.Secret, u *Upstream, shared bool) []string {
 		return []string{u.Sticky.Cookie}
 	}
 	own := u.Sticky.Cookie + "-" + stickyValue(secret, u.Name, "")[:nameSuffix]
-	if shared {
-		return []string{u.Sticky.Cookie, own}
-	}
 	return []string{own, u.Sticky.Cookie}
 }
 

@@ -46,7 +46,7 @@ type StateHash struct {
 	State string
 	Sum   uint64
 
-	// Extended is the hash of the whole digest if Sum covers only the part that version 0.3.0 knows. Otherwise it is zero.
+	// Extended is the hash of the whole digest if Sum covers only its base part. Otherwise it is zero.
 	Extended uint64
 }
 

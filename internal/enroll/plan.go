@@ -87,7 +87,7 @@ func (s *state) planRevocation(revoked, self string, members []gossip.Member) (p
 		case m.Status != api.MemberAlive:
 			obstacles = append(obstacles, m.Name+": it is stopped. Start it, or "+removeAdvice(m.Name))
 		case !pinned:
-			obstacles = append(obstacles, m.Name+": it has no pinned key, because it runs a version before 0.4.0, has a certificate from an external CA, or was set up by hand")
+			obstacles = append(obstacles, m.Name+": it has no pinned key, because it has a certificate from an external CA, or was set up by hand")
 		default:
 			p.remaining[key] = s.Pins[key]
 		}

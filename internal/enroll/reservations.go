@@ -48,8 +48,8 @@ type claim struct {
 }
 
 // claimName reports whether the mesh lets a machine have a name. The first running nodes in the order of names
-// decide, so two nodes that admit machines at the same moment ask the same nodes. A node that does not answer,
-// such as a node of release 0.4.0, is skipped.
+// decide, so two nodes that admit machines at the same moment ask the same nodes. A node that does not answer
+// is skipped.
 func (n *Node) claimName(running []gossip.Member, c claim) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), claimsTimeout)
 	defer cancel()

@@ -60,7 +60,7 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	scopes := a.store.Scopes()
 	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
-			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s would keep using the old account, because it is older than meshgw 0.3.0. Upgrade it first", node)
+			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s has not reported that it can change to a new account. Try again once meshgw doctor finds no problem with it", node)
 		}
 		if scopes[a.self].OnDemand && !scopes[node].OnDemand {
 			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s does not know the names on demand, and would revoke their certificates too early. Upgrade it, and give it --tls auto or --tls routes", node)

@@ -13,13 +13,12 @@ import (
 )
 
 // Each node writes a few keys. Verdicts change seldom and are sent at once. Loads are sent when they have changed
-// enough; in a large mesh, only the sums of each region are: see failover.LoadSum. While a node of an older release is
-// alive, a heartbeat every second shows that the node still checks endpoints.
+// enough; in a large mesh, only the sums of each region are: see failover.LoadSum.
 const (
 	verdictsPrefix   = "verdicts/"
 	loadsPrefix      = "loads/"
-	heartbeatsPrefix = "beats/"
-	sumsPrefix       = "sums/" // followed by id/part
+	heartbeatsPrefix = "beats/" // written only by the deprecated Heartbeat
+	sumsPrefix       = "sums/"  // followed by id/part
 )
 
 // State holds what each node reports about endpoints and its spare capacity. It is a
@@ -45,7 +44,7 @@ type Report struct {
 	Verdicts      failover.Verdicts
 	Loads         failover.Loads
 	Sum           failover.Loads // of all nodes of its region: see SetSum
-	LastHeartbeat time.Time      // when the last heartbeat arrived
+	LastHeartbeat time.Time      // when the last heartbeat of the deprecated State.Heartbeat arrived
 }
 
 // New returns the empty state of the node with the given id.
@@ -101,14 +100,6 @@ func (h *State) SetLoads(loads []failover.Load) {
 	value := failover.AppendLoads(nil, failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: h.reportedLoads})
 	h.mu.Unlock()
 	h.put(key, value)
-}
-
-// Heartbeat tells all nodes that this one still checks endpoints. It is for meshes with nodes that do not understand
-// the datagrams of Partners.
-func (h *State) Heartbeat(now time.Time) {
-	key := heartbeatsPrefix + h.self
-	h.Put(key, max(uint64(h.incarnation)<<32, h.Version(key)), []byte{})
-	h.refresh(now, key)
 }
 
 // ReceiveHeartbeat takes a datagram with the heartbeat of another node, maybe with loads. A malformed one counts as lost.

@@ -98,27 +98,6 @@ func TestWhoIsNearestToTheLimitIsKeptLongest(t *testing.T) {
 	}
 }
 
-// Nodes of the first release reject all records if they have no room for some.
-func TestANodeOfTheFirstReleaseGetsNoMoreThanItTakes(t *testing.T) {
-	now, l := noon, daily()
-	a := stateOf(&now, l)
-	a.Put(secretKey, 0, make([]byte, 16))
-	for i := range firstReleaseRecords + 1000 {
-		a.AddRecords([]quota.Record{usageOf(l, i, 1+i%90, now)})
-	}
-	delta, err := a.Delta(nil) // the digest of an empty replica
-	b := stateOf(&now, l)
-	if err == nil {
-		err = b.Merge(delta)
-	}
-	if entries, _ := b.Size(); err != nil || entries != firstReleaseRecords+1 {
-		t.Errorf("got %d entries, %v", entries, err)
-	}
-	if _, ok := b.Get(secretKey); !ok {
-		t.Error("without the secret")
-	}
-}
-
 //go:embed testdata/limits.snapshot.release
 var releasedFile []byte
 
@@ -171,7 +150,7 @@ func TestNothingIsLeftOfARush(t *testing.T) {
 func TestAChangeOfALargeTableIsPushedByItself(t *testing.T) {
 	now, l := noon, daily()
 	a := stateOf(&now, l)
-	for i := range firstReleaseRecords + 1 {
+	for i := range 60_001 {
 		a.AddRecords([]quota.Record{usageOf(l, i, 1, now)})
 	}
 	a.SkipChanges(0)

@@ -16,9 +16,6 @@ import (
 // x-api-key=(hidden:1f2e3d4c). The hash is keyed with the secret of the mesh, so it is the same on all nodes and
 // cannot be computed elsewhere.
 
-// shownBy030 is how many bytes of a value nodes of version 0.3.0 and earlier put into a subject.
-const shownBy030 = 64
-
 // hideValues replaces the quoted values of a subject, except for client addresses and empty values.
 func hideValues(secret *quota.Secret, subject string) string {
 	var b strings.Builder
@@ -56,7 +53,7 @@ func hidden(secret *quota.Secret, value string) string {
 // VALUE, NAME=VALUE or NAME="VALUE". Only a whole value matches, so that a value cannot be guessed piece by piece.
 func hiddenForms(secret *quota.Secret, asked string) (all []string) {
 	add := func(name, value string) {
-		all = append(all, name+"="+hidden(secret, value), name+"="+hidden(secret, value[:min(len(value), shownBy030)]))
+		all = append(all, name+"="+hidden(secret, value))
 	}
 	add("", asked)
 	if name, value, found := strings.Cut(asked, "="); found {

@@ -37,21 +37,6 @@ func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 	return used
 }
 
-// Redact returns the answer of another node as Usage would return it. Nodes of version 0.3.0 and earlier send the
-// values of headers, and find them by any part, which would let a caller guess a value piece by piece.
-func (l *Limiter) Redact(answer []api.LimitUse, asked string) (used []api.LimitUse) {
-	forms := hiddenForms(l.Secret(), asked)
-	for _, use := range answer {
-		for i := range use.Keys {
-			use.Keys[i].Of = hideValues(l.Secret(), use.Keys[i].Of)
-		}
-		if use.Keys = matchingKeys(use.Name, use.Keys, asked, forms...); use.Keys != nil {
-			used = append(used, use)
-		}
-	}
-	return used
-}
-
 // matchingKeys returns the keys of a limit that match asked: all if it is empty or the limit's
 // name, otherwise those with that hash, or with asked or one of its hidden forms in their name. It returns nil if asked
 // has nothing to do with the limit.
@@ -78,7 +63,7 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 	return all
 }
 
-// busiest returns the keys to show, ordered by their used cost or else by their measured rate. The demand orders the keys of older nodes.
+// busiest returns the keys to show, ordered by their used cost or else by their measured rate. The demand breaks ties.
 func busiest(keys []api.LimitKey) []api.LimitKey {
 	smallsort.SortFunc(keys, func(a, b api.LimitKey) int {
 		return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(b.Rate, a.Rate), cmp.Compare(demandOf(b), demandOf(a)), cmp.Compare(a.Key, b.Key))

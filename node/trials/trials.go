@@ -69,7 +69,6 @@ type Trials struct {
 
 	mu      sync.Mutex             // guards the rest
 	running *running               // nil = none
-	waiting *trial.Known           // a usual trial that began here, to be applied after its end; nil = none
 	ended   map[string]time.Time   // by Trial.Ref: when this node heard of the end
 	strays  map[string]time.Time   // the same of trials that only others know
 	ends    map[trial.EndKind]int  // since the start
@@ -130,7 +129,6 @@ func (t *Trials) Run(ctx context.Context) {
 			t.Follow(time.Now())
 		case now := <-tick.C:
 			t.Follow(now)
-			t.applyWaiting()
 			t.report()
 			t.decide(now)
 			t.forget(now)
@@ -191,9 +189,6 @@ func (t *Trials) noteEnd(now time.Time, k *trial.Known) {
 		return // it ended before this node heard of it
 	}
 	t.ends[k.End.Kind]++
-	if k.End.Kind == trial.Undecided && k.Usual && k.Node == t.cfg.Node && !k.FailsMostly(k.End.Candidate, k.End.Current) {
-		t.waiting = k // the home is of a release that does not know Usual
-	}
 	level := zerolog.InfoLevel
 	if k.End.Kind == trial.TakenBack || k.End.Kind == trial.Unservable {
 		level = zerolog.WarnLevel
@@ -444,26 +439,6 @@ func (t *Trials) apply(k *trial.Known, when string) (api.Applied, error) {
 		t.end(k.Ref(), e)
 	}
 	return applied, nil
-}
-
-// applyWaiting applies the usual trial that an older node has ended, although too few clients are no reason
-// against the change.
-func (t *Trials) applyWaiting() {
-	t.mu.Lock()
-	k := t.waiting
-	t.waiting = nil
-	t.mu.Unlock()
-	if k == nil {
-		return
-	}
-	applied, err := t.cfg.Routes.ApplyTrial(k.Changes, k.Author, cmp.Or(k.Message, "trial "+k.ID()))
-	if err != nil {
-		t.cfg.Log.Error().Err(err).Str("trial", k.ID()).Msg("trial not applied")
-		return
-	}
-	e := *k.End
-	e.Kind, e.Reason, e.Version = trial.Applied, "too few clients used the changed routes to compare them", applied.ID
-	t.end(k.Ref(), &e)
 }
 
 // newEnd returns an end of the running trial with its figures; nil if it is not running any more.

@@ -347,30 +347,6 @@ func TestATrialThatANodeRefusesEndsWithItsName(t *testing.T) {
 	})
 }
 
-func TestAUsualTrialIsAppliedAlsoIfAnOlderNodeEndsIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := start(t, 1).nodes[0]
-		plan := trials.Plan{Steps: []trial.Share{500}, StepFor: time.Minute, Usual: true}
-		if _, err := n.Begin(t.Context(), plan, []trial.Change{{Kind: "route", Name: "orders", After: json.RawMessage(`{}`)}}, 12, "ops", ""); err != nil {
-			t.Fatal(err)
-		}
-		running, _ := n.Find("")
-		older := trial.NewSet("id-older", 1)
-		older.SetNodeState(running.Ref(), trial.NodeState{Node: "older", Share: 500, End: &trial.End{Kind: trial.Undecided, Reason: "too few clients", Node: "older"}})
-		delta, err := older.Delta(nil)
-		if err == nil {
-			err = n.Merge(delta)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(3 * time.Second)
-		if e := n.Show().Ended; n.applied != 1 || len(e) != 1 || e[0].End.Kind != api.TrialApplied || e[0].End.Version == "" {
-			t.Errorf("applied %d times, ended as %+v", n.applied, e)
-		}
-	})
-}
-
 func TestLargeTrialsInARowFindRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := start(t, 2)

@@ -278,7 +278,7 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 		state, known := k.Nodes[m.ID]
 		node := api.TrialNode{Node: m.Name, Holds: state.Holds, Reason: state.Problem}
 		if !known {
-			node.Reason = "it has not heard of the trial, or runs meshgw 0.1.0"
+			node.Reason = "it has not heard of the trial"
 		}
 		s.Nodes = append(s.Nodes, node)
 	}

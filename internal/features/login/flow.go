@@ -47,9 +47,9 @@ const (
 	secondTry     = "1"
 )
 
-// isFirstTry reports whether a login with this state may start again. A state of version 0.4.0 has no mark.
+// isFirstTry reports whether a login with this state may start again.
 func isFirstTry(state string) bool {
-	return len(state) == randomInState || len(state) > randomInState && state[randomInState:][:1] == firstTry
+	return len(state) > randomInState && state[randomInState:][:1] == firstTry
 }
 
 // destinationIn returns the destination in a state. If there is none, it returns the root of the site.

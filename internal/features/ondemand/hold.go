@@ -17,7 +17,7 @@ type holds struct {
 // hold is the latest stop of an upstream that this node knows of.
 type hold struct {
 	id     uint64
-	by     string // the node that makes the stop; empty if that node has version 0.3.0
+	by     string // the node that makes the stop; may be empty
 	active bool
 }
 

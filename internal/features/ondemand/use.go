@@ -48,7 +48,7 @@ type useQuestion struct {
 	By       string `json:"by,omitempty"`   // the node that asks
 }
 
-// never is the idle time of a question that only asks for the last use. Nodes of version 0.3.0 understand it too.
+// never is the idle time of a question that only asks for the last use.
 const never = 100 * 365 * 24 * time.Hour
 
 // ServeUse answers another node that wants to stop an upstream.

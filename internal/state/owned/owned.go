@@ -106,8 +106,8 @@ type Bounds struct {
 // fieldOverhead is the most that the tag and the length of a field take, in bytes.
 const fieldOverhead = 8
 
-// MaxTombstones is how many removed keys a Map keeps by name. Nodes of version 0.3.0 rely on these tombstones;
-// newer nodes do not, because the map is tracked.
+// MaxTombstones is how many removed keys a Map keeps by name. Further removals are not lost, because the map is
+// tracked.
 const MaxTombstones = 2000
 
 // Map is the replicated map. Of two values for a key, the one written later wins. It is safe for

@@ -1,0 +1,19 @@
+package limits
+
+import "github.com/meshgw/meshgw/api"
+
+// Redact returns the answer of another node as Usage would return it.
+//
+// Deprecated: every supported node hides the values in its own answer.
+func (l *Limiter) Redact(answer []api.LimitUse, asked string) (used []api.LimitUse) {
+	forms := hiddenForms(l.Secret(), asked)
+	for _, use := range answer {
+		for i := range use.Keys {
+			use.Keys[i].Of = hideValues(l.Secret(), use.Keys[i].Of)
+		}
+		if use.Keys = matchingKeys(use.Name, use.Keys, asked, forms...); use.Keys != nil {
+			used = append(used, use)
+		}
+	}
+	return used
+}

@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/roster"
+)
+
+// unsupportedInterval is how often the members are checked for releases that are too old.
+const unsupportedInterval = 2 * time.Second
+
+// unsupportedError says that a node runs a release before roster.OldestRelease. Its text follows the node's name.
+type unsupportedError struct{ build string }
+
+func (e unsupportedError) Error() string {
+	return fmt.Sprintf("runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
+		e.build, roster.OldestRelease)
+}
+
+// callSupported is like callAll, but replaces the answers of unsupported nodes with an error. It is for answers that
+// are shown to users with the role read, because early releases do not remove secrets from these answers.
+func (c *meshCalls) callSupported(ctx context.Context, service string, request []byte) []calls.Result {
+	return rejectUnsupported(c.callAll(ctx, service, request), c.members.roster)
+}
+
+func rejectUnsupported(results []calls.Result, reports *roster.Roster) []calls.Result {
+	for i, r := range results {
+		report := reports.Find(r.Node)
+		if report != nil && report.IsUnsupported() {
+			results[i] = calls.Result{Node: r.Node, Err: unsupportedError{report.Build}}
+		}
+	}
+	return results
+}
+
+// logUnsupported logs an error for each unsupported node in the mesh, until ctx ends.
+func logUnsupported(ctx context.Context, members *members, log zerolog.Logger) {
+	var logged map[string]string
+	loop.Every(ctx, unsupportedInterval, func(time.Time) { logged = logNewUnsupported(members.all(), logged, log) })
+}
+
+// logNewUnsupported logs the live unsupported nodes, except those whose version is already in logged. It returns the next
+// value of logged, which has versions by node name. A failed node stays in it, so that a restart is not logged again.
+func logNewUnsupported(all []memberInfo, logged map[string]string, log zerolog.Logger) map[string]string {
+	next := map[string]string{}
+	for _, info := range all {
+		if !info.report.IsUnsupported() {
+			continue
+		}
+		name, build := info.member.Name, info.report.Build
+		if last, found := logged[name]; found && last == build {
+			next[name] = build
+		} else if info.alive() {
+			next[name] = build
+			log.Error().Str("peer", name).Str("version", build).Str("reason", name+" "+unsupportedError{build}.Error()).
+				Msg("a node runs an unsupported release")
+		}
+	}
+	return next
+}
