@@ -50,21 +50,16 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 	return append(own, r.features.lacks(rules)...)
 }
 
-// knownListeners returns the names of the listeners of all nodes. own are those of the node
-// self. ok is false if a node of an older version does not report its listeners.
-func (m members) knownListeners(self string, own []string) (names []string, ok bool) {
-	names = own
+// knownListeners returns the names of the listeners of all nodes. own are those of the node self.
+func (m members) knownListeners(self string, own []string) []string {
+	names := own
 	for _, report := range m.roster.Nodes() {
-		if report.ID == self {
-			continue
+		if report.ID != self {
+			names = append(names, strings.Split(report.Listeners, ",")...)
 		}
-		if report.Listeners == "" {
-			return nil, false
-		}
-		names = append(names, strings.Split(report.Listeners, ",")...)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), true
+	return slices.Compact(names)
 }
 
 // listenerNames returns the listeners of this node's settings, and those of the route table for any node.
@@ -88,7 +83,7 @@ func (r *requirements) nodeListeners() (own, elsewhere []string) {
 
 // unknownListeners returns a warning for each listener that a route names and no node has.
 func (r *requirements) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
-	known, ok := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
+	known := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
 	for i := range routes {
 		if routes[i].TLS == "auto" && len(r.self.cfg.Listen.Automatic) == 0 {
 			warnings = append(warnings, routetable.Problem{
@@ -97,7 +92,7 @@ func (r *requirements) unknownListeners(routes []routetable.Route) (warnings rou
 			})
 		}
 		for j, name := range routes[i].Listeners {
-			if ok && !slices.Contains(known, name) {
+			if !slices.Contains(known, name) {
 				warnings = append(warnings, routetable.Problem{
 					Severity: routetable.Warning, Path: fmt.Sprintf("routes[%d].listeners[%d]", i, j), Object: "route/" + routes[i].Name,
 					Message: fmt.Sprintf("no node has a listener %q: there are %s", name, strings.Join(known, ", ")),
@@ -122,7 +117,7 @@ func (r *requirements) missingFor() func(*routetable.Rule) []string {
 // do not have: client certificates that this node does not ask for, or a listener that no node
 // has.
 func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
-	known, ok := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
+	known := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
 	asksClients := r.self.cfg.Listen.AsksClients() || slices.ContainsFunc(r.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
 		return l.TLS != nil && len(l.TLS.CAs().Files()) > 0
 	})
@@ -136,7 +131,7 @@ func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 			all = append(all, "tls_ask gets no certificates, because this node has neither --tls auto nor --tls routes")
 		}
 		named := rule.Spec.Listeners
-		if ok && len(named) > 0 && !slices.ContainsFunc(named, func(name string) bool { return slices.Contains(known, name) }) {
+		if len(named) > 0 && !slices.ContainsFunc(named, func(name string) bool { return slices.Contains(known, name) }) {
 			all = append(all, "no node has a listener "+strings.Join(named, " or "))
 		}
 		return all

@@ -66,7 +66,7 @@ func Everywhere(ctx context.Context, nodes []Node, now func() time.Time, random 
 		wg.Go(func() {
 			relay := group[random(len(group))]
 			results, err := throughRelay(ctx, relay, group, now, service, request, call)
-			if err != nil { // it is of an older release, has just failed, or the answers are too large
+			if err != nil { // it has just failed, or the answers are too large
 				results = direct(ctx, group)
 			}
 			for _, r := range results {

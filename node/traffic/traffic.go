@@ -59,10 +59,9 @@ func (r *Reports) Run(ctx context.Context) {
 	})
 }
 
-// trafficQuery selects the counts of a node. Nodes of older releases ignore it and return all
-// routes.
+// trafficQuery selects the counts of a node.
 type trafficQuery struct {
-	Busiest int `json:"busiest"` // number of routes by requests, and by errors; 0 = all, in the format of older releases
+	Busiest int `json:"busiest"` // number of routes by requests, and by errors; zero means all routes
 }
 
 // nodeCounts are the request counts of one node.
@@ -71,7 +70,6 @@ type nodeCounts struct {
 	Region string                     `json:"region"`
 	Routes map[string]telemetry.Count `json:"routes"`
 
-	// Older nodes do not report these.
 	Elsewhere map[string]uint64 `json:"elsewhere,omitempty"` // requests sent to other regions
 	Total     *telemetry.Count  `json:"total,omitempty"`     // of all routes
 	Omitted   int               `json:"omitted,omitzero"`    // number of routes that Routes leaves out
