@@ -34,8 +34,6 @@ func limitMembers(members []memberInfo) []limits.Member {
 		}
 		m := limits.Member{Name: v.member.Name, Addr: v.member.Addr, Member: quota.Member{
 			ID: limits.NodeID(v.report.ID), Incarnation: v.report.Incarnation, RTT: v.member.RTT,
-			ServesCalls: v.report.LimitMessages >= roster.LimitCalls,
-			Cooperates:  v.report.LimitMessages >= roster.LimitInquiries,
 		}}
 		switch v.member.Status {
 		case api.MemberAlive:

@@ -54,7 +54,7 @@ func (r *recentHandovers) expire(now time.Duration) {
 // to be the home, its farewell is about to arrive, so only a node that leaves sends the handover back.
 func (hs *homes) isMisdirected(from *peer, m *wire.Handover) bool {
 	l := hs.limits[limitID(m.Limit)]
-	if l == nil || l.Slots > 0 || l.durable() && !hs.members.cooperative || m.Missing == 0 && !m.IsPartial {
+	if l == nil || l.Slots > 0 || m.Missing == 0 && !m.IsPartial {
 		return false
 	}
 	home := hs.members.homeOf(Key(m.Key))

@@ -193,7 +193,7 @@ func TestADrainingNodeKeepsItsSlotsWhenANewNodeBecomesTheHome(t *testing.T) {
 		m.run(2 * time.Second)
 		m.cut = func(int, int) bool { return false }
 		m.restartAlone(home)
-		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(other + 1), Cooperates: true}})
+		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(other + 1)}})
 		m.members(other, func(int) quota.MemberState { return quota.Alive })
 		if hearsOfJoin {
 			m.members(draining, func(int) quota.MemberState { return quota.Alive })

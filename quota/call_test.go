@@ -124,40 +124,24 @@ func TestARepeatedCallIsChargedOnce(t *testing.T) {
 }
 
 func TestChargesCountWhenTheHomeCannotBeAsked(t *testing.T) {
-	for name, prepare := range map[string]func(m *mesh, home int) (undo func()){
-		"the home is of version 0.3.0": func(m *mesh, home int) func() {
-			for i, e := range m.engines {
-				e.SetMembers(m.now+m.offset[i], []quota.Member{{ID: 1, ServesCalls: home != 0}, {ID: 2, ServesCalls: home != 1}, {ID: 3, ServesCalls: home != 2}})
-			}
-			return func() {}
-		},
-		"datagrams are lost": func(m *mesh, _ int) func() {
-			m.loss = 1
-			return func() { m.loss = 0 }
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := rate("l", 100.0/3600, 100)
-			m := newMesh(t, 3, l)
-			a := ask(l, "acme")
-			home := m.home(a)
-			node := (home + 1) % 3
-			undo := prepare(m, home)
-			if d := m.call(node, a, 60); d.Verdict != quota.Allow {
-				t.Errorf("60 of 100: %v", d.Verdict)
-			}
-			undo()
-			m.run(time.Second)
-			if d := m.call(node, a, 60); d.Verdict != quota.Deny {
-				t.Errorf("60 more: %v", d.Verdict)
-			}
-			m.run(time.Second)
-			for i := range 3 {
-				if d := m.call(i, a, 5); d.Verdict != quota.Deny {
-					t.Errorf("5 more at node %d: %v", i, d.Verdict)
-				}
-			}
-		})
+	l := rate("l", 100.0/3600, 100)
+	m := newMesh(t, 3, l)
+	a := ask(l, "acme")
+	node := m.notHome(a)
+	m.loss = 1
+	if d := m.call(node, a, 60); d.Verdict != quota.Allow {
+		t.Errorf("60 of 100: %v", d.Verdict)
+	}
+	m.loss = 0
+	m.run(time.Second)
+	if d := m.call(node, a, 60); d.Verdict != quota.Deny {
+		t.Errorf("60 more: %v", d.Verdict)
+	}
+	m.run(time.Second)
+	for i := range 3 {
+		if d := m.call(i, a, 5); d.Verdict != quota.Deny {
+			t.Errorf("5 more at node %d: %v", i, d.Verdict)
+		}
 	}
 }
 

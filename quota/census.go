@@ -29,7 +29,7 @@ func (e *Engine) sendCensus(now time.Duration, members *membership) {
 	e.nextCensus = now + censusInterval
 	self := slices.Index(members.live, e.self)
 	for i := 1; i < min(len(members.live), censusReaders+1); i++ {
-		if p := members.live[(self+i)%len(members.live)]; p.cooperates && p.state == Alive {
+		if p := members.live[(self+i)%len(members.live)]; p.state == Alive {
 			e.outbox.queueHandovers([]pendingHandover{{p.id, wire.Handover{Seq: int64(members.counted)}}})
 		}
 	}

@@ -225,7 +225,7 @@ func (c *cluster) tell(p, of *process, state quota.MemberState, d time.Duration)
 		if p.gossip[of.index].Incarnation > of.incarnation {
 			return
 		}
-		p.gossip[of.index] = quota.Member{ID: quota.NodeID(of.index + 1), Incarnation: of.incarnation, State: state, ServesCalls: true, Cooperates: true}
+		p.gossip[of.index] = quota.Member{ID: quota.NodeID(of.index + 1), Incarnation: of.incarnation, State: state}
 		c.reviewMembers(p)
 		if state == quota.Alive {
 			c.syncRecords(p)

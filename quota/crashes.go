@@ -20,9 +20,7 @@ func (e *Engine) announceCrash(p *peer) {
 	live := e.membership.Load().live
 	self := slices.Index(live, e.self)
 	for i := 1; i < len(live); i += 1 + i/crashNeighbors {
-		if to := live[(self+i)%len(live)]; to.cooperates {
-			e.outbox.queueHandovers([]pendingHandover{{to.id, m}})
-		}
+		e.outbox.queueHandovers([]pendingHandover{{live[(self+i)%len(live)].id, m}})
 	}
 }
 
@@ -50,7 +48,7 @@ func (e *Engine) noteReplacement(now time.Duration, gone *peer, added []*peer) {
 		return
 	}
 	for _, p := range added {
-		if p.live() && p.cooperates {
+		if p.live() {
 			gone.hasFailed = true
 			e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(&peer{id: p.id})}})
 		}

@@ -11,9 +11,9 @@ import (
 
 // findCrash tells a node that the address of the first node refuses connections.
 func (m *mesh) findCrash(node int) {
-	all := []quota.Member{{ID: 1, State: quota.Failed, Refused: true, Cooperates: true}}
+	all := []quota.Member{{ID: 1, State: quota.Failed, Refused: true}}
 	for i := 1; i < len(m.engines); i++ {
-		all = append(all, quota.Member{ID: quota.NodeID(i + 1), Cooperates: true})
+		all = append(all, quota.Member{ID: quota.NodeID(i + 1)})
 	}
 	m.engines[node].SetMembers(m.now, all)
 	m.poll(node)
@@ -224,7 +224,7 @@ func (m *mesh) leaveOut(node int) {
 	var members []quota.Member
 	for i := range m.engines {
 		if i != node {
-			members = append(members, quota.Member{ID: quota.NodeID(i + 1), Incarnation: m.incs[i], Cooperates: true})
+			members = append(members, quota.Member{ID: quota.NodeID(i + 1), Incarnation: m.incs[i]})
 		}
 	}
 	for i, e := range m.engines {

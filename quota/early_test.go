@@ -47,7 +47,7 @@ func TestAKeyStaysUsedUpIfItsNewHomeMeetsTheFormerHomeLast(t *testing.T) {
 		m.spend((home+2-offset)%3, a)
 		m.restartAlone(home)
 		m.setState(home, quota.Alive)
-		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(user + 1), Cooperates: true}})
+		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(user + 1)}})
 		meetsAllAt := m.now + 150*ms
 		m.afterStep = func() {
 			if m.now == meetsAllAt {

@@ -78,7 +78,7 @@ type Stats struct {
 // New returns an engine that knows no other node.
 func New(now time.Duration, cfg Config) *Engine {
 	cfg = cfg.withDefaults()
-	self := &peer{id: cfg.Self, incarnation: cfg.Incarnation, cooperates: true}
+	self := &peer{id: cfg.Self, incarnation: cfg.Incarnation}
 	peers := map[NodeID]*peer{cfg.Self: self}
 	e := &Engine{
 		self: self, cfg: cfg, epoch: now, table: newTable(cfg.Shards, cfg.MaxKeys),
@@ -147,7 +147,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			if m.RTT > 0 {
 				p.sample(m.RTT)
 			}
-		} else if p.incarnation < m.Incarnation && m.Cooperates && e.mayLackHandovers(now, p) {
+		} else if p.incarnation < m.Incarnation && e.mayLackHandovers(now, p) {
 			e.tellOfOwnCrash(now, p)
 		}
 		if p.incarnation != m.Incarnation {
@@ -158,9 +158,8 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 			p.recentCalls = nil
 			p.retired = false
 		}
-		p.incarnation, p.servesCalls = m.Incarnation, m.ServesCalls
+		p.incarnation = m.Incarnation
 		p.refused = m.Refused
-		p.cooperates = m.Cooperates
 		if p.retired {
 			m.State = Left // the membership may not know yet
 		}
@@ -217,7 +216,7 @@ func (e *Engine) refreshMembership(now time.Duration) {
 		}
 	}
 	if members.retired && last.retired { // a node that has just joined has missed the farewell
-		e.sendBatch(now, handoverBatch{farewells: farewellsTo(differences(members.live, last.live))})
+		e.sendBatch(now, handoverBatch{farewells: idsOf(differences(members.live, last.live))})
 	}
 }
 

@@ -121,23 +121,22 @@ func TestUnansweredNodeUsesOnlyItsPart(t *testing.T) {
 		secret := quota.Secret{}
 		subject := rapid.SliceOf(rapid.Byte()).Draw(rt, "subject")
 		a := []quota.Ask{{Limit: l, Key: secret.Key(l, subject)}}
+		if finder := (&mesh{engines: make([]*quota.Engine, n)}); finder.home(a[0]) == 0 {
+			return // this node is the home
+		}
 		var out quota.Output
-		admitted, own := 0, true
+		admitted := 0
 		const length = 5 * time.Second
 		for now := time.Duration(0); now < length; now += 10 * ms {
 			if d := e.Take(now, a); d.Verdict == quota.Allow {
 				admitted++
 			}
 			e.Poll(now, &out)
-			own = own && len(out.Datagrams) == 0
 			for _, x := range out.Resolved {
 				if x.Decision.Verdict == quota.Allow {
 					admitted++
 				}
 			}
-		}
-		if own {
-			return // this node is the home
 		}
 		// When no other node answers, the node acts as home itself.
 		if bound := max(b/float64(n), 1) + 2 + 0.5*r/float64(n)*length.Seconds(); float64(admitted) > bound {

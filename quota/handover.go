@@ -106,16 +106,13 @@ func (e *Engine) retire(now time.Duration) {
 			en.mu.Unlock()
 		}
 	}
-	batch.farewells = farewellsTo(slices.Concat(members.live, members.draining))
+	batch.farewells = idsOf(slices.Concat(members.live, members.draining))
 	e.sendBatch(now, batch)
 }
 
-// farewellsTo returns those of the nodes that understand a farewell.
-func farewellsTo(nodes []*peer) (ids []NodeID) {
+func idsOf(nodes []*peer) (ids []NodeID) {
 	for _, p := range nodes {
-		if p.cooperates {
-			ids = append(ids, p.id)
-		}
+		ids = append(ids, p.id)
 	}
 	return ids
 }
@@ -183,7 +180,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			}
 		case m.stayedAt(to, k):
 		case pool.limit.Slots > 0: // a successor passes on what it was told, because the former home may be unreachable
-			if to.cooperates && m.sent+len(all) < maxHandovers {
+			if m.sent+len(all) < maxHandovers {
 				all = append(all, hs.holdings(now, k, pool, to)...)
 			}
 			hs.becomeSuccessor(k, pool)
@@ -214,7 +211,7 @@ func (pool *keyPool) noteMove(now time.Duration) {
 // usage, so the new home must have them first. It would otherwise charge them again when they arrive by gossip.
 func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peer) (all []pendingHandover) {
 	for _, r := range hs.records[k] {
-		if r.Home != hs.self.id && to.cooperates && hs.wallClock.at(now).Sub(r.At) < 2*leaseTTL {
+		if r.Home != hs.self.id && hs.wallClock.at(now).Sub(r.At) < 2*leaseTTL {
 			all = append(all, pendingHandover{to.id, wire.Handover{
 				Key: uint64(k), Limit: r.Limit, Seq: r.Charged, Missing: float64(r.Taken),
 				Holder: wire.Header{Node: uint64(r.Home), Incarnation: r.Incarnation},

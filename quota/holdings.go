@@ -22,7 +22,7 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 		return
 	}
 	for _, to := range members.successors(en.key, maxSuccessors) {
-		if to != e.self && to.cooperates {
+		if to != e.self {
 			e.outbox.queueHandovers([]pendingHandover{en.slotHandover(now, to, s.used)})
 		}
 	}
@@ -77,7 +77,7 @@ func (e *Engine) relaySlots(from *peer, m wire.Handover) {
 		return
 	}
 	l := e.homes.limits[limitID(m.Limit)]
-	if home := e.homes.members.homeOf(Key(m.Key)); l != nil && l.Slots > 0 && home != e.self && home.cooperates {
+	if home := e.homes.members.homeOf(Key(m.Key)); l != nil && l.Slots > 0 && home != e.self {
 		m.Holder = wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}
 		m.HasLeft = true
 		e.outbox.queueHandovers([]pendingHandover{{home.id, m}})
@@ -105,7 +105,7 @@ func (pool *keyPool) hasLeft(node NodeID) bool {
 // started, it knows of no slots, and may already take the home for failed.
 func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool *keyPool) []pendingHandover {
 	next := hs.members.highestRanked(k, func(p *peer) bool { return p.state == Alive })
-	if next == nil || next == hs.self || !next.cooperates {
+	if next == nil || next == hs.self {
 		return nil
 	}
 	return hs.holdings(now, k, pool, next)
@@ -118,7 +118,7 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 		if holder := &pool.holders[i]; holder.leased {
 			holder.leased = false
 			p := hs.peers[holder.node]
-			holder.silent = holder.charged > 0 && p != nil && p != hs.self && p.cooperates // an older node would never correct its count
+			holder.silent = holder.charged > 0 && p != nil && p != hs.self
 			holder.rate = float64(holder.charged)
 		}
 	}

@@ -121,7 +121,6 @@ type meshState struct {
 	draining        []*peer
 	reachable       int  // as in membership
 	unanswering     int  // as in watch
-	cooperative     bool // as in membership
 	changesInOrder  bool // as in membership
 	meetsNodes      bool // this node has just joined, and heard of another node a moment ago
 }
@@ -158,7 +157,7 @@ func (mesh *meshState) isCutOff(id NodeID) bool {
 // the burst, and leases that nodes report are continued. Slots in use are reported by their holders.
 func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := fullKeyPool(now, l)
-	if claim > 0 || mesh.standIn || !mesh.noRecentFailure || l.Slots > 0 && !mesh.noRecentChange && !mesh.cooperative {
+	if claim > 0 || mesh.standIn || !mesh.noRecentFailure {
 		pool.startRecovery().oldLeasesUntil, pool.bucket.tokens = now+leaseTTL, 0
 		if l.Slots == 0 { // nodes may admit their initial tokens without an answer
 			pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known)
@@ -224,7 +223,7 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 		r = min(whole, l.sideBudget(mesh.liveFraction)+rec.healingRate)
 	}
 	if !l.Open && (mesh.standIn || mesh.maybePartition && rec.adoptedRate > 0) {
-		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(len(mesh.live)) // the other home reserves these too
+		standing := l.standingShare(mesh.known) * int64(len(mesh.live)) // the other home reserves these too
 		r = min(r, pool.standInBudget(whole, mesh)+float64(standing))
 	}
 	switch { // hold back what silent nodes may still use
@@ -235,7 +234,7 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	}
 	if mesh.unanswering > 0 && !l.Open {
 		answering := float64(max(1, mesh.reachable-mesh.unanswering)) / float64(mesh.known)
-		standing := l.standingShare(mesh.known, mesh.cooperative) * int64(mesh.unanswering) // standingReserve still includes these
+		standing := l.standingShare(mesh.known) * int64(mesh.unanswering) // standingReserve still includes these
 		r = min(r, l.sideBudget(answering)+float64(standing))
 	}
 	return r

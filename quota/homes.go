@@ -86,7 +86,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 		liveFraction: members.fractionInForce(now), fractionRising: members.fractionRising(now), known: members.known,
 		noRecentFailure: members.noRecentFailure(now), noRecentChange: members.noRecentChange(now), maybePartition: members.maybePartition(now),
 		standIn: members.homeOf(k) != hs.self, period: members.period, self: hs.self, peers: hs.peers, audit: hs.audit,
-		live: members.live, reachable: members.reachable, cooperative: members.cooperative, changesInOrder: members.changesInOrder(now),
+		live: members.live, reachable: members.reachable, changesInOrder: members.changesInOrder(now),
 		draining: members.draining, unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
 		reclaimAfter: members.reclaimAfter, meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
 	}

@@ -19,7 +19,7 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	if !members.noRecentFailure(now) { // the pool may have begun earlier, as a stand-in
 		pool.followsFailure = true
 	}
-	if members.cooperative && pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
+	if pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
 		pool.startLearning(now)
 	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || p != nil && pool.isMoving(now) {
 		pool.startLearning(now)
@@ -41,7 +41,7 @@ func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate 
 	}
 	var formerHomes []*peer
 	for _, id := range hs.members.departed {
-		if p := hs.peers[id]; p != nil && p.state == Left && p.cooperates && rank(id, k) >= rank(hs.self.id, k) {
+		if p := hs.peers[id]; p != nil && p.state == Left && rank(id, k) >= rank(hs.self.id, k) {
 			formerHomes = append(formerHomes, p)
 		}
 	}
@@ -94,7 +94,7 @@ func (pool *keyPool) endLearning() {
 // A node that has just joined knows of the partition only from the census of its side.
 func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 	hasTimedOut := pool.recovering != nil && pool.recovering.learningUntil != 0 && !pool.isLearning(now)
-	if l := pool.limit; !hasTimedOut || l.Slots > 0 || l.durable() || !hs.members.cooperative {
+	if l := pool.limit; !hasTimedOut || l.Slots > 0 || l.durable() {
 		return
 	}
 	pool.endLearning()
@@ -224,10 +224,9 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 // inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
 func (e *Engine) inquire(now time.Duration, p *peer, k Key, pool *keyPool) {
 	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: !pool.isLearning(now)}
-	switch {
-	case p == e.self:
+	if p == e.self {
 		e.answerInquiry(now, p, &q)
-	case p.cooperates:
+	} else {
 		e.outbox.queueInquiry(p.id, q)
 	}
 }

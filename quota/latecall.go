@@ -60,7 +60,7 @@ func (e *Engine) returnCredit(now time.Duration, en *entry, from *peer) {
 	if en.credit == 0 || en.calls() == nil || en.limit.longestWait() == 0 || from != e.homes.members.homeOf(en.key) {
 		return
 	}
-	if from != e.self && (!from.servesCalls || !e.outbox.hasRoomForCall(now)) {
+	if from != e.self && !e.outbox.hasRoomForCall(now) {
 		return
 	}
 	e.waitMu.Lock()

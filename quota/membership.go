@@ -30,8 +30,11 @@ type Member struct {
 	State       MemberState
 	Refused     bool          // failed, and its address refuses connections: the process has ended
 	RTT         time.Duration // estimated round trip, 0 = unknown; replaced by measurements
-	ServesCalls bool          // it decides on calls as a home (see ChargeCall); nodes before version 0.4.0 do not
-	Cooperates  bool          // it answers inquiries and reserves standing shares; nodes before version 0.5.0 do not
+
+	// Deprecated: ServesCalls is ignored, because every supported release decides on calls.
+	ServesCalls bool
+	// Deprecated: Cooperates is ignored, because every supported release answers inquiries.
+	Cooperates bool
 }
 
 // peer is another node, or this one. Only roundTrip may be used without Engine.loopMu.
@@ -47,8 +50,6 @@ type peer struct {
 	hasFailed   bool          // it has failed, and not left since
 	isReclaimed bool          // it has failed, and its share has returned to the other nodes: see reclaimShares
 	silent      bool          // it stopped to report or to answer, and nothing was heard of it since
-	servesCalls bool          // as in Member
-	cooperates  bool          // as in Member
 	retired     bool          // this incarnation has announced that it leaves
 	farewell    wire.Leaving  // that announcement
 	recentCalls *recentCalls  // nil until it sends a call
@@ -95,13 +96,13 @@ func (p *peer) setState(now time.Duration, state MemberState) {
 // mayDrainUnheard reports whether a peer that has left may still serve requests, although its reports don't arrive.
 // That is the case if only gossip has told of its departure, because gossip can go around a cut between two nodes.
 func (p *peer) mayDrainUnheard(now time.Duration) bool {
-	return p.cooperates && !p.retired && p.heardAt < p.leftAt && now < p.leftAt+drainTime
+	return !p.retired && p.heardAt < p.leftAt && now < p.leftAt+drainTime
 }
 
 // answersCalls reports whether the peer can be expected to answer a call within wait. A call whose
 // answer comes too late is charged twice: at the home, and by the node's next report.
 func (p *peer) answersCalls(now, wait time.Duration) bool {
-	return p.servesCalls && !p.missedCall && now >= p.busyUntil && wait > time.Duration(p.mean.Load())*3/2
+	return !p.missedCall && now >= p.busyUntil && wait > time.Duration(p.mean.Load())*3/2
 }
 
 // failedWithin reports whether the peer has failed, and not longer than d ago.
@@ -234,7 +235,6 @@ type membership struct {
 	lastFailureAt    time.Duration // when a node last failed, or returned after that
 	metOthersAt      time.Duration // when this process first knew another live node, or zero
 	retired          bool          // this node is not among the live nodes, because it leaves
-	cooperative      bool          // all live nodes cooperate: see Member
 
 	// This node has no standing shares until sharesBeginAt, and they are divided among knownForShares nodes until
 	// sharesGrowAt: see delayShares.
@@ -252,16 +252,15 @@ type membership struct {
 // higher one applies when all leases of the nodes that were unreachable have ended, or at once if only a failed node
 // does not count any more.
 func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) *membership {
-	members := &membership{period: last.period, reclaimAfter: last.reclaimAfter, cooperative: true}
+	members := &membership{period: last.period, reclaimAfter: last.reclaimAfter}
 	for _, p := range peers {
 		if p.live() {
 			members.live = append(members.live, p)
-			members.cooperative = members.cooperative && p.cooperates
 		}
 		if p.state == Alive {
 			members.reachable++
 		}
-		if p.state == Left && p.cooperates && p.leftAt > 0 && now < max(p.leftAt, p.heardAt)+leaseTTL {
+		if p.state == Left && p.leftAt > 0 && now < max(p.leftAt, p.heardAt)+leaseTTL {
 			members.draining = append(members.draining, p)
 		}
 	}
@@ -330,7 +329,7 @@ func (members *membership) delayShares(now time.Duration, last *membership) {
 	}
 	members.heldShares = last.heldShares
 	members.sharesBeginAt = last.sharesBeginAt
-	if last.known == 1 || !last.cooperative {
+	if last.known <= 1 {
 		members.sharesBeginAt = now + 2*leaseTTL
 	}
 	if last.known > members.known {
@@ -432,7 +431,7 @@ func (members *membership) hasMovedTo(self *peer, k Key, now time.Duration) bool
 func (members *membership) changesInOrder(now time.Duration) bool {
 	// The last node still asks the node that left, unless it has just joined. It would then wait for a live node.
 	involvesOthers := members.known > 1 || len(members.departed) > 0 && !members.wasAlone
-	return members.cooperative && involvesOthers && now-members.lastChangeAt < 2*leaseTTL && now-members.lastFailureAt >= 2*leaseTTL
+	return involvesOthers && now-members.lastChangeAt < 2*leaseTTL && now-members.lastFailureAt >= 2*leaseTTL
 }
 
 // highestRanked returns the eligible node with the highest random weight for k

@@ -93,7 +93,7 @@ func (m *mesh) change(limits ...*quota.Limit) {
 func (m *mesh) members(i int, state func(j int) quota.MemberState) {
 	var all []quota.Member
 	for j := range m.engines {
-		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.incs[j], State: state(j), ServesCalls: true, Cooperates: true})
+		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.incs[j], State: state(j)})
 	}
 	m.engines[i].SetMembers(m.now+m.offset[i], all)
 }
@@ -216,29 +216,21 @@ func ask(l *quota.Limit, subject string) quota.Ask {
 	return quota.Ask{Limit: l, Key: secret.Key(l, []byte(subject))}
 }
 
-// home finds the home of a: the node that decides without sending anything.
+// home finds the home of a, which is where the first node sends its reports.
 func (m *mesh) home(a quota.Ask) int {
+	var all []quota.Member
 	for i := range m.engines {
-		var out quota.Output
-		probe := quota.New(0, quota.Config{Self: quota.NodeID(i + 1)})
-		probe.Configure(0, m.limits)
-		var all []quota.Member
-		for j := range m.engines {
-			all = append(all, quota.Member{ID: quota.NodeID(j + 1)})
-		}
-		probe.SetMembers(0, all)
-		probe.Take(0, []quota.Ask{a})
-		sent := 0
-		for now := time.Duration(0); now <= 200*time.Millisecond; now += 10 * time.Millisecond {
-			probe.Poll(now, &out)
-			sent += len(out.Datagrams)
-		}
-		if sent == 0 {
-			return i
-		}
+		all = append(all, quota.Member{ID: quota.NodeID(i + 1)})
 	}
-	m.tb.Fatal("no home")
-	return 0
+	probe := quota.New(0, quota.Config{Self: 1, Shards: 1})
+	probe.SetMembers(0, all)
+	probe.Take(0, []quota.Ask{{Limit: rate("probe", 1, 1), Key: a.Key}})
+	var out quota.Output
+	probe.Poll(0, &out)
+	if len(out.Datagrams) == 0 {
+		return 0
+	}
+	return int(out.Datagrams[0].To) - 1
 }
 
 // notHome returns a node that is not the home of a.

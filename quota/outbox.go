@@ -110,8 +110,7 @@ func (o *outbox) queueAnswer(to NodeID, a wire.Answer) {
 	}
 }
 
-// writeCalls writes the queued answers and calls, as far as the byte budget allows. They go only to
-// nodes that know these messages, so they may come first in a datagram.
+// writeCalls writes the queued answers and calls, as far as the byte budget allows.
 func (o *outbox) writeCalls(out *Output, h wire.Header) {
 	answers, calls := 0, 0
 	for ; answers < len(o.answers) && o.budget.tokens >= 0; answers++ {
@@ -150,7 +149,6 @@ func (o *outbox) queueFarewells(to []NodeID) {
 }
 
 // writeMoves writes the messages about keys that change their home, as far as the byte budget allows.
-// They come last in a datagram, because nodes of earlier versions stop reading at an unknown message.
 func (o *outbox) writeMoves(out *Output, h wire.Header) {
 	var inquiries, handovers int
 	for ; inquiries < len(o.inquiries) && o.budget.tokens >= 0; inquiries++ {

@@ -147,7 +147,7 @@ func TestANodeThatJoinsDuringAPartitionLeavesTheOtherSideItsShare(t *testing.T) 
 			return quota.Alive
 		})
 		if !m.cut(i, newcomer) {
-			reached = append(reached, quota.Member{ID: quota.NodeID(i + 1), Cooperates: true})
+			reached = append(reached, quota.Member{ID: quota.NodeID(i + 1)})
 		}
 	}
 	m.engines[newcomer].SetMembers(m.now, reached)
@@ -158,7 +158,7 @@ func TestANodeThatJoinsDuringAPartitionLeavesTheOtherSideItsShare(t *testing.T) 
 	if got := admitted(); got > 550 {
 		t.Errorf("%d requests were admitted in ten seconds, and the limit allows 550", got)
 	}
-	far := quota.Member{ID: quota.NodeID((newcomer+2)%4 + 1), State: quota.Failed, Cooperates: true}
+	far := quota.Member{ID: quota.NodeID((newcomer+2)%4 + 1), State: quota.Failed}
 	m.engines[newcomer].SetMembers(m.now, append(slices.Clone(reached), far))
 	if got := admitted(); got > 550 {
 		t.Errorf("%d requests were admitted after the new node saw one of two nodes fail, and the limit allows 550", got)

@@ -18,7 +18,7 @@ func (e *Engine) ping(now time.Duration, p *peer) {
 
 // pingEvery pings a node unless it has been pinged within the interval.
 func (e *Engine) pingEvery(now time.Duration, p *peer, interval time.Duration) {
-	if p.cooperates && (p.pingedAt == 0 || now-p.pingedAt >= interval) {
+	if p.pingedAt == 0 || now-p.pingedAt >= interval {
 		e.ping(now, p)
 	}
 }

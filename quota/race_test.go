@@ -95,7 +95,7 @@ func TestConcurrentCalls(t *testing.T) {
 	for i := range engines {
 		engines[i] = quota.New(0, quota.Config{Self: quota.NodeID(i + 1), MaxKeys: 32, Shards: 2})
 		engines[i].Configure(0, []*quota.Limit{l})
-		engines[i].SetMembers(0, []quota.Member{{ID: 1, ServesCalls: true}, {ID: 2, ServesCalls: true}})
+		engines[i].SetMembers(0, []quota.Member{{ID: 1}, {ID: 2}})
 	}
 	var (
 		began            = time.Now()

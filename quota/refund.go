@@ -10,9 +10,6 @@ import (
 // refunded returns by how many tokens the records of a long quota exceed its use. A former home's last record includes
 // the reservations that were open at the time, and that home never hears of their refunds.
 func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
-	if !hs.members.cooperative {
-		return 0
-	}
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false
 	pool.fillPool(now, pool.budget(&mesh))
@@ -23,7 +20,7 @@ func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
 // records. Use that the records show beyond the refunds still counts, because the former home has not heard of it.
 func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m *wire.Handover) {
 	_, isUnrecorded := hs.unrecorded[Key(m.Key)]
-	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.cooperative || !hs.members.noRecentFailure(now) {
+	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.noRecentFailure(now) {
 		return
 	}
 	recorded := hs.records.taken(Key(m.Key), hs.wallClock.at(now), pool.limit)

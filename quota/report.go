@@ -104,7 +104,7 @@ func (e *entry) formerHomeAnswersBy(home *peer, members *membership) time.Durati
 // skipPrepaid keeps a new home from charging the tokens of a long quota that came from the former home's lease. The
 // former home has charged them when it handed the key over: see chargeLeases.
 func (e *entry) skipPrepaid(now time.Duration, home *peer, members *membership) {
-	if e.isPrepaid && e.limit.durable() && e.homeNode != home && e.homeNode.cooperates && members.changesInOrder(now) {
+	if e.isPrepaid && e.limit.durable() && e.homeNode != home && members.changesInOrder(now) {
 		e.confirmWithoutLevel(e.admitted)
 	}
 }

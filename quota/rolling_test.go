@@ -128,7 +128,7 @@ func (r *rolling) tell(node, other int, state quota.MemberState) {
 	r.knows[node][other] = r.incs[other]
 	var all []quota.Member
 	for j := range r.engines {
-		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: r.knows[node][j], State: r.sees[node][j], Cooperates: true})
+		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: r.knows[node][j], State: r.sees[node][j]})
 	}
 	r.engines[node].SetMembers(r.now, all)
 	r.next[node] = r.now

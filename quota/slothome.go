@@ -23,13 +23,12 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	} else {
 		holder.tokens = 0
 		passed = 0
-		if mesh.cooperative && inheritedLease(r) > 0 && !pool.isLearning(now) {
+		if inheritedLease(r) > 0 && !pool.isLearning(now) {
 			pool.startLearning(now) // another node has been the home meanwhile
 		}
 	}
 	kept := max(float64(r.Count), min(had, float64(r.Want))) // the node may already use what it wants of its lease
-	p := mesh.peers[holder.node]
-	holder.noteSlotReport(now, r, pool.limit.queues(), p != nil && p.cooperates)
+	holder.noteSlotReport(now, r, pool.limit.queues())
 	pool.updateSums()
 	budget := pool.budget(mesh)
 	pool.updateLearning(now, mesh)
@@ -83,9 +82,8 @@ func (pool *keyPool) slotLevel(budget float64) float64 {
 	return min(max(0, (budget-needed+unmet)/float64(pool.limit.Slots)), 1)
 }
 
-// noteSlotReport replaces what the home knows of a holder, and takes its lease back. reportsNeed is false
-// for a node before version 0.5.0, whose Demand is a request rate.
-func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, queues, reportsNeed bool) {
+// noteSlotReport replaces what the home knows of a holder, and takes its lease back.
+func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, queues bool) {
 	holder.seq = r.Seq
 	holder.reportedAt = now
 	holder.charged = r.Count
@@ -93,14 +91,7 @@ func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, que
 	if queues {
 		holder.demand = float32(max(r.Demand, float64(r.Count)))
 	}
-	switch {
-	case reportsNeed:
-		holder.setWaiting(r.Demand - float64(r.Count))
-	case r.Starving:
-		holder.setWaiting(float64(r.Want - r.Count))
-	default:
-		holder.waiting = 0
-	}
+	holder.setWaiting(r.Demand - float64(r.Count))
 	holder.leased, holder.silent, holder.recalled, holder.rate = true, false, false, 0
 }
 
@@ -206,8 +197,6 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 		return p.keepsShare(now, mesh.reclaimAfter)
 	case mesh.standIn: // this node is only a successor, and would have heard of the failure by now
 		return now <= holder.reportedAt+4*maxSilence
-	case !p.cooperates: // the node can't be asked whether it still uses the slots
-		return now <= holder.reportedAt+maxSilence
 	default:
 		return now <= holder.reportedAt+forgetAfter(mesh.reclaimAfter)
 	}

@@ -149,7 +149,7 @@ func TestASilentNodeKeepsItsSlotsUntilItsProcessHasEnded(t *testing.T) {
 func (m *mesh) withRefused(i int) []quota.Member {
 	var all []quota.Member
 	for j := range m.engines {
-		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.incs[j], Cooperates: true})
+		all = append(all, quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.incs[j]})
 	}
 	all[i].State = quota.Failed
 	all[i].Refused = true
@@ -222,7 +222,7 @@ func TestASilentNodeKeepsItsSlotsWhileTheOtherNodesRestart(t *testing.T) {
 	m.cut = func(from, to int) bool { return from == silent || to == silent }
 	m.run(3 * time.Second)
 	meet := func(i, j int) {
-		m.engines[i].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(j + 1), Incarnation: m.incs[j], Cooperates: true}})
+		m.engines[i].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(j + 1), Incarnation: m.incs[j]}})
 	}
 	restart := func(i, peer int) {
 		m.engines[i].Leave(m.now)
@@ -366,7 +366,7 @@ func TestAStartingHomeWaitsForTheNodesThatItIsAboutToMeet(t *testing.T) {
 		var all []quota.Member
 		for j := range m.engines {
 			if j != without {
-				all = append(all, quota.Member{ID: quota.NodeID(j + 1), Cooperates: true})
+				all = append(all, quota.Member{ID: quota.NodeID(j + 1)})
 			}
 		}
 		m.engines[i].SetMembers(m.now, all)

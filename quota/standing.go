@@ -10,8 +10,8 @@ import (
 // standingShare returns how many slots of a key each node may use without a lease. The home reserves that many
 // slots for each node that has no lease. It is zero if the limit is too small to give every node a slot, and for
 // limits that have their own rules for requests without a lease.
-func (l *Limit) standingShare(nodes int, cooperative bool) int64 {
-	if !cooperative || nodes == 1 || l.Local || l.Hold == 0 || l.queues() {
+func (l *Limit) standingShare(nodes int) int64 {
+	if nodes == 1 || l.Local || l.Hold == 0 || l.queues() {
 		return 0
 	}
 	return int64(min(l.Isolated, standingPart)*float64(l.Slots)/float64(nodes) + epsilon)
@@ -30,12 +30,12 @@ type standingSlots struct {
 }
 
 func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *membership) {
-	s.share = l.standingShare(members.known, members.cooperative)
+	s.share = l.standingShare(members.known)
 	switch {
 	case members.retired, now < members.sharesBeginAt:
 		s.reserved = 0
 	case now < members.sharesGrowAt:
-		s.reserved = min(s.share, l.standingShare(members.knownForShares, members.cooperative))
+		s.reserved = min(s.share, l.standingShare(members.knownForShares))
 	default:
 		s.reserved = s.share
 	}
@@ -65,8 +65,8 @@ func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 		if from == nil {
 			continue
 		}
-		share := from.standingShare(members.known, members.cooperative)
-		growth := to.standingShare(members.known, members.cooperative) - share
+		share := from.standingShare(members.known)
+		growth := to.standingShare(members.known) - share
 		if growth*int64(members.known) <= max(0, to.Slots-from.Slots) {
 			continue
 		}
@@ -124,7 +124,7 @@ func (s *slotLease) hasCededShare() bool { return s != nil && s.retained < s.sha
 // standingReserve returns how many slots the home must keep for the nodes that have no lease. The budget already
 // leaves out the shares of the nodes that can't be reached.
 func (pool *keyPool) standingReserve(mesh *meshState) float64 {
-	share := pool.limit.standingShare(mesh.known, mesh.cooperative)
+	share := pool.limit.standingShare(mesh.known)
 	if share == 0 {
 		return 0
 	}
@@ -140,7 +140,7 @@ func (pool *keyPool) standingReserve(mesh *meshState) float64 {
 // sharesOutsideBudget returns how many of the leased slots are the standing shares of nodes that count as unreachable.
 // At the end of a partition, the reports of such nodes arrive before the budget includes their shares again.
 func (pool *keyPool) sharesOutsideBudget(mesh *meshState) (slots float64) {
-	share := float64(pool.limit.standingShare(mesh.known, mesh.cooperative))
+	share := float64(pool.limit.standingShare(mesh.known))
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased && mesh.isCutOff(holder.node) {
 			slots += min(holder.rate, share)

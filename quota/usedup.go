@@ -44,7 +44,7 @@ func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Durati
 	delay := mesh.roundTrip
 	for i := range pool.holders {
 		p := mesh.peers[pool.holders[i].node]
-		if p == nil || p == mesh.self || !p.cooperates || !pool.holders[i].leased {
+		if p == nil || p == mesh.self || !pool.holders[i].leased {
 			continue
 		}
 		// The report, the lease and the next report each travel one way. The first ping may still be on its way too.

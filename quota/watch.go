@@ -52,7 +52,7 @@ func (e *Engine) pingQuietPeers(now time.Duration, members *membership) {
 		p := members.live[(self+i)%len(members.live)]
 		mayBeStranger := members.changesInOrder(now) && (members.wasAlone || p.heardAt == 0)
 		switch {
-		case !isWatching || mayBeStranger || p.state != Alive || !p.cooperates:
+		case !isWatching || mayBeStranger || p.state != Alive:
 			p.pings = 0
 		case now-p.heardAt >= pingAfter:
 			if p.pings++; p.pings > minUnanswered {

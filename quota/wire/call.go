@@ -17,7 +17,6 @@ const (
 const maxRetry = 1 << 40
 
 // A Call is the message CALL, which asks the home of a key to decide on one request.
-// Nodes before version 0.4.0 do not know it.
 type Call struct {
 	Key   uint64
 	Limit uint64

@@ -109,8 +109,8 @@ type Report struct {
 	Starving    bool    // requests were denied or wait
 	Release     bool    // the lease is given back
 
-	// Standing means that Claim is the sender's standing share of a concurrency limit, and not a lease. Nodes before
-	// version 0.5.0 do not know such a report. A release can't have it.
+	// Standing means that Claim is the sender's standing share of a concurrency limit, and not a lease.
+	// A release can't have it.
 	Standing bool
 }
 
@@ -136,8 +136,7 @@ type Grant struct {
 
 // A Handover is the message HANDOVER: how many tokens are missing from a key's pool. A
 // former home sends it to the new one. For a long quota, Seq is what the sender has charged in total.
-// For a concurrency limit, Missing is the number of slots that the sender itself holds. Nodes before
-// version 0.5.0 ignore handovers for both.
+// For a concurrency limit, Missing is the number of slots that the sender itself holds.
 type Handover struct {
 	Key     uint64
 	Limit   uint64
@@ -145,16 +144,15 @@ type Handover struct {
 	Missing float64
 
 	// IsPartial means that more tokens may be missing than the sender knows of. The new home charges the handover,
-	// and keeps waiting. Nodes before version 0.5.0 ignore this flag.
+	// and keeps waiting.
 	IsPartial bool
 
 	// Refunded is by how many tokens the records of a long quota exceed Missing, because they were written before a
-	// refund. It must be zero for nodes before version 0.5.0.
+	// refund.
 	Refunded int64
 
 	// With a Holder, this is the message HOLDING: Missing is the number of slots that the holder last reported in use,
 	// Age ago and with Seq. For a long quota, it is the handover of an earlier home.
-	// Nodes before version 0.5.0 do not know this message.
 	Holder  Header
 	Age     time.Duration
 	HasLeft bool // the holder has left the mesh, and finishes its requests
@@ -268,7 +266,7 @@ func (h *Handover) Append(b []byte) []byte {
 }
 
 // An Inquiry is the message INQUIRY, with which the home of a key asks another node what it knows of
-// the key. Nodes before version 0.5.0 do not know it.
+// the key.
 type Inquiry struct {
 	Key    uint64
 	Limit  uint64
@@ -285,8 +283,7 @@ func (q *Inquiry) Append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(b, q.Limit)
 }
 
-// A Leaving is the message LEAVING: the sender is no longer the home of any key. Nodes before
-// version 0.5.0 do not know it.
+// A Leaving is the message LEAVING: the sender is no longer the home of any key.
 type Leaving struct {
 	// MayLackCounts says that not all of the receiver's counts are in this datagram. Either they did not fit, or another
 	// node has just joined or left, so that they may have gone to that node.

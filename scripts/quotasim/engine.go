@@ -87,7 +87,7 @@ func (m *quotaLimiter) setMembers(i int, at time.Duration) {
 		if m.sim.views[i][j] {
 			state = quota.Alive
 		}
-		member := quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.knownIncarnations[i][j], State: state, Cooperates: true}
+		member := quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.knownIncarnations[i][j], State: state}
 		if m.sim.refuses[j] && (state == quota.Failed || slices.Contains(silent, member.ID)) {
 			member.State, member.Refused = quota.Failed, true
 		}
