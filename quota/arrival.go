@@ -39,7 +39,7 @@ func (r *recentHandovers) add(now time.Duration, from *peer, m *wire.Handover) (
 		r.seen = make(map[handoverID]bool)
 	}
 	r.seen[id] = true
-	r.until = now + 2*handoverLastRetry
+	r.until = now + moveTime
 	return false
 }
 
@@ -99,7 +99,7 @@ func (e *Engine) isPremature(now time.Duration, from *peer, m *wire.Handover) bo
 		return false
 	}
 	to := e.peers[sent[0].to]
-	isReturning := to != nil && to.state == Left && now < to.leftAt+maxWait/2
+	isReturning := to != nil && to.state == Left && now < to.leftAt+transitTime
 	return isReturning && (m.Missing == 0 || e.homes.received.seen[idOfHandover(from, m)])
 }
 

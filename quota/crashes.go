@@ -109,7 +109,7 @@ func (e *Engine) receiveCrash(now time.Duration, m *wire.Handover) {
 // from a node that was cut off during an orderly restart.
 func (hs *homes) noteOwnCrash(now time.Duration) {
 	if hs.countsLostUntil == 0 && hs.members.hasJustJoined(now) {
-		hs.countsLostUntil = now + 2*leaseTTL
+		hs.countsLostUntil = now + settleTime
 		for _, pool := range hs.byKey {
 			hs.limitAfterOwnCrash(now, pool)
 		}

@@ -7,10 +7,8 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-const (
-	maxEarlyDatagrams = 256         // enough for the first handovers and reports, and less than half a megabyte
-	keepEarlyFor      = maxWait / 2 // the answer to an older datagram would come too late for a waiting request
-)
+// maxEarlyDatagrams is enough for the first handovers and reports, and less than half a megabyte.
+const maxEarlyDatagrams = 256
 
 // An earlyDatagram comes from a process that this node does not know yet. Two nodes don't learn of each other at the
 // same moment. If their first datagrams were dropped, a key would need further round trips to move.
@@ -41,6 +39,7 @@ func (e *Engine) receiveEarly(now time.Duration) {
 	}
 }
 
+// expireEarly drops the datagrams whose answers would come too late for a waiting request.
 func (e *Engine) expireEarly(now time.Duration) {
-	e.early = slices.DeleteFunc(e.early, func(d earlyDatagram) bool { return now > d.arrivedAt+keepEarlyFor })
+	e.early = slices.DeleteFunc(e.early, func(d earlyDatagram) bool { return now > d.arrivedAt+transitTime })
 }

@@ -92,7 +92,7 @@ func New(now time.Duration, cfg Config) *Engine {
 	e.outbox.grants = make(map[recipient]wire.Grant)
 	e.homes = newHomes(self, peers, &e.roundTrips, cfg.MaxKeys)
 	e.setMembership(newMembership(0, peers, &membership{
-		period: cfg.SyncEvery, reclaimAfter: cfg.ReclaimAfter, liveFraction: 1, previousFraction: 1, lastFailureAt: -2 * leaseTTL,
+		period: cfg.SyncEvery, reclaimAfter: cfg.ReclaimAfter, liveFraction: 1, previousFraction: 1, lastFailureAt: -settleTime,
 	}))
 	return e
 }

@@ -204,14 +204,14 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 func (pool *keyPool) isMoving(now time.Duration) bool { return now < pool.recovery().handoversUntil }
 
 func (pool *keyPool) noteMove(now time.Duration) {
-	pool.startRecovery().handoversUntil = now + 2*handoverLastRetry
+	pool.startRecovery().handoversUntil = now + moveTime
 }
 
 // inheritedRecords returns the recent records of the earlier homes of a long quota. This node's handover includes their
 // usage, so the new home must have them first. It would otherwise charge them again when they arrive by gossip.
 func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peer) (all []pendingHandover) {
 	for _, r := range hs.records[k] {
-		if r.Home != hs.self.id && hs.wallClock.at(now).Sub(r.At) < 2*leaseTTL {
+		if r.Home != hs.self.id && hs.wallClock.at(now).Sub(r.At) < settleTime {
 			all = append(all, pendingHandover{to.id, wire.Handover{
 				Key: uint64(k), Limit: r.Limit, Seq: r.Charged, Missing: float64(r.Taken),
 				Holder: wire.Header{Node: uint64(r.Home), Incarnation: r.Incarnation},

@@ -107,11 +107,11 @@ func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has
 // just joined may be about to hear of further nodes, so it waits for introductionTime too.
 //
-// A suspect node is unlikely to answer. The pool waits for it for only half of maxWait, so that waiting requests do not
+// A suspect node is unlikely to answer. The pool waits for it only for transitTime, so that waiting requests do not
 // time out. That does not apply to a node that is known to use slots, because its lease may cover more of them.
 // A draining node gets the same short time, because it may have exited.
 func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
-	waitsForSuspects := now < pool.recovery().learningSince+maxWait/2
+	waitsForSuspects := now < pool.recovery().learningSince+transitTime
 	isAwaited := func(p *peer) bool {
 		holder := pool.holderOf(p.id)
 		return (p.state == Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
@@ -282,14 +282,14 @@ func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry)
 // mayCountBeElsewhere reports whether a third node may be about to hand over the count of k to its new home.
 func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peer) bool {
 	members := e.homes.members
-	if now < members.metOthersAt+maxWait/2 { // the node before this one may not have handed over yet
+	if now < members.metOthersAt+transitTime { // the node before this one may not have handed over yet
 		return true
 	}
-	if p, _ := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+maxWait/2 {
+	if p, _ := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+transitTime {
 		return true
 	}
 	if len(e.handedOver[k]) > 0 { // the node that got it passes it on
-		return now < members.lastChangeAt+maxWait/2
+		return now < members.lastChangeAt+transitTime
 	}
 	// A home that has just started may not know the former home yet.
 	former := members.highestRanked(k, func(p *peer) bool { return p != home && p.state == Alive })

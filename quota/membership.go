@@ -170,7 +170,7 @@ func (p *peer) countReport(now time.Duration) {
 	if p.unanswered++; p.unanswered == 1 {
 		p.unansweredSince = now
 	}
-	overdue := now-p.unansweredSince > leaseTTL*6/10
+	overdue := now-p.unansweredSince > renewAfter
 	p.silent = p.silent || overdue && p.unanswered >= minUnanswered
 	if p.unanswered >= maxUnanswered && overdue && now > p.avoidUntil {
 		p.avoidUntil, p.unanswered = now+leaseTTL, 0
@@ -280,7 +280,7 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 		members.metOthersAt = max(now, 1)
 	}
 	changed := differences(members.live, last.live)
-	if now-last.lastChangeAt < 2*leaseTTL {
+	if now-last.lastChangeAt < settleTime {
 		members.wasAlone = last.wasAlone
 		members.departed = slices.Clone(last.departed)
 	}
@@ -295,7 +295,7 @@ func newMembership(now time.Duration, peers map[NodeID]*peer, last *membership) 
 		}
 	}
 	if inForce := last.fractionInForce(now); members.liveFraction > inForce && (len(changed) > 0 || last.fractionRising(now)) {
-		members.previousFraction, members.fractionRisesAt = inForce, now+2*leaseTTL
+		members.previousFraction, members.fractionRisesAt = inForce, now+settleTime
 		if last.fractionRising(now) {
 			members.fractionRisesAt = last.fractionRisesAt
 		}
@@ -330,11 +330,11 @@ func (members *membership) delayShares(now time.Duration, last *membership) {
 	members.heldShares = last.heldShares
 	members.sharesBeginAt = last.sharesBeginAt
 	if last.known <= 1 {
-		members.sharesBeginAt = now + 2*leaseTTL
+		members.sharesBeginAt = now + settleTime
 	}
 	if last.known > members.known {
 		members.knownForShares = max(members.knownForShares, last.known)
-		members.sharesGrowAt = now + 2*leaseTTL
+		members.sharesGrowAt = now + settleTime
 	}
 	members.knownForShares = max(members.knownForShares, members.known)
 }
@@ -381,7 +381,7 @@ func differences(a, b []*peer) (changed []*peer) {
 // noRecentChange reports whether the live nodes have been the same for so long that all
 // leases of former homes have ended.
 func (members *membership) noRecentChange(now time.Duration) bool {
-	return members.known == 1 || now-members.lastChangeAt >= 2*leaseTTL
+	return members.known == 1 || now-members.lastChangeAt >= settleTime
 }
 
 // hasJustJoined reports whether this node was alone before the recent changes.
@@ -392,7 +392,7 @@ func (members *membership) hasJustJoined(now time.Duration) bool {
 // noRecentFailure is noRecentChange, except that nodes which joined or left do not count:
 // keys that move because of them are handed over.
 func (members *membership) noRecentFailure(now time.Duration) bool {
-	return members.known == 1 || now-members.lastFailureAt >= 2*leaseTTL
+	return members.known == 1 || now-members.lastFailureAt >= settleTime
 }
 
 // maybePartition reports whether nodes failed so recently that more may follow, as in a
@@ -424,14 +424,14 @@ func (members *membership) successors(k Key, n int) []*peer {
 // hasMovedTo reports whether another node may have been the home of k until a moment ago.
 func (members *membership) hasMovedTo(self *peer, k Key, now time.Duration) bool {
 	outranks := func(id NodeID) bool { return rank(id, k) > rank(self.id, k) }
-	return now-members.lastChangeAt < 2*leaseTTL && (members.wasAlone || slices.ContainsFunc(members.departed, outranks))
+	return now-members.lastChangeAt < settleTime && (members.wasAlone || slices.ContainsFunc(members.departed, outranks))
 }
 
 // changesInOrder reports whether nodes have just joined or left, and hand over all that they know.
 func (members *membership) changesInOrder(now time.Duration) bool {
 	// The last node still asks the node that left, unless it has just joined. It would then wait for a live node.
 	involvesOthers := members.known > 1 || len(members.departed) > 0 && !members.wasAlone
-	return involvesOthers && now-members.lastChangeAt < 2*leaseTTL && now-members.lastFailureAt >= 2*leaseTTL
+	return involvesOthers && now-members.lastChangeAt < settleTime && now-members.lastFailureAt >= settleTime
 }
 
 // highestRanked returns the eligible node with the highest random weight for k

@@ -55,7 +55,7 @@ func (e *Engine) keepDelivering(now time.Duration, w waiter) {
 	w.done = false
 	w.timedOut = false
 	w.until = now + minWait
-	w.latest = now + 2*leaseTTL
+	w.latest = now + settleTime
 	e.waitMu.Lock()
 	defer e.waitMu.Unlock()
 	e.waitQueue.earliest = min(e.waitQueue.earliest, w.until)

@@ -6,6 +6,8 @@ import "time"
 // shows what they achieve.
 const (
 	leaseTTL      = 1500 * time.Millisecond // how long a lease lasts, from sending the report that it answers
+	settleTime    = 2 * leaseTTL            // after a change of the members, the leases of all former homes have ended by then
+	renewAfter    = leaseTTL * 6 / 10       // a lease of this age is renewed, and an answer that takes so long is overdue
 	leaseGrace    = 50 * time.Millisecond   // the home waits this much longer, so that a lease ends first at its node
 	minReportGap  = 20 * time.Millisecond   // between two urgent reports of a key
 	slowReportGap = 500 * time.Millisecond  // between two reports of a key whose lease is more than it needs
@@ -43,6 +45,10 @@ const (
 	maxLikelyWaiters = 1024 // or, where the pool probably has enough tokens for them, this many,
 	maxWaiters       = 4096 // and for all keys of the node
 
+	// transitTime is how long a node waits for a message that is probably on its way. It leaves a waiting request the
+	// other half of maxWait.
+	transitTime = maxWait / 2
+
 	minUnanswered    = 4                // reports without an answer, after which a node is to be probed: see Engine.Silent
 	maxUnanswered    = 16               // and after which another node acts as home for one leaseTTL
 	maxSilence       = 30 * time.Second // how long a silent node's rate is held back: it can take 25 s until half of a mesh is seen as failed
@@ -57,8 +63,9 @@ const (
 
 	handoverRetry     = 300 * time.Millisecond // a handover is sent three times: at once, and after each of these times
 	handoverLastRetry = 1200 * time.Millisecond
-	maxHandovers      = 1 << 14 // sent per change of the membership
-	maxHandoverIDs    = 1 << 17 // remembered, to recognize repeated handovers
+	moveTime          = 2 * handoverLastRetry // the count of a key can be on its way for so long
+	maxHandovers      = 1 << 14               // sent per change of the membership
+	maxHandoverIDs    = 1 << 17               // remembered, to recognize repeated handovers
 
 	maxSuccessors    = 6               // nodes that are told of the slots that a node uses: see tellSuccessors
 	successorRefresh = 5 * time.Second // they are told again this often

@@ -42,7 +42,7 @@ func (p *peer) receivePong(now time.Duration, m *wire.Handover) {
 func (e *Engine) awaitAnswer(now time.Duration, to *peer, k Key, members *membership) {
 	if to.unanswered > 0 && to != members.homeOf(k) {
 		e.pingEvery(now, to, pingInterval)
-		if now-to.heardAt < 2*leaseTTL {
+		if now-to.heardAt < settleTime {
 			return
 		}
 	}

@@ -98,7 +98,7 @@ func (e *entry) formerHomeAnswersBy(home *peer, members *membership) time.Durati
 	if !hasMoved || e.seq == e.ackSeq || float64(e.admitted-e.charged) <= max(1, guessedPart*e.limit.Burst) {
 		return 0
 	}
-	return e.reportedAt() + min(time.Duration(former.mean.Load())+minWait, maxWait/2)
+	return e.reportedAt() + min(time.Duration(former.mean.Load())+minWait, transitTime)
 }
 
 // skipPrepaid keeps a new home from charging the tokens of a long quota that came from the former home's lease. The
@@ -262,7 +262,7 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 
 func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) time.Duration {
 	age := now - sentAt(e.ackSeq)
-	expiresSoon := age > leaseTTL*6/10
+	expiresSoon := age > renewAfter
 	switch {
 	case idle && !e.hasWaiters() && !e.slots.hasCededShare():
 		e.reportDue, e.releaseDue = true, true

@@ -129,7 +129,7 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 		switch holder := &pool.holders[i]; {
 		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
-		case holder.silent && (pool.isLearning(now) || now < holder.reportedAt+maxWait/2):
+		case holder.silent && (pool.isLearning(now) || now < holder.reportedAt+transitTime):
 			confirmed -= holder.rate
 		}
 	}
@@ -148,7 +148,7 @@ func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 			longest = max(longest, p.timeout())
 		}
 	}
-	return min(longest, maxWait/2)
+	return min(longest, transitTime)
 }
 
 // isOutdated reports whether a holder's last report may have been sent before the present shortage began.

@@ -73,7 +73,7 @@ func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 		if earlier, ok := held[to.Name]; ok {
 			share = min(share, earlier.share)
 		}
-		held[to.Name] = heldShare{share: share, until: now + 2*leaseTTL}
+		held[to.Name] = heldShare{share: share, until: now + settleTime}
 	}
 	members.heldShares = held
 	e.setMembership(&members)

@@ -146,8 +146,8 @@ func (e *Engine) ExcusePause(from, now time.Duration) {
 	from, now = from-e.epoch, now-e.epoch
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	if now-from >= 2*leaseTTL {
-		e.backlogUntil = now + maxWait/2
+	if now-from >= settleTime {
+		e.backlogUntil = now + transitTime
 	}
 	e.waitMu.Lock()
 	defer e.waitMu.Unlock()
