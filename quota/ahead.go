@@ -12,10 +12,10 @@ func (l *Limit) admitsAhead(nodes int) bool {
 // earlier requests, so a node is never more than one request ahead.
 func (e *entry) mayAdmitAhead(now time.Duration, cost int64, members *membership) bool {
 	l := e.limit
-	if !l.admitsAhead(members.known) || cost != 1 || e.calls() != nil {
+	if !l.admitsAhead(members.Known) || cost != 1 || e.calls() != nil {
 		return false
 	}
-	if e.admitted > e.charged || e.hasWaiters() || e.isUsedUp(now) || e.homeUnreachable(now) || members.fractionInForce(now) < 0.5 {
+	if e.admitted > e.charged || e.hasWaiters() || e.isUsedUp(now) || e.homeUnreachable(now) || members.FractionInForce(now) < 0.5 {
 		return false
 	}
 	return e.estimatePool(now) >= plentyLeft*l.Burst

@@ -4,20 +4,21 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // handoverID identifies a handover and its repetitions.
 type handoverID struct {
 	key       Key
-	from      NodeID
+	from      peers.ID
 	seq       int64
 	missing   float32 // the handovers of a long quota can have the same seq
 	isPartial bool
 }
 
-func idOfHandover(from *peer, m *wire.Handover) handoverID {
-	return handoverID{Key(m.Key), from.id, m.Seq, float32(m.Missing), m.IsPartial}
+func idOfHandover(from *peers.Peer, m *wire.Handover) handoverID {
+	return handoverID{Key(m.Key), from.ID, m.Seq, float32(m.Missing), m.IsPartial}
 }
 
 // recentHandovers remembers the handovers of rate limits for as long as they may be repeated. A pool can't do that,
@@ -29,7 +30,7 @@ type recentHandovers struct {
 
 // add reports whether a handover has arrived before. If there is no room to remember it, it counts as repeated, so
 // that it can't be charged three times.
-func (r *recentHandovers) add(now time.Duration, from *peer, m *wire.Handover) (isRepeated bool) {
+func (r *recentHandovers) add(now time.Duration, from *peers.Peer, m *wire.Handover) (isRepeated bool) {
 	r.expire(now)
 	id := idOfHandover(from, m)
 	if r.seen[id] || len(r.seen) >= maxHandoverIDs {
@@ -52,18 +53,18 @@ func (r *recentHandovers) expire(now time.Duration) {
 // isMisdirected reports whether the handover of a rate limit has to be passed on to the key's home. That happens when
 // several nodes join or leave together, and the sender does not know of all these changes. If the sender itself seems
 // to be the home, its farewell is about to arrive, so only a node that leaves sends the handover back.
-func (hs *homes) isMisdirected(from *peer, m *wire.Handover) bool {
+func (hs *homes) isMisdirected(from *peers.Peer, m *wire.Handover) bool {
 	l := hs.limits[limitID(m.Limit)]
 	if l == nil || l.Slots > 0 || m.Missing == 0 && !m.IsPartial {
 		return false
 	}
 	home := hs.members.homeOf(Key(m.Key))
-	return home != hs.self && (home != from || hs.members.retired) && home.state == Alive
+	return home != hs.self && (home != from || hs.members.Retired) && home.State == peers.Alive
 }
 
 // passOn sends misdirected handovers to the homes of their keys, as handovers of this node. It leaves out those that
 // it has passed on or charged before. It runs at the end of a datagram, whose farewell may have changed the homes.
-func (e *Engine) passOn(now time.Duration, from *peer, misdirected []wire.Handover) {
+func (e *Engine) passOn(now time.Duration, from *peers.Peer, misdirected []wire.Handover) {
 	hs := &e.homes
 	var batch handoverBatch
 	for _, m := range misdirected {
@@ -74,16 +75,16 @@ func (e *Engine) passOn(now time.Duration, from *peer, misdirected []wire.Handov
 			hs.receiveHandover(now, from, &m)
 		case hs.received.add(now, from, &m):
 		case hs.limits[limitID(m.Limit)].durable():
-			hs.mergeHandover(now, wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}, &m)
+			hs.mergeHandover(now, wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}, &m)
 			m.Seq = 0
 			if pool := hs.byKey[k]; pool != nil {
 				m.Seq = pool.charged
 			}
 			batch.all = append(batch.all, hs.inheritedRecords(now, k, home)...)
-			batch.all = append(batch.all, pendingHandover{home.id, m})
+			batch.all = append(batch.all, pendingHandover{home.ID, m})
 		default:
 			m.Seq = hs.nextHandoverSeq(now)
-			batch.all = append(batch.all, pendingHandover{home.id, m})
+			batch.all = append(batch.all, pendingHandover{home.ID, m})
 		}
 	}
 	e.sendBatch(now, batch)
@@ -91,20 +92,20 @@ func (e *Engine) passOn(now time.Duration, from *peer, misdirected []wire.Handov
 
 // isPremature reports whether a handover adds nothing to a rate limit's count, while the count itself is on its way
 // back from a node that has left. Such a handover must not end the learning.
-func (e *Engine) isPremature(now time.Duration, from *peer, m *wire.Handover) bool {
+func (e *Engine) isPremature(now time.Duration, from *peers.Peer, m *wire.Handover) bool {
 	k := Key(m.Key)
 	l := e.homes.limits[limitID(m.Limit)]
 	sent := e.handedOver[k]
 	if l == nil || l.Slots > 0 || len(sent) == 0 {
 		return false
 	}
-	to := e.peers[sent[0].to]
-	isReturning := to != nil && to.state == Left && now < to.leftAt+transitTime
+	to := e.peers.Get(sent[0].to)
+	isReturning := to != nil && to.State == peers.Left && now < to.LeftAt()+transitTime
 	return isReturning && (m.Missing == 0 || e.homes.received.seen[idOfHandover(from, m)])
 }
 
 // receiveHandover processes what a former home knows of a key.
-func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover) {
+func (hs *homes) receiveHandover(now time.Duration, from *peers.Peer, m *wire.Handover) {
 	l := hs.limits[limitID(m.Limit)]
 	key := Key(m.Key)
 	if l == nil || l.Local {
@@ -127,7 +128,7 @@ func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover
 		hs.byKey[key] = pool
 	}
 	if l.Slots > 0 {
-		if holder := NodeID(m.Holder.Node); holder != 0 && hs.peers[holder] == nil {
+		if holder := peers.ID(m.Holder.Node); holder != 0 && hs.peers.Get(holder) == nil {
 			pool.startRecovery().hasStrangers = true
 		}
 		pool.noteSlotsOf(now, from, m)
@@ -139,9 +140,9 @@ func (hs *homes) receiveHandover(now time.Duration, from *peer, m *wire.Handover
 
 // receiveRecord merges the handover of a long quota as a record of its sender. The same usage is then not
 // charged again when the record itself arrives by gossip.
-func (hs *homes) receiveRecord(now time.Duration, from *peer, m *wire.Handover) {
+func (hs *homes) receiveRecord(now time.Duration, from *peers.Peer, m *wire.Handover) {
 	isRepeated := hs.received.add(now, from, m)
-	hs.mergeHandover(now, wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}, m)
+	hs.mergeHandover(now, wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}, m)
 	taken := math.Round(m.Missing)
 	k := Key(m.Key)
 	pool := hs.byKey[k]
@@ -176,7 +177,7 @@ func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Hand
 
 // chargeHandover charges what a former home reports as missing. The pool can go below
 // zero, as this node may have granted tokens already.
-func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peer, m *wire.Handover) {
+func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Peer, m *wire.Handover) {
 	l, key := pool.limit, Key(m.Key)
 	if !m.IsPartial {
 		pool.endLearning()

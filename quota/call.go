@@ -3,6 +3,7 @@ package quota
 import (
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -37,7 +38,7 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
 	d, decided := en.decideCall(now, &ask)
-	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.known > 1 && en.calls().countPlainCall(now)
+	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.Known > 1 && en.calls().countPlainCall(now)
 	ask.Key = en.key // it is the shared key if the table is full
 	en.mu.Unlock()
 	if !decided && !isHot {
@@ -106,7 +107,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	wait := ask.Limit.longestWait()
 	isHeld := home == e.self && wait > 0 && e.mustHold(now, &call)
 	switch {
-	case e.leaving || ask.Limit.Open && members.fractionInForce(now) < 0.5:
+	case e.leaving || ask.Limit.Open && members.FractionInForce(now) < 0.5:
 		return d, false
 	case isHeld:
 	case home == e.self:
@@ -118,7 +119,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 		d = e.applyAnswer(now, ask, home, &answer)
 		d.Flush = (e.outbox.queued > 0 || len(e.homes.dueRecords) > dueRecords) && !e.pollsBy(now+coalesceFor)
 		return d, true
-	case !home.answersCalls(now, wait) || !e.outbox.hasRoomForCall(now):
+	case !home.AnswersCalls(now, wait) || !e.outbox.hasRoomForCall(now):
 		return d, false
 	}
 	e.waitMu.Lock()
@@ -132,7 +133,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 
 // sendCall sends a call, and returns the waiter for its answer. A call to this node itself is held for the next Poll.
 // waitMu is locked.
-func (e *Engine) sendCall(now time.Duration, ask Ask, home *peer) *waiter {
+func (e *Engine) sendCall(now time.Duration, ask Ask, home *peers.Peer) *waiter {
 	wait := ask.Limit.longestWait()
 	w := e.waitQueue.add(now, now+min(wait, minCallGap), 0, []Ask{ask})
 	w.latest = now + wait
@@ -143,7 +144,7 @@ func (e *Engine) sendCall(now time.Duration, ask Ask, home *peer) *waiter {
 	if home == e.self {
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, now})
 	} else {
-		e.outbox.queueCall(home.id, call)
+		e.outbox.queueCall(home.ID, call)
 	}
 	return w
 }
@@ -164,8 +165,8 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 		return false
 	case home == e.self:
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, w.since}) // the next Poll serves it
-	case home.answersCalls(now, w.latest-now) && e.outbox.hasRoomForCall(now):
-		e.outbox.queueCall(home.id, call)
+	case home.AnswersCalls(now, w.latest-now) && e.outbox.hasRoomForCall(now):
+		e.outbox.queueCall(home.ID, call)
 	default:
 		return false
 	}
@@ -178,24 +179,24 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 // repeatCall sends a call again whose answer is overdue, as long as the home would recognize it. A declined call
 // goes to the new home as soon as this node knows of it. So does an overdue call whose home has left.
 func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
-	gap := max(minCallGap, time.Duration(w.asked.mean.Load())+minWait)
+	gap := max(minCallGap, w.asked.RoundTrip.Mean()+minWait)
 	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
-	if (w.isDeclined || isOverdue && w.asked.state == Left) && e.askNewHome(now, w) {
+	if (w.isDeclined || isOverdue && w.asked.State == peers.Left) && e.askNewHome(now, w) {
 		return
 	}
-	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= maxRecentCalls || !e.outbox.hasRoomForCall(now) {
+	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= peers.MaxRecentCalls || !e.outbox.hasRoomForCall(now) {
 		return
 	}
 	call := w.asks[0].asCall()
 	call.ID = uint64(w.ticket)
-	e.outbox.queueCall(w.asked.id, call)
+	e.outbox.queueCall(w.asked.ID, call)
 	w.repeatedAt = now
 }
 
 // receiveAnswer resolves the call that an answer is for, unless the answer is repeated.
-func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answer) {
+func (e *Engine) receiveAnswer(now time.Duration, from *peers.Peer, answer *wire.Answer) {
 	if answer.Busy {
-		from.busyUntil = now + busyPause
+		from.NoteBusy(now)
 	}
 	if isMoveNotice(answer) {
 		e.movesUntil = now + answer.RetryAfter
@@ -212,8 +213,8 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 	}
 	mayHaveBeenHeld := w.isAbandoned || w.since < e.movesUntil
 	if from != e.self && !mayHaveBeenHeld { // a repeated call makes the sample too long, which is safe
-		from.sample(now - w.askedAt)
-		e.roundTrips.sample(now - w.askedAt)
+		from.RoundTrip.Sample(now - w.askedAt)
+		e.peers.RoundTrips.Sample(now - w.askedAt)
 	}
 	var d Decision
 	switch ask := w.asks[0]; {
@@ -236,7 +237,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peer, answer *wire.Answe
 }
 
 // applyAnswer notes what the answer of a home says about the pool, and returns the decision.
-func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wire.Answer) Decision {
+func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peers.Peer, answer *wire.Answer) Decision {
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
@@ -253,10 +254,10 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peer, answer *wir
 		c.admitted += max(0, ask.Cost)
 	}
 	if !answer.Allowed || !en.isLeased { // the initial tokens were a guess that the pool is full
-		en.bucket.tokens = min(en.bucket.tokens, float64(answer.Remaining)/float64(members.known))
+		en.bucket.tokens = min(en.bucket.tokens, float64(answer.Remaining)/float64(members.Known))
 	}
 	d := decisionOf(ask.Limit, answer)
-	d.Degraded = members.fractionInForce(now) < 1
+	d.Degraded = members.FractionInForce(now) < 1
 	return d
 }
 
@@ -290,7 +291,7 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 	defer en.mu.Unlock()
 	o, left := &en.calls().overdraft, float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
-	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.fractionInForce(now) == 1)
+	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.FractionInForce(now) == 1)
 	isTrusted = isTrusted && !en.exceedsShare(ask.Cost, members)
 	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isFreeIfDenied())
 	switch {
@@ -318,8 +319,7 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	ask := w.asks[0]
 	missedMove := w.timedOut && !w.isAbandoned && e.waitsForMove(now, w, &ask)
 	if w.asked != nil && w.asked != e.self && w.timedOut && !missedMove {
-		w.asked.silent = true
-		w.asked.missedCall = true // further calls use leases until the home is heard again
+		w.asked.NoteMissedCall() // further calls use leases
 	}
 	var charged int64
 	switch {

@@ -3,54 +3,42 @@ package quota
 import (
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// recentCalls has a node's latest calls by their IDs, so that a repeated call is charged once.
-type recentCalls [maxRecentCalls]struct {
-	id     uint64
-	answer wire.Answer // it has another ID while the call is held
-}
-
-const maxRecentCalls = 256
-
 // receiveCall answers the call of another node.
-func (e *Engine) receiveCall(now time.Duration, from *peer, call *wire.Call) {
-	if from.recentCalls == nil {
-		from.recentCalls = new(recentCalls)
-	}
-	seen := &from.recentCalls[call.ID%maxRecentCalls]
-	if seen.id == call.ID {
-		if seen.answer.ID == call.ID && e.outbox.hasRoomForCall(now) {
-			e.outbox.queueAnswer(from.id, seen.answer)
+func (e *Engine) receiveCall(now time.Duration, from *peers.Peer, call *wire.Call) {
+	seen := from.RecentCall(call.ID)
+	if seen.ID == call.ID {
+		if seen.Answer.ID == call.ID && e.outbox.hasRoomForCall(now) {
+			e.outbox.queueAnswer(from.ID, seen.Answer)
 		}
 		return
 	}
-	seen.id = call.ID
-	seen.answer = wire.Answer{}
+	seen.ID = call.ID
+	seen.Answer = wire.Answer{}
 	if !e.outbox.hasRoomForCall(now) { // many nodes together can send more calls than one node can answer
 		e.sendAnswer(from, wire.Answer{Key: call.Key, ID: call.ID, Declined: true, Busy: true})
 		return
 	}
 	if e.mustHold(now, call) {
 		e.heldCalls = append(e.heldCalls, heldCall{from, *call, now})
-		e.outbox.queueAnswer(from.id, moveNotice(call.Key, 0))
+		e.outbox.queueAnswer(from.ID, moveNotice(call.Key, 0))
 		e.pingEvery(now, from, minCallGap)
 		return
 	}
 	answer := e.serveCall(now, call)
 	if isMoveNotice(&answer) { // this node may be the home when the call is repeated
-		seen.id = 0
+		seen.ID = 0
 	}
 	e.sendAnswer(from, answer)
 }
 
 // sendAnswer queues an answer, and keeps it in case the call is repeated.
-func (e *Engine) sendAnswer(to *peer, answer wire.Answer) {
-	if to.recentCalls != nil {
-		to.recentCalls[answer.ID%maxRecentCalls].answer = answer
-	}
-	e.outbox.queueAnswer(to.id, answer)
+func (e *Engine) sendAnswer(to *peers.Peer, answer wire.Answer) {
+	to.RecentCall(answer.ID).Answer = answer
+	e.outbox.queueAnswer(to.ID, answer)
 }
 
 // serveCall decides on a call as the home of its key. It declines the call if this node is not the
@@ -66,7 +54,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	}
 	charged, wasOverdrawn := pool.charged, pool.overdrawn(now) > 0
 	answer := pool.applyCall(now, call, &mesh)
-	hs.watch.noteUse(now, pool)
+	hs.watchIfBusy(now, pool)
 	if pool.charged != charged && pool.limit.durable() {
 		hs.noteCharge(key, pool)
 	}

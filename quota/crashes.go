@@ -4,60 +4,33 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// crashNeighbors is how many nodes after this node, in the order of their IDs, are told of a crash. Beyond them, more
-// and more nodes are skipped, so that a node tells fewer than 50 of 1,000 nodes.
-const crashNeighbors = 8
-
-// announceCrash tells other nodes that the process of p has ended. They do the same when they have confirmed it.
-//
-// A node that exchanges no messages with p would otherwise wait for gossip, which can take half a minute. Meanwhile, the
-// nodes would disagree about the homes of keys and the size of the standing shares.
-func (e *Engine) announceCrash(p *peer) {
-	m := crashOf(p)
-	live := e.membership.Load().live
-	self := slices.Index(live, e.self)
-	for i := 1; i < len(live); i += 1 + i/crashNeighbors {
-		e.outbox.queueHandovers([]pendingHandover{{live[(self+i)%len(live)].id, m}})
-	}
-}
-
-// mayLackHandovers reports whether the handovers to a node that has restarted may leave out the counts that it has lost.
-// They do if the node still counts as alive. They may if several nodes return together, because the nodes then disagree
-// about the homes, and about the part of each burst that a handover refers to.
-func (e *Engine) mayLackHandovers(now time.Duration, p *peer) bool {
-	members := e.membership.Load()
-	return p.live() || p.state == Failed && (members.reachable < members.known-1 || !members.noRecentFailure(now))
-}
-
-// tellOfOwnCrash tells a restarted node that its previous process ended without leaving. Without this message, the node
-// would treat its keys as unused.
-func (e *Engine) tellOfOwnCrash(now time.Duration, p *peer) {
-	if e.membership.Load().hasJustJoined(now) && !p.isTheProcessThatFailed() { // its first news of p may have been outdated
-		return
-	}
-	e.sendBatch(now, handoverBatch{all: []pendingHandover{{p.id, crashOf(p)}}}) // p drops it until it knows this node
-}
-
-// noteReplacement handles a live node that disappears while others appear. It has then crashed, and has returned with
-// an empty disk and a new ID before the crash was noticed. A node that has only just appeared itself may be outdated news.
-func (e *Engine) noteReplacement(now time.Duration, gone *peer, added []*peer) {
-	if !gone.live() || now < e.homes.members.lastChangeAt+leaseTTL {
-		return
-	}
-	for _, p := range added {
-		if p.live() {
-			gone.hasFailed = true
-			e.outbox.queueHandovers([]pendingHandover{{p.id, crashOf(&peer{id: p.id})}})
+// announceCrashes tells other nodes that the processes of some nodes have ended.
+func (e *Engine) announceCrashes(crashed []*peers.Peer) {
+	for _, p := range crashed {
+		for _, to := range e.peers.CrashReaders() {
+			e.outbox.queueHandovers([]pendingHandover{{to.ID, crashOf(p.Process)}})
 		}
+	}
+}
+
+// tellOfOwnCrashes tells restarted nodes that their previous processes ended without leaving. They would otherwise
+// treat their keys as unused. The notice is repeated, because a node drops it until it knows the sender.
+func (e *Engine) tellOfOwnCrashes(now time.Duration, changes *peers.Changes) {
+	for _, former := range changes.LostCounts {
+		e.sendBatch(now, handoverBatch{all: []pendingHandover{{former.ID, crashOf(former)}}})
+	}
+	for _, id := range changes.Replacements {
+		e.outbox.queueHandovers([]pendingHandover{{id, crashOf(peers.Process{ID: id})}})
 	}
 }
 
 // informRestarted handles nodes that have a new process although they still counted as alive. No key moves, but these
 // nodes have lost the holdings and the counts of their keys.
-func (e *Engine) informRestarted(now time.Duration, restarted []*peer) {
+func (e *Engine) informRestarted(now time.Duration, restarted []*peers.Peer) {
 	if len(restarted) == 0 {
 		return
 	}
@@ -86,29 +59,22 @@ func (e *Engine) reportLostCounts(now time.Duration, mayBeLost func(Key) bool) {
 }
 
 // crashOf returns the message about a crash, which is a holding without a key or a limit.
-func crashOf(p *peer) wire.Handover {
-	return wire.Handover{Holder: wire.Header{Node: uint64(p.id), Incarnation: p.incarnation}}
+func crashOf(p peers.Process) wire.Handover {
+	return wire.Handover{Holder: wire.Header{Node: uint64(p.ID), Incarnation: p.Incarnation}}
 }
 
 func isCrash(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Holder.Node != 0 }
 
-// receiveCrash marks the node as silent, so that the caller probes it. The node does not count as failed yet, because
-// a firewall may refuse only the sender.
 func (e *Engine) receiveCrash(now time.Duration, m *wire.Handover) {
-	switch p := e.peers[NodeID(m.Holder.Node)]; {
-	case p == e.self:
-		if m.Holder.Incarnation < p.incarnation {
-			e.homes.noteOwnCrash(now)
-		}
-	case p != nil && p.incarnation == m.Holder.Incarnation:
-		p.silent = true
+	if e.peers.NoteCrash(peers.Process{ID: peers.ID(m.Holder.Node), Incarnation: m.Holder.Incarnation}) {
+		e.homes.noteOwnCrash(now)
 	}
 }
 
 // noteOwnCrash notes that the counts of this node's previous process are lost. It ignores late news, which can come
 // from a node that was cut off during an orderly restart.
 func (hs *homes) noteOwnCrash(now time.Duration) {
-	if hs.countsLostUntil == 0 && hs.members.hasJustJoined(now) {
+	if hs.countsLostUntil == 0 && hs.members.HasJustJoined(now) {
 		hs.countsLostUntil = now + settleTime
 		for _, pool := range hs.byKey {
 			hs.limitAfterOwnCrash(now, pool)

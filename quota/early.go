@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -31,7 +32,7 @@ func (e *Engine) receiveEarly(now time.Duration) {
 	all := e.early
 	e.early = nil
 	for _, d := range all {
-		if p := e.peers[NodeID(d.sender.Node)]; p != nil && p != e.self && p.incarnation == d.sender.Incarnation {
+		if p := e.peers.Get(peers.ID(d.sender.Node)); p != nil && p != e.self && p.Incarnation == d.sender.Incarnation {
 			_ = e.receive(now, d.data) // it was decoded before
 		} else {
 			e.early = append(e.early, d)

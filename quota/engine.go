@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"maps"
 	"math"
 	"runtime"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wheel"
 	"github.com/meshgw/meshgw/quota/wire"
 )
@@ -17,19 +17,18 @@ import (
 // the keys whose home the node is. All methods may be called concurrently. Every now
 // must be from the same monotonic clock; its zero does not matter.
 type Engine struct {
-	self       *peer
+	self       *peers.Peer
 	cfg        Config
 	epoch      time.Duration // when the engine was created; inside the package time counts from there
 	membership atomic.Pointer[membership]
 	table      *table
-	roundTrips roundTrip    // to all other nodes
 	nextPoll   atomic.Int64 // when Poll wants to be called again; math.MaxInt64 while it runs
 
 	waitMu    sync.Mutex // guards waitQueue; locked after all others
 	waitQueue waitQueue
 
 	loopMu          sync.Mutex // guards the fields below, which only calls and the requests of startFromRecords use
-	peers           map[NodeID]*peer
+	peers           *peers.Set // requests read its RoundTrips without the lock
 	homes           homes
 	wheel           wheel.Wheel[*entry]
 	outbox          outbox
@@ -45,8 +44,6 @@ type Engine struct {
 	lingering       []lingering    // by time
 	visiting        []*entry       // reused by visitWoken and visitDue
 	messages        []wire.Message // reused by Receive
-	nextCensus      time.Duration  // see sendCensus
-	refreshedAt     time.Duration  // when membership was last computed
 	evictedAt       time.Duration  // when evictIdle last ran
 	nextShard       int            // that evictIdle checks
 	stats           Stats
@@ -78,22 +75,20 @@ type Stats struct {
 // New returns an engine that knows no other node.
 func New(now time.Duration, cfg Config) *Engine {
 	cfg = cfg.withDefaults()
-	self := &peer{id: cfg.Self, incarnation: cfg.Incarnation}
-	peers := map[NodeID]*peer{cfg.Self: self}
+	set := peers.NewSet(peers.Process{ID: peers.ID(cfg.Self), Incarnation: cfg.Incarnation}, cfg.ReclaimAfter)
 	e := &Engine{
-		self: self, cfg: cfg, epoch: now, table: newTable(cfg.Shards, cfg.MaxKeys),
-		waitQueue: waitQueue{waiting: make(map[Ticket]*waiter)}, peers: peers,
+		self: set.Self, cfg: cfg, epoch: now, table: newTable(cfg.Shards, cfg.MaxKeys),
+		waitQueue: waitQueue{waiting: make(map[Ticket]*waiter)}, peers: set,
 	}
 	e.nextPoll.Store(math.MaxInt64)
 	e.outbox.rate = float64(cfg.EgressBudget)
 	e.outbox.budget = bucket{tokens: e.outbox.rate / 4}
 	e.outbox.flushedAt = -coalesceFor
-	e.outbox.openDatagrams = make(map[NodeID]int)
+	e.outbox.openDatagrams = make(map[peers.ID]int)
 	e.outbox.grants = make(map[recipient]wire.Grant)
-	e.homes = newHomes(self, peers, &e.roundTrips, cfg.MaxKeys)
-	e.setMembership(newMembership(0, peers, &membership{
-		period: cfg.SyncEvery, reclaimAfter: cfg.ReclaimAfter, liveFraction: 1, previousFraction: 1, lastFailureAt: -settleTime,
-	}))
+	e.homes = newHomes(set, cfg.MaxKeys)
+	none := membership{period: cfg.SyncEvery}
+	e.setMembership(none.next(0, set.Refresh(0)))
 	return e
 }
 
@@ -128,57 +123,19 @@ func (e *Engine) letOthersIn(steps *int) {
 // SetMembers replaces the membership with all known nodes: alive, suspect, failed or left.
 // This node always counts as a member.
 func (e *Engine) SetMembers(now time.Duration, members []Member) {
+	all := make([]peers.Member, len(members))
+	for i, m := range members {
+		process := peers.Process{ID: peers.ID(m.ID), Incarnation: m.Incarnation}
+		all[i] = peers.Member{Process: process, State: peers.State(m.State), Refused: m.Refused, RTT: m.RTT}
+	}
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	now -= e.epoch
-	missing := maps.Clone(e.peers)
-	delete(missing, e.self.id)
-	var crashed, added, restarted []*peer
-	for _, m := range members {
-		delete(missing, m.ID)
-		if m.ID == e.self.id {
-			continue
-		}
-		p := e.peers[m.ID]
-		if p == nil {
-			p = &peer{id: m.ID, state: m.State, failedAt: now}
-			e.peers[m.ID] = p
-			added = append(added, p)
-			if m.RTT > 0 {
-				p.sample(m.RTT)
-			}
-		} else if p.incarnation < m.Incarnation && e.mayLackHandovers(now, p) {
-			e.tellOfOwnCrash(now, p)
-		}
-		if p.incarnation != m.Incarnation {
-			if p.live() {
-				restarted = append(restarted, p)
-			}
-			p.forgetSilence()
-			p.recentCalls = nil
-			p.retired = false
-		}
-		p.incarnation = m.Incarnation
-		p.refused = m.Refused
-		if p.retired {
-			m.State = Left // the membership may not know yet
-		}
-		if p.live() && m.State == Failed && m.Refused {
-			crashed = append(crashed, p)
-		}
-		p.setState(now, m.State)
-		p.hasFailed = p.state == Failed || p.hasFailed && p.state != Left
-	}
-	for id, p := range missing {
-		e.noteReplacement(now, p, added)
-		p.state = Left
-		delete(e.peers, id)
-	}
+	changes := e.peers.Update(now, all)
+	e.tellOfOwnCrashes(now, &changes)
 	e.refreshMembership(now)
-	e.informRestarted(now, restarted)
-	for _, p := range crashed {
-		e.announceCrash(p)
-	}
+	e.informRestarted(now, changes.Restarted)
+	e.announceCrashes(changes.Crashed)
 	e.receiveEarly(now)
 }
 
@@ -188,10 +145,8 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 func (e *Engine) Silent() (all []NodeID) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	for id, p := range e.peers {
-		if p.silent && p != e.self {
-			all = append(all, id)
-		}
+	for _, id := range e.peers.Silent() {
+		all = append(all, NodeID(id))
 	}
 	return all
 }
@@ -199,34 +154,19 @@ func (e *Engine) Silent() (all []NodeID) {
 // refreshMembership recomputes the membership. The keys that have another home now are handed over
 // by the next calls of Poll.
 func (e *Engine) refreshMembership(now time.Duration) {
-	e.refreshedAt = now
 	last := e.membership.Load()
-	e.self.state = Alive
-	if e.self.retired && e.hasLivePeer() { // the last node remains its own home
-		e.self.state = Left
-	}
-	members := newMembership(now, e.peers, last)
-	members.retired = !e.self.live()
+	members := last.next(now, e.peers.Refresh(now))
 	e.setMembership(members)
-	if !slices.Equal(members.live, last.live) {
+	if !slices.Equal(members.Live, last.Live) {
 		e.beginMove(last)
 		e.redirectWaiters(last, members)
-		if members.lastFailureAt == now {
+		if members.LastFailureAt == now {
 			e.reportLostCounts(now, func(k Key) bool { return last.homeOf(k) != members.homeOf(k) })
 		}
 	}
-	if members.retired && last.retired { // a node that has just joined has missed the farewell
-		e.sendBatch(now, handoverBatch{farewells: idsOf(differences(members.live, last.live))})
+	if members.Retired && last.Retired { // a node that has just joined has missed the farewell
+		e.sendBatch(now, handoverBatch{farewells: idsOf(peers.Differences(members.Live, last.Live))})
 	}
-}
-
-func (e *Engine) hasLivePeer() bool {
-	for _, p := range e.peers {
-		if p != e.self && p.live() {
-			return true
-		}
-	}
-	return false
 }
 
 func (e *Engine) setMembership(members *membership) {

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // pendingHandover is a handover that is to be sent.
 type pendingHandover struct {
-	to NodeID
+	to peers.ID
 	wire.Handover
 }
 
@@ -21,7 +22,7 @@ type pendingHandover struct {
 type handoverBatch struct {
 	at        time.Duration
 	all       []pendingHandover
-	farewells []NodeID
+	farewells []peers.ID
 }
 
 // A move checks all keys of a home for a new one after the membership has changed. There may be
@@ -81,18 +82,18 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 // retire hands over all keys and the slots that this node holds, and then announces that it leaves. The
 // announcement is faster than gossip, so all nodes switch to the new homes at almost the same time.
 func (e *Engine) retire(now time.Duration) {
-	if e.self.retired {
+	if e.self.HasRetired() {
 		return
 	}
-	e.self.retired = true
-	e.outbox.farewell.MayLackCounts = now < e.homes.members.lastChangeAt+handoverLastRetry
+	e.peers.Retire()
+	e.outbox.farewell.MayLackCounts = now < e.homes.members.LastChangeAt+handoverLastRetry
 	e.refreshMembership(now)
 	e.homes.sortByUse(now, e.move.keys)
 	for len(e.move.keys) > 0 {
 		e.continueMove(now)
 	}
 	members := e.membership.Load()
-	if e.self.live() {
+	if e.self.IsLive() {
 		return // there is no other node
 	}
 	var batch handoverBatch
@@ -106,13 +107,13 @@ func (e *Engine) retire(now time.Duration) {
 			en.mu.Unlock()
 		}
 	}
-	batch.farewells = idsOf(slices.Concat(members.live, members.draining))
+	batch.farewells = idsOf(slices.Concat(members.Live, members.Draining))
 	e.sendBatch(now, batch)
 }
 
-func idsOf(nodes []*peer) (ids []NodeID) {
+func idsOf(nodes []*peers.Peer) (ids []peers.ID) {
 	for _, p := range nodes {
-		ids = append(ids, p.id)
+		ids = append(ids, p.ID)
 	}
 	return ids
 }
@@ -150,15 +151,10 @@ func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
 }
 
 // receiveLeaving stops using a node as a home.
-func (e *Engine) receiveLeaving(now time.Duration, from *peer, m wire.Leaving) {
-	if from.retired {
-		return
+func (e *Engine) receiveLeaving(now time.Duration, from *peers.Peer, m wire.Leaving) {
+	if from.NoteFarewell(now, m.MayLackCounts) {
+		e.refreshMembership(now)
 	}
-	from.retired = true
-	from.farewell = m
-	from.setState(now, Left)
-	from.hasFailed = false
-	e.refreshMembership(now)
 }
 
 // handOver returns the handovers of those keys whose home is another node now. A key that is not handed
@@ -170,12 +166,12 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		if pool == nil {
 			continue
 		}
-		if pool.limit.Slots > 0 && to.state == Suspect && m.sent+len(all) < maxHandovers {
+		if pool.limit.Slots > 0 && to.State == peers.Suspect && m.sent+len(all) < maxHandovers {
 			all = append(all, hs.holdingsForNextHome(now, k, pool)...)
 		}
 		switch {
 		case to == hs.self:
-			if hs.members.wasAlone && !pool.isMoving(now) { // the mesh may know more of the key
+			if hs.members.WasAlone && !pool.isMoving(now) { // the mesh may know more of the key
 				pool.takenOver = false
 			}
 		case m.stayedAt(to, k):
@@ -185,14 +181,14 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			}
 			hs.becomeSuccessor(k, pool)
 		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
-		case pool.limit.durable() && !hs.self.retired && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8) &&
+		case pool.limit.durable() && !hs.self.HasRetired() && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8) &&
 			hs.refunded(now, k, pool) == 0:
 			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
 			pool.hasOwnUse = false
 		case m.sent+len(all) < maxHandovers:
 			all = append(all, hs.inheritedRecords(now, k, to)...)
 			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 || handover.IsPartial || len(hs.records[k]) > 0 {
-				all = append(all, pendingHandover{to.id, handover})
+				all = append(all, pendingHandover{to.ID, handover})
 			}
 		}
 	}
@@ -209,10 +205,10 @@ func (pool *keyPool) noteMove(now time.Duration) {
 
 // inheritedRecords returns the recent records of the earlier homes of a long quota. This node's handover includes their
 // usage, so the new home must have them first. It would otherwise charge them again when they arrive by gossip.
-func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peer) (all []pendingHandover) {
+func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all []pendingHandover) {
 	for _, r := range hs.records[k] {
-		if r.Home != hs.self.id && hs.wallClock.at(now).Sub(r.At) < settleTime {
-			all = append(all, pendingHandover{to.id, wire.Handover{
+		if r.Home != NodeID(hs.self.ID) && hs.wallClock.at(now).Sub(r.At) < settleTime {
+			all = append(all, pendingHandover{to.ID, wire.Handover{
 				Key: uint64(k), Limit: r.Limit, Seq: r.Charged, Missing: float64(r.Taken),
 				Holder: wire.Header{Node: uint64(r.Home), Incarnation: r.Incarnation},
 			}})
@@ -229,7 +225,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	pool.fillPool(now, pool.budget(&mesh))
 	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id()), IsPartial: !pool.hasCount(now)}
 	if pool.limit.durable() {
-		if hs.self.retired { // the new home may exit before it has passed the count on
+		if hs.self.HasRetired() { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
 		}
 		hs.chargeLeases(k, pool)
@@ -254,7 +250,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 	// Nodes that have just returned enlarge this side's part of the burst, but add no tokens. They may have used their
 	// part before they crashed or left.
 	if includesLostCount || mesh.changesInOrder && mesh.fractionRising {
-		mesh.liveFraction = hs.members.liveFraction
+		mesh.liveFraction = hs.members.LiveFraction
 		pool.divideBurst(&mesh)
 	}
 	handover.Seq = hs.nextHandoverSeq(now)
@@ -291,8 +287,8 @@ func (hs *homes) nextHandoverSeq(now time.Duration) int64 {
 // handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
 // receiver was only unreachable, and still has the real count. It also does not if the client has left more than a
 // fifth of its tokens unused since the failure, because such a client has probably not used them before either.
-func (pool *keyPool) handsOverLostCount(to *peer) bool {
-	hasSurvived := to.isTheProcessThatFailed()
+func (pool *keyPool) handsOverLostCount(to *peers.Peer) bool {
+	hasSurvived := to.IsTheProcessThatFailed()
 	spare := pool.bucket.tokens - 2 // a slow limit can collect two tokens between the requests of a greedy client
 	return pool.followsFailure && !hasSurvived && 4*spare <= float64(pool.charged)
 }
@@ -309,12 +305,12 @@ func (pool *keyPool) leasedTokens(now time.Duration, orderly bool) (tokens float
 	return tokens
 }
 
-func (m *move) wasHome(self *peer, k Key) bool {
+func (m *move) wasHome(self *peers.Peer, k Key) bool {
 	return slices.ContainsFunc(m.from, func(last *membership) bool { return last.homeOf(k) == self })
 }
 
 // stayedAt reports whether a node has been the home of k throughout the move.
-func (m *move) stayedAt(home *peer, k Key) bool {
+func (m *move) stayedAt(home *peers.Peer, k Key) bool {
 	return !slices.ContainsFunc(m.from, func(last *membership) bool { return last.homeOf(k) != home })
 }
 

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // heldCall is a call that has reached a new home before that home knows what the key has used.
 type heldCall struct {
-	from  *peer
+	from  *peers.Peer
 	call  wire.Call
 	since time.Duration
 }
@@ -18,7 +19,7 @@ type heldCall struct {
 // mustHold reports whether this node is a new home, and still has to learn what the key of a call has used. Its
 // records of a long quota can be seconds old, so it would give the latest use out again.
 func (e *Engine) mustHold(now time.Duration, call *wire.Call) bool {
-	if !e.homes.members.changesInOrder(now) || len(e.heldCalls) >= maxWaiters {
+	if !e.homes.members.ChangesInOrder(now) || len(e.heldCalls) >= maxWaiters {
 		return false
 	}
 	pool, _ := e.homes.poolOfCall(now, call)
@@ -31,7 +32,7 @@ func (e *Engine) holdUntil(held *heldCall, l *Limit) time.Duration {
 	if !held.call.Plain && l.needsCount(true) {
 		return math.MaxInt64
 	}
-	trip := time.Duration(held.from.mean.Load())
+	trip := held.from.RoundTrip.Mean()
 	if held.from == e.self {
 		trip = 0
 	} else if trip == 0 { // the ping has not been answered yet

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -17,7 +18,7 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 	if s == nil {
 		return
 	}
-	hasMoved := en.homeNode != nil && en.homeNode != members.homeOf(en.key) && s.toldAt <= members.lastChangeAt
+	hasMoved := en.homeNode != nil && en.homeNode != members.homeOf(en.key) && s.toldAt <= members.LastChangeAt
 	if !hasMoved && !s.hasNewsForSuccessors(now, members) {
 		return
 	}
@@ -31,12 +32,12 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 }
 
 // hasNewsForSuccessors reports whether tellSuccessors has something to send. A node that has left repeats its count
-// often, because the other nodes take its silence for the end of its process: see hasEnded.
+// often, because the other nodes take its silence for the end of its process: see peers.Set.HasEnded.
 func (s *slotLease) hasNewsForSuccessors(now time.Duration, members *membership) bool {
 	switch {
 	case s.used == 0:
 		return s.toldCount > 0
-	case s.used == s.toldCount && s.toldAt > members.lastChangeAt && !members.retired:
+	case s.used == s.toldCount && s.toldAt > members.LastChangeAt && !members.Retired:
 		return now-s.toldAt >= successorRefresh
 	default:
 		return now-s.toldAt >= slowReportGap
@@ -44,27 +45,27 @@ func (s *slotLease) hasNewsForSuccessors(now time.Duration, members *membership)
 }
 
 // slotHandover returns the message that tells another node how many slots this node holds.
-func (e *entry) slotHandover(now time.Duration, to *peer, slots int64) pendingHandover {
-	return pendingHandover{to.id, wire.Handover{Key: uint64(e.key), Limit: uint64(e.limit.id()), Seq: sequenceAt(now), Missing: float64(slots)}}
+func (e *entry) slotHandover(now time.Duration, to *peers.Peer, slots int64) pendingHandover {
+	return pendingHandover{to.ID, wire.Handover{Key: uint64(e.key), Limit: uint64(e.limit.id()), Seq: sequenceAt(now), Missing: float64(slots)}}
 }
 
 // holdings returns the messages that tell the new home of a key which other nodes use its slots. Those nodes report to
 // the new home too, but only if they can reach it. A new home that has just started does not even know the
 // unreachable nodes. A node that has ended is left out, because the new home might never learn of that.
-func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peer) (all []pendingHandover) {
+func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peers.Peer) (all []pendingHandover) {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // the new home is to judge how long slots are kept
 	pool.expireLeases(now, &mesh)
 	for i := range pool.holders {
 		holder := &pool.holders[i]
-		p := hs.peers[holder.node]
-		if holder.charged == 0 || !holder.leased && !holder.silent || p == hs.self || p == to || p != nil && p.refused {
+		p := hs.peers.Get(holder.node)
+		if holder.charged == 0 || !holder.leased && !holder.silent || p == hs.self || p == to || p != nil && p.Refuses() {
 			continue
 		}
-		all = append(all, pendingHandover{to.id, wire.Handover{
+		all = append(all, pendingHandover{to.ID, wire.Handover{
 			Key: uint64(k), Limit: uint64(pool.limit.id()), Seq: holder.seq, Missing: float64(holder.charged),
 			Holder: wire.Header{Node: uint64(holder.node), Incarnation: holder.incarnation}, Age: now - holder.reportedAt,
-			HasLeft: p != nil && p.state == Left || p == nil && pool.hasLeft(holder.node),
+			HasLeft: p != nil && p.State == peers.Left || p == nil && pool.hasLeft(holder.node),
 		}})
 	}
 	return all
@@ -72,15 +73,15 @@ func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peer) (al
 
 // relaySlots tells the home of a key how many slots a node uses that has left. A home that has joined later does not
 // know that node, and the node may still report to the former home.
-func (e *Engine) relaySlots(from *peer, m wire.Handover) {
-	if from.state != Left {
+func (e *Engine) relaySlots(from *peers.Peer, m wire.Handover) {
+	if from.State != peers.Left {
 		return
 	}
 	l := e.homes.limits[limitID(m.Limit)]
 	if home := e.homes.members.homeOf(Key(m.Key)); l != nil && l.Slots > 0 && home != e.self {
-		m.Holder = wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}
+		m.Holder = wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}
 		m.HasLeft = true
-		e.outbox.queueHandovers([]pendingHandover{{home.id, m}})
+		e.outbox.queueHandovers([]pendingHandover{{home.ID, m}})
 	}
 }
 
@@ -90,21 +91,21 @@ func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder
 	if pool.hasLeft(holder.node) {
 		return now <= holder.reportedAt+leaseTTL
 	}
-	keptFor := forgetAfter(mesh.reclaimAfter)
+	keptFor := mesh.peers.ForgetAfter()
 	if mesh.liveFraction >= 0.5 { // gossip has marked the holder as failed within maxSilence
-		keptFor = min(keptFor, maxSilence+mesh.reclaimAfter)
+		keptFor = min(keptFor, maxSilence+mesh.peers.ReclaimAfter())
 	}
 	return pool.recovery().hasStrangers && now <= holder.reportedAt+keptFor
 }
 
-func (pool *keyPool) hasLeft(node NodeID) bool {
+func (pool *keyPool) hasLeft(node peers.ID) bool {
 	return slices.Contains(pool.recovery().leftHolders, node)
 }
 
 // holdingsForNextHome returns the holdings for the node that will replace a suspect home. If that node has just
 // started, it knows of no slots, and may already take the home for failed.
 func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool *keyPool) []pendingHandover {
-	next := hs.members.highestRanked(k, func(p *peer) bool { return p.state == Alive })
+	next := hs.members.highestRanked(k, func(p *peers.Peer) bool { return p.State == peers.Alive })
 	if next == nil || next == hs.self {
 		return nil
 	}
@@ -117,7 +118,7 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			holder.leased = false
-			p := hs.peers[holder.node]
+			p := hs.peers.Get(holder.node)
 			holder.silent = holder.charged > 0 && p != nil && p != hs.self
 			holder.rate = float64(holder.charged)
 		}
@@ -132,16 +133,16 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 
 // noteSlotsOf holds back the slots that another node has told this node of, as for a silent holder. They are the
 // sender's own slots, unless m names a holder.
-func (pool *keyPool) noteSlotsOf(now time.Duration, from *peer, m *wire.Handover) {
-	owner := wire.Header{Node: uint64(from.id), Incarnation: from.incarnation}
+func (pool *keyPool) noteSlotsOf(now time.Duration, from *peers.Peer, m *wire.Handover) {
+	owner := wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}
 	if m.Holder.Node != 0 {
 		owner = m.Holder
 	}
-	if m.HasLeft && !pool.hasLeft(NodeID(owner.Node)) {
+	if m.HasLeft && !pool.hasLeft(peers.ID(owner.Node)) {
 		rec := pool.startRecovery()
-		rec.leftHolders = append(rec.leftHolders, NodeID(owner.Node))
+		rec.leftHolders = append(rec.leftHolders, peers.ID(owner.Node))
 	}
-	holder, _ := pool.findHolder(NodeID(owner.Node))
+	holder, _ := pool.findHolder(peers.ID(owner.Node))
 	if holder.incarnation > owner.Incarnation || holder.incarnation == owner.Incarnation && (holder.leased || m.Seq <= holder.seq) {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -46,7 +47,7 @@ type recovery struct {
 	needsRecords   bool          // a long quota whose records are not applied yet
 	hasMovedExcess bool          // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
 	hasStrangers   bool          // a former home has named holders that this node did not know: see holdings
-	leftHolders    []NodeID      // holders that have left the mesh, according to holdings
+	leftHolders    []peers.ID    // holders that have left the mesh, according to holdings
 	handoversUntil time.Duration // see isMoving
 	overdraft      overdraft
 	surplus        overdraft     // tokens that were used beyond a lowered burst
@@ -82,7 +83,7 @@ func (pool *keyPool) recovery() recovery {
 
 // leaseholder is a node that uses a key, as the key's home knows it.
 type leaseholder struct {
-	node          NodeID
+	node          peers.ID
 	incarnation   uint32
 	steadyReports uint8         // reports since its demand last rose by half
 	leased        bool          // it has a lease
@@ -96,6 +97,10 @@ type leaseholder struct {
 	tokens        float64       // leased with the latest report; if silent, what it may have used
 	rate          float64       // leased, tokens/s or slots; if silent, what it was
 	reportedAt    time.Duration // when its latest report arrived
+}
+
+func (holder *leaseholder) process() peers.Process {
+	return peers.Process{ID: holder.node, Incarnation: holder.incarnation}
 }
 
 func (holder *leaseholder) setWaiting(amount float64) {
@@ -112,15 +117,12 @@ type meshState struct {
 	maybePartition  bool // nodes failed recently and more may follow: a crash and a partition begin alike
 	standIn         bool // this node is not the home, but answers because some node cannot reach the home
 	period          time.Duration
-	reclaimAfter    time.Duration
-	roundTrip       time.Duration // the mean to other nodes; 0 if it was never measured
-	self            *peer
-	peers           map[NodeID]*peer
+	peers           *peers.Set
 	audit           *audit
-	live            []*peer
-	draining        []*peer
+	live            []*peers.Peer
+	draining        []*peers.Peer
 	reachable       int  // as in membership
-	unanswering     int  // as in watch
+	unanswering     int  // see peers.Set.Unanswering
 	changesInOrder  bool // as in membership
 	meetsNodes      bool // this node has just joined, and heard of another node a moment ago
 }
@@ -132,24 +134,6 @@ func inheritedLease(r *wire.Report) float64 {
 		return 0
 	}
 	return r.Claim
-}
-
-// isGone reports whether a node has left or failed.
-func (mesh *meshState) isGone(id NodeID) bool {
-	p := mesh.peers[id]
-	return p == nil || !p.live()
-}
-
-// isReachable reports whether a node is alive and not suspect.
-func (mesh *meshState) isReachable(id NodeID) bool {
-	p := mesh.peers[id]
-	return p != nil && p.state == Alive
-}
-
-// isCutOff reports whether a node is suspect or has failed.
-func (mesh *meshState) isCutOff(id NodeID) bool {
-	p := mesh.peers[id]
-	return p != nil && (p.state == Suspect || p.state == Failed)
 }
 
 // newKeyPool returns the pool of a key whose home this node has just become. If another node
@@ -202,8 +186,8 @@ func fullKeyPool(now time.Duration, l *Limit) *keyPool {
 }
 
 // findHolder returns the leaseholder of a node. created is true if it is new.
-func (pool *keyPool) findHolder(node NodeID) (holder *leaseholder, created bool) {
-	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n NodeID) int { return cmp.Compare(holder.node, n) })
+func (pool *keyPool) findHolder(node peers.ID) (holder *leaseholder, created bool) {
+	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int { return cmp.Compare(holder.node, n) })
 	if !ok {
 		pool.holders = slices.Insert(pool.holders, i, leaseholder{node: node})
 	}
@@ -303,9 +287,7 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 			pool.demand -= float64(holder.demand)
 			holder.tokens += holder.rate * (leaseTTL + leaseGrace).Seconds()
 			holder.demand, holder.leased, holder.silent = 0, false, true
-			if p := mesh.peers[holder.node]; p != nil {
-				p.silent = true
-			}
+			mesh.peers.MarkSilent(holder.node)
 		}
 	}
 	pool.releaseSilent(now, mesh)
@@ -324,14 +306,14 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 // reported as failed one by one. Slots that were in use are held back for longer: see keepsSlots.
 func (pool *keyPool) releaseSilent(now time.Duration, mesh *meshState) {
 	open := func(holder leaseholder) bool {
-		return holder.silent && !mesh.isGone(holder.node) && now <= holder.reportedAt+maxSilence
+		return holder.silent && !mesh.peers.IsGone(holder.node) && now <= holder.reportedAt+maxSilence
 	}
 	undecided := slices.ContainsFunc(pool.holders, open)
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
 		case !holder.silent:
-		case mesh.peers[holder.node] == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
-		case pool.limit.Slots > 0 && mesh.hasEnded(now, holder):
+		case mesh.peers.Get(holder.node) == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
+		case pool.limit.Slots > 0 && mesh.peers.HasEnded(now, holder.process(), holder.reportedAt):
 			holder.silent, holder.rate = false, 0
 		case undecided:
 		case pool.limit.Slots > 0 && mesh.keepsSlots(now, holder):
@@ -375,7 +357,7 @@ func (pool *keyPool) maxDebt(budget float64) float64 {
 // applyReport processes a node's report and returns the answer. ok is false for a late or
 // repeated report. If the node gets too little, recall names another node that should
 // report at once, because it holds more than its share.
-func (pool *keyPool) applyReport(now time.Duration, from NodeID, incarnation uint32, r *wire.Report, mesh *meshState) (g wire.Grant, recall NodeID, ok bool) {
+func (pool *keyPool) applyReport(now time.Duration, from peers.ID, incarnation uint32, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
 	if now/mesh.period != pool.lastReport/mesh.period {
 		pool.expireLeases(now, mesh)
 	}
@@ -484,7 +466,7 @@ func (pool *keyPool) chargeUsage(now time.Duration, holder *leaseholder, r *wire
 
 // recallCandidate returns the node furthest above its fair share of the rate, or 0. Each
 // node is recalled once per period. Its lease stays until it reports.
-func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, budget float64) NodeID {
+func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, budget float64) peers.ID {
 	if pool.demand <= 0 {
 		return 0
 	}

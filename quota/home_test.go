@@ -7,16 +7,27 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // quietMesh is the state of a mesh of n nodes without any recent change.
 func quietMesh(n int) *meshState {
-	mesh := &meshState{liveFraction: 1, known: n, noRecentFailure: true, period: 100 * time.Millisecond, peers: make(map[NodeID]*peer), audit: newAudit()}
+	return &meshState{liveFraction: 1, known: n, noRecentFailure: true, period: 100 * time.Millisecond, peers: engineAmong(n).peers, audit: newAudit()}
+}
+
+// engineAmong returns the engine of the first of n nodes.
+func engineAmong(n int) *Engine {
+	e := New(0, Config{Self: 1, Shards: 1})
+	e.SetMembers(0, aliveMembers(n))
+	return e
+}
+
+func aliveMembers(n int) (all []Member) {
 	for i := range n {
-		mesh.peers[NodeID(i+1)] = &peer{}
+		all = append(all, Member{ID: NodeID(i + 1)})
 	}
-	return mesh
+	return all
 }
 
 func TestSidesOfAnyPartitionAddUpToTheLimitAtMost(t *testing.T) {
@@ -68,11 +79,11 @@ func TestLeasedRatesStayWithinTheBudget(t *testing.T) {
 		}
 		mesh := quietMesh(10)
 		pool := newKeyPool(0, l, 0, mesh)
-		counts, seq := make(map[NodeID]int64), int64(0)
+		counts, seq := make(map[peers.ID]int64), int64(0)
 		now := time.Duration(0)
 		for range rapid.IntRange(1, 60).Draw(rt, "reports") {
 			now += time.Duration(rapid.Int64Range(0, int64(2*time.Second)).Draw(rt, "pause"))
-			node := NodeID(rapid.IntRange(1, 5).Draw(rt, "node"))
+			node := peers.ID(rapid.IntRange(1, 5).Draw(rt, "node"))
 			counts[node] += rapid.Int64Range(0, int64(l.Burst)).Draw(rt, "admitted")
 			seq++
 			r := wire.Report{
@@ -104,8 +115,8 @@ func TestLeaseEndsAtTheNodeBeforeItsHome(t *testing.T) {
 		draw := func(name string) time.Duration {
 			return time.Duration(rapid.Int64Range(0, int64(2*time.Second)).Draw(rt, name))
 		}
-		members := newMembership(0, map[NodeID]*peer{1: {id: 1}}, &membership{period: 100 * time.Millisecond, liveFraction: 1, previousFraction: 1})
-		mesh, far := quietMesh(3), &peer{id: 1}
+		members := engineAmong(1).membership.Load()
+		mesh, far := quietMesh(3), members.Live[0]
 		pool := newKeyPool(0, l, 0, mesh)
 		sent := draw("sent")
 		e := newEntry(sent, 1, l, members)
@@ -138,7 +149,7 @@ func TestSilentLeaseCountsAsSpentWhenItHasExpired(t *testing.T) {
 	if pool.liveHolders != 0 || pool.silentHolders != 1 || pool.leasedRate != 0 {
 		t.Fatalf("the lease did not end: %+v", pool)
 	}
-	clear(mesh.peers)
+	mesh.peers.Update(leaseTTL, nil)
 	pool.expireLeases(2*leaseTTL, mesh)
 	if pool.silentHolders != 0 {
 		t.Errorf("the rate of a failed node is still held back: %+v", pool)
@@ -210,14 +221,11 @@ func TestSipHash(t *testing.T) {
 }
 
 func TestKeyMovesOnlyWhenItsHomeFails(t *testing.T) {
-	peers := make(map[NodeID]*peer)
-	for i := range NodeID(10) {
-		peers[i] = &peer{id: i}
-	}
-	members := newMembership(0, peers, &membership{liveFraction: 1, previousFraction: 1})
-	homes, load := make(map[Key]NodeID), make(map[NodeID]int)
+	e := engineAmong(10)
+	members := e.membership.Load()
+	homes, load := make(map[Key]peers.ID), make(map[peers.ID]int)
 	for k := range Key(10_000) {
-		homes[k] = members.reachableHome(k, 0).id
+		homes[k] = members.reachableHome(k, 0).ID
 		load[homes[k]]++
 	}
 	for id, n := range load {
@@ -225,10 +233,12 @@ func TestKeyMovesOnlyWhenItsHomeFails(t *testing.T) {
 			t.Errorf("node %d is home of %d keys of 10,000", id, n)
 		}
 	}
-	peers[3].state = Failed
-	members = newMembership(0, peers, members)
+	all := aliveMembers(10)
+	all[2].State = Failed
+	e.SetMembers(0, all)
+	members = e.membership.Load()
 	for k, was := range homes {
-		if is := members.reachableHome(k, 0).id; is != was && was != 3 || is == 3 {
+		if is := members.reachableHome(k, 0).ID; is != was && was != 3 || is == 3 {
 			t.Fatalf("key %d moved from %d to %d", k, was, is)
 		}
 	}

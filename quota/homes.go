@@ -4,16 +4,16 @@ import (
 	"maps"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // homes is the part of an Engine that acts as home. It has the pools of all keys whose
 // home this node is, and answers the reports on them. Engine.loopMu guards it.
 type homes struct {
-	self          *peer
-	peers         map[NodeID]*peer // the Engine's
-	members       *membership      // the Engine's, at present
-	roundTrips    *roundTrip       // the Engine's
+	self          *peers.Peer
+	peers         *peers.Set  // the Engine's
+	members       *membership // the Engine's, at present
 	maxKeys       int
 	limits        map[limitID]*Limit
 	byKey         map[Key]*keyPool
@@ -23,7 +23,6 @@ type homes struct {
 	dueRecords    map[Key]struct{} // those of unrecorded whose records are sent early
 	resets        map[Key]Record
 	wallClock     wallClock
-	watch         watch
 	audit         *audit
 	unknownLimits uint64 // reports on limits that are not configured here
 
@@ -48,10 +47,10 @@ func (s *search) ended(found bool) {
 	}
 }
 
-func newHomes(self *peer, peers map[NodeID]*peer, roundTrips *roundTrip, maxKeys int) homes {
+func newHomes(set *peers.Set, maxKeys int) homes {
 	return homes{
-		self: self, peers: peers, maxKeys: maxKeys, limits: make(map[limitID]*Limit), byKey: make(map[Key]*keyPool),
-		records: make(records), unrecorded: make(map[Key]struct{}), audit: newAudit(), roundTrips: roundTrips,
+		self: set.Self, peers: set, maxKeys: maxKeys, limits: make(map[limitID]*Limit), byKey: make(map[Key]*keyPool),
+		records: make(records), unrecorded: make(map[Key]struct{}), audit: newAudit(),
 		dueRecords: make(map[Key]struct{}), resets: make(map[Key]Record),
 	}
 }
@@ -83,18 +82,18 @@ func (hs *homes) adapt(now time.Duration, k Key, pool *keyPool) {
 func (hs *homes) meshState(now time.Duration, k Key) meshState {
 	members := hs.members
 	return meshState{
-		liveFraction: members.fractionInForce(now), fractionRising: members.fractionRising(now), known: members.known,
-		noRecentFailure: members.noRecentFailure(now), noRecentChange: members.noRecentChange(now), maybePartition: members.maybePartition(now),
-		standIn: members.homeOf(k) != hs.self, period: members.period, self: hs.self, peers: hs.peers, audit: hs.audit,
-		live: members.live, reachable: members.reachable, changesInOrder: members.changesInOrder(now),
-		draining: members.draining, unanswering: hs.watch.unanswering, roundTrip: time.Duration(hs.roundTrips.mean.Load()),
-		reclaimAfter: members.reclaimAfter, meetsNodes: members.wasAlone && now-members.lastChangeAt < introductionTime,
+		liveFraction: members.FractionInForce(now), fractionRising: members.FractionRising(now), known: members.Known,
+		noRecentFailure: members.NoRecentFailure(now), noRecentChange: members.NoRecentChange(now), maybePartition: members.MaybePartition(now),
+		standIn: members.homeOf(k) != hs.self, period: members.period, peers: hs.peers, audit: hs.audit,
+		live: members.Live, reachable: members.Reachable, changesInOrder: members.ChangesInOrder(now),
+		draining: members.Draining, unanswering: hs.peers.Unanswering(),
+		meetsNodes: members.WasAlone && now-members.LastChangeAt < introductionTime,
 	}
 }
 
 // answer processes a report. recall names a node that should report at once, or is 0. ok
 // is false if the report gets no answer.
-func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wire.Report) (g wire.Grant, recall NodeID, ok bool) {
+func (hs *homes) answer(now time.Duration, from *peers.Peer, incarnation uint32, r *wire.Report) (g wire.Grant, recall peers.ID, ok bool) {
 	l, key := hs.limits[limitID(r.Limit)], Key(r.Key)
 	if l == nil || l.Local {
 		hs.unknownLimits++
@@ -109,8 +108,8 @@ func (hs *homes) answer(now time.Duration, from *peer, incarnation uint32, r *wi
 		return wire.Grant{}, 0, false
 	}
 	charged := pool.charged
-	g, recall, ok = pool.applyReport(now, from.id, incarnation, r, &mesh)
-	hs.watch.noteUse(now, pool)
+	g, recall, ok = pool.applyReport(now, from.ID, incarnation, r, &mesh)
+	hs.watchIfBusy(now, pool)
 	if pool.charged != charged && l.durable() {
 		hs.noteCharge(key, pool)
 	}

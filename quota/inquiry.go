@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -16,18 +17,18 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	if !members.hasMovedTo(hs.self, k, now) {
 		return
 	}
-	if !members.noRecentFailure(now) { // the pool may have begun earlier, as a stand-in
+	if !members.NoRecentFailure(now) { // the pool may have begun earlier, as a stand-in
 		pool.followsFailure = true
 	}
-	if pool.limit.Slots > 0 || members.wasAlone && members.changesInOrder(now) {
+	if pool.limit.Slots > 0 || members.WasAlone && members.ChangesInOrder(now) {
 		pool.startLearning(now)
 	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || p != nil && pool.isMoving(now) {
 		pool.startLearning(now)
 		// The former home may have exited, so the pool waits only for the first repetition of the handover. If the
 		// count matters more, a later pool asks for as long, until the last repetition.
-		until := members.lastChangeAt + handoverRetry
+		until := members.LastChangeAt + handoverRetry
 		if pool.limit.needsCount(true) {
-			until = min(now+handoverRetry, members.lastChangeAt+handoverLastRetry)
+			until = min(now+handoverRetry, members.LastChangeAt+handoverLastRetry)
 		}
 		pool.recovering.learningUntil = until + introductionTime
 	}
@@ -35,31 +36,33 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 
 // departedHome returns the former home of k if it has just left. Its handover usually arrives with its farewell. It may
 // be late if the farewell is missing or says so, or if it has gone to a node that has left too.
-func (hs *homes) departedHome(now time.Duration, k Key) (first *peer, mayBeLate bool) {
-	if !hs.members.changesInOrder(now) {
+func (hs *homes) departedHome(now time.Duration, k Key) (first *peers.Peer, mayBeLate bool) {
+	if !hs.members.ChangesInOrder(now) {
 		return nil, false
 	}
-	var formerHomes []*peer
-	for _, id := range hs.members.departed {
-		if p := hs.peers[id]; p != nil && p.state == Left && rank(id, k) >= rank(hs.self.id, k) {
+	var formerHomes []*peers.Peer
+	for _, id := range hs.members.Departed {
+		if p := hs.peers.Get(id); p != nil && p.State == peers.Left && rank(id, k) >= rank(hs.self.ID, k) {
 			formerHomes = append(formerHomes, p)
 		}
 	}
 	for _, p := range formerHomes {
-		if slices.ContainsFunc(formerHomes, p.handedOverBefore) {
+		if slices.ContainsFunc(formerHomes, func(later *peers.Peer) bool { return handedOverBefore(p, later) }) {
 			continue
 		}
-		mayBeLate = first != nil || !p.retired || p.farewell.MayLackCounts
-		if first == nil || rank(p.id, k) > rank(first.id, k) {
+		mayBeLate = first != nil || p.HandoversMayBeLate()
+		if first == nil || rank(p.ID, k) > rank(first.ID, k) {
 			first = p
 		}
 	}
 	return first, mayBeLate
 }
 
-// handedOverBefore reports whether the peer had repeated its handovers for the last time when a later node left. The
-// peer may have exited since, so only the later node is worth asking.
-func (p *peer) handedOverBefore(later *peer) bool { return p.leftAt+handoverLastRetry < later.leftAt }
+// handedOverBefore reports whether p had repeated its handovers for the last time when a later node left. It
+// may have exited since, so only the later node is worth asking.
+func handedOverBefore(p, later *peers.Peer) bool {
+	return p.LeftAt()+handoverLastRetry < later.LeftAt()
+}
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
 // For a rate limit the former home knows that. For a concurrency limit every node has to report its slots.
@@ -98,8 +101,7 @@ func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 		return
 	}
 	pool.endLearning()
-	missesNodes := func(p *peer) bool { return now < p.census.until }
-	if hs.members.liveFraction < 1 || slices.ContainsFunc(hs.members.live, missesNodes) {
+	if hs.peers.KnowsOfPartition(now) {
 		pool.assumeLostCount()
 	}
 }
@@ -112,12 +114,12 @@ func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 // A draining node gets the same short time, because it may have exited.
 func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 	waitsForSuspects := now < pool.recovery().learningSince+transitTime
-	isAwaited := func(p *peer) bool {
-		holder := pool.holderOf(p.id)
-		return (p.state == Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
+	isAwaited := func(p *peers.Peer) bool {
+		holder := pool.holderOf(p.ID)
+		return (p.State == peers.Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
 	}
-	isDraining := func(p *peer) bool { // with slots in use, it would have sent its count lately
-		return waitsForSuspects && pool.recovery().learningSince < p.heardAt+slowReportGap+mesh.period && pool.awaitsReportOf(p)
+	isDraining := func(p *peers.Peer) bool { // with slots in use, it would have sent its count lately
+		return waitsForSuspects && pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period && pool.awaitsReportOf(p)
 	}
 	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
 		pool.endLearning()
@@ -125,14 +127,14 @@ func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 }
 
 // awaitsReportOf reports whether a node has not reported since the pool began to learn.
-func (pool *keyPool) awaitsReportOf(p *peer) bool {
-	holder := pool.holderOf(p.id)
+func (pool *keyPool) awaitsReportOf(p *peers.Peer) bool {
+	holder := pool.holderOf(p.ID)
 	return holder == nil || holder.silent || holder.reportedAt < pool.recovery().learningSince
 }
 
 // holderOf returns the leaseholder of a node, or nil.
-func (pool *keyPool) holderOf(node NodeID) *leaseholder {
-	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n NodeID) int { return cmp.Compare(holder.node, n) })
+func (pool *keyPool) holderOf(node peers.ID) *leaseholder {
+	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int { return cmp.Compare(holder.node, n) })
 	if !ok {
 		return nil
 	}
@@ -157,18 +159,18 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 		asked = e.askForTokens(now, k, pool)
 	}
 	if asked {
-		pool.startRecovery().nextInquiry = now + max(minReportGap, time.Duration(len(members.live))*time.Millisecond)
+		pool.startRecovery().nextInquiry = now + max(minReportGap, time.Duration(len(members.Live))*time.Millisecond)
 	}
 }
 
 // askWhatIsInUse asks the nodes that a learning pool waits for.
 func (e *Engine) askWhatIsInUse(now time.Duration, k Key, pool *keyPool, members *membership) (asked bool) {
-	if p, _ := e.homes.departedHome(now, k); p != nil && pool.limit.Slots == 0 && !members.wasAlone {
+	if p, _ := e.homes.departedHome(now, k); p != nil && pool.limit.Slots == 0 && !members.WasAlone {
 		e.inquire(now, p, k, pool)
 		return true
 	}
 	formerHome := members.successors(k, 1)
-	for _, p := range slices.Concat(members.live, members.draining) {
+	for _, p := range slices.Concat(members.Live, members.Draining) {
 		if pool.limit.Slots == 0 && slices.Contains(formerHome, p) || pool.limit.Slots > 0 && pool.awaitsReportOf(p) {
 			e.inquire(now, p, k, pool)
 			asked = true
@@ -212,7 +214,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 		return asked
 	}
 	for _, p := range mesh.live {
-		holder := pool.holderOf(p.id)
+		holder := pool.holderOf(p.ID)
 		if holder != nil && holder.silent || reserve > 0 && (holder == nil || !holder.leased) {
 			e.inquire(now, p, k, pool)
 			asked = true
@@ -222,19 +224,19 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 }
 
 // inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
-func (e *Engine) inquire(now time.Duration, p *peer, k Key, pool *keyPool) {
+func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *keyPool) {
 	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: !pool.isLearning(now)}
 	if p == e.self {
 		e.answerInquiry(now, p, &q)
 	} else {
-		e.outbox.queueInquiry(p.id, q)
+		e.outbox.queueInquiry(p.ID, q)
 	}
 }
 
 // answerInquiry tells the home of a key what this node knows of it: the slots that it uses, even if there are
 // none, or the tokens that were missing from the pool while this node was the home. A node that does not yet
 // consider the sender to be the home does not answer, and is asked again.
-func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
+func (e *Engine) answerInquiry(now time.Duration, from *peers.Peer, q *wire.Inquiry) {
 	if q.Key == 0 {
 		e.answerPing(from, q)
 		return
@@ -260,7 +262,7 @@ func (e *Engine) answerInquiry(now time.Duration, from *peer, q *wire.Inquiry) {
 }
 
 // answerWithCount answers an inquiry about a rate limit.
-func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry) {
+func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q *wire.Inquiry) {
 	k := Key(q.Key)
 	pool := e.homes.byKey[k]
 	hasSentCount := false
@@ -271,44 +273,44 @@ func (e *Engine) answerWithCount(now time.Duration, from *peer, q *wire.Inquiry)
 		return
 	}
 	if pool == nil {
-		e.outbox.queueHandovers([]pendingHandover{{from.id, wire.Handover{Key: q.Key, Limit: q.Limit}}})
+		e.outbox.queueHandovers([]pendingHandover{{from.ID, wire.Handover{Key: q.Key, Limit: q.Limit}}})
 		return
 	}
 	pool.endLearning()
-	all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.id, e.homes.giveUp(now, k, pool)})
+	all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.ID, e.homes.giveUp(now, k, pool)})
 	e.sendBatch(now, handoverBatch{all: all})
 }
 
 // mayCountBeElsewhere reports whether a third node may be about to hand over the count of k to its new home.
-func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peer) bool {
+func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peers.Peer) bool {
 	members := e.homes.members
-	if now < members.metOthersAt+transitTime { // the node before this one may not have handed over yet
+	if now < members.MetOthersAt+transitTime { // the node before this one may not have handed over yet
 		return true
 	}
-	if p, _ := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.leftAt+transitTime {
+	if p, _ := e.homes.departedHome(now, k); p != nil && p != e.self && now < p.LeftAt()+transitTime {
 		return true
 	}
 	if len(e.handedOver[k]) > 0 { // the node that got it passes it on
-		return now < members.lastChangeAt+transitTime
+		return now < members.LastChangeAt+transitTime
 	}
 	// A home that has just started may not know the former home yet.
-	former := members.highestRanked(k, func(p *peer) bool { return p != home && p.state == Alive })
-	return former != nil && rank(former.id, k) > rank(e.self.id, k)
+	former := members.highestRanked(k, func(p *peers.Peer) bool { return p != home && p.State == peers.Alive })
+	return former != nil && rank(former.ID, k) > rank(e.self.ID, k)
 }
 
 // repeatHoldings sends the holdings of a key again that were just handed over, because they may have been lost. While
 // keys move, a successor sends what it was told too, because the new home may not reach the former home.
-func (e *Engine) repeatHoldings(now time.Duration, to *peer, k Key) {
-	if pool := e.homes.byKey[k]; pool != nil && to != e.self && !e.homes.members.noRecentChange(now) {
+func (e *Engine) repeatHoldings(now time.Duration, to *peers.Peer, k Key) {
+	if pool := e.homes.byKey[k]; pool != nil && to != e.self && !e.homes.members.NoRecentChange(now) {
 		e.outbox.queueHandovers(e.homes.holdings(now, k, pool, to))
 	}
 	e.repeatHandovers(to, k)
 }
 
 // repeatHandovers sends again what was just handed over to a node, because it may have been lost.
-func (e *Engine) repeatHandovers(to *peer, k Key) (repeated []pendingHandover) {
+func (e *Engine) repeatHandovers(to *peers.Peer, k Key) (repeated []pendingHandover) {
 	for _, handover := range e.handedOver[k] {
-		if handover.to == to.id {
+		if handover.to == to.ID {
 			repeated = append(repeated, handover)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -11,7 +12,7 @@ import (
 // only paused still charges the call, so its answer shows what has been counted twice.
 type lateCall struct {
 	ticket Ticket
-	home   *peer
+	home   *peers.Peer
 	ask    Ask
 	excess int64 // tokens that count twice if the home charges the call; negative for a refund
 }
@@ -29,7 +30,7 @@ func (e *Engine) expectLateAnswer(w *waiter, charged int64) {
 
 // receiveLateAnswer corrects the count of a late call. The correction reaches the home with the next report, or
 // through returnCredit after that report.
-func (e *Engine) receiveLateAnswer(now time.Duration, from *peer, answer *wire.Answer) {
+func (e *Engine) receiveLateAnswer(now time.Duration, from *peers.Peer, answer *wire.Answer) {
 	i := slices.IndexFunc(e.lateCalls, func(late lateCall) bool {
 		return late.ticket == Ticket(answer.ID) && late.home == from && late.ask.Key == Key(answer.Key)
 	})
@@ -56,7 +57,7 @@ func (e *Engine) receiveLateAnswer(now time.Duration, from *peer, answer *wire.A
 
 // returnCredit refunds the credit of a key with calls to its home, which has just answered a report. The home decides
 // the next calls, so this node could not spend the credit. en is locked.
-func (e *Engine) returnCredit(now time.Duration, en *entry, from *peer) {
+func (e *Engine) returnCredit(now time.Duration, en *entry, from *peers.Peer) {
 	if en.credit == 0 || en.calls() == nil || en.limit.longestWait() == 0 || from != e.homes.members.homeOf(en.key) {
 		return
 	}

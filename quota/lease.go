@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/quota/internal/peers"
 )
 
 // entry is a key as a node uses it. There may be 200,000 entries, so it is kept small:
@@ -27,7 +29,7 @@ type entry struct {
 	lastRequest time.Duration
 	reportState
 
-	homeNode *peer // that granted the last lease
+	homeNode *peers.Peer // that granted the last lease
 }
 
 // extraState is the part of an entry that only few keys need.
@@ -81,7 +83,7 @@ func newEntry(now time.Duration, k Key, l *Limit, members *membership) *entry {
 	case l.Local:
 		e.bucket.tokens = l.Burst
 	default:
-		e.bucket.tokens, e.poolLevel = initialTokens(l, members.known), 1
+		e.bucket.tokens, e.poolLevel = initialTokens(l, members.Known), 1
 	}
 	return e
 }
@@ -124,11 +126,11 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	case e.isLeased:
 		e.bucket.fill(now, float64(e.rate), float64(e.size))
 	default:
-		size := initialTokens(l, members.known)
-		if members.fractionInForce(now) < 1 || e.homeUnreachable(now) {
+		size := initialTokens(l, members.Known)
+		if members.FractionInForce(now) < 1 || e.homeUnreachable(now) {
 			size = max(size, 1) // or a whole token could never be collected
 		}
-		e.bucket.fill(now, l.Isolated*l.Rate/float64(members.known), size)
+		e.bucket.fill(now, l.Isolated*l.Rate/float64(members.Known), size)
 	}
 }
 
@@ -195,7 +197,7 @@ func (e *entry) runningLow(members *membership) bool {
 // hasInitialTokens reports whether the initial tokens are nearly all there, so that occasional
 // requests need no lease.
 func (e *entry) hasInitialTokens(members *membership) bool {
-	part := initialTokens(e.limit, members.known)
+	part := initialTokens(e.limit, members.Known)
 	return e.slots == nil && part >= minInitialTokens && e.bucket.tokens >= part*3/4 && e.poolLevel > 0.5
 }
 
@@ -224,7 +226,7 @@ func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused flo
 	if e.homeUnreachable(now) && !l.refillsSlowly() {
 		return false // fill now provides the node's share
 	}
-	share := min(l.Isolated*unused/float64(members.known), max(l.mostGuessed(members.known), float64(cost)))
+	share := min(l.Isolated*unused/float64(members.Known), max(l.mostGuessed(members.Known), float64(cost)))
 	share = max(share, min(unused, float64(cost)))
 	return l.Isolated > 0 && float64(e.admitted-e.charged+cost) <= share
 }

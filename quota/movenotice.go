@@ -24,7 +24,7 @@ func (l *Limit) needsCount(isCall bool) bool {
 // awaitsCount reports whether this node has to leave a request undecided, because the key's count is moving from or to it.
 // A node that has just joined may not even know the limit yet.
 func (hs *homes) awaitsCount(now time.Duration, k Key, id limitID, isCall bool) bool {
-	if !hs.members.changesInOrder(now) {
+	if !hs.members.ChangesInOrder(now) {
 		return false
 	}
 	l := hs.limits[id]
@@ -33,7 +33,7 @@ func (hs *homes) awaitsCount(now time.Duration, k Key, id limitID, isCall bool) 
 
 // waitsForMove reports whether an ask of w needs its count, and an orderly change may be why it has no answer.
 func (e *Engine) waitsForMove(now time.Duration, w *waiter, ask *Ask) bool {
-	return ask.Limit.needsCount(ask.isCall()) && (e.membership.Load().changesInOrder(now) || w.since < e.movesUntil)
+	return ask.Limit.needsCount(ask.isCall()) && (e.membership.Load().ChangesInOrder(now) || w.since < e.movesUntil)
 }
 
 // decisionDuringMove is the outcome of an ask that has waited for a move in vain.

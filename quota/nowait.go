@@ -48,7 +48,7 @@ func (hs *homes) knownUnused(now time.Duration, k Key, l *Limit) float64 {
 		pool.fillPool(now, pool.budget(&mesh))
 		return pool.bucket.tokens
 	}
-	mostTaken := int64(l.Burst) + int64(hs.members.known) - 1
+	mostTaken := int64(l.Burst) + int64(hs.members.Known) - 1
 	unused := l.Burst
 	for _, r := range hs.records[k] {
 		r.Taken = min(r.Taken, mostTaken)
@@ -61,6 +61,6 @@ func (hs *homes) knownUnused(now time.Duration, k Key, l *Limit) float64 {
 // last knew to be unused. Without a lease, the other nodes may be counting on the same tokens. The first call is exempt.
 func (e *entry) exceedsShare(cost int64, members *membership) bool {
 	unreported := e.admitted - e.charged
-	share := float64(e.poolLevel) * e.limit.Burst / float64(members.known)
+	share := float64(e.poolLevel) * e.limit.Burst / float64(members.Known)
 	return e.limit.Hold == 0 && !e.isLeased && cost > 0 && unreported > 0 && float64(unreported+cost) > share
 }

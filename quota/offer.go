@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -20,7 +21,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 		if node == 0 {
 			return
 		}
-		if node != e.self.id {
+		if node != e.self.ID {
 			e.outbox.queueGrant(recipient{node, k}, g)
 		} else if en := e.table.find(k); en != nil {
 			e.applyGrant(now, en, e.self, g, members)
@@ -30,7 +31,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 
 // nextOffer leases free slots to one node that lacks some. node is 0 if there is no slot, or no such node. A node that
 // has not reported since heardSince may be dead, and gets none.
-func (pool *keyPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration) (node NodeID, g wire.Grant) {
+func (pool *keyPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration) (node peers.ID, g wire.Grant) {
 	budget := pool.budget(mesh)
 	if pool.limit.queues() {
 		return pool.offerInTurn(k, budget, heardSince)
@@ -53,7 +54,7 @@ func (pool *keyPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration)
 
 // takeOffer takes the slots of an offer, and reports whether g is one. The answers to a report may come in any order,
 // because the home takes back only the slots that a later report does not want.
-func (e *entry) takeOffer(homeNode *peer, g *wire.Grant) bool {
+func (e *entry) takeOffer(homeNode *peers.Peer, g *wire.Grant) bool {
 	s := e.slots
 	if s == nil || !e.isLeased || g.Seq != e.ackSeq || homeNode != e.homeNode {
 		return false

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -41,36 +42,36 @@ type outbox struct {
 	recalls       []recipient
 	handovers     []pendingHandover
 	inquiries     []pendingInquiry
-	farewells     []NodeID // nodes that are to get LEAVING
+	farewells     []peers.ID // nodes that are to get LEAVING
 	farewell      wire.Leaving
 	calls         []pendingCall
 	answers       []pendingAnswer
 	budget        bucket // bytes
 	rate          float64
 	flushedAt     time.Duration
-	reportsLead   bool           // in this flush, the reports of waiting requests go before the grants
-	openDatagrams map[NodeID]int // index of the datagram in Output that still has room
-	queued        int            // messages in all queues
+	reportsLead   bool             // in this flush, the reports of waiting requests go before the grants
+	openDatagrams map[peers.ID]int // index of the datagram in Output that still has room
+	queued        int              // messages in all queues
 }
 
 // recipient is the node and key that a reply is for.
 type recipient struct {
-	node NodeID
+	node peers.ID
 	key  Key
 }
 
 type pendingCall struct {
-	to NodeID
+	to peers.ID
 	wire.Call
 }
 
 type pendingInquiry struct {
-	to NodeID
+	to peers.ID
 	wire.Inquiry
 }
 
 type pendingAnswer struct {
-	to NodeID
+	to peers.ID
 	wire.Answer
 }
 
@@ -98,12 +99,12 @@ func (o *outbox) hasRoomForCall(now time.Duration) bool {
 	return o.budget.tokens >= o.rate/8 && len(o.calls) < maxWaiters
 }
 
-func (o *outbox) queueCall(to NodeID, c wire.Call) {
+func (o *outbox) queueCall(to peers.ID, c wire.Call) {
 	o.calls = append(o.calls, pendingCall{to, c})
 	o.queued++
 }
 
-func (o *outbox) queueAnswer(to NodeID, a wire.Answer) {
+func (o *outbox) queueAnswer(to peers.ID, a wire.Answer) {
 	if len(o.answers) < maxReplies {
 		o.answers = append(o.answers, pendingAnswer{to, a})
 		o.queued++
@@ -136,14 +137,14 @@ func (o *outbox) queueHandovers(all []pendingHandover) {
 	o.queued += len(all)
 }
 
-func (o *outbox) queueInquiry(to NodeID, q wire.Inquiry) {
+func (o *outbox) queueInquiry(to peers.ID, q wire.Inquiry) {
 	if len(o.inquiries) < maxReplies {
 		o.inquiries = append(o.inquiries, pendingInquiry{to, q})
 		o.queued++
 	}
 }
 
-func (o *outbox) queueFarewells(to []NodeID) {
+func (o *outbox) queueFarewells(to []peers.ID) {
 	o.farewells = append(o.farewells, to...)
 	o.queued += len(to)
 }
@@ -240,11 +241,11 @@ func (o *outbox) startFlush(now time.Duration) bool {
 }
 
 // write appends a message to the open datagram for to, or to a new one.
-func (o *outbox) write(out *Output, h wire.Header, to NodeID, write func([]byte) []byte) {
+func (o *outbox) write(out *Output, h wire.Header, to peers.ID, write func([]byte) []byte) {
 	i, ok := o.openDatagrams[to]
 	if !ok || out.Datagrams[i].isFull() {
 		i = out.next()
-		out.Datagrams[i].To = to
+		out.Datagrams[i].To = NodeID(to)
 		out.Datagrams[i].Data = h.Append(out.Datagrams[i].Data[:0])
 		o.openDatagrams[to] = i
 		o.budget.tokens -= wire.HeaderSize + packetCost
@@ -270,8 +271,8 @@ func (o *Output) reset() {
 func (d *Datagram) isFull() bool { return len(d.Data)+wire.MaxMessage > MaxDatagram }
 
 // hasFullDatagram reports whether a further message to a node travels apart from some of the earlier messages.
-func (o *Output) hasFullDatagram(to NodeID) bool {
-	return slices.ContainsFunc(o.Datagrams, func(d Datagram) bool { return d.To == to && d.isFull() })
+func (o *Output) hasFullDatagram(to peers.ID) bool {
+	return slices.ContainsFunc(o.Datagrams, func(d Datagram) bool { return d.To == NodeID(to) && d.isFull() })
 }
 
 // next returns the index of one more datagram, with a reused buffer if there is one.

@@ -1,20 +1,31 @@
 package quota
 
-import "time"
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/quota/internal/peers"
+)
+
+// These timers also determine what package peers knows of a node, so they are defined and explained there.
+const (
+	leaseTTL       = peers.LeaseTTL
+	renewAfter     = peers.RenewAfter
+	settleTime     = peers.SettleTime
+	minWait        = peers.MinWait
+	maxWait        = peers.MaxWait
+	partitionDoubt = peers.PartitionDoubt
+)
 
 // The constants of the algorithm. They were chosen by simulation: scripts/quotasim
 // shows what they achieve.
 const (
-	leaseTTL      = 1500 * time.Millisecond // how long a lease lasts, from sending the report that it answers
-	settleTime    = 2 * leaseTTL            // after a change of the members, the leases of all former homes have ended by then
-	renewAfter    = leaseTTL * 6 / 10       // a lease of this age is renewed, and an answer that takes so long is overdue
-	leaseGrace    = 50 * time.Millisecond   // the home waits this much longer, so that a lease ends first at its node
-	minReportGap  = 20 * time.Millisecond   // between two urgent reports of a key
-	slowReportGap = 500 * time.Millisecond  // between two reports of a key whose lease is more than it needs
-	demandTau     = 200 * time.Millisecond  // time constant of the average of demand
-	rareUseAfter  = 20 * time.Millisecond   // a key with no second request in this time needs no lease, if its bucket is nearly full
-	keepForRetry  = 10 * time.Second        // see awaitsRetry
-	idlePeriods   = 3                       // periods without a request after which a lease is given back
+	leaseGrace    = 50 * time.Millisecond  // the home waits this much longer, so that a lease ends first at its node
+	minReportGap  = 20 * time.Millisecond  // between two urgent reports of a key
+	slowReportGap = 500 * time.Millisecond // between two reports of a key whose lease is more than it needs
+	demandTau     = 200 * time.Millisecond // time constant of the average of demand
+	rareUseAfter  = 20 * time.Millisecond  // a key with no second request in this time needs no lease, if its bucket is nearly full
+	keepForRetry  = 10 * time.Second       // see awaitsRetry
+	idlePeriods   = 3                      // periods without a request after which a lease is given back
 
 	headroom         = 0.5   // a lease's rate is demand * (1 + headroom)
 	lightUseShare    = 0.125 // below this used share of the limit, wideHeadroom applies instead
@@ -39,8 +50,6 @@ const (
 	recordedPart = 0.1 // of the burst: after this much use, the record of a long quota is sent early
 	standingPart = 0.2 // of a concurrency limit: what all nodes together may use without asking the home
 
-	minWait          = 25 * time.Millisecond // shortest and longest time that a request waits for the home
-	maxWait          = 500 * time.Millisecond
 	maxKeyWaiters    = 64   // requests that wait for one key,
 	maxLikelyWaiters = 1024 // or, where the pool probably has enough tokens for them, this many,
 	maxWaiters       = 4096 // and for all keys of the node
@@ -49,10 +58,7 @@ const (
 	// other half of maxWait.
 	transitTime = maxWait / 2
 
-	minUnanswered    = 4                // reports without an answer, after which a node is to be probed: see Engine.Silent
-	maxUnanswered    = 16               // and after which another node acts as home for one leaseTTL
 	maxSilence       = 30 * time.Second // how long a silent node's rate is held back: it can take 25 s until half of a mesh is seen as failed
-	partitionDoubt   = 10 * time.Second // after a node failed, more may follow: it could be a partition
 	forgetHolder     = 60 * time.Second // a home deletes a node this long after its last report, if it has no lease
 	forgetIdleKey    = 30 * time.Second // a node deletes a key that is not used for this long, and up to 10 s more
 	forgetIdleHome   = 5 * time.Second  // a home deletes a key this long after the last report, if its pool is full
@@ -70,11 +76,6 @@ const (
 	maxSuccessors    = 6               // nodes that are told of the slots that a node uses: see tellSuccessors
 	successorRefresh = 5 * time.Second // they are told again this often
 
-	forgetFailed = 10 * time.Minute // how long a failed node counts as a member on a side with less than half of the nodes
-	forgetDead   = time.Minute      // how long it counts there if its address refuses connections: see countKnown
-	restartTime  = 2 * time.Minute  // how long a node that has left may be about to return: see findRestarting
-	drainTime    = 35 * time.Second // how long a node with the default settings may serve requests after `serf leave`
-
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )
 
@@ -88,9 +89,6 @@ const DefaultReclaimAfter = time.Minute
 
 // minCallGap is the shortest time after which a call without an answer is sent again.
 const minCallGap = 100 * time.Millisecond
-
-// busyPause is how long a node sends no calls to a home that has answered that it is busy.
-const busyPause = time.Second
 
 // Config has the settings of an Engine. Only Self and Incarnation are required; zero
 // means the default for the others.

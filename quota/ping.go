@@ -3,6 +3,7 @@ package quota
 import (
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -11,40 +12,75 @@ import (
 const measureInterval = 5 * time.Second
 
 // ping asks a node for a sign of life. A ping is an inquiry without a key, which has the time in place of a limit.
-func (e *Engine) ping(now time.Duration, p *peer) {
-	p.pingedAt = now
-	e.outbox.queueInquiry(p.id, wire.Inquiry{Limit: uint64(sequenceAt(now))})
+func (e *Engine) ping(now time.Duration, p *peers.Peer) {
+	e.outbox.queueInquiry(p.ID, wire.Inquiry{Limit: uint64(sequenceAt(now))})
 }
 
 // pingEvery pings a node unless it has been pinged within the interval.
-func (e *Engine) pingEvery(now time.Duration, p *peer, interval time.Duration) {
-	if p.pingedAt == 0 || now-p.pingedAt >= interval {
+func (e *Engine) pingEvery(now time.Duration, p *peers.Peer, interval time.Duration) {
+	if p.TryPing(now, interval) {
 		e.ping(now, p)
 	}
 }
 
 // answerPing sends the time of a ping back, in a handover without a key.
-func (e *Engine) answerPing(from *peer, q *wire.Inquiry) {
-	e.outbox.queueHandovers([]pendingHandover{{from.id, wire.Handover{Limit: q.Limit}}})
+func (e *Engine) answerPing(from *peers.Peer, q *wire.Inquiry) {
+	e.outbox.queueHandovers([]pendingHandover{{from.ID, wire.Handover{Limit: q.Limit}}})
 }
 
 func isPong(m *wire.Handover) bool { return m.Key == 0 && m.Limit != 0 }
 
 // receivePong measures a round trip. It ignores an answer that a pause or a restart has delayed.
-func (p *peer) receivePong(now time.Duration, m *wire.Handover) {
+func receivePong(now time.Duration, p *peers.Peer, m *wire.Handover) {
 	if trip := now - sentAt(int64(m.Limit)-1); trip >= 0 && trip < maxWait {
-		p.sample(trip)
+		p.RoundTrip.Sample(trip)
 	}
 }
 
 // awaitAnswer notes that a report on k was sent to another node. A stand-in does not answer while it has no tokens, so
 // pings show whether it can be reached. Otherwise a second stand-in would take over, and give out the rate again.
-func (e *Engine) awaitAnswer(now time.Duration, to *peer, k Key, members *membership) {
-	if to.unanswered > 0 && to != members.homeOf(k) {
-		e.pingEvery(now, to, pingInterval)
-		if now-to.heardAt < settleTime {
+func (e *Engine) awaitAnswer(now time.Duration, to *peers.Peer, k Key, members *membership) {
+	if to.OwesGrant() && to != members.homeOf(k) {
+		e.pingEvery(now, to, peers.PingInterval)
+		if now-to.HeardAt() < settleTime {
 			return
 		}
 	}
-	to.countReport(now)
+	to.NoteReport(now)
+}
+
+func (pool *keyPool) isBusy() bool {
+	l := pool.limit
+	if l.Slots > 0 {
+		return pool.demand+pool.recovery().silentRate > lightUseShare*float64(l.Slots)
+	}
+	return !l.durable() && (pool.demand > lightUseShare*l.Rate || pool.bucket.tokens < l.Burst/2)
+}
+
+// watchIfBusy has the other nodes watched while the shares of cut-off nodes could exceed the limit of a pool.
+func (hs *homes) watchIfBusy(now time.Duration, pool *keyPool) {
+	if !pool.limit.Open && pool.isBusy() {
+		hs.peers.KeepWatching(now)
+	}
+}
+
+// sendToPeers sends the pings and the census that are due.
+func (e *Engine) sendToPeers(now time.Duration) {
+	for _, p := range e.peers.DuePings(now) {
+		e.ping(now, p)
+	}
+	members, readers := e.peers.DueCensus(now)
+	for _, p := range readers {
+		e.outbox.queueHandovers([]pendingHandover{{p.ID, wire.Handover{Seq: int64(members)}}})
+	}
+}
+
+func isCensus(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Seq > 0 }
+
+func (e *Engine) receiveCensus(now time.Duration, from *peers.Peer, m *wire.Handover) {
+	members := int(clamp32(m.Seq))
+	from.NoteCensus(now, members)
+	if members > e.membership.Load().Known {
+		e.refreshMembership(now)
+	}
 }

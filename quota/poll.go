@@ -17,8 +17,8 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	now -= e.epoch
 	e.nextPoll.Store(math.MaxInt64)
 	out.reset()
-	if last := e.membership.Load(); last.known > len(last.live) && now-e.refreshedAt > time.Second {
-		e.refreshMembership(now) // failed nodes stop counting after some time
+	if e.peers.NeedsRefresh(now) {
+		e.refreshMembership(now)
 	}
 	members := e.membership.Load()
 	next = e.resendHandovers(now, now+time.Second)
@@ -28,8 +28,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.visitDue(now, members)
 	e.endLingering(now)
 	e.expireEarly(now)
-	e.pingQuietPeers(now, members)
-	e.sendCensus(now, members)
+	e.sendToPeers(now)
 	e.flush(now, out, members)
 	e.answerOwnReports(now, members)
 	next = e.collectResolved(now, next, out)
@@ -41,7 +40,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	if len(e.lingering) > 0 {
 		next = min(next, e.lingering[0].until)
 	}
-	next = e.homes.watch.due(now, next)
+	next = e.peers.NextPings(now, next)
 	next = max(now, e.outbox.nextFlush(now, e.wheel.Next(next)))
 	if len(e.move.keys) > 0 {
 		next = now
@@ -133,7 +132,7 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 	if !o.startFlush(now) {
 		return
 	}
-	h := wire.Header{Node: uint64(e.self.id), Incarnation: e.self.incarnation}
+	h := wire.Header{Node: uint64(e.self.ID), Incarnation: e.self.Incarnation}
 	o.writeCalls(out, h)
 	left := reportsPerFlush
 	if o.reportsLead {
@@ -184,17 +183,17 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	en.skipPrepaid(now, to, members)
 	r := en.makeReport(now, to)
 	e.tellSuccessors(now, en, members)
-	hasFewTokens := en.slots == nil && len(members.live) > 1 && en.limit.Rate/float64(members.known)*members.period.Seconds() < 0.5
+	hasFewTokens := en.slots == nil && len(members.Live) > 1 && en.limit.Rate/float64(members.Known)*members.period.Seconds() < 0.5
 	if to != e.self { // to check whether it was answered
 		e.schedule(en, now+idlePeriods*members.period)
 	}
 	en.mu.Unlock()
 	if to != e.self {
 		e.awaitAnswer(now, to, Key(r.Key), members)
-		e.outbox.write(out, h, to.id, r.Append)
+		e.outbox.write(out, h, to.ID, r.Append)
 		return
 	}
-	if trip := time.Duration(e.roundTrips.mean.Load()); hasFewTokens && trip > 0 {
+	if trip := e.peers.RoundTrips.Mean(); hasFewTokens && trip > 0 {
 		// Answered after a round trip: otherwise the home would get every scarce token
 		// first.
 		e.ownReports = append(e.ownReports, ownReport{now + trip, en, r})
@@ -218,7 +217,7 @@ func (e *Engine) answerOwnReports(now time.Duration, members *membership) {
 }
 
 func (e *Engine) answerOwn(now time.Duration, en *entry, r *wire.Report, members *membership) {
-	g, recall, ok := e.homes.answer(now, e.self, e.self.incarnation, r)
+	g, recall, ok := e.homes.answer(now, e.self, e.self.Incarnation, r)
 	e.recall(now, recall, en.key)
 	if ok {
 		e.applyGrant(now, en, e.self, g, members)

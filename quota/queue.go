@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -98,7 +99,7 @@ func (pool *keyPool) divideQueue(holder *leaseholder, want, kept, budget float64
 }
 
 // offerInTurn is nextOffer for a queue. It leases one free slot to the node that is furthest behind.
-func (pool *keyPool) offerInTurn(k Key, budget float64, heardSince time.Duration) (node NodeID, g wire.Grant) {
+func (pool *keyPool) offerInTurn(k Key, budget float64, heardSince time.Duration) (node peers.ID, g wire.Grant) {
 	if budget-pool.leasedRate < 1 {
 		return 0, g
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -25,21 +26,18 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		return err
 	}
 	e.messages = msgs
-	from := e.peers[NodeID(h.Node)]
+	from := e.peers.Get(peers.ID(h.Node))
 	switch {
 	case from == nil || from == e.self:
 		e.stats.Strangers++
 		e.keepEarly(now, h, data)
 		return nil
-	case h.Incarnation < from.incarnation:
+	case h.Incarnation < from.Incarnation:
 		e.stats.Stale++
 		return nil
 	}
-	from.silent = false
-	from.missedCall = false
-	from.heardAt = now
-	from.pings = 0
-	if h.Incarnation > from.incarnation {
+	from.NoteDatagram(now)
+	if h.Incarnation > from.Incarnation {
 		e.stats.Ahead++ // accepting a forged incarnation would lock out the real node
 		e.keepEarly(now, h, data)
 		return nil
@@ -57,11 +55,11 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 			e.recall(now, recall, Key(m.Report.Key))
 			e.relaySlots(from, wire.Handover{Key: m.Report.Key, Limit: m.Report.Limit, Seq: m.Report.Seq, Missing: float64(m.Report.Count)})
 			if ok {
-				e.outbox.queueGrant(recipient{from.id, Key(g.Key)}, g)
+				e.outbox.queueGrant(recipient{from.ID, Key(g.Key)}, g)
 				e.offerSlots(now, Key(g.Key), members)
 				e.pingEvery(now, from, measureInterval)
 			} else if e.homes.awaitsCount(now, Key(m.Report.Key), limitID(m.Report.Limit), false) {
-				e.outbox.queueAnswer(from.id, moveNotice(m.Report.Key, 0))
+				e.outbox.queueAnswer(from.ID, moveNotice(m.Report.Key, 0))
 			}
 			if ok || e.homes.isLearning(now, Key(m.Report.Key)) {
 				e.askAround(now, &m.Report, members)
@@ -78,7 +76,7 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 				e.receiveCensus(now, from, &m.Handover)
 				members = e.membership.Load()
 			case isPong(&m.Handover):
-				from.receivePong(now, &m.Handover)
+				receivePong(now, from, &m.Handover)
 			case e.homes.isMisdirected(from, &m.Handover):
 				misdirected = append(misdirected, m.Handover)
 			case e.isPremature(now, from, &m.Handover):
@@ -109,7 +107,7 @@ func isCharge(m wire.Message) bool {
 
 // receiveHoldings processes the holdings of a datagram. They are sent last, but must be known before a report in
 // the same datagram is answered.
-func (e *Engine) receiveHoldings(now time.Duration, from *peer, msgs []wire.Message) {
+func (e *Engine) receiveHoldings(now time.Duration, from *peers.Peer, msgs []wire.Message) {
 	for i := range msgs {
 		switch m := &msgs[i]; {
 		case m.Kind != wire.KindHolding:
@@ -122,10 +120,10 @@ func (e *Engine) receiveHoldings(now time.Duration, from *peer, msgs []wire.Mess
 }
 
 // recall asks node to report on k at once, unless node is 0.
-func (e *Engine) recall(now time.Duration, node NodeID, k Key) {
+func (e *Engine) recall(now time.Duration, node peers.ID, k Key) {
 	switch node {
 	case 0:
-	case e.self.id:
+	case e.self.ID:
 		e.applyRecall(now, k)
 	default:
 		e.outbox.queueRecall(recipient{node, k})
@@ -133,7 +131,7 @@ func (e *Engine) recall(now time.Duration, node NodeID, k Key) {
 }
 
 // applyGrant passes a home's answer to the entry, and to the requests that wait for it.
-func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Grant, members *membership) {
+func (e *Engine) applyGrant(now time.Duration, en *entry, from *peers.Peer, g wire.Grant, members *membership) {
 	en.mu.Lock()
 	defer en.mu.Unlock()
 	switch {
@@ -143,10 +141,10 @@ func (e *Engine) applyGrant(now time.Duration, en *entry, from *peer, g wire.Gra
 	case !en.applyGrant(now, from, g, members):
 		return
 	case from != e.self:
-		from.unanswered = 0
+		from.NoteGrant()
 		trip := now - sentAt(g.Seq)
-		from.sample(trip)
-		e.roundTrips.sample(trip)
+		from.RoundTrip.Sample(trip)
+		e.peers.RoundTrips.Sample(trip)
 	}
 	if en.isLeased { // a late lease may find the key idle, and must still be given back
 		e.schedule(en, now+members.period)

@@ -123,7 +123,7 @@ func (hs *homes) noteCharge(k Key, pool *keyPool) {
 // ownRecord returns the last record that this process has written for k, or the zero value.
 func (hs *homes) ownRecord(k Key) Record {
 	for _, r := range hs.records[k] {
-		if r.Home == hs.self.id && r.Incarnation == hs.self.incarnation {
+		if r.Home == NodeID(hs.self.ID) && r.Incarnation == hs.self.Incarnation {
 			return r
 		}
 	}
@@ -199,7 +199,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 		taken = float64(pool.charged)
 	}
 	r = Record{
-		Key: k, Limit: uint64(pool.limit.id()), Home: hs.self.id, Incarnation: hs.self.incarnation,
+		Key: k, Limit: uint64(pool.limit.id()), Home: NodeID(hs.self.ID), Incarnation: hs.self.Incarnation,
 		Charged: pool.charged, Taken: int64(math.Round(taken)), At: wallTime.Truncate(time.Second),
 	}
 	if hs.predatesReset(&r) { // it was written in the second of the reset, or this node's clock is behind
@@ -215,7 +215,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	hs.wallClock = wallClock{now, wallTime}
 	l := hs.limits[limitID(r.Limit)]
-	if l == nil || !l.durable() || r.Home == hs.self.id && r.Incarnation >= hs.self.incarnation {
+	if l == nil || !l.durable() || r.Home == NodeID(hs.self.ID) && r.Incarnation >= hs.self.Incarnation {
 		return false
 	}
 	if hs.predatesReset(&r) {

@@ -20,7 +20,7 @@ func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
 // records. Use that the records show beyond the refunds still counts, because the former home has not heard of it.
 func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m *wire.Handover) {
 	_, isUnrecorded := hs.unrecorded[Key(m.Key)]
-	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.noRecentFailure(now) {
+	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.NoRecentFailure(now) {
 		return
 	}
 	recorded := hs.records.taken(Key(m.Key), hs.wallClock.at(now), pool.limit)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -46,7 +47,7 @@ func (e *entry) rarelyUsed(now time.Duration, members *membership) bool {
 // negligible reports whether cost need not be reported: this node's part of the rate has
 // refilled many times as much since the last request.
 func (e *entry) negligible(now time.Duration, cost int64, members *membership) bool {
-	refilled := negligibleShare * e.limit.Rate / float64(members.known) * (now - e.lastRequest).Seconds()
+	refilled := negligibleShare * e.limit.Rate / float64(members.Known) * (now - e.lastRequest).Seconds()
 	return float64(cost) <= refilled && !e.limit.durable() && e.fullyReported() && e.hasInitialTokens(members)
 }
 
@@ -85,32 +86,32 @@ func (e *entry) reportWaiters(now time.Duration) {
 // For a long quota it would have no tokens, and its record would repeat what the home charges when it answers again.
 func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
 	isFirst := !e.answered && e.admitted == 0 && !e.homeUnreachable(now)
-	isCheap := float64(e.maxCost) <= max(1, e.limit.mostGuessed(members.known))
+	isCheap := float64(e.maxCost) <= max(1, e.limit.mostGuessed(members.Known))
 	return e.slots == nil && !e.limit.durable() && (isCheap || !isFirst)
 }
 
 // formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The
 // report would otherwise repeat the tokens that this answer confirms, and both homes would charge them. The result is
 // zero if there are too few tokens to matter.
-func (e *entry) formerHomeAnswersBy(home *peer, members *membership) time.Duration {
+func (e *entry) formerHomeAnswersBy(home *peers.Peer, members *membership) time.Duration {
 	former := e.homeNode
-	hasMoved := former != nil && former != home && former.state == Alive && e.reportedAt() <= members.lastChangeAt+sequenceTick
+	hasMoved := former != nil && former != home && former.State == peers.Alive && e.reportedAt() <= members.LastChangeAt+sequenceTick
 	if !hasMoved || e.seq == e.ackSeq || float64(e.admitted-e.charged) <= max(1, guessedPart*e.limit.Burst) {
 		return 0
 	}
-	return e.reportedAt() + min(time.Duration(former.mean.Load())+minWait, transitTime)
+	return e.reportedAt() + min(former.RoundTrip.Mean()+minWait, transitTime)
 }
 
 // skipPrepaid keeps a new home from charging the tokens of a long quota that came from the former home's lease. The
 // former home has charged them when it handed the key over: see chargeLeases.
-func (e *entry) skipPrepaid(now time.Duration, home *peer, members *membership) {
-	if e.isPrepaid && e.limit.durable() && e.homeNode != home && members.changesInOrder(now) {
+func (e *entry) skipPrepaid(now time.Duration, home *peers.Peer, members *membership) {
+	if e.isPrepaid && e.limit.durable() && e.homeNode != home && members.ChangesInOrder(now) {
 		e.confirmWithoutLevel(e.admitted)
 	}
 }
 
 // makeReport returns the next report to homeNode. If a release is due, it ends the lease.
-func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
+func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report {
 	e.demand.estimate(now)
 	e.releaseDue = e.releaseDue && !e.isQueue() // the home has asked for a report while only waiting requests are left
 	e.releaseDue = e.releaseDue && (e.slots == nil || e.slots.used == 0)
@@ -155,7 +156,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peer) wire.Report {
 
 // applyGrant processes the home's answer to a report. It returns false for a late,
 // repeated or invalid one, which grants nothing.
-func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, members *membership) bool {
+func (e *entry) applyGrant(now time.Duration, homeNode *peers.Peer, g wire.Grant, members *membership) bool {
 	if e.released && e.slots == nil && g.Seq <= e.ackSeq && e.charged < g.Count && g.Count <= e.admitted {
 		e.confirmWithoutLevel(g.Count) // the release may go to a new home, which must not charge these tokens again
 	}
@@ -193,8 +194,8 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peer, g wire.Grant, memb
 	e.bucket = bucket{g.Tokens + g.Rate*since - float64(e.admitted-g.Count), now}
 	e.isPrepaid = e.bucket.has(0)
 	e.size = float32(max(g.Tokens, float64(e.maxCost)) + g.Rate*2*members.period.Seconds())
-	e.fallbackTokens = float32(math.Floor(initialTokens(e.limit, members.known)*g.Level + epsilon))
-	if e.limit.Hold == 0 && g.Level*e.limit.Burst >= float64(members.known) { // the next request can't wait for a token
+	e.fallbackTokens = float32(math.Floor(initialTokens(e.limit, members.Known)*g.Level + epsilon))
+	if e.limit.Hold == 0 && g.Level*e.limit.Burst >= float64(members.Known) { // the next request can't wait for a token
 		e.fallbackTokens = max(e.fallbackTokens, 1)
 	}
 	if g.Deny > 0 {
@@ -220,11 +221,11 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 		return members.period
 	}
 	idle := now-e.lastRequest >= idlePeriods*members.period && (e.slots == nil || e.slots.used == 0)
-	if e.isLeased && e.admitted > e.charged && members.changesInOrder(now) && e.homeNode != members.homeOf(e.key) {
+	if e.isLeased && e.admitted > e.charged && members.ChangesInOrder(now) && e.homeNode != members.homeOf(e.key) {
 		e.reportDue = true // the new home would give these tokens out again: see leasedTokens
 		return members.period
 	}
-	if e.isLeased && e.reportedAt() <= members.lastChangeAt && e.homeNode != members.homeOf(e.key) {
+	if e.isLeased && e.reportedAt() <= members.LastChangeAt && e.homeNode != members.homeOf(e.key) {
 		e.reportDue = now >= e.denyUntil // the new home must learn of the lease
 		return members.period
 	}

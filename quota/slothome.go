@@ -4,12 +4,13 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // applySlotReport is applyReport for a concurrency limit. charged is what the holder
 // uses, demand what it wants; for a queue tokens is how far it is behind: see updateLead.
-func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *wire.Report, mesh *meshState) (g wire.Grant, recall NodeID, answer bool) {
+func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, answer bool) {
 	if r.Release && r.Count == 0 {
 		*holder = leaseholder{node: holder.node, incarnation: holder.incarnation, entryID: holder.entryID, seq: r.Seq, reportedAt: now}
 		pool.updateSums()
@@ -144,8 +145,8 @@ func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 	}
 	for i := range pool.holders {
 		holder := &pool.holders[i]
-		if p := mesh.peers[holder.node]; p != nil && p != mesh.self && holder.leased {
-			longest = max(longest, p.timeout())
+		if p := mesh.peers.Get(holder.node); p != nil && p != mesh.peers.Self && holder.leased {
+			longest = max(longest, p.RoundTrip.Timeout())
 		}
 	}
 	return min(longest, transitTime)
@@ -154,8 +155,8 @@ func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 // isOutdated reports whether a holder's last report may have been sent before the present shortage began.
 func (pool *keyPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
 	since := pool.recovery().shortSince
-	p := mesh.peers[holder.node]
-	return since != 0 && p != nil && holder.reportedAt < since+time.Duration(p.mean.Load())
+	p := mesh.peers.Get(holder.node)
+	return since != 0 && p != nil && holder.reportedAt < since+p.RoundTrip.Mean()
 }
 
 // slotsFor returns how many slots a holder gets that wants some, if its lease has been taken back. The needs of all
@@ -173,31 +174,18 @@ func (pool *keyPool) slotsFor(holder *leaseholder, want, budget, reserve float64
 	return min(want, free, max(need, free-(unmet-need)))
 }
 
-// hasEnded reports whether the process of a silent holder is known to have ended, and its requests with it.
-func (mesh *meshState) hasEnded(now time.Duration, holder *leaseholder) bool {
-	p := mesh.peers[holder.node]
-	switch {
-	case p == nil || p.incarnation != holder.incarnation:
-		return true
-	case p.state == Left: // it reports for as long as it drains
-		return now > holder.reportedAt+leaseTTL && !p.mayDrainUnheard(now)
-	default: // see countKnown
-		return p.refused && (mesh.liveFraction > 0.5 || !p.failedWithin(now, forgetDead))
-	}
-}
-
 // keepsSlots reports whether a silent holder whose process may still run keeps the slots that it last reported in
 // use. It does so for as long as it counts as a member.
 func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
-	p := mesh.peers[holder.node]
+	p := mesh.peers.Get(holder.node)
 	switch {
 	case holder.charged == 0:
 		return false
-	case p.state == Failed:
-		return p.keepsShare(now, mesh.reclaimAfter)
+	case p.State == peers.Failed:
+		return mesh.peers.KeepsShare(now, p)
 	case mesh.standIn: // this node is only a successor, and would have heard of the failure by now
 		return now <= holder.reportedAt+4*maxSilence
 	default:
-		return now <= holder.reportedAt+forgetAfter(mesh.reclaimAfter)
+		return now <= holder.reportedAt+mesh.peers.ForgetAfter()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -28,7 +29,7 @@ type slotLease struct {
 	toldAt    time.Duration // and when; also when the node began to use slots
 
 	unanswered unansweredWants
-	reportedTo *peer // the home that got the last report
+	reportedTo *peers.Peer // the home that got the last report
 }
 
 func newSlotLease() *slotLease {
@@ -39,7 +40,7 @@ func newSlotLease() *slotLease {
 // a node has the slots that the home holds back for it, or its share of the slots that were last free.
 func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *membership) bool {
 	l := e.limit
-	isolatedShare := l.isolatedSlots(members.known)
+	isolatedShare := l.isolatedSlots(members.Known)
 	switch {
 	case l.Local || l.Open && e.homeUnreachable(now):
 		return s.used+cost <= l.Slots
@@ -58,15 +59,15 @@ func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *
 // rejected request fetches a lease, which must still be there when the client tries again.
 func (e *entry) awaitsRetry(now time.Duration, members *membership) bool {
 	l := e.limit
-	return l.Slots > 0 && l.Hold == 0 && l.isolatedSlots(members.known) == 0 && now-e.lastRequest < keepForRetry
+	return l.Slots > 0 && l.Hold == 0 && l.isolatedSlots(members.Known) == 0 && now-e.lastRequest < keepForRetry
 }
 
 // shareOfFreeSlots returns this node's share of the slots that were free at the home's last answer, reduced by
 // Limit.Isolated. It is at most Limit.mostGuessed, or one slot if that is more.
 func (e *entry) shareOfFreeSlots(members *membership) float64 {
 	l := e.limit
-	share := l.Isolated * math.Round(float64(e.poolLevel)*float64(l.Slots)) / float64(members.known)
-	return min(share, max(1, math.Floor(l.mostGuessed(members.known)+epsilon)))
+	share := l.Isolated * math.Round(float64(e.poolLevel)*float64(l.Slots)) / float64(members.Known)
+	return min(share, max(1, math.Floor(l.mostGuessed(members.Known)+epsilon)))
 }
 
 // promised returns the slots that the home has last set aside for this node, as a lease or as a standing share.
@@ -130,7 +131,7 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 
 // noteRecipient records which home gets r. A new home sets aside only the slots that r claims, so an answer of the
 // former home that is still on its way must not add any.
-func (s *slotLease) noteRecipient(r *wire.Report, homeNode *peer) {
+func (s *slotLease) noteRecipient(r *wire.Report, homeNode *peers.Peer) {
 	if s.reportedTo != nil && s.reportedTo != homeNode {
 		s.unanswered.add(r.Seq, min(r.Want, int64(r.Claim)))
 	}

@@ -30,18 +30,43 @@ type standingSlots struct {
 }
 
 func (s *standingSlots) updateShare(now time.Duration, l *Limit, members *membership) {
-	s.share = l.standingShare(members.known)
+	s.share = l.standingShare(members.Known)
 	switch {
-	case members.retired, now < members.sharesBeginAt:
+	case members.Retired, now < members.shares.beginAt:
 		s.reserved = 0
-	case now < members.sharesGrowAt:
-		s.reserved = min(s.share, l.standingShare(members.knownForShares))
+	case now < members.shares.growAt:
+		s.reserved = min(s.share, l.standingShare(members.shares.nodes))
 	default:
 		s.reserved = s.share
 	}
-	if held, ok := members.heldShares[l.Name]; ok && now < held.until {
+	if held, ok := members.shares.held[l.Name]; ok && now < held.until {
 		s.reserved = min(s.reserved, held.share)
 	}
+}
+
+// shareDelays keeps this node's standing shares from growing until the homes have had time to reserve the additional
+// slots. Shares grow when fewer nodes divide a limit, when this node has had no share so far, and after some edits.
+type shareDelays struct {
+	beginAt time.Duration // there are no shares until then
+	nodes   int           // the shares are divided among so many nodes until growAt
+	growAt  time.Duration
+	held    map[string]heldShare // by the name of an edited limit: see holdShares
+}
+
+// next returns the delays after the number of known nodes has changed from before to after.
+func (d shareDelays) next(now time.Duration, before, after int) shareDelays {
+	if now >= d.growAt {
+		d.nodes = 0
+		d.growAt = 0
+	}
+	if before <= 1 {
+		d.beginAt = now + settleTime
+	}
+	if before > after {
+		d.growAt = now + settleTime
+	}
+	d.nodes = max(d.nodes, before, after)
+	return d
 }
 
 // A heldShare is the standing share from before an edit of a limit.
@@ -55,7 +80,7 @@ type heldShare struct {
 func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 	members := *e.membership.Load()
 	held := map[string]heldShare{}
-	for name, h := range members.heldShares {
+	for name, h := range members.shares.held {
 		if now < h.until {
 			held[name] = h
 		}
@@ -65,9 +90,9 @@ func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 		if from == nil {
 			continue
 		}
-		share := from.standingShare(members.known)
-		growth := to.standingShare(members.known) - share
-		if growth*int64(members.known) <= max(0, to.Slots-from.Slots) {
+		share := from.standingShare(members.Known)
+		growth := to.standingShare(members.Known) - share
+		if growth*int64(members.Known) <= max(0, to.Slots-from.Slots) {
 			continue
 		}
 		if earlier, ok := held[to.Name]; ok {
@@ -75,7 +100,7 @@ func (e *Engine) holdShares(now time.Duration, limits []*Limit) {
 		}
 		held[to.Name] = heldShare{share: share, until: now + settleTime}
 	}
-	members.heldShares = held
+	members.shares.held = held
 	e.setMembership(&members)
 }
 
@@ -130,7 +155,7 @@ func (pool *keyPool) standingReserve(mesh *meshState) float64 {
 	}
 	nodes := int64(mesh.reachable)
 	for i := range pool.holders {
-		if holder := &pool.holders[i]; holder.leased && mesh.isReachable(holder.node) {
+		if holder := &pool.holders[i]; holder.leased && mesh.peers.IsReachable(holder.node) {
 			nodes--
 		}
 	}
@@ -142,7 +167,7 @@ func (pool *keyPool) standingReserve(mesh *meshState) float64 {
 func (pool *keyPool) sharesOutsideBudget(mesh *meshState) (slots float64) {
 	share := float64(pool.limit.standingShare(mesh.known))
 	for i := range pool.holders {
-		if holder := &pool.holders[i]; holder.leased && mesh.isCutOff(holder.node) {
+		if holder := &pool.holders[i]; holder.leased && mesh.peers.IsCutOff(holder.node) {
 			slots += min(holder.rate, share)
 		}
 	}

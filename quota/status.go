@@ -44,7 +44,7 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 		Measured: e.requests.rate(now), Admitted: e.admitted, Waiting: len(e.waiters()), Mode: "normal",
 	}
 	if e.homeNode != nil {
-		s.Home = e.homeNode.id
+		s.Home = NodeID(e.homeNode.ID)
 	}
 	if c := e.calls(); c != nil {
 		recent := c.demand
@@ -61,9 +61,9 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	}
 	switch {
 	case e.limit.Local:
-	case members.fractionInForce(now) < 0.5 || e.homeUnreachable(now):
+	case members.FractionInForce(now) < 0.5 || e.homeUnreachable(now):
 		s.Mode = "isolated"
-	case members.fractionInForce(now) < 1:
+	case members.FractionInForce(now) < 1:
 		s.Mode = "partitioned"
 	case s.Waiting > 0:
 		s.Mode = "waiting"
@@ -117,7 +117,7 @@ func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 		}
 		for i := range pool.holders {
 			holder := &pool.holders[i]
-			s.Users = append(s.Users, UserStatus{holder.node, float64(holder.demand), holder.rate, now - holder.reportedAt, holder.silent})
+			s.Users = append(s.Users, UserStatus{NodeID(holder.node), float64(holder.demand), holder.rate, now - holder.reportedAt, holder.silent})
 		}
 		all = append(all, s)
 	}

@@ -20,7 +20,7 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 	}
 	now -= e.epoch
 	for i := range asks {
-		if l := asks[i].Limit; l.startsFromRecords() || (l.durable() && asks[i].Charge == ChargeIfLeft && l.admitsAhead(e.membership.Load().known)) {
+		if l := asks[i].Limit; l.startsFromRecords() || (l.durable() && asks[i].Charge == ChargeIfLeft && l.admitsAhead(e.membership.Load().Known)) {
 			e.startFromRecords(now, &asks[i])
 		}
 	}
@@ -162,7 +162,7 @@ func (e *entry) decide(now time.Duration, cost int64, members *membership) Verdi
 
 // failsOpen reports whether the limit is not enforced, because this node is cut off.
 func (e *entry) failsOpen(now time.Duration, members *membership) bool {
-	return e.limit.Open && !e.limit.Local && members.fractionInForce(now) < 0.5
+	return e.limit.Open && !e.limit.Local && members.FractionInForce(now) < 0.5
 }
 
 // apply charges the limit or requests a report to the home, as the verdict on the whole
@@ -259,7 +259,7 @@ func (e *entry) remaining() int64 {
 func (e *entry) describe(d *Decision, now time.Duration, cost int64, members *membership) {
 	l := e.limit
 	d.Limit = l
-	d.Degraded = !l.Local && (members.fractionInForce(now) < 1 || e.homeUnreachable(now))
+	d.Degraded = !l.Local && (members.FractionInForce(now) < 1 || e.homeUnreachable(now))
 	if d.Verdict != Deny {
 		d.Remaining = e.remaining()
 	}
@@ -289,7 +289,7 @@ func (e *entry) timeUntil(now time.Duration, cost int64, members *membership) ti
 	rate := l.Rate // tokens/s that the next node to report can get
 	switch {
 	case e.isLeased && !e.isPerRequest():
-		rate = max(float64(e.rate), l.Rate/float64(members.known))
+		rate = max(float64(e.rate), l.Rate/float64(members.Known))
 	case l.Local || e.homeUnreachable(now):
 	case !e.answered && !l.startsFromRecords():
 		return 0 // the home will answer soon

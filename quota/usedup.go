@@ -41,14 +41,14 @@ func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Durati
 	if pool.isMoving(now) { // requests have waited while the key moved
 		return most
 	}
-	delay := mesh.roundTrip
+	delay := mesh.peers.RoundTrips.Mean()
 	for i := range pool.holders {
-		p := mesh.peers[pool.holders[i].node]
-		if p == nil || p == mesh.self || !pool.holders[i].leased {
+		p := mesh.peers.Get(pool.holders[i].node)
+		if p == nil || p == mesh.peers.Self || !pool.holders[i].leased {
 			continue
 		}
 		// The report, the lease and the next report each travel one way. The first ping may still be on its way too.
-		delay = max(delay, cmp.Or(time.Duration(p.mean.Load())*3/2, most))
+		delay = max(delay, cmp.Or(p.RoundTrip.Mean()*3/2, most))
 	}
 	return min(delay, most)
 }

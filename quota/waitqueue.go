@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/meshgw/meshgw/quota/internal/peers"
 )
 
 // waiter is a request that waits for the home of one or more of its keys. Limits that
@@ -21,7 +23,7 @@ type waiter struct {
 	timedOut bool // no home answered in time
 	answer   Decision
 
-	asked       *peer // the home that was sent a call; nil if the request waits for leases
+	asked       *peers.Peer // the home that was sent a call; nil if the request waits for leases
 	askedAt     time.Duration
 	repeatedAt  time.Duration // see repeatCall
 	isDeclined  bool          // asked has answered that the count is moving
@@ -308,7 +310,7 @@ func (e *Engine) waitsLonger(now time.Duration, w *waiter) (longer bool) {
 		}
 		en.mu.Lock()
 		hopeless := en.isUsedUp(now) || en.homeUnreachable(now) && !e.waitsForMove(now, w, &w.asks[i])
-		admissible := en.slots == nil && !en.limit.refillsSlowly() && !members.changesInOrder(now) &&
+		admissible := en.slots == nil && !en.limit.refillsSlowly() && !members.ChangesInOrder(now) &&
 			en.mayAdmitUnanswered(now, w.costAt(en.key), e.homes.mostUnused(now, en.key, en.limit), members)
 		queues := en.limit.queues()
 		en.mu.Unlock()
@@ -420,10 +422,10 @@ func (e *Engine) waitTimeout(en *entry) time.Duration {
 	if en.limit.Hold >= 0 {
 		return en.limit.longestWait()
 	}
-	if en.homeNode != nil && en.homeNode.peak.Load() > 0 {
-		return en.homeNode.timeout()
+	if en.homeNode != nil && en.homeNode.RoundTrip.Mean() > 0 {
+		return en.homeNode.RoundTrip.Timeout()
 	}
-	return e.roundTrips.timeout()
+	return e.peers.RoundTrips.Timeout()
 }
 
 func (e *entry) waiters() []*waiter {
