@@ -5,8 +5,18 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/quota/internal/peers"
-	"github.com/meshgw/meshgw/quota/wire"
 )
+
+// A tokenHandover is a rateCount or a quotaCount.
+type tokenHandover interface {
+	common() usage
+	// receive applies the handover at the key's home.
+	receive(now time.Duration, hs *homes, from *peers.Peer)
+	// forward returns the messages that pass it on to that home, as a handover of this node.
+	forward(now time.Duration, hs *homes, from, home *peers.Peer) []pendingHandover
+}
+
+func (m usage) common() usage { return m }
 
 // handoverID identifies a handover and its repetitions.
 type handoverID struct {
@@ -17,8 +27,8 @@ type handoverID struct {
 	isPartial bool
 }
 
-func idOfHandover(from *peers.Peer, m *wire.Handover) handoverID {
-	return handoverID{Key(m.Key), from.ID, m.Seq, float32(m.Missing), m.IsPartial}
+func idOfHandover(from *peers.Peer, m usage) handoverID {
+	return handoverID{m.key, from.ID, m.seq, float32(m.missing), m.isPartial}
 }
 
 // recentHandovers remembers the handovers of rate limits for as long as they may be repeated. A pool can't do that,
@@ -30,7 +40,7 @@ type recentHandovers struct {
 
 // add reports whether a handover has arrived before. If there is no room to remember it, it counts as repeated, so
 // that it can't be charged three times.
-func (r *recentHandovers) add(now time.Duration, from *peers.Peer, m *wire.Handover) (isRepeated bool) {
+func (r *recentHandovers) add(now time.Duration, from *peers.Peer, m usage) (isRepeated bool) {
 	r.expire(now)
 	id := idOfHandover(from, m)
 	if r.seen[id] || len(r.seen) >= maxHandoverIDs {
@@ -50,41 +60,28 @@ func (r *recentHandovers) expire(now time.Duration) {
 	}
 }
 
-// isMisdirected reports whether the handover of a rate limit has to be passed on to the key's home. That happens when
+// isMisdirected reports whether a handover has to be passed on to the key's home. That happens when
 // several nodes join or leave together, and the sender does not know of all these changes. If the sender itself seems
 // to be the home, its farewell is about to arrive, so only a node that leaves sends the handover back.
-func (hs *homes) isMisdirected(from *peers.Peer, m *wire.Handover) bool {
-	l := hs.limits[limitID(m.Limit)]
-	if l == nil || l.Slots > 0 || m.Missing == 0 && !m.IsPartial {
+func (hs *homes) isMisdirected(from *peers.Peer, m usage) bool {
+	if m.missing == 0 && !m.isPartial {
 		return false
 	}
-	home := hs.members.homeOf(Key(m.Key))
+	home := hs.members.homeOf(m.key)
 	return home != hs.self && (home != from || hs.members.Retired) && home.State == peers.Alive
 }
 
-// passOn sends misdirected handovers to the homes of their keys, as handovers of this node. It leaves out those that
-// it has passed on or charged before. It runs at the end of a datagram, whose farewell may have changed the homes.
-func (e *Engine) passOn(now time.Duration, from *peers.Peer, misdirected []wire.Handover) {
+// passOn sends misdirected handovers to the homes of their keys. It leaves out those that it has passed on or charged
+// before. It runs at the end of a datagram, whose farewell may have changed the homes.
+func (e *Engine) passOn(now time.Duration, from *peers.Peer, misdirected []tokenHandover) {
 	hs := &e.homes
 	var batch handoverBatch
 	for _, m := range misdirected {
-		k := Key(m.Key)
-		home := hs.members.homeOf(k)
-		switch {
-		case !hs.isMisdirected(from, &m):
-			hs.receiveHandover(now, from, &m)
-		case hs.received.add(now, from, &m):
-		case hs.limits[limitID(m.Limit)].durable():
-			hs.mergeHandover(now, wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}, &m)
-			m.Seq = 0
-			if pool := hs.byKey[k]; pool != nil {
-				m.Seq = pool.charged
-			}
-			batch.all = append(batch.all, hs.inheritedRecords(now, k, home)...)
-			batch.all = append(batch.all, pendingHandover{home.ID, m})
-		default:
-			m.Seq = hs.nextHandoverSeq(now)
-			batch.all = append(batch.all, pendingHandover{home.ID, m})
+		u := m.common()
+		if !hs.isMisdirected(from, u) {
+			m.receive(now, hs, from)
+		} else if isRepeated := hs.received.add(now, from, u); !isRepeated {
+			batch.all = append(batch.all, m.forward(now, hs, from, hs.members.homeOf(u.key))...)
 		}
 	}
 	e.sendBatch(now, batch)
@@ -92,64 +89,76 @@ func (e *Engine) passOn(now time.Duration, from *peers.Peer, misdirected []wire.
 
 // isPremature reports whether a handover adds nothing to a rate limit's count, while the count itself is on its way
 // back from a node that has left. Such a handover must not end the learning.
-func (e *Engine) isPremature(now time.Duration, from *peers.Peer, m *wire.Handover) bool {
-	k := Key(m.Key)
-	l := e.homes.limits[limitID(m.Limit)]
-	sent := e.handedOver[k]
-	if l == nil || l.Slots > 0 || len(sent) == 0 {
+func (e *Engine) isPremature(now time.Duration, from *peers.Peer, m usage) bool {
+	sent := e.handedOver[m.key]
+	if len(sent) == 0 {
 		return false
 	}
 	to := e.peers.Get(sent[0].to)
 	isReturning := to != nil && to.State == peers.Left && now < to.LeftAt()+transitTime
-	return isReturning && (m.Missing == 0 || e.homes.received.seen[idOfHandover(from, m)])
+	return isReturning && (m.missing == 0 || e.homes.received.seen[idOfHandover(from, m)])
 }
 
-// receiveHandover processes what a former home knows of a key.
-func (hs *homes) receiveHandover(now time.Duration, from *peers.Peer, m *wire.Handover) {
-	l := hs.limits[limitID(m.Limit)]
-	key := Key(m.Key)
-	if l == nil || l.Local {
-		return
+func (m rateCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
+	if pool := hs.poolForHandover(now, m.key, m.limit); pool != nil {
+		hs.chargeHandover(now, pool, from, m)
+		hs.limitAfterOwnCrash(now, pool)
 	}
-	if m.Holder.Node != 0 && l.Slots == 0 {
-		hs.mergeHandover(now, m.Holder, m) // see inheritedRecords
-		return
-	}
-	if l.durable() {
-		hs.receiveRecord(now, from, m)
-		return
-	}
-	pool := hs.byKey[key]
-	if pool == nil {
-		if !hs.makeRoom(now) {
-			return
-		}
-		pool = fullKeyPool(now, l)
-		hs.byKey[key] = pool
-	}
-	if l.Slots > 0 {
-		if holder := peers.ID(m.Holder.Node); holder != 0 && hs.peers.Get(holder) == nil {
-			pool.startRecovery().hasStrangers = true
-		}
-		pool.noteSlotsOf(now, from, m)
-		return
-	}
-	hs.chargeHandover(now, pool, from, m)
-	hs.limitAfterOwnCrash(now, pool)
 }
 
-// receiveRecord merges the handover of a long quota as a record of its sender. The same usage is then not
-// charged again when the record itself arrives by gossip.
-func (hs *homes) receiveRecord(now time.Duration, from *peers.Peer, m *wire.Handover) {
-	isRepeated := hs.received.add(now, from, m)
-	hs.mergeHandover(now, wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}, m)
-	taken := math.Round(m.Missing)
-	k := Key(m.Key)
-	pool := hs.byKey[k]
-	if home := hs.members.homeOf(k); home == hs.self || home == from { // the sender's farewell follows
-		mesh := hs.meshState(now, k)
+func (m rateCount) forward(now time.Duration, hs *homes, _, home *peers.Peer) []pendingHandover {
+	m.seq = hs.nextHandoverSeq(now)
+	return []pendingHandover{m.to(home.ID)}
+}
+
+// poolForHandover returns the pool of a key, which starts full if it is new. It returns nil if there is no room, or if
+// the limit has no home.
+func (hs *homes) poolForHandover(now time.Duration, k Key, l *Limit) *keyPool {
+	if l.Local {
+		return nil
+	}
+	if hs.byKey[k] == nil && hs.makeRoom(now) {
+		hs.byKey[k] = fullKeyPool(now, l)
+	}
+	return hs.byKey[k]
+}
+
+// chargeHandover charges what a former home reports as missing. The pool can go below
+// zero, as this node may have granted tokens already.
+func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Peer, m rateCount) {
+	if !m.isPartial {
+		pool.endLearning()
+	}
+	if hs.received.add(now, from, m.usage) {
+		return
+	}
+	pool.noteMove(now)
+	mesh := hs.meshState(now, m.key)
+	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
+		pool.followsFailure = true
+	}
+	budget := pool.budget(&mesh)
+	pool.fillPool(now, budget)
+	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part
+	missing := min(m.missing, pool.limit.Burst+pool.maxDebt(budget))
+	pool.bucket.tokens = max(pool.bucket.tokens-missing, -pool.maxDebt(budget))
+	pool.charged += int64(math.Ceil(missing))
+}
+
+// receive merges the handover as a record of its sender. The same usage is then not charged again when the record
+// itself arrives by gossip.
+func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
+	if m.limit.Local {
+		return
+	}
+	isRepeated := hs.received.add(now, from, m.usage)
+	hs.mergeFormerRecord(now, m.asRecordOf(from))
+	taken := math.Round(m.missing)
+	pool := hs.byKey[m.key]
+	if home := hs.members.homeOf(m.key); home == hs.self || home == from { // the sender's farewell follows
+		mesh := hs.meshState(now, m.key)
 		mesh.standIn = false
-		pool = hs.poolOf(now, k, hs.limits[limitID(m.Limit)], 0, &mesh)
+		pool = hs.poolOf(now, m.key, m.limit, 0, &mesh)
 	}
 	if pool == nil {
 		return
@@ -161,39 +170,30 @@ func (hs *homes) receiveRecord(now time.Duration, from *peers.Peer, m *wire.Hand
 		pool.noteSurplus(now, taken-pool.limit.Burst)
 		pool.noteMove(now)
 	}
-	if !m.IsPartial {
+	if !m.isPartial {
 		pool.endLearning()
 	}
-	hs.recordSum(now, k)
+	hs.recordSum(now, m.key)
 }
 
-func (hs *homes) mergeHandover(now time.Duration, home wire.Header, m *wire.Handover) {
+func (m quotaCount) forward(now time.Duration, hs *homes, from, home *peers.Peer) []pendingHandover {
+	hs.mergeFormerRecord(now, m.asRecordOf(from))
+	m.seq = 0
+	if pool := hs.byKey[m.key]; pool != nil {
+		m.seq = pool.charged
+	}
+	return append(hs.inheritedRecords(now, m.key, home), m.to(home.ID))
+}
+
+func (m quotaCount) asRecordOf(sender *peers.Peer) formerRecord {
+	return formerRecord{key: m.key, limit: m.limit.id(), home: sender.Process, charged: m.seq, taken: int64(math.Round(m.missing))}
+}
+
+// mergeFormerRecord merges a record that has arrived in a datagram, and so counts as written now.
+func (hs *homes) mergeFormerRecord(now time.Duration, m formerRecord) {
 	wallTime := hs.wallClock.at(now)
 	hs.mergeRecord(now, wallTime, Record{
-		Key: Key(m.Key), Limit: m.Limit, Home: NodeID(home.Node), Incarnation: home.Incarnation,
-		Charged: m.Seq, Taken: int64(math.Round(m.Missing)), At: wallTime,
+		Key: m.key, Limit: uint64(m.limit), Home: NodeID(m.home.ID), Incarnation: m.home.Incarnation,
+		Charged: m.charged, Taken: m.taken, At: wallTime,
 	})
-}
-
-// chargeHandover charges what a former home reports as missing. The pool can go below
-// zero, as this node may have granted tokens already.
-func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Peer, m *wire.Handover) {
-	l, key := pool.limit, Key(m.Key)
-	if !m.IsPartial {
-		pool.endLearning()
-	}
-	if hs.received.add(now, from, m) {
-		return
-	}
-	pool.noteMove(now)
-	mesh := hs.meshState(now, key)
-	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
-		pool.followsFailure = true
-	}
-	budget := pool.budget(&mesh)
-	pool.fillPool(now, budget)
-	pool.divideBurst(&mesh) // in a partition, the tokens are missing from this side's part
-	missing := min(m.Missing, l.Burst+pool.maxDebt(budget))
-	pool.bucket.tokens = max(pool.bucket.tokens-missing, -pool.maxDebt(budget))
-	pool.charged += int64(math.Ceil(missing))
 }

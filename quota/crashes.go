@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/quota/internal/peers"
-	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // announceCrashes tells other nodes that the processes of some nodes have ended.
 func (e *Engine) announceCrashes(crashed []*peers.Peer) {
 	for _, p := range crashed {
 		for _, to := range e.peers.CrashReaders() {
-			e.outbox.queueHandovers([]pendingHandover{{to.ID, crashOf(p.Process)}})
+			e.outbox.queueHandovers(crashNotice{p.Process}.to(to.ID))
 		}
 	}
 }
@@ -21,10 +20,10 @@ func (e *Engine) announceCrashes(crashed []*peers.Peer) {
 // treat their keys as unused. The notice is repeated, because a node drops it until it knows the sender.
 func (e *Engine) tellOfOwnCrashes(now time.Duration, changes *peers.Changes) {
 	for _, former := range changes.LostCounts {
-		e.sendBatch(now, handoverBatch{all: []pendingHandover{{former.ID, crashOf(former)}}})
+		e.sendBatch(now, handoverBatch{all: []pendingHandover{crashNotice{former}.to(former.ID)}})
 	}
 	for _, id := range changes.Replacements {
-		e.outbox.queueHandovers([]pendingHandover{{id, crashOf(peers.Process{ID: id})}})
+		e.outbox.queueHandovers(crashNotice{peers.Process{ID: id}}.to(id))
 	}
 }
 
@@ -55,19 +54,6 @@ func (e *Engine) reportLostCounts(now time.Duration, mayBeLost func(Key) bool) {
 			}
 			en.mu.Unlock()
 		}
-	}
-}
-
-// crashOf returns the message about a crash, which is a holding without a key or a limit.
-func crashOf(p peers.Process) wire.Handover {
-	return wire.Handover{Holder: wire.Header{Node: uint64(p.ID), Incarnation: p.Incarnation}}
-}
-
-func isCrash(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Holder.Node != 0 }
-
-func (e *Engine) receiveCrash(now time.Duration, m *wire.Handover) {
-	if e.peers.NoteCrash(peers.Process{ID: peers.ID(m.Holder.Node), Incarnation: m.Holder.Incarnation}) {
-		e.homes.noteOwnCrash(now)
 	}
 }
 

@@ -11,12 +11,6 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// pendingHandover is a handover that is to be sent.
-type pendingHandover struct {
-	to peers.ID
-	wire.Handover
-}
-
 // handoverBatch has handovers that are sent again at a time. The new home drops the
 // first ones if it does not know yet that this node is a member.
 type handoverBatch struct {
@@ -65,12 +59,10 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 	}
 	for _, handover := range batch.all {
 		k := Key(handover.Key)
-		others := slices.DeleteFunc(e.handedOver[k], func(h pendingHandover) bool {
-			return h.Holder == handover.Holder && h.IsPartial == handover.IsPartial
-		})
+		others := slices.DeleteFunc(e.handedOver[k], handover.replaces)
 		e.handedOver[k] = append(others, handover)
 	}
-	e.outbox.queueHandovers(batch.all)
+	e.outbox.queueHandovers(batch.all...)
 	e.outbox.queueFarewells(batch.farewells)
 	for _, after := range []time.Duration{handoverRetry, handoverLastRetry} {
 		batch.at = now + after
@@ -102,7 +94,7 @@ func (e *Engine) retire(now time.Duration) {
 			en.mu.Lock()
 			if en.slots != nil && en.homeNode == e.self && (en.isLeased || en.slots.used > 0) {
 				held := max(en.slots.used, en.slots.leased)
-				batch.all = append(batch.all, en.slotHandover(now, members.homeOf(en.key), held))
+				batch.all = append(batch.all, en.slotCount(now, held).to(members.homeOf(en.key).ID))
 			}
 			en.mu.Unlock()
 		}
@@ -187,8 +179,8 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 			pool.hasOwnUse = false
 		case m.sent+len(all) < maxHandovers:
 			all = append(all, hs.inheritedRecords(now, k, to)...)
-			if handover := hs.giveUp(now, k, pool); math.Round(handover.Missing) >= 1 || handover.IsPartial || len(hs.records[k]) > 0 {
-				all = append(all, pendingHandover{to.ID, handover})
+			if handover := hs.giveUp(now, k, pool); math.Round(handover.missing) >= 1 || handover.isPartial || len(hs.records[k]) > 0 {
+				all = append(all, handover.to(to.ID))
 			}
 		}
 	}
@@ -208,10 +200,8 @@ func (pool *keyPool) noteMove(now time.Duration) {
 func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all []pendingHandover) {
 	for _, r := range hs.records[k] {
 		if r.Home != NodeID(hs.self.ID) && hs.wallClock.at(now).Sub(r.At) < settleTime {
-			all = append(all, pendingHandover{to.ID, wire.Handover{
-				Key: uint64(k), Limit: r.Limit, Seq: r.Charged, Missing: float64(r.Taken),
-				Holder: wire.Header{Node: uint64(r.Home), Incarnation: r.Incarnation},
-			}})
+			home := peers.Process{ID: peers.ID(r.Home), Incarnation: r.Incarnation}
+			all = append(all, formerRecord{key: k, limit: limitID(r.Limit), home: home, charged: r.Charged, taken: r.Taken}.to(to.ID))
 		}
 	}
 	return all
@@ -219,11 +209,11 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all
 
 // giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays,
 // because its last record may not have been published yet.
-func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
+func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
 	pool.fillPool(now, pool.budget(&mesh))
-	handover := wire.Handover{Key: uint64(k), Limit: uint64(pool.limit.id()), IsPartial: !pool.hasCount(now)}
+	handover := usage{key: k, limit: pool.limit, isPartial: !pool.hasCount(now)}
 	if pool.limit.durable() {
 		if hs.self.HasRetired() { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
@@ -232,13 +222,13 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		if _, ok := hs.unrecorded[k]; ok && !hs.wallClock.wallTime.IsZero() { // a later record would include the new home's use
 			hs.newRecord(now, hs.wallClock.at(now), k)
 		}
-		handover.Refunded = hs.refunded(now, k, pool)
+		handover.refunded = hs.refunded(now, k, pool)
 		pool.endLearning()
 		pool.takenOver = false
 		pool.hasOwnUse = false
-		handover.Seq = pool.charged
+		handover.seq = pool.charged
 		if !pool.recovery().needsRecords {
-			handover.Missing = pool.taken(now)
+			handover.missing = pool.taken(now)
 		}
 		return handover
 	}
@@ -253,16 +243,16 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) wire.Handover {
 		mesh.liveFraction = hs.members.LiveFraction
 		pool.divideBurst(&mesh)
 	}
-	handover.Seq = hs.nextHandoverSeq(now)
+	handover.seq = hs.nextHandoverSeq(now)
 	leased := pool.leasedTokens(now, mesh.changesInOrder)
 	if mesh.changesInOrder && leased > max(1, pool.limit.mostGuessed(1)) { // the holders must report to the new home first
-		handover.IsPartial = true
+		handover.isPartial = true
 	}
-	handover.Missing = pool.capacity() - pool.bucket.tokens - leased
+	handover.missing = pool.capacity() - pool.bucket.tokens - leased
 	if !includesLostCount { // a pool that started empty also lacks tokens that no request has used
-		handover.Missing = min(handover.Missing, float64(pool.charged))
+		handover.missing = min(handover.missing, float64(pool.charged))
 	}
-	handover.Missing += pool.movingOverdraft(now)
+	handover.missing += pool.movingOverdraft(now)
 	return handover
 }
 
@@ -318,7 +308,7 @@ func (m *move) stayedAt(home *peers.Peer, k Key) bool {
 // that is earlier.
 func (e *Engine) resendHandovers(now, next time.Duration) time.Duration {
 	for len(e.handoverRetries) > 0 && e.handoverRetries[0].at <= now {
-		e.outbox.queueHandovers(e.handoverRetries[0].all)
+		e.outbox.queueHandovers(e.handoverRetries[0].all...)
 		e.outbox.queueFarewells(e.handoverRetries[0].farewells)
 		e.handoverRetries = dropFirst(e.handoverRetries, 1)
 	}

@@ -47,7 +47,7 @@ func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 	e.heldCalls = slices.DeleteFunc(e.heldCalls, func(held heldCall) bool {
 		if pool, _ := e.homes.poolOfCall(now, &held.call); pool != nil && pool.isLearning(now) {
 			if until := e.holdUntil(&held, pool.limit); now < until {
-				e.askAround(now, &wire.Report{Key: held.call.Key}, e.homes.members)
+				e.askAround(now, Key(held.call.Key), false)
 				next = min(next, until, now+minReportGap)
 				return false
 			}

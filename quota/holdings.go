@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -24,7 +23,7 @@ func (e *Engine) tellSuccessors(now time.Duration, en *entry, members *membershi
 	}
 	for _, to := range members.successors(en.key, maxSuccessors) {
 		if to != e.self {
-			e.outbox.queueHandovers([]pendingHandover{en.slotHandover(now, to, s.used)})
+			e.outbox.queueHandovers(en.slotCount(now, s.used).to(to.ID))
 		}
 	}
 	s.toldCount = s.used
@@ -44,9 +43,9 @@ func (s *slotLease) hasNewsForSuccessors(now time.Duration, members *membership)
 	}
 }
 
-// slotHandover returns the message that tells another node how many slots this node holds.
-func (e *entry) slotHandover(now time.Duration, to *peers.Peer, slots int64) pendingHandover {
-	return pendingHandover{to.ID, wire.Handover{Key: uint64(e.key), Limit: uint64(e.limit.id()), Seq: sequenceAt(now), Missing: float64(slots)}}
+// slotCount returns the message that tells another node how many slots this node holds.
+func (e *entry) slotCount(now time.Duration, slots int64) slotCount {
+	return slotCount{key: e.key, limit: e.limit, seq: sequenceAt(now), slots: slots}
 }
 
 // holdings returns the messages that tell the new home of a key which other nodes use its slots. Those nodes report to
@@ -62,26 +61,30 @@ func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peers.Pee
 		if holder.charged == 0 || !holder.leased && !holder.silent || p == hs.self || p == to || p != nil && p.Refuses() {
 			continue
 		}
-		all = append(all, pendingHandover{to.ID, wire.Handover{
-			Key: uint64(k), Limit: uint64(pool.limit.id()), Seq: holder.seq, Missing: float64(holder.charged),
-			Holder: wire.Header{Node: uint64(holder.node), Incarnation: holder.incarnation}, Age: now - holder.reportedAt,
-			HasLeft: p != nil && p.State == peers.Left || p == nil && pool.hasLeft(holder.node),
-		}})
+		all = append(all, slotHolding{
+			slotCount: slotCount{key: k, limit: pool.limit, seq: holder.seq, slots: holder.charged},
+			holder:    holder.process(), age: now - holder.reportedAt,
+			hasLeft: (p != nil && p.State == peers.Left) || (p == nil && pool.hasLeft(holder.node)),
+		}.to(to.ID))
 	}
 	return all
 }
 
 // relaySlots tells the home of a key how many slots a node uses that has left. A home that has joined later does not
 // know that node, and the node may still report to the former home.
-func (e *Engine) relaySlots(from *peers.Peer, m wire.Handover) {
+func (e *Engine) relaySlots(from *peers.Peer, m slotCount) {
 	if from.State != peers.Left {
 		return
 	}
-	l := e.homes.limits[limitID(m.Limit)]
-	if home := e.homes.members.homeOf(Key(m.Key)); l != nil && l.Slots > 0 && home != e.self {
-		m.Holder = wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}
-		m.HasLeft = true
-		e.outbox.queueHandovers([]pendingHandover{{home.ID, m}})
+	if home := e.homes.members.homeOf(m.key); home != e.self {
+		e.outbox.queueHandovers(slotHolding{slotCount: m, holder: from.Process, hasLeft: true}.to(home.ID))
+	}
+}
+
+// relayReport is relaySlots for the count in a report, if that is about a concurrency limit.
+func (e *Engine) relayReport(from *peers.Peer, r *wire.Report) {
+	if l := e.homes.limits[limitID(r.Limit)]; l != nil && l.kind() == concurrencyLimit {
+		e.relaySlots(from, slotCount{key: Key(r.Key), limit: l, seq: r.Seq, slots: r.Count})
 	}
 }
 
@@ -131,26 +134,28 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 	}
 }
 
-// noteSlotsOf holds back the slots that another node has told this node of, as for a silent holder. They are the
-// sender's own slots, unless m names a holder.
-func (pool *keyPool) noteSlotsOf(now time.Duration, from *peers.Peer, m *wire.Handover) {
-	owner := wire.Header{Node: uint64(from.ID), Incarnation: from.Incarnation}
-	if m.Holder.Node != 0 {
-		owner = m.Holder
-	}
-	if m.HasLeft && !pool.hasLeft(peers.ID(owner.Node)) {
-		rec := pool.startRecovery()
-		rec.leftHolders = append(rec.leftHolders, peers.ID(owner.Node))
-	}
-	holder, _ := pool.findHolder(peers.ID(owner.Node))
-	if holder.incarnation > owner.Incarnation || holder.incarnation == owner.Incarnation && (holder.leased || m.Seq <= holder.seq) {
+// receiveHolding holds back the slots that another node has told this node of, as for a silent holder.
+func (hs *homes) receiveHolding(now time.Duration, m slotHolding) {
+	pool := hs.poolForHandover(now, m.key, m.limit)
+	if pool == nil {
 		return
 	}
-	used := math.Floor(m.Missing)
-	*holder = leaseholder{
-		node: holder.node, incarnation: owner.Incarnation, silent: used > 0, seq: m.Seq, charged: int64(used), rate: used, reportedAt: now - m.Age,
+	owner := m.holder
+	if hs.peers.Get(owner.ID) == nil {
+		pool.startRecovery().hasStrangers = true
 	}
-	if used == 0 { // the node may have an unused lease, so a learning pool must not take this for its report
+	if m.hasLeft && !pool.hasLeft(owner.ID) {
+		rec := pool.startRecovery()
+		rec.leftHolders = append(rec.leftHolders, owner.ID)
+	}
+	holder, _ := pool.findHolder(owner.ID)
+	if holder.incarnation > owner.Incarnation || (holder.incarnation == owner.Incarnation && (holder.leased || m.seq <= holder.seq)) {
+		return
+	}
+	*holder = leaseholder{
+		node: owner.ID, incarnation: owner.Incarnation, silent: m.slots > 0, seq: m.seq, charged: m.slots, rate: float64(m.slots), reportedAt: now - m.age,
+	}
+	if m.slots == 0 { // the node may have an unused lease, so a learning pool must not take this for its report
 		holder.reportedAt -= leaseTTL
 	}
 	pool.updateSums()

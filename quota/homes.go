@@ -93,7 +93,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 
 // answer processes a report. recall names a node that should report at once, or is 0. ok
 // is false if the report gets no answer.
-func (hs *homes) answer(now time.Duration, from *peers.Peer, incarnation uint32, r *wire.Report) (g wire.Grant, recall peers.ID, ok bool) {
+func (hs *homes) answer(now time.Duration, from *peers.Peer, r *wire.Report) (g wire.Grant, recall peers.ID, ok bool) {
 	l, key := hs.limits[limitID(r.Limit)], Key(r.Key)
 	if l == nil || l.Local {
 		hs.unknownLimits++
@@ -108,7 +108,7 @@ func (hs *homes) answer(now time.Duration, from *peers.Peer, incarnation uint32,
 		return wire.Grant{}, 0, false
 	}
 	charged := pool.charged
-	g, recall, ok = pool.applyReport(now, from.ID, incarnation, r, &mesh)
+	g, recall, ok = pool.applyReport(now, from.ID, from.Incarnation, r, &mesh)
 	hs.watchIfBusy(now, pool)
 	if pool.charged != charged && l.durable() {
 		hs.noteCharge(key, pool)

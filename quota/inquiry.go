@@ -141,10 +141,10 @@ func (pool *keyPool) holderOf(node peers.ID) *leaseholder {
 	return &pool.holders[i]
 }
 
-// askAround asks other nodes for what the home lacked when it answered r. Lost messages need no timer, because
+// askAround asks other nodes for what the home lacked when it answered a report on k. Lost messages need no timer, because
 // a node keeps reporting while its requests wait.
-func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membership) {
-	k := Key(r.Key)
+func (e *Engine) askAround(now time.Duration, k Key, isStarving bool) {
+	members := e.homes.members
 	pool := e.homes.byKey[k]
 	if pool == nil || now < pool.recovery().nextInquiry {
 		return
@@ -155,7 +155,7 @@ func (e *Engine) askAround(now time.Duration, r *wire.Report, members *membershi
 		asked = e.askWhatIsInUse(now, k, pool, members)
 	case pool.limit.Slots > 0:
 		asked = e.askForSlots(now, k, pool)
-	case r.Starving && !pool.usedUp && pool.unmetTokens() > epsilon:
+	case isStarving && !pool.usedUp && pool.unmetTokens() > epsilon:
 		asked = e.askForTokens(now, k, pool)
 	}
 	if asked {
@@ -227,57 +227,41 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *keyPool) {
 	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: !pool.isLearning(now)}
 	if p == e.self {
-		e.answerInquiry(now, p, &q)
+		e.receiveInquiry(now, p, &q)
 	} else {
 		e.outbox.queueInquiry(p.ID, q)
 	}
 }
 
-// answerInquiry tells the home of a key what this node knows of it: the slots that it uses, even if there are
-// none, or the tokens that were missing from the pool while this node was the home. A node that does not yet
-// consider the sender to be the home does not answer, and is asked again.
-func (e *Engine) answerInquiry(now time.Duration, from *peers.Peer, q *wire.Inquiry) {
-	if q.Key == 0 {
-		e.answerPing(from, q)
-		return
+// answerWithSlots tells the home of a key how many slots this node uses, even if there are none.
+func (e *Engine) answerWithSlots(now time.Duration, from *peers.Peer, q slotInquiry) {
+	en := e.table.findOrCreate(now, q.key, q.limit, e.homes.members)
+	en.mu.Lock()
+	defer en.mu.Unlock()
+	if !en.evicted && en.key == q.key {
+		en.slots.recalled = en.slots.recalled || q.recall
+		e.reportExactly(en)
 	}
-	members := e.membership.Load()
-	l := e.homes.limits[limitID(q.Limit)]
-	k := Key(q.Key)
-	if l == nil || l.Local || members.homeOf(k) != from {
-		return
-	}
-	if l.Slots > 0 {
-		en := e.table.findOrCreate(now, k, l, members)
-		en.mu.Lock()
-		defer en.mu.Unlock()
-		if !en.evicted && en.key == k {
-			en.slots.recalled = en.slots.recalled || q.Recall
-			e.reportExactly(en)
-		}
-		e.repeatHoldings(now, from, k)
-		return
-	}
-	e.answerWithCount(now, from, q)
+	e.repeatHoldings(now, from, q.key)
 }
 
-// answerWithCount answers an inquiry about a rate limit.
-func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q *wire.Inquiry) {
-	k := Key(q.Key)
+// answerWithCount tells the home of a key how many tokens were missing from the pool while this node was the home.
+func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q countInquiry) {
+	k := q.key
 	pool := e.homes.byKey[k]
 	hasSentCount := false
 	for _, h := range e.repeatHandovers(from, k) {
-		hasSentCount = hasSentCount || h.Holder.Node == 0 && !h.IsPartial
+		hasSentCount = hasSentCount || h.isCompleteUsage()
 	}
 	if (pool == nil || !pool.hasCount(now)) && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
 		return
 	}
 	if pool == nil {
-		e.outbox.queueHandovers([]pendingHandover{{from.ID, wire.Handover{Key: q.Key, Limit: q.Limit}}})
+		e.outbox.queueHandovers(usage{key: k, limit: q.limit}.to(from.ID))
 		return
 	}
 	pool.endLearning()
-	all := append(e.homes.inheritedRecords(now, k, from), pendingHandover{from.ID, e.homes.giveUp(now, k, pool)})
+	all := append(e.homes.inheritedRecords(now, k, from), e.homes.giveUp(now, k, pool).to(from.ID))
 	e.sendBatch(now, handoverBatch{all: all})
 }
 
@@ -302,7 +286,7 @@ func (e *Engine) mayCountBeElsewhere(now time.Duration, k Key, home *peers.Peer)
 // keys move, a successor sends what it was told too, because the new home may not reach the former home.
 func (e *Engine) repeatHoldings(now time.Duration, to *peers.Peer, k Key) {
 	if pool := e.homes.byKey[k]; pool != nil && to != e.self && !e.homes.members.NoRecentChange(now) {
-		e.outbox.queueHandovers(e.homes.holdings(now, k, pool, to))
+		e.outbox.queueHandovers(e.homes.holdings(now, k, pool, to)...)
 	}
 	e.repeatHandovers(to, k)
 }
@@ -314,7 +298,7 @@ func (e *Engine) repeatHandovers(to *peers.Peer, k Key) (repeated []pendingHando
 			repeated = append(repeated, handover)
 		}
 	}
-	e.outbox.queueHandovers(repeated)
+	e.outbox.queueHandovers(repeated...)
 	return repeated
 }
 

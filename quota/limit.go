@@ -30,6 +30,26 @@ type Limit struct {
 	Trial string
 }
 
+// limitKind says how the home counts the use of a limit.
+type limitKind uint8
+
+const (
+	rateLimit        limitKind = iota // tokens, whose count is only in the home's memory
+	longQuota                         // tokens, whose count is also in records: see durable
+	concurrencyLimit                  // slots, whose count the nodes that use them can report again
+)
+
+func (l *Limit) kind() limitKind {
+	switch {
+	case l.Slots > 0:
+		return concurrencyLimit
+	case l.durable():
+		return longQuota
+	default:
+		return rateLimit
+	}
+}
+
 // limitID identifies a limit in messages.
 type limitID uint64
 

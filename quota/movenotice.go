@@ -1,19 +1,6 @@
 package quota
 
-import (
-	"time"
-
-	"github.com/meshgw/meshgw/quota/wire"
-)
-
-// moveNotice returns the message that tells a node that the count of a key is moving. Gossip can take longer to announce
-// a new node than a request waits. Without the notice, the waiting node would take the missing answer for a fault, and
-// admit the request. id is that of the call that the notice declines, or zero.
-func moveNotice(key, id uint64) wire.Answer {
-	return wire.Answer{Key: key, ID: id, Declined: true, RetryAfter: minCallGap}
-}
-
-func isMoveNotice(a *wire.Answer) bool { return a.Declined && a.RetryAfter > 0 }
+import "time"
 
 // needsCount reports whether l admits nothing while its count moves. Other limits may be exceeded slightly. A call
 // can cost most of a burst, so calls need the count at more limits than ordinary requests do.

@@ -131,7 +131,7 @@ func (o *outbox) queueRecall(a recipient) {
 	}
 }
 
-func (o *outbox) queueHandovers(all []pendingHandover) {
+func (o *outbox) queueHandovers(all ...pendingHandover) {
 	all = all[:min(len(all), 2*maxHandovers-len(o.handovers))]
 	o.handovers = append(o.handovers, all...)
 	o.queued += len(all)

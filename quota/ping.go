@@ -4,16 +4,15 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/quota/internal/peers"
-	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // measureInterval is how often a home measures the round trip to a node that reports to it. It needs the round
 // trip to judge how old the reports are.
 const measureInterval = 5 * time.Second
 
-// ping asks a node for a sign of life. A ping is an inquiry without a key, which has the time in place of a limit.
+// ping asks a node for a sign of life. The stamp is the time, so that the pong shows the round trip.
 func (e *Engine) ping(now time.Duration, p *peers.Peer) {
-	e.outbox.queueInquiry(p.ID, wire.Inquiry{Limit: uint64(sequenceAt(now))})
+	e.outbox.queueInquiry(p.ID, ping{uint64(sequenceAt(now))}.encode())
 }
 
 // pingEvery pings a node unless it has been pinged within the interval.
@@ -23,16 +22,9 @@ func (e *Engine) pingEvery(now time.Duration, p *peers.Peer, interval time.Durat
 	}
 }
 
-// answerPing sends the time of a ping back, in a handover without a key.
-func (e *Engine) answerPing(from *peers.Peer, q *wire.Inquiry) {
-	e.outbox.queueHandovers([]pendingHandover{{from.ID, wire.Handover{Limit: q.Limit}}})
-}
-
-func isPong(m *wire.Handover) bool { return m.Key == 0 && m.Limit != 0 }
-
 // receivePong measures a round trip. It ignores an answer that a pause or a restart has delayed.
-func receivePong(now time.Duration, p *peers.Peer, m *wire.Handover) {
-	if trip := now - sentAt(int64(m.Limit)-1); trip >= 0 && trip < maxWait {
+func receivePong(now time.Duration, p *peers.Peer, m pong) {
+	if trip := now - sentAt(int64(m.stamp)-1); trip >= 0 && trip < maxWait {
 		p.RoundTrip.Sample(trip)
 	}
 }
@@ -71,16 +63,13 @@ func (e *Engine) sendToPeers(now time.Duration) {
 	}
 	members, readers := e.peers.DueCensus(now)
 	for _, p := range readers {
-		e.outbox.queueHandovers([]pendingHandover{{p.ID, wire.Handover{Seq: int64(members)}}})
+		e.outbox.queueHandovers(census{members}.to(p.ID))
 	}
 }
 
-func isCensus(m *wire.Handover) bool { return m.Key == 0 && m.Limit == 0 && m.Seq > 0 }
-
-func (e *Engine) receiveCensus(now time.Duration, from *peers.Peer, m *wire.Handover) {
-	members := int(clamp32(m.Seq))
-	from.NoteCensus(now, members)
-	if members > e.membership.Load().Known {
+func (e *Engine) receiveCensus(now time.Duration, from *peers.Peer, m census) {
+	from.NoteCensus(now, m.members)
+	if m.members > e.membership.Load().Known {
 		e.refreshMembership(now)
 	}
 }

@@ -132,7 +132,7 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 	if !o.startFlush(now) {
 		return
 	}
-	h := wire.Header{Node: uint64(e.self.ID), Incarnation: e.self.Incarnation}
+	h := headerOf(e.self.Process)
 	o.writeCalls(out, h)
 	left := reportsPerFlush
 	if o.reportsLead {
@@ -217,14 +217,14 @@ func (e *Engine) answerOwnReports(now time.Duration, members *membership) {
 }
 
 func (e *Engine) answerOwn(now time.Duration, en *entry, r *wire.Report, members *membership) {
-	g, recall, ok := e.homes.answer(now, e.self, e.self.Incarnation, r)
+	g, recall, ok := e.homes.answer(now, e.self, r)
 	e.recall(now, recall, en.key)
 	if ok {
 		e.applyGrant(now, en, e.self, g, members)
 		e.offerSlots(now, en.key, members)
 	}
 	if ok || e.homes.isLearning(now, en.key) {
-		e.askAround(now, r, members)
+		e.askAround(now, en.key, r.Starving)
 	}
 }
 

@@ -42,54 +42,30 @@ func (e *Engine) receive(now time.Duration, data []byte) error {
 		e.keepEarly(now, h, data)
 		return nil
 	}
-	e.receiveHoldings(now, from, msgs)
-	members := e.membership.Load()
-	var misdirected []wire.Handover
+	e.receiveHoldings(now, msgs)
+	var misdirected []tokenHandover
 	if now < e.backlogUntil {
 		msgs = slices.DeleteFunc(msgs, isCharge)
 	}
 	for i := range msgs {
 		switch m := &msgs[i]; m.Kind {
 		case wire.KindReport, wire.KindRelease:
-			g, recall, ok := e.homes.answer(now, from, h.Incarnation, &m.Report)
-			e.recall(now, recall, Key(m.Report.Key))
-			e.relaySlots(from, wire.Handover{Key: m.Report.Key, Limit: m.Report.Limit, Seq: m.Report.Seq, Missing: float64(m.Report.Count)})
-			if ok {
-				e.outbox.queueGrant(recipient{from.ID, Key(g.Key)}, g)
-				e.offerSlots(now, Key(g.Key), members)
-				e.pingEvery(now, from, measureInterval)
-			} else if e.homes.awaitsCount(now, Key(m.Report.Key), limitID(m.Report.Limit), false) {
-				e.outbox.queueAnswer(from.ID, moveNotice(m.Report.Key, 0))
-			}
-			if ok || e.homes.isLearning(now, Key(m.Report.Key)) {
-				e.askAround(now, &m.Report, members)
-			}
+			e.receiveReport(now, from, &m.Report)
 		case wire.KindLease, wire.KindReleased:
 			if en := e.table.find(Key(m.Grant.Key)); en != nil {
-				e.applyGrant(now, en, from, m.Grant, members)
+				e.applyGrant(now, en, from, m.Grant, e.homes.members)
 			}
 		case wire.KindRecall:
 			e.applyRecall(now, Key(m.Key))
 		case wire.KindHandover:
-			switch {
-			case isCensus(&m.Handover):
-				e.receiveCensus(now, from, &m.Handover)
-				members = e.membership.Load()
-			case isPong(&m.Handover):
-				receivePong(now, from, &m.Handover)
-			case e.homes.isMisdirected(from, &m.Handover):
-				misdirected = append(misdirected, m.Handover)
-			case e.isPremature(now, from, &m.Handover):
-			default:
-				e.homes.receiveHandover(now, from, &m.Handover)
-				e.relaySlots(from, m.Handover)
+			if h := e.receiveHandover(now, from, &m.Handover); h != nil {
+				misdirected = append(misdirected, h)
 			}
-		case wire.KindHolding:
+		case wire.KindHolding: // see receiveHoldings
 		case wire.KindInquiry:
-			e.answerInquiry(now, from, &m.Inquiry)
+			e.receiveInquiry(now, from, &m.Inquiry)
 		case wire.KindLeaving:
 			e.receiveLeaving(now, from, m.Leaving)
-			members = e.membership.Load()
 		case wire.KindCall:
 			e.receiveCall(now, from, &m.Call)
 		case wire.KindAnswer:
@@ -105,16 +81,78 @@ func isCharge(m wire.Message) bool {
 	return m.Kind == wire.KindReport || m.Kind == wire.KindRelease || m.Kind == wire.KindCall
 }
 
-// receiveHoldings processes the holdings of a datagram. They are sent last, but must be known before a report in
+// receiveReport answers the report of another node.
+func (e *Engine) receiveReport(now time.Duration, from *peers.Peer, r *wire.Report) {
+	k := Key(r.Key)
+	g, recall, ok := e.homes.answer(now, from, r)
+	e.recall(now, recall, k)
+	e.relayReport(from, r)
+	if ok {
+		e.outbox.queueGrant(recipient{from.ID, k}, g)
+		e.offerSlots(now, k, e.homes.members)
+		e.pingEvery(now, from, measureInterval)
+	} else if e.homes.awaitsCount(now, k, limitID(r.Limit), false) {
+		e.outbox.queueAnswer(from.ID, moveNotice(r.Key, 0))
+	}
+	if ok || e.homes.isLearning(now, k) {
+		e.askAround(now, k, r.Starving)
+	}
+}
+
+// receiveHandover processes a HANDOVER. If it is meant for another node, it returns the message instead.
+func (e *Engine) receiveHandover(now time.Duration, from *peers.Peer, encoded *wire.Handover) (misdirected tokenHandover) {
+	switch m := decodeHandover(encoded, e.homes.limits).(type) {
+	case pong:
+		receivePong(now, from, m)
+	case census:
+		e.receiveCensus(now, from, m)
+	case slotCount:
+		e.homes.receiveHolding(now, slotHolding{slotCount: m, holder: from.Process})
+		e.relaySlots(from, m)
+	case tokenHandover:
+		if e.homes.isMisdirected(from, m.common()) {
+			return m
+		}
+		if !e.isPremature(now, from, m.common()) {
+			m.receive(now, &e.homes, from)
+		}
+	}
+	return nil
+}
+
+// receiveHoldings processes each HOLDING of a datagram. They are sent last, but must be known before a report in
 // the same datagram is answered.
-func (e *Engine) receiveHoldings(now time.Duration, from *peers.Peer, msgs []wire.Message) {
+func (e *Engine) receiveHoldings(now time.Duration, msgs []wire.Message) {
 	for i := range msgs {
-		switch m := &msgs[i]; {
-		case m.Kind != wire.KindHolding:
-		case isCrash(&m.Handover):
-			e.receiveCrash(now, &m.Handover)
-		default:
-			e.homes.receiveHandover(now, from, &m.Handover)
+		if msgs[i].Kind != wire.KindHolding {
+			continue
+		}
+		switch m := decodeHolding(&msgs[i].Handover, e.homes.limits).(type) {
+		case crashNotice:
+			if e.peers.NoteCrash(m.crashed) {
+				e.homes.noteOwnCrash(now)
+			}
+		case formerRecord:
+			e.homes.mergeFormerRecord(now, m)
+		case slotHolding:
+			e.homes.receiveHolding(now, m)
+		}
+	}
+}
+
+// receiveInquiry answers an INQUIRY. A node that does not yet consider the sender to be the home of the key does not
+// answer, and is asked again.
+func (e *Engine) receiveInquiry(now time.Duration, from *peers.Peer, encoded *wire.Inquiry) {
+	switch m := decodeInquiry(encoded, e.homes.limits).(type) {
+	case ping:
+		e.outbox.queueHandovers(pong(m).to(from.ID))
+	case countInquiry:
+		if e.homes.members.homeOf(m.key) == from {
+			e.answerWithCount(now, from, m)
+		}
+	case slotInquiry:
+		if e.homes.members.homeOf(m.key) == from {
+			e.answerWithSlots(now, from, m)
 		}
 	}
 }

@@ -3,8 +3,6 @@ package quota
 import (
 	"math"
 	"time"
-
-	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // refunded returns by how many tokens the records of a long quota exceed its use. A former home's last record includes
@@ -18,13 +16,13 @@ func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
 
 // adoptCount gives a pool the refunds that a handover includes. It does so only if the pool has all that it knows from
 // records. Use that the records show beyond the refunds still counts, because the former home has not heard of it.
-func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m *wire.Handover) {
-	_, isUnrecorded := hs.unrecorded[Key(m.Key)]
+func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m quotaCount) {
+	_, isUnrecorded := hs.unrecorded[m.key]
 	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.NoRecentFailure(now) {
 		return
 	}
-	recorded := hs.records.taken(Key(m.Key), hs.wallClock.at(now), pool.limit)
-	taken := math.Round(max(m.Missing, recorded-float64(m.Refunded)))
+	recorded := hs.records.taken(m.key, hs.wallClock.at(now), pool.limit)
+	taken := math.Round(max(m.missing, recorded-float64(m.refunded)))
 	unused := max(0, pool.limit.Burst-taken)
 	pool.bucket = bucket{keepOne(unused, pool.recovery().localShare), now}
 	if pool.recovering != nil { // see reserveForOthers
