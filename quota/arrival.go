@@ -127,7 +127,7 @@ func (hs *homes) poolForHandover(now time.Duration, k Key, l *Limit) *keyPool {
 // zero, as this node may have granted tokens already.
 func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Peer, m rateCount) {
 	if !m.isPartial {
-		pool.endLearning()
+		pool.startServing()
 	}
 	if hs.received.add(now, from, m.usage) {
 		return
@@ -163,7 +163,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	if pool == nil {
 		return
 	}
-	if !isRepeated || pool.isLearning(now) { // a repetition would undo the refunds since the first handover
+	if !isRepeated || pool.phaseAt(now) == learning { // a repetition would undo the refunds since the first handover
 		hs.adoptCount(now, pool, m)
 		pool.hasOwnUse = true
 		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
@@ -171,7 +171,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 		pool.noteMove(now)
 	}
 	if !m.isPartial {
-		pool.endLearning()
+		pool.startServing()
 	}
 	hs.recordSum(now, m.key)
 }

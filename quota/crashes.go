@@ -71,7 +71,7 @@ func (hs *homes) noteOwnCrash(now time.Duration) {
 // limitAfterOwnCrash leaves a pool no more tokens than it would have at another node that had taken it over after the
 // crash. It waits until the pool has learned, so that a handover is not charged in addition.
 func (hs *homes) limitAfterOwnCrash(now time.Duration, pool *keyPool) {
-	if l := pool.limit; now < hs.countsLostUntil && l.Slots == 0 && !l.durable() && !pool.isLearning(now) {
+	if l := pool.limit; now < hs.countsLostUntil && l.Slots == 0 && !l.durable() && pool.phaseAt(now) != learning {
 		pool.assumeLostCount()
 	}
 }

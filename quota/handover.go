@@ -164,7 +164,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		switch {
 		case to == hs.self:
 			if hs.members.WasAlone && !pool.isMoving(now) { // the mesh may know more of the key
-				pool.takenOver = false
+				pool.stepBack()
 			}
 		case m.stayedAt(to, k):
 		case pool.limit.Slots > 0: // a successor passes on what it was told, because the former home may be unreachable
@@ -207,13 +207,13 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all
 	return all
 }
 
-// giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays,
-// because its last record may not have been published yet.
+// giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays
+// in the phase handedOver.
 func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
 	pool.fillPool(now, pool.budget(&mesh))
-	handover := usage{key: k, limit: pool.limit, isPartial: !pool.hasCount(now)}
+	handover := usage{key: k, limit: pool.limit, isPartial: pool.phaseAt(now) != serving}
 	if pool.limit.durable() {
 		if hs.self.HasRetired() { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
@@ -223,9 +223,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 			hs.newRecord(now, hs.wallClock.at(now), k)
 		}
 		handover.refunded = hs.refunded(now, k, pool)
-		pool.endLearning()
-		pool.takenOver = false
-		pool.hasOwnUse = false
+		pool.markHandedOver()
 		handover.seq = pool.charged
 		if !pool.recovery().needsRecords {
 			handover.missing = pool.taken(now)

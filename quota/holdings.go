@@ -127,7 +127,7 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 		}
 	}
 	pool.holders = slices.DeleteFunc(pool.holders, func(holder leaseholder) bool { return !holder.silent })
-	pool.takenOver = false
+	pool.stepBack()
 	pool.updateSums()
 	if len(pool.holders) == 0 {
 		delete(hs.byKey, k)

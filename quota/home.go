@@ -21,7 +21,7 @@ type keyPool struct {
 	liveHolders    int16          // nodes with a lease
 	silentHolders  int16          // nodes whose lease expired without being released
 	usedUp         bool           // requests exceed the limit: see updateUsedUp and updateSlotsUsedUp
-	takenOver      bool           // this node has begun to serve the key as its home
+	afterLearning  phase          // the phase, except while the pool learns: see phaseAt
 	followsFailure bool           // the key has moved here just after a failure, which may have lost its count
 	hasOwnUse      bool           // a long quota was charged or handed over to this node since it last moved away: see adoptCount
 	holders        []leaseholder  // by node
@@ -32,29 +32,35 @@ type keyPool struct {
 	charged    int64 // tokens, in total; only grows
 }
 
-// recovery is state that a home needs only after the membership changed: when it has
-// just become the home of the key, or while nodes are silent, unreachable or returning.
-// It also has the overdraft of a key whose calls are rejected, which is as rare.
+// recovery is the part of a pool that few keys need, mostly for a while after the members have changed. Its groups of
+// fields are independent of each other and of the phase.
 type recovery struct {
-	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
-	silentRate     float64       // sum of rates of leases that expired without being released
-	adoptedRate    float64       // leased by another home that may still be serving the key
-	assumedUsed    float64       // tokens that a stand-in has left out of its new pool: see dropAssumedUse
-	healingRate    float64       // leased by the other side of a partition that has just healed
-	reserved       float64       // tokens of a long quota that the other sides of a partition may use
-	othersPart     float64       // the part of the burst that belongs to those sides, if the limit is not a long quota
-	localShare     float64       // part of a long quota that this side may use, 0..1
-	needsRecords   bool          // a long quota whose records are not applied yet
-	hasMovedExcess bool          // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
-	hasStrangers   bool          // a former home has named holders that this node did not know: see holdings
-	leftHolders    []peers.ID    // holders that have left the mesh, according to holdings
-	handoversUntil time.Duration // see isMoving
-	overdraft      overdraft
-	surplus        overdraft     // tokens that were used beyond a lowered burst
+	// The key has just moved here.
 	learningSince  time.Duration // see startLearning
 	learningUntil  time.Duration
-	shortSince     time.Duration // since when the reported needs exceed a concurrency limit; zero if they don't
 	nextInquiry    time.Duration // no other nodes are asked about the key before then
+	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
+	handoversUntil time.Duration // see isMoving
+	assumedUsed    float64       // tokens that a stand-in has left out of its new pool: see dropAssumedUse
+	needsRecords   bool          // a long quota whose records are not applied yet
+
+	// Some nodes are silent, unreachable or returning.
+	silentRate  float64 // sum of rates of leases that expired without being released
+	adoptedRate float64 // leased by another home that may still be serving the key
+	healingRate float64 // leased by the other side of a partition that has just healed
+	othersPart  float64 // the part of a rate limit's burst that belongs to the other sides of a partition
+	reserved    float64 // tokens of a long quota that those sides may use
+	localShare  float64 // part of a long quota that this side may use, 0..1
+
+	// More than the burst was used.
+	overdraft      overdraft // by rejected calls
+	surplus        overdraft // before the burst was lowered
+	hasMovedExcess bool      // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
+
+	// These are only for a slotPool.
+	hasStrangers bool          // a former home has named holders that this node did not know: see holdings
+	leftHolders  []peers.ID    // holders that have left the mesh, according to holdings
+	shortSince   time.Duration // since when the reported needs exceed the limit; zero if they don't
 }
 
 // isOver reports whether nothing in rec matters any more.
@@ -412,7 +418,7 @@ func (pool *keyPool) applyReport(now time.Duration, from peers.ID, incarnation u
 	if r.Starving {
 		holder.setWaiting(float64(r.Want))
 	}
-	if pool.isLearning(now) { // the former home may have used up the pool
+	if pool.phaseAt(now) == learning { // the former home may have used up the pool
 		holder.rate = max(0, min(r.Claim, budget-pool.leasedRate))
 		pool.leasedRate += holder.rate
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Rate: holder.rate}, 0, true

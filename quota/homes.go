@@ -113,7 +113,7 @@ func (hs *homes) answer(now time.Duration, from *peers.Peer, r *wire.Report) (g 
 	if pool.charged != charged && l.durable() {
 		hs.noteCharge(key, pool)
 	}
-	keepsInitialTokens := l.Slots == 0 && pool.isLearning(now) && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
+	keepsInitialTokens := l.Slots == 0 && pool.phaseAt(now) == learning && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
 	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {
 		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
@@ -141,7 +141,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 	if mesh.changesInOrder && !mesh.standIn {
 		pool.dropAssumedUse(now)
 	}
-	if !pool.takenOver && !mesh.standIn {
+	if !mesh.standIn {
 		hs.takeOver(now, key, pool)
 	}
 	hs.limitAfterOwnCrash(now, pool)

@@ -9,31 +9,6 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// takeOver begins to serve a key as its home. If the key has just moved here, the pool first has to learn what
-// is in use.
-func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
-	members := hs.members
-	pool.takenOver = true
-	if !members.hasMovedTo(hs.self, k, now) {
-		return
-	}
-	if !members.NoRecentFailure(now) { // the pool may have begun earlier, as a stand-in
-		pool.followsFailure = true
-	}
-	if pool.limit.Slots > 0 || members.WasAlone && members.ChangesInOrder(now) {
-		pool.startLearning(now)
-	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || p != nil && pool.isMoving(now) {
-		pool.startLearning(now)
-		// The former home may have exited, so the pool waits only for the first repetition of the handover. If the
-		// count matters more, a later pool asks for as long, until the last repetition.
-		until := members.LastChangeAt + handoverRetry
-		if pool.limit.needsCount(true) {
-			until = min(now+handoverRetry, members.LastChangeAt+handoverLastRetry)
-		}
-		pool.recovering.learningUntil = until + introductionTime
-	}
-}
-
 // departedHome returns the former home of k if it has just left. Its handover usually arrives with its farewell. It may
 // be late if the farewell is missing or says so, or if it has gone to a node that has left too.
 func (hs *homes) departedHome(now time.Duration, k Key) (first *peers.Peer, mayBeLate bool) {
@@ -64,48 +39,6 @@ func handedOverBefore(p, later *peers.Peer) bool {
 	return p.LeftAt()+handoverLastRetry < later.LeftAt()
 }
 
-// startLearning stops leasing anything new until the other nodes have said what is in use, for leaseTTL at most.
-// For a rate limit the former home knows that. For a concurrency limit every node has to report its slots.
-func (pool *keyPool) startLearning(now time.Duration) {
-	rec := pool.startRecovery()
-	rec.learningSince = now
-	rec.learningUntil = now + leaseTTL
-}
-
-func (pool *keyPool) isLearning(now time.Duration) bool {
-	return pool.recovering != nil && now < pool.recovering.learningUntil
-}
-
-// isLearning reports whether this node is the home of k, and still has to learn what is in use.
-func (hs *homes) isLearning(now time.Duration, k Key) bool {
-	pool := hs.byKey[k]
-	return pool != nil && pool.isLearning(now) && hs.members.homeOf(k) == hs.self
-}
-
-// hasCount reports whether the pool knows all that was used of its key. During an orderly change, only one pool of the
-// mesh does, and only that pool gives out tokens.
-func (pool *keyPool) hasCount(now time.Duration) bool { return pool.takenOver && !pool.isLearning(now) }
-
-func (pool *keyPool) endLearning() {
-	pool.takenOver = true
-	if pool.recovering != nil {
-		pool.recovering.learningUntil = 0
-	}
-}
-
-// limitWithoutHandover treats the count of a rate limit as lost if the former home has not answered during a partition.
-// A node that has just joined knows of the partition only from the census of its side.
-func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
-	hasTimedOut := pool.recovering != nil && pool.recovering.learningUntil != 0 && !pool.isLearning(now)
-	if l := pool.limit; !hasTimedOut || l.Slots > 0 || l.durable() {
-		return
-	}
-	pool.endLearning()
-	if hs.peers.KnowsOfPartition(now) {
-		pool.assumeLostCount()
-	}
-}
-
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has
 // just joined may be about to hear of further nodes, so it waits for introductionTime too.
 //
@@ -121,8 +54,8 @@ func (pool *keyPool) updateLearning(now time.Duration, mesh *meshState) {
 	isDraining := func(p *peers.Peer) bool { // with slots in use, it would have sent its count lately
 		return waitsForSuspects && pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period && pool.awaitsReportOf(p)
 	}
-	if pool.isLearning(now) && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
-		pool.endLearning()
+	if pool.phaseAt(now) == learning && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
+		pool.startServing()
 	}
 }
 
@@ -151,7 +84,7 @@ func (e *Engine) askAround(now time.Duration, k Key, isStarving bool) {
 	}
 	var asked bool
 	switch {
-	case pool.isLearning(now):
+	case pool.phaseAt(now) == learning:
 		asked = e.askWhatIsInUse(now, k, pool, members)
 	case pool.limit.Slots > 0:
 		asked = e.askForSlots(now, k, pool)
@@ -225,7 +158,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool *keyPool) (asked boo
 
 // inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
 func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *keyPool) {
-	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: !pool.isLearning(now)}
+	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: pool.phaseAt(now) != learning}
 	if p == e.self {
 		e.receiveInquiry(now, p, &q)
 	} else {
@@ -253,14 +186,14 @@ func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q countInq
 	for _, h := range e.repeatHandovers(from, k) {
 		hasSentCount = hasSentCount || h.isCompleteUsage()
 	}
-	if (pool == nil || !pool.hasCount(now)) && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
+	if (pool == nil || pool.phaseAt(now) != serving) && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
 		return
 	}
 	if pool == nil {
 		e.outbox.queueHandovers(usage{key: k, limit: q.limit}.to(from.ID))
 		return
 	}
-	pool.endLearning()
+	pool.startServing()
 	all := append(e.homes.inheritedRecords(now, k, from), e.homes.giveUp(now, k, pool).to(from.ID))
 	e.sendBatch(now, handoverBatch{all: all})
 }

@@ -12,7 +12,7 @@ import (
 // second answer to a node's last report. Waiting for its next report would take up to another round trip.
 func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 	pool := e.homes.byKey[k]
-	if pool == nil || pool.limit.Slots == 0 || pool.isLearning(now) || now < pool.recovery().oldLeasesUntil {
+	if pool == nil || pool.limit.Slots == 0 || pool.phaseAt(now) == learning || now < pool.recovery().oldLeasesUntil {
 		return
 	}
 	mesh := e.homes.meshState(now, k)

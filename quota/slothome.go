@@ -24,8 +24,8 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	} else {
 		holder.tokens = 0
 		passed = 0
-		if inheritedLease(r) > 0 && !pool.isLearning(now) {
-			pool.startLearning(now) // another node has been the home meanwhile
+		if inheritedLease(r) > 0 && pool.phaseAt(now) != learning {
+			pool.startLearning(now, now+leaseTTL) // another node has been the home meanwhile
 		}
 	}
 	kept := max(float64(r.Count), min(had, float64(r.Want))) // the node may already use what it wants of its lease
@@ -35,7 +35,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	pool.updateLearning(now, mesh)
 	want := float64(r.Want)
 	switch {
-	case pool.isLearning(now):
+	case pool.phaseAt(now) == learning:
 		want = 0
 	case now < pool.recovery().oldLeasesUntil: // slots of the former home's leases may be in use
 		want = min(want, max(r.Claim, math.Floor(budget/float64(mesh.known))))
@@ -59,7 +59,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 	pool.leasedRate += holder.rate
 	g.Rate = holder.rate
 	g.Tokens = min(g.Tokens, -pool.excessSlots(now, holder, budget))
-	if !pool.isLearning(now) && !pool.usedUp {
+	if pool.phaseAt(now) != learning && !pool.usedUp {
 		g.Level = pool.slotLevel(budget)
 	}
 	return g, recall, true
@@ -71,7 +71,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 func (pool *keyPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
 	excess := pool.leasedRate - math.Ceil(max(0, budget))
 	isScarce := pool.usedUp || pool.limit.queues() && pool.demand > budget
-	if excess <= 0 || !isScarce || pool.isLearning(now) {
+	if excess <= 0 || !isScarce || pool.phaseAt(now) == learning {
 		return 0
 	}
 	return math.Ceil(excess * holder.rate / pool.leasedRate)
@@ -130,7 +130,7 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 		switch holder := &pool.holders[i]; {
 		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
-		case holder.silent && (pool.isLearning(now) || now < holder.reportedAt+transitTime):
+		case holder.silent && (pool.phaseAt(now) == learning || now < holder.reportedAt+transitTime):
 			confirmed -= holder.rate
 		}
 	}
