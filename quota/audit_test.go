@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -26,7 +27,7 @@ func TestOvershootIsCounted(t *testing.T) {
 		count := int64(0)
 		for i, n := range tt.admitted {
 			count += n
-			pool.applyReport(time.Duration(i)*500*time.Millisecond, 2, 1, &wire.Report{Key: 1, Seq: int64(i + 1), EntryID: 1, Count: count, Demand: 100, Want: 1}, mesh)
+			pool.applyReport(time.Duration(i)*500*time.Millisecond, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: int64(i + 1), EntryID: 1, Count: count, Demand: 100, Want: 1}, mesh)
 		}
 		if got := mesh.audit.overshoot[l.id()]; got < tt.beyond-0.1 || got > tt.beyond+0.1 {
 			t.Errorf("%s: %v beyond the limit, want %v", tt.name, got, tt.beyond)
@@ -41,7 +42,7 @@ func TestAgesIncludeNodesThatWereSilent(t *testing.T) {
 	mesh := quietMesh(3)
 	pool := newKeyPool(0, &Limit{Name: "l", Rate: 100, Burst: 50, Isolated: 0.5}, 0, mesh)
 	for i, at := range []time.Duration{0, time.Second, 10 * time.Second} {
-		pool.applyReport(at, 2, 1, &wire.Report{Key: 1, Seq: int64(i + 1), EntryID: 1, Demand: 100, Want: 1}, mesh)
+		pool.applyReport(at, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: int64(i + 1), EntryID: 1, Demand: 100, Want: 1}, mesh)
 	}
 	if a := mesh.audit.ages; a.Count != 2 || a.UpTo[len(a.UpTo)-1] != 1 || a.Sum != 10*time.Second {
 		t.Errorf("ages %+v, want one of a second and one of nine", a)

@@ -73,7 +73,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*keyPool, meshState) {
 	key := Key(call.Key)
 	l, mesh := hs.limits[limitID(call.Limit)], hs.meshState(now, key)
-	if l == nil || l.Local || l.Slots > 0 || mesh.standIn {
+	if l == nil || l.Local || l.kind() == concurrencyLimit || mesh.standIn {
 		return nil, mesh
 	}
 	pool := hs.poolOf(now, key, l, 0, &mesh)

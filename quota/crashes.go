@@ -46,7 +46,7 @@ func (e *Engine) reportLostCounts(now time.Duration, mayBeLost func(Key) bool) {
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
-			isMostlyUsed := en.slots == nil && !en.limit.Local && !en.limit.durable() && en.estimatePool(now) < en.limit.Burst/2
+			isMostlyUsed := en.limit.kind() == rateLimit && !en.limit.Local && en.estimatePool(now) < en.limit.Burst/2
 			isIdle := now-en.lastRequest >= idlePeriods*e.cfg.SyncEvery // a busy key is reported anyway
 			if isMostlyUsed && isIdle && mayBeLost(en.key) {
 				en.reportDue = true
@@ -71,7 +71,7 @@ func (hs *homes) noteOwnCrash(now time.Duration) {
 // limitAfterOwnCrash leaves a pool no more tokens than it would have at another node that had taken it over after the
 // crash. It waits until the pool has learned, so that a handover is not charged in addition.
 func (hs *homes) limitAfterOwnCrash(now time.Duration, pool *keyPool) {
-	if l := pool.limit; now < hs.countsLostUntil && l.Slots == 0 && !l.durable() && pool.phaseAt(now) != learning {
+	if now < hs.countsLostUntil && pool.limit.kind() == rateLimit && pool.phaseAt(now) != learning {
 		pool.assumeLostCount()
 	}
 }

@@ -204,7 +204,7 @@ func (e *Engine) Leave(now time.Duration) {
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
-			if en.isLeased && (en.slots == nil || en.slots.used == 0) {
+			if en.isLeased && !en.slots.isInUse() {
 				en.reportDue, en.releaseDue = true, true
 				e.outbox.queueReport(en)
 			}

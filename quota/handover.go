@@ -42,7 +42,6 @@ func (e *Engine) continueMove(now time.Duration) {
 	m := &e.move
 	n := min(keysPerPoll, len(m.keys))
 	all := e.homes.handOver(now, m.keys[:n], m)
-	m.sent += len(all)
 	e.sendBatch(now, handoverBatch{all: all})
 	if m.keys = m.keys[n:]; len(m.keys) == 0 {
 		*m = move{}
@@ -88,19 +87,7 @@ func (e *Engine) retire(now time.Duration) {
 	if e.self.IsLive() {
 		return // there is no other node
 	}
-	var batch handoverBatch
-	for i := range e.table.shards {
-		for _, en := range e.table.shards[i].entries() {
-			en.mu.Lock()
-			if en.slots != nil && en.homeNode == e.self && (en.isLeased || en.slots.used > 0) {
-				held := max(en.slots.used, en.slots.leased)
-				batch.all = append(batch.all, en.slotCount(now, held).to(members.homeOf(en.key).ID))
-			}
-			en.mu.Unlock()
-		}
-	}
-	batch.farewells = idsOf(slices.Concat(members.Live, members.Draining))
-	e.sendBatch(now, batch)
+	e.sendBatch(now, handoverBatch{all: e.ownSlotCounts(now), farewells: idsOf(slices.Concat(members.Live, members.Draining))})
 }
 
 func idsOf(nodes []*peers.Peer) (ids []peers.ID) {
@@ -134,7 +121,7 @@ func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
 	switch {
 	case pool == nil || pool.limit.durable() && !isUnrecorded:
 		return 0
-	case pool.limit.Slots > 0:
+	case pool.limit.kind() == concurrencyLimit:
 		return 1
 	default:
 		refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
@@ -153,35 +140,38 @@ func (e *Engine) receiveLeaving(now time.Duration, from *peers.Peer, m wire.Leav
 // over starts with a full burst.
 func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pendingHandover) {
 	for _, k := range keys {
-		to := hs.members.homeOf(k)
-		pool := hs.byKey[k]
-		if pool == nil {
-			continue
-		}
-		if pool.limit.Slots > 0 && to.State == peers.Suspect && m.sent+len(all) < maxHandovers {
-			all = append(all, hs.holdingsForNextHome(now, k, pool)...)
-		}
-		switch {
+		to, pool := hs.members.homeOf(k), hs.byKey[k]
+		var more []pendingHandover
+		switch slots, hasSlots := pool.slots(); {
+		case pool == nil:
 		case to == hs.self:
 			if hs.members.WasAlone && !pool.isMoving(now) { // the mesh may know more of the key
 				pool.stepBack()
 			}
-		case m.stayedAt(to, k):
-		case pool.limit.Slots > 0: // a successor passes on what it was told, because the former home may be unreachable
-			if m.sent+len(all) < maxHandovers {
-				all = append(all, hs.holdings(now, k, pool, to)...)
-			}
-			hs.becomeSuccessor(k, pool)
-		case !m.wasHome(hs.self, k) && !pool.isMoving(now):
-		case pool.limit.durable() && !hs.self.HasRetired() && (now-pool.lastReport > forgetIdleKey || m.sent+len(all) >= maxHandovers/8) &&
-			hs.refunded(now, k, pool) == 0:
-			// There are many such keys, so only some that are in use are sent. The new home asks for the others.
-			pool.hasOwnUse = false
-		case m.sent+len(all) < maxHandovers:
-			all = append(all, hs.inheritedRecords(now, k, to)...)
-			if handover := hs.giveUp(now, k, pool); math.Round(handover.missing) >= 1 || handover.isPartial || len(hs.records[k]) > 0 {
-				all = append(all, handover.to(to.ID))
-			}
+		case hasSlots:
+			more = hs.handOverSlots(now, k, slots, to, m)
+		default:
+			more = hs.handOverTokens(now, k, pool, to, m)
+		}
+		m.sent += len(more)
+		all = append(all, more...)
+	}
+	return all
+}
+
+// handOverTokens is handOver for one key of a rate limit or a long quota, whose home is the node to.
+func (hs *homes) handOverTokens(now time.Duration, k Key, pool *keyPool, to *peers.Peer, m *move) (all []pendingHandover) {
+	switch {
+	case m.stayedAt(to, k):
+	case !m.wasHome(hs.self, k) && !pool.isMoving(now):
+	case pool.limit.durable() && !hs.self.HasRetired() && (now-pool.lastReport > forgetIdleKey || m.sent >= maxHandovers/8) &&
+		hs.refunded(now, k, pool) == 0:
+		// There are many such keys, so only some that are in use are sent. The new home asks for the others.
+		pool.hasOwnUse = false
+	case m.sent < maxHandovers:
+		all = hs.inheritedRecords(now, k, to)
+		if handover := hs.giveUp(now, k, pool); math.Round(handover.missing) >= 1 || handover.isPartial || len(hs.records[k]) > 0 {
+			all = append(all, handover.to(to.ID))
 		}
 	}
 	return all

@@ -48,10 +48,41 @@ func (e *entry) slotCount(now time.Duration, slots int64) slotCount {
 	return slotCount{key: e.key, limit: e.limit, seq: sequenceAt(now), slots: slots}
 }
 
+// handOverSlots is handOver for one key of a concurrency limit, whose home is the node to. A successor passes on what
+// it was told too, because the former home may be unreachable.
+func (hs *homes) handOverSlots(now time.Duration, k Key, pool slotPool, to *peers.Peer, m *move) (all []pendingHandover) {
+	if to.State == peers.Suspect && m.sent < maxHandovers {
+		all = hs.holdingsForNextHome(now, k, pool)
+	}
+	if m.stayedAt(to, k) {
+		return all
+	}
+	if m.sent+len(all) < maxHandovers {
+		all = append(all, hs.holdings(now, k, pool, to)...)
+	}
+	hs.becomeSuccessor(k, pool)
+	return all
+}
+
+// ownSlotCounts returns the messages that tell the new homes which slots this node holds of the keys that it gives up
+// as it retires.
+func (e *Engine) ownSlotCounts(now time.Duration) (all []pendingHandover) {
+	for i := range e.table.shards {
+		for _, en := range e.table.shards[i].entries() {
+			en.mu.Lock()
+			if s := en.slots; s != nil && en.homeNode == e.self && (en.isLeased || s.used > 0) {
+				all = append(all, en.slotCount(now, max(s.used, s.leased)).to(e.homes.members.homeOf(en.key).ID))
+			}
+			en.mu.Unlock()
+		}
+	}
+	return all
+}
+
 // holdings returns the messages that tell the new home of a key which other nodes use its slots. Those nodes report to
 // the new home too, but only if they can reach it. A new home that has just started does not even know the
 // unreachable nodes. A node that has ended is left out, because the new home might never learn of that.
-func (hs *homes) holdings(now time.Duration, k Key, pool *keyPool, to *peers.Peer) (all []pendingHandover) {
+func (hs *homes) holdings(now time.Duration, k Key, pool slotPool, to *peers.Peer) (all []pendingHandover) {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false // the new home is to judge how long slots are kept
 	pool.expireLeases(now, &mesh)
@@ -90,7 +121,7 @@ func (e *Engine) relayReport(from *peers.Peer, r *wire.Report) {
 
 // keepsSlotsOfStranger reports whether a holder that this node only knows from holdings keeps its slots. A holder that
 // has left keeps them while its reports are relayed.
-func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder, mesh *meshState) bool {
+func (pool slotPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder, mesh *meshState) bool {
 	if pool.hasLeft(holder.node) {
 		return now <= holder.reportedAt+leaseTTL
 	}
@@ -101,13 +132,13 @@ func (pool *keyPool) keepsSlotsOfStranger(now time.Duration, holder *leaseholder
 	return pool.recovery().hasStrangers && now <= holder.reportedAt+keptFor
 }
 
-func (pool *keyPool) hasLeft(node peers.ID) bool {
+func (pool slotPool) hasLeft(node peers.ID) bool {
 	return slices.Contains(pool.recovery().leftHolders, node)
 }
 
 // holdingsForNextHome returns the holdings for the node that will replace a suspect home. If that node has just
 // started, it knows of no slots, and may already take the home for failed.
-func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool *keyPool) []pendingHandover {
+func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool slotPool) []pendingHandover {
 	next := hs.members.highestRanked(k, func(p *peers.Peer) bool { return p.State == peers.Alive })
 	if next == nil || next == hs.self {
 		return nil
@@ -117,7 +148,7 @@ func (hs *homes) holdingsForNextHome(now time.Duration, k Key, pool *keyPool) []
 
 // becomeSuccessor reduces the pool of a key that has moved to what a successor knows, which is the slots that other
 // nodes use. The key may return before these nodes have sent their counts to this node again.
-func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
+func (hs *homes) becomeSuccessor(k Key, pool slotPool) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			holder.leased = false
@@ -136,8 +167,8 @@ func (hs *homes) becomeSuccessor(k Key, pool *keyPool) {
 
 // receiveHolding holds back the slots that another node has told this node of, as for a silent holder.
 func (hs *homes) receiveHolding(now time.Duration, m slotHolding) {
-	pool := hs.poolForHandover(now, m.key, m.limit)
-	if pool == nil {
+	pool, ok := hs.poolForHandover(now, m.key, m.limit).slots()
+	if !ok {
 		return
 	}
 	owner := m.holder

@@ -142,17 +142,15 @@ func inheritedLease(r *wire.Report) float64 {
 	return r.Claim
 }
 
-// newKeyPool returns the pool of a key whose home this node has just become. If another node
+// newKeyPool returns the token pool of a key whose home this node has just become. If another node
 // may have been the home and could not hand over, the pool starts with one node's part of
-// the burst, and leases that nodes report are continued. Slots in use are reported by their holders.
+// the burst, and leases that nodes report are continued.
 func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := fullKeyPool(now, l)
 	if claim > 0 || mesh.standIn || !mesh.noRecentFailure {
-		pool.startRecovery().oldLeasesUntil, pool.bucket.tokens = now+leaseTTL, 0
-		if l.Slots == 0 { // nodes may admit their initial tokens without an answer
-			pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known)
-		}
-		if mesh.standIn || mesh.liveFraction < 1 { // the other home may have given out the whole burst, and may still run
+		pool.startRecovery().oldLeasesUntil = now + leaseTTL
+		pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known) // nodes may admit their initial tokens without an answer
+		if mesh.standIn || mesh.liveFraction < 1 {                        // the other home may have given out the whole burst, and may still run
 			pool.bucket.tokens = min(pool.bucket.tokens, l.mostGuessed(mesh.known))
 		}
 	}
@@ -203,10 +201,7 @@ func (pool *keyPool) findHolder(node peers.ID) (holder *leaseholder, created boo
 // budget is the rate that this home may lease in total.
 func (pool *keyPool) budget(mesh *meshState) float64 {
 	l := pool.limit
-	whole, isolated := l.Rate, l.Isolated
-	if l.Slots > 0 {
-		whole = float64(l.Slots)
-	}
+	whole, isolated := l.whole(), l.Isolated
 	rec := pool.recovery()
 	r := whole
 	if !l.Open {
@@ -272,7 +267,7 @@ func (pool *keyPool) divideBurst(mesh *meshState) {
 	switch {
 	case l.durable():
 		pool.reserveForOthers(mesh)
-	case l.Slots == 0 && !l.Open:
+	case !l.Open:
 		othersPart = 1 - usableShare(mesh.liveFraction, l.Isolated)
 	}
 	if othersPart != pool.recovery().othersPart {
@@ -306,28 +301,33 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 	}
 }
 
-// releaseSilent stops holding back the rates of silent nodes when the membership reports
-// all of them as gone, or after maxSilence. From then on this side's share of the limit
-// is smaller instead. It waits for all of them, because after a partition nodes are
-// reported as failed one by one. Slots that were in use are held back for longer: see keepsSlots.
+// releaseSilent stops holding back the rates of silent nodes. From then on, this side's share of the limit is smaller instead.
 func (pool *keyPool) releaseSilent(now time.Duration, mesh *meshState) {
-	open := func(holder leaseholder) bool {
-		return holder.silent && !mesh.peers.IsGone(holder.node) && now <= holder.reportedAt+maxSilence
+	if slots, ok := pool.slots(); ok {
+		slots.releaseSilentSlots(now, mesh)
+		return
 	}
-	undecided := slices.ContainsFunc(pool.holders, open)
+	if pool.awaitsSilentHolders(now, mesh) {
+		return
+	}
 	for i := range pool.holders {
-		switch holder := &pool.holders[i]; {
-		case !holder.silent:
-		case mesh.peers.Get(holder.node) == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
-		case pool.limit.Slots > 0 && mesh.peers.HasEnded(now, holder.process(), holder.reportedAt):
-			holder.silent, holder.rate = false, 0
-		case undecided:
-		case pool.limit.Slots > 0 && mesh.keepsSlots(now, holder):
-			holder.rate = float64(holder.charged)
-		default:
-			holder.silent, holder.rate = false, 0
+		if holder := &pool.holders[i]; holder.silent {
+			holder.forgetSilence()
 		}
 	}
+}
+
+// awaitsSilentHolders reports whether any silent holder still counts as live, for maxSilence at most. The pool waits for
+// all of them, because gossip reports the nodes beyond a partition as failed one by one.
+func (pool *keyPool) awaitsSilentHolders(now time.Duration, mesh *meshState) bool {
+	return slices.ContainsFunc(pool.holders, func(holder leaseholder) bool {
+		return holder.silent && !mesh.peers.IsGone(holder.node) && now <= holder.reportedAt+maxSilence
+	})
+}
+
+func (holder *leaseholder) forgetSilence() {
+	holder.silent = false
+	holder.rate = 0
 }
 
 // updateSums computes the sums over all holders from scratch, so that rounding errors do
@@ -360,10 +360,9 @@ func (pool *keyPool) maxDebt(budget float64) float64 {
 	return debtSeconds*max(budget, 0) + pool.limit.Burst*(1+initialBurst)
 }
 
-// applyReport processes a node's report and returns the answer. ok is false for a late or
-// repeated report. If the node gets too little, recall names another node that should
-// report at once, because it holds more than its share.
-func (pool *keyPool) applyReport(now time.Duration, from peers.ID, incarnation uint32, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+// acceptReport does what the reports on tokens and on slots have in common. It brings the pool up to date, and returns
+// the sender's leaseholder and the budget. holder is nil for a late or repeated report.
+func (pool *keyPool) acceptReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (holder *leaseholder, budget float64) {
 	if now/mesh.period != pool.lastReport/mesh.period {
 		pool.expireLeases(now, mesh)
 	}
@@ -371,37 +370,51 @@ func (pool *keyPool) applyReport(now time.Duration, from peers.ID, incarnation u
 	if pool.recovering != nil && !mesh.fractionRising {
 		pool.recovering.healingRate = 0
 	}
-	holder, created := pool.findHolder(from)
+	holder, created := pool.findHolder(from.ID)
 	entryID := uint16(r.EntryID)
 	switch {
-	case !created && (incarnation < holder.incarnation || incarnation == holder.incarnation && r.Seq <= holder.seq):
-		return g, 0, false
-	case created || incarnation > holder.incarnation || r.EntryID != 0 && entryID != holder.entryID:
+	case !created && (from.Incarnation < holder.incarnation || (from.Incarnation == holder.incarnation && r.Seq <= holder.seq)):
+		return nil, 0
+	case created || from.Incarnation > holder.incarnation || (r.EntryID != 0 && entryID != holder.entryID):
 		// The node or its entry is new: what the previous one had leased counts as
 		// spent, and the counter starts at Base.
-		*holder = leaseholder{node: from, incarnation: incarnation, charged: r.Base, entryID: entryID, reportedAt: now}
+		*holder = leaseholder{node: from.ID, incarnation: from.Incarnation, charged: r.Base, entryID: entryID, reportedAt: now}
 		pool.updateSums()
 	}
-	inherits := inheritedLease(r) > 0
-	if (mesh.standIn || mesh.maybePartition) && inherits && !holder.leased {
+	mayHaveOtherHome := mesh.standIn || mesh.maybePartition
+	if mayHaveOtherHome && inheritedLease(r) > 0 && !holder.leased {
 		pool.startRecovery().adoptedRate += r.Claim
-	} else if !mesh.standIn && !mesh.maybePartition && pool.recovering != nil {
+	} else if !mayHaveOtherHome && pool.recovering != nil {
 		pool.recovering.adoptedRate = 0
 	}
-	budget := pool.budget(mesh)
+	budget = pool.budget(mesh)
 	pool.fillPool(now, budget)
-	pool.divideBurst(mesh)
-	if inherits { // continue a lease of the former home
-		if pool.limit.Slots == 0 && (!mesh.changesInOrder || pool.limit.durable()) { // see leasedTokens
-			pool.adoptLease(now, holder, r)
-		}
-		if mesh.fractionRising {
-			pool.startRecovery().healingRate += r.Claim
-			budget = pool.budget(mesh)
-		}
+	return holder, budget
+}
+
+// noteHealing adds a lease from the other side of a healed partition to the budget, and reports whether r has such a lease.
+func (pool *keyPool) noteHealing(r *wire.Report, mesh *meshState) bool {
+	if inheritedLease(r) == 0 || !mesh.fractionRising {
+		return false
 	}
-	if pool.limit.Slots > 0 {
-		return pool.applySlotReport(now, holder, r, mesh)
+	pool.startRecovery().healingRate += r.Claim
+	return true
+}
+
+// applyReport processes a node's report on a limit with tokens, and returns the answer. ok is false for a late or
+// repeated report. If the node gets too little, recall names another node that should
+// report at once, because it holds more than its share.
+func (pool *keyPool) applyReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	holder, budget := pool.acceptReport(now, from, r, mesh)
+	if holder == nil {
+		return g, 0, false
+	}
+	pool.divideBurst(mesh)
+	if inheritedLease(r) > 0 && (!mesh.changesInOrder || pool.limit.durable()) { // see leasedTokens
+		pool.adoptLease(now, holder, r)
+	}
+	if pool.noteHealing(r, mesh) {
+		budget = pool.budget(mesh)
 	}
 	returned := pool.chargeUsage(now, holder, r, mesh.audit, budget)
 	if r.Release {
@@ -497,7 +510,7 @@ func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, b
 // used beyond that counts again if the limit is raised. Leases grow with the next reports.
 func (pool *keyPool) rescale(now time.Duration, to *Limit, mesh *meshState) {
 	from := pool.limit
-	if from.Rate == to.Rate && from.Burst == to.Burst || to.Slots > 0 {
+	if from.hasBucketOf(to) {
 		pool.limit = to
 		return
 	}

@@ -63,7 +63,7 @@ func TestOrderOfReportsDoesNotMatter(t *testing.T) {
 		at := rapid.IntRange(0, len(order)).Draw(rt, "place of the last")
 		pool := newKeyPool(0, l, 0, quietMesh(3))
 		for i, which := range append(append(order[:at:at], n-1), order[at:]...) {
-			pool.applyReport(time.Duration(i)*time.Millisecond, 2, 1, &reports[which], quietMesh(3))
+			pool.applyReport(time.Duration(i)*time.Millisecond, peers.Process{ID: 2, Incarnation: 1}, &reports[which], quietMesh(3))
 		}
 		if pool.charged != count {
 			rt.Errorf("charged %d of %d", pool.charged, count)
@@ -90,7 +90,7 @@ func TestLeasedRatesStayWithinTheBudget(t *testing.T) {
 				Key: 1, Seq: seq, EntryID: 1, Count: counts[node], Demand: rapid.Float64Range(0, 1e6).Draw(rt, "demand"),
 				Want: rapid.Int64Range(1, 100).Draw(rt, "want"), Starving: rapid.Bool().Draw(rt, "starving"), Release: rapid.Bool().Draw(rt, "release"),
 			}
-			g, _, ok := pool.applyReport(now, node, 1, &r, mesh)
+			g, _, ok := pool.applyReport(now, peers.Process{ID: node, Incarnation: 1}, &r, mesh)
 			if !ok {
 				rt.Fatal("refused")
 			}
@@ -122,7 +122,7 @@ func TestLeaseEndsAtTheNodeBeforeItsHome(t *testing.T) {
 		e := newEntry(sent, 1, l, members)
 		r := e.makeReport(sent, far)
 		came := sent + draw("there")
-		g, _, _ := pool.applyReport(came, 2, 1, &r, mesh)
+		g, _, _ := pool.applyReport(came, peers.Process{ID: 2, Incarnation: 1}, &r, mesh)
 		back := came + draw("back")
 		e.applyGrant(back, far, g, members)
 		ends := came + leaseTTL + leaseGrace
@@ -140,7 +140,7 @@ func TestSilentLeaseCountsAsSpentWhenItHasExpired(t *testing.T) {
 	l := &Limit{Name: "l", Rate: 100, Burst: 100, Hold: HoldAuto, Isolated: 0.5}
 	mesh := quietMesh(3)
 	pool := newKeyPool(0, l, 0, mesh)
-	pool.applyReport(0, 2, 1, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Demand: 1000, Want: 1}, mesh)
+	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Demand: 1000, Want: 1}, mesh)
 	pool.expireLeases(leaseTTL+leaseGrace, mesh)
 	if pool.liveHolders != 1 || pool.leasedRate == 0 {
 		t.Fatalf("the lease ended early: %+v", pool)
@@ -171,11 +171,11 @@ func TestLateReportsOfAnEarlierIncarnationChargeNothing(t *testing.T) {
 				count += rapid.Int64Range(0, 100).Draw(rt, "admitted")
 				r := wire.Report{Key: 1, Seq: int64(i + 1), EntryID: int64(life + 1), Count: count, Demand: 1, Want: 1}
 				now += time.Millisecond
-				pool.applyReport(now, 2, life, &r, quietMesh(3))
+				pool.applyReport(now, peers.Process{ID: 2, Incarnation: life}, &r, quietMesh(3))
 				sent, lives = append(sent, r), append(lives, life)
 				for range rapid.IntRange(0, 2).Draw(rt, "late") {
 					old := rapid.IntRange(0, len(sent)-1).Draw(rt, "which")
-					pool.applyReport(now, 2, lives[old], &sent[old], quietMesh(3))
+					pool.applyReport(now, peers.Process{ID: 2, Incarnation: lives[old]}, &sent[old], quietMesh(3))
 				}
 			}
 			want += count
@@ -190,9 +190,9 @@ func TestReportsOfAnEarlierIncarnationAreIgnored(t *testing.T) {
 	l := &Limit{Name: "l", Rate: 0.001, Burst: 100, Hold: HoldAuto, Isolated: 0.5}
 	mesh := quietMesh(3)
 	pool := newKeyPool(0, l, 0, mesh)
-	pool.applyReport(0, 2, 1, &wire.Report{Key: 1, Seq: 50, EntryID: 1, Count: 40, Want: 1}, mesh)
-	pool.applyReport(0, 2, 2, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Count: 5, Want: 1}, mesh)
-	if _, _, ok := pool.applyReport(0, 2, 1, &wire.Report{Key: 1, Seq: 60, EntryID: 1, Count: 60, Want: 1}, mesh); ok {
+	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 50, EntryID: 1, Count: 40, Want: 1}, mesh)
+	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 2}, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Count: 5, Want: 1}, mesh)
+	if _, _, ok := pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 60, EntryID: 1, Count: 60, Want: 1}, mesh); ok {
 		t.Error("a report of a dead incarnation was answered")
 	}
 	if pool.charged != 45 {

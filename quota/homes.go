@@ -94,33 +94,42 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 // answer processes a report. recall names a node that should report at once, or is 0. ok
 // is false if the report gets no answer.
 func (hs *homes) answer(now time.Duration, from *peers.Peer, r *wire.Report) (g wire.Grant, recall peers.ID, ok bool) {
-	l, key := hs.limits[limitID(r.Limit)], Key(r.Key)
+	l := hs.limits[limitID(r.Limit)]
 	if l == nil || l.Local {
 		hs.unknownLimits++
 		return wire.Grant{}, 0, false
 	}
-	mesh := hs.meshState(now, key)
-	if mesh.standIn && (l.Slots > 0 || mesh.changesInOrder) {
-		return wire.Grant{}, 0, false // a second home would give out the same slots or tokens again
+	mesh := hs.meshState(now, Key(r.Key))
+	if l.kind() == concurrencyLimit {
+		return hs.answerSlotReport(now, from, l, r, &mesh)
 	}
-	pool := hs.poolOf(now, key, l, inheritedLease(r), &mesh)
+	return hs.answerTokenReport(now, from, l, r, &mesh)
+}
+
+// answerTokenReport is answer for a rate limit or a long quota.
+func (hs *homes) answerTokenReport(now time.Duration, from *peers.Peer, l *Limit, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	if mesh.standIn && mesh.changesInOrder {
+		return wire.Grant{}, 0, false // a second home would give out the same tokens again
+	}
+	key := Key(r.Key)
+	pool := hs.poolOf(now, key, l, inheritedLease(r), mesh)
 	if pool == nil {
 		return wire.Grant{}, 0, false
 	}
 	charged := pool.charged
-	g, recall, ok = pool.applyReport(now, from.ID, from.Incarnation, r, &mesh)
+	g, recall, ok = pool.applyReport(now, from.Process, r, mesh)
 	hs.watchIfBusy(now, pool)
 	if pool.charged != charged && l.durable() {
 		hs.noteCharge(key, pool)
 	}
-	keepsInitialTokens := l.Slots == 0 && pool.phaseAt(now) == learning && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
+	keepsInitialTokens := pool.phaseAt(now) == learning && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
 	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {
 		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
 }
 
-// poolOf returns the pool of a key, and creates it if there is none. It returns nil if there is no
+// poolOf returns the token pool of a key, and creates it if there is none. It returns nil if there is no
 // room. claim is the rate that a former home has leased to the node that asks.
 func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := hs.byKey[key]
@@ -180,7 +189,7 @@ func (hs *homes) isLikeNew(now time.Duration, k Key, pool *keyPool) bool {
 // hasStoodIn reports whether an idle pool is left over from a time in which the home did not answer. Such a pool
 // refills slowly, and a later handover would be charged to its few tokens.
 func (pool *keyPool) hasStoodIn(mesh *meshState) bool {
-	return mesh.standIn && mesh.liveFraction == 1 && mesh.noRecentChange && pool.limit.Slots == 0 && !pool.limit.durable()
+	return mesh.standIn && mesh.liveFraction == 1 && mesh.noRecentChange && pool.limit.kind() == rateLimit
 }
 
 // makeRoom makes room for one more key. Of a small sample of unused keys it deletes the

@@ -117,10 +117,7 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	}
 	switch {
 	case l.Slots > 0:
-		e.slots.updateShare(now, l, members)
-		if e.homeUnreachable(now) {
-			e.slots.regainShare()
-		}
+		e.slots.fill(e, now, members)
 	case l.Local || l.Open && e.homeUnreachable(now):
 		e.bucket.fill(now, l.Rate, l.Burst)
 	case e.isLeased:
@@ -152,10 +149,7 @@ func (e *entry) available(now time.Duration, cost int64, members *membership) bo
 func (e *entry) spend(cost int64) {
 	switch {
 	case e.slots != nil:
-		if e.slots.used == 0 && e.slots.toldCount == 0 {
-			e.slots.toldAt = e.lastRequest
-		}
-		e.slots.take(cost)
+		e.slots.take(cost, e.lastRequest)
 	case int64(e.credit) >= cost:
 		e.credit -= int32(cost)
 	default:
@@ -174,7 +168,7 @@ func (e *entry) isPerRequest() bool { return e.slots == nil && e.rate == 0 }
 // the next request here.
 func (e *entry) refund(cost int64) {
 	if e.slots != nil {
-		e.slots.used = max(e.slots.used-cost, 0)
+		e.slots.giveBack(cost)
 		return
 	}
 	e.credit = clamp32(min(int64(e.credit)+cost, int64(e.limit.Burst)))
@@ -211,13 +205,8 @@ func (e *entry) mayAdmitUnanswered(now time.Duration, cost int64, mostUnused flo
 	if e.isUsedUp(now) {
 		return false
 	}
-	if s := e.slots; s != nil {
-		isLate := now-s.answeredAt >= l.longestWait()/2 && (l.Open || !e.homeUnreachable(now))
-		most := s.promised() + int64(math.Ceil(e.shareOfFreeSlots(members)))
-		if l.Open {
-			most = l.Slots
-		}
-		return isLate && !l.queues() && s.used+cost <= most
+	if e.slots != nil {
+		return e.slots.mayAdmitUnanswered(e, now, cost, members)
 	}
 	unused := min(float64(e.poolLevel)*l.Burst, mostUnused)
 	if l.Open {
@@ -236,7 +225,7 @@ func (e *entry) rescale(to *Limit) {
 	from := e.limit
 	e.limit = to
 	e.reportDue = !to.Local
-	if from.Rate == to.Rate && from.Burst == to.Burst || to.Slots > 0 {
+	if from.hasBucketOf(to) {
 		return
 	}
 	tokens, rate := from.shrinkFactors(to)
@@ -258,7 +247,7 @@ func (e *entry) rescale(to *Limit) {
 // false if the entry must stay, because it is in use or waits for an answer.
 func (e *entry) evictionCost(now time.Duration, members *membership) (float64, bool) {
 	if e.evicted || now-e.lastRequest < idlePeriods*members.period || e.hasWaiters() || e.reportQueued || e.wakePending ||
-		e.slots != nil && (e.slots.used > 0 || e.isLeased && e.slots.hasCededShare()) {
+		e.slots.isInUse() || (e.isLeased && e.slots.hasCededShare()) {
 		return 0, false
 	}
 	e.fill(now, members)

@@ -83,6 +83,19 @@ func (l *Limit) mostGuessed(nodes int) float64 {
 	return guessedPart * (l.Burst + guessSeconds*l.Rate) / float64(nodes)
 }
 
+// whole returns what the home divides among the nodes, which is the rate or the slots.
+func (l *Limit) whole() float64 {
+	if l.Slots > 0 {
+		return float64(l.Slots)
+	}
+	return l.Rate
+}
+
+// hasBucketOf reports whether no tokens have to be rescaled when l is replaced by to.
+func (l *Limit) hasBucketOf(to *Limit) bool {
+	return to.Slots > 0 || (l.Rate == to.Rate && l.Burst == to.Burst)
+}
+
 // isolatedSlots returns one node's share of the slots, reduced by Isolated.
 func (l *Limit) isolatedSlots(nodes int) int64 {
 	return int64(l.Isolated * float64(l.Slots) / float64(nodes))

@@ -63,13 +63,7 @@ func (e *Engine) visitWoken(now time.Duration, members *membership) {
 			after = rareUseAfter + wheel.Step // the wheel can be early by one step
 		}
 		e.schedule(en, now+after)
-		if en.slots != nil && en.hasWaiters() {
-			en.fill(now, members)
-			e.serveWaiting(now, en, members)
-		}
-		if en.slots != nil && en.slots.hasEnded {
-			e.afterRequest(now, en)
-		}
+		e.passOnSlots(now, en, members)
 	})
 }
 
@@ -84,17 +78,6 @@ func (e *Engine) visitDue(now time.Duration, members *membership) {
 		}
 		e.serveWaiting(now, en, members)
 	})
-}
-
-// refreshSlotLimit gives a changed concurrency limit to an entry, which then reports. Usually the next request does that,
-// but a lease or a queue can outlast the last request by long. en is locked.
-func (e *Engine) refreshSlotLimit(en *entry) {
-	if en.slots == nil {
-		return
-	}
-	if l := e.homes.limits[en.limit.id()]; l != nil && l != en.limit {
-		en.rescale(l)
-	}
 }
 
 // schedule plans a visit of en, unless one is planned already. en is locked.
@@ -177,7 +160,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	e.refreshSlotLimit(en)
 	en.fill(now, members)
-	if e.leaving && (en.slots == nil || en.slots.used == 0) {
+	if e.leaving && !en.slots.isInUse() {
 		en.releaseDue = true
 	}
 	en.skipPrepaid(now, to, members)

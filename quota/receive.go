@@ -213,6 +213,6 @@ func (e *Engine) applyRecall(now time.Duration, k Key) {
 		return
 	}
 	en.reportDue = true
-	en.releaseDue = en.demand.arrived == 0 && en.demand.rate < 0.01 && (en.slots == nil || en.slots.used == 0)
+	en.releaseDue = en.demand.arrived == 0 && en.demand.rate < 0.01 && !en.slots.isInUse()
 	e.outbox.queueReport(en)
 }

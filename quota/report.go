@@ -87,7 +87,7 @@ func (e *entry) reportWaiters(now time.Duration) {
 func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
 	isFirst := !e.answered && e.admitted == 0 && !e.homeUnreachable(now)
 	isCheap := float64(e.maxCost) <= max(1, e.limit.mostGuessed(members.Known))
-	return e.slots == nil && !e.limit.durable() && (isCheap || !isFirst)
+	return e.limit.kind() == rateLimit && (isCheap || !isFirst)
 }
 
 // formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The
@@ -114,7 +114,7 @@ func (e *entry) skipPrepaid(now time.Duration, home *peers.Peer, members *member
 func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report {
 	e.demand.estimate(now)
 	e.releaseDue = e.releaseDue && !e.isQueue() // the home has asked for a report while only waiting requests are left
-	e.releaseDue = e.releaseDue && (e.slots == nil || e.slots.used == 0)
+	e.releaseDue = e.releaseDue && !e.slots.isInUse()
 	next := max(e.seq+1, sequenceAt(now))
 	if !e.isLeased && e.seq == e.ackSeq {
 		e.ackSeq = next - 1 // no report is unanswered: homeUnreachable counts from this one
@@ -129,14 +129,9 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 		r.EntryID = e.ackSeq
 	}
 	if e.slots != nil {
-		e.slots.fillReport(&r, e)
-	}
-	if e.homeNode != nil && e.homeNode != homeNode && now < e.leaseEnd()+partitionDoubt {
-		r.Claim = max(r.Claim, float64(e.rate)) // also if it has ended: the former home still holds it back for this node
-	}
-	if e.slots != nil {
-		e.slots.noteRecipient(&r, homeNode)
-		e.slots.markStandingClaim(&r)
+		e.slots.completeReport(&r, e, now, homeNode)
+	} else {
+		r.Claim = e.formerLease(now, homeNode)
 	}
 	if e.releaseDue {
 		if e.isLeased {
@@ -152,6 +147,15 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 	e.reportedWaiting = clamp32(waiting)
 	e.starving, e.reportDue, e.releaseDue = false, false, false
 	return r
+}
+
+// formerLease returns the rate or the slots that another node than homeNode has leased to this node. A lease that has
+// just ended counts too, because the former home still holds it back.
+func (e *entry) formerLease(now time.Duration, homeNode *peers.Peer) float64 {
+	if e.homeNode == nil || e.homeNode == homeNode || now >= e.leaseEnd()+partitionDoubt {
+		return 0
+	}
+	return float64(e.rate)
 }
 
 // applyGrant processes the home's answer to a report. It returns false for a late,
@@ -186,10 +190,15 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peers.Peer, g wire.Grant
 	e.saturated, e.poolLevel = g.Saturated, float32(g.Level)
 	e.rate, e.denyUntil = float32(g.Rate), 0
 	if e.slots != nil {
-		e.slots.applyGrant(&g, e)
-		e.slots.answeredAt = now
-		return true
+		e.slots.applyGrant(now, &g, e)
+	} else {
+		e.takeTokens(now, &g, members)
 	}
+	return true
+}
+
+// takeTokens replaces the tokens of the entry with those of a new lease.
+func (e *entry) takeTokens(now time.Duration, g *wire.Grant, members *membership) {
 	since := max(0, now-sentAt(g.Seq)).Seconds()
 	e.bucket = bucket{g.Tokens + g.Rate*since - float64(e.admitted-g.Count), now}
 	e.isPrepaid = e.bucket.has(0)
@@ -201,7 +210,6 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peers.Peer, g wire.Grant
 	if g.Deny > 0 {
 		e.denyUntil = now + g.Deny
 	}
-	return true
 }
 
 // confirmWithoutLevel notes that a home has charged count tokens in all, and subtracts the new ones from the last level.
@@ -220,7 +228,7 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 		}
 		return members.period
 	}
-	idle := now-e.lastRequest >= idlePeriods*members.period && (e.slots == nil || e.slots.used == 0)
+	idle := now-e.lastRequest >= idlePeriods*members.period && !e.slots.isInUse()
 	if e.isLeased && e.admitted > e.charged && members.ChangesInOrder(now) && e.homeNode != members.homeOf(e.key) {
 		e.reportDue = true // the new home would give these tokens out again: see leasedTokens
 		return members.period
@@ -243,7 +251,7 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 	case e.rarelyUsed(now, members):
 		e.reportDue, e.releaseDue = true, true
 		return 0
-	case !noRequests || e.admitted > e.charged || e.slots != nil && e.slots.used > 0 || e.seq > e.ackSeq && !e.released:
+	case !noRequests || e.admitted > e.charged || e.slots.isInUse() || e.seq > e.ackSeq && !e.released:
 		e.reportDue = now >= e.denyUntil
 		if idle && now-e.lastRequest > leaseTTL { // neither answers nor requests
 			if now-e.lastRequest > forgetUnreported {
@@ -286,7 +294,7 @@ func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) 
 // littleToReport reports whether the home would learn next to nothing from another report.
 func (e *entry) littleToReport(period time.Duration) bool {
 	if e.slots != nil {
-		return e.slots.peak == e.slots.used && e.slots.denied == 0 && !e.saturated
+		return e.slots.littleToReport(e)
 	}
 	seconds, poolHalfFull := float32(period.Seconds()), e.poolLevel > 0.5
 	return e.rate*seconds < 1 && e.bucket.tokens < 2 || poolHalfFull && e.demand.rate*seconds <= 1

@@ -73,7 +73,7 @@ func (hs *homes) voidRecords(k Key) {
 // refillPool leaves out only the leased tokens, and what other homes have recorded since the reset.
 func (hs *homes) refillPool(now time.Duration, k Key) {
 	pool := hs.byKey[k]
-	if pool == nil || pool.limit.Slots > 0 {
+	if pool == nil || pool.limit.kind() == concurrencyLimit {
 		return
 	}
 	if pool.recovery().needsRecords { // all that a stand-in has charged would count again

@@ -8,9 +8,52 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// applySlotReport is applyReport for a concurrency limit. charged is what the holder
-// uses, demand what it wants; for a queue tokens is how far it is behind: see updateLead.
-func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, answer bool) {
+// A slotPool is the pool of a concurrency limit. It shares its holders, phase and budget with the pools of tokens, and
+// has all methods that apply only to slots. A holder's rate is its leased slots, charged is what it uses, and demand is
+// what it wants. In a queue, its tokens say how far it is behind: see updateLead.
+type slotPool struct{ *keyPool }
+
+// slots returns the pool as a slotPool. ok is false if the pool is nil or has tokens.
+func (pool *keyPool) slots() (slots slotPool, ok bool) {
+	return slotPool{pool}, pool != nil && pool.limit.Slots > 0
+}
+
+// answerSlotReport is answer for a concurrency limit.
+func (hs *homes) answerSlotReport(now time.Duration, from *peers.Peer, l *Limit, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	if mesh.standIn {
+		return g, 0, false // a second home would give out the same slots again
+	}
+	k := Key(r.Key)
+	if hs.byKey[k] == nil && hs.makeRoom(now) {
+		hs.byKey[k] = newSlotPool(now, l, inheritedLease(r), mesh).keyPool
+	}
+	pool, ok := hs.byKey[k].slots()
+	if !ok {
+		return g, 0, false
+	}
+	hs.takeOver(now, k, pool.keyPool)
+	g, recall, ok = pool.applySlotReport(now, from.Process, r, mesh)
+	hs.watchIfBusy(now, pool.keyPool)
+	return g, recall, ok
+}
+
+// newSlotPool returns the pool of a key whose home this node has just become. claim is what a former home has leased to
+// the first node that reports. If that home could not hand over, its other leases may be in use too.
+func newSlotPool(now time.Duration, l *Limit, claim float64, mesh *meshState) slotPool {
+	pool := slotPool{fullKeyPool(now, l)}
+	if (claim > 0 && !mesh.changesInOrder) || !mesh.noRecentFailure {
+		pool.startRecovery().oldLeasesUntil = now + leaseTTL
+	}
+	return pool
+}
+
+// applySlotReport is applyReport for a concurrency limit.
+func (pool slotPool) applySlotReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	holder, _ := pool.acceptReport(now, from, r, mesh)
+	if holder == nil {
+		return g, 0, false
+	}
+	pool.noteHealing(r, mesh)
 	if r.Release && r.Count == 0 {
 		*holder = leaseholder{node: holder.node, incarnation: holder.incarnation, entryID: holder.entryID, seq: r.Seq, reportedAt: now}
 		pool.updateSums()
@@ -68,7 +111,7 @@ func (pool *keyPool) applySlotReport(now time.Duration, holder *leaseholder, r *
 // excessSlots returns a holder's part of the slots by which the leases exceed the budget, for example after the limit
 // was lowered. The holder gives them back as its requests end. While the requests fit into the budget, the result is
 // zero, because askForSlots then gets enough spare slots back.
-func (pool *keyPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
+func (pool slotPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
 	excess := pool.leasedRate - math.Ceil(max(0, budget))
 	isScarce := pool.usedUp || pool.limit.queues() && pool.demand > budget
 	if excess <= 0 || !isScarce || pool.phaseAt(now) == learning {
@@ -78,7 +121,7 @@ func (pool *keyPool) excessSlots(now time.Duration, holder *leaseholder, budget 
 }
 
 // slotLevel returns the part of the limit that no request uses or is about to use.
-func (pool *keyPool) slotLevel(budget float64) float64 {
+func (pool slotPool) slotLevel(budget float64) float64 {
 	needed, unmet := pool.slotNeeds()
 	return min(max(0, (budget-needed+unmet)/float64(pool.limit.Slots)), 1)
 }
@@ -100,7 +143,7 @@ func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, que
 func (holder *leaseholder) need() float64 { return float64(holder.charged) + float64(holder.waiting) }
 
 // slotNeeds returns how many slots all holders need, and how many of these are not leased.
-func (pool *keyPool) slotNeeds() (needed, unmet float64) {
+func (pool slotPool) slotNeeds() (needed, unmet float64) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			needed += holder.need()
@@ -114,7 +157,7 @@ func (pool *keyPool) slotNeeds() (needed, unmet float64) {
 // that, because the client may have moved its requests from one node to another. So only the reports count that
 // were sent after the shortage began, and askForSlots has the other holders report again. Slots that were handed over
 // don't count at first, or while the pool learns, because their node is about to report how many of them it needs.
-func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
+func (pool slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
 	if needed, _ := pool.slotNeeds(); needed <= budget {
 		pool.usedUp = false
 		if pool.recovering != nil {
@@ -139,7 +182,7 @@ func (pool *keyPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 
 // timeToConfirm returns how long a shortage must last before the key counts as used up. Several holders never report
 // at the same moment, so a client with short requests can appear in more than one of the latest reports.
-func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
+func (pool slotPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 	if pool.liveHolders < 2 {
 		return 0
 	}
@@ -153,7 +196,7 @@ func (pool *keyPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 }
 
 // isOutdated reports whether a holder's last report may have been sent before the present shortage began.
-func (pool *keyPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
+func (pool slotPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
 	since := pool.recovery().shortSince
 	p := mesh.peers.Get(holder.node)
 	return since != 0 && p != nil && holder.reportedAt < since+p.RoundTrip.Mean()
@@ -161,7 +204,7 @@ func (pool *keyPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
 
 // slotsFor returns how many slots a holder gets that wants some, if its lease has been taken back. The needs of all
 // holders come before spare slots.
-func (pool *keyPool) slotsFor(holder *leaseholder, want, budget, reserve float64) float64 {
+func (pool slotPool) slotsFor(holder *leaseholder, want, budget, reserve float64) float64 {
 	needed, unmet := pool.slotNeeds()
 	need := holder.need()
 	free := math.Floor(budget - reserve - pool.leasedRate)
@@ -187,5 +230,23 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 		return now <= holder.reportedAt+4*maxSilence
 	default:
 		return now <= holder.reportedAt+mesh.peers.ForgetAfter()
+	}
+}
+
+// releaseSilentSlots is releaseSilent for a concurrency limit. Slots that were in use are held back for longer than a rate.
+func (pool slotPool) releaseSilentSlots(now time.Duration, mesh *meshState) {
+	undecided := pool.awaitsSilentHolders(now, mesh)
+	for i := range pool.holders {
+		switch holder := &pool.holders[i]; {
+		case !holder.silent:
+		case mesh.peers.Get(holder.node) == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
+		case mesh.peers.HasEnded(now, holder.process(), holder.reportedAt):
+			holder.forgetSilence()
+		case undecided:
+		case mesh.keepsSlots(now, holder):
+			holder.rate = float64(holder.charged)
+		default:
+			holder.forgetSilence()
+		}
 	}
 }

@@ -11,6 +11,9 @@ import (
 // slotLease is the node's side of a lease for a concurrency limit. Such a limit works with
 // the same messages, with slots instead of tokens: the rate of a lease is the number of
 // leased slots. A slot in use is never taken back; only new requests need a free slot.
+//
+// Where slots and tokens differ, a method of entry calls the slotLease method of the same name. That is a branch instead
+// of an interface, because most of these calls are inlined on the request path.
 type slotLease struct {
 	leased int64 // slots
 	used   int64 // requests in flight here
@@ -73,9 +76,68 @@ func (e *entry) shareOfFreeSlots(members *membership) float64 {
 // promised returns the slots that the home has last set aside for this node, as a lease or as a standing share.
 func (s *slotLease) promised() int64 { return max(s.leased, s.usable()) }
 
-func (s *slotLease) take(cost int64) {
+// isInUse reports whether requests are in flight. s is nil for a limit with tokens.
+func (s *slotLease) isInUse() bool { return s != nil && s.used > 0 }
+
+// fill is entry.fill for slots. Only the standing share changes with time.
+func (s *slotLease) fill(e *entry, now time.Duration, members *membership) {
+	s.updateShare(now, e.limit, members)
+	if e.homeUnreachable(now) {
+		s.regainShare()
+	}
+}
+
+func (s *slotLease) take(cost int64, requestedAt time.Duration) {
+	if s.used == 0 && s.toldCount == 0 {
+		s.toldAt = requestedAt
+	}
 	s.used += cost
 	s.peak = max(s.peak, s.used)
+}
+
+func (s *slotLease) giveBack(cost int64) { s.used = max(s.used-cost, 0) }
+
+// noteDenied counts a rejected request for the next report. s is nil for a limit with tokens.
+func (s *slotLease) noteDenied(cost int64, l *Limit) {
+	if s != nil {
+		s.denied = min(s.denied+cost, l.Slots)
+	}
+}
+
+// mayAdmitUnanswered is entry.mayAdmitUnanswered for slots.
+func (s *slotLease) mayAdmitUnanswered(e *entry, now time.Duration, cost int64, members *membership) bool {
+	l := e.limit
+	isLate := now-s.answeredAt >= l.longestWait()/2 && (l.Open || !e.homeUnreachable(now))
+	most := s.promised() + int64(math.Ceil(e.shareOfFreeSlots(members)))
+	if l.Open {
+		most = l.Slots
+	}
+	return isLate && !l.queues() && s.used+cost <= most
+}
+
+// remaining estimates the free slots in the whole mesh.
+func (s *slotLease) remaining(e *entry) int64 {
+	if e.limit.Local {
+		return max(0, e.limit.Slots-s.used)
+	}
+	free := int64(float64(e.poolLevel) * float64(e.limit.Slots))
+	if !e.isLeased {
+		return max(0, free-s.used)
+	}
+	return max(0, s.leased-s.used, free)
+}
+
+// littleToReport is entry.littleToReport for slots.
+func (s *slotLease) littleToReport(e *entry) bool {
+	return s.peak == s.used && s.denied == 0 && !e.saturated
+}
+
+// completeReport adds the slots to a report that goes to homeNode.
+func (s *slotLease) completeReport(r *wire.Report, e *entry, now time.Duration, homeNode *peers.Peer) {
+	s.fillReport(r, e)
+	r.Claim = max(r.Claim, e.formerLease(now, homeNode))
+	s.noteRecipient(r, homeNode)
+	s.markStandingClaim(r)
 }
 
 // runningLow reports whether more slots will be needed soon.
@@ -138,7 +200,8 @@ func (s *slotLease) noteRecipient(r *wire.Report, homeNode *peers.Peer) {
 	s.reportedTo = homeNode
 }
 
-func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
+func (s *slotLease) applyGrant(now time.Duration, g *wire.Grant, e *entry) {
+	s.answeredAt = now
 	s.unanswered.forgetUpTo(g.Seq)
 	s.leased = min(int64(g.Rate), s.unanswered.least())
 	s.owed = max(0, int64(-g.Tokens))
@@ -149,4 +212,62 @@ func (s *slotLease) applyGrant(g *wire.Grant, e *entry) {
 	hasPlenty := g.Level > 0.5
 	s.isScarce = s.leased < max(s.share, 1) && !hasPlenty && (s.isScarce || g.Saturated || g.Level > 0) // a learning home sends no level
 	e.rate = float32(s.leased)
+}
+
+// Release gives back the slots of an allowed request when it has ended. Rate limits are
+// not refunded. It reports whether Poll should be called now.
+func (e *Engine) Release(asks []Ask) (flush bool) {
+	for i := range asks {
+		a := &asks[i]
+		if a.Limit.Slots == 0 {
+			continue
+		}
+		en := e.table.find(a.Key)
+		if en == nil {
+			en = e.table.find(overflowKey(a.Limit))
+		}
+		if en == nil {
+			continue
+		}
+		en.mu.Lock()
+		if en.slots != nil {
+			en.slots.giveBack(a.cost())
+			if en.hasWaiters() && !en.limit.queues() || en.slots.owed > 0 {
+				en.reportDue = true
+			}
+			if en.slots.hasEnded = en.slots.crowded; en.slots.hasEnded {
+				e.table.wake(en)
+			} else {
+				e.wake(en) // Poll then gives the slots to waiting requests, and reports
+			}
+			flush = flush || en.reportDue || en.hasWaiters() || en.slots.hasEnded
+		}
+		en.mu.Unlock()
+	}
+	return flush
+}
+
+// passOnSlots gives the slots that requests have released to waiting requests, or back to the home. en is locked.
+func (e *Engine) passOnSlots(now time.Duration, en *entry, members *membership) {
+	if en.slots == nil {
+		return
+	}
+	if en.hasWaiters() {
+		en.fill(now, members)
+		e.serveWaiting(now, en, members)
+	}
+	if en.slots.hasEnded {
+		e.afterRequest(now, en)
+	}
+}
+
+// refreshSlotLimit gives a changed concurrency limit to an entry, which then reports. Usually the next request does that,
+// but a lease or a queue can outlast the last request by long. en is locked.
+func (e *Engine) refreshSlotLimit(en *entry) {
+	if en.slots == nil {
+		return
+	}
+	if l := e.homes.limits[en.limit.id()]; l != nil && l != en.limit {
+		en.rescale(l)
+	}
 }

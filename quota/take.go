@@ -73,39 +73,6 @@ func (e *Engine) take(now time.Duration, asks []Ask) Decision {
 	return d
 }
 
-// Release gives back the slots of an allowed request when it has ended. Rate limits are
-// not refunded. It reports whether Poll should be called now.
-func (e *Engine) Release(asks []Ask) (flush bool) {
-	for i := range asks {
-		a := &asks[i]
-		if a.Limit.Slots == 0 {
-			continue
-		}
-		en := e.table.find(a.Key)
-		if en == nil {
-			en = e.table.find(overflowKey(a.Limit))
-		}
-		if en == nil {
-			continue
-		}
-		en.mu.Lock()
-		if en.slots != nil {
-			en.refund(a.cost())
-			if en.hasWaiters() && !en.limit.queues() || en.slots.owed > 0 {
-				en.reportDue = true
-			}
-			if en.slots.hasEnded = en.slots.crowded; en.slots.hasEnded {
-				e.table.wake(en)
-			} else {
-				e.wake(en) // Poll then gives the slots to waiting requests, and reports
-			}
-			flush = flush || en.reportDue || en.hasWaiters() || en.slots.hasEnded
-		}
-		en.mu.Unlock()
-	}
-	return flush
-}
-
 // lockEntries finds and locks the entries of asks, ordered by key to prevent deadlocks.
 // Asks of the same key are merged.
 func (t *table) lockEntries(now time.Duration, asks []Ask, members *membership, locked []lockedAsk) []lockedAsk {
@@ -195,8 +162,8 @@ func (e *entry) apply(now time.Duration, a *lockedAsk, verdict Verdict, members 
 		return
 	}
 	e.starving = e.starving || a.verdict == Deny
-	if e.slots != nil && a.verdict == Deny {
-		e.slots.denied = min(e.slots.denied+a.cost, e.limit.Slots)
+	if a.verdict == Deny {
+		e.slots.noteDenied(a.cost, e.limit)
 	}
 	e.requestReport(now, members.period)
 	if a.verdict == Wait {
@@ -238,15 +205,8 @@ func (d *Decision) betterDescribedBy(a, best *lockedAsk) bool {
 // remaining estimates the tokens left in the whole mesh: the level that the home last
 // reported, less what was admitted here since, and what was given back.
 func (e *entry) remaining() int64 {
-	if s := e.slots; s != nil {
-		if e.limit.Local {
-			return max(0, e.limit.Slots-s.used)
-		}
-		free := int64(float64(e.poolLevel) * float64(e.limit.Slots))
-		if !e.isLeased {
-			return max(0, free-s.used)
-		}
-		return max(0, s.leased-s.used, free)
+	if e.slots != nil {
+		return e.slots.remaining(e)
 	}
 	left := e.bucket.tokens
 	if !e.limit.Local {
@@ -263,15 +223,15 @@ func (e *entry) describe(d *Decision, now time.Duration, cost int64, members *me
 	if d.Verdict != Deny {
 		d.Remaining = e.remaining()
 	}
-	if d.Verdict == Allow && l.Slots == 0 { // count this request, even if it will not be reported
-		d.Remaining = min(d.Remaining, max(0, int64(l.Burst)-cost))
-	}
 	d.First = d.Verdict == Allow && e.admitted == cost
 	if l.Slots > 0 {
 		if d.Verdict == Deny {
 			d.RetryAfter = time.Second // it is unknown when a request ends
 		}
 		return
+	}
+	if d.Verdict == Allow { // count this request, even if it will not be reported
+		d.Remaining = min(d.Remaining, max(0, int64(l.Burst)-cost))
 	}
 	if l.Rate <= 0 {
 		d.RetryAfter = time.Hour
