@@ -130,3 +130,38 @@ func (pool *keyPool) used(now time.Duration) float64 {
 	b.fill(now, pool.limit.Rate-pool.leasedRate, pool.capacity())
 	return pool.capacity() - b.tokens + pool.overdrawn(now) + pool.surplus(now)
 }
+
+// Stats counts events since the engine was created.
+type Stats struct {
+	Malformed    uint64 // datagrams, and messages in them, that were dropped as invalid
+	Strangers    uint64 // datagrams from nodes that are not members
+	Stale        uint64 // datagrams from an earlier incarnation of a member
+	Ahead        uint64 // datagrams from a later incarnation than the membership has
+	UnknownLimit uint64 // reports on limits that are not configured here
+	Homes        int    // keys whose home this node is, now
+	Keys         int    // keys in use at this node, now
+
+	Beyond map[string]float64 // by limit: tokens admitted beyond rate and burst, for keys whose home this node is
+	Ages   Ages               // time between two reports of a node, for keys whose home this node is
+}
+
+// Stats returns the current counts.
+func (e *Engine) Stats() Stats {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	s := e.stats
+	s.UnknownLimit, s.Homes = e.homes.unknownLimits, len(e.homes.byKey)
+	s.Ages, s.Beyond = e.homes.audit.ages, map[string]float64{}
+	for id, l := range e.homes.limits {
+		if l.Slots == 0 && !l.Local {
+			s.Beyond[l.Name] += e.homes.audit.overshoot[id] // a trial may have another limit of this name
+		}
+	}
+	for i := range e.table.shards {
+		sh := &e.table.shards[i]
+		sh.mu.Lock()
+		s.Keys += sh.keys.count
+		sh.mu.Unlock()
+	}
+	return s
+}

@@ -1,14 +1,12 @@
 package quota
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/quota/internal/peers"
-	"github.com/meshgw/meshgw/quota/wire"
 )
 
 // handoverBatch has handovers that are sent again at a time. The new home drops the
@@ -68,72 +66,6 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 		e.handoverRetries = append(e.handoverRetries, batch)
 	}
 	slices.SortStableFunc(e.handoverRetries, func(a, b handoverBatch) int { return int(a.at - b.at) })
-}
-
-// retire hands over all keys and the slots that this node holds, and then announces that it leaves. The
-// announcement is faster than gossip, so all nodes switch to the new homes at almost the same time.
-func (e *Engine) retire(now time.Duration) {
-	if e.self.HasRetired() {
-		return
-	}
-	e.peers.Retire()
-	e.outbox.farewell.MayLackCounts = now < e.homes.members.LastChangeAt+handoverLastRetry
-	e.refreshMembership(now)
-	e.homes.sortByUse(now, e.move.keys)
-	for len(e.move.keys) > 0 {
-		e.continueMove(now)
-	}
-	members := e.membership.Load()
-	if e.self.IsLive() {
-		return // there is no other node
-	}
-	e.sendBatch(now, handoverBatch{all: e.ownSlotCounts(now), farewells: idsOf(slices.Concat(members.Live, members.Draining))})
-}
-
-func idsOf(nodes []*peers.Peer) (ids []peers.ID) {
-	for _, p := range nodes {
-		ids = append(ids, p.ID)
-	}
-	return ids
-}
-
-// sortByUse puts those keys first whose loss would allow the largest excess. Handovers leave in this order, within the
-// traffic budget, and only up to maxHandovers.
-func (hs *homes) sortByUse(now time.Duration, keys []Key) {
-	type keyUse struct {
-		key Key
-		use float64
-	}
-	all := make([]keyUse, len(keys))
-	for i, k := range keys {
-		all[i] = keyUse{k, hs.useAtStake(now, k)}
-	}
-	slices.SortFunc(all, func(a, b keyUse) int { return cmp.Compare(b.use, a.use) })
-	for i := range all {
-		keys[i] = all[i].key
-	}
-}
-
-// useAtStake estimates which part of a key's limit would be given out again without a handover.
-func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
-	pool := hs.byKey[k]
-	_, isUnrecorded := hs.unrecorded[k]
-	switch {
-	case pool == nil || pool.limit.durable() && !isUnrecorded:
-		return 0
-	case pool.limit.kind() == concurrencyLimit:
-		return 1
-	default:
-		refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
-		return 1 - (pool.bucket.tokens+refilled)/pool.limit.Burst
-	}
-}
-
-// receiveLeaving stops using a node as a home.
-func (e *Engine) receiveLeaving(now time.Duration, from *peers.Peer, m wire.Leaving) {
-	if from.NoteFarewell(now, m.MayLackCounts) {
-		e.refreshMembership(now)
-	}
 }
 
 // handOver returns the handovers of those keys whose home is another node now. A key that is not handed
@@ -260,15 +192,6 @@ func (hs *homes) chargeLeases(k Key, pool *keyPool) {
 func (hs *homes) nextHandoverSeq(now time.Duration) int64 {
 	hs.handoverSeq = max(hs.handoverSeq+1, sequenceAt(now))
 	return hs.handoverSeq
-}
-
-// handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
-// receiver was only unreachable, and still has the real count. It also does not if the client has left more than a
-// fifth of its tokens unused since the failure, because such a client has probably not used them before either.
-func (pool *keyPool) handsOverLostCount(to *peers.Peer) bool {
-	hasSurvived := to.IsTheProcessThatFailed()
-	spare := pool.bucket.tokens - 2 // a slow limit can collect two tokens between the requests of a greedy client
-	return pool.followsFailure && !hasSurvived && 4*spare <= float64(pool.charged)
 }
 
 // leasedTokens returns the tokens of the leases that the new home does not adopt. It charges what the nodes have used

@@ -299,3 +299,14 @@ func (e *entry) littleToReport(period time.Duration) bool {
 	seconds, poolHalfFull := float32(period.Seconds()), e.poolLevel > 0.5
 	return e.rate*seconds < 1 && e.bucket.tokens < 2 || poolHalfFull && e.demand.rate*seconds <= 1
 }
+
+// sequenceTick is the unit of sequence numbers.
+const sequenceTick = 100 * time.Microsecond
+
+// sequenceAt is the sequence number of a report sent at now. It encodes the time, so
+// that the answer shows how old the report is. Only its sender reads it as a time. It is
+// never 0.
+func sequenceAt(now time.Duration) int64 { return int64(now/sequenceTick) + 1 }
+
+// sentAt is the time that sequenceAt encoded.
+func sentAt(seq int64) time.Duration { return time.Duration(seq) * sequenceTick }

@@ -485,3 +485,14 @@ func (e *entry) isUsedUp(now time.Duration) bool {
 func (e *entry) maxWaiting() int {
 	return int(min(max(maxKeyWaiters, e.remaining()), maxLikelyWaiters))
 }
+
+// Cancel denies a waiting request whose client has gone. What was charged for it is
+// refunded.
+func (e *Engine) Cancel(t Ticket) {
+	e.waitMu.Lock()
+	defer e.waitMu.Unlock()
+	if w := e.waitQueue.waiting[t]; w != nil && !w.isAbandoned {
+		w.isCanceled = true
+		e.waitQueue.resolve(w, Decision{Verdict: Deny, Limit: w.asks[0].Limit})
+	}
+}

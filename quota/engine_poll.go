@@ -225,3 +225,11 @@ func (e *Engine) evictIdle(now time.Duration, members *membership) {
 	e.table.evictIdle(now, e.nextShard, members)
 	e.nextShard++
 }
+
+// ownReport is a report for a key whose home is this node itself. If the limit's rate is
+// very low, the answer is delayed: otherwise this node would get every scarce token first.
+type ownReport struct {
+	dueAt  time.Duration
+	entry  *entry
+	report wire.Report
+}

@@ -309,30 +309,6 @@ func (hs *homes) pruneRecords(now time.Duration, most int) {
 	}
 }
 
-// reserveForOthers reserves the part of a long quota that the other sides of a partition
-// may use; otherwise each side would grant the whole burst. The reserve returns to the
-// pool when the partition ends. What the others used arrives with their records.
-func (pool *keyPool) reserveForOthers(mesh *meshState) {
-	part, rec := 1.0, pool.recovery()
-	if !pool.limit.Open {
-		part = max(usableShare(mesh.liveFraction, pool.limit.Isolated), epsilon)
-	}
-	if part == rec.localShare {
-		return
-	}
-	tokens := max(pool.bucket.tokens, 0)
-	moved := tokens * (1 - part/rec.localShare)
-	if part >= 0.5 {
-		moved = tokens - keepOne(tokens, part/rec.localShare)
-	}
-	if part > rec.localShare {
-		moved = -rec.reserved * (part - rec.localShare) / (1 - rec.localShare)
-	}
-	pool.bucket.tokens -= moved
-	pool.startRecovery().reserved += moved
-	pool.recovering.localShare = part
-}
-
 // ErrRecord is returned for bytes that are not a Record.
 var ErrRecord = wire.ErrRecord
 

@@ -41,21 +41,6 @@ func (e *Engine) awaitAnswer(now time.Duration, to *peers.Peer, k Key, members *
 	to.NoteReport(now)
 }
 
-func (pool *keyPool) isBusy() bool {
-	l := pool.limit
-	if l.Slots > 0 {
-		return pool.demand+pool.recovery().silentRate > lightUseShare*float64(l.Slots)
-	}
-	return !l.durable() && (pool.demand > lightUseShare*l.Rate || pool.bucket.tokens < l.Burst/2)
-}
-
-// watchIfBusy has the other nodes watched while the shares of cut-off nodes could exceed the limit of a pool.
-func (hs *homes) watchIfBusy(now time.Duration, pool *keyPool) {
-	if !pool.limit.Open && pool.isBusy() {
-		hs.peers.KeepWatching(now)
-	}
-}
-
 // sendToPeers sends the pings and the census that are due.
 func (e *Engine) sendToPeers(now time.Duration) {
 	for _, p := range e.peers.DuePings(now) {

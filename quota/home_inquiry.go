@@ -1,0 +1,51 @@
+package quota
+
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// askAround asks other nodes for what the home lacked when it answered a report on k. Lost messages need no timer, because
+// a node keeps reporting while its requests wait.
+func (e *Engine) askAround(now time.Duration, k Key, isStarving bool) {
+	members := e.homes.members
+	pool := e.homes.byKey[k]
+	if pool == nil || now < pool.recovery().nextInquiry {
+		return
+	}
+	var asked bool
+	switch slots, hasSlots := pool.slots(); {
+	case hasSlots:
+		asked = e.askAboutSlots(now, k, slots)
+	case pool.phaseAt(now) == learning:
+		asked = e.askFormerHome(now, k, pool)
+	case isStarving && !pool.usedUp && pool.unmetTokens() > epsilon:
+		asked = e.askForTokens(now, k, pool)
+	}
+	if asked {
+		pool.startRecovery().nextInquiry = now + max(minReportGap, time.Duration(len(members.Live))*time.Millisecond)
+	}
+}
+
+// askForTokens recalls the holders that may have unused tokens.
+func (e *Engine) askForTokens(now time.Duration, k Key, pool *keyPool) (asked bool) {
+	for i := range pool.holders {
+		if holder := &pool.holders[i]; holder.outstanding(now) > float64(holder.waiting) {
+			e.recall(now, holder.node, k)
+			asked = true
+		}
+	}
+	return asked
+}
+
+// inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
+func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *keyPool) {
+	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: pool.phaseAt(now) != learning}
+	if p == e.self {
+		e.receiveInquiry(now, p, &q)
+	} else {
+		e.outbox.queueInquiry(p.ID, q)
+	}
+}

@@ -1,0 +1,200 @@
+package quota
+
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/wire"
+)
+
+// answer processes a report. recall names a node that should report at once, or is 0. ok
+// is false if the report gets no answer.
+func (hs *homes) answer(now time.Duration, from *peers.Peer, r *wire.Report) (g wire.Grant, recall peers.ID, ok bool) {
+	l := hs.limits[limitID(r.Limit)]
+	if l == nil || l.Local {
+		hs.unknownLimits++
+		return wire.Grant{}, 0, false
+	}
+	mesh := hs.meshState(now, Key(r.Key))
+	if l.kind() == concurrencyLimit {
+		return hs.answerSlotReport(now, from, l, r, &mesh)
+	}
+	return hs.answerTokenReport(now, from, l, r, &mesh)
+}
+
+// answerTokenReport is answer for a rate limit or a long quota.
+func (hs *homes) answerTokenReport(now time.Duration, from *peers.Peer, l *Limit, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	if mesh.standIn && mesh.changesInOrder {
+		return wire.Grant{}, 0, false // a second home would give out the same tokens again
+	}
+	key := Key(r.Key)
+	pool := hs.poolOf(now, key, l, inheritedLease(r), mesh)
+	if pool == nil {
+		return wire.Grant{}, 0, false
+	}
+	charged := pool.charged
+	g, recall, ok = pool.applyReport(now, from.Process, r, mesh)
+	hs.watchIfBusy(now, pool)
+	if pool.charged != charged && l.durable() {
+		hs.noteCharge(key, pool)
+	}
+	keepsInitialTokens := pool.phaseAt(now) == learning && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
+	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {
+		ok = false // the key may have tokens; without an answer, the node goes by what it last had
+	}
+	return g, recall, ok
+}
+
+// applyReport processes a node's report on a limit with tokens, and returns the answer. ok is false for a late or
+// repeated report. If the node gets too little, recall names another node that should
+// report at once, because it holds more than its share.
+func (pool *keyPool) applyReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+	holder, budget := pool.acceptReport(now, from, r, mesh)
+	if holder == nil {
+		return g, 0, false
+	}
+	pool.divideBurst(mesh)
+	if inheritedLease(r) > 0 && (!mesh.changesInOrder || pool.limit.durable()) { // see leasedTokens
+		pool.adoptLease(now, holder, r)
+	}
+	if pool.noteHealing(r, mesh) {
+		budget = pool.budget(mesh)
+	}
+	returned := pool.chargeUsage(now, holder, r, mesh.audit, budget)
+	if r.Release {
+		holder.leased, holder.demand, holder.rate, holder.tokens = false, 0, 0, 0
+		pool.updateSums()
+		pool.usedUp = pool.usedUp && pool.demand > budget
+		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Released: true}, 0, true
+	}
+	if pool.isOverdrawn(now) {
+		deny := min(pool.recovering.overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
+		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Deny: deny}, 0, true
+	}
+	pool.payOverdraft(now)
+	if r.Starving {
+		holder.setWaiting(float64(r.Want))
+	}
+	if pool.phaseAt(now) == learning { // the former home may have used up the pool
+		holder.rate = max(0, min(r.Claim, budget-pool.leasedRate))
+		pool.leasedRate += holder.rate
+		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Rate: holder.rate}, 0, true
+	}
+	pool.updateUsedUp(now, budget, mesh)
+	alloc := pool.allocationFor(now, holder, r, mesh, budget)
+	g = pool.grantLease(holder, r, &alloc, mesh.period, returned)
+	if alloc.underserved {
+		recall = pool.recallCandidate(now, holder, budget)
+	}
+	return g, recall, true
+}
+
+// acceptReport does what the reports on tokens and on slots have in common. It brings the pool up to date, and returns
+// the sender's leaseholder and the budget. holder is nil for a late or repeated report.
+func (pool *keyPool) acceptReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (holder *leaseholder, budget float64) {
+	if now/mesh.period != pool.lastReport/mesh.period {
+		pool.expireLeases(now, mesh)
+	}
+	pool.lastReport = now
+	if pool.recovering != nil && !mesh.fractionRising {
+		pool.recovering.healingRate = 0
+	}
+	holder, created := pool.findHolder(from.ID)
+	entryID := uint16(r.EntryID)
+	switch {
+	case !created && (from.Incarnation < holder.incarnation || (from.Incarnation == holder.incarnation && r.Seq <= holder.seq)):
+		return nil, 0
+	case created || from.Incarnation > holder.incarnation || (r.EntryID != 0 && entryID != holder.entryID):
+		// The node or its entry is new: what the previous one had leased counts as
+		// spent, and the counter starts at Base.
+		*holder = leaseholder{node: from.ID, incarnation: from.Incarnation, charged: r.Base, entryID: entryID, reportedAt: now}
+		pool.updateSums()
+	}
+	mayHaveOtherHome := mesh.standIn || mesh.maybePartition
+	if mayHaveOtherHome && inheritedLease(r) > 0 && !holder.leased {
+		pool.startRecovery().adoptedRate += r.Claim
+	} else if !mayHaveOtherHome && pool.recovering != nil {
+		pool.recovering.adoptedRate = 0
+	}
+	budget = pool.budget(mesh)
+	pool.fillPool(now, budget)
+	return holder, budget
+}
+
+// noteHealing adds a lease from the other side of a healed partition to the budget, and reports whether r has such a lease.
+func (pool *keyPool) noteHealing(r *wire.Report, mesh *meshState) bool {
+	if inheritedLease(r) == 0 || !mesh.fractionRising {
+		return false
+	}
+	pool.startRecovery().healingRate += r.Claim
+	return true
+}
+
+// inheritedLease returns what a former home has leased to the sender of r. A standing share is claimed in the
+// same way, but is no sign of a former home.
+func inheritedLease(r *wire.Report) float64 {
+	if r.Standing {
+		return 0
+	}
+	return r.Claim
+}
+
+// adoptLease continues a lease that a former home granted. Usage up to now was charged
+// there.
+func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
+	if pool.recovering != nil { // an orderly handover would not include this use
+		pool.recovering.assumedUsed -= float64(max(0, r.Count-max(holder.charged, r.Base)))
+	}
+	holder.charged = max(holder.charged, r.Count)
+	holder.tokens, holder.rate, holder.reportedAt, holder.leased, holder.silent = 0, r.Claim, now, true, false
+	pool.updateSums()
+}
+
+// chargeUsage charges what the node admitted since its last report and returns unused
+// tokens to the pool. It returns how many came back.
+func (pool *keyPool) chargeUsage(now time.Duration, holder *leaseholder, r *wire.Report, a *audit, budget float64) (back float64) {
+	out := holder.tokens
+	if holder.leased {
+		out += holder.rate * (now - holder.reportedAt).Seconds()
+	}
+	if out > 0 { // what another home has charged meanwhile may have come from this lease
+		out = max(0, out-float64(max(0, r.Base-holder.charged)))
+	}
+	used := max(r.Count-max(holder.charged, r.Base), 0) // up to Base, a former home has charged it
+	a.record(now, pool, holder, used)
+	pool.charged += used
+	back = out - float64(used)
+	pool.bucket.tokens = max(min(pool.bucket.tokens+back, pool.capacity()), -pool.maxDebt(budget))
+	if r.Demand > 1.5*float64(holder.demand) {
+		holder.steadyReports = 0
+	} else {
+		holder.steadyReports = min(holder.steadyReports+1, 100)
+	}
+	holder.seq, holder.charged, holder.demand, holder.reportedAt = r.Seq, r.Count, float32(r.Demand), now
+	holder.tokens, holder.rate, holder.leased, holder.silent, holder.recalled = 0, 0, true, false, false
+	holder.waiting = 0
+	pool.updateSums()
+	return max(0, back)
+}
+
+// recallCandidate returns the node furthest above its fair share of the rate, or 0. Each
+// node is recalled once per period. Its lease stays until it reports.
+func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, budget float64) peers.ID {
+	if pool.demand <= 0 {
+		return 0
+	}
+	var candidate *leaseholder
+	maxExcess := 0.25 * float64(starving.demand) / pool.demand * budget * (1 - unleasedShare)
+	for i := range pool.holders {
+		holder := &pool.holders[i]
+		excess := holder.rate - budget*float64(holder.demand)/pool.demand
+		if holder.leased && holder != starving && !holder.recalled && now-holder.reportedAt > 5*time.Millisecond && excess > maxExcess {
+			candidate, maxExcess = holder, excess
+		}
+	}
+	if candidate == nil {
+		return 0
+	}
+	candidate.recalled = true
+	return candidate.node
+}
