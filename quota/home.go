@@ -18,7 +18,7 @@ type homes struct {
 	byKey         map[Key]*keyPool
 	most          int // keys since byKey was last made anew
 	records       records
-	unrecorded    map[Key]struct{} // keys of long quotas that were charged since newRecords was last called
+	unrecorded    map[Key]struct{} // keys of long quotas that were charged since NewRecords was last called
 	dueRecords    map[Key]struct{} // those of unrecorded whose records are sent early
 	resets        map[Key]Record
 	wallClock     wallClock

@@ -14,7 +14,7 @@ type entry struct {
 	mu    sync.Mutex // guards all fields but key
 	key   Key
 	limit *Limit
-	slots *slotLease  // for concurrency limits, which use no tokens
+	slots *slotLease  // for concurrency limits, whose bucket stays empty
 	extra *extraState // nil for most keys
 
 	evicted      bool  // removed from the table
@@ -116,7 +116,7 @@ func (e *entry) fill(now time.Duration, members *membership) {
 		e.bucket = bucket{filledAt: now} // the home counts all that it leased as spent
 	}
 	switch {
-	case l.Slots > 0:
+	case e.slots != nil:
 		e.slots.fill(e, now, members)
 	case l.Local || l.Open && e.homeUnreachable(now):
 		e.bucket.fill(now, l.Rate, l.Burst)
@@ -192,7 +192,7 @@ func (e *entry) runningLow(members *membership) bool {
 // requests need no lease.
 func (e *entry) hasInitialTokens(members *membership) bool {
 	part := initialTokens(e.limit, members.Known)
-	return e.slots == nil && part >= minInitialTokens && e.bucket.tokens >= part*3/4 && e.poolLevel > 0.5
+	return part >= minInitialTokens && e.bucket.tokens >= part*3/4 && e.poolLevel > 0.5
 }
 
 // mayAdmitUnanswered reports whether cost may be charged though the home did not answer in time. Each node

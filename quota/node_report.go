@@ -161,39 +161,46 @@ func (e *entry) formerLease(now time.Duration, homeNode *peers.Peer) float64 {
 // applyGrant processes the home's answer to a report. It returns false for a late,
 // repeated or invalid one, which grants nothing.
 func (e *entry) applyGrant(now time.Duration, homeNode *peers.Peer, g wire.Grant, members *membership) bool {
-	if e.released && e.slots == nil && g.Seq <= e.ackSeq && e.charged < g.Count && g.Count <= e.admitted {
+	if e.slots != nil {
+		return e.slots.applyGrant(e, now, homeNode, &g)
+	}
+	isValid := e.charged <= g.Count && g.Count <= e.admitted
+	if e.released && g.Seq <= e.ackSeq && isValid && e.charged < g.Count {
 		e.confirmWithoutLevel(g.Count) // the release may go to a new home, which must not charge these tokens again
 	}
-	if g.Seq <= e.ackSeq || g.Seq > e.seq {
-		return false // late, repeated, or not an answer to a report of this entry
+	if !e.awaitsGrant(&g) || !isValid {
+		return false
 	}
+	if g.Released {
+		e.confirmWithoutLevel(g.Count)
+	}
+	e.charged = g.Count
+	if e.acceptGrant(now, homeNode, &g) {
+		e.takeTokens(now, &g, members)
+	}
+	return true
+}
+
+// awaitsGrant reports whether g answers a report of this entry, and is neither late nor repeated.
+func (e *entry) awaitsGrant(g *wire.Grant) bool { return e.ackSeq < g.Seq && g.Seq <= e.seq }
+
+// acceptGrant notes that a report is answered, and reports whether g begins a lease.
+func (e *entry) acceptGrant(now time.Duration, homeNode *peers.Peer, g *wire.Grant) bool {
+	e.ackSeq = g.Seq
 	if e.released && g.Released {
-		g.Seq = e.seq // the later reports only repeat the release
+		e.ackSeq = e.seq // the later reports only repeat the release
 	}
-	if e.slots == nil {
-		if g.Count > e.admitted || g.Count < e.charged {
-			return false
-		}
-		if g.Released {
-			e.confirmWithoutLevel(g.Count)
-		}
-		e.charged = g.Count
-	}
-	if g.Seq == e.seq {
+	if e.ackSeq == e.seq {
 		e.reportedWaiting = 0 // requests that still wait need another report
 	}
-	e.ackSeq, e.answered, e.released = g.Seq, true, false
+	e.answered = true
+	e.released = false
 	if g.Released || now > e.leaseEnd() {
-		return true
+		return false
 	}
 	e.isLeased, e.homeNode = true, homeNode
 	e.saturated, e.poolLevel = g.Saturated, float32(g.Level)
 	e.rate, e.denyUntil = float32(g.Rate), 0
-	if e.slots != nil {
-		e.slots.applyGrant(now, &g, e)
-	} else {
-		e.takeTokens(now, &g, members)
-	}
 	return true
 }
 
@@ -279,7 +286,7 @@ func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) 
 		// No report now: the release after idlePeriods reports this usage.
 	case expiresSoon:
 		e.reportDue = true
-	case e.slots == nil && e.demand.rate*2 < e.rate && e.bucket.tokens > float64(e.size)/2 && age < slowReportGap:
+	case e.demand.rate*2 < e.rate && e.bucket.tokens > float64(e.size)/2 && age < slowReportGap:
 		// There are more tokens than needed; if that changes, a request will cause a
 		// report.
 	default:

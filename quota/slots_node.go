@@ -200,7 +200,19 @@ func (s *slotLease) noteRecipient(r *wire.Report, homeNode *peers.Peer) {
 	s.reportedTo = homeNode
 }
 
-func (s *slotLease) applyGrant(now time.Duration, g *wire.Grant, e *entry) {
+// applyGrant is entry.applyGrant for slots.
+func (s *slotLease) applyGrant(e *entry, now time.Duration, homeNode *peers.Peer, g *wire.Grant) bool {
+	if !e.awaitsGrant(g) {
+		return false
+	}
+	if e.acceptGrant(now, homeNode, g) {
+		s.takeSlots(e, now, g)
+	}
+	return true
+}
+
+// takeSlots replaces the leased slots with those of a new lease.
+func (s *slotLease) takeSlots(e *entry, now time.Duration, g *wire.Grant) {
 	s.answeredAt = now
 	s.unanswered.forgetUpTo(g.Seq)
 	s.leased = min(int64(g.Rate), s.unanswered.least())
