@@ -11,47 +11,30 @@
 //
 // Leased tokens leave the pool, and unused ones return with the next report. If a node
 // admitted more than it had leased, the pool goes into debt, which later leases repay.
-// Counters only grow, so a lost, late or repeated report never creates tokens. While
-// nodes are unreachable, each side of the partition uses only its part of the limit. After a minute,
-// a side with at least half of the nodes uses the whole limit again.
+// Counters only grow, so a lost, late or repeated report never creates tokens. When a key
+// gets a new home, the old home hands its count over. While nodes are unreachable, each side
+// of the partition uses only its part of the limit. After a minute, a side with at least half
+// of the nodes uses the whole limit again.
 //
 // The package keeps no clock, starts no goroutine and opens no socket. The caller passes
 // in the time and the datagrams that arrive, and sends what Poll returns. The time may
 // come from any monotonic clock, and need not agree between nodes.
 //
-// The files, in reading order:
+// DESIGN.md explains the algorithm, starting from what happens to a count when its home restarts.
+// The prefix of a file names its subject. In reading order:
 //
-//	limit, key, decision, params   limits, their keys, the outcome of a request, settings
-//	engine, take, poll, receive    Engine: a node's part in all limits; requests; timers; messages
-//	lease, report, demand          a key at a node that uses it: tokens, and what it reports
-//	homes, home, grant, audit      a key at its home: reports in, leases out
-//	usedup, inquiry                when a key counts as used up; what a home asks other nodes
-//	watch                          how the home of a busy limit notices nodes that are cut off
-//	ping                           signs of life, which also measure round trips
-//	crashes                        how all nodes learn of a crash that one of them has found
-//	census                         how a node that joins during a partition learns of the other side
-//	slots, slothome, standing      concurrency limits at a node and at the home; standing shares
-//	holdings                       how successors and new homes learn which slots are in use
-//	offer                          how free slots reach the requests that wait for them
-//	queue, spare                   queues of concurrency limits
-//	call, callhome, overdraft      calls of Envoy's rate limit service and reservations, which the home decides one by one
-//	heldcall                       calls that wait until a new home knows what their key has used
-//	movenotice                     requests whose count is still moving at the end of their wait
-//	nowait                         first requests and calls for limits whose requests may not wait
-//	ahead                          requests of large, slow limits that are admitted before the home answers
-//	latecall                       calls that both a node and its home have counted
-//	reset                          how an operator gives a key its whole burst again
-//	refund                         refunds that the records of former homes do not show
-//	membership, handover, record   which node is the home of a key, and what moves when that changes
-//	arrival                        how a handover is charged once, or passed on
-//	early                          datagrams that arrive before their sender is known
-//	outbox                         messages, and their order when traffic is limited
-//	waitqueue                      requests that wait for the home
-//	account, local                 costs that are charged after a request; saved counts of limits with scope node
-//	table, index, scratch, bucket  storage, and the token bucket
-//	headers, status, meter         response headers, and the status for operators
+//	limit, key, decision   limits, their keys, and the outcome of a request
+//	engine*, params        Engine and Poll; the settings and the main constants
+//	node_*                 a key at a node that uses it: Take, its lease, its reports, waiting requests
+//	home*                  a key at its home: the pool, its phases, and the answers to reports
+//	members*               the member list, which node is the home of a key, and pings
+//	move_*                 how a count reaches a new home, and what happens if it is lost in a crash
+//	records*               the saved counts of long quotas, and resets
+//	slots_*                concurrency limits, at a node (slotLease) and at the home (slotPool)
+//	calls_*                requests with a cost, which the home decides one by one
+//	messages_*             the meanings of the messages, and how they are received and sent
+//	headers, status        response headers, and the status for operators
 //
-// Package wire encodes the messages, and package wheel provides the timers.
-//
-// DESIGN.md explains the algorithm and its invariants.
+// Package internal/peers keeps what is known about the other nodes. Package wire turns
+// messages into bytes, and package wheel provides the timers.
 package quota
