@@ -49,7 +49,10 @@ func (pool *keyPool) standInBudget(whole float64, mesh *meshState) float64 {
 // capacity is the most tokens that the pool can hold: the burst, less what is reserved
 // for the other sides of a partition.
 func (pool *keyPool) capacity() float64 {
-	rec := pool.recovery()
+	rec := pool.recovering
+	if rec == nil {
+		return pool.limit.Burst
+	}
 	switch rec.othersPart {
 	case 0:
 		return pool.limit.Burst - rec.reserved

@@ -117,7 +117,10 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	}
 	switch {
 	case e.slots != nil:
-		e.slots.fill(e, now, members)
+		e.slots.updateShare(now, l, members)
+		if e.homeUnreachable(now) {
+			e.slots.regainShare()
+		}
 	case l.Local || l.Open && e.homeUnreachable(now):
 		e.bucket.fill(now, l.Rate, l.Burst)
 	case e.isLeased:

@@ -13,7 +13,7 @@ import (
 // leased slots. A slot in use is never taken back; only new requests need a free slot.
 //
 // Where slots and tokens differ, a method of entry calls the slotLease method of the same name. That is a branch instead
-// of an interface, because most of these calls are inlined on the request path.
+// of an interface, because indirect calls would slow down every request.
 type slotLease struct {
 	leased int64 // slots
 	used   int64 // requests in flight here
@@ -43,16 +43,15 @@ func newSlotLease() *slotLease {
 // a node has the slots that the home holds back for it, or its share of the slots that were last free.
 func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *membership) bool {
 	l := e.limit
-	isolatedShare := l.isolatedSlots(members.Known)
 	switch {
 	case l.Local || l.Open && e.homeUnreachable(now):
 		return s.used+cost <= l.Slots
 	case e.isLeased:
 		return s.used+cost <= s.leased-s.owed
 	case e.homeUnreachable(now):
-		return s.used+cost <= max(s.confirmed, s.usable(), min(isolatedShare, s.promised()+int64(e.shareOfFreeSlots(members))))
+		return s.used+cost <= max(s.confirmed, s.usable(), min(l.isolatedSlots(members.Known), s.promised()+int64(e.shareOfFreeSlots(members))))
 	case l.Hold == 0:
-		return s.used+cost <= isolatedShare
+		return s.used+cost <= l.isolatedSlots(members.Known)
 	default: // other requests wait for the home's answer
 		return s.used+cost <= s.usable()
 	}
@@ -78,14 +77,6 @@ func (s *slotLease) promised() int64 { return max(s.leased, s.usable()) }
 
 // isInUse reports whether requests are in flight. s is nil for a limit with tokens.
 func (s *slotLease) isInUse() bool { return s != nil && s.used > 0 }
-
-// fill is entry.fill for slots. Only the standing share changes with time.
-func (s *slotLease) fill(e *entry, now time.Duration, members *membership) {
-	s.updateShare(now, e.limit, members)
-	if e.homeUnreachable(now) {
-		s.regainShare()
-	}
-}
 
 func (s *slotLease) take(cost int64, requestedAt time.Duration) {
 	if s.used == 0 && s.toldCount == 0 {
