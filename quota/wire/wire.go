@@ -1,6 +1,6 @@
 // Package wire encodes the datagrams with which nodes share limits, and the stored records
 // of long quotas. It handles only numbers, and knows nothing about limits. Package quota gives
-// some messages further meanings, which its file messages_codec.go lists.
+// some messages further meanings, which quota/messages_codec.go lists.
 //
 // A datagram is a header and any number of messages:
 //
