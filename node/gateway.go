@@ -23,6 +23,7 @@ import (
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/secrets"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
@@ -41,6 +42,7 @@ type gateway struct {
 
 	mesh    *meshRef
 	members members
+	reach   *reach.Monitor
 	calls   *meshCalls
 	states  *states.Table
 	peers   *peerSaver
@@ -305,7 +307,7 @@ func (g *gateway) loops() []func(context.Context) {
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, g.mesh.Mesh) },
 		g.routes.Run, g.states.Run, g.availability.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
-		g.report.introduce, g.availability.followRotationRequests,
+		g.reach.Run, g.report.introduce, g.availability.followRotationRequests,
 		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
 		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.members, &g.drift) },
 		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },

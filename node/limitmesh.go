@@ -2,9 +2,7 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -17,10 +15,9 @@ import (
 
 // limitMesh implements limits.Mesh.
 type limitMesh struct {
-	self    *localNode
-	mesh    *meshRef
-	members *members
-	absent  *absentPeers
+	gossipPort
+
+	absent *absentPeers
 }
 
 // Members returns the nodes that can be homes of keys, and those that could.
@@ -108,41 +105,4 @@ func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
 		return true
 	}
 	return isClosed(g.mesh.Synced(limitsState)) && g.members.hasLowestName()
-}
-
-// RefusesConnection connects to the gossip address of a member. If the network reports that the address is
-// unreachable, it waits until ctx ends, as it does when the network drops the packets.
-func (g limitMesh) RefusesConnection(ctx context.Context, addr string) bool {
-	err := g.connect(ctx, addr)
-	if isUnreachable(err) {
-		<-ctx.Done()
-	}
-	return errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// isUnreachable reports whether a connection failed because a route is missing or prohibited.
-func isUnreachable(err error) bool {
-	errno, ok := errors.AsType[syscall.Errno](err)
-	return ok && slices.Contains([]syscall.Errno{syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EACCES}, errno)
-}
-
-// answers reports whether a gossip address accepts or refuses connections. In a partition it does neither.
-func (g limitMesh) answers(ctx context.Context, addr string) bool {
-	err := g.connect(ctx, addr)
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// connect opens a connection to a gossip address, and closes it again.
-func (g limitMesh) connect(ctx context.Context, addr string) error {
-	network := g.self.env.Gossip
-	if network == nil {
-		network = gossip.Sockets{}
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	c, err := network.Dial(ctx, addr)
-	if err == nil {
-		_ = c.Close()
-	}
-	return err
 }

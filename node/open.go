@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/secrets"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
@@ -49,6 +50,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	}
 	g.mesh = new(meshRef)
 	g.members = newMembers(g.mesh, g.self.identity, g.self.env.LargeMesh)
+	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, &g.members})
 	g.calls = newMeshCalls(g.self, g.mesh, &g.members)
 	g.states = states.NewTable(g.self.encryptsGossip())
 
@@ -134,8 +136,8 @@ func (g *gateway) createParts() (err error) {
 	g.peers = newPeerSaver(self, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, &g.members, g.report)
 
-	g.limitMesh = limitMesh{self: self, mesh: g.mesh, members: &g.members, absent: newAbsentPeers(self.cfg.Gossip)}
-	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter}.New(self.identity, g.limitMesh, g.limitState, self.log)
+	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, &g.members}, absent: newAbsentPeers(self.cfg.Gossip)}
+	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.identity, g.limitMesh, g.limitState, self.log)
 	g.members.onArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
 		Node: self.cfg.Node.Name, ID: self.identity.ID, Incarnation: self.identity.Incarnation, Routes: g.routes, Now: self.now, Log: self.log,

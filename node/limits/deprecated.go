@@ -1,6 +1,11 @@
 package limits
 
-import "github.com/meshgw/meshgw/api"
+import (
+	"context"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+)
 
 // Redact returns the answer of another node as Usage would return it.
 //
@@ -17,3 +22,10 @@ func (l *Limiter) Redact(answer []api.LimitUse, asked string) (used []api.LimitU
 	}
 	return used
 }
+
+// connectionsOnly is the reach.Network of a Limiter whose caller passes no monitor, as callers before Config.Reach did.
+type connectionsOnly struct{ Mesh }
+
+func (connectionsOnly) Ping(context.Context) map[string]bool { return nil }
+func (connectionsOnly) MissesAnswers() bool                  { return false }
+func (connectionsOnly) Unheard(time.Time) []string           { return nil }

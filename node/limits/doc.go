@@ -4,7 +4,6 @@
 // with other nodes, follows the membership, and stores the usage of long quotas. State (state.go)
 // replicates that usage, and the secret with which keys are hashed.
 //
-// reset.go gives a key its whole quota again.
-// probe.go checks whether a failed node's process has exited. status.go and usage.go describe limits
+// reset.go gives a key its whole quota again. status.go and usage.go describe limits
 // and their keys for the admin API, and sum.go adds up the reports of all nodes.
 package limits

@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -27,7 +28,10 @@ type Limiter struct {
 	mesh   Mesh
 	log    zerolog.Logger
 
-	members []Member // that the engine knows; only Run uses it
+	reach *reach.Monitor // if nil, Run starts a monitor of its own
+
+	members []Member     // that the engine knows; only Run uses it
+	peers   []reach.Peer // a buffer for reviewMembers
 
 	polledAt, pollDue time.Duration // of the last poll, and the latest time for the next one; only Run uses them
 
@@ -81,6 +85,9 @@ func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limi
 // Config has the settings of a Limiter. The zero value has the defaults.
 type Config struct {
 	ReclaimAfter time.Duration // as in quota.Config
+
+	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
+	Reach *reach.Monitor
 }
 
 // New returns the Limiter of the node id, with these settings.
@@ -88,7 +95,7 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	l := &Limiter{
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
-		epoch:  time.Now(), state: state, mesh: mesh, log: log,
+		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, log: log,
 		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
 		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1),
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -29,8 +30,10 @@ func (l *Limiter) Run(ctx context.Context) {
 	loopCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	wg.Go(func() { l.state.awaitSecret(loopCtx, l.mesh) })
-	prober := newProber(l.mesh, l.self)
-	wg.Go(func() { prober.run(loopCtx) })
+	if l.reach == nil {
+		l.reach = reach.NewMonitor(connectionsOnly{l.mesh})
+		wg.Go(func() { l.reach.Run(loopCtx) })
+	}
 	wg.Go(func() { l.recordsLoop(loopCtx) })
 	wg.Go(func() { l.state.file.Run(loopCtx) })
 	wg.Go(func() { l.state.local.file.Run(loopCtx) })
@@ -52,9 +55,9 @@ func (l *Limiter) Run(ctx context.Context) {
 		case <-l.pollNow:
 		case <-due.C:
 		case <-l.membersChanged:
-			l.refreshMembers(prober)
+			l.refreshMembers()
 		case <-members.C:
-			l.refreshMembers(prober)
+			l.refreshMembers()
 		}
 		due.Reset(l.poll(&out) - l.now())
 	}
@@ -110,9 +113,39 @@ func (l *Limiter) nameOf(id quota.NodeID) string {
 	return l.nodes[id]
 }
 
+// reviewMembers returns the members with what the monitor has found out about them before gossip. It first informs the
+// monitor of the nodes whose messages the engine misses.
+func (l *Limiter) reviewMembers() []Member {
+	members := l.mesh.Members()
+	overdue := l.engine.Silent()
+	l.peers = l.peers[:0]
+	for _, m := range members {
+		if m.ID != l.self && m.State != quota.Left {
+			l.peers = append(l.peers, reach.Peer{Name: m.Name, Addr: m.Addr, Failed: m.State == quota.Failed, Overdue: slices.Contains(overdue, m.ID)})
+		}
+	}
+	l.reach.SetPeers(l.peers)
+	states := l.reach.States(time.Now())
+	if len(states) == 0 {
+		return members
+	}
+	members = slices.Clone(members)
+	for i, m := range members {
+		switch states[m.Name] {
+		case reach.Refusing:
+			members[i].State = quota.Failed
+			members[i].Refused = true
+		case reach.CutOff:
+			members[i].State = quota.Suspect
+		default: // a few lost pings must not cost clients a part of their limits
+		}
+	}
+	return members
+}
+
 // refreshMembers passes the membership to the engine.
-func (l *Limiter) refreshMembers(prober *prober) {
-	all := prober.review(l.mesh.Members(), l.engine.Silent())
+func (l *Limiter) refreshMembers() {
+	all := l.reviewMembers()
 	if slices.Equal(all, l.members) {
 		return
 	}

@@ -32,10 +32,10 @@ func TestAProbeTakesAMissingRouteForAPartition(t *testing.T) {
 		syscall.EMFILE:       false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			mesh := limitMesh{self: &localNode{env: Environment{Gossip: failingNetwork{errno: errno}}}}
+			port := gossipPort{self: &localNode{env: Environment{Gossip: failingNetwork{errno: errno}}}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			refused := mesh.RefusesConnection(ctx, "192.0.2.1:7946")
+			refused := port.RefusesConnection(ctx, "192.0.2.1:7946")
 			timedOut := ctx.Err() != nil
 			if refused != (errno == syscall.ECONNREFUSED) || timedOut != isPartition {
 				t.Errorf("%v: refused is %v, and timed out is %v", errno, refused, timedOut)
