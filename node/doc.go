@@ -8,7 +8,8 @@
 //   - the table of replicated states (states.go)
 //   - the ports (listen.go, tablelisteners.go, addresses.go) and the machine (environment.go)
 //   - the report that the node sends to the mesh (report.go, load.go), and the exchange of endpoint
-//     health (healthexchange.go, unreached.go)
+//     health (healthexchange.go)
+//   - the monitor that decides which nodes this node can reach (internal/reach, gossipport.go)
 //   - readiness (ready.go, tablediscovery.go), load shedding (shed.go) and draining (drain.go,
 //     rotation.go)
 //   - the adapters between the subpackages and gossip (limitmesh.go, trials.go, automatictls.go)

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -18,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -38,23 +38,23 @@ type healthExchange struct {
 	mesh    *gossip.Mesh
 	plane   *dataplane.Server
 	members members
+	reach   *reach.Monitor
 	self    func() roster.Node       // report of this node
 	trials  func() map[string]string // see dataplane.Mesh
 	revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
 
 	known   *dataplane.Mesh // the last snapshot
 	knownAt time.Time
-	knownOf [3]uint64 // revisions of what it was made of
-	shunned string    // the result of revoked that it was made of
-	missing []string  // the unreached nodes that it was made of
-	living  int       // nodes, this one included
+	knownOf [3]uint64              // revisions of what it was made of
+	shunned string                 // the result of revoked that it was made of
+	states  map[string]reach.State // the reachability that it was made of
+	living  int                    // nodes, this one included
 
 	requests uint64    // received until usedAt
 	usedAt   time.Time // when one was last seen
 
 	collected, spare []failover.Verdict // see collectVerdicts
 
-	unreached unreachedNodes
 	reporting failover.Reporting
 	loads     failover.LoadSender
 	breakers  failover.OpenBreakers
@@ -62,9 +62,6 @@ type healthExchange struct {
 
 // run exchanges health until ctx ends.
 func (x *healthExchange) run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { x.unreached.watch(ctx, x.mesh) })
 	var reported time.Time
 	var former formerNodes
 	cleaned := time.Now()
@@ -73,7 +70,10 @@ func (x *healthExchange) run(ctx context.Context) {
 			cleaned = now
 			x.cleanFormerNodes(&former)
 		}
-		x.noteIsolation(now)
+		if states := x.reach.States(now); !maps.Equal(states, x.states) {
+			x.states = states
+			x.known = nil
+		}
 		if changed := x.updateMesh(now); changed {
 			x.plane.SetMesh(x.known)
 		}
@@ -127,27 +127,12 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.shunned, x.known = name, nil
 		}
 	}
-	if missing := x.unreached.names(); !slices.Equal(missing, x.missing) {
-		x.missing = missing
-		x.known = nil
-	}
 	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
 		!x.hasDoubtEnded(now) {
 		return false
 	}
 	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
 	return true
-}
-
-// noteIsolation marks all other nodes as unreached if this node hears nobody. That is faster than pinging them.
-func (x *healthExchange) noteIsolation(now time.Time) {
-	if x.living > 1 && x.mesh.HearsNobody(now) {
-		for _, info := range x.members.all() {
-			if info.alive() && !info.member.Self {
-				x.unreached.add(now, info.member.Name)
-			}
-		}
-	}
 }
 
 // meshSnapshot returns what the data plane needs to know about the live nodes and the doubted gateways.
@@ -159,6 +144,7 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.all()
 	peers := make([]failover.Peer, 0, len(all))
+	var unreached []string
 	for _, info := range all {
 		if isDoubted(now, info, own.Region) {
 			m.Doubted[info.member.Name] = info.member.Failed
@@ -168,6 +154,9 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		}
 		report, rtt := info.report, info.member.RTT
 		peers = append(peers, x.failoverPeer(*report))
+		if x.states[report.Name] != reach.Reachable {
+			unreached = append(unreached, report.Name)
+		}
 		m.Words = m.Words*31 + xxhash.Sum64String(report.Name+"/"+report.Region) + uint64(report.Incarnation)
 		if least, known := m.RoundTrip[report.Region]; rtt > 0 && (!known || rtt < least) {
 			m.RoundTrip[report.Region] = rtt
@@ -179,14 +168,14 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 			m.Older[report.Name] = true
 		}
 	}
-	m.Words += xxhash.Sum64String(strings.Join(x.missing, "/"))
+	m.Words += xxhash.Sum64String(strings.Join(unreached, "/"))
 	m.LostRegions = lostRegions(all)
 	if len(m.Doubted) > 0 {
-		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(x.missing)
+		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(unreached)
 		peers = slices.DeleteFunc(peers, func(p failover.Peer) bool { return !m.Doubted[p.ID].IsZero() })
 	}
 	x.living = len(peers) + 1
-	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(x.missing)
+	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(unreached)
 	return m
 }
 
