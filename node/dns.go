@@ -23,6 +23,7 @@ import (
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/internal/nameserver"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -50,6 +51,7 @@ type meshDNS struct {
 	self       *localNode
 	mesh       *meshRef
 	members    *members
+	reach      *reach.Monitor
 	phase      func() roster.Phase
 	hadPeers   bool // the node was part of a mesh before this start
 	challenges nameserver.Challenges
@@ -57,9 +59,9 @@ type meshDNS struct {
 	server     *nameserver.Server // nil unless this node is a name server
 }
 
-func newMeshDNS(self *localNode, mesh *meshRef, members *members, report *selfReport) *meshDNS {
+func newMeshDNS(self *localNode, mesh *meshRef, members *members, monitor *reach.Monitor, report *selfReport) *meshDNS {
 	d := &meshDNS{
-		self: self, mesh: mesh, members: members,
+		self: self, mesh: mesh, members: members, reach: monitor,
 		phase:    func() roster.Phase { return *report.phase.Load() },
 		hadPeers: len(savedPeers(self.dir)) > 0,
 	}
@@ -156,7 +158,7 @@ func (d *meshDNS) followMembers(ctx context.Context) {
 		if current != last {
 			isOutnumbered = d.reachesAtMostHalf(current.all)
 		}
-		if isOutnumbered || d.hearsNoPeer(now, current.all) || (incomplete && d.hasPeers()) {
+		if isOutnumbered || d.reachesNoPeer(now, current.all) || (incomplete && d.hasPeers()) {
 			doubtUntil = now.Add(challengeDelay)
 		}
 		doubts := zoneDoubts{incomplete: incomplete, challenges: now.Before(doubtUntil)}
@@ -190,9 +192,12 @@ func (d *meshDNS) reachesAtMostHalf(members []memberInfo) bool {
 	return lost > 0 && lost >= alive
 }
 
-// hearsNoPeer reports whether this node has been cut off so recently that gossip still lists other nodes as alive.
-func (d *meshDNS) hearsNoPeer(now time.Time, members []memberInfo) bool {
-	return d.mesh.HearsNobody(now) && slices.ContainsFunc(members, func(info memberInfo) bool { return info.alive() && !info.member.Self })
+// reachesNoPeer reports whether this node has been cut off so recently that gossip still lists other nodes as alive.
+func (d *meshDNS) reachesNoPeer(now time.Time, members []memberInfo) bool {
+	states := d.reach.States(now)
+	isPeer := func(info memberInfo) bool { return info.alive() && info.member.Node && !info.member.Self }
+	isReached := func(info memberInfo) bool { return isPeer(info) && states[info.member.Name] < reach.Silent }
+	return slices.ContainsFunc(members, isPeer) && !slices.ContainsFunc(members, isReached)
 }
 
 // isIncomplete reports whether the mesh may have nodes that this node has not heard of since it started.
