@@ -24,6 +24,7 @@ const (
 // absentPeers are the peers of a node's previous run that it cannot reach since its restart. Serf does not list
 // them, but they may still serve on the other side of a partition. The limiter therefore counts them as failed nodes.
 // It does the same with members that became unreachable before their first report arrived.
+// The list only extends the membership: package reach probes these peers like all other failed nodes.
 type absentPeers struct {
 	countFor time.Duration // after a peer was last seen
 

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"syscall"
 	"time"
 
@@ -39,39 +38,22 @@ func (g gossipPort) Ping(ctx context.Context) map[string]bool {
 	return answered
 }
 
-// RefusesConnection connects to the gossip address of a member. If the network reports that the address is
-// unreachable, it waits until ctx ends, as it does when the network drops the packets.
+// RefusesConnection connects to a gossip address. If the network reports that the address is unreachable, it waits
+// until ctx ends, as it does when the network drops the packets.
 func (g gossipPort) RefusesConnection(ctx context.Context, addr string) bool {
-	err := g.connect(ctx, addr)
-	if isUnreachable(err) {
-		<-ctx.Done()
-	}
-	return errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// isUnreachable reports whether a connection failed because a route is missing or prohibited.
-func isUnreachable(err error) bool {
-	errno, ok := errors.AsType[syscall.Errno](err)
-	return ok && slices.Contains([]syscall.Errno{syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EACCES}, errno)
-}
-
-// answers reports whether a gossip address accepts or refuses connections. In a partition it does neither.
-func (g gossipPort) answers(ctx context.Context, addr string) bool {
-	err := g.connect(ctx, addr)
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// connect opens a connection to a gossip address, and closes it again.
-func (g gossipPort) connect(ctx context.Context, addr string) error {
 	network := g.self.env.Gossip
 	if network == nil {
 		network = gossip.Sockets{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	c, err := network.Dial(ctx, addr)
 	if err == nil {
 		_ = c.Close()
 	}
-	return err
+	errno, _ := errors.AsType[syscall.Errno](err)
+	switch errno {
+	case syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EACCES, syscall.EPERM, syscall.EINVAL:
+		<-ctx.Done() // the route is missing, prohibited or a black hole
+	default:
+	}
+	return errno == syscall.ECONNREFUSED
 }

@@ -28,6 +28,8 @@ func TestAProbeTakesAMissingRouteForAPartition(t *testing.T) {
 		syscall.EHOSTUNREACH: true,
 		syscall.ENETUNREACH:  true,
 		syscall.EACCES:       true,
+		syscall.EPERM:        true,
+		syscall.EINVAL:       true,
 		syscall.ECONNREFUSED: false,
 		syscall.EMFILE:       false,
 	} {

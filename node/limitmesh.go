@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/roster"
@@ -17,6 +18,7 @@ import (
 type limitMesh struct {
 	gossipPort
 
+	reach  *reach.Monitor
 	absent *absentPeers
 }
 
@@ -52,7 +54,7 @@ const reportsTimeout = 2 * time.Second
 // introduceTo waits until the limiter of a starting node knows the other nodes. Until then the limiter takes itself
 // for the home of their keys, and would give out again what they have counted.
 func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
-	g.absent.find(ctx, slices.DeleteFunc(g.mesh.Peers(), g.isAccountedFor), g.answers)
+	g.absent.find(ctx, slices.DeleteFunc(g.mesh.Peers(), g.isAccountedFor), g.reach.Answers)
 	g.awaitKnown(ctx, limiter, reportsTimeout, func() []string { return append(g.absent.ids(), g.liveIDs()...) })
 	for _, info := range g.members.all() {
 		m := info.member

@@ -136,7 +136,7 @@ func (g *gateway) createParts() (err error) {
 	g.peers = newPeerSaver(self, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, &g.members, g.reach, g.report)
 
-	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, &g.members}, absent: newAbsentPeers(self.cfg.Gossip)}
+	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, &g.members}, reach: g.reach, absent: newAbsentPeers(self.cfg.Gossip)}
 	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.identity, g.limitMesh, g.limitState, self.log)
 	g.members.onArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
