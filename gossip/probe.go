@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
+// This file only collects evidence. Package node/internal/reach decides from it whether a node is reachable.
+
 // A ProbeResult is the result of probing one node directly. For Serf a node is alive if
 // any member reaches it, so only a direct probe finds a broken path between two nodes.
 type ProbeResult struct {
@@ -59,6 +61,11 @@ func (m *membership) probe(ctx context.Context, s *serfInstance, name string) bo
 		}
 	}
 	return false
+}
+
+// SinceLastPacket returns the time since the last packet from a live member. It is negative if no packet is remembered.
+func (m *Mesh) SinceLastPacket(name string) time.Duration {
+	return m.members.packetTimes.since(time.Now(), m.members.aliveAddr(name))
 }
 
 // HearsNobody reports whether packets have stopped arriving. A connected node gets at least the answer to its own probe

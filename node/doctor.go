@@ -12,16 +12,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
@@ -72,15 +71,14 @@ func (m members) survey(results []calls.Result) (round doctor.Survey) {
 	return round
 }
 
-// factsWith returns the facts of this node, without its traffic. reached says which nodes answer packets; those that it lacks count
-// as if they did.
-func (n *Node) factsWith(reached map[string]gossip.ProbeResult) doctor.Facts {
+// factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.
+func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	status := n.Status()
 	f := doctor.Facts{
 		Node: n.self.cfg.Node.Name, Region: n.self.cfg.Node.Region, Build: n.self.build,
 		Routes: status.Routes, Drift: status.Drift,
 		Upstreams: unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
-		Members:   n.memberFacts(reached), Isolated: status.Isolated,
+		Members:   n.memberFacts(states), Isolated: status.Isolated,
 		Uses: n.resourceUsage(status.Upstreams), Shedding: *n.report.phase.Load() == roster.Shedding,
 		Errors:       recentFailures(n.observability.requests, n.self.env.now()),
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
@@ -142,36 +140,7 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 	return out[:min(len(out), maxUpstreams)]
 }
 
-// reachability caches for a moment which nodes can be reached, because many callers may ask at
-// once.
-type reachability struct {
-	mu   sync.Mutex // guards the fields below; held during the probe
-	at   time.Time
-	last map[string]gossip.ProbeResult
-}
-
-const (
-	reachInterval = 5 * time.Second
-	reachTimeout  = 1500 * time.Millisecond // half of calls.Timeout, so that the caller gets the result in time
-)
-
-func (r *reachability) probe(mesh *gossip.Mesh) map[string]gossip.ProbeResult {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.at) < reachInterval {
-		return r.last
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), reachTimeout)
-	defer cancel()
-	r.last = map[string]gossip.ProbeResult{}
-	for _, link := range mesh.ProbeAll(ctx) {
-		r.last[link.Name] = link
-	}
-	r.at = time.Now()
-	return r.last
-}
-
-func (n *Node) memberFacts(reached map[string]gossip.ProbeResult) []doctor.Member {
+func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
 	all, members := []doctor.Member{}, n.mesh.Members()
 	alive := map[string]string{} // names by address
 	for _, m := range members {
@@ -183,15 +152,14 @@ func (n *Node) memberFacts(reached map[string]gossip.ProbeResult) []doctor.Membe
 		if m.Self || !m.Node || m.Status == api.MemberLeft {
 			continue
 		}
-		link, known := reached[m.Name]
 		host, _, _ := net.SplitHostPort(m.Addr) // empty if the member has no address
 		seen := doctor.Member{
 			Name: m.Name, Region: m.Region, Host: host, Status: m.Status, Since: m.Failed,
-			Reached: link.Reached || !known, // a node that has just joined was not probed
-			Heard:   link.Heard.Seconds(),
+			Reached: m.Status != api.MemberAlive || states[m.Name] < reach.Silent,
+			Heard:   -1,
 		}
-		if !known {
-			seen.Heard = -1
+		if heard := n.mesh.SinceLastPacket(m.Name); heard >= 0 {
+			seen.Heard = heard.Seconds()
 		}
 		if m.Status == api.MemberFailed {
 			seen.Successor = alive[m.Addr]

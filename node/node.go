@@ -30,9 +30,8 @@ type Node struct {
 	keys            *gossipKeys
 	unfinishedWork  unfinishedWork
 	memory          memory
-	reloadMu        sync.Mutex    // held by Reload; guards admin
-	admin           *admin.Server // nil = it does not serve yet
-	reachability    reachability
+	reloadMu        sync.Mutex             // held by Reload; guards admin
+	admin           *admin.Server          // nil = it does not serve yet
 	replacer        *certificates.Replacer // nil = no name gets a certificate by ACME
 }
 

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/doctor"
@@ -17,7 +19,8 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 		traffic[i].TCP = rule != nil && rule.TCP
 	}
 	if n.members.measuresPeers(n.mesh.Members()) {
-		f = n.factsWith(n.reachability.probe(n.mesh.Mesh))
+		n.reach.Refresh(context.Background())
+		f = n.factsWith(n.reach.States(time.Now()))
 	} else {
 		f = n.factsWith(nil)
 		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
