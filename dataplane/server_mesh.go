@@ -11,7 +11,7 @@ type Mesh live.Mesh
 
 // SetMesh sets what is known of the other nodes. Until it is called, the node checks all
 // endpoints itself and decides alone.
-func (s *Server) SetMesh(m *Mesh) { s.regions.Mesh.Store((*live.Mesh)(m)) }
+func (s *Server) SetMesh(m *Mesh) { s.regions.SetMesh((*live.Mesh)(m)) }
 
 // CheckPartners returns the nodes that check endpoints together with this one, each with the shortest interval of
 // these checks.

@@ -32,8 +32,7 @@ type regionGateways struct {
 
 	configuredFor linkConfiguration
 
-	reachableSince reachableSince // only for upstreams with affinity
-	backups        []string       // gateways that get a request only if no other gateway can take it
+	backups []string // gateways that get a request only if no other gateway can take it
 
 	access       failover.Access // whether the remote gateways can be reached
 	freeCapacity float64         // requests/s
@@ -59,19 +58,21 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) && (only == nil || slices.Contains(only, node))
 		})
 	}
-	isLost := func(name string) bool {
-		return g.planner.links.Fault(reach.Gateway{Name: name, Address: mesh.Links[name]}) != nil
-	}
+	var returning []string
 	for i, name := range names {
-		if isLost(name) {
+		switch g.planner.links.State(now, reach.Gateway{Name: name, Address: mesh.Links[name]}) {
+		case reach.Unreachable:
 			offers[i].Ready = false // so that a reachable gateway is used even if it is draining
+		case reach.Returning:
+			returning = append(returning, name)
+		case reach.Reachable:
 		}
 	}
 	weights := failover.GatewayWeights(offers)
 	var backups []string
-	if u.Sticky != nil || u.Balance == routetable.ConsistentHash {
-		g.reachableSince = g.reachableSince.next(now, slices.DeleteFunc(slices.Clone(names), isLost))
-		backups = g.reachableSince.backups(now, names, weights)
+	hasAffinity := u.Sticky != nil || u.Balance == routetable.ConsistentHash
+	if hasAffinity && canSpare(returning, names, weights) {
+		backups = returning // they could move sessions and hash keys away from healthy endpoints
 	}
 	isUnchanged := slices.Equal(g.names, names) && slices.Equal(g.weights, weights) && slices.Equal(g.backups, backups)
 	if g.balancer == nil || !isUnchanged || g.outdated(mesh, u) {
@@ -95,6 +96,18 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 		return
 	}
 	g.updateHealth(now, u, mesh)
+}
+
+// canSpare reports whether the gateways that are not returning have at least a third of the weight.
+func canSpare(returning, names []string, weights []int) bool {
+	var total, settled int
+	for i, name := range names {
+		total += weights[i]
+		if !slices.Contains(returning, name) {
+			settled += weights[i]
+		}
+	}
+	return 3*settled >= total
 }
 
 // updateHealth derives the health of the region's endpoints from what its nodes report.

@@ -23,6 +23,12 @@ func (p *Planner) newMonitor() *reach.Monitor {
 	})
 }
 
+// SetMesh replaces what the planner knows of the other nodes.
+func (p *Planner) SetMesh(m *Mesh) {
+	p.links.SetGateways(time.Now(), m.Links)
+	p.Mesh.Store(m)
+}
+
 // Close stops watching the links to remote gateways.
 func (p *Planner) Close() { p.links.Close() }
 

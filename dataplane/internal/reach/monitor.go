@@ -1,13 +1,9 @@
-// Package reach finds out which gateways of other regions this node can reach.
-//
-// Reachability belongs to the node, so all upstreams share one Monitor. While a gateway is in use, the Monitor
-// keeps one HTTP/2 connection to the gateway's link listener, and sends a PING over it every second. Gateways of
-// every release answer a PING without logging or counting a request.
 package reach
 
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"os"
 	"sync"
@@ -55,16 +51,9 @@ type Monitor struct {
 	stop     context.CancelFunc
 	revision atomic.Uint64
 
-	mu    sync.Mutex // guards links and what they point to
-	links map[Gateway]*link
-}
-
-// link is the state of a gateway that is being watched.
-type link struct {
-	wantedAt time.Time
-	heardAt  time.Time
-	fault    error         // why the gateway is unreachable; nil if it is reachable
-	lost     chan struct{} // closed while fault is set
+	mu        sync.Mutex        // guards the fields below and what they point to
+	links     map[Gateway]*link // the gateways that are in the mesh or are watched
+	addresses map[string]string // of the gateways in the mesh, by name
 }
 
 // NewMonitor returns a Monitor that watches no gateway yet.
@@ -89,6 +78,36 @@ func (m *Monitor) Fault(g Gateway) error {
 	return nil
 }
 
+// State returns the state of a gateway.
+func (m *Monitor) State(now time.Time, g Gateway) State {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if l := m.links[g]; l != nil {
+		return l.state(now)
+	}
+	return Reachable
+}
+
+// SetGateways sets the addresses of the mesh's gateways, by name. The caller must not modify the map afterwards.
+func (m *Monitor) SetGateways(now time.Time, addresses map[string]string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, address := range addresses {
+		if m.addresses[name] != address {
+			m.linkTo(Gateway{name, address}).returnedAt = now
+		}
+	}
+	m.addresses = addresses
+	maps.DeleteFunc(m.links, func(g Gateway, l *link) bool { return l.wantedAt.IsZero() && addresses[g.Name] != g.Address })
+}
+
+func (m *Monitor) linkTo(g Gateway) *link {
+	if m.links[g] == nil {
+		m.links[g] = &link{lost: make(chan struct{})}
+	}
+	return m.links[g]
+}
+
 // Watch has a gateway watched for the next few seconds.
 func (m *Monitor) Watch(now time.Time, g Gateway) {
 	m.mu.Lock()
@@ -97,13 +116,9 @@ func (m *Monitor) Watch(now time.Time, g Gateway) {
 }
 
 func (m *Monitor) watch(now time.Time, g Gateway) *link {
-	l := m.links[g]
-	if l == nil {
-		l = &link{lost: make(chan struct{})}
-		m.links[g] = l
-		if m.ctx.Err() == nil {
-			m.cfg.Spawn(func() { m.run(g, l) })
-		}
+	l := m.linkTo(g)
+	if l.wantedAt.IsZero() && m.ctx.Err() == nil {
+		m.cfg.Spawn(func() { m.run(g, l) })
 	}
 	l.wantedAt = now
 	return l
@@ -148,7 +163,7 @@ func (m *Monitor) Connect(ctx context.Context, g Gateway, connect func(context.C
 func (m *Monitor) run(g Gateway, l *link) {
 	for {
 		m.useConnection(g, l)
-		if !loop.Pause(m.ctx, redialPause) || m.forgetIfUnwanted(g, l) {
+		if !loop.Pause(m.ctx, redialPause) || m.unwatchIfUnwanted(l) {
 			return
 		}
 	}
@@ -191,13 +206,14 @@ func (m *Monitor) isWanted(l *link) bool {
 	return time.Since(l.wantedAt) < linger
 }
 
-func (m *Monitor) forgetIfUnwanted(g Gateway, l *link) bool {
+func (m *Monitor) unwatchIfUnwanted(l *link) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(l.wantedAt) < linger {
 		return false
 	}
-	delete(m.links, g)
+	l.wantedAt = time.Time{}
+	l.setFault(time.Now(), nil) // no probe would clear it
 	m.revision.Add(1)
 	return true
 }
@@ -215,14 +231,7 @@ func (m *Monitor) fail(g Gateway, l *link, began time.Time, err error) {
 
 func (m *Monitor) setFault(g Gateway, l *link, fault error) {
 	m.mu.Lock()
-	hasChanged := (l.fault == nil) != (fault == nil)
-	l.fault = fault
-	switch {
-	case hasChanged && fault == nil:
-		l.lost = make(chan struct{})
-	case hasChanged:
-		close(l.lost)
-	}
+	hasChanged := l.setFault(time.Now(), fault)
 	m.mu.Unlock()
 	if !hasChanged {
 		return

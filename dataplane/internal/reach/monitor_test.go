@@ -1,0 +1,112 @@
+package reach_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/dataplane/internal/reach"
+	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/internal/sched/loop"
+)
+
+var gateway = reach.Gateway{Name: "us-1", Address: "192.0.2.1:7443"}
+
+// remote is the link listener of the gateway.
+type remote struct {
+	isRefusing, isSilent atomic.Bool
+	connections          atomic.Int32
+}
+
+func (r *remote) dial(context.Context, reach.Gateway) (net.Conn, error) {
+	r.connections.Add(1)
+	if r.isRefusing.Load() {
+		return nil, syscall.ECONNREFUSED
+	}
+	client, server := net.Pipe()
+	go func() {
+		const pingAck = "\x00\x00\x08\x06\x01\x00\x00\x00\x00meshgw.."
+		for in := make([]byte, 512); ; {
+			if _, err := server.Read(in); err != nil {
+				return
+			}
+			if !r.isSilent.Load() {
+				io.WriteString(server, pingAck)
+			}
+		}
+	}()
+	return client, nil
+}
+
+// run calls test with a Monitor for which the gateway has just joined the mesh.
+func run(t *testing.T, test func(*testing.T, *reach.Monitor, *remote)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		pauses := new(pause.Detector)
+		pauses.Start(time.Now())
+		go loop.Every(t.Context(), pause.Interval, func(now time.Time) { pauses.Tick(now) })
+		r := new(remote)
+		m := reach.NewMonitor(reach.Config{Dial: r.dial, Spawn: func(f func()) { go f() }, Pauses: pauses, Log: zerolog.Nop()})
+		defer m.Close()
+		m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
+		test(t, m, r)
+	})
+}
+
+func expectAfter(t *testing.T, m *reach.Monitor, d time.Duration, want reach.State) {
+	t.Helper()
+	time.Sleep(d)
+	if got := m.State(time.Now(), gateway); got != want {
+		t.Fatalf("after %v, the state is %d, want %d", d, got, want)
+	}
+}
+
+func TestAGatewayIsReturningForTenSecondsAfterItJoins(t *testing.T) {
+	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+		for range 2 {
+			expectAfter(t, m, 9*time.Second, reach.Returning)
+			m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
+			expectAfter(t, m, time.Second, reach.Reachable)
+			m.SetGateways(time.Now(), nil)
+			m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
+		}
+		if count := r.connections.Load(); count != 0 {
+			t.Errorf("a gateway that is not in use got %d connections", count)
+		}
+	})
+}
+
+func TestASilentGatewayIsLostWithinTwoSecondsAndReturns(t *testing.T) {
+	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+		time.Sleep(time.Minute)
+		m.Watch(time.Now(), gateway)
+		expectAfter(t, m, 1500*time.Millisecond, reach.Reachable)
+		r.isSilent.Store(true)
+		expectAfter(t, m, 2*time.Second, reach.Unreachable)
+		r.isSilent.Store(false)
+		expectAfter(t, m, 2*time.Second, reach.Returning)
+		expectAfter(t, m, 10*time.Second, reach.Reachable)
+	})
+}
+
+func TestAFaultIsForgottenWhenTheGatewayIsNoLongerWatched(t *testing.T) {
+	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+		r.isRefusing.Store(true)
+		for range 2 {
+			m.Watch(time.Now(), gateway)
+			expectAfter(t, m, time.Millisecond, reach.Unreachable)
+			if err := m.Fault(gateway); !errors.Is(err, syscall.ECONNREFUSED) {
+				t.Errorf("the fault is %v, want a refusal", err)
+			}
+			expectAfter(t, m, 11*time.Second, reach.Returning)
+		}
+	})
+}
