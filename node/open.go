@@ -199,7 +199,7 @@ func (g *gateway) createDataPlane() {
 	g.automatic.setRoutes(current)
 	g.regionLinks = links.New(links.Config{
 		Region: g.self.cfg.Node.Region, Enabled: g.self.cfg.Listen.Mesh != "", Nodes: g.members.linkedNodes, Table: g.routes.Table, SetRegions: g.sets.Regions,
-		Secure: g.meshTLS.LinkClient,
+		Check: g.plane.CheckLink,
 	}, g.self.log)
 }
 

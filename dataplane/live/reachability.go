@@ -29,6 +29,11 @@ func (p *Planner) SetMesh(m *Mesh) {
 	p.Mesh.Store(m)
 }
 
+// CheckLink returns why the link of the named gateway is unreachable, or nil.
+func (p *Planner) CheckLink(ctx context.Context, name, address string) error {
+	return p.links.Check(ctx, reach.Gateway{Name: name, Address: address})
+}
+
 // Close stops watching the links to remote gateways.
 func (p *Planner) Close() { p.links.Close() }
 

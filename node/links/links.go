@@ -1,5 +1,5 @@
-// Package links tests the mesh links to other regions, so that a closed port is found before a failover
-// needs it.
+// Package links finds the regions that could not take over in an outage, so that a closed port is found before a
+// failover needs it. It asks the data plane's link monitor about a few gateways of each region.
 package links
 
 import (
@@ -43,7 +43,13 @@ type Config struct {
 	// SetRegions returns the regions that an endpoint set has addresses in.
 	SetRegions func(set string) []string
 
-	Secure func(node string) *tls.Config // nil for an unencrypted link
+	// Check returns why the link of a node is unreachable, or nil.
+	Check func(ctx context.Context, node, addr string) error
+
+	// Secure returns the TLS settings of a link, or nil for an unencrypted link. It is used only if Check is nil.
+	//
+	// Deprecated: set Check.
+	Secure func(node string) *tls.Config
 }
 
 // Links are the links of a node to the regions that may take over its requests.
@@ -54,7 +60,12 @@ type Links struct {
 }
 
 // New returns links that Run tests.
-func New(cfg Config, log zerolog.Logger) *Links { return &Links{cfg: cfg, log: log} }
+func New(cfg Config, log zerolog.Logger) *Links {
+	if cfg.Check == nil {
+		cfg.Check = cfg.handshake
+	}
+	return &Links{cfg: cfg, log: log}
+}
 
 // Run tests the links until ctx ends.
 func (l *Links) Run(ctx context.Context) {
@@ -159,13 +170,15 @@ func (l *Links) Closed() (all []doctor.ClosedRegion) {
 
 // testRegion tries a few nodes of a region. The result has a reason if none could be reached.
 func (l *Links) testRegion(ctx context.Context, region string, links map[string]string) doctor.ClosedRegion {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	type result struct {
 		addr string
 		err  error
 	}
 	results := make(chan result, len(links))
 	for name, addr := range links {
-		go func() { results <- result{addr, l.dial(ctx, name, addr)} }()
+		go func() { results <- result{addr, l.cfg.Check(ctx, name, addr)} }()
 	}
 	var failed result
 	open := false
@@ -179,27 +192,11 @@ func (l *Links) testRegion(ctx context.Context, region string, links map[string]
 	if open {
 		return doctor.ClosedRegion{}
 	}
+	if op, ok := errors.AsType[*net.OpError](failed.err); ok && op.Op == "dial" {
+		failed.err = op.Err // without the address, which the reason has already
+	}
 	host, _, _ := net.SplitHostPort(failed.addr)
 	return doctor.ClosedRegion{Region: region, Host: host, Reason: fmt.Sprintf("the mesh link at %s does not open: %v", failed.addr, failed.err)}
-}
-
-// dial opens a link to a node and closes it.
-func (l *Links) dial(ctx context.Context, name, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if op, ok := errors.AsType[*net.OpError](err); ok {
-		return op.Err // without the address, which the caller adds
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = c.Close() }()
-	secure := l.cfg.Secure(name)
-	if secure == nil {
-		return nil
-	}
-	return tls.Client(c, secure).HandshakeContext(ctx)
 }
 
 // NoFailoverReason returns why no other region can take over the requests of an upstream;

@@ -159,6 +159,22 @@ func (m *Monitor) Connect(ctx context.Context, g Gateway, connect func(context.C
 	return c, err
 }
 
+// Check returns why a gateway is unreachable, or nil. If the gateway is not being watched, Check opens one connection.
+func (m *Monitor) Check(ctx context.Context, g Gateway) error {
+	m.mu.Lock()
+	l := m.links[g]
+	isWatched := l != nil && !l.wantedAt.IsZero()
+	m.mu.Unlock()
+	if isWatched {
+		return m.Fault(g)
+	}
+	c, err := m.cfg.Dial(ctx, g)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err
+}
+
 // run watches a gateway for as long as it is wanted.
 func (m *Monitor) run(g Gateway, l *link) {
 	for {

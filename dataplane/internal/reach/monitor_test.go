@@ -110,3 +110,22 @@ func TestAFaultIsForgottenWhenTheGatewayIsNoLongerWatched(t *testing.T) {
 		}
 	})
 }
+
+func TestACheckConnectsOnlyToAGatewayThatIsNotWatched(t *testing.T) {
+	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+		check := func(want error, wantConnections int32) {
+			t.Helper()
+			err := m.Check(t.Context(), gateway)
+			if count := r.connections.Load(); !errors.Is(err, want) || count != wantConnections {
+				t.Errorf("got %v after %d connections, want %v after %d", err, count, want, wantConnections)
+			}
+		}
+		check(nil, 1)
+		r.isRefusing.Store(true)
+		check(syscall.ECONNREFUSED, 2)
+		time.Sleep(time.Minute)
+		m.Watch(time.Now(), gateway)
+		synctest.Wait()
+		check(syscall.ECONNREFUSED, 3)
+	})
+}
