@@ -9,9 +9,9 @@ import (
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
-// Heartbeats tell the nodes that check the same endpoints, its partners, that each still does. Others rely on
-// membership: they decide by what the checkers report, one of which takes over the checks of a silent one. Heartbeats
-// is safe for concurrent use.
+// Heartbeats records whether the nodes that check the same endpoints as this node, its partners, still run their checks.
+// It says nothing about reachability: a node that answers pings can stop checking. If a partner is silent, another checker
+// takes over. Nodes that are not checkers go by the checkers' reports. Heartbeats is safe for concurrent use.
 type Heartbeats struct {
 	mu       sync.Mutex // guards partners and what they point to
 	partners map[string]*partner

@@ -128,7 +128,7 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 		}
 	}
 	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
-		!x.hasDoubtEnded(now) {
+		!x.hasRefutationTimeEnded(now) {
 		return false
 	}
 	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
@@ -146,7 +146,7 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	peers := make([]failover.Peer, 0, len(all))
 	var unreached []string
 	for _, info := range all {
-		if isDoubted(now, info, own.Region) {
+		if mayRefuteFailure(now, info, own.Region) {
 			m.Doubted[info.member.Name] = info.member.Failed
 			m.Words += xxhash.Sum64String(info.member.Name)
 		} else if !info.alive() || info.member.Self || info.report.ID == "" {
