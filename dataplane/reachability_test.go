@@ -110,3 +110,24 @@ func TestWatchingALinkSendsNoRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestACheckOfALinkSendsNoRequestAndFindsAClosedPort(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		spec := inUS(n.startRecorder(okay).addr)
+		eu := n.startLinked("eu-1", "eu", spec)
+		us := n.startLinked("us-1", "us", spec)
+		if err := eu.CheckLink(t.Context(), "us-1", us.link); err != nil {
+			t.Errorf("the link of a running gateway does not open: %v", err)
+		}
+		time.Sleep(5 * time.Second)
+		if load := us.Load(); load.Requests != 0 || load.Clients != 0 {
+			t.Errorf("the check has left %d requests and %d connections", load.Requests, load.Clients)
+		}
+		us.stop()
+		if eu.CheckLink(t.Context(), "us-1", us.link) == nil {
+			t.Error("the link of a stopped gateway opens")
+		}
+	})
+}
