@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-// cluster runs engines as package node/limits does, with imitations of gossip, of the prober and of the disk. Unlike
+// cluster runs engines as package node/limits does, with imitations of gossip, of the monitor and of the disk. Unlike
 // mesh, it jumps from event to event, so minutes of virtual time are cheap.
 type cluster struct {
 	now    time.Duration
