@@ -64,10 +64,12 @@ func TestTheSchemeAndPortOfTheClientAreToldEverywhere(t *testing.T) {
 			var cfg dataplane.Config
 			if trusted {
 				cfg.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-			} else if c.scheme, c.port = "http", ""; strings.Contains(c.host, ":") {
-				c.location, c.elsewhere = "http://"+c.host+"/new", "http://www.test"+strings.TrimPrefix(c.host, "shop.test")+"/host"
 			} else {
+				c.scheme, c.port = "http", ""
 				c.location, c.elsewhere = "http://shop.test/new", "http://www.test/host"
+				if strings.Contains(c.host, ":") {
+					c.location, c.elsewhere = "http://"+c.host+"/new", "http://www.test"+strings.TrimPrefix(c.host, "shop.test")+"/host"
+				}
 			}
 			g := startGateway(t, cfg, spec)
 			for _, protocol := range bothProtocols() {

@@ -223,9 +223,11 @@ func TestSlowClientsGoFirstWhenMemoryIsShort(t *testing.T) {
 				// Clients come one at a time, until they hold too much.
 				if used, limit := g.Memory(); used > limit*61/100 {
 					time.Sleep(10 * time.Millisecond)
-				} else if asked++; protocol == "HTTP/2" {
+				} else if protocol == "HTTP/2" {
+					asked++
 					dialRawHTTP2(t, g.addr).get(1, "/endless")
 				} else {
+					asked++
 					io.WriteString(g.dialNarrow(t), "GET /endless HTTP/1.1\r\nHost: a\r\n\r\n")
 				}
 				poll.Until(t, "the request has arrived", func() bool { return g.Load().Requests == asked })

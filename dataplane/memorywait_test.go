@@ -99,7 +99,10 @@ func TestABurstOfHTTP2StreamsWaitsForRoom(t *testing.T) {
 				a, err := c.Get("http://app/")
 				if err != nil {
 					t.Error(err)
-				} else if a.Body.Close(); a.StatusCode != 200 {
+					return
+				}
+				a.Body.Close()
+				if a.StatusCode != 200 {
 					t.Errorf("got %d, want 200", a.StatusCode)
 				}
 			})

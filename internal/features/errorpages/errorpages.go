@@ -53,7 +53,10 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 	var r *filter.Response
 	if page.Upstream == "" {
 		r = &filter.Response{Status: cmp.Or(page.Status, original.Status), Fields: message.Append(nil, "content-type", []byte(page.ContentType)), Body: p.host.Proxy.AppendText(nil, x, page.Body)}
-	} else if r = p.fetch(x, page); r == nil {
+	} else {
+		r = p.fetch(x, page)
+	}
+	if r == nil {
 		return nil
 	}
 	r.Fields = message.Append(r.Fields, "cache-control", []byte("no-store"))
