@@ -180,7 +180,9 @@ test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Pro
 	tests=$$(scripts/marked-tests alerts internal/testing/e2e) && go test -tags root -run "$$tests" -v ./internal/testing/e2e
 
 .PHONY: lint
-lint: ## golangci-lint, with the import rules, and actionlint; changes nothing
+lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
+	go -C scripts build -o ../bin/plaingo ./plaingo
+	bin/plaingo
 	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
