@@ -102,7 +102,7 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 		return Token{Name: "anybody", Role: RoleWrite}, nil
 	case isPage(r) && guarded: // the page then asks its user for a token
 		return Token{Name: "page", Role: RoleRead}, nil
-	case isProbe(r) || isLocal(r) && isScrape(r):
+	case isProbe(r) || (isLocal(r) && isScrape(r)):
 		return Token{Name: "probe", Role: RoleRead}, nil
 	}
 	return Token{}, api.NewProblem(http.StatusUnauthorized, "authentication required: send a bearer token (MESHGW_TOKEN) or a client certificate")
@@ -150,13 +150,13 @@ func loopbackHost(hostport string) bool {
 		host = strings.Trim(hostport, "[]")
 	}
 	ip, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && ip.Unmap().IsLoopback()
+	return strings.EqualFold(host, "localhost") || (err == nil && ip.Unmap().IsLoopback())
 }
 
 // isSameOrigin reports whether r has no Origin, or the one of this listener.
 func isSameOrigin(r *http.Request) bool {
 	all := r.Header.Values("Origin")
-	return len(all) == 0 || len(all) == 1 && (all[0] == "http://"+r.Host || all[0] == "https://"+r.Host)
+	return len(all) == 0 || (len(all) == 1 && (all[0] == "http://"+r.Host || all[0] == "https://"+r.Host))
 }
 
 // isSameSite reports whether r does not come from a page of another site. Images and scripts
@@ -181,7 +181,7 @@ func authorize(who Token, r *http.Request) *api.Problem {
 		}
 		return api.NewProblem(http.StatusForbidden, "token %s has the role purge, which may only purge caches", who.Name)
 	}
-	if isRead(r) || who.Role == RoleWrite || who.Role == RoleSource && isForSources(r.URL.Path) {
+	if isRead(r) || who.Role == RoleWrite || (who.Role == RoleSource && isForSources(r.URL.Path)) {
 		return nil
 	}
 	return api.NewProblem(http.StatusForbidden, "token %s has the role %s: this change needs the role write", who.Name, who.Role)

@@ -34,7 +34,7 @@ func uiFile(path string) string {
 
 // isPage reports whether r requests a file of the status page.
 func isPage(r *http.Request) bool {
-	if !isRead(r) || r.URL.Path != "/" && !strings.HasPrefix(r.URL.Path, "/ui/") {
+	if !isRead(r) || (r.URL.Path != "/" && !strings.HasPrefix(r.URL.Path, "/ui/")) {
 		return false
 	}
 	info, err := fs.Stat(ui, uiFile(r.URL.Path))

@@ -242,7 +242,8 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 		case "message":
 			o.Message = value
 		case "source":
-			if o.Source = value; !routetable.IsName(value) {
+			o.Source = value
+			if !routetable.IsName(value) {
 				err = errors.New("must be the name of a controller: letters, digits, dots, dashes and underscores")
 			}
 		case "wait":

@@ -470,7 +470,7 @@ func TestTheTableIsReadAsItIsAccepted(t *testing.T) {
 		}
 	}
 	for known, want := range map[string]int{`"0-0123456789ab"`: 304, `"1-x", W/"0-0123456789ab"`: 304, "*": 304, `"0-x"`: 200} {
-		if resp, body := ask(t, "GET", url+"/v1/routes", "", "If-None-Match", known); resp.StatusCode != want || want == 304 && body != "" {
+		if resp, body := ask(t, "GET", url+"/v1/routes", "", "If-None-Match", known); resp.StatusCode != want || (want == 304 && body != "") {
 			t.Errorf("If-None-Match %s: %d %q, want %d", known, resp.StatusCode, body, want)
 		}
 	}

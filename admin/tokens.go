@@ -74,7 +74,8 @@ func ParseTokens(path string, data []byte, getenv func(string) string) (Tokens, 
 	)
 	for line := range strings.Lines(textfile.Plain(string(text))) {
 		n++
-		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		switch f := strings.Fields(line); {
@@ -106,14 +107,16 @@ func newToken(name, role, text string, getenv func(string) string) (Token, error
 		text = bare // people quote it, as in other files
 	}
 	if san, ok := strings.CutPrefix(text, "san:"); ok {
-		if t.san = san; san == "" {
+		t.san = san
+		if san == "" {
 			return t, errors.New("\"san:\" needs a name from the certificate, such as san:ops.example.com")
 		}
 		return t, nil
 	}
 	if variable, ok := strings.CutPrefix(text, "${"); ok {
 		variable, ok = strings.CutSuffix(variable, "}")
-		if text = getenv(variable); !ok || text == "" {
+		text = getenv(variable)
+		if !ok || text == "" {
 			return t, errors.New("must be ${VARIABLE}, and the variable must be set in the environment")
 		}
 	}

@@ -47,7 +47,7 @@ func New(base, token string, client *http.Client) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse admin address: %w", err)
 	}
-	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.User != nil {
+	if (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.User != nil {
 		return nil, fmt.Errorf("admin address %q: use http://HOST:PORT", u.Redacted())
 	}
 	if u.Hostname() == "" { // as in --admin :9901

@@ -137,7 +137,7 @@ func TestHeldCountsWhoIsOutOfReachAsLate(t *testing.T) {
 		var late []string
 		for _, l := range w.Late {
 			late = append(late, l.Name)
-			if l.VersionsBehind > 5 || l.Name == "e" && l.Reason != "unreachable" {
+			if l.VersionsBehind > 5 || (l.Name == "e" && l.Reason != "unreachable") {
 				t.Errorf("%s: late %+v", what, l)
 			}
 		}

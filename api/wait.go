@@ -29,7 +29,7 @@ func (s Status) Held(what string, version uint64) Wait {
 	w := Wait{Late: []DriftNode{}}
 	for _, m := range s.Members {
 		alive := m.Status == MemberAlive
-		if !alive && m.Status != MemberFailed || m.Plain || what == "region" && m.Region != s.Node.Region {
+		if (!alive && m.Status != MemberFailed) || m.Plain || (what == "region" && m.Region != s.Node.Region) {
 			continue
 		}
 		w.Wanted++

@@ -109,8 +109,9 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 		if s.algorithm.verify(key.public, s.message, s.signature) {
 			return parseClaims(s.algorithm, s.claims)
 		}
-		named = named || key.id != "" && key.id == s.keyID
-		if tries++; tries == maxKeysTried {
+		named = named || (key.id != "" && key.id == s.keyID)
+		tries++
+		if tries == maxKeysTried {
 			break
 		}
 	}

@@ -102,7 +102,7 @@ func parseKey(data []byte) (key, error) {
 	if err != nil {
 		return key{}, err
 	}
-	if use, err := parseString(all["use"]); err != nil || use != "" && use != "sig" {
+	if use, err := parseString(all["use"]); err != nil || (use != "" && use != "sig") {
 		return key{}, errOtherUse
 	}
 	if ops, ok := all["key_ops"]; ok {

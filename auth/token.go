@@ -106,7 +106,8 @@ func (s *unverifiedToken) parseHeader(header []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.algorithm = algorithmOf(name); s.algorithm == 0 {
+	s.algorithm = algorithmOf(name)
+	if s.algorithm == 0 {
 		return ErrAlgorithm
 	}
 	if s.keyID, err = parseString(all["kid"]); err != nil {

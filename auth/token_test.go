@@ -70,7 +70,8 @@ var newIssuer = sync.OnceValue(func() *issuer {
 func (i *issuer) token(alg string, header, claims map[string]any) string {
 	h := map[string]any{"alg": alg, "typ": "JWT", "kid": i.kid(alg)}
 	for k, v := range header {
-		if h[k] = v; v == nil {
+		h[k] = v
+		if v == nil {
 			delete(h, k)
 		}
 	}
@@ -123,7 +124,8 @@ func good() map[string]any {
 
 func goodBut(claim string, value any) map[string]any {
 	claims := good()
-	if claims[claim] = value; value == nil {
+	claims[claim] = value
+	if value == nil {
 		delete(claims, claim)
 	}
 	return claims

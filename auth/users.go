@@ -51,7 +51,8 @@ func ParsePasswords(data []byte) (*Passwords, error) {
 	n := 0
 	for line := range strings.Lines(string(text)) {
 		n++
-		if line = textfile.Trim(line); line == "" || line[0] == '#' {
+		line = textfile.Trim(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if err := p.add(line); err != nil {

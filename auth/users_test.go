@@ -148,7 +148,7 @@ func TestBasicReadsWhatClientsSend(t *testing.T) {
 		{"", "", "", false},
 	} {
 		l, ok := auth.Basic(nil, []byte(c.field))
-		if ok != c.ok || ok && (string(l.Name) != c.name || string(l.Password) != c.password) {
+		if ok != c.ok || (ok && (string(l.Name) != c.name || string(l.Password) != c.password)) {
 			t.Errorf("%q: got %q %q %v", c.field, l.Name, l.Password, ok)
 		}
 	}

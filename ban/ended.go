@@ -15,7 +15,8 @@ const (
 )
 
 func (e *ended) add(now time.Time, key string, version uint64) {
-	if e.forget(now); e.recent == nil {
+	e.forget(now)
+	if e.recent == nil {
 		e.recent = map[string]uint64{}
 	}
 	e.recent[key] = version

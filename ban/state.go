@@ -87,7 +87,8 @@ func (l *List) merge(now time.Time, m message, keep func(remaining time.Duration
 	live := 0
 	changed, err := l.bans.MergeIf(m.data, func(e crdt.Entry) bool {
 		if !e.Gone {
-			if live++; !keep(m.remaining[live-1]) {
+			live++
+			if !keep(m.remaining[live-1]) {
 				return false
 			}
 		}

@@ -38,7 +38,8 @@ func (m *Map) ForgetEnded(now uint64) (dropped []string) {
 	past := func(time uint64) uint64 { return time - min(time, m.expiry.Slack) }
 	m.advanceHorizon(past(min(now, m.newest)))
 	before := m.cutoff
-	if m.cutoff = min(m.horizon, past(now)); m.cutoff > before {
+	m.cutoff = min(m.horizon, past(now))
+	if m.cutoff > before {
 		for key, e := range m.entries {
 			if m.hasEnded(e) {
 				m.remove(key, e)
@@ -48,7 +49,8 @@ func (m *Map) ForgetEnded(now uint64) (dropped []string) {
 		}
 	}
 	writers := len(m.seen)
-	if maps.DeleteFunc(m.seen, func(_ uint64, log writerLog) bool { return log.end() <= m.horizon }); len(m.seen) < writers {
+	maps.DeleteFunc(m.seen, func(_ uint64, log writerLog) bool { return log.end() <= m.horizon })
+	if len(m.seen) < writers {
 		m.shortDigest = nil
 	}
 	return dropped

@@ -53,7 +53,8 @@ func (l *LeftOut) Unwrap() error { return l.err }
 func (l *LeftOut) Partial() bool { return true }
 
 func (l *LeftOut) add(err error) {
-	if l.Entries++; l.err == nil {
+	l.Entries++
+	if l.err == nil {
 		l.err = err
 	}
 }
@@ -261,7 +262,8 @@ func (m *Map) AppendEntry(data []byte, key string) []byte {
 // letOthersIn is called in each step of a loop over many entries, which is allowed while they change. Other
 // calls get the lock now and then: a node that does not send its messages in time would count as failed.
 func (m *Map) letOthersIn(steps *int) {
-	if *steps++; *steps%1000 == 0 {
+	*steps++
+	if *steps%1000 == 0 {
 		m.mu.Unlock()
 		runtime.Gosched()
 		m.mu.Lock()
@@ -375,7 +377,7 @@ func (m *Map) Delta(digest []byte) ([]byte, error) {
 		e := m.entries[key]
 		t, ok := theirs[key]
 		same := t.version == e.version && t.deleted == e.deleted && t.sum == e.sum
-		if !ok && (!e.deleted || digest == nil) || ok && e.version >= t.version && !same {
+		if (!ok && (!e.deleted || digest == nil)) || (ok && e.version >= t.version && !same) {
 			b = appendRecord(b, e.record(key))
 		}
 	}

@@ -264,7 +264,7 @@ func TestAnInvalidEntryDoesNotAffectTheOthers(t *testing.T) {
 	})
 	data := slices.Concat(entryOf("a", 1, "1"), entryOf("b", 1, "odd"), entryOf("c", 1<<63, "3"), entryOf("d", 1, string(make([]byte, 5000))), entryOf("e", 1, "5"))
 	changed, err := m.Merge(data)
-	if left, ok := errors.AsType[*crdt.LeftOut](err); !ok || left.Entries != 3 || !errors.Is(err, crdt.ErrMalformed) && !errors.Is(err, crdt.ErrTooLarge) {
+	if left, ok := errors.AsType[*crdt.LeftOut](err); !ok || left.Entries != 3 || (!errors.Is(err, crdt.ErrMalformed) && !errors.Is(err, crdt.ErrTooLarge)) {
 		t.Errorf("got %v, want three left out", err)
 	}
 	if !slices.Equal(changed, []string{"a", "e"}) || len(content(m)) != 2 {

@@ -83,7 +83,8 @@ func (s seenWrites) remove(id writeID) {
 	i := log.find(id.number)
 	rest := []span{{log.spans[i].first, id.number - 1}, {id.number + 1, log.spans[i].last}}
 	log.spans = slices.Replace(log.spans, i, i+1, slices.DeleteFunc(rest, func(r span) bool { return r.first > r.last })...)
-	if s[id.writer] = log; len(log.spans) == 0 {
+	s[id.writer] = log
+	if len(log.spans) == 0 {
 		delete(s, id.writer)
 	}
 }

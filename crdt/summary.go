@@ -152,7 +152,7 @@ func (m *Map) deltaFor(digest, summary []byte) ([]byte, error) {
 		return nil, err
 	}
 	data, partial := m.entriesOf(differing, PartSize)
-	if seen == nil || sameSeen && !slices.Contains(differing, 1) {
+	if seen == nil || (sameSeen && !slices.Contains(differing, 1)) {
 		return data, nil
 	}
 	data = appendGroups(append(data, seen...), differing)

@@ -17,7 +17,8 @@ type grave struct {
 
 func (m *Map) addGrave(key string, version uint64) {
 	rank := version
-	if m.buried++; m.bounds.OldestGraveFirst {
+	m.buried++
+	if m.bounds.OldestGraveFirst {
 		rank = m.buried
 	}
 	heap.Push(&m.graves, grave{key, version, rank})

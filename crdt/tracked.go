@@ -149,7 +149,8 @@ func readPeerKnowledge(data []byte) (p peerKnowledge, err error) {
 				return p, err
 			}
 		case f.Num == fieldGroups && f.Type == protowire.BytesType:
-			if p.groups = f.Bytes; len(p.groups) == 0 || len(p.groups)&(len(p.groups)-1) != 0 {
+			p.groups = f.Bytes
+			if len(p.groups) == 0 || len(p.groups)&(len(p.groups)-1) != 0 {
 				return p, ErrMalformed
 			}
 		case f.Num == fieldPartial && f.Type == protowire.VarintType:
@@ -172,7 +173,7 @@ func (m *Map) obsolete(in *incoming) (keys []string) {
 		own = m.seen.hashes(len(in.peer.hashes) / 8)
 	}
 	peerHasSeen := func(id writeID) bool {
-		return in.peer.seen.has(id) || own.agree(in.peer.hashes, id.writer) && m.seen.has(id)
+		return in.peer.seen.has(id) || (own.agree(in.peer.hashes, id.writer) && m.seen.has(id))
 	}
 	for key, e := range m.entries {
 		if in.peer.groups[groupOf(key, len(in.peer.groups))] == 0 || !peerHasSeen(e.id) {

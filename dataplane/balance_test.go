@@ -558,7 +558,7 @@ func TestOtherRegionsServeWhenThisOneCannot(t *testing.T) {
 		}
 		counted := false
 		for _, f := range families {
-			counted = counted || f.GetName() == "meshgw_failover_requests_total" && len(f.GetMetric()) > 0
+			counted = counted || (f.GetName() == "meshgw_failover_requests_total" && len(f.GetMetric()) > 0)
 		}
 		if counted != (status == 200) {
 			t.Errorf("via %s: failover counted %v", via, counted)

@@ -139,7 +139,8 @@ func (c *clientConn) Close() error {
 // resetOnClose sets whether the connection ends with a reset, however it is closed. The client then sees an
 // error instead of a regular end, and the kernel drops what it has not sent.
 func (c *clientConn) resetOnClose(on bool) {
-	if c.resets.Store(on); c.tcp.TCPConn == nil {
+	c.resets.Store(on)
+	if c.tcp.TCPConn == nil {
 		return
 	}
 	seconds := -1
@@ -159,7 +160,8 @@ func (c *clientConn) reset() {
 
 // requestEnded records the last request, whose response was sent unless err is set. Over HTTP/2 the caller holds c.lastMu.
 func (c *servedConn) requestEnded(id []byte, err error) {
-	if c.lastRequest = c.lastRequest[:0]; err == nil {
+	c.lastRequest = c.lastRequest[:0]
+	if err == nil {
 		c.lastRequest = append(c.lastRequest, id...)
 	}
 }

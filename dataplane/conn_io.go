@@ -81,7 +81,8 @@ func (c *servedConn) retryAfterPause(err error) bool {
 	}
 	now := time.Now()
 	paused := c.server.pauses.Excused(timeOf(max(since, c.excusedUntil)))
-	if c.excusedUntil = moment(now); paused == 0 {
+	c.excusedUntil = moment(now)
+	if paused == 0 {
 		return false
 	}
 	goesOn := c.extendRead(now.Add(min(paused, c.maxPause())))
@@ -116,7 +117,8 @@ func (c *servedConn) send(p []byte) error {
 		if c.tcp.TCPConn != nil {
 			c.tcp.RecordWrite(n, 0)
 		}
-		if p = p[n:]; len(p) == 0 {
+		p = p[n:]
+		if len(p) == 0 {
 			return nil
 		}
 	}

@@ -37,7 +37,8 @@ func TestClientsBehindALoadBalancerAreKnown(t *testing.T) {
 	for header, want := range map[string]string{proxyLine: "192.0.2.7", "PROXY UNKNOWN\r\n": "127.0.0.1"} {
 		c := g.dial(t)
 		for i, text := range []string{header[:9], header[9:] + get, get} { // the same for all requests of the connection
-			if c.send(text); i == 0 {
+			c.send(text)
+			if i == 0 {
 				continue
 			}
 			if resp, _, _ := c.answer("GET"); resp.StatusCode != 200 || resp.Header.Get("x-client") != want {

@@ -186,7 +186,8 @@ func (c *clientConns) count() int {
 func (c *clientConns) setServed(conn *servedConn, served bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if conn.isParkedNow.Store(!served && conn.isParked); served {
+	conn.isParkedNow.Store(!served && conn.isParked)
+	if served {
 		c.served[conn] = struct{}{}
 		c.chargeLocked(servedCost)
 	} else {
@@ -280,7 +281,8 @@ func (c *clientConns) finishOf(listener any, by time.Time) {
 		now := time.Now()
 		left := slices.DeleteFunc(c.all(), func(conn trackedConn) bool { return conn.acceptedBy() != listener })
 		for _, conn := range left {
-			if conn.leave(now, true); !now.Before(by) {
+			conn.leave(now, true)
+			if !now.Before(by) {
 				conn.abort()
 			}
 		}

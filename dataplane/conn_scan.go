@@ -65,7 +65,8 @@ func inSteps[C comparable](mu *sync.Mutex, set map[C]struct{}) iter.Seq[[]C] {
 		var step []C
 		mu.Lock()
 		for conn := range set {
-			if step = append(step, conn); len(step) < scanStep {
+			step = append(step, conn)
+			if len(step) < scanStep {
 				continue
 			}
 			mu.Unlock()

@@ -76,7 +76,7 @@ type callbackRead struct {
 
 // serve runs the connection to its end, or until it has been idle for a while.
 func (c *servedConn) serve() {
-	if (c.listener.TCP || c.secure && !c.isLink) && c.routeTCP() {
+	if (c.listener.TCP || (c.secure && !c.isLink)) && c.routeTCP() {
 		return
 	}
 	c.forwarded = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer)
@@ -148,7 +148,7 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	} else {
 		c.clientCert, c.serverName = clientCertificate(state), state.ServerName
 	}
-	if c.clientCert != nil || c.isLink && c.server.cfg.LinkRevoked != nil {
+	if c.clientCert != nil || (c.isLink && c.server.cfg.LinkRevoked != nil) {
 		c.server.clients.addCertified(c.clientConn)
 		changed := c.server.clients.caChanges.Load() != caChanges // during the handshake
 		if (changed || c.isLink) && !c.hasTrustedCA(c.server.cfg.Now()) {

@@ -131,7 +131,8 @@ func TestProbesKeepTheBreakerOpenWhileAnEndpointDemandsAClientCertificate(t *tes
 			up := httptest.NewUnstartedServer(http.NotFoundHandler())
 			up.EnableHTTP2, up.Config.ErrorLog = true, log.New(io.Discard, "", 0)
 			up.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-				if handshakes.Add(1); isLenient.Load() {
+				handshakes.Add(1)
+				if isLenient.Load() {
 					return secure, nil
 				}
 				return strict, nil

@@ -27,7 +27,7 @@ func TestOriginsAreAdmittedAsTheRouteSays(t *testing.T) {
 		resp, _, _ := c.send("OPTIONS / HTTP/1.1\r\nHost: a\r\nOrigin: " + origin + "\r\nAccess-Control-Request-Method: PUT\r\n\r\n").answer("OPTIONS")
 		h := resp.Header
 		if resp.StatusCode != 204 || (h.Get("Access-Control-Allow-Origin") == origin) != admitted || (h.Get("Access-Control-Max-Age") == "600") != admitted ||
-			admitted && (!strings.Contains(h.Get("Access-Control-Allow-Methods"), "PUT") || h.Get("Access-Control-Allow-Headers") != "x-a") || h.Get("Vary") != "origin" {
+			(admitted && (!strings.Contains(h.Get("Access-Control-Allow-Methods"), "PUT") || h.Get("Access-Control-Allow-Headers") != "x-a")) || h.Get("Vary") != "origin" {
 			t.Errorf("preflight of %s: %d %v", origin, resp.StatusCode, h)
 		}
 		resp, _, _ = c.send("GET / HTTP/1.1\r\nHost: a\r\nOrigin: " + origin + "\r\n\r\n").answer("GET")
@@ -61,7 +61,7 @@ func TestEveryOriginMaySendCredentialsIfTheRouteSaysSo(t *testing.T) {
 			a, _ := clientOf(t, protocol).do(req)
 			// Browsers accept no "*" here, and caches must not give the response to another origin.
 			if h := a.Header; h.Get("Access-Control-Allow-Origin") != "https://any.test" || h.Get("Access-Control-Allow-Credentials") != "true" || h.Get("Vary") != "origin" ||
-				h.Get("Access-Control-Expose-Headers") != "x-b" || method == "OPTIONS" && h.Get("Access-Control-Allow-Headers") != "x-a" {
+				h.Get("Access-Control-Expose-Headers") != "x-b" || (method == "OPTIONS" && h.Get("Access-Control-Allow-Headers") != "x-a") {
 				t.Errorf("%s %s: %d %v", protocol, method, a.StatusCode, h)
 			}
 		}

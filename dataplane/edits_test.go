@@ -47,7 +47,7 @@ func TestEditsHoldForTheFieldsThatTheGatewayAdds(t *testing.T) {
 			if want := []int{200, 429}[i/4]; a.StatusCode != want {
 				t.Errorf("request %d: %d, want %d", i, a.StatusCode, want)
 			}
-			if got := strings.Join(a.Header.Values("vary"), ", "); removed && got != "" || !removed && !strings.HasPrefix(got, "edited, origin") {
+			if got := strings.Join(a.Header.Values("vary"), ", "); (removed && got != "") || (!removed && !strings.HasPrefix(got, "edited, origin")) {
 				t.Errorf("request %d, removed %v: vary is %q", i, removed, got)
 			}
 			wantCookies := 1
@@ -70,7 +70,7 @@ func TestEditsHoldForTheFieldsThatTheGatewayAdds(t *testing.T) {
 		heads := up.seen()
 		for name := range strings.FieldsSeq(ownOfRequests) {
 			got := valuesOf(heads[len(heads)-1], name)
-			if removed && len(got) > 0 || !removed && (len(got) != 1 || got[0] != "edited") {
+			if (removed && len(got) > 0) || (!removed && (len(got) != 1 || got[0] != "edited")) {
 				t.Errorf("removed %v: %s is %q", removed, name, got)
 			}
 		}

@@ -271,7 +271,8 @@ func TestAnEndpointIsBackSoonAfterABurstOf503(t *testing.T) {
 			a := startService(t, "a")
 			spec := inTurn("http1", a.addr, startService(t, "b").addr)
 			spec.Upstreams[0].CircuitBreaker = &routetable.CircuitBreaker{OpenFor: routetable.Duration(time.Hour)}
-			if a.retryAfter.Store(how == "by Retry-After"); how == "by its check" {
+			a.retryAfter.Store(how == "by Retry-After")
+			if how == "by its check" {
 				spec.Upstreams[0].HealthCheck = quickCheck()
 			}
 			g := startGateway(t, dataplane.Config{}, spec)
@@ -349,7 +350,7 @@ func TestACanceledRequestCountsAsLoadUntilTheEndpointReacts(t *testing.T) {
 	poll.Until(t, "a client gives up at the hung endpoint", func() bool {
 		received := g.Load().Requests
 		c := g.dial(t).send(get)
-		poll.True(t, func() bool { return len(hung.seen()) > 0 || g.Load().Requests > received && g.Load().Inflight == 0 })
+		poll.True(t, func() bool { return len(hung.seen()) > 0 || (g.Load().Requests > received && g.Load().Inflight == 0) })
 		_ = c.Conn.(*net.TCPConn).SetLinger(0)
 		_ = c.Close()
 		return len(hung.seen()) > 0
@@ -448,7 +449,8 @@ func TestAConnectionIsNotReusedAfterAClientGaveUpInSilence(t *testing.T) {
 	t.Parallel()
 	arrived := make(chan string, 1)
 	g := startGateway(t, dataplane.Config{}, startHTTP2Upstream(t, func(_ http.ResponseWriter, r *http.Request) {
-		if arrived <- r.RemoteAddr; r.URL.Path == "/hang" {
+		arrived <- r.RemoteAddr
+		if r.URL.Path == "/hang" {
 			<-r.Context().Done()
 		}
 	}))

@@ -57,7 +57,8 @@ func TestMetricsEndWithTheirRouteOrUpstream(t *testing.T) {
 			g := startGateway(t, dataplane.Config{}, routeTo("all", "up", up.addr))
 			g.get(t, "/")
 			poll.True(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, c.label, c.value) })
-			if g.Publish(compile(t, c.next)); g.labelled(t, c.label, c.value) {
+			g.Publish(compile(t, c.next))
+			if g.labelled(t, c.label, c.value) {
 				t.Errorf("the %s %s is gone, but has metrics", c.label, c.value)
 			}
 		})
@@ -69,7 +70,8 @@ func TestMetricsOfARouteOnTrialEndWithTheTrial(t *testing.T) {
 	tr := try(t, g, fixed("a", "old"), fixed("added", "new"), 0)
 	g.get(t, "/added", dataplane.PreviewHeader+": "+previewSecret)
 	poll.True(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, "route", "added") })
-	if g.Publish(tr.store.Table()); g.labelled(t, "route", "added") {
+	g.Publish(tr.store.Table())
+	if g.labelled(t, "route", "added") {
 		t.Error("the route of a trial that has ended has metrics")
 	}
 }
@@ -106,14 +108,16 @@ func TestTrafficOfARemovedRouteEndsWithALaterTable(t *testing.T) {
 	traffic.Advance()
 	removed := traffic.Series("removed")
 	for _, body := range []string{"first", "second"} {
-		if g.publish(t, fixed("other", body)); traffic.Routes()["removed"].Requests != 1 {
+		g.publish(t, fixed("other", body))
+		if traffic.Routes()["removed"].Requests != 1 {
 			t.Fatalf("with the %s table the last request is not counted any more", body)
 		}
 	}
 	for range telemetry.Window / telemetry.SlotLength {
 		traffic.Advance()
 	}
-	if g.publish(t, fixed("other", "third")); traffic.Series("removed") == removed {
+	g.publish(t, fixed("other", "third"))
+	if traffic.Series("removed") == removed {
 		t.Error("the counters are kept")
 	}
 }

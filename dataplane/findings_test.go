@@ -87,12 +87,12 @@ func TestOddChunksAreNeverSentOn(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, _, _ := c.answer("POST")
-			if got.StatusCode != 200 && got.StatusCode != 400 || got.StatusCode == 400 && !got.Close {
+			if (got.StatusCode != 200 && got.StatusCode != 400) || (got.StatusCode == 400 && !got.Close) {
 				t.Errorf("got %d, close %v", got.StatusCode, got.Close)
 			}
 			_, sent, _ := strings.Cut(up.bytes(), "\r\n\r\n")
-			if whole := "5\r\nhello\r\n0\r\n"; got.StatusCode == 200 && !strings.HasPrefix(sent, whole) ||
-				strings.ContainsAny(sent, ";\x00 ") && !strings.Contains(sent, "X-A: b") || strings.Contains(sent, " :") {
+			if whole := "5\r\nhello\r\n0\r\n"; (got.StatusCode == 200 && !strings.HasPrefix(sent, whole)) ||
+				(strings.ContainsAny(sent, ";\x00 ") && !strings.Contains(sent, "X-A: b")) || strings.Contains(sent, " :") {
 				t.Errorf("status %d, sent on %q", got.StatusCode, sent)
 			}
 		})

@@ -105,7 +105,7 @@ func TestTheSchemeAndPortOfTheClientAreToldEverywhere(t *testing.T) {
 				if c.port != "" {
 					want += "x-forwarded-port: " + c.port + "\r\n"
 				}
-				if !strings.Contains(head, want) || !strings.Contains(head, "\r\nx-scheme: "+c.scheme+"\r\n") || c.port == "" && strings.Contains(head, "x-forwarded-port") ||
+				if !strings.Contains(head, want) || !strings.Contains(head, "\r\nx-scheme: "+c.scheme+"\r\n") || (c.port == "" && strings.Contains(head, "x-forwarded-port")) ||
 					strings.Contains(head, "evil") {
 					t.Errorf("%s, %q, trusted %v: the endpoint got %q", protocol, c.fields, trusted, head)
 				}

@@ -62,7 +62,8 @@ func (f *downstreamH1) serve() bool {
 // the connection. It reports whether it has served all of them.
 func (f *downstreamH1) serveBuffered() bool {
 	for f.hasWholeHead() && f.parseHead(nil) && f.hasNoBody() {
-		if f.serveParsed(); f.closeAfter {
+		f.serveParsed()
+		if f.closeAfter {
 			return false
 		}
 		if f.in.Buffered() == 0 {

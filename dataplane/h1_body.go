@@ -73,7 +73,7 @@ func (f *downstreamH1) awaitBody(now time.Time) bool {
 	limit := f.x.ClientPause()
 	f.conn.allowPause(limit)
 	complete := f.pace.read == f.x.Length // only the end is left to report
-	if !complete && f.pace.isTooSlow(&f.x) || !f.conn.extendRead(now.Add(limit)) {
+	if (!complete && f.pace.isTooSlow(&f.x)) || !f.conn.extendRead(now.Add(limit)) {
 		return false
 	}
 	if lag := f.pace.lag(); lag > slowAfter { // to the evictor, a trickle is as slow as a pause

@@ -301,7 +301,8 @@ func TestTheReasonOfAStatusPasses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Body.Close(); resp.Status != want {
+		resp.Body.Close()
+		if resp.Status != want {
 			t.Errorf("%q: got %q, want %q", answer, resp.Status, want)
 		}
 	}

@@ -66,7 +66,8 @@ func (f *downstreamH1) checkFields() *problem.Error {
 	if len(raw) > 0 {
 		var err error
 		x.Fields, err = message.ParseFields(x.Scratch.Fields[:0], raw)
-		if x.Scratch.Fields = x.Fields; err != nil {
+		x.Scratch.Fields = x.Fields
+		if err != nil {
 			return malformedFields(err)
 		}
 	}
@@ -77,7 +78,7 @@ func (f *downstreamH1) checkFields() *problem.Error {
 		}
 	}
 	http10 := x.Protocol == "HTTP/1.0"
-	if expect, n := x.Find(message.Expect); n > 1 || n == 1 && !http10 && !message.EqualFold(expect, "100-continue") {
+	if expect, n := x.Find(message.Expect); n > 1 || (n == 1 && !http10 && !message.EqualFold(expect, "100-continue")) {
 		return problem.Invalid(417, "The only supported value of Expect is 100-continue.")
 	}
 	if !http10 && x.FieldIDs.Has(message.Upgrade) {

@@ -84,7 +84,7 @@ func (f *downstreamH1) appendHead(b []byte, r *exchange.Response, closeAfter boo
 	b = f.appendFields(message.AppendStatusLineReason(b, r.Status, r.Reason), r)
 	http10 := f.x.Protocol == "HTTP/1.0"
 	switch {
-	case r.Length >= 0 && (message.HasBody(r.Status) || r.Status == 304 && r.Length > 0):
+	case r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)):
 		b = append(b, "content-length: "...)
 		b = append(strconv.AppendInt(b, r.Length, 10), "\r\n"...)
 	case r.Stream != nil && !http10:

@@ -62,7 +62,8 @@ func newDownstreamH2(s *Server) *downstreamH2 {
 func (h *h2Conn) Serve(stream *http2.Stream) {
 	s := h.client.server
 	h.client.clearWaiting()
-	if h.delayResetter(stream); !stream.Served { // the client has reset it already
+	h.delayResetter(stream)
+	if !stream.Served { // the client has reset it already
 		return
 	}
 	f := s.h2Pool.Get().(*downstreamH2) // the pool holds nothing else

@@ -40,7 +40,7 @@ func (s *Server) useFields(x *exchange.Exchange, head *http2.Head) *problem.Erro
 // checkRequest checks Expect, the method, the target and the authority of an HTTP/2 or HTTP/3 request. x.Length must be set.
 func (s *Server) checkRequest(x *exchange.Exchange, head *http2.Head) (expectsContinue bool, r *problem.Error) {
 	expect, n := x.Find(message.Expect)
-	if n > 1 || n == 1 && !message.EqualFold(expect, "100-continue") {
+	if n > 1 || (n == 1 && !message.EqualFold(expect, "100-continue")) {
 		return false, problem.Invalid(417, "The only supported value of Expect is 100-continue.")
 	}
 	expectsContinue = n == 1 && x.Length != 0
@@ -80,7 +80,7 @@ func (f *downstreamH2) checkLength() *problem.Error {
 	declared, err := message.ParseLength(digits)
 	arrived, whole := f.stream.Waiting()
 	switch {
-	case count > 1 || count == 1 && (err != nil || whole && declared != int64(arrived)):
+	case count > 1 || (count == 1 && (err != nil || (whole && declared != int64(arrived)))):
 		return wrongLength()
 	case whole && arrived == 0 && len(f.stream.Trailers()) == 0:
 		x.Length = 0
@@ -105,7 +105,7 @@ func checkAuthority(x *exchange.Exchange, head *http2.Head) *problem.Error {
 	if !x.SetHost(authority) && !setHostOfEnvoyCluster(x, authority) {
 		return problem.Invalid(400, "The authority is malformed.")
 	}
-	if count > 1 || count == 1 && !exchange.SameAuthority(host, authority, string(head.Scheme)) {
+	if count > 1 || (count == 1 && !exchange.SameAuthority(host, authority, string(head.Scheme))) {
 		return problem.Invalid(400, "The authority and Host name different hosts.")
 	}
 	return nil

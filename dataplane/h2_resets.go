@@ -50,7 +50,7 @@ func (r *resets) add(more float64, now time.Time) float64 {
 func (h *h2Conn) Ended(stream *http2.Stream, reset bool) {
 	s := h.client.server
 	h.endedAt.Store(moment(s.pauses.Now()))
-	if h.client.isLink || !reset && !h.resets.nonZero.Load() {
+	if h.client.isLink || (!reset && !h.resets.nonZero.Load()) {
 		return
 	}
 	now, more := time.Now(), -1.0

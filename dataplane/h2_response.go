@@ -74,7 +74,7 @@ func (f *downstreamH2) sendHead(r *exchange.Response, end bool) error {
 	if r.Prepared != nil {
 		b = http2.AppendValue(append(b, r.Prepared.Block...), f.x.RequestID)
 	}
-	if r.Length >= 0 && (message.HasBody(r.Status) || r.Status == 304 && r.Length > 0) {
+	if r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)) {
 		b = http2.AppendLength(b, r.Length)
 	}
 	f.x.Scratch.Output = b
@@ -128,11 +128,12 @@ func (f *downstreamH2) sendTrailers(trailers []message.Field) error {
 	}
 	b := f.x.Scratch.Output[:0]
 	for i := range trailers {
-		if trailers[i].AllowedInTrailer() || f.x.GRPC && trailers[i].ID == message.Underscored {
+		if trailers[i].AllowedInTrailer() || (f.x.GRPC && trailers[i].ID == message.Underscored) {
 			b = http2.AppendField(b, trailers[i].Name, trailers[i].Value)
 		}
 	}
-	if f.x.Scratch.Output = b; len(b) == 0 {
+	f.x.Scratch.Output = b
+	if len(b) == 0 {
 		return f.stream.WriteLast(nil)
 	}
 	return f.stream.SendTrailers(b)

@@ -120,7 +120,7 @@ func TestInterimAnswersOfEndpointsOverHTTP2Pass(t *testing.T) {
 			}})
 			req, _ := http.NewRequestWithContext(ctx, "GET", "http://"+g.addr+path, nil)
 			a, _ := client.do(req)
-			if a.StatusCode != want || len(hints) < 3 || fmt.Sprint(hints[:3]) != "[103 [</0>] 103 [</1>] 103 [</2>]]" || want == 200 && len(hints) > 3 {
+			if a.StatusCode != want || len(hints) < 3 || fmt.Sprint(hints[:3]) != "[103 [</0>] 103 [</1>] 103 [</2>]]" || (want == 200 && len(hints) > 3) {
 				t.Errorf("%s of %s: %d after %d: %v", path, protocol, a.StatusCode, len(hints), hints)
 			}
 		}

@@ -125,7 +125,8 @@ func (f *downstreamH3) prepareBody() *problem.Error {
 	case x.Length < 0:
 		n, hasEnded = stream.Prefetch(maxBufferedBody, bodyEndTimeout)
 	case x.Length <= maxBufferedBody:
-		if n, hasEnded = stream.Prefetch(int(x.Length)-1, smallBodyTimeout); int64(n) == x.Length {
+		n, hasEnded = stream.Prefetch(int(x.Length)-1, smallBodyTimeout)
+		if int64(n) == x.Length {
 			n, hasEnded = stream.Prefetch(n, arrivalTimeout) // trailers, or more than was declared
 		}
 	}
@@ -140,7 +141,8 @@ func (f *downstreamH3) useBody(n int, hasEnded bool) *problem.Error {
 		return f.bodyProblem()
 	case n > maxBufferedBody:
 	case hasEnded && len(f.stream.Trailers()) == 0, int64(n) == x.Length && !hasEnded:
-		if x.Length = int64(n); n == 0 {
+		x.Length = int64(n)
+		if n == 0 {
 			return nil
 		}
 		return x.ReadSmallBody(f.stream)

@@ -25,7 +25,7 @@ type altServices map[string]int
 // announce adds Alt-Svc to a response, in place of the upstream's header, unless the route decides about that header.
 func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 	port, isOpen := (*a)[x.Listener]
-	if !isOpen || x.Link || x.Rule != nil && decidesAltSvc(x.Rule.Rule) {
+	if !isOpen || x.Link || (x.Rule != nil && decidesAltSvc(x.Rule.Rule)) {
 		return
 	}
 	value := append(make([]byte, 0, 32), altSvcClear...)

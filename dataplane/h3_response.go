@@ -81,7 +81,7 @@ func (f *downstreamH3) headFields(r *exchange.Response) http3.Fields {
 		if r.Prepared != nil && !yieldPrepared(r.Prepared, f.x.RequestID, yield) {
 			return
 		}
-		if r.Length >= 0 && (message.HasBody(r.Status) || r.Status == 304 && r.Length > 0) {
+		if r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)) {
 			yield(message.UnsafeBytes("content-length"), strconv.AppendInt(f.x.Scratch.Output[:0], r.Length, 10))
 		}
 	}

@@ -149,7 +149,7 @@ func (c *crowd) ask(well bool) (answered int) {
 				if ok {
 					answered++
 				}
-				if err != nil && !c.leaving || well && (i+n)%3 == 0 && !ok {
+				if (err != nil && !c.leaving) || (well && (i+n)%3 == 0 && !ok) {
 					c.t.Errorf("%s: answered %v, %v", path, ok, err)
 				}
 				mu.Unlock()

@@ -248,7 +248,8 @@ type endingConn struct {
 
 func (c *endingConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p[:min(len(p), c.left)])
-	if c.left -= n; c.left == 0 {
+	c.left -= n
+	if c.left == 0 {
 		c.Close()
 		return n, io.ErrClosedPipe
 	}

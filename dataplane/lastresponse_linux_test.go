@@ -53,7 +53,8 @@ func TestASmallLastResponseCarriesTheEndOfTheConnection(t *testing.T) {
 		}); controlErr != nil || err != nil {
 			t.Fatal(controlErr, err)
 		}
-		if c.Close(); info.Segs_in <= 3 { // the handshake, the acknowledgement of the request, and the response
+		c.Close()
+		if info.Segs_in <= 3 { // the handshake, the acknowledgement of the request, and the response
 			return
 		}
 	}

@@ -34,7 +34,8 @@ func TestTheTimeInAQueueIsNotThatOfTheService(t *testing.T) {
 					return
 				}
 				defer a.Body.Close()
-				if body, _ := io.ReadAll(a.Body); a.StatusCode != 200 {
+				body, _ := io.ReadAll(a.Body)
+				if a.StatusCode != 200 {
 					t.Errorf("got %d %s", a.StatusCode, body)
 				}
 			})

@@ -277,7 +277,7 @@ func TestWhatTheLinkRefuses(t *testing.T) {
 		all, _ := io.ReadAll(c)
 		c.Close()
 		text := strings.ToLower(string(all))
-		if !strings.HasPrefix(text, "http/1.1 "+test.want) || test.code != "" && !strings.Contains(text, "x-meshgw-error: "+test.code+"\r\n") {
+		if !strings.HasPrefix(text, "http/1.1 "+test.want) || (test.code != "" && !strings.Contains(text, "x-meshgw-error: "+test.code+"\r\n")) {
 			t.Errorf("%s: want %s %s, got\n%s", name, test.want, test.code, text)
 		}
 	}

@@ -71,7 +71,8 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 		socket.PrepareDescriptors()
 		s.clients.pacer = pacing.New(&s.load.Inflight)
 		defer s.clients.pacer.Close()
-		if s.clients.idle = socket.NewIdlePoller(); s.clients.idle != nil {
+		s.clients.idle = socket.NewIdlePoller()
+		if s.clients.idle != nil {
 			s.spawn(s.clients.idle.Run)
 		}
 	}

@@ -33,7 +33,7 @@ func TestAClientWithoutLoginIsSentToTheLoginPage(t *testing.T) {
 			}
 			req.Host = "a.test:81"
 			a, _ := client.do(req)
-			if a.StatusCode != want || a.Header.Get("Location") != c.location || a.Header.Get("Set-Cookie") != "csrf=1" || c.location != "" && a.Header.Get("X-Secret") != "" {
+			if a.StatusCode != want || a.Header.Get("Location") != c.location || a.Header.Get("Set-Cookie") != "csrf=1" || (c.location != "" && a.Header.Get("X-Secret") != "") {
 				t.Errorf("%s, %s: %d %v", protocol, c.login, a.StatusCode, a.Header)
 			}
 		}

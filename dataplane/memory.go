@@ -127,7 +127,8 @@ func (e *evictor) freeMemory(excess int64) {
 	}
 	// Idle connections are cheap, so closing them helps only if there are very many.
 	held, count := e.clients.held()
-	if excess = min(excess, held-e.clients.memory.Limit()/4); excess > 0 {
+	excess = min(excess, held-e.clients.memory.Limit()/4)
+	if excess > 0 {
 		idle = closeIdle(e.clients.all, int(excess*int64(count)/held)+1, now, now)
 	}
 	e.metrics.countEvicted(idle, slow)

@@ -54,7 +54,8 @@ func TestAFullBudgetFirstEndsCompressionAndThenRejectsByPriority(t *testing.T) {
 			}
 			io.Copy(io.Discard, a.Body)
 			var got []string
-			if a.Body.Close(); a.Uncompressed {
+			a.Body.Close()
+			if a.Uncompressed {
 				got = append(got, "gzip")
 			}
 			for _, p := range priorities {

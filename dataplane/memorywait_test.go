@@ -177,7 +177,8 @@ func TestAGRPCWebBodyThatDoesNotFitIsRejected(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if a.Body.Close(); a.StatusCode != want {
+			a.Body.Close()
+			if a.StatusCode != want {
 				t.Errorf("%d bytes: got %d, want %d", size, a.StatusCode, want)
 			}
 		}

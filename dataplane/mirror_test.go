@@ -76,7 +76,7 @@ func TestMirrorsGetTheWholeRequest(t *testing.T) {
 			g := startGateway(t, dataplane.Config{}, mirrored(up.addr, shadow.addr, 100))
 			method, _, _ := strings.Cut(test.request, " ")
 			got, body, err := g.dial(t).send(test.request).answer(method)
-			if err != nil || got.StatusCode != 200 || method != "HEAD" && body != "ok" {
+			if err != nil || got.StatusCode != 200 || (method != "HEAD" && body != "ok") {
 				t.Fatalf("the client got %v %d %q", err, got.StatusCode, body)
 			}
 			select {

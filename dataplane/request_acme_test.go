@@ -26,7 +26,7 @@ func TestRequestsOfAnACMEAuthority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.StatusCode != want || want == 200 && body != "known.key" {
+		if resp.StatusCode != want || (want == 200 && body != "known.key") {
 			t.Errorf("%s: status %d, %q, want %d", path, resp.StatusCode, body, want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // Envoy sends the name of its cluster as the authority, and that name can be any text. Istio's names
 // end in a host, as in outbound|8081||host. For other names the host is envoy.invalid.
 func setHostOfEnvoyCluster(x *exchange.Exchange, cluster []byte) bool {
-	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && string(x.Path) != routetable.HealthCheckMethod {
+	if !x.GRPC || (string(x.Path) != routetable.RateLimitMethod && string(x.Path) != routetable.HealthCheckMethod) {
 		return false
 	}
 	return x.SetHost(cluster[bytes.LastIndexByte(cluster, '|')+1:]) || x.SetHost([]byte("envoy.invalid"))

@@ -22,7 +22,8 @@ type features struct {
 // initFeatures takes the features from the configuration.
 func (s *Server) initFeatures() {
 	s.features.checkURL = s.checkURL
-	if s.features.all = s.cfg.Features; s.features.all == nil {
+	s.features.all = s.cfg.Features
+	if s.features.all == nil {
 		host := &filter.Host{Proxy: s.Proxy()}
 		s.features.all = []filter.Feature{errorpages.New(host), ratelimits.New(host), gather.New(host)}
 	}

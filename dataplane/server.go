@@ -177,7 +177,8 @@ func (s *Server) handle(x *exchange.Exchange) {
 	}
 	ok, own := s.matchAndAdmit(x)
 	s.load.Received[x.Priority].Add(1)
-	if ok = ok && s.limits.Check(x); ok {
+	ok = ok && s.limits.Check(x)
+	if ok {
 		if x.Rule.Filters == nil || x.Preflight {
 			ok = s.forwarder.Forward(x)
 		} else {

@@ -97,7 +97,8 @@ func (n *nameServer) ServeDNS(w dns.ResponseWriter, question *dns.Msg) {
 	defer n.mu.Unlock()
 	n.asked++
 	m := new(dns.Msg).SetReply(question)
-	if m.Rcode = n.rcode; question.Question[0].Name != srvName {
+	m.Rcode = n.rcode
+	if question.Question[0].Name != srvName {
 		m.Rcode = dns.RcodeNameError
 	}
 	if m.Rcode == dns.RcodeSuccess {

@@ -267,7 +267,7 @@ func TestHeadHasNoBody(t *testing.T) {
 		c := g.dial(t)
 		for range 2 {
 			resp, _, err := c.send("HEAD / HTTP/1.1\r\nHost: a\r\n\r\n").answer("HEAD")
-			if err != nil || resp.ContentLength != want && resp.StatusCode == 200 {
+			if err != nil || (resp.ContentLength != want && resp.StatusCode == 200) {
 				t.Errorf("%q: length %d, %v; want %d", raw, resp.ContentLength, err, want)
 			}
 		}
@@ -396,7 +396,8 @@ func TestWhoTricklesABodyThatIsRefusedMakesRoom(t *testing.T) {
 	c, others := g.dial(t).send(refusedUpload), 0
 	poll.Until(t, "the slow client makes room", func() bool {
 		g.dial(t).Close()
-		if others++; others%100 == 0 { // who has just sent something is not slow
+		others++
+		if others%100 == 0 { // who has just sent something is not slow
 			if _, err := io.WriteString(c.Conn, "a"); err != nil { // it was silent for too long
 				c = g.dial(t)
 				_, _ = io.WriteString(c.Conn, refusedUpload)

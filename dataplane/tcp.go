@@ -105,7 +105,7 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 	c.clearWaiting()
 	c.refundAdvance()
 	c.isTCP.Store(true)
-	c.hasInput.Store(client != socket.Unwrap(client) || len(received) > 0 && (rule == nil || !rule.Passthrough))
+	c.hasInput.Store(client != socket.Unwrap(client) || (len(received) > 0 && (rule == nil || !rule.Passthrough)))
 	s, d := c.server, newDownstreamTCP(c)
 	x := &d.x
 	s.load.Inflight.Add(1)
@@ -158,7 +158,7 @@ func (c *servedConn) waitingState() (ended, broken bool) {
 		return ended, broken
 	}
 	isClosedHere := c.state.Load() == connClosed
-	return false, isClosedHere || broken && !c.hasInput.Load() && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn)))
+	return false, isClosedHere || (broken && !c.hasInput.Load() && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))))
 }
 
 // downstreamTCP is the Downstream of a TCP connection.

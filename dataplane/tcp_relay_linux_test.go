@@ -525,7 +525,8 @@ func TestIdleWebSocketsHoldNoGoroutinesAndLittleMemory(t *testing.T) {
 		servers[i].SetDeadline(time.Now().Add(patience))
 		io.WriteString(servers[i], ping)
 		got := make([]byte, len(ping))
-		if _, err := io.ReadFull(c, got); string(got) != ping {
+		_, err := io.ReadFull(c, got)
+		if string(got) != ping {
 			t.Fatalf("got %q and the error %v, want the ping", got, err)
 		}
 	}

@@ -81,7 +81,8 @@ func (f *frameEnds) skip(p []byte) {
 			}
 		}
 		n := min(f.left, uint64(len(p)))
-		if f.left, p = f.left-n, p[n:]; f.left == 0 {
+		f.left, p = f.left-n, p[n:]
+		if f.left == 0 {
 			f.headLen = 0
 		}
 	}

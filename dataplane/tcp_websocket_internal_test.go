@@ -25,7 +25,8 @@ func TestEndsOfWebSocketFramesAreFound(t *testing.T) {
 		for at := 0; at < len(all); {
 			n := min(piece, len(all)-at)
 			f.skip(all[at : at+n])
-			if at += n; f.between() != ends[at] {
+			at += n
+			if f.between() != ends[at] {
 				t.Fatalf("pieces of %d: at %d a frame has ended: %v", piece, at, f.between())
 			}
 		}

@@ -167,7 +167,8 @@ func TestProcessingRestartsTheResponseTimeout(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if a.Body.Close(); a.StatusCode != test.status {
+				a.Body.Close()
+				if a.StatusCode != test.status {
 					t.Errorf("%s, %+v: got %d", protocol, test, a.StatusCode)
 				}
 				time.Sleep(5 * time.Second) // the endpoint's handler ends

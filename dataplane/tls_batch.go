@@ -53,7 +53,8 @@ func (t *tlsSocket) Write(p []byte) (int, error) {
 	if b == nil || len(b.records) >= b.expected {
 		return t.write(p)
 	}
-	if b.records = append(b.records, p...); len(b.records) >= b.expected {
+	b.records = append(b.records, p...)
+	if len(b.records) >= b.expected {
 		if _, err := t.write(b.records); err != nil {
 			return 0, err
 		}

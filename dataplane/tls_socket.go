@@ -40,7 +40,8 @@ func (t *tlsSocket) LocalAddr() net.Addr {
 func (t *tlsSocket) Read(p []byte) (int, error) {
 	if len(t.unread) > 0 {
 		n := copy(p, t.unread)
-		if t.unread = t.unread[n:]; len(t.unread) == 0 {
+		t.unread = t.unread[n:]
+		if len(t.unread) == 0 {
 			t.unread = nil
 		}
 		return n, nil

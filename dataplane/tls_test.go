@@ -143,7 +143,7 @@ func TestUpstreamsSpeakTLS(t *testing.T) {
 		c := g.dial(t)
 		for range 2 {
 			resp, body, _ := c.send(get).answer("GET")
-			if resp.StatusCode != test.status || test.status == 200 && body != "gateway.test" {
+			if resp.StatusCode != test.status || (test.status == 200 && body != "gateway.test") {
 				t.Errorf("%+v: got %d %q", test.tls, resp.StatusCode, body)
 			}
 		}

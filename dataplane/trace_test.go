@@ -53,7 +53,8 @@ func TestEachTryIsTracedByTheIDThatItsEndpointWasTold(t *testing.T) {
 	firstFails := func(head string, c net.Conn, r *bufio.Reader) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		if told = append(told, traceparent(head)); len(told) == 1 {
+		told = append(told, traceparent(head))
+		if len(told) == 1 {
 			io.WriteString(c, "HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n")
 			return true
 		}

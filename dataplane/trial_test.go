@@ -90,7 +90,7 @@ func TestThePreviewHeaderGetsTheTableOnTrial(t *testing.T) {
 		{"/added", preview, 200, "ok"},
 		{"/added", "x-a: b", 404, ""},
 	} {
-		if status, body := g.get(t, c.path, "x-b: 1", c.header); status != c.status || c.body != "" && body != c.body {
+		if status, body := g.get(t, c.path, "x-b: 1", c.header); status != c.status || (c.body != "" && body != c.body) {
 			t.Errorf("%s with %q: %d %q, want %d %q", c.path, c.header, status, body, c.status, c.body)
 		}
 	}

@@ -25,7 +25,7 @@ func hangingUpstream(t *testing.T) (rec *recorder, hangs *atomic.Bool) {
 
 func hanging(hangs *atomic.Bool) func(string, net.Conn, *bufio.Reader) bool {
 	return func(head string, c net.Conn, r *bufio.Reader) bool {
-		if hangs.Load() && !strings.Contains(head, "/healthz") || strings.Contains(head, "/slow") {
+		if (hangs.Load() && !strings.Contains(head, "/healthz")) || strings.Contains(head, "/slow") {
 			_, _ = r.Peek(1)
 			return false
 		}

@@ -35,7 +35,7 @@ func TestProblemsOfTheDNSZoneAreFound(t *testing.T) {
 				found += f.What + "\n"
 			}
 		}
-		if !strings.Contains(found, want) || want == "" && found != "" {
+		if !strings.Contains(found, want) || (want == "" && found != "") {
 			t.Errorf("got the findings %q, want %q", found, want)
 		}
 	}

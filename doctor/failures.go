@@ -65,7 +65,7 @@ func (r Survey) failures() api.Check {
 			found.What += ". If a proxy terminates TLS in front of the node, add it to --trusted-proxies"
 			found.Next += " # shows the address of the proxy"
 		}
-		if key.onTrial || upstreams.isGone(f.Upstream) || f.Error == "overloaded" && r.areShedding(nodes[key]) {
+		if key.onTrial || upstreams.isGone(f.Upstream) || (f.Error == "overloaded" && r.areShedding(nodes[key])) {
 			c.Notes = append(c.Notes, found)
 		} else {
 			c.Findings = append(c.Findings, found)

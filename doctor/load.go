@@ -43,7 +43,7 @@ func (r Survey) load() api.Check {
 			case MemoryBudget:
 				budget = max(budget, share)
 			}
-			if share < threshold(u.What) || u.What == CPU && a.Shedding {
+			if share < threshold(u.What) || (u.What == CPU && a.Shedding) {
 				continue
 			}
 			of := resource{u.What, u.Of}

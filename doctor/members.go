@@ -212,7 +212,8 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 		if gone[region] == regions[region] && gone[region] > 1 {
 			found := api.Finding{What: fmt.Sprintf("all %d nodes of region %s are unreachable: probably a network partition", gone[region], region), Next: showStatus}
 			for _, name := range lost.keys {
-				if since := lost.since[name]; in[name] == region {
+				since := lost.since[name]
+				if in[name] == region {
 					explained[name], found.Nodes = true, append(found.Nodes, name)
 					if found.Since.IsZero() || since.Before(found.Since) {
 						found.Since = since

@@ -62,7 +62,8 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 			if last.Sub(p.Last) > apart {
 				p.Times++
 			}
-			if p.Nodes = f.Nodes; amount(what) >= amount(p.What) { // the worst of it
+			p.Nodes = f.Nodes
+			if amount(what) >= amount(p.What) { // the worst of it
 				p.What = what
 			}
 			p.Last = last
@@ -70,7 +71,7 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 	}
 	past = slices.DeleteFunc(past, func(p Past) bool {
 		age := d.Time.Sub(p.Last)
-		return age > rememberFor || age > apart && !p.counts() || age < -apart // after the clock was set back
+		return age > rememberFor || (age > apart && !p.counts()) || age < -apart // after the clock was set back
 	})
 	smallsort.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
 	return past[:min(len(past), maxPast)]
@@ -186,7 +187,8 @@ func (r Survey) past(check string) (all []Past) {
 			if p.Last.After(same.Last) {
 				same.Last = p.Last
 			}
-			if same.Times = max(same.Times, p.Times); amount(p.What) > amount(same.What) {
+			same.Times = max(same.Times, p.Times)
+			if amount(p.What) > amount(same.What) {
 				same.What = p.What
 			}
 		}

@@ -46,7 +46,8 @@ func TestErrorsBeforeARestartAreFoundAsIfThereWasNone(t *testing.T) {
 	if notes := d.Checks[4].Notes; !d.OK || len(notes) != 1 || !strings.HasPrefix(notes[0].What, "until 1h0m0s ago: 17 requests failed") {
 		t.Errorf("an hour later: %+v", d.Checks[4])
 	}
-	if d = after(doctor.Remember(past, after(nil, 25*time.Hour)), 25*time.Hour); len(d.Checks[4].Notes) != 0 {
+	d = after(doctor.Remember(past, after(nil, 25*time.Hour)), 25*time.Hour)
+	if len(d.Checks[4].Notes) != 0 {
 		t.Errorf("a day later: %+v", d.Checks[4])
 	}
 }

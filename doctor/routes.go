@@ -107,7 +107,7 @@ func (r Survey) blamed() (all []api.Finding) {
 // newest returns the newest table and how many nodes serve it.
 func (r Survey) newest() (version uint64, digest string, holders int) {
 	for _, a := range r.Answers {
-		if a.Routes.Version > version || a.Routes.Version == version && a.Routes.Digest > digest {
+		if a.Routes.Version > version || (a.Routes.Version == version && a.Routes.Digest > digest) {
 			version, digest = a.Routes.Version, a.Routes.Digest
 		}
 	}
@@ -139,7 +139,7 @@ func (r Survey) laggingNodes(version uint64, digest string) []api.DriftNode {
 	var lasting []api.DriftNode
 	for _, lag := range all {
 		own := self[lag.Name].Pending
-		if slices.ContainsFunc(own, endedProcess) || lag.VersionsBehind == 0 && len(own) == 1 && isSetting(own[0]) {
+		if slices.ContainsFunc(own, endedProcess) || (lag.VersionsBehind == 0 && len(own) == 1 && isSetting(own[0])) {
 			continue
 		}
 		if lag.VersionsBehind > 1 || lag.Reason != notReceived || r.Now.Sub(lag.Since) > driftDelay {

@@ -224,7 +224,7 @@ func (ch *choice) share(e *Endpoint) (share float64, probe bool) {
 // admits is like share, but decides by chance whether an endpoint in slow start takes part.
 func (ch *choice) admits(e *Endpoint) (ok, probe bool) {
 	share, probe := ch.share(e)
-	return share == 1 || share > 0 && fraction(ch.random()) < share, probe
+	return share == 1 || (share > 0 && fraction(ch.random()) < share), probe
 }
 
 // pick returns an endpoint of the first priority level that can take the request, or nil. An endpoint that has not been
@@ -323,7 +323,7 @@ func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
 	for i := range b.candidates {
 		c := &b.candidates[i]
 		cost := b.cost(ch.now, c)
-		if cost > least || cost == least && best == drawn || !b.mayReplace(ch.now, c, drawn) {
+		if cost > least || (cost == least && best == drawn) || !b.mayReplace(ch.now, c, drawn) {
 			continue
 		}
 		if ok, probe := ch.admits(c.endpoint); !ok || probe {
@@ -332,7 +332,8 @@ func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
 		if cost < least {
 			least, tied = cost, 0
 		}
-		if tied += c.weight; fraction(ch.random())*tied < c.weight {
+		tied += c.weight
+		if fraction(ch.random())*tied < c.weight {
 			best = c
 		}
 	}
@@ -369,7 +370,8 @@ func (b *Balancer) scan(ch *choice) (found *candidate, isProbe bool) {
 		c := &b.candidates[i]
 		share, probe := ch.share(c.endpoint)
 		weight := c.weight * share
-		if sum += weight; fraction(ch.random())*sum < weight {
+		sum += weight
+		if fraction(ch.random())*sum < weight {
 			found, isProbe = c, probe
 		}
 	}
@@ -394,7 +396,8 @@ func buildAliasTable(candidates []candidate, sum float64) {
 		s, l := small[len(small)-1], large[len(large)-1]
 		small = small[:len(small)-1]
 		candidates[s].threshold, candidates[s].alias = uint32(rest[s]*(1<<32-1)), uint32(l)
-		if rest[l] -= 1 - rest[s]; rest[l] < 1 {
+		rest[l] -= 1 - rest[s]
+		if rest[l] < 1 {
 			large = large[:len(large)-1]
 			small = append(small, l)
 		}

@@ -124,7 +124,8 @@ func (b Breaker) reportClosed(now, began time.Time, kind Kind, c BreakerConfig, 
 		b.Failures = 0
 		return b
 	}
-	if b.Failures++; b.Failures < c.Failures {
+	b.Failures++
+	if b.Failures < c.Failures {
 		return b
 	}
 	return b.Open(now, c, jitter)
@@ -139,7 +140,8 @@ func (b Breaker) Open(now time.Time, c BreakerConfig, jitter float64) Breaker {
 	}
 	rest, limit := c.OpenFor, max(maxOpenFor, c.OpenFor)
 	for range b.Openings {
-		if rest = 2 * rest; rest >= limit {
+		rest = 2 * rest
+		if rest >= limit {
 			rest = limit
 			break
 		}

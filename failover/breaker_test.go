@@ -55,7 +55,8 @@ func (w *twin) report(now, began time.Time, kind failover.Kind, jitter float64) 
 	bad := kind != failover.OK
 	switch {
 	case w.state == "closed" && kind != failover.Canceled && !began.Before(w.closed):
-		if w.failures++; !bad {
+		w.failures++
+		if !bad {
 			w.failures = 0
 		}
 		if w.failures == 5 {
@@ -86,7 +87,8 @@ func TestBreakerDoesWhatItsTwinDoes(t *testing.T) {
 				if want := w.claim(now); ok != want {
 					t.Fatalf("Claim = %v in state %v, want %v", ok, b.State(now), want)
 				}
-				if b = next; ok {
+				b = next
+				if ok {
 					began = append(began, now)
 				}
 			} else if len(began) > 0 {
@@ -118,7 +120,8 @@ func TestBreakerRestsLongerEachTime(t *testing.T) {
 		b = b.Close(now)
 		now = now.Add(b.Rest) // not long enough to be forgiven
 	}
-	if b = b.Open(now.Add(time.Nanosecond), failover.BreakerConfig{}, 0.5); b.Rest != 30*time.Second {
+	b = b.Open(now.Add(time.Nanosecond), failover.BreakerConfig{}, 0.5)
+	if b.Rest != 30*time.Second {
 		t.Errorf("rest %v after a quiet time, want 30s", b.Rest)
 	}
 }

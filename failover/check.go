@@ -113,7 +113,7 @@ func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
 	top, weights := make([]int, 0, MaxCheckers), [MaxCheckers]uint64{}
 	for i, hash := range hashes {
 		weight, place := scramble(key^hash), len(top)
-		for place > 0 && (weight > weights[place-1] || weight == weights[place-1] && nodes[i] < nodes[top[place-1]]) {
+		for place > 0 && (weight > weights[place-1] || (weight == weights[place-1] && nodes[i] < nodes[top[place-1]])) {
 			place--
 		}
 		if place == MaxCheckers {

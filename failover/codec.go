@@ -60,7 +60,8 @@ func appendReport(b []byte, incarnation uint32, region string, items int, encode
 	b = protofields.Message{1: &incarnation, 2: &region}.Append(b, maxText)
 	var item []byte
 	for i := range min(items, maxItems) {
-		if item = encode(i, item[:0]); len(b)+len(item)+itemHead > MaxEncoded {
+		item = encode(i, item[:0])
+		if len(b)+len(item)+itemHead > MaxEncoded {
 			break
 		}
 		b = protowire.AppendBytes(protowire.AppendTag(b, 3, protowire.BytesType), item)

@@ -87,7 +87,8 @@ func TestFlappingEndpointCausesFewRegionSwitches(t *testing.T) {
 				if region != last {
 					switches++
 				}
-				if last = region; s.split.Shares[0] > 0 && now.After(start.Add(10*time.Second)) {
+				last = region
+				if s.split.Shares[0] > 0 && now.After(start.Add(10*time.Second)) {
 					touched++
 				}
 			}
@@ -235,7 +236,7 @@ func TestOverloadedRegionsKeepTheirGoodput(t *testing.T) {
 		if step > 110 && step < 600 && goodput < 0.95*capacity {
 			t.Fatalf("step %d: goodput %.0f/s of a capacity of %.0f/s", step, goodput, capacity)
 		}
-		if home := nodes[0].served + nodes[1].served; home > 1350*1.001 || step == 1999 && home < 1350*0.999 {
+		if home := nodes[0].served + nodes[1].served; home > 1350*1.001 || (step == 1999 && home < 1350*0.999) {
 			t.Fatalf("step %d: eu serves %.0f/s of its own 1350/s", step, home)
 		}
 		if step%10 == 9 {

@@ -226,7 +226,7 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 	if failed := o.Kind.Failed() || o.ServerError || o.Throttled; o.Kind != Canceled && failed != e.failedLast.Load() {
 		e.failedLast.Store(failed)
 	}
-	if o.Latency > 0 && (o.Kind == OK && !o.ServerError && !o.Throttled || o.Kind == TimedOut || o.Kind == Stalled) {
+	if o.Latency > 0 && ((o.Kind == OK && !o.ServerError && !o.Throttled) || o.Kind == TimedOut || o.Kind == Stalled) {
 		e.peak.observe(at, o.Latency) // not for error responses, which are often quick
 	}
 	if !o.Later || e.gate.Load()&gateBreaker != 0 {

@@ -46,7 +46,8 @@ func TestHalfOpenEndpointIsProbedByOneRequestAtATime(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if e.Begin(now); e == all[0] {
+				e.Begin(now)
+				if e == all[0] {
 					probes++
 				}
 			}

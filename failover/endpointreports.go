@@ -75,7 +75,7 @@ func (h EndpointReports) Assigned() bool {
 		}
 	}
 	self := slices.Index(h.Checkers, h.Self)
-	return self == 0 || self == 1 || self == 2 && ThirdNeeded(seen[0], seen[1])
+	return self == 0 || self == 1 || (self == 2 && ThirdNeeded(seen[0], seen[1]))
 }
 
 // AnyCheck reports whether the health checks of any node have the given verdict.

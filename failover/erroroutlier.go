@@ -69,7 +69,7 @@ func (b *Balancer) errorOutliers() (found []outlier) {
 // two-proportion z-test).
 func (c errorCounts) exceeds(peers errorCounts) (deviation float64, far bool) {
 	gap := c.rate() - peers.rate()
-	if c.errors < minErrors || gap < minErrorGap || gap < clearErrorGap && c.rate() < minErrorRatio*peers.rate() {
+	if c.errors < minErrors || gap < minErrorGap || (gap < clearErrorGap && c.rate() < minErrorRatio*peers.rate()) {
 		return 0, false
 	}
 	pooled := (c.errors + peers.errors) / (c.responses + peers.responses)

@@ -33,7 +33,7 @@ func (b *Balancer) avoidQueue(ch *choice, picked *Endpoint) *Endpoint {
 	sum := 0.0
 	for i := range b.candidates {
 		c := &b.candidates[i]
-		if c.endpoint.isFull() || c.endpoint.failedLast.Load() && !picked.failedLast.Load() {
+		if c.endpoint.isFull() || (c.endpoint.failedLast.Load() && !picked.failedLast.Load()) {
 			continue
 		}
 		if ok, probe := ch.admits(c.endpoint); !ok || probe {

@@ -32,7 +32,7 @@ func TestWhichRequestsLeaveAFullEndpoint(t *testing.T) {
 				stayed++
 			}
 		}
-		if test.stay && (stayed < 30 || stayed > 70) || !test.stay && stayed > 0 {
+		if (test.stay && (stayed < 30 || stayed > 70)) || (!test.stay && stayed > 0) {
 			t.Errorf("%s: %d of 100 requests stayed at the full endpoint", test.name, stayed)
 		}
 	}

@@ -12,7 +12,7 @@ const (
 // stalled.
 func (e *Endpoint) HangsSince(begun time.Time) bool {
 	gate := e.gate.Load()
-	return gate&(gateChecks|gateStalled) != 0 || gate&gateTimedOut != 0 && e.Breaker().OpenedAt.After(begun)
+	return gate&(gateChecks|gateStalled) != 0 || (gate&gateTimedOut != 0 && e.Breaker().OpenedAt.After(begun))
 }
 
 // SetStalled takes a remote gateway out of service while this node cannot reach it, or puts it back in service.

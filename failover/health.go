@@ -54,7 +54,7 @@ func (b *Balancer) HasLostEndpoint() bool {
 }
 
 func (e *Endpoint) hasServed() bool {
-	return !e.NeverAnswered() || e.settings.Load().Checked && !e.IsNew()
+	return !e.NeverAnswered() || (e.settings.Load().Checked && !e.IsNew())
 }
 
 // AnyUsable reports whether a candidate that is not in tried may get requests.

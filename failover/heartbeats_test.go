@@ -63,7 +63,8 @@ func (r *checkingRegion) run(from, until time.Time) (sent int) {
 	for now := from; now.Before(until); now = now.Add(100 * time.Millisecond) {
 		for _, self := range r.names {
 			for _, to := range r.beats[self].Due(now, partners[self]) {
-				if sent++; self != r.stopped && r.rng.Float64() >= r.loss {
+				sent++
+				if self != r.stopped && r.rng.Float64() >= r.loss {
 					r.beats[to].Heard(now, self)
 				}
 			}
@@ -95,7 +96,7 @@ func (r *checkingRegion) expectThirds(t *testing.T, now time.Time, known bool) {
 		order := r.reports(now, "n0", url).Checkers
 		for _, name := range r.names {
 			place := slices.Index(order, name)
-			want := place == 0 || place == 1 || place == 2 && known && slices.Contains(order[:2], r.stopped)
+			want := place == 0 || place == 1 || (place == 2 && known && slices.Contains(order[:2], r.stopped))
 			if got := r.reports(now, name, url).Assigned(); got != want {
 				t.Errorf("checks every %v: number %d of %v checks: %v, want %v", r.every, place+1, order, got, want)
 			}

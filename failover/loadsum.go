@@ -44,7 +44,7 @@ func (r *Reporting) Update(now time.Time, large, summed bool) {
 	if large {
 		r.large = now
 	}
-	r.ToReporters = large || !r.large.IsZero() && now.Sub(r.large) < overlap
+	r.ToReporters = large || (!r.large.IsZero() && now.Sub(r.large) < overlap)
 	toAll := !large || !summed
 	if toAll == r.ToAll || r.since.IsZero() {
 		r.since = now
@@ -184,7 +184,8 @@ func SplitLoads(loads []Load, size int) (parts [][]Load) {
 	first, used := 0, 0
 	for i, load := range loads {
 		next := head + len(load.Upstream) + rates
-		if used += next; used > size && i > first {
+		used += next
+		if used > size && i > first {
 			parts, first, used = append(parts, loads[first:i]), i, next
 		}
 	}

@@ -75,7 +75,8 @@ func (m *loadMesh) second() {
 	m.now = m.now.Add(time.Second)
 	for _, n := range m.living() {
 		for _, other := range m.living() {
-			if n.late[other.name] = !n.late[other.name] && other != n && m.rng.IntN(3) == 0; !n.late[other.name] {
+			n.late[other.name] = !n.late[other.name] && other != n && m.rng.IntN(3) == 0
+			if !n.late[other.name] {
 				n.known[other.name] = other.single
 			}
 		}
@@ -175,7 +176,7 @@ func TestEachNodeCountsOnceWhileAMeshChangesItsSize(t *testing.T) {
 			m.second()
 			for _, n := range m.nodes {
 				counted, capacity := m.counted(n)
-				if counted != want || n.region == "us" && math.Abs(capacity-want) > 0.01 {
+				if counted != want || (n.region == "us" && math.Abs(capacity-want) > 0.01) {
 					t.Fatalf("seed %d after %d s: %s of %s counts %v and %v nodes, want %v", seed, second, n.name, n.region, counted, capacity, want)
 				}
 			}

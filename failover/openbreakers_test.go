@@ -72,11 +72,13 @@ func TestAFewOfManyNodesReportAFailedEndpoint(t *testing.T) {
 	for i := range r.open { // those that report find the endpoint well, the others still don't
 		r.open[i] = len(r.reports[i]) == 0
 	}
-	if r.run(5 * time.Second); r.reporting() < 2 {
+	r.run(5 * time.Second)
+	if r.reporting() < 2 {
 		t.Errorf("%d nodes report, although most breakers are open", r.reporting())
 	}
 	clear(r.open)
-	if r.run(100 * time.Millisecond); r.reporting() != 0 {
+	r.run(100 * time.Millisecond)
+	if r.reporting() != 0 {
 		t.Error("closed breakers are reported")
 	}
 }
@@ -95,13 +97,15 @@ func TestReportsStayWhenTheMeshBecomesLarge(t *testing.T) {
 	for i := range r.open {
 		r.open[i], r.filters[i].All = true, true
 	}
-	if r.run(100 * time.Millisecond); r.reporting() != 20 {
+	r.run(100 * time.Millisecond)
+	if r.reporting() != 20 {
 		t.Errorf("%d of 20 nodes of a small mesh report", r.reporting())
 	}
 	for i := range r.filters {
 		r.filters[i].All = false
 	}
-	if r.run(time.Second); r.reporting() != 20 {
+	r.run(time.Second)
+	if r.reporting() != 20 {
 		t.Errorf("%d of 20 reports are left", r.reporting())
 	}
 }

@@ -54,7 +54,7 @@ func TestOutliersAreEjectedWithinTheFloor(t *testing.T) {
 				interval(start, e, 200, 0, 10*ms)
 			}
 			tt.set(start, all)
-			if got := b.EjectOutliers(start, tt.maxPercent); len(got) != tt.want || tt.want == 1 && got[0] != all[0] && tt.endpoints == 6 {
+			if got := b.EjectOutliers(start, tt.maxPercent); len(got) != tt.want || (tt.want == 1 && got[0] != all[0] && tt.endpoints == 6) {
 				t.Errorf("%d ejected, want %d", len(got), tt.want)
 			}
 		})

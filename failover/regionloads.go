@@ -103,7 +103,8 @@ func (v *View) UsableGateways(upstream, region string, assumed float64, usable f
 	for i := range nodes.peers {
 		p := &nodes.peers[i]
 		load, ok := p.Loads.on(upstream)
-		if told = told || ok; usable(p.ID) {
+		told = told || ok
+		if usable(p.ID) {
 			names, gateways = append(names, p.ID), append(gateways, Gateway{Weight: p.Weight, Room: load.Headroom + load.Foreign, Ready: p.Ready})
 		}
 	}

@@ -95,7 +95,7 @@ func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries ma
 	s := RegionSplit{Shares: make([]float64, len(regions)), Held: make([]bool, len(regions)), Dark: true}
 	for i, r := range regions {
 		h := recoveries[r.Name]
-		if r.New || h.New && (r.Intact || effective[i] >= h.Level) {
+		if r.New || (h.New && (r.Intact || effective[i] >= h.Level)) {
 			h = RegionRecovery{Seen: true, Level: effective[i], New: true}
 		} else {
 			h = h.next(now, effective[i], otherRegionServes(regions, effective, recoveries, i))
@@ -222,7 +222,8 @@ func (s RegionSplit) Choose(word uint64) int {
 			continue
 		}
 		sum += share
-		if word = scramble(word); fraction(word)*sum < share {
+		word = scramble(word)
+		if fraction(word)*sum < share {
 			chosen = i
 		}
 	}

@@ -74,7 +74,8 @@ func TestDivideKeepsToTheRoomElsewhere(t *testing.T) {
 	}
 	home := well("eu", 1)
 	home.Room = 0
-	if got, _ = failover.SplitByRegion(start, own(100), []failover.Region{home, us}, nil); !similarRate(got.Shares, 1, 0) {
+	got, _ = failover.SplitByRegion(start, own(100), []failover.Region{home, us}, nil)
+	if !similarRate(got.Shares, 1, 0) {
 		t.Errorf("shares %v; room does not count at home", got.Shares)
 	}
 }
@@ -229,7 +230,7 @@ func lawful(s failover.RegionSplit, regions []failover.Region, demand float64) e
 			return fmt.Errorf("region %d gets %v", i, share)
 		case share > 0 && (r.Unchecked == 0 || r.Access == failover.NoAccess):
 			return fmt.Errorf("region %d gets %v and cannot serve", i, share)
-		case share > 0 && (r.Access < best || best > failover.NoAccess && r.Health == 0):
+		case share > 0 && (r.Access < best || (best > failover.NoAccess && r.Health == 0)):
 			return fmt.Errorf("region %d gets %v while another can serve better", i, share)
 		case i > 0 && share*demand > r.Room+eps:
 			return fmt.Errorf("region %d gets %v of %v, more than its room", i, share, demand)

@@ -62,11 +62,12 @@ func (v Verdicts) on(upstream, url, address string) Verdict {
 		if verdict.compare(upstream, url) != 0 {
 			break
 		}
-		if last = verdict; verdict.Address == address {
+		last = verdict
+		if verdict.Address == address {
 			exact = verdict
 		}
 	}
-	if address == "" || exact.URL == "" && last.Address == "" {
+	if address == "" || (exact.URL == "" && last.Address == "") {
 		return last
 	}
 	return exact

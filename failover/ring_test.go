@@ -40,7 +40,8 @@ func TestOneEndpointMoreMovesItsPartOfTheKeys(t *testing.T) {
 		x, _ := before.Pick(start, key, nil)
 		y, _ := after.Pick(start, key, nil)
 		if x != y {
-			if moved++; y != all[10] {
+			moved++
+			if y != all[10] {
 				t.Fatalf("key %d moved from %s to %s, which is not the new one", key, x.URL(), y.URL())
 			}
 		}
@@ -103,7 +104,7 @@ func TestHashKeepsItsKeysWhenMostEndpointsAreDead(t *testing.T) {
 	}
 	for key, was := range before {
 		e, err := b.Pick(start, key, nil)
-		if err != nil || e != was && was.State(start).Status == failover.Closed {
+		if err != nil || (e != was && was.State(start).Status == failover.Closed) {
 			t.Fatalf("key %d moved from %s, which lives, to %v (%v)", key, was.URL(), e, err)
 		}
 	}
@@ -119,7 +120,8 @@ func TestRoundRobinInterleaves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if counts[e]++; e == last {
+		counts[e]++
+		if e == last {
 			repeats++
 		}
 		last = e

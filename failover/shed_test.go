@@ -38,14 +38,17 @@ func TestSheddingRisesAndFallsOnItsLines(t *testing.T) {
 		{0.7, 0},
 		{0.8, 0},
 	} {
-		if s = settle(s, step.cpu); math.Abs(s.Severity-step.want) > 1e-6 || s.Active() != (step.want > 0) {
+		s = settle(s, step.cpu)
+		if math.Abs(s.Severity-step.want) > 1e-6 || s.Active() != (step.want > 0) {
 			t.Fatalf("step %d: severity %.4f at %v, want %v", i, s.Severity, step.cpu, step.want)
 		}
 	}
-	if s = settle(s, 0.69); s.Active() {
+	s = settle(s, 0.69)
+	if s.Active() {
 		t.Error("sheds below 70 %")
 	}
-	if s = s.Observe(s.At.Add(time.Minute), 1, 0); s.Active() {
+	s = s.Observe(s.At.Add(time.Minute), 1, 0)
+	if s.Active() {
 		t.Error("sheds when turned off")
 	}
 }

@@ -70,7 +70,8 @@ func TestViewAssignsTwoCheckersAndAThirdInDoubt(t *testing.T) {
 			var me failover.Peer
 			for _, id := range []string{"a", "b", "c", "d"} {
 				said := map[string]failover.Verdict{order[0]: tt.first, order[1]: tt.second}[id]
-				if p := peer(id, "eu", said, failover.Load{}); id == self {
+				p := peer(id, "eu", said, failover.Load{})
+				if id == self {
 					me = p
 				} else {
 					peers = append(peers, p)

@@ -29,7 +29,7 @@ func TestCallsNeedNoSerf(t *testing.T) {
 		{"c", "echo", "", ErrNotAlive.Error()},
 	} {
 		got, err := caller.call(t.Context(), tt.member, tt.service, []byte("hello"))
-		if string(got) != tt.want || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+		if string(got) != tt.want || (err == nil) != (tt.err == "") || (err != nil && !strings.Contains(err.Error(), tt.err)) {
 			t.Errorf("%s of %s: %q, %v; want %q, %q", tt.service, tt.member, got, err, tt.want, tt.err)
 		}
 	}

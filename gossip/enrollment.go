@@ -41,5 +41,5 @@ func mayBeKeyQuery(msg []byte) bool {
 	}
 	var query struct{ Name string }
 	err := codec.NewDecoder(bytes.NewReader(msg[1:]), &codec.MsgpackHandle{}).Decode(&query)
-	return err != nil || strings.HasPrefix(query.Name, "_serf_") && strings.Contains(query.Name, "-key")
+	return err != nil || (strings.HasPrefix(query.Name, "_serf_") && strings.Contains(query.Name, "-key"))
 }

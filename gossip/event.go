@@ -112,7 +112,7 @@ func (m *membership) reportChange(sm serf.Member, change Change) {
 	if !known {
 		member = Member{Name: sm.Name, Region: regionOf(sm), Node: sm.Tags[tagRole] == role}
 	}
-	if member.Self || change == Reaped && !m.confirmReap(member.Name) {
+	if member.Self || (change == Reaped && !m.confirmReap(member.Name)) {
 		return
 	}
 	m.log.Info().Str("member", member.Name).Str("member_region", member.Region).Str("address", member.Addr).Msg("member " + string(change))

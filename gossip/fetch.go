@@ -64,7 +64,8 @@ func (m *Mesh) Fetch(ctx context.Context, state string, peers int) []FetchResult
 }
 
 func (m *Mesh) fetchFrom(ctx context.Context, r *replica, f *FetchResult) {
-	if f.Self = f.Addr == m.Addr() || m.joiner.ownAddrs.Contains(f.Addr); f.Self {
+	f.Self = f.Addr == m.Addr() || m.joiner.ownAddrs.Contains(f.Addr)
+	if f.Self {
 		return
 	}
 	peer, err := m.joiner.identify(ctx, f.Addr, "")
@@ -73,13 +74,15 @@ func (m *Mesh) fetchFrom(ctx context.Context, r *replica, f *FetchResult) {
 		f.Self = true
 		return
 	}
-	if f.Name = peer.Name; err == nil {
+	f.Name = peer.Name
+	if err == nil {
 		err = m.replicator.pullFrom(ctx, r, f.Addr)
 	}
 	if err != nil && strings.HasSuffix(err.Error(), ErrUnknownState.Error()) { // errors of other nodes are text
 		err = ErrUnknownState
 	}
-	if f.Err = err; err != nil {
+	f.Err = err
+	if err != nil {
 		dial, ok := errors.AsType[*net.OpError](err)
 		f.Silent = ok && dial.Op == "dial"
 	}

@@ -136,7 +136,7 @@ func (j *joiner) joinSeed(ctx context.Context, seed string) (missing bool, err e
 	})
 	missing, err = j.joinAddrs(ctx, addrs, func(string) bool { return true })
 	switch {
-	case len(addrs) < all || !missing && all > 0:
+	case len(addrs) < all || (!missing && all > 0):
 		j.problems.recordSeed(seed, "")
 	case ctx.Err() == nil:
 		j.problems.recordSeed(seed, "no node of this mesh answers there")
@@ -155,7 +155,7 @@ func (j *joiner) joinMissing(ctx context.Context) (missing bool, err error) {
 		// mesh may have been stopped together.
 		if j.members.aliveAddr(p.Name) == "" && (early || p.Left.IsZero()) {
 			addrs = append(addrs, p.Addr)
-			missing = missing || time.Since(p.Seen) < missingWindow || alone && early
+			missing = missing || time.Since(p.Seen) < missingWindow || (alone && early)
 		}
 	}
 	rand.Shuffle(len(addrs), func(i, k int) { addrs[i], addrs[k] = addrs[k], addrs[i] })
@@ -289,7 +289,7 @@ func (j *joiner) join(ctx context.Context, addr string, evenIfMember bool) {
 		return
 	}
 	s := j.members.serf.Load()
-	if s == nil || !evenIfMember && len(j.members.peers()) > maxExchangePeers && j.members.aliveName(addr) != "" {
+	if s == nil || (!evenIfMember && len(j.members.peers()) > maxExchangePeers && j.members.aliveName(addr) != "") {
 		return
 	}
 	if _, err := s.agent.Join([]string{addr}, false); err != nil {

@@ -78,7 +78,8 @@ func TestKnownPeersKeepThoseThatMayReturn(t *testing.T) {
 	if !k.contains("0") {
 		t.Error("a peer that left is forgotten too early")
 	}
-	if record("0", serf.StatusLeft, now.Add(missingWindow+1)); k.contains("0") {
+	record("0", serf.StatusLeft, now.Add(missingWindow+1))
+	if k.contains("0") {
 		t.Error("a peer that left is remembered for ever")
 	}
 }

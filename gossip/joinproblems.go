@@ -42,13 +42,13 @@ type joinProblems struct {
 func (p *joinProblems) recordKeyError(addr string, err error) {
 	host, _, bad := net.SplitHostPort(addr)
 	certificate := errors.Is(err, ErrCertificate) || errors.Is(err, stream.ErrUntrusted)
-	if !errors.Is(err, ErrKey) && !certificate || bad != nil {
+	if (!errors.Is(err, ErrKey) && !certificate) || bad != nil {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now, k := time.Now(), p.keyMismatches[host]
-	if p.keyMismatches == nil || len(p.keyMismatches) >= maxMismatches && k.IP == "" {
+	if p.keyMismatches == nil || (len(p.keyMismatches) >= maxMismatches && k.IP == "") {
 		p.keyMismatches = map[string]KeyMismatch{}
 	}
 	if now.Sub(k.Last) > mismatchExpiry {

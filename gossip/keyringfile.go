@@ -30,7 +30,7 @@ func (f *keyringFile) keep(ring *memberlist.Keyring) error {
 	keys := ring.GetKeys()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(keys) == 0 || f.saved == &keys[0] || f.err != nil && time.Since(f.failedAt) < saveAgainAfter {
+	if len(keys) == 0 || f.saved == &keys[0] || (f.err != nil && time.Since(f.failedAt) < saveAgainAfter) {
 		return f.err
 	}
 	content, _ := json.MarshalIndent(keys, "", "  ") // never fails

@@ -87,10 +87,12 @@ func newMemberList(old *memberList, self string, members []serf.Member, now time
 		next.byName[member.Name] = member
 	}
 	slices.SortFunc(next.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
-	if next.hash = hashAlive(next.members); next.hash != old.hash {
+	next.hash = hashAlive(next.members)
+	if next.hash != old.hash {
 		next.changedAt = now
 	}
-	if next.revision = old.revision; !slices.Equal(next.members, old.members) {
+	next.revision = old.revision
+	if !slices.Equal(next.members, old.members) {
 		next.revision++
 	}
 	return next
@@ -262,7 +264,8 @@ func (m *membership) peerAfter(name string) (peer Member, ok bool) {
 		start++
 	}
 	for i := range members {
-		if peer = members[(start+i)%len(members)]; peer.Node && !peer.Self && peer.Status == serf.StatusAlive.String() {
+		peer = members[(start+i)%len(members)]
+		if peer.Node && !peer.Self && peer.Status == serf.StatusAlive.String() {
 			return peer, true
 		}
 	}

@@ -173,7 +173,7 @@ func (a *ownAddress) advertised(bound net.Addr) (string, error) {
 func (a *ownAddress) isDetected() bool {
 	host, _, err := net.SplitHostPort(cmp.Or(a.cfg.Advertise, a.cfg.Bind))
 	ip := net.ParseIP(host)
-	return err == nil && (host == "" || ip != nil && ip.IsUnspecified())
+	return err == nil && (host == "" || (ip != nil && ip.IsUnspecified()))
 }
 
 // detect returns the best address of this machine, or loopback if it has none. held
@@ -189,7 +189,8 @@ func (a *ownAddress) detect(current netip.Addr) (found netip.Addr, held bool, er
 	}
 	held = slices.ContainsFunc(nics, func(n hostaddr.Interface) bool { return slices.Contains(n.Addrs, current) })
 	only4 := host != "" && net.ParseIP(host).To4() != nil // 0.0.0.0 accepts IPv4 only
-	if found = hostaddr.Choose(nics, a.collectHints(), only4); !found.IsValid() {
+	found = hostaddr.Choose(nics, a.collectHints(), only4)
+	if !found.IsValid() {
 		found = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	return found, held, nil
@@ -223,7 +224,7 @@ func (a *ownAddress) watch(ctx context.Context) {
 			return
 		}
 		found, held, err := a.detect(at.Addr())
-		if err != nil || found == at.Addr() || found.IsLoopback() || held && a.hints.reachedWithin(callerExpiry) { // no network, or the old address still works
+		if err != nil || found == at.Addr() || found.IsLoopback() || (held && a.hints.reachedWithin(callerExpiry)) { // no network, or the old address still works
 			next = netip.Addr{}
 			continue
 		}

@@ -258,7 +258,8 @@ func (rep *replicator) tryEnqueue(queue chan wire.Message, msg wire.Message) {
 func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	var waiting []*broadcastQueue
 	for _, r := range rep.replicas {
-		if rep.sendChanges(r); r.broadcasts.NumQueued() > 0 {
+		rep.sendChanges(r)
+		if r.broadcasts.NumQueued() > 0 {
 			waiting = append(waiting, &r.broadcasts)
 		}
 	}

@@ -27,7 +27,7 @@ func TestSealedFilesCanBeReadAsLongAsTheirKeyIsInTheKeyring(t *testing.T) {
 			if err := n.ReloadKeys(); err != nil {
 				l.t.Fatal(err)
 			}
-			if got, err := n.Unseal(sealed); (err == nil) != step.readable || step.readable && !bytes.Equal(got, secret) {
+			if got, err := n.Unseal(sealed); (err == nil) != step.readable || (step.readable && !bytes.Equal(got, secret)) {
 				l.t.Errorf("with %s: got %q, %v", step.keys, got, err)
 			}
 		}

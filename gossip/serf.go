@@ -224,7 +224,8 @@ func (m *Mesh) installTransport(ours *delegate, conf *memberlist.Config, socks *
 			conf.Events = ours.liveNodes
 			conf.Merge = &mergeGuard{inner: conf.Merge, members: m.members, onConflict: m.joiner.reportConflict}
 			conf.Alive = &aliveGuard{inner: conf.Alive, members: m.members}
-			if m.keys.Store(conf.Keyring); conf.Keyring != nil {
+			m.keys.Store(conf.Keyring)
+			if conf.Keyring != nil {
 				_ = m.keyringFile.read(conf.Keyring, func() error { return nil }) // startSerf has read it
 			}
 		},

@@ -57,7 +57,8 @@ func newWideMesh(t *testing.T, size int) *wideMesh {
 
 func (m *wideMesh) send(from int, peer memberlist.Address, msg []byte) {
 	const packetCost = 80 // of encryption and the network
-	if m.bytes += len(msg) + packetCost; m.random.IntN(100) == 0 {
+	m.bytes += len(msg) + packetCost
+	if m.random.IntN(100) == 0 {
 		return
 	}
 	to, _ := strconv.Atoi(peer.Name)
@@ -76,7 +77,8 @@ func (m *wideMesh) step() {
 		}
 		rep := m.nodes[p.to]
 		r := rep.replicas["s"]
-		if rep.mergeMessage(r, msg); r.pushPending.Load() {
+		rep.mergeMessage(r, msg)
+		if r.pushPending.Load() {
 			rep.sendChanges(r)
 		}
 	}
@@ -122,7 +124,8 @@ func TestAnEditReachesTenThousandNodes(t *testing.T) {
 	m.nodes[0].sendChanges(m.nodes[0].replicas["s"])
 	lacking, everywhere := slices.Clone(m.states), 0
 	for m.now < 2000 {
-		if m.step(); m.now%10 == 0 && len(lacking) > 0 {
+		m.step()
+		if m.now%10 == 0 && len(lacking) > 0 {
 			lacking = slices.DeleteFunc(lacking, func(s mapState) bool { _, has := s.Get("route"); return has })
 			everywhere = m.now
 		}

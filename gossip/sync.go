@@ -112,7 +112,7 @@ func (rep *replicator) syncWith(ctx context.Context, r *replica, addr string) er
 		now := [...]uint64{xxhash.Sum64(r.state.Digest()), xxhash.Sum64(digest)}
 		same := now == last
 		last = now
-		return same || !part && len(delta) < PartSize, err
+		return same || (!part && len(delta) < PartSize), err
 	})
 }
 

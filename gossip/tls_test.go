@@ -93,7 +93,7 @@ func secureCall(t *testing.T, dialer, listener *StreamTLS, name string) (dialed,
 	if err == nil {
 		var got []byte
 		got, err = s.Call("echo", []byte("word"))
-		if err == nil && (string(got) != "word" || dialer != nil && (!s.CertifiedFor(name) || s.CertifiedFor("eve"))) {
+		if err == nil && (string(got) != "word" || (dialer != nil && (!s.CertifiedFor(name) || s.CertifiedFor("eve")))) {
 			t.Errorf("got %q; the peer speaks for %s: %v", got, name, s.CertifiedFor(name))
 		}
 		_ = s.Close()
@@ -175,7 +175,7 @@ func TestACallerNeedsTheCertificateOfAMember(t *testing.T) {
 		"a member comes as far as this": {"a", "sync", wire.Sync{State: "s"}.Encode(), "unknown state"},
 	} {
 		err := ask(tt.as, tt.service, tt.request)
-		if tt.reason == "" && err != nil || tt.reason != "" && (err == nil || !strings.Contains(err.Error(), tt.reason)) {
+		if (tt.reason == "" && err != nil) || (tt.reason != "" && (err == nil || !strings.Contains(err.Error(), tt.reason))) {
 			t.Errorf("%s: %v, want %q", name, err, tt.reason)
 		}
 	}
@@ -219,7 +219,7 @@ func TestANodeWithoutACertificateOfTheMeshIsReported(t *testing.T) {
 		var p joinProblems
 		p.recordKeyError("10.0.0.3:40000", rejected)
 		got := p.recentMismatches(time.Now())
-		if (len(got) == 1) != tt.report || tt.report && (got[0].IP != "10.0.0.3" || !got[0].Certificate) {
+		if (len(got) == 1) != tt.report || (tt.report && (got[0].IP != "10.0.0.3" || !got[0].Certificate)) {
 			t.Errorf("%s: got %+v after %v", what, got, rejected)
 		}
 	}

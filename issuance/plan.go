@@ -62,7 +62,7 @@ func (v View) first(name string, isEligible func(node string) bool) (owner strin
 	var best uint64
 	for _, node := range v.Nodes {
 		weight := xxhash.Sum64String(node + "\x00" + name)
-		first := owner == "" || weight > best || weight == best && node < owner
+		first := owner == "" || weight > best || (weight == best && node < owner)
 		if first && isEligible(node) && (v.Orders == nil || v.Orders(node, name)) {
 			owner, best = node, weight
 		}
@@ -87,7 +87,8 @@ func (s *Store) Plan(now time.Time, view View, names []string) (due []string, ne
 		if !own {
 			continue
 		}
-		if at = later(at, s.heldUntil(now, view, limits, name)); at.After(now) {
+		at = later(at, s.heldUntil(now, view, limits, name))
+		if at.After(now) {
 			next = earlier(next, at)
 			continue
 		}
@@ -156,7 +157,7 @@ func (s *Store) due(now time.Time, view View, name string) (at time.Time, own bo
 		at = later(at, c.Renew)
 	}
 	o := s.lastOrder(now, name)
-	arriving := o.Running || o.succeeded() && c.Ordered.Before(o.Begun) // the certificate may still be on its way here
+	arriving := o.Running || (o.succeeded() && c.Ordered.Before(o.Begun)) // the certificate may still be on its way here
 	if arriving && o.Node != view.Self && slices.Contains(view.Nodes, o.Node) {
 		at = later(at, o.Begun.Add(MaxOrderTime))
 	}

@@ -42,7 +42,8 @@ func TestReplacedCertificatesAreDueAndServedUntilThen(t *testing.T) {
 	if all := s.ReplacedCertificates(); !all["shop.example"].IsDone() || strings.Contains(string(s.Snapshot()), "old ") {
 		t.Errorf("the old keys are kept: %+v", all)
 	}
-	if s.ForgetReplaced(); len(s.ReplacedCertificates()) != 0 {
+	s.ForgetReplaced()
+	if len(s.ReplacedCertificates()) != 0 {
 		t.Error("what was replaced is kept for ever")
 	}
 	if is, _ := due(s, now.Add(time.Hour), issuance.View{Self: "a", Nodes: []string{"a"}}, "shop.example"); is {

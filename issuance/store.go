@@ -272,7 +272,8 @@ func (s *Store) Begin(now time.Time, view View, name string) (begun time.Time, o
 // begin is Begin for a caller that holds s.mu.
 func (s *Store) begin(now time.Time, view View, name string) (begun time.Time, ok bool) {
 	at, own := s.due(now, view, name)
-	if at = later(at, s.heldUntil(now, view, s.limits(now), name)); !own || at.After(now) {
+	at = later(at, s.heldUntil(now, view, s.limits(now), name))
+	if !own || at.After(now) {
 		return time.Time{}, false
 	}
 	begun = now.UTC().Round(0)

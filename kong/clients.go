@@ -102,7 +102,7 @@ func (i *importer) acl(a *action, p *plugin) error {
 // count as well as those of the plugin acl.
 func (c *consumer) isOneOf(groups []string, all bool) bool {
 	return slices.ContainsFunc(c.ACLs, func(g *aclGroup) bool { return slices.Contains(groups, g.Group) }) ||
-		all && slices.ContainsFunc(c.in, func(g *consumerGroup) bool { return slices.Contains(groups, g.Name) })
+		(all && slices.ContainsFunc(c.in, func(g *consumerGroup) bool { return slices.Contains(groups, g.Name) }))
 }
 
 // renderHint is the end of notes about values that are not in the file.

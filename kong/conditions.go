@@ -70,7 +70,8 @@ func (r *rule) asksForRoot() bool {
 
 func upper(methods []string) (all []string) {
 	for _, m := range methods {
-		if m = strings.ToUpper(m); !slices.Contains(all, m) {
+		m = strings.ToUpper(m)
+		if !slices.Contains(all, m) {
 			all = append(all, m)
 		}
 	}
@@ -136,7 +137,8 @@ func (i *importer) headers(r *rule) [][]routetable.NameValue {
 		for _, before := range all {
 			for _, value := range values {
 				header := routetable.NameValue{Name: name, Value: value, IgnoreCase: strings.ToLower(value) != strings.ToUpper(value)}
-				if next = append(next, append(slices.Clone(before), header)); len(next) > maxRules {
+				next = append(next, append(slices.Clone(before), header))
+				if len(next) > maxRules {
 					return next
 				}
 			}
@@ -173,7 +175,7 @@ func (d *document) isOld() bool { return !strings.HasPrefix(d.Version, "3") }
 
 // isSpecial reports whether c makes a path a pattern in Kong 2.
 func isSpecial(c rune) bool {
-	return c >= 0x80 || !canonical.IsLetterOrDigit(byte(c)) && !strings.ContainsRune("._-~/%", c)
+	return c >= 0x80 || (!canonical.IsLetterOrDigit(byte(c)) && !strings.ContainsRune("._-~/%", c))
 }
 
 // pattern sets a pattern. Kong matches it at the start of the path, meshgw against the

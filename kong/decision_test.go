@@ -76,7 +76,7 @@ func isPattern(path string) bool { return strings.ContainsAny(path, `~\(`) }
 
 func (f *kongFile) fits(route object, path string, r request) bool {
 	if hosts, ok := route["hosts"].([]string); ok && !slices.ContainsFunc(hosts, func(h string) bool {
-		return h == r.host || strings.HasPrefix(h, "*") && strings.HasSuffix(r.host, h[1:]) || strings.HasSuffix(h, "*") && strings.HasPrefix(r.host, h[:len(h)-1])
+		return h == r.host || (strings.HasPrefix(h, "*") && strings.HasSuffix(r.host, h[1:])) || (strings.HasSuffix(h, "*") && strings.HasPrefix(r.host, h[:len(h)-1]))
 	}) {
 		return false
 	}
@@ -143,7 +143,7 @@ func (f *kongFile) run(n int, path string, r request) outcome {
 			networks, _ := config[list].([]string)
 			return slices.ContainsFunc(networks, func(n string) bool { return netip.MustParsePrefix(n).Contains(netip.MustParseAddr(r.client)) })
 		}
-		if _, allows := config["allow"]; in("deny") || allows && !in("allow") {
+		if _, allows := config["allow"]; in("deny") || (allows && !in("allow")) {
 			return outcome{}
 		}
 	}
@@ -263,7 +263,8 @@ func (f *kongFile) write(t *rapid.T) []byte {
 		owner := ""
 		for _, kind := range []string{"route", "service", "consumer"} {
 			if n, there := p[kind].(int); there {
-				if p[kind] = reference(kind, n); owner == "" && rapid.Bool().Draw(t, "nested") {
+				p[kind] = reference(kind, n)
+				if owner == "" && rapid.Bool().Draw(t, "nested") {
 					delete(p, kind)
 					owner = kind
 					nest(named[kind][n], "plugins", p)
@@ -293,7 +294,8 @@ func (f *kongFile) rest(t *rapid.T, doc object, named map[string][]object, refer
 	}
 	for n, r := range named["route"] {
 		service := f.routes[n]["service"].(int)
-		if r["service"] = reference("service", service); rapid.Bool().Draw(t, "nested") {
+		r["service"] = reference("service", service)
+		if rapid.Bool().Draw(t, "nested") {
 			delete(r, "service")
 			nest(named["service"][service], "routes", r)
 		} else {
@@ -332,11 +334,11 @@ func ours(table *routetable.Table, r request) (o outcome, route string) {
 		return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(client) })
 	}
 	switch {
-	case rule.Broken != "" || rule.Respond != nil || rule.Redirect != nil || in(rule.Deny) || len(rule.Allow) > 0 && !in(rule.Allow):
+	case rule.Broken != "" || rule.Respond != nil || rule.Redirect != nil || in(rule.Deny) || (len(rule.Allow) > 0 && !in(rule.Allow)):
 		return outcome{}, rule.Name
 	case len(rule.Auth) > 0:
 		tenant := table.TenantByAPIKey(hash(r.key))
-		if tenant == nil || len(rule.Tenants) > 0 && !slices.Contains(rule.Tenants, tenant.Name) {
+		if tenant == nil || (len(rule.Tenants) > 0 && !slices.Contains(rule.Tenants, tenant.Name)) {
 			return outcome{}, rule.Name
 		}
 	}
@@ -394,7 +396,7 @@ func TestRequestsGoWhereKongSendsThem(t *testing.T) {
 			}
 			got, route := ours(table, r)
 			wanted := f.decide(r)
-			if len(wanted) == 0 && !got.in || slices.Contains(wanted, got) {
+			if (len(wanted) == 0 && !got.in) || slices.Contains(wanted, got) {
 				continue
 			}
 			text, _ := routefile.EncodeYAML(spec)
@@ -410,7 +412,7 @@ func (f *kongFile) isAtBorder(path string) bool {
 	return slices.ContainsFunc(f.routes, func(route object) bool {
 		return slices.ContainsFunc(pathsOf(route), func(p string) bool {
 			rest, longer := strings.CutPrefix(path, p)
-			return p == path+"/" || longer && p != "" && !strings.HasSuffix(p, "/") && rest != "" && rest[0] != '/'
+			return p == path+"/" || (longer && p != "" && !strings.HasSuffix(p, "/") && rest != "" && rest[0] != '/')
 		})
 	})
 }

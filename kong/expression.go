@@ -24,7 +24,8 @@ func (r rule) byExpression(from *route) *rule {
 		return &r
 	}
 	if m := exprPath.FindStringSubmatch(text); m != nil && isPath(m[2]) {
-		if r.path = prefixPath(m[2]); m[1] == "==" {
+		r.path = prefixPath(m[2])
+		if m[1] == "==" {
 			r.path = exactPath(m[2])
 		}
 	}

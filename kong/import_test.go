@@ -231,7 +231,7 @@ acls: [{consumer: bob, group: silver}]
 		"allow: [brass], include_consumer_groups: true": "bob", "whitelist: [silver]": "bob",
 	} {
 		i := read(t, "services: [{name: s, host: h, plugins: [{name: key-auth}], routes: [{name: r, paths: [/], plugins: [{name: acl, config: {"+config+"}}]}]}]"+consumers)
-		if r := i.routes["r"]; strings.Join(r.Tenants, " ") != want && want != "nobody" || (want == "nobody") != i.isClosed("r", "no consumer") {
+		if r := i.routes["r"]; (strings.Join(r.Tenants, " ") != want && want != "nobody") || (want == "nobody") != i.isClosed("r", "no consumer") {
 			t.Errorf("%s: %+v %v", config, r, i.notes)
 		}
 	}
@@ -340,7 +340,7 @@ func TestAnACLWithoutConsumersClosesItsRoutes(t *testing.T) {
 		"consumers: [" + admin + ", {username: bob, keyauth_credentials: [{key: $KEY}]}]": "ann",
 	} {
 		i := read(t, routes+consumers)
-		if i.isClosed("r") != (want == "closed") || want != "closed" && strings.Join(i.routes["r"].Tenants, " ") != want || i.isClosed("open") {
+		if i.isClosed("r") != (want == "closed") || (want != "closed" && strings.Join(i.routes["r"].Tenants, " ") != want) || i.isClosed("open") {
 			t.Errorf("%q: %+v %v", consumers, i.routes["r"], i.notes)
 		}
 	}

@@ -144,7 +144,8 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 	scope, key := i.limitScope(a, p), ""
 	switch l.by {
 	case "consumer", "credential", "consumer-group":
-		if key = "client_ip"; len(a.to.Auth) > 0 {
+		key = "client_ip"
+		if len(a.to.Auth) > 0 {
 			key = "tenant"
 		}
 		if a.keyClaim != "" {
@@ -204,7 +205,8 @@ func (i *importer) limitScope(a *action, p *plugin) string {
 // limitName returns the name of a limit. Each plugin has its own limits for each key.
 func (i *importer) limitName(p *plugin, wanted, key string) (name string, isNew bool) {
 	at := limitKey{p, wanted, key}
-	if isNew = i.limits[at] == ""; isNew {
+	isNew = i.limits[at] == ""
+	if isNew {
 		if i.names.limits[wanted] {
 			wanted += "-by-" + key
 		}

@@ -128,7 +128,8 @@ func (o *order) resolve(a, b *rule) {
 		x.closed = true
 		o.noteClosed(a.object, " to some requests", "they also match route "+b.title+", and meshgw cannot strip their path")
 	}
-	if x.nameSuffix = "-before-" + b.title; x.closed && !a.closed {
+	x.nameSuffix = "-before-" + b.title
+	if x.closed && !a.closed {
 		x.nameSuffix = "-closed-for-" + b.title
 	}
 	if b.comparePrecedence(x) == 0 {
@@ -141,7 +142,7 @@ func (o *order) resolve(a, b *rule) {
 // change the path in the same way.
 func (r *rule) sameEffect(o *rule) bool {
 	alike := r.takenFromPath() == o.takenFromPath()
-	return r.action == o.action && !r.ambiguous && (r.closed || alike && (r.path.kind == exactly) == (o.path.kind == exactly))
+	return r.action == o.action && !r.ambiguous && (r.closed || (alike && (r.path.kind == exactly) == (o.path.kind == exactly)))
 }
 
 // add adds x, which is a with more conditions, unless an equal rule exists.
@@ -156,7 +157,7 @@ func (o *order) add(a, x *rule) {
 func contestedHosts(a, b *rule) (hosts []string) {
 	first := b.comparePrecedence(a) <= 0
 	for _, h := range hostsOrAny(b.hosts) {
-		if slices.ContainsFunc(hostsOrAny(a.hosts), func(g string) bool { return h == g && first || h != g && isWithin(h, g) }) {
+		if slices.ContainsFunc(hostsOrAny(a.hosts), func(g string) bool { return (h == g && first) || (h != g && isWithin(h, g)) }) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -178,7 +179,8 @@ func (o *order) replace(b, x *rule) {
 		o.queue = append(o.queue, &rest)
 	}
 	hosts := slices.DeleteFunc(slices.Clone(hostsOrAny(b.hosts)), func(h string) bool { return slices.Contains(hostsOrAny(x.hosts), h) })
-	if b.superseded = len(hosts) == 0; len(b.hosts) > 0 {
+	b.superseded = len(hosts) == 0
+	if len(b.hosts) > 0 {
 		b.hosts = hosts
 	}
 }

@@ -115,7 +115,7 @@ func (p path) partialOverlaps(o path) bool {
 		return strings.HasPrefix(p.partialSegment, strings.TrimRight(o.text, "/")+"/") || p.matches(o.text)
 	}
 	rest, longer := strings.CutPrefix(o.start, p.partialSegment)
-	return !longer && strings.HasPrefix(p.partialSegment, o.start) || longer && (rest == "" || rest[0] != '/')
+	return (!longer && strings.HasPrefix(p.partialSegment, o.start)) || (longer && (rest == "" || rest[0] != '/'))
 }
 
 // and returns a condition for the paths that match both p and o. It may match more of p's

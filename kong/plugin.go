@@ -104,7 +104,7 @@ func (i *importer) ipRestriction(a *action, p *plugin) error {
 	if err := i.rejectUnknown(c.Rest, nil); err != nil {
 		return err
 	}
-	if c.Status != 0 && c.Status != 403 || c.Message != "" {
+	if (c.Status != 0 && c.Status != 403) || c.Message != "" {
 		i.note(a.object, "ip-restriction: rejected clients get 403; to change the text, use error_pages: [{on: [denied], body: ...}]")
 	}
 	allow, deny := append(c.Allow, c.Whitelist...), append(c.Deny, c.Blacklist...)

@@ -51,7 +51,7 @@ func longerPrefixes(r *rule, others []*rule) map[string]bool {
 		}
 		behind := false
 		for text := range longer {
-			behind = behind || text != rest && strings.HasPrefix(rest, text)
+			behind = behind || (text != rest && strings.HasPrefix(rest, text))
 		}
 		if !behind {
 			longer[rest] = longer[rest] || other.approximate || !covers(other, r) || kongPrefers(r, other)
@@ -116,7 +116,8 @@ func (o *order) addWithoutSlash(r *rule) {
 	for _, owner := range o.index.overlapping(&at, true) {
 		if owner.action != r.action && r.moreOpenThan(owner) {
 			x := owner.and(&at, sharedHosts(owner.hosts, r.hosts))
-			if x.closed = owner.closed || owner.approximate || x.cannotStrip(); x.path.kind == byPattern {
+			x.closed = owner.closed || owner.approximate || x.cannotStrip()
+			if x.path.kind == byPattern {
 				x.stripped = text // strip_path removes the whole path
 			}
 			x.path, x.nameSuffix = at.path, "-at-"+strings.ReplaceAll(text[1:], "/", "-")

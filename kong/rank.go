@@ -15,7 +15,7 @@ func (r rank) compare(o rank) int { return slices.Compare(r[:], o[:]) }
 // rank returns the priority of a route in the Kong version of the file. Kong 2 also
 // compares which kinds of conditions two routes have, Kong 3 only how many.
 func (i *importer) rank(r *route, path string) rank {
-	pattern := strings.HasPrefix(path, "~") || i.doc.isOld() && strings.ContainsFunc(path, isSpecial)
+	pattern := strings.HasPrefix(path, "~") || (i.doc.isOld() && strings.ContainsFunc(path, isSpecial))
 	hosts, headers, paths, methods, snis := len(r.Hosts) > 0, len(r.Headers) > 0, path != "", len(r.Methods) > 0, len(r.SNIs) > 0
 	kinds := oneIf(hosts) + oneIf(headers) + oneIf(paths) + oneIf(methods) + oneIf(snis)
 	plain := oneIf(hosts && !slices.ContainsFunc(r.Hosts, func(h string) bool { return strings.Contains(h, "*") }))

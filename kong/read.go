@@ -83,7 +83,8 @@ const (
 )
 
 func bounded(n *yaml.Node, depth int, remaining *int) bool {
-	if *remaining--; *remaining < 0 || depth == 0 {
+	*remaining--
+	if *remaining < 0 || depth == 0 {
 		return false
 	}
 	for _, child := range followAlias(n).Content {
@@ -153,7 +154,8 @@ func objectsOf(n *yaml.Node, list string) (all []*yaml.Node) {
 			continue
 		}
 		for _, item := range at.Content {
-			if item = followAlias(item); n.Content[i].Value == list && item.Kind == yaml.MappingNode {
+			item = followAlias(item)
+			if n.Content[i].Value == list && item.Kind == yaml.MappingNode {
 				all = append(all, item)
 			}
 			all = append(all, objectsOf(item, list)...)
@@ -181,7 +183,8 @@ func setDefaults(object, defaults *yaml.Node, kind string) {
 
 // mergeMissing adds the keys of from that to does not have, recursively.
 func mergeMissing(to, from *yaml.Node) {
-	if from = followAlias(from); from.Kind != yaml.MappingNode || to.Kind != yaml.MappingNode {
+	from = followAlias(from)
+	if from.Kind != yaml.MappingNode || to.Kind != yaml.MappingNode {
 		return
 	}
 	for i := 0; i+1 < len(from.Content); i += 2 {

@@ -108,7 +108,8 @@ func (i *importer) cors(a *action, p *plugin) error {
 		to.Credentials = false
 	}
 	if len(to.Headers) == 0 { // by default Kong allows all headers that the browser asks for
-		if to.Headers = []string{"*"}; !to.Credentials {
+		to.Headers = []string{"*"}
+		if !to.Credentials {
 			to.Headers = append(to.Headers, "authorization")
 		}
 	}

@@ -84,7 +84,8 @@ func (r *rule) comparePrecedence(o *rule) int {
 // and returns a rule with the action of r for the requests to hosts that match both rules.
 func (r *rule) and(o *rule, hosts []string) *rule {
 	x := *r
-	if x.hosts = hosts; slices.Equal(hosts, []string{"*"}) {
+	x.hosts = hosts
+	if slices.Equal(hosts, []string{"*"}) {
 		x.hosts = nil
 	}
 	x.approximate = false

@@ -107,12 +107,14 @@ func (s *service) readURL() (why string) {
 			return "expected a url such as http://shop:8080, got " + s.URL
 		}
 		s.Protocol, s.Host, s.Path = u.Scheme, u.Hostname(), u.EscapedPath()
-		if s.Port, _ = strconv.Atoi(u.Port()); s.Port == 0 && (u.Scheme == "https" || u.Scheme == "grpcs") {
+		s.Port, _ = strconv.Atoi(u.Port())
+		if s.Port == 0 && (u.Scheme == "https" || u.Scheme == "grpcs") {
 			s.Port = 443
 		}
 	}
 	s.Protocol, s.Port = cmp.Or(s.Protocol, "http"), cmp.Or(s.Port, 80)
-	if s.Host = strings.Trim(s.Host, "[]"); s.Host == "" {
+	s.Host = strings.Trim(s.Host, "[]")
+	if s.Host == "" {
 		return "it has no host"
 	}
 	if !canonical.IsHost(s.Host) {
@@ -142,7 +144,7 @@ func (s *service) scheme() (scheme, protocol string) {
 // hostOf returns the Host header that Kong sends. It has no port if it is the default of
 // the scheme.
 func hostOf(host string, port int, scheme string) string {
-	if scheme == "http" && port == 80 || scheme == "https" && port == 443 {
+	if (scheme == "http" && port == 80) || (scheme == "https" && port == 443) {
 		if strings.Contains(host, ":") {
 			return "[" + host + "]"
 		}

@@ -44,7 +44,8 @@ func (i *importer) requestTransformer(a *action, p *plugin) error {
 	}
 	rewrite := *cmp.Or(a.to.Rewrite, &routetable.Rewrite{})
 	if uri := t.Replace.URI; uri != "" {
-		if rewrite.Path = uri; strings.Contains(uri, "$(") || !isValidMatch(&routetable.Route{Match: []routetable.Match{{Path: uri}}}) {
+		rewrite.Path = uri
+		if strings.Contains(uri, "$(") || !isValidMatch(&routetable.Route{Match: []routetable.Match{{Path: uri}}}) {
 			return fmt.Errorf("it changes the path to %s, and meshgw changes paths only to constant ones", uri)
 		}
 	}
@@ -92,7 +93,8 @@ func (i *importer) untransformed(about string, p *plugin, t *transformation) {
 			i.note(about, "%s: %s: %s", p.Name, step.name, why)
 		}
 	}
-	if slices.Sort(ignored); len(ignored) > 0 {
+	slices.Sort(ignored)
+	if len(ignored) > 0 {
 		i.note(about, "%s: not imported: %s", p.Name, strings.Join(ignored, ", "))
 	}
 }
@@ -126,7 +128,8 @@ func (i *importer) headerOps(about string, p *plugin, t *transformation, before 
 		if _, there := ops.Set[name]; there || !i.editable(about, p, name, value) {
 			continue
 		}
-		if ops.Set[name] = literal(value); !slices.Contains(ops.Remove, name) {
+		ops.Set[name] = literal(value)
+		if !slices.Contains(ops.Remove, name) {
 			i.note(about, "%s: header %s is always set; Kong keeps an existing one", p.Name, name)
 		}
 	}

@@ -157,7 +157,7 @@ func joinPath(base, path, taken string) string {
 	rest := path[len(taken):]
 	before := strings.TrimRight(base, "/")
 	if rest == "" || path == "/" {
-		if before == "" || strings.HasSuffix(path, "/") && (path != "/" || strings.HasSuffix(base, "/")) {
+		if before == "" || (strings.HasSuffix(path, "/") && (path != "/" || strings.HasSuffix(base, "/"))) {
 			before += "/"
 		}
 		return before
@@ -171,7 +171,7 @@ func joinPath(base, path, taken string) string {
 // httpsOnly reports whether Kong redirects plain HTTP requests of this route.
 func (r *rule) httpsOnly() bool {
 	has := func(protocol string) bool { return slices.Contains(r.route.Protocols, protocol) }
-	return has("https") && !has("http") || has("grpcs") && !has("grpc") || has("wss") && !has("ws")
+	return (has("https") && !has("http")) || (has("grpcs") && !has("grpc")) || (has("wss") && !has("ws"))
 }
 
 // toHTTPS returns the route for the plain HTTP requests of a route that needs HTTPS.

@@ -192,7 +192,7 @@ func TestALineIsWrittenSoon(t *testing.T) {
 	if err := json.Unmarshal([]byte(f.lines()[0]), &line); err != nil || line["msg"] != "one" || line["level"] != "info" {
 		t.Errorf("line %v, %v", line, err)
 	}
-	if at, err := time.Parse(time.RFC3339Nano, line["time"].(string)); err != nil || at.Nanosecond() == 0 && strings.Count(line["time"].(string), ".") != 1 {
+	if at, err := time.Parse(time.RFC3339Nano, line["time"].(string)); err != nil || (at.Nanosecond() == 0 && strings.Count(line["time"].(string), ".") != 1) {
 		t.Errorf("time %v, %v", line["time"], err)
 	}
 }
@@ -242,7 +242,7 @@ func TestWhatLibrariesLogIsForWhoDebugs(t *testing.T) {
 		running(l.Run)()
 		var line struct{ Level, From, Msg string }
 		err := json.Unmarshal([]byte(f.lines()[0]), &line)
-		if line.Msg != want || want != "" && (err != nil || line.Level != "debug" || line.From != "library") {
+		if line.Msg != want || (want != "" && (err != nil || line.Level != "debug" || line.From != "library")) {
 			t.Errorf("at %s: %q", level, f.lines())
 		}
 	}

@@ -59,7 +59,7 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	if t.isShared() {
 		records, nodes, alone := mesh.Synced(certificatesState), mesh.Synced(nodesState), t.self.isAlone()
 		others.Ready = func() bool {
-			return serves() && (alone || isClosed(records) && isClosed(nodes) || t.self.env.now().Sub(t.self.started) >= issuance.Takeover)
+			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.env.now().Sub(t.self.started) >= issuance.Takeover)
 		}
 		others.Push = func() { mesh.Push(certificatesState) }
 	}

@@ -49,7 +49,8 @@ func (c *catchUp) fetch(ctx context.Context) (routes []gossip.FetchResult) {
 		if row.BeforeReady && (row.Name == routesState || !c.has(row.Name)) {
 			all.Go(func() {
 				results := c.mesh.Fetch(ctx, row.Name, maxFormerPeers)
-				if c.record(row.Name, results); row.Name == routesState {
+				c.record(row.Name, results)
+				if row.Name == routesState {
 					routes = results
 				}
 			})
@@ -80,7 +81,7 @@ func (c *catchUp) record(state string, results []gossip.FetchResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.answered = c.answered || got || unknown || failed
-	c.fetched[state] = c.fetched[state] || got || unknown && !failed
+	c.fetched[state] = c.fetched[state] || got || (unknown && !failed)
 }
 
 // has reports whether a state has been compared with that of a peer since this node started.
@@ -97,7 +98,7 @@ func (c *catchUp) missing() string {
 	hasPeer := c.answered
 	c.mu.Unlock()
 	for _, m := range c.mesh.Members() {
-		hasPeer = hasPeer || m.Node && !m.Self && m.Status == api.MemberAlive
+		hasPeer = hasPeer || (m.Node && !m.Self && m.Status == api.MemberAlive)
 	}
 	if c.alone || !hasPeer {
 		return ""

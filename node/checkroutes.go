@@ -36,7 +36,7 @@ func askNodes(ctx context.Context, callAll calls.Caller, question []byte) (all a
 // one of them could not serve all of it.
 func (m meshRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	var c api.RoutesCheck
-	if o.Strict || !o.Force && !o.DryRun {
+	if o.Strict || (!o.Force && !o.DryRun) {
 		var err error
 		if c, err = m.CheckMesh(ctx, doc, o); err != nil {
 			return api.Applied{}, err

@@ -102,7 +102,7 @@ func (d *meshDNS) openSockets(passed *machine.Listeners, addr string) (net.Packe
 // dnsListenHint explains the usual reason why a name server cannot listen on all addresses.
 func dnsListenHint(addr string, err error) string {
 	host, port, _ := net.SplitHostPort(addr) // the settings have checked the address
-	if !errors.Is(err, syscall.EADDRINUSE) || host != "" && !net.ParseIP(host).IsUnspecified() {
+	if !errors.Is(err, syscall.EADDRINUSE) || (host != "" && !net.ParseIP(host).IsUnspecified()) {
 		return ""
 	}
 	return "; a local resolver such as systemd-resolved may have this port on loopback, so give --dns a specific address of this machine, such as 203.0.113.10:" + port

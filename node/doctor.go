@@ -218,7 +218,7 @@ func recentFailures(requests *telemetry.Ring, now time.Time) []doctor.Failure {
 		if r.Status < http.StatusInternalServerError && r.Error != "upstream_reset" {
 			continue
 		}
-		if r.Error == "" && r.Upstream == "" || r.Error == problem.Maintenance.String() {
+		if (r.Error == "" && r.Upstream == "") || r.Error == problem.Maintenance.String() {
 			continue // the operator has asked for this status
 		}
 		key := alike{string(r.Route), r.Upstream, cmp.Or(r.Error, strconv.Itoa(r.Status)), r.OnTrial, r.Protocol == "TCP"}

@@ -24,7 +24,8 @@ func (g *gateway) sharedSecrets() (all []string) {
 	for _, secret := range g.secrets.Secrets() {
 		names = append(names, secret.Name)
 	}
-	if slices.Sort(names); len(names) > 0 {
+	slices.Sort(names)
+	if len(names) > 0 {
 		all = append(all, "the secrets of the mesh, which 'meshgw secret put' replaces: "+strings.Join(names, ", "))
 	}
 	if g.automatic.certificates != nil {

@@ -51,7 +51,8 @@ func TestOpenAPIMatchesTheResponsesOfAnEnrolledNode(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if <-n.opened; n.plane == nil {
+	<-n.opened
+	if n.plane == nil {
 		t.FailNow()
 	}
 	awaitBody(t, n.addresses.listenAddrs().Admin+"/readyz", "ready\n")

@@ -116,7 +116,8 @@ func startWithMotto(t *testing.T, cfg config.Config) (at api.Listen, stop func()
 		}
 	})
 	t.Cleanup(stop)
-	if <-n.opened; n.plane == nil {
+	<-n.opened
+	if n.plane == nil {
 		t.FailNow()
 	}
 	at = n.addresses.listenAddrs()

@@ -27,7 +27,8 @@ func TestTheStatusShowsWhatFeaturesReport(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if <-n.opened; n.plane == nil {
+	<-n.opened
+	if n.plane == nil {
 		t.FailNow()
 	}
 	<-n.mesh.Started()

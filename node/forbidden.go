@@ -21,7 +21,7 @@ func (a *addresses) isManagementAddr(to netip.AddrPort) bool {
 		if err != nil || own.Port() != to.Port() {
 			continue
 		}
-		if own.Addr() == to.Addr().Unmap() || (own.Addr().IsUnspecified() || own.Addr().IsLoopback()) && machine.IsLocalAddr(to.Addr()) {
+		if own.Addr() == to.Addr().Unmap() || ((own.Addr().IsUnspecified() || own.Addr().IsLoopback()) && machine.IsLocalAddr(to.Addr())) {
 			return true
 		}
 	}

@@ -82,12 +82,14 @@ func TestTheViewOfTheMeshIsMadeOnlyAfterAChange(t *testing.T) {
 		t.Error("no new view after a peer's breaker has opened")
 	}
 	peer.SetLoads([]failover.Load{{Upstream: "service-1", Demand: 9000}})
-	if merge(t, x.health, peer); !x.updateMesh(now) {
+	merge(t, x.health, peer)
+	if !x.updateMesh(now) {
 		t.Error("no new view after a peer's load has changed")
 	}
 	node := x.self()
 	node.Phase = roster.Draining
-	if x.members.roster.SetSelf(node); !x.updateMesh(now) {
+	x.members.roster.SetSelf(node)
+	if !x.updateMesh(now) {
 		t.Error("no new view after a node has changed its phase")
 	}
 	if !x.updateMesh(now.Add(rttInterval)) {

@@ -48,7 +48,8 @@ func (l *tableListeners) openWanted(wanted map[string]*routetable.Listener) (cha
 			continue
 		}
 		err := l.takeOver(next, holders)
-		if l.record(name, err); err != nil {
+		l.record(name, err)
+		if err != nil {
 			l.failed[name] = listenerFailure{reason: err.Error(), handOver: next.spec, at: time.Now()}
 		}
 		changed = true

@@ -40,7 +40,8 @@ func startForOpenAPI(t *testing.T, name string, join ...string) (n *Node, stop f
 		}
 	})
 	t.Cleanup(stop)
-	if <-n.opened; n.plane == nil {
+	<-n.opened
+	if n.plane == nil {
 		t.FailNow()
 	}
 	awaitBody(t, n.addresses.listenAddrs().Admin+"/readyz", "ready\n")

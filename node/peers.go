@@ -88,7 +88,8 @@ func (d goneMembers) update(name string, change gossip.Change, known []roster.No
 		delete(d, name)
 	case gossip.Reaped:
 		was, seen := d[name]
-		if delete(d, name); seen {
+		delete(d, name)
+		if seen {
 			return was
 		}
 		return now // the member failed before this node started

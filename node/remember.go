@@ -56,7 +56,7 @@ func (n *Node) remember(d api.Diagnosis) {
 	past := doctor.Remember(*m.past.Load(), d)
 	m.past.Store(&past)
 	same := slices.EqualFunc(past, m.saved, func(a, b doctor.Past) bool { return a.What == b.What && a.Last.Equal(b.Last) })
-	if same || len(past) == len(m.saved) && time.Since(m.at) < findingsSaved {
+	if same || (len(past) == len(m.saved) && time.Since(m.at) < findingsSaved) {
 		return
 	}
 	m.at = time.Now()

@@ -33,7 +33,8 @@ func TestTheReportIsSentAtOnceWhenItChanges(t *testing.T) {
 		{"ready already", func() { r.switchPhase(roster.Starting, roster.Serving) }, 3},
 		{"draining", func() { r.setPhase(roster.Draining) }, 4},
 	} {
-		if step.do(); *sent != step.sent {
+		step.do()
+		if *sent != step.sent {
 			t.Errorf("%s: sent %d times, want %d", step.name, *sent, step.sent)
 		}
 	}
@@ -45,14 +46,16 @@ func TestTheReportIsSentAtOnceWhenItChanges(t *testing.T) {
 func TestAReportThatAnotherNodeDeletedIsOutdated(t *testing.T) {
 	t.Parallel()
 	r, _ := newTestReport()
-	if r.publish(); r.isOutdated() {
+	r.publish()
+	if r.isOutdated() {
 		t.Error("it was just sent")
 	}
 	r.load.Store(&roster.Load{RequestsPerSecond: 1000})
 	if !r.isOutdated() {
 		t.Error("the load has changed")
 	}
-	if r.update(); r.isOutdated() {
+	r.update()
+	if r.isOutdated() {
 		t.Error("the new load was reported")
 	}
 	r.roster.Delete("id-a")

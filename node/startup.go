@@ -53,7 +53,8 @@ func (s *startup) run(ctx context.Context) error {
 	case <-s.settled:
 	}
 	markDelayed := sync.OnceFunc(func() { close(s.delayed) })
-	if s.awaitStates(ctx, markDelayed); ctx.Err() != nil {
+	s.awaitStates(ctx, markDelayed)
+	if ctx.Err() != nil {
 		return nil
 	}
 	if err := s.checkLost(); err != nil {
@@ -64,7 +65,8 @@ func (s *startup) run(ctx context.Context) error {
 	s.awaitPeers(ctx)
 	for why := s.apply(); why != ""; why = s.apply() {
 		s.reason.Store(&why)
-		if markDelayed(); !loop.Pause(ctx, time.Second) {
+		markDelayed()
+		if !loop.Pause(ctx, time.Second) {
 			return nil
 		}
 	}
@@ -89,7 +91,8 @@ func (s *startup) awaitStates(ctx context.Context, markDelayed func()) {
 		}
 		limited, cancel := context.WithTimeout(ctx, timeout) // a peer that hangs must not delay the answers of other peers
 		s.states.fetchAgain(limited)
-		if cancel(); s.states.missing() != "" {
+		cancel()
+		if s.states.missing() != "" {
 			loop.Pause(ctx, startupRetry)
 		}
 	}

@@ -51,10 +51,12 @@ func TestANodeIsReadyOnlyWhenEverythingIsInPlace(t *testing.T) {
 					awaitPeers: func(context.Context) {},
 				}
 				go s.run(t.Context())
-				if time.Sleep(tt.ready - time.Millisecond); isClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
+				time.Sleep(tt.ready - time.Millisecond)
+				if isClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
 					t.Errorf("too early: ready is %v, and the reason is %q", isClosed(s.done), s.waitsFor())
 				}
-				if time.Sleep(time.Second); !isClosed(s.done) {
+				time.Sleep(time.Second)
+				if !isClosed(s.done) {
 					t.Errorf("not ready: %s", s.waitsFor())
 				}
 			})

@@ -58,7 +58,8 @@ func (m trialRoutes) BeginTrial(ctx context.Context, doc []byte, o api.ApplyOpti
 
 func (m trialRoutes) begin(ctx context.Context, doc []byte, o api.ApplyOptions, plan trials.Plan) (api.Applied, error) {
 	changes, applied, err := m.TrialChanges(doc, o)
-	if applied.DryRun = o.DryRun; err != nil || o.DryRun || len(changes) == 0 {
+	applied.DryRun = o.DryRun
+	if err != nil || o.DryRun || len(changes) == 0 {
 		return applied, err
 	}
 	var check api.RoutesCheck

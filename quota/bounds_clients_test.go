@@ -230,7 +230,8 @@ func (c *keyUser) spendAroundEvent() {
 	sent := 0
 	c.repeat(100*ms, 24, func() {
 		p, cost := c.anyNode(), c.kind.cost()
-		if sent++; c.kind.reservation > 0 {
+		sent++
+		if c.kind.reservation > 0 {
 			cost = 10
 			if sent == 5 {
 				p, cost = c.nodes[1], 40*c.kind.reservation
@@ -251,7 +252,8 @@ func (c *keyUser) spendAroundEvent() {
 }
 
 func (c *keyUser) settle(p *process, cost int64) {
-	if a := c.ask(); c.kind.reservation > 0 {
+	a := c.ask()
+	if c.kind.reservation > 0 {
 		a.Cost = cost - c.kind.reservation
 		a.Charge = quota.ChargeCallAlways
 		c.take(p, a, func(bool) {})

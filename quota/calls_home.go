@@ -96,7 +96,7 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 		pool.startRecovery().overdraft = o
 	}
 	pool.charged += int64(max(0, taken))
-	if (taken < 0 || taken == 0 && o.at(now) != overdrawn) && pool.limit.durable() {
+	if (taken < 0 || (taken == 0 && o.at(now) != overdrawn)) && pool.limit.durable() {
 		pool.charged++ // the change needs a new record, and a record replaces another only if its count is higher
 	}
 	return answer

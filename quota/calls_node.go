@@ -26,7 +26,8 @@ func (c *callState) countPlainCall(now time.Duration) (isHot bool) {
 	if now >= c.countedUntil {
 		c.plainCalls, c.countedUntil = 0, now+time.Second
 	}
-	if c.plainCalls++; c.plainCalls > MaxCallRate {
+	c.plainCalls++
+	if c.plainCalls > MaxCallRate {
 		c.hotUntil = c.countedUntil + time.Second
 	}
 	return now < c.hotUntil
@@ -55,7 +56,8 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (en *entry, first bool) {
 	var room [1]lockedAsk
 	en = e.table.lockEntries(now, []Ask{ask}, members, room[:0])[0].entry
-	if first = en.calls() == nil; first {
+	first = en.calls() == nil
+	if first {
 		en.extend().calls = new(callState)
 	}
 	return en, first
@@ -107,7 +109,7 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 	wait := ask.Limit.longestWait()
 	isHeld := home == e.self && wait > 0 && e.mustHold(now, &call)
 	switch {
-	case e.leaving || ask.Limit.Open && members.FractionInForce(now) < 0.5:
+	case e.leaving || (ask.Limit.Open && members.FractionInForce(now) < 0.5):
 		return d, false
 	case isHeld:
 	case home == e.self:
@@ -181,7 +183,7 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
 	gap := max(minCallGap, w.asked.RoundTrip.Mean()+minWait)
 	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
-	if (w.isDeclined || isOverdue && w.asked.State == peers.Left) && e.askNewHome(now, w) {
+	if (w.isDeclined || (isOverdue && w.asked.State == peers.Left)) && e.askNewHome(now, w) {
 		return
 	}
 	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= peers.MaxRecentCalls || !e.outbox.hasRoomForCall(now) {
@@ -291,7 +293,7 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 	defer en.mu.Unlock()
 	o, left := &en.calls().overdraft, float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
-	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || !en.homeUnreachable(now) && members.FractionInForce(now) == 1)
+	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || (!en.homeUnreachable(now) && members.FractionInForce(now) == 1))
 	isTrusted = isTrusted && !en.exceedsShare(ask.Cost, members)
 	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isFreeIfDenied())
 	switch {

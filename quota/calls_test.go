@@ -83,7 +83,8 @@ func TestARejectedCallIsAllowedAfterRetryAfter(t *testing.T) {
 		if d.Verdict != quota.Deny {
 			t.Fatalf("cost %d: %v from an empty bucket", cost, d.Verdict)
 		}
-		if m.run(d.RetryAfter + ms); m.call(2, a, cost).Verdict != quota.Allow {
+		m.run(d.RetryAfter + ms)
+		if m.call(2, a, cost).Verdict != quota.Allow {
 			t.Errorf("cost %d: still rejected after %v", cost, d.RetryAfter)
 		}
 	}
@@ -99,7 +100,8 @@ func TestAChargeBeyondALargeLimitEndsItsLeases(t *testing.T) {
 	m.call(1, a, 100_000)
 	m.run(200 * ms)
 	for i := range 90 {
-		if m.run(10 * ms); m.call(i%3, a, 1).Verdict != quota.Deny {
+		m.run(10 * ms)
+		if m.call(i%3, a, 1).Verdict != quota.Deny {
 			t.Fatalf("call %d is allowed", i)
 		}
 	}
@@ -118,7 +120,8 @@ func TestARepeatedCallIsChargedOnce(t *testing.T) {
 		m.step()
 	}
 	m.inFlight = append(m.inFlight, slices.Clone(m.inFlight)...)
-	if m.run(100 * ms); m.call(node, a, 0).Remaining != 70 {
+	m.run(100 * ms)
+	if m.call(node, a, 0).Remaining != 70 {
 		t.Errorf("%d tokens are left, want 70", m.call(node, a, 0).Remaining)
 	}
 }

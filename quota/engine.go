@@ -90,7 +90,8 @@ func (e *Engine) Configure(now time.Duration, limits []*Limit) {
 // letOthersIn is called in each step of a loop over all keys or records, which is allowed while
 // they change. Requests that wait for their home need Poll, and so loopMu, soon.
 func (e *Engine) letOthersIn(steps *int) {
-	if *steps++; *steps%256 == 0 {
+	*steps++
+	if *steps%256 == 0 {
 		e.loopMu.Unlock()
 		runtime.Gosched()
 		e.loopMu.Lock()

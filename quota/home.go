@@ -41,7 +41,8 @@ const maxSlowdown = 7 // a 128th
 func (s *search) size(most int) int { return 1 + most>>s.slowdown }
 
 func (s *search) ended(found bool) {
-	if s.slowdown = min(s.slowdown+1, maxSlowdown); found {
+	s.slowdown = min(s.slowdown+1, maxSlowdown)
+	if found {
 		s.slowdown = 0
 	}
 }
@@ -110,13 +111,15 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 // pool would be the same. The order of the map varies, so each call checks other keys.
 func (hs *homes) evictIdle(now time.Duration, most int) {
 	hs.received.expire(now)
-	if hs.most = max(hs.most, len(hs.byKey)); len(hs.byKey) < hs.most/8 { // a Go map never shrinks
+	hs.most = max(hs.most, len(hs.byKey))
+	if len(hs.byKey) < hs.most/8 { // a Go map never shrinks
 		hs.most, hs.byKey, hs.records = 0, maps.Collect(maps.All(hs.byKey)), maps.Collect(maps.All(hs.records))
 	}
 	n, before := hs.poolSearch.size(most), len(hs.byKey)
 	defer func() { hs.poolSearch.ended(len(hs.byKey) < before) }()
 	for k, pool := range hs.byKey {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return
 		}
 		if now-pool.lastReport > forgetIdleHome {

@@ -32,7 +32,8 @@ func (pool *keyPool) allocationFor(now time.Duration, holder *leaseholder, r *wi
 		alloc.wantedRate = min(alloc.wantedRate, max(r.Claim, budget/float64(mesh.known)))
 	}
 	alloc.rate = max(0, min(alloc.wantedRate, budget-pool.leasedRate))
-	if alloc.perRequest = alloc.fair*mesh.period.Seconds() < 0.5; alloc.perRequest {
+	alloc.perRequest = alloc.fair*mesh.period.Seconds() < 0.5
+	if alloc.perRequest {
 		alloc.rate = 0
 	}
 	alloc.underserved = r.Starving && alloc.rate < alloc.wantedRate/2

@@ -130,7 +130,8 @@ func TestLeaseEndsAtTheNodeBeforeItsHome(t *testing.T) {
 		if pool.liveHolders != 1 {
 			rt.Fatal("the home takes the lease for ended before its time")
 		}
-		if e.fill(max(ends, back), members); e.isLeased {
+		e.fill(max(ends, back), members)
+		if e.isLeased {
 			rt.Fatalf("the node, which reported at %v and was answered at %v, still uses the lease that ends at %v", sent, back, ends)
 		}
 	})
@@ -218,7 +219,7 @@ func TestKeyMovesOnlyWhenItsHomeFails(t *testing.T) {
 	e.SetMembers(0, all)
 	members = e.membership.Load()
 	for k, was := range homes {
-		if is := members.reachableHome(k, 0).ID; is != was && was != 3 || is == 3 {
+		if is := members.reachableHome(k, 0).ID; (is != was && was != 3) || is == 3 {
 			t.Fatalf("key %d moved from %d to %d", k, was, is)
 		}
 	}

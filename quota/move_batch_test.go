@@ -72,7 +72,7 @@ func (b *batch) wallTime() time.Time { return time.Unix(1e9, 0).Add(b.now) }
 func (b *batch) updateMembers(i int) {
 	b.members(i, func(j int) quota.MemberState {
 		isKnown := b.now >= b.knowsAt[i][j]
-		if slices.Contains(b.joining, j) && !isKnown || slices.Contains(b.leaving, j) && isKnown {
+		if (slices.Contains(b.joining, j) && !isKnown) || (slices.Contains(b.leaving, j) && isKnown) {
 			return quota.Left
 		}
 		return quota.Alive
@@ -137,7 +137,7 @@ func checkCountDuringBatch(t *testing.T, b *batch, l *quota.Limit, seed uint64) 
 	b.run(batchBegins + client.delay - b.now)
 	during := b.sendAt(nodeFor, a, client.requests, client.gap)
 	admitted += during
-	if client.name == "quiet" && during < client.requests || admitted > allowed()+excess {
+	if (client.name == "quiet" && during < client.requests) || admitted > allowed()+excess {
 		t.Errorf("seed %d: %d requests of a %s client are admitted during the change", seed, during, client.name)
 	}
 	b.run(4 * time.Second)

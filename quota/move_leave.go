@@ -88,7 +88,7 @@ func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
 	pool := hs.byKey[k]
 	_, isUnrecorded := hs.unrecorded[k]
 	switch {
-	case pool == nil || pool.limit.durable() && !isUnrecorded:
+	case pool == nil || (pool.limit.durable() && !isUnrecorded):
 		return 0
 	case pool.limit.kind() == concurrencyLimit:
 		return 1

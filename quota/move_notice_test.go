@@ -82,7 +82,7 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 					want -= kind.Cost
 				}
 				least := want
-				if !isAdmitted && !countsAlways || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
+				if (!isAdmitted && !countsAlways) || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
 					least -= kind.Cost
 				}
 				b.run(5 * time.Second)

@@ -41,7 +41,8 @@ func (e *Engine) continueMove(now time.Duration) {
 	n := min(keysPerPoll, len(m.keys))
 	all := e.homes.handOver(now, m.keys[:n], m)
 	e.sendBatch(now, handoverBatch{all: all})
-	if m.keys = m.keys[n:]; len(m.keys) == 0 {
+	m.keys = m.keys[n:]
+	if len(m.keys) == 0 {
 		*m = move{}
 	}
 }
@@ -159,7 +160,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 	includesLostCount := pool.handsOverLostCount(hs.members.homeOf(k))
 	// Nodes that have just returned enlarge this side's part of the burst, but add no tokens. They may have used their
 	// part before they crashed or left.
-	if includesLostCount || mesh.changesInOrder && mesh.fractionRising {
+	if includesLostCount || (mesh.changesInOrder && mesh.fractionRising) {
 		mesh.liveFraction = hs.members.LiveFraction
 		pool.divideBurst(&mesh)
 	}

@@ -16,7 +16,7 @@ func (e *Engine) account(now time.Duration, asks []Ask) (worst Decision) {
 		a.entry.describe(&d, now, charged, members)
 		a.entry.mu.Unlock()
 		flush := d.Flush || worst.Flush
-		if i == 0 || d.Verdict == Deny && worst.Verdict == Allow || d.Verdict == worst.Verdict && d.Remaining < worst.Remaining {
+		if i == 0 || (d.Verdict == Deny && worst.Verdict == Allow) || (d.Verdict == worst.Verdict && d.Remaining < worst.Remaining) {
 			worst = d
 		}
 		worst.Flush = flush
@@ -49,5 +49,5 @@ func (e *entry) account(now time.Duration, a *lockedAsk, charge Charge, members 
 
 // hasTokens reports whether anything is left in the whole mesh, as far as this node knows.
 func (e *entry) hasTokens(now time.Duration, members *membership) bool {
-	return e.failsOpen(now, members) || now >= e.denyUntil && e.remaining() > 0
+	return e.failsOpen(now, members) || (now >= e.denyUntil && e.remaining() > 0)
 }

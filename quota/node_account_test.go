@@ -61,7 +61,8 @@ func TestWhatIsGivenBackCanBeUsedAgain(t *testing.T) {
 	take := func(charge quota.Charge, cost int64) quota.Verdict {
 		a.Charge, a.Cost = charge, cost
 		d := m.take(1, a)
-		if m.run(time.Second); d.Verdict == quota.Wait {
+		m.run(time.Second)
+		if d.Verdict == quota.Wait {
 			d, _ = m.answer(1, d.Ticket)
 		}
 		return d.Verdict

@@ -121,7 +121,7 @@ func (e *entry) fill(now time.Duration, members *membership) {
 		if e.homeUnreachable(now) {
 			e.slots.regainShare()
 		}
-	case l.Local || l.Open && e.homeUnreachable(now):
+	case l.Local || (l.Open && e.homeUnreachable(now)):
 		e.bucket.fill(now, l.Rate, l.Burst)
 	case e.isLeased:
 		e.bucket.fill(now, float64(e.rate), float64(e.size))

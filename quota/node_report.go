@@ -258,7 +258,7 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 	case e.rarelyUsed(now, members):
 		e.reportDue, e.releaseDue = true, true
 		return 0
-	case !noRequests || e.admitted > e.charged || e.slots.isInUse() || e.seq > e.ackSeq && !e.released:
+	case !noRequests || e.admitted > e.charged || e.slots.isInUse() || (e.seq > e.ackSeq && !e.released):
 		e.reportDue = now >= e.denyUntil
 		if idle && now-e.lastRequest > leaseTTL { // neither answers nor requests
 			if now-e.lastRequest > forgetUnreported {
@@ -304,7 +304,7 @@ func (e *entry) littleToReport(period time.Duration) bool {
 		return e.slots.littleToReport(e)
 	}
 	seconds, poolHalfFull := float32(period.Seconds()), e.poolLevel > 0.5
-	return e.rate*seconds < 1 && e.bucket.tokens < 2 || poolHalfFull && e.demand.rate*seconds <= 1
+	return (e.rate*seconds < 1 && e.bucket.tokens < 2) || (poolHalfFull && e.demand.rate*seconds <= 1)
 }
 
 // sequenceTick is the unit of sequence numbers.

@@ -89,11 +89,13 @@ func cheapest[T any](all iter.Seq[T], costOf func(T) (cost float64, idle bool)) 
 	const sample, most = 8, 64
 	least, looked, counted := 0.0, 0, 0
 	for x := range all {
-		if looked++; looked > most || counted == sample {
+		looked++
+		if looked > most || counted == sample {
 			break
 		}
 		if cost, idle := costOf(x); idle {
-			if counted++; counted == 1 || cost < least {
+			counted++
+			if counted == 1 || cost < least {
 				victim, least = x, cost
 			}
 		}
@@ -165,7 +167,7 @@ func (e *entry) mayForget(now time.Duration, members *membership) bool {
 	}
 	defer e.mu.Unlock()
 	cost, ok := e.evictionCost(now, members)
-	return ok && (cost == 0 && now-e.lastRequest > forgetIdleKey || !e.limit.Local && now-e.lastRequest > forgetUnreported)
+	return ok && ((cost == 0 && now-e.lastRequest > forgetIdleKey) || (!e.limit.Local && now-e.lastRequest > forgetUnreported))
 }
 
 func (s *shard) entries() []*entry {

@@ -49,7 +49,7 @@ func (e *Engine) take(now time.Duration, asks []Ask) Decision {
 			a.entry.requests.add(now)
 		}
 		a.verdict = a.entry.decide(now, a.cost, members)
-		if a.verdict == Deny || a.verdict == Wait && verdict == Allow {
+		if a.verdict == Deny || (a.verdict == Wait && verdict == Allow) {
 			verdict = a.verdict
 		}
 	}
@@ -116,7 +116,7 @@ func insertSorted(locked []lockedAsk, a lockedAsk) []lockedAsk {
 // decide returns the limit's verdict and charges nothing.
 func (e *entry) decide(now time.Duration, cost int64, members *membership) Verdict {
 	switch {
-	case !e.isQueue() && e.available(now, cost, members) || e.failsOpen(now, members):
+	case (!e.isQueue() && e.available(now, cost, members)) || e.failsOpen(now, members):
 		return Allow
 	case e.mayAdmitAhead(now, cost, members):
 		return Allow
@@ -177,7 +177,7 @@ func (e *Engine) wake(en *entry) (woken bool) {
 		e.table.wake(en)
 		return true
 	}
-	if en.limit.Local || !en.reportDue && (en.scheduled || en.fullyReported()) {
+	if en.limit.Local || (!en.reportDue && (en.scheduled || en.fullyReported())) {
 		return false
 	}
 	e.table.wake(en)

@@ -156,7 +156,8 @@ func (e *Engine) ExcusePause(from, now time.Duration) {
 	for _, w := range e.waitQueue.waiting {
 		lost := max(0, now-max(from, w.since))
 		w.latest += lost
-		if w.until += lost; w.inQueue > 0 {
+		w.until += lost
+		if w.inQueue > 0 {
 			w.inQueue += lost
 		}
 	}
@@ -217,7 +218,8 @@ func (e *Engine) serveWaiting(now time.Duration, en *entry, members *membership)
 		}
 	}
 	clear(en.waiters()[len(left):])
-	if en.setWaiters(left); len(left) == 0 {
+	en.setWaiters(left)
+	if len(left) == 0 {
 		return
 	}
 	en.reportWaiters(now)
@@ -309,7 +311,7 @@ func (e *Engine) waitsLonger(now time.Duration, w *waiter) (longer bool) {
 			continue
 		}
 		en.mu.Lock()
-		hopeless := en.isUsedUp(now) || en.homeUnreachable(now) && !e.waitsForMove(now, w, &w.asks[i])
+		hopeless := en.isUsedUp(now) || (en.homeUnreachable(now) && !e.waitsForMove(now, w, &w.asks[i]))
 		admissible := en.slots == nil && !en.limit.refillsSlowly() && !members.ChangesInOrder(now) &&
 			en.mayAdmitUnanswered(now, w.costAt(en.key), e.homes.mostUnused(now, en.key, en.limit), members)
 		queues := en.limit.queues()
@@ -477,7 +479,7 @@ func (e *entry) mayWait(now time.Duration) bool {
 
 // isUsedUp reports whether the home has said that asking for more is in vain.
 func (e *entry) isUsedUp(now time.Duration) bool {
-	return now < e.denyUntil || e.isLeased && !e.isPerRequest() && e.saturated
+	return now < e.denyUntil || (e.isLeased && !e.isPerRequest() && e.saturated)
 }
 
 // maxWaiting is how many requests may wait: many only if the home probably has enough

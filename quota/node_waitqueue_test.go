@@ -70,7 +70,8 @@ func TestClientsMayWaitWithoutAKeyOfTheirOwn(t *testing.T) {
 	for now := ms; now < time.Second; now += ms {
 		e.Poll(now, &out)
 		for _, r := range out.Resolved {
-			if delete(waiting, r.Ticket); r.Decision.Verdict != quota.Allow {
+			delete(waiting, r.Ticket)
+			if r.Decision.Verdict != quota.Allow {
 				t.Errorf("%+v after %v", r.Decision, now)
 			}
 		}

@@ -151,7 +151,8 @@ func (e *Engine) ForgetRecord(r Record) {
 		return
 	}
 	rs := slices.DeleteFunc(e.homes.records[r.Key], func(o Record) bool { return o.sameHome(&r) })
-	if e.homes.records[r.Key] = rs; len(rs) == 0 {
+	e.homes.records[r.Key] = rs
+	if len(rs) == 0 {
 		delete(e.homes.records, r.Key)
 	}
 }
@@ -215,7 +216,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	hs.wallClock = wallClock{now, wallTime}
 	l := hs.limits[limitID(r.Limit)]
-	if l == nil || !l.durable() || r.Home == NodeID(hs.self.ID) && r.Incarnation >= hs.self.Incarnation {
+	if l == nil || !l.durable() || (r.Home == NodeID(hs.self.ID) && r.Incarnation >= hs.self.Incarnation) {
 		return false
 	}
 	if hs.predatesReset(&r) {
@@ -294,7 +295,8 @@ func (hs *homes) pruneRecords(now time.Duration, most int) {
 	defer func() { hs.recordSearch.ended(len(hs.records) < before) }()
 	wallTime := hs.wallClock.at(now)
 	for k, rs := range hs.records {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return
 		}
 		kept := slices.DeleteFunc(rs, func(r Record) bool {

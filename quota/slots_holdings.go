@@ -89,7 +89,7 @@ func (hs *homes) holdings(now time.Duration, k Key, pool slotPool, to *peers.Pee
 	for i := range pool.holders {
 		holder := &pool.holders[i]
 		p := hs.peers.Get(holder.node)
-		if holder.charged == 0 || !holder.leased && !holder.silent || p == hs.self || p == to || p != nil && p.Refuses() {
+		if holder.charged == 0 || (!holder.leased && !holder.silent) || p == hs.self || p == to || (p != nil && p.Refuses()) {
 			continue
 		}
 		all = append(all, slotHolding{

@@ -113,7 +113,7 @@ func (pool slotPool) applySlotReport(now time.Duration, from peers.Process, r *w
 // zero, because askForSlots then gets enough spare slots back.
 func (pool slotPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
 	excess := pool.leasedRate - math.Ceil(max(0, budget))
-	isScarce := pool.usedUp || pool.limit.queues() && pool.demand > budget
+	isScarce := pool.usedUp || (pool.limit.queues() && pool.demand > budget)
 	if excess <= 0 || !isScarce || pool.phaseAt(now) == learning {
 		return 0
 	}
@@ -177,7 +177,7 @@ func (pool slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 			confirmed -= holder.rate
 		}
 	}
-	pool.usedUp = pool.usedUp || confirmed > budget && now >= pool.recovery().shortSince+pool.timeToConfirm(mesh)
+	pool.usedUp = pool.usedUp || (confirmed > budget && now >= pool.recovery().shortSince+pool.timeToConfirm(mesh))
 }
 
 // timeToConfirm returns how long a shortage must last before the key counts as used up. Several holders never report

@@ -18,7 +18,7 @@ func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
 	waitsForSuspects := now < pool.recovery().learningSince+transitTime
 	isAwaited := func(p *peers.Peer) bool {
 		holder := pool.holderOf(p.ID)
-		return (p.State == peers.Alive || waitsForSuspects || holder != nil && holder.silent) && pool.awaitsReportOf(p)
+		return (p.State == peers.Alive || waitsForSuspects || (holder != nil && holder.silent)) && pool.awaitsReportOf(p)
 	}
 	isDraining := func(p *peers.Peer) bool { // with slots in use, it would have sent its count lately
 		return waitsForSuspects && pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period && pool.awaitsReportOf(p)
@@ -72,7 +72,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 	}
 	for i := range pool.holders {
 		holder := &pool.holders[i]
-		if holder.leased && !pool.limit.queues() && (holder.rate > holder.need() || !pool.usedUp && pool.isOutdated(holder, &mesh)) {
+		if holder.leased && !pool.limit.queues() && (holder.rate > holder.need() || (!pool.usedUp && pool.isOutdated(holder, &mesh))) {
 			e.recall(now, holder.node, k)
 			asked = true
 		}
@@ -82,7 +82,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 	}
 	for _, p := range mesh.live {
 		holder := pool.holderOf(p.ID)
-		if holder != nil && holder.silent || reserve > 0 && (holder == nil || !holder.leased) {
+		if (holder != nil && holder.silent) || (reserve > 0 && (holder == nil || !holder.leased)) {
 			e.inquire(now, p, k, pool.keyPool)
 			asked = true
 		}

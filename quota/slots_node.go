@@ -44,7 +44,7 @@ func newSlotLease() *slotLease {
 func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *membership) bool {
 	l := e.limit
 	switch {
-	case l.Local || l.Open && e.homeUnreachable(now):
+	case l.Local || (l.Open && e.homeUnreachable(now)):
 		return s.used+cost <= l.Slots
 	case e.isLeased:
 		return s.used+cost <= s.leased-s.owed
@@ -235,10 +235,11 @@ func (e *Engine) Release(asks []Ask) (flush bool) {
 		en.mu.Lock()
 		if en.slots != nil {
 			en.slots.giveBack(a.cost())
-			if en.hasWaiters() && !en.limit.queues() || en.slots.owed > 0 {
+			if (en.hasWaiters() && !en.limit.queues()) || en.slots.owed > 0 {
 				en.reportDue = true
 			}
-			if en.slots.hasEnded = en.slots.crowded; en.slots.hasEnded {
+			en.slots.hasEnded = en.slots.crowded
+			if en.slots.hasEnded {
 				e.table.wake(en)
 			} else {
 				e.wake(en) // Poll then gives the slots to waiting requests, and reports

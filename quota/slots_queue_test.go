@@ -54,7 +54,8 @@ func (c *crowd) run(d time.Duration, clients ...int) {
 		c.next(cl)
 	}
 	for end := c.mesh.now + d; c.mesh.now < end; {
-		if c.step(); c.each != nil {
+		c.step()
+		if c.each != nil {
 			c.each()
 		}
 		for _, cl := range all {
@@ -81,11 +82,13 @@ func (c *crowd) run(d time.Duration, clients ...int) {
 
 func (c *crowd) next(cl *client) {
 	cl.since, cl.nextAt = c.mesh.now, 0
-	if cl.sent++; c.balanced {
+	cl.sent++
+	if c.balanced {
 		cl.node = c.rng.IntN(len(c.engines))
 	}
 	d := c.take(cl.node, c.ask)
-	if cl.ticket = d.Ticket; d.Verdict != quota.Wait {
+	cl.ticket = d.Ticket
+	if d.Verdict != quota.Wait {
 		c.decided(cl, d.Verdict)
 	}
 }
@@ -186,7 +189,8 @@ func TestAQueueKeepsItsLimitWhateverIsLostOrLate(t *testing.T) {
 		longest := rapid.IntRange(1, 150).Draw(rt, "delay")
 		c.delay = func(r *rand.Rand) time.Duration { return time.Duration(1+r.IntN(longest)) * ms }
 		c.loss = rapid.SampledFrom([]float64{0, 0.2}).Draw(rt, "loss")
-		if c.run(2*time.Second, clients...); c.most > int(l.Slots) || c.refused > 0 {
+		c.run(2*time.Second, clients...)
+		if c.most > int(l.Slots) || c.refused > 0 {
 			rt.Errorf("%d at once of %d, %d refused", c.most, l.Slots, c.refused)
 		}
 	})
@@ -243,7 +247,8 @@ func TestAQuietNodeGetsItsTurnAtAQueue(t *testing.T) {
 		}
 		busy := make([]int, 3)
 		busy[(quiet+1)%3], asked = 30, c.mesh.now
-		if c.run(8*time.Second, busy...); served < 4 {
+		c.run(8*time.Second, busy...)
+		if served < 4 {
 			t.Errorf("node %d served %d requests, want at least 4", quiet, served)
 		}
 	}

@@ -203,7 +203,8 @@ func TestARestartOfTheHomeAddsNoSlots(t *testing.T) {
 		m.leave(home)
 		got := m.takeAll(other, a)
 		m.join(home)
-		if got += m.takeAll(home, a) + m.takeAll(other, a); got != 0 {
+		got += m.takeAll(home, a) + m.takeAll(other, a)
+		if got != 0 {
 			t.Errorf("%d slots beyond a limit of %d", got, n)
 		}
 	}

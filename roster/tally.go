@@ -69,7 +69,8 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 		_, _ = hash.Write(binary.BigEndian.AppendUint32(nil, n.Incarnation))
 	}
 	t.nodes, t.list, t.serving = nodes, hash.Sum64(), make(bitset, (len(nodes)+7)/8)
-	if t.self = slices.IndexFunc(nodes, func(n Served) bool { return n.ID == self }); t.self < 0 {
+	t.self = slices.IndexFunc(nodes, func(n Served) bool { return n.ID == self })
+	if t.self < 0 {
 		return
 	}
 	if table := nodes[t.self].Table; table != t.table {
@@ -87,7 +88,7 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 
 // IsSettled reports whether all is known and told, so that no message will be due before the next Update or Receive.
 func (t *Tally) IsSettled() bool {
-	return t.self < 0 || len(t.nodes) < 2 || !t.news && t.serving.size() == len(t.nodes)
+	return t.self < 0 || len(t.nodes) < 2 || (!t.news && t.serving.size() == len(t.nodes))
 }
 
 // Next returns the message that is due at now, and the names of the nodes to send it to. There is none if all is known
@@ -205,7 +206,8 @@ func (b bitset) pack(n int) bitset {
 		if b.has(i) != in {
 			continue
 		}
-		if packed, next = binary.AppendUvarint(packed, uint64(i-next)), i+1; len(packed) > len(b) {
+		packed, next = binary.AppendUvarint(packed, uint64(i-next)), i+1
+		if len(packed) > len(b) {
 			return append(bitset{packedBits}, b...)
 		}
 	}

@@ -137,7 +137,8 @@ func TestAllNodesLearnThatAllServeAnEdit(t *testing.T) {
 		if took > tt.within || sent > tt.bytes {
 			t.Errorf("%d nodes: known to all after %v for %d bytes each, want at most %v and %d", tt.size, took, sent, tt.within, tt.bytes)
 		}
-		if m.run(15 * time.Second); m.bytesOfEach() > 0 {
+		m.run(15 * time.Second)
+		if m.bytesOfEach() > 0 {
 			t.Errorf("%d nodes: still sending although all is known", tt.size)
 		}
 	}
@@ -152,7 +153,8 @@ func TestAnEditThatIsServedSlowlyCostsLittleMore(t *testing.T) {
 	}
 	m.run(3 * time.Second)
 	sent := m.bytesOfEach()
-	if t.Logf("%d bytes each", sent); m.wrong() > 0 || sent > 9_000 {
+	t.Logf("%d bytes each", sent)
+	if m.wrong() > 0 || sent > 9_000 {
 		t.Errorf("3 s after the last node has it: %d wrong, %d bytes each; want none and at most 9,000", m.wrong(), sent)
 	}
 }
@@ -176,7 +178,8 @@ func TestTalliesBecomeRightWhateverIsLost(t *testing.T) {
 		}
 		m.run(time.Duration(seed%5) * time.Second)
 		m.loss, m.muted = 0, nil
-		if m.run(4 * time.Second); m.wrong() > 0 {
+		m.run(4 * time.Second)
+		if m.wrong() > 0 {
 			t.Errorf("seed %d: %d wrong 4 s after the last loss", seed, m.wrong())
 		}
 	}

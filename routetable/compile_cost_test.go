@@ -46,7 +46,7 @@ func TestCostsAndCredentialsAreValidated(t *testing.T) {
 		upstream(credentials) + route("rewrite: {host: b}"):                         "remove rewrite.host",
 		upstream(credentials) + route("request_headers: {set: {Authorization: a}}"): "replaces the header authorization",
 	} {
-		if got := problemsIn(t, file); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := problemsIn(t, file); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%s\ngot %q, want %q", file, got, want)
 		}
 	}

@@ -54,7 +54,7 @@ func (e *HeaderEdit) addAlias(f Field) {
 // withDashes returns a lower-case header name with a dash in place of all its punctuation.
 func withDashes(name string) string {
 	return strings.Map(func(c rune) rune {
-		if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
+		if ('a' <= c && c <= 'z') || ('0' <= c && c <= '9') {
 			return c
 		}
 		return '-'

@@ -78,7 +78,7 @@ func (r *Rule) addTargetRules() {
 	for i := range r.Spec.Split {
 		s := &r.Spec.Split[i]
 		at := slices.IndexFunc(r.Targets, func(t Target) bool { return t.Upstream.Name == s.Upstream })
-		if s.Respond == nil && (at < 0 || s.RequestHeaders == nil && s.ResponseHeaders == nil) {
+		if s.Respond == nil && (at < 0 || (s.RequestHeaders == nil && s.ResponseHeaders == nil)) {
 			continue
 		}
 		own := *r

@@ -156,7 +156,8 @@ func keyTable(typ reflect.Type, fields []reflect.StructField, comments map[strin
 			key = "[" + key + "](" + link(keyOf(f), inner) + ")"
 		}
 		description, allowed, byDefault := splitComment(comments[typ.Name()+"."+f.Name])
-		if allowed = cmp.Or(allowed, keywordsOf(typ, keyOf(f))); allowed != "" {
+		allowed = cmp.Or(allowed, keywordsOf(typ, keyOf(f)))
+		if allowed != "" {
 			kind += ": " + allowed
 		}
 		switch isRequired := f.Tag.Get("json") == keyOf(f); {

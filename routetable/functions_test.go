@@ -35,7 +35,7 @@ func TestMistakesInFunctionsAreFound(t *testing.T) {
 		if problems := file.Validate().Errors(); len(problems) > 0 {
 			got = problems.Error()
 		}
-		if c.want == "" && got != "" || !strings.Contains(got, c.want) {
+		if (c.want == "" && got != "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s\ngot  %s\nwant %s", c.file, got, c.want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestAGroupThatIsNotReplacedInAPartIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		problems := file.Validate()
-		if len(problems.Errors()) > 0 || (len(problems) == 0) != (c.want == "") || c.want != "" && !strings.Contains(problems.Error(), c.want) {
+		if len(problems.Errors()) > 0 || (len(problems) == 0) != (c.want == "") || (c.want != "" && !strings.Contains(problems.Error(), c.want)) {
 			t.Errorf("%s\ngot  %v\nwant %s", text, problems, c.want)
 		}
 	}

@@ -23,7 +23,7 @@ func TestOnlyLimitsOfConcurrencyHaveAQueue(t *testing.T) {
 	}
 	for _, tt := range tests {
 		tt.limit.Name = "l"
-		if err := ValidateObject(&tt.limit).Err(); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if err := ValidateObject(&tt.limit).Err(); (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%+v: got %v, want %q", tt.limit, err, tt.want)
 		}
 	}

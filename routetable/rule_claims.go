@@ -39,7 +39,7 @@ func (r *Route) claimsInHeaders(yield func(field, claim string) bool) {
 		return true
 	}
 	inOps := func(at string, ops *HeaderOps) bool {
-		return ops == nil || in(at+"request_headers.set", ops.Set) && in(at+"request_headers.add", ops.Add)
+		return ops == nil || (in(at+"request_headers.set", ops.Set) && in(at+"request_headers.add", ops.Add))
 	}
 	if !inOps("", r.RequestHeaders) {
 		return

@@ -45,7 +45,7 @@ func TestClaimsAndPatternsAreValidated(t *testing.T) {
 	} {
 		got := problemsIn(t, "upstreams: [{name: u, endpoints: ['http://a', 'http://b']}]\nlimits: [{name: user, rate: 5/s, key: ['claim:sub']}]\n"+
 			"routes: [{name: r, upstream: u, "+route+"}]")
-		if !strings.Contains(got, want) || want == "" && got != "" {
+		if !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%s: got %q, want %q", route, got, want)
 		}
 	}

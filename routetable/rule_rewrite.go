@@ -137,7 +137,7 @@ func (d *Redirect) destination(from *Origin) (scheme string, port int) {
 // HasURLTemplate and from has no Value yet, the result is false.
 func (r *Rule) LeadsBack(from *Origin) bool {
 	scheme, port := r.Redirect.destination(from)
-	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port || r.urlTemplate != nil && from.Value == nil {
+	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port || (r.urlTemplate != nil && from.Value == nil) {
 		return false
 	}
 	var host, path [128]byte

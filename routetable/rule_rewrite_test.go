@@ -127,7 +127,8 @@ func TestARedirectFillsItsTemplate(t *testing.T) {
 	if got := string(r.AppendLocation(nil, &from)); got != "https://a.io/new/a/b?q=1" || r.LeadsBack(&from) {
 		t.Errorf("got %s", got)
 	}
-	if from.Path = []byte("/new/a"); !r.LeadsBack(&from) {
+	from.Path = []byte("/new/a")
+	if !r.LeadsBack(&from) {
 		t.Error("the redirect to the same path is not recognized as a loop")
 	}
 	if problems := routetable.ValidateObject(&routetable.Route{Name: "a", Redirect: &routetable.Redirect{PathTemplate: "/new/$1"}}).Errors(); len(problems) != 1 || problems[0].Path != "redirect.path_template" {

@@ -28,7 +28,7 @@ func TestUnixSocketEndpointsAreValidated(t *testing.T) {
 	} {
 		tt.upstream.Name = "app"
 		errs := routetable.ValidateObject(&tt.upstream).Errors()
-		if (len(errs) == 0) != (tt.want == "") || len(errs) > 0 && !strings.Contains(errs[0].Message, tt.want) {
+		if (len(errs) == 0) != (tt.want == "") || (len(errs) > 0 && !strings.Contains(errs[0].Message, tt.want)) {
 			t.Errorf("%s: got %v, want %q", tt.upstream.Endpoints[0].URL, errs, tt.want)
 		}
 	}

@@ -73,7 +73,7 @@ func parseAddress(text string) (Address, error) {
 	plain, srv := strings.CutPrefix(text, srvPrefix)
 	plain, set := strings.CutPrefix(plain, setPrefix)
 	u, err := url.Parse(plain)
-	if err != nil || srv && set || (srv || set) && u.Port() != "" {
+	if err != nil || (srv && set) || ((srv || set) && u.Port() != "") {
 		return Address{}, errAddress
 	}
 	port := schemePort(u.Scheme)
@@ -83,7 +83,7 @@ func parseAddress(text string) (Address, error) {
 		}
 	}
 	host, isTCP := u.Hostname(), u.Scheme == "tcp" || u.Scheme == "tls"
-	if isTCP && (u.Port() == "" && !srv && !set || strings.Trim(u.Path, "/") != "") {
+	if isTCP && ((u.Port() == "" && !srv && !set) || strings.Trim(u.Path, "/") != "") {
 		return Address{}, errTCPAddress
 	}
 	ok := (u.Scheme == "http" || u.Scheme == "https" || isTCP) && canonical.IsHost(host) && u.User == nil &&

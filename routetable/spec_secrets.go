@@ -44,7 +44,7 @@ func (s *Spec) HasPassword(text string) (found bool) {
 	objects := s.Objects()
 	for o := range objects.All {
 		eachSecret(o, func(field, value string) string {
-			found = found || !isPlaceholder(value) && isPasswordField(field) && strings.Contains(text, value)
+			found = found || (!isPlaceholder(value) && isPasswordField(field) && strings.Contains(text, value))
 			return value
 		})
 	}

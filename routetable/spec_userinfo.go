@@ -46,7 +46,8 @@ func (w *userinfoWalk) visit(v reflect.Value) {
 		for key, value := range v.Seq2() {
 			changed := reflect.New(value.Type()).Elem() // the elements of a map cannot be set in place
 			changed.Set(value)
-			if w.visitAt(pathStep{key: key.String()}, changed); !reflect.DeepEqual(changed.Interface(), value.Interface()) {
+			w.visitAt(pathStep{key: key.String()}, changed)
+			if !reflect.DeepEqual(changed.Interface(), value.Interface()) {
 				v.SetMapIndex(key, changed)
 			}
 		}

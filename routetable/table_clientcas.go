@@ -56,7 +56,7 @@ func (c ClientCAs) RevocationFileFor(serverName string) string {
 // both must have the same CAs and revocation lists.
 func (t *Table) TrustsCertificate(listener, serverName string, host []byte) bool {
 	c := t.clientCerts[listener]
-	return !c.byHost || c.cas.For(serverName) == narrowest(c.cas.files, host) && c.cas.RevocationFileFor(serverName) == narrowest(c.cas.crls, host)
+	return !c.byHost || (c.cas.For(serverName) == narrowest(c.cas.files, host) && c.cas.RevocationFileFor(serverName) == narrowest(c.cas.crls, host))
 }
 
 // RequiresCertificate reports whether a listener has client_cert_required.

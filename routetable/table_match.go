@@ -56,10 +56,12 @@ func (r *Request) forMatch() *match.Request {
 
 // older orders rules whose matches are equally specific, and returns the reason.
 func older(a, b *Rule) (why string, order int) {
-	if order = a.created.Compare(b.created); order != 0 {
+	order = a.created.Compare(b.created)
+	if order != 0 {
 		return "the earlier creation", order
 	}
-	if order = a.Stamp.Compare(b.Stamp); order != 0 && a.created.IsZero() {
+	order = a.Stamp.Compare(b.Stamp)
+	if order != 0 && a.created.IsZero() {
 		return "the older version", order
 	}
 	return "the earlier name", strings.Compare(a.Name, b.Name)

@@ -55,7 +55,8 @@ func indexTCP(rules []*Rule, listeners []*Listener) *tcpIndex {
 	x := &tcpIndex{byHost: map[string][]*Rule{}, needsName: map[string]bool{}}
 	isPlain := map[string]bool{}
 	for _, l := range listeners {
-		if isPlain[l.Name] = l.IsTCP() && l.TLS == nil; isPlain[l.Name] && len(l.Hosts) > 0 {
+		isPlain[l.Name] = l.IsTCP() && l.TLS == nil
+		if isPlain[l.Name] && len(l.Hosts) > 0 {
 			x.needsName[l.Name] = true
 		}
 	}
@@ -96,7 +97,7 @@ func compareForTCP(a, b *Rule) int {
 // NeedsServerName reports whether the route of a new connection depends on the server name in its TLS ClientHello,
 // before the listener may answer. The listener is a TCP listener or an HTTPS listener.
 func (t *Table) NeedsServerName(listener string) bool {
-	return t.tcp != nil && (t.tcp.needsName[listener] || t.tcp.needsName[""] && !t.tcpListeners[listener])
+	return t.tcp != nil && (t.tcp.needsName[listener] || (t.tcp.needsName[""] && !t.tcpListeners[listener]))
 }
 
 // MatchTCP returns the TCP route for a connection to a TCP listener or an HTTPS listener, or nil. serverName is in
@@ -128,7 +129,7 @@ func (t *Table) firstAt(listener string, rules []*Rule) *Rule {
 	atTCP := t.tcpListeners[listener]
 	for _, r := range rules {
 		isNamed := slices.Contains(r.Spec.Listeners, listener)
-		if atTCP && isNamed || !atTCP && (r.Passthrough || !r.TCP) && (isNamed || len(r.Spec.Listeners) == 0) {
+		if (atTCP && isNamed) || (!atTCP && (r.Passthrough || !r.TCP) && (isNamed || len(r.Spec.Listeners) == 0)) {
 			return r
 		}
 	}
@@ -162,7 +163,8 @@ func (t *Table) rivalOf(r *Rule) (rival *Rule) {
 	}
 	for _, pattern := range match.Hosts(r.Spec.Hosts) {
 		for _, listener := range listeners {
-			if rival = t.firstAt(listener, t.tcp.byHost[strings.TrimPrefix(pattern, "*")]); rival == r {
+			rival = t.firstAt(listener, t.tcp.byHost[strings.TrimPrefix(pattern, "*")])
+			if rival == r {
 				return nil
 			}
 		}

@@ -90,7 +90,7 @@ type Part struct {
 // environment variables have none.
 func IsPlaceholder(name string) bool {
 	claim, isClaim := strings.CutPrefix(name, claimPlaceholder)
-	return strings.Contains(name, ".") && check.IsToken(name) || isClaim && isClaimName(claim)
+	return (strings.Contains(name, ".") && check.IsToken(name)) || (isClaim && isClaimName(claim))
 }
 
 // IsPagePlaceholder reports whether ${name} is filled in in the body of an error page.

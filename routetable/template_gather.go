@@ -56,7 +56,8 @@ func (t partTemplate) groups() []int {
 func (t partTemplate) fill(group func(n int) []byte) (string, bool) {
 	var target []byte
 	for i, text := range t.path.texts {
-		if target = append(target, text...); i < len(t.path.groups) {
+		target = append(target, text...)
+		if i < len(t.path.groups) {
 			target = append(target, group(t.path.groups[i])...)
 		}
 	}

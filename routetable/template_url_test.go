@@ -25,7 +25,7 @@ func findingsIn(text string) string {
 
 func expectFinding(t *testing.T, text, want string) {
 	t.Helper()
-	if got := findingsIn(text); !strings.Contains(got, want) || want == "" && got != "" {
+	if got := findingsIn(text); !strings.Contains(got, want) || (want == "" && got != "") {
 		t.Errorf("%s: got %q, want %q", text, got, want)
 	}
 }

@@ -80,7 +80,7 @@ func (v *validator) login(at string, f *ForwardAuth) {
 	}
 	u, err := url.Parse(f.LoginURL)
 	isPath := err == nil && strings.HasPrefix(f.LoginURL, "/") && canonical.IsPath(u.EscapedPath()) && u.Fragment == ""
-	if !isPath && !check.IsWebURL(f.LoginURL) || strings.ContainsFunc(f.LoginURL, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
+	if (!isPath && !check.IsWebURL(f.LoginURL)) || strings.ContainsFunc(f.LoginURL, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
 		v.errorf(at+".login_url", "expected an http:// or https:// URL, or a path, got %q", f.LoginURL)
 		return
 	}

@@ -51,7 +51,7 @@ func (v *validator) pageConditions(at string, p *ErrorPage, keywords []string) {
 	for j, word := range p.On {
 		field := at + "." + check.Element("on", j)
 		status, _ := strconv.Atoi(word)
-		isStatus := word == "4xx" || word == "5xx" || len(word) == 3 && status >= 400 && status <= 599
+		isStatus := word == "4xx" || word == "5xx" || (len(word) == 3 && status >= 400 && status <= 599)
 		switch {
 		case p.isForUpstream() && isStatus, p.isForGateway() && slices.Contains(keywords, word):
 		case p.isForUpstream():

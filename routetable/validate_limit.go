@@ -25,7 +25,7 @@ func (v *validator) limit(l *Limit) {
 	switch wait, _, ok := limitWait(l.Wait); {
 	case !ok && l.mayQueue():
 		v.errorf("wait", "expected auto or a duration up to %s, got %q", maxQueueWait, l.Wait)
-	case !ok || wait > maxLimitWait && !l.mayQueue():
+	case !ok || (wait > maxLimitWait && !l.mayQueue()):
 		v.errorf("wait", "expected auto or a duration up to %s, got %q: only a concurrency limit without a rate may wait up to %s", maxLimitWait, l.Wait, maxQueueWait)
 	}
 	if l.WhenIsolated != "" && l.WhenIsolated != "open" {

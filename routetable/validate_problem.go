@@ -138,7 +138,8 @@ func (ps Problems) First(limit int) Problems {
 	remaining := map[Severity]int{Error: limit, Warning: max(0, limit-errs)}
 	out := make(Problems, 0, limit+1)
 	for _, p := range ps {
-		if remaining[p.Severity]--; remaining[p.Severity] >= 0 {
+		remaining[p.Severity]--
+		if remaining[p.Severity] >= 0 {
 			out = append(out, p)
 		}
 	}

@@ -131,7 +131,7 @@ func (v *validator) automaticTLS(r *Route) {
 		v.errorf("tls", "automatic certificates need host names: add hosts to the route, or tls_ask for certificates on demand")
 	}
 	for i, host := range r.Hosts {
-		if _, err := netip.ParseAddr(strings.Trim(host, "[]")); host == "*" && r.TLSAsk == "" || err == nil {
+		if _, err := netip.ParseAddr(strings.Trim(host, "[]")); (host == "*" && r.TLSAsk == "") || err == nil {
 			v.errorf(check.Element("hosts", i), "expected a host name, because of tls: auto, got %q", host)
 		}
 	}

@@ -115,7 +115,7 @@ func (v *validator) tcpRouteListeners(r *Route, listeners map[string]*Listener) 
 	}
 	for i, name := range r.Listeners {
 		switch l, field := listeners[name], check.Element("listeners", i); {
-		case isPassthrough && (name == "http" || l != nil && !l.IsTCP() && l.TLS == nil):
+		case isPassthrough && (name == "http" || (l != nil && !l.IsTCP() && l.TLS == nil)):
 			v.crossErrorf(field, "listener %s serves plain HTTP: tls: passthrough needs an HTTPS listener or a listener with protocol: tcp", name)
 		case isPassthrough:
 		case l == nil || !l.IsTCP():

@@ -44,7 +44,8 @@ func (r *Route) hostPatterns() []string {
 	}
 	var patterns []string
 	for _, host := range r.Hosts {
-		if host = strings.ToLower(host); strings.HasPrefix(host, "*") && !slices.Contains(patterns, host) {
+		host = strings.ToLower(host)
+		if strings.HasPrefix(host, "*") && !slices.Contains(patterns, host) {
 			patterns = append(patterns, host)
 		}
 	}

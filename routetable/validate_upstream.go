@@ -194,7 +194,7 @@ func (v *validator) cookieScope(s *Sticky) {
 	if s.Path != "" && (s.Path[0] != '/' || !isPlain(s.Path) || strings.ContainsAny(s.Path, "?#")) {
 		v.errorf("balance.sticky.path", "expected a percent-encoded path such as /shop, without a semicolon or a query, got %q", s.Path)
 	}
-	if strings.HasPrefix(strings.ToLower(s.Cookie), "__host-") && (s.Domain != "" || s.Path != "" && s.Path != "/") {
+	if strings.HasPrefix(strings.ToLower(s.Cookie), "__host-") && (s.Domain != "" || (s.Path != "" && s.Path != "/")) {
 		v.errorf("balance.sticky.cookie", "browsers reject a cookie with the prefix __Host- if it has a domain or a path other than /")
 	}
 }

@@ -176,7 +176,7 @@ func isDeliberate(open, protected winner) bool {
 	isFallback := len(protected.route.Match) == 0 && !slices.ContainsFunc(protected.route.Hosts, func(h string) bool { return h != "*" })
 	hasSamePath := o.Path == p.Path && o.PathRegex == p.PathRegex && strings.TrimSuffix(o.PathPrefix, "/") == strings.TrimSuffix(p.PathPrefix, "/")
 	hasCondition := len(o.Methods)+len(o.Headers)+len(o.Query)+len(o.Exclude) > 0
-	isLongerLiteral := o.Path != "" || o.PathRegex == "" && p.Path+p.PathRegex == "" && len(strings.TrimSuffix(o.PathPrefix, "/")) > len(strings.TrimSuffix(p.PathPrefix, "/"))
+	isLongerLiteral := o.Path != "" || (o.PathRegex == "" && p.Path+p.PathRegex == "" && len(strings.TrimSuffix(o.PathPrefix, "/")) > len(strings.TrimSuffix(p.PathPrefix, "/")))
 	fixed := func(m routetable.Match) string {
 		return strings.TrimRight(m.Path+m.PathPrefix+strings.Replace(m.PathRegex, "[ab]+", "", 1), ".*/")
 	}

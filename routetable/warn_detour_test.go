@@ -71,7 +71,7 @@ func slowScore(host string, precedence *int, m routetable.Match, r *routetable.R
 	}
 	for _, h := range m.Headers {
 		v, there := r.Fields.Header(h.Name)
-		ok = ok && there && (string(v) == h.Value || h.IgnoreCase && strings.EqualFold(string(v), h.Value))
+		ok = ok && there && (string(v) == h.Value || (h.IgnoreCase && strings.EqualFold(string(v), h.Value)))
 	}
 	for _, q := range m.Query {
 		v, there := r.Fields.Query(q.Name)

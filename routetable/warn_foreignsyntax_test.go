@@ -100,7 +100,7 @@ func TestTheSyntaxOfOtherProxiesGetsAdvice(t *testing.T) {
 			t.Fatal(err)
 		}
 		problems := file.Validate()
-		if got := problems.Error(); problems.Err() != nil || !strings.Contains(got, want) || want == "" && got != "" {
+		if got := problems.Error(); problems.Err() != nil || !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%s: got %q, want a warning with %q", keys, got, want)
 		}
 	}

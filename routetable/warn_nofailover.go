@@ -15,7 +15,8 @@ func (u *Upstream) NoFailoverReason() string {
 		if e.Weight != nil && *e.Weight == 0 {
 			continue
 		}
-		if count++; namesSeveral(e.URL) {
+		count++
+		if namesSeveral(e.URL) {
 			count++
 		}
 		if !slices.Contains(regions, e.Region) {

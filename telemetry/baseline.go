@@ -58,7 +58,8 @@ func (p *baseline) add(requests, errors uint32) {
 	oldest := p.last[recentSlots-1]
 	copy(p.last[1:], p.last[:recentSlots-1])
 	p.last[0] = [2]float64{float64(requests), float64(errors)}
-	if p.slots++; p.slots <= recentSlots {
+	p.slots++
+	if p.slots <= recentSlots {
 		return
 	}
 	keep := decay(1)

@@ -250,7 +250,7 @@ func (c *chunk) add(sum uint64, r *Record, limit int) (size int, fits bool) {
 
 // nextChunk returns an empty chunk. It reuses the oldest one if the journal is full.
 func (j *journal) nextChunk() chunk {
-	if len(j.chunks) < j.maxChunks && j.records < j.maxRecords || len(j.chunks) < 2 {
+	if (len(j.chunks) < j.maxChunks && j.records < j.maxRecords) || len(j.chunks) < 2 {
 		return chunk{data: make([]byte, 0, j.size)}
 	}
 	oldest := j.chunks[0]

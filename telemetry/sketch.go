@@ -138,7 +138,8 @@ func (b Buckets) addPacked(packed []byte) {
 		}
 		packed = packed[n:]
 		count, n := binary.Uvarint(packed)
-		if last += distance; n <= 0 || last >= octaves*perOctave {
+		last += distance
+		if n <= 0 || last >= octaves*perOctave {
 			return
 		}
 		packed = packed[n:]

@@ -38,7 +38,8 @@ func (t *Traffic) all(next func(route string, s *Series) bool) {
 	const step = 64 // about 0.1 ms of counting
 	seen := 0
 	t.series.Range(func(route, s any) bool {
-		if seen++; seen%step == 0 {
+		seen++
+		if seen%step == 0 {
 			t.yield()
 		}
 		return next(route.(string), s.(*Series))

@@ -109,7 +109,8 @@ func TestSpansGoToTheTracesPathOfABaseAddress(t *testing.T) {
 		t.Run(tt.given, func(t *testing.T) {
 			var asked []string
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if asked = append(asked, r.RequestURI); r.URL.Path != tt.taken {
+				asked = append(asked, r.RequestURI)
+				if r.URL.Path != tt.taken {
 					http.NotFound(w, r)
 				}
 			}))

@@ -78,7 +78,7 @@ func readSettings(environ []string, scheme string) settings {
 		return strings.TrimSpace(cmp.Or(all["OTEL_EXPORTER_OTLP_TRACES_"+suffix], all["OTEL_EXPORTER_OTLP_"+suffix]))
 	}
 	s.authorities, s.certificate, s.key = exporter("CERTIFICATE"), exporter("CLIENT_CERTIFICATE"), exporter("CLIENT_KEY")
-	s.compress = exporter("COMPRESSION") == "gzip" || exporter("COMPRESSION") == "" && !strings.HasPrefix(scheme, "grpc") // as OpenTelemetry's libraries do
+	s.compress = exporter("COMPRESSION") == "gzip" || (exporter("COMPRESSION") == "" && !strings.HasPrefix(scheme, "grpc")) // as OpenTelemetry's libraries do
 	s.headers = http.Header{}
 	for _, header := range pairs(exporter("HEADERS")) {
 		s.headers.Set(header.key, header.text)
@@ -101,7 +101,8 @@ func readSettings(environ []string, scheme string) settings {
 func pairs(list string) (all []attribute) {
 	for item := range strings.SplitSeq(list, ",") {
 		key, value, ok := strings.Cut(item, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			continue
 		}
 		if decoded, err := url.PathUnescape(value); err == nil {

@@ -38,7 +38,7 @@ func TestVariablesWithoutEffectAreNamed(t *testing.T) {
 	} {
 		got := tracing.Unsupported([]string{tt.set}, tt.url)
 		name, _, _ := strings.Cut(tt.set, "=")
-		if tt.want == "" && len(got) > 0 || tt.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], name) || !strings.Contains(got[0], tt.want)) {
+		if (tt.want == "" && len(got) > 0) || (tt.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], name) || !strings.Contains(got[0], tt.want))) {
 			t.Errorf("%s with %q: %q, want %q", tt.set, tt.url, got, tt.want)
 		}
 	}

@@ -122,7 +122,8 @@ func (e *Exporter) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case r := <-e.queue:
-			if e.addSpans(r); len(e.batch) >= e.settings.batchSize {
+			e.addSpans(r)
+			if len(e.batch) >= e.settings.batchSize {
 				e.send(sending)
 			}
 		case <-tick.C:

@@ -70,7 +70,7 @@ func grpcError(response *http.Response) error {
 	details, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(field("Grpc-Status-Details-Bin"), "="))
 	s := readStatus(details)
 	// canceled, deadline exceeded, aborted, out of range, unavailable, data loss; resource exhausted, if only for now
-	if slices.Contains([]string{"1", "4", "10", "11", "14", "15"}, code) || code == "8" && s.mayRetry {
+	if slices.Contains([]string{"1", "4", "10", "11", "14", "15"}, code) || (code == "8" && s.mayRetry) {
 		return temporary{err, s.pause}
 	}
 	return err

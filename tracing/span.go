@@ -75,7 +75,7 @@ func spanID(sent uint64) []byte {
 
 // isFailed reports whether a request failed through no fault of the client, or was
 // incomplete.
-func isFailed(r *telemetry.Record) bool { return r.Status >= 500 || r.Error != "" && r.Status < 400 }
+func isFailed(r *telemetry.Record) bool { return r.Status >= 500 || (r.Error != "" && r.Status < 400) }
 
 func requestAttributes(r *telemetry.Record) []attribute {
 	scheme := "http"
@@ -159,7 +159,8 @@ func attemptURL(r *telemetry.Record, i int) string {
 		return r.Attempts[i].Endpoint
 	}
 	path, query, _ := strings.Cut(strings.TrimPrefix(string(r.Target), last.EscapedPath()), "?")
-	if query = redactQuery(query); query != "" {
+	query = redactQuery(query)
+	if query != "" {
 		path += "?" + query
 	}
 	return r.Attempts[i].Endpoint + path

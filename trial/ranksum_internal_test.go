@@ -32,7 +32,8 @@ func TestTheChanceOfASumIsExact(t *testing.T) {
 					of += r
 				}
 			}
-			if all++; of >= sum {
+			all++
+			if of >= sum {
 				high++
 			}
 		}

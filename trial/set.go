@@ -128,7 +128,7 @@ func (s *Set) SetNodeState(ref string, state NodeState) (changed bool) {
 	defer s.mu.Unlock()
 	last := s.states[ref][s.node]
 	state.Share = max(state.Share, last.Share)
-	if state.End == nil || last.End != nil && last.End.wins(state.End) {
+	if state.End == nil || (last.End != nil && last.End.wins(state.End)) {
 		state.End = last.End
 	}
 	value, err := json.Marshal(state)

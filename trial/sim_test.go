@@ -95,7 +95,8 @@ func (sc *scenario) run(seed uint64) (e ended) {
 				}
 			}
 		}
-		if sc.step(r, of, cells, &e); e.yes {
+		sc.step(r, of, cells, &e)
+		if e.yes {
 			e.after += float64(step) * stepTime
 			return e
 		}
@@ -130,7 +131,8 @@ func (sc *scenario) step(r *rand.Rand, of *trial.Trial, cells [][trial.Buckets]c
 				delay[v] = append(delay[v], r.Float64()*longest)
 			}
 		}
-		if dies[v] = math.Inf(1); sc.dying && v < sc.nodes-1 {
+		dies[v] = math.Inf(1)
+		if sc.dying && v < sc.nodes-1 {
 			dies[v] = r.Float64() * stepTime
 		}
 	}
@@ -150,7 +152,8 @@ func (sc *scenario) step(r *rand.Rand, of *trial.Trial, cells [][trial.Buckets]c
 				}
 			}
 		}
-		if past = append(past, next); len(past) > 200 {
+		past = append(past, next)
+		if len(past) > 200 {
 			past = past[1:]
 		}
 		for v := range sc.nodes {
@@ -181,7 +184,7 @@ func (sc *scenario) isHome(v int, now float64, dies []float64) bool {
 			before++
 		}
 	}
-	return now < dies[v] && (before == 0 || sc.lossy && before < 3)
+	return now < dies[v] && (before == 0 || (sc.lossy && before < 3))
 }
 
 // count adds requests to a bucket, and returns how many the candidate hurt.

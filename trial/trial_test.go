@@ -123,7 +123,7 @@ func TestAReportIsReadAsWritten(t *testing.T) {
 		}
 		for i, b := range got.Buckets {
 			of := r.Buckets[i]
-			if of.Requests > 1000 && b.Requests == 0 || b.Requests > 0 && b.Latency/b.Requests < 190 {
+			if (of.Requests > 1000 && b.Requests == 0) || (b.Requests > 0 && b.Latency/b.Requests < 190) {
 				t.Fatalf("bucket %d is %+v, want about %+v", i, b, of)
 			}
 		}

@@ -109,7 +109,7 @@ func (s *settings) completeTraefik() (err error) {
 func (s *settings) wants(labels map[string]string) bool {
 	for name := range labels {
 		name = strings.ToLower(name)
-		if strings.HasPrefix(name, plan.Prefix) || s.readsTraefik && strings.HasPrefix(name, traefik.Prefix) {
+		if strings.HasPrefix(name, plan.Prefix) || (s.readsTraefik && strings.HasPrefix(name, traefik.Prefix)) {
 			return true
 		}
 	}

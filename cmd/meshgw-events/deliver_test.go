@@ -73,7 +73,8 @@ func TestOutageMakesNoDeadLetters(t *testing.T) {
 
 		refused := 0
 		s.answers(func(w http.ResponseWriter, _ string) {
-			if refused++; refused <= 3 {
+			refused++
+			if refused <= 3 {
 				w.Header().Set("Retry-After", "0")
 				w.WriteHeader([]int{429, 503}[refused%2])
 			}

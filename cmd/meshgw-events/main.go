@@ -136,7 +136,8 @@ const publishTimeout = 5 * time.Second
 func (s *settings) allowed() (map[string]bool, error) {
 	topics := map[string]bool{}
 	for topic := range strings.SplitSeq(s.topics, ",") {
-		if topic = strings.TrimSpace(topic); topic == "" {
+		topic = strings.TrimSpace(topic)
+		if topic == "" {
 			continue
 		}
 		if err := publish.CheckTopic(topic); err != nil {

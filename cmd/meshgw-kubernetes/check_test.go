@@ -37,7 +37,8 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 		t.Fatal(err)
 	}
 	var again bytes.Buffer
-	if run(t.Context(), []string{"-kubeconfig", "unused", "check", "--f", file}, &again, &errs); again.String() != out.String() {
+	run(t.Context(), []string{"-kubeconfig", "unused", "check", "--f", file}, &again, &errs)
+	if again.String() != out.String() {
 		t.Errorf("in UTF-16: got %s and\n%s", &errs, &again)
 	}
 	if err := os.WriteFile(file, []byte("a: [\n"), 0o600); err != nil {

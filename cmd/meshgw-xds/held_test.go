@@ -211,7 +211,7 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 				}
 			}
 			t.Logf("calls came back %v after the first good health check", took)
-			if took > limit(2*time.Second) || isFull && took == 0 {
+			if took > limit(2*time.Second) || (isFull && took == 0) {
 				t.Error("want them back after that check, within 2 s")
 			}
 			if good, failed := l.end(); len(failed) > most || good < 100 {

@@ -39,7 +39,8 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		defer os.RemoveAll(bin)
-		if flag.Parse(); !testing.Short() {
+		flag.Parse()
+		if !testing.Short() {
 			if err := programs.Compile(bin, false, programs.Meshgw); err != nil {
 				fmt.Fprintln(os.Stderr, err)
 				return 1

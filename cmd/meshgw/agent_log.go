@@ -95,7 +95,7 @@ func logConfig(cfg config.Log, w io.Writer) logs.Config {
 	if f, ok := w.(*os.File); ok {
 		open.Journal = machine.IsJournal(f)
 	}
-	if cfg.Format == "console" || cfg.Format == "" && terminal {
+	if cfg.Format == "console" || (cfg.Format == "" && terminal) {
 		open.Console = func(out io.Writer) io.Writer {
 			return zerolog.ConsoleWriter{Out: out, TimeFormat: time.TimeOnly + ".000", NoColor: !terminal, FormatPrepare: plainMessage}
 		}

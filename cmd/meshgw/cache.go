@@ -42,7 +42,8 @@ and names the late nodes if that takes longer than --timeout. The purge stays in
 	timeout := cmd.Flags().Duration("timeout", 30*time.Second, "how long --wait waits")
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		if ask.Route = args[0]; cmd.Flags().Changed("timeout") {
+		ask.Route = args[0]
+		if cmd.Flags().Changed("timeout") {
 			ask.Timeout = timeout.String()
 		}
 		result, err := client.PurgeCache(cmd.Context(), ask)

@@ -52,7 +52,7 @@ func colorStates(lines []byte) []byte {
 	for _, word := range regexp.MustCompile(`(?m)(?:^|  )(\S+)`).FindAllSubmatchIndex(lines, -1) {
 		from, to := word[2], word[3]
 		color := colors[string(lines[from:to])]
-		if color == "" || !bytes.HasPrefix(lines[to:], []byte("  ")) && !bytes.HasPrefix(lines[to:], []byte("\n")) {
+		if color == "" || (!bytes.HasPrefix(lines[to:], []byte("  ")) && !bytes.HasPrefix(lines[to:], []byte("\n"))) {
 			continue
 		}
 		out = append(append(out, lines[copied:from]...), color...)

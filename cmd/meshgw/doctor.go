@@ -69,7 +69,8 @@ func withClientArgs(command, flags string) string {
 		return command
 	}
 	command, comment, found := strings.Cut(command, " # ")
-	if command += flags; found {
+	command += flags
+	if found {
 		command += " # " + comment
 	}
 	return command

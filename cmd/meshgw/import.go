@@ -162,7 +162,8 @@ func groupNotes(notes []kong.Note, all bool) (grouped []kong.Note) {
 			continue
 		}
 		delete(about, n.Text)
-		if n.Object = strings.Join(objects[:min(len(objects), named)], ", "); len(objects) > named {
+		n.Object = strings.Join(objects[:min(len(objects), named)], ", ")
+		if len(objects) > named {
 			n.Object += fmt.Sprintf(" and %d more", len(objects)-named)
 		}
 		grouped = append(grouped, n)

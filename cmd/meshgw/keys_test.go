@@ -29,7 +29,8 @@ func TestKeysRotateGivesTheKeyToANodeThatReturns(t *testing.T) {
 	})
 	installs := 0
 	answer("POST /v1/keys/install", func() any {
-		if installs++; installs == 1 {
+		installs++
+		if installs == 1 {
 			holders = []string{"a"}
 		} else {
 			holders = []string{"a", "b"}

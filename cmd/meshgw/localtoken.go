@@ -35,7 +35,7 @@ func (a *localAuth) RoundTrip(r *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	found, err := readLocalToken(resp.Header.Get(api.TokenFileHeader))
-	if err != nil || used != nil && *used == *found {
+	if err != nil || (used != nil && *used == *found) {
 		return resp, nil // the response says what else to do
 	}
 	again := found.addTo(r)
@@ -97,10 +97,10 @@ func (t *localToken) host(u *url.URL) (host string, ok bool) {
 		return "", false
 	}
 	if asked, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return u.Host, asked == ip || everywhere && asked.IsLoopback()
+		return u.Host, asked == ip || (everywhere && asked.IsLoopback())
 	}
 	switch {
-	case !strings.EqualFold(u.Hostname(), "localhost") || !everywhere && !ip.IsLoopback():
+	case !strings.EqualFold(u.Hostname(), "localhost") || (!everywhere && !ip.IsLoopback()):
 		return "", false
 	case everywhere || u.Scheme == "https": // the certificate is for the name
 		return u.Host, true

@@ -42,7 +42,8 @@ not confirmed the change within a few seconds. The change stays in effect on the
 	page := cmd.Flags().String("page", "", "HTML `FILE` of up to 64 KiB to send instead of the built-in page")
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) (err error) {
-		if ask.Host = args[0]; cmd.Flags().Changed("page") {
+		ask.Host = args[0]
+		if cmd.Flags().Changed("page") {
 			if ask.Page, err = readPage(*page); err != nil {
 				return fmt.Errorf("%w: --page: %w", errUsage, err)
 			}

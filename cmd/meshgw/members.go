@@ -30,7 +30,7 @@ node is serving. ROUTES and DIGEST identify the route table that the node serves
 			return err
 		}
 		members := slices.DeleteFunc(mesh.Members, func(m api.MeshNode) bool {
-			return status.value != "" && m.Status != status.value || *region != "" && m.Node.Region != *region
+			return (status.value != "" && m.Status != status.value) || (*region != "" && m.Node.Region != *region)
 		})
 		return show(cmd.OutOrStdout(), output.value, members, printMemberTable)
 	})

@@ -75,7 +75,7 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command, common *pflag.FlagSet)
 		return
 	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Name != "help" && common.Lookup(f.Name) == nil || common.Lookup("admin") != nil && cmd.Flags().Lookup("admin") == nil && f.Name != "help" {
+		if (f.Name != "help" && common.Lookup(f.Name) == nil) || (common.Lookup("admin") != nil && cmd.Flags().Lookup("admin") == nil && f.Name != "help") {
 			name, usage := flagText(f)
 			fmt.Fprintf(b, "| | %s | %s |\n", name, usage)
 		}

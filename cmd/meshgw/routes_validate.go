@@ -37,7 +37,7 @@ brackets. To accept a warning, list its name in ignore_warnings of the route, up
 		} else if len(problems) > 0 {
 			printf(cmd.OutOrStdout(), "%v\n", problems)
 		}
-		return failIf(problems.Err() != nil || *strict && len(problems) > 0, err)
+		return failIf(problems.Err() != nil || (*strict && len(problems) > 0), err)
 	}
 	return cmd
 }

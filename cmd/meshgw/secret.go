@@ -96,7 +96,7 @@ Repeat the flag whenever you replace the secret.`,
 
 // bindToIssuer returns the content of a secret that has a client secret for one provider.
 func bindToIssuer(content []byte, issuer string) ([]byte, error) {
-	if u, err := url.Parse(issuer); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+	if u, err := url.Parse(issuer); err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http") {
 		return nil, fmt.Errorf("--issuer: expected a URL such as https://id.example.com, got %q", issuer)
 	}
 	secret, err := auth.ParseClientSecret(content)

@@ -76,7 +76,8 @@ func printRegions(w io.Writer, members []api.MeshNode) {
 			regions[n.Node.Region] = r
 		}
 		state := cmp.Or(lastingState(n), n.Status)
-		if r.members[state]++; n.Status == api.MemberAlive {
+		r.members[state]++
+		if n.Status == api.MemberAlive {
 			r.alive, r.cpu, r.rps = r.alive+1, r.cpu+n.Load.CPU, r.rps+n.Load.RPS
 		}
 		if state != api.StateServing && state != api.MemberAlive && state != api.MemberLeft {

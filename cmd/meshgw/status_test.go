@@ -290,7 +290,8 @@ func TestStatusWatchLooksAgainUntilInterrupted(t *testing.T) {
 	var drawn int
 	var b bytes.Buffer
 	out := writerFunc(func(p []byte) (int, error) {
-		if drawn += bytes.Count(p, []byte("MEMBER")); drawn >= 2 {
+		drawn += bytes.Count(p, []byte("MEMBER"))
+		if drawn >= 2 {
 			cancel()
 		}
 		return b.Write(p)

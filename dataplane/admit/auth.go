@@ -249,7 +249,8 @@ func (an *Authentication) checkPassword(x *exchange.Exchange, users *auth.Users)
 			return &authError{problem.Error{Code: problem.Overloaded, Detail: "Too many password checks are waiting. Try again in a few seconds."}, filter.Undecided}
 		}
 		defer func() { <-an.PasswordChecks }()
-		if verdict = users.Cached(login); verdict == auth.NotCached && users.Check(login) { // another request may have checked it meanwhile
+		verdict = users.Cached(login)
+		if verdict == auth.NotCached && users.Check(login) { // another request may have checked it meanwhile
 			verdict = auth.Admitted
 		}
 	}

@@ -39,7 +39,7 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 	switch shed, limit := lc.Shed.Load(), atomic.LoadInt64(&lc.MaxInflight); {
 	case limit > 0 && lc.Inflight.Load()-lc.waiting.Load() > limit:
 		return x.RejectOverloaded(lc.Metrics, "inflight", "The gateway has too many requests in flight.")
-	case (x.Memory.Surplus || x.Body != nil && !x.GRPC) && !x.Memory.Take(0, x.Priority), // these leave room for small requests
+	case (x.Memory.Surplus || (x.Body != nil && !x.GRPC)) && !x.Memory.Take(0, x.Priority), // these leave room for small requests
 		!lc.Memory.Admits(x.Priority) && !lc.awaitMemory(x):
 		return x.Result.Reject(exchange.OutOfMemory())
 	case shed != nil && shed[x.Priority] > 0 && rand.Float64() < shed[x.Priority]:

@@ -94,11 +94,12 @@ func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *B
 
 // takeUnlessLent returns true with the decision on all asks, or false after it has borrowed the parent's slots.
 func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (d quota.Decision, own bool) {
-	if d = checker.Limiter.Take(asks); d.Verdict == quota.Wait {
+	d = checker.Limiter.Take(asks)
+	if d.Verdict == quota.Wait {
 		d = checker.Limiter.Wait(d.Ticket, func() bool { return isGone(x) || b.tryBorrow() })
 	}
 	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, func(held quota.Ask) bool { return held.Limit == d.Limit })
-	if d.Verdict == quota.Allow || isGone(x) || !b.borrowed && !lacksLentSlot {
+	if d.Verdict == quota.Allow || isGone(x) || (!b.borrowed && !lacksLentSlot) {
 		return d, true
 	}
 	if !b.borrowed {

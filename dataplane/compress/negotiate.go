@@ -43,7 +43,7 @@ func compressibleType(fields []message.Field) (media []byte, free bool) {
 // SetEncoding has made, shows it.
 func NotModified(c *routetable.Compress, asked, fields []message.Field) (varies, compressed bool) {
 	media, free := compressibleType(fields)
-	if !free || media != nil && !matchesType(media, c.Types) {
+	if !free || (media != nil && !matchesType(media, c.Types)) {
 		return false, false
 	}
 	if media != nil {

@@ -32,7 +32,7 @@ func ErrorText(err error) (text string, mismatch bool) {
 		return "it ended the TLS handshake: " + alert, false
 	}
 	e, ok := errors.AsType[net.Error](err)
-	late := ok && e.Timeout() || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	late := (ok && e.Timeout()) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 	switch shaking := errors.Is(err, errHandshake); {
 	case shaking && late:
 		return "no response to the TLS handshake in time", false

@@ -13,7 +13,7 @@ var ErrForbidden = errors.New("address that no route may reach")
 // node's management ports, or to an address that IsForbidden. It sees the address after
 // the DNS lookup, so a host name cannot circumvent it.
 func (d *Dialer) check(to netip.AddrPort) error {
-	if IsForbidden(to.Addr()) || d.Forbidden != nil && d.Forbidden(to) {
+	if IsForbidden(to.Addr()) || (d.Forbidden != nil && d.Forbidden(to)) {
 		return fmt.Errorf("%s: %w", to, ErrForbidden)
 	}
 	return nil

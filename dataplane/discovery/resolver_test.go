@@ -88,7 +88,7 @@ func TestOldAddressesAreRefreshedInTheBackgroundAndKeptOnFailure(t *testing.T) {
 			t.Helper()
 			begun := time.Now()
 			got, err := r.Addresses(t.Context())
-			if err != nil || got[0].Addr() != want || when != "first" && time.Since(begun) > 0 {
+			if err != nil || got[0].Addr() != want || (when != "first" && time.Since(begun) > 0) {
 				t.Errorf("%s: %v, %v after %v, want %v at once", when, got, err, time.Since(begun), want)
 			}
 		}

@@ -74,7 +74,8 @@ func (e *Endpoint) observed(connect upstream.Dialer) upstream.Dialer {
 // toLog returns the fault if it has to be logged, because its reason has changed. After a
 // second without a fault, it returns nil and true once. health.mu is held.
 func (c *connectivity) toLog(now time.Time) (f *fault, changed bool) {
-	if f = c.fault.Load(); f != nil {
+	f = c.fault.Load()
+	if f != nil {
 		c.okSince = time.Time{}
 		changed = f.reason != c.logged
 		c.logged = f.reason

@@ -171,9 +171,9 @@ func (e *Endpoint) DialHTTP1(ctx context.Context) (net.Conn, error) {
 // Fits reports whether the endpoint can be kept for a service, because it was made for the
 // same protocol, TLS settings, Host header and credential.
 func (e *Endpoint) Fits(service *routetable.Service) bool {
-	return e.protocol == service.Protocol && (e.Gateway != "" || e.proxyProtocol == service.ProxyProtocol &&
+	return e.protocol == service.Protocol && (e.Gateway != "" || (e.proxyProtocol == service.ProxyProtocol &&
 		e.outside == outsideSettingsOf(service, e.node.Secrets) &&
-		e.hasTLSCheck == checksWithTLS(service) && e.tls.Equal(service.TLS) && e.secrets == versionsOf(service.TLS, e.node.Secrets))
+		e.hasTLSCheck == checksWithTLS(service) && e.tls.Equal(service.TLS) && e.secrets == versionsOf(service.TLS, e.node.Secrets)))
 }
 
 // At returns the endpoint with a Place that differs from its own only in weight and the

@@ -71,7 +71,7 @@ func (e *Endpoint) IsHealthDue(now time.Time) bool {
 	h := e.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return !h.evaluation.holds(now, h.check.Verdict) || h.assigned && !h.checking && h.check.Due(now)
+	return !h.evaluation.holds(now, h.check.Verdict) || (h.assigned && !h.checking && h.check.Due(now))
 }
 
 // UpdateHealth applies what the nodes of the region report on the endpoint, and starts a
@@ -89,7 +89,8 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 		if spec != nil {
 			h.partners = reports.Partners()
 		}
-		if h.assigned = spec != nil && reports.Assigned(); !h.assigned {
+		h.assigned = spec != nil && reports.Assigned()
+		if !h.assigned {
 			h.check = failover.Check{} // another node checks the endpoint now
 			e.forgetFault(checked)
 		}
@@ -130,7 +131,7 @@ func (h *health) keepFailure(now time.Time, spec *routetable.HealthCheck, report
 // other endpoints, even if their own region has no node that could check them.
 func (e *Endpoint) isUsedDirectly(service *routetable.Service) bool {
 	isAllowed := service.Failover && (len(service.Regions) == 0 || slices.Contains(service.Regions, e.Address.Region))
-	return e.Local || service.Direct && isAllowed
+	return e.Local || (service.Direct && isAllowed)
 }
 
 // claimCheck reports whether this node should start a health check now. health.mu is held.
@@ -160,7 +161,7 @@ func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool 
 // own breaker, or because the others report nothing on a new endpoint. They may not know the same addresses.
 func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bool {
 	overdue := now.Sub(e.Created) > time.Duration(spec.Interval+spec.Timeout)
-	return e.State.CheckClosesBreaker() || e.State.IsNew() && e.health.unreported && overdue
+	return e.State.CheckClosesBreaker() || (e.State.IsNew() && e.health.unreported && overdue)
 }
 
 // reports returns what the nodes of the region report on the endpoint. This node's own
@@ -231,7 +232,7 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	defer h.mu.Unlock()
 	h.checking = false
 	e.forgetFault(!h.assigned)
-	if dial.IsLocalFailure(err) || err != nil && e.node.Pauses.Since(begun) {
+	if dial.IsLocalFailure(err) || (err != nil && e.node.Pauses.Since(begun)) {
 		return // the fault is this node's; the next check will tell
 	}
 	config := failover.CheckConfig{Interval: time.Duration(spec.Interval), Rise: spec.HealthyAfter, Fall: spec.UnhealthyAfter}

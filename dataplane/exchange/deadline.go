@@ -114,7 +114,7 @@ func timeoutUntil(deadline, now time.Time) time.Duration {
 
 // Earlier returns the earlier of two deadlines; zero = none.
 func Earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a
@@ -122,7 +122,7 @@ func Earlier(a, b time.Time) time.Time {
 
 // Shorter returns the shorter of two timeouts; 0 = none.
 func Shorter(a, b time.Duration) time.Duration {
-	if a <= 0 || b > 0 && b < a {
+	if a <= 0 || (b > 0 && b < a) {
 		return b
 	}
 	return a

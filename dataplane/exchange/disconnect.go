@@ -142,7 +142,7 @@ func (p *DisconnectWatcher) Check(now time.Time, state func() (ended, broken boo
 	if ended && p.halfClosedAt.IsZero() {
 		p.halfClosedAt = now
 	}
-	if !broken && (!ended || !p.isStreaming && now.Sub(p.halfClosedAt) < halfCloseWait || !p.isStreaming && now.Sub(p.waitingSince) < halfCloseWait) {
+	if !broken && (!ended || (!p.isStreaming && now.Sub(p.halfClosedAt) < halfCloseWait) || (!p.isStreaming && now.Sub(p.waitingSince) < halfCloseWait)) {
 		return
 	}
 	p.setClosedLocked()

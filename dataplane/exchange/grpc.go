@@ -23,7 +23,8 @@ type GRPCCall struct {
 // DetectGRPC sets whether the request is a gRPC call, and its deadline.
 func (x *Exchange) DetectGRPC() {
 	contentType, _ := x.Find(message.ContentType)
-	if x.GRPC = grpc.IsContentType(contentType); !x.GRPC {
+	x.GRPC = grpc.IsContentType(contentType)
+	if !x.GRPC {
 		return
 	}
 	value, count := x.Find(message.GRPCTimeout)

@@ -71,7 +71,8 @@ func (x *Exchange) allCookies() (all []byte, found bool) {
 		if !message.EqualFold(f.Name, "cookie") {
 			continue
 		}
-		if lines++; lines == 1 {
+		lines++
+		if lines == 1 {
 			all = f.Value
 			continue
 		}

@@ -32,7 +32,8 @@ type chargedBody struct {
 func (b *chargedBody) Read(p []byte) (int, error) {
 	n, err := b.x.Body.Read(p)
 	cost := bodyCopies * int64(n)
-	if b.read += n; b.read <= smallBody {
+	b.read += n
+	if b.read <= smallBody {
 		b.x.Memory.Add(cost)
 	} else if !b.x.Memory.Take(cost, b.x.Priority) {
 		return n, ErrOutOfMemory

@@ -70,7 +70,8 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 // the attempt began.
 func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.Kind, begun, now time.Time, answered uint64) {
 	fw.closeUpstream(x)
-	if kind = fw.Endpoints.AdjustForPause(kind, begun); kind != failover.Abandoned && x.IsPastGRPCDeadline(now) {
+	kind = fw.Endpoints.AdjustForPause(kind, begun)
+	if kind != failover.Abandoned && x.IsPastGRPCDeadline(now) {
 		kind = failover.Canceled // the client chooses the deadline, so it is no evidence against the endpoint
 	}
 	e := x.Attempt.Endpoint.State

@@ -156,7 +156,7 @@ func responseFailure(x *exchange.Exchange, err error, mismatch bool) failure {
 		return responseTimedOut
 	case errors.Is(err, errUnexpectedUpgrade):
 		return unexpectedUpgrade
-	case network || errors.Is(err, syscall.EPIPE) || isEOF(err) || x.Attempt.HTTP2 != nil && !errors.Is(err, message.ErrResponse):
+	case network || errors.Is(err, syscall.EPIPE) || isEOF(err) || (x.Attempt.HTTP2 != nil && !errors.Is(err, message.ErrResponse)):
 		return closedEarly
 	}
 	return invalidResponse
@@ -222,7 +222,7 @@ func statusError(status int) *attemptError {
 // shows that the request was not processed; else NoError. After others, such as UpstreamTimeout, an
 // endpoint may have processed it.
 func remoteGatewayError(x *exchange.Exchange) problem.Code {
-	if x.Attempt.Endpoint.Gateway == "" || x.Attempt.Response.Status != 502 && x.Attempt.Response.Status != 503 && !x.GRPC {
+	if x.Attempt.Endpoint.Gateway == "" || (x.Attempt.Response.Status != 502 && x.Attempt.Response.Status != 503 && !x.GRPC) {
 		return problem.NoError
 	}
 	for i := range x.Attempt.Response.Fields {

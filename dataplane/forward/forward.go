@@ -94,7 +94,8 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	now := time.Now() // not x.Start: the wait for the client, for credentials or for a filter is not the endpoint's latency
 	e, err := fw.pick(x, now)
 	if err != nil {
-		if e = fw.awaitFirst(x); e == nil {
+		e = fw.awaitFirst(x)
+		if e == nil {
 			return false
 		}
 		now = time.Now()

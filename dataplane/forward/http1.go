@@ -16,7 +16,8 @@ type http1Exchange struct{ x *exchange.Exchange }
 
 func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Duration) error {
 	x, a := c.x, &c.x.Attempt
-	if a.Private = x.AuthenticatesConn(); a.Private || !x.Trusted {
+	a.Private = x.AuthenticatesConn()
+	if a.Private || !x.Trusted {
 		a.ClaimConn(a.Endpoint, x.Private, begun)
 	}
 	if a.Conn == nil {

@@ -38,7 +38,8 @@ func (c *http2Exchange) connect(_ *Forwarder, begun time.Time, timeout time.Dura
 	x, e := c.x, c.x.Attempt.Endpoint
 	x.Attempt.HTTP2 = c
 	x.Disconnect.CloseOnDisconnect(c)
-	if c.conn = e.HTTP2.Available(time.Now()); c.conn != nil {
+	c.conn = e.HTTP2.Available(time.Now())
+	if c.conn != nil {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -96,7 +97,8 @@ func (c *http2Exchange) bodyLimits() http2.Limits {
 func (c *http2Exchange) setStream(stream *http2.Stream) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stream = stream; c.endErr != nil {
+	c.stream = stream
+	if c.endErr != nil {
 		stream.Reset(http2.Cancel)
 	}
 	return c.endErr
@@ -256,7 +258,8 @@ func (c *http2Exchange) Next() ([]byte, error) {
 	if err == nil {
 		return b, nil
 	}
-	if c.done = errors.Is(err, io.EOF); c.done {
+	c.done = errors.Is(err, io.EOF)
+	if c.done {
 		return nil, io.EOF
 	}
 	return nil, c.cause(err)
@@ -264,7 +267,7 @@ func (c *http2Exchange) Next() ([]byte, error) {
 
 // Ready implements message.Stream. A body of known length is sure to follow its head.
 func (c *http2Exchange) Ready() bool {
-	if c.done || c.length >= 0 && !c.hasRead {
+	if c.done || (c.length >= 0 && !c.hasRead) {
 		return true
 	}
 	n, all := c.stream.Waiting()

@@ -83,7 +83,7 @@ func (b *http2Upload) run() {
 
 func (b *http2Upload) setTrailers(trailers []message.Field) {
 	for i := range trailers {
-		if trailers[i].AllowedInTrailer() || b.x.GRPC && trailers[i].ID == message.Underscored {
+		if trailers[i].AllowedInTrailer() || (b.x.GRPC && trailers[i].ID == message.Underscored) {
 			b.trailers = http2.AppendField(b.trailers, trailers[i].Name, trailers[i].Value)
 		}
 	}

@@ -40,7 +40,8 @@ func reserveForResponse(x *exchange.Exchange, c upstreamExchange) bool {
 	if x.Secure { // the piece is copied into a record, and once more when that is encrypted
 		perPiece *= 3
 	}
-	if cost += perPiece; x.Attempt.HTTP2 == nil {
+	cost += perPiece
+	if x.Attempt.HTTP2 == nil {
 		x.Attempt.Conn.RefundWhileWaiting(perPiece)
 		if perPiece > 0 {
 			cost += x.Attempt.Conn.ExpectStream()

@@ -44,7 +44,8 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 		failed = x.Start // the gate may have opened since the request found it closed
 	}
 	for {
-		if f.Error = fw.awaitGate(x, failed); f.Code != problem.NoError {
+		f.Error = fw.awaitGate(x, failed)
+		if f.Code != problem.NoError {
 			return nil
 		}
 		if !fw.followUpstream(x) {
@@ -79,7 +80,8 @@ func (fw *Forwarder) awaitGate(x *exchange.Exchange, failed time.Time) problem.E
 	if grace := gate.GraceUntil(); grace.After(by) && x.Attempt.Count == 0 && now.Before(by.Add(maxOverdue)) {
 		by = grace // with a wait of 0s, a service that runs must still get the request
 	}
-	if by = exchange.Earlier(by, x.GRPCDeadline); !now.Before(by) && (gate.IsClosed() || now.After(by.Add(maxOverdue))) {
+	by = exchange.Earlier(by, x.GRPCDeadline)
+	if !now.Before(by) && (gate.IsClosed() || now.After(by.Add(maxOverdue))) {
 		return notStarted(u)
 	}
 	if err := gate.Wait(u.MaxPending, x, by, x.Disconnect.Done); err != nil {

@@ -125,7 +125,8 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 		if worthRetrying(x, e, f) {
 			return e, nil
 		}
-		if tried = append(tried, e.State); len(tried) > most {
+		tried = append(tried, e.State)
+		if len(tried) > most {
 			break
 		}
 		picked, err := u.LocalBalancer.Pick(now, fw.hashKey(x), tried)

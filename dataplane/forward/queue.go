@@ -42,7 +42,7 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) (*end
 		if now := time.Now(); !by.IsZero() && !now.Before(by) && fw.queueDeadline(x, began).After(now) {
 			continue // a pause has moved the deadline
 		}
-		if !errors.Is(err, upstream.ErrDismissed) || e.State.FailsChecks() && hasAlternative(x) {
+		if !errors.Is(err, upstream.ErrDismissed) || (e.State.FailsChecks() && hasAlternative(x)) {
 			break
 		}
 	}

@@ -58,7 +58,7 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 		return nil
 	}
 	pause := backoff(used)
-	if !hasTimeFor(x, pause) || f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget) {
+	if !hasTimeFor(x, pause) || (f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget)) {
 		return nil
 	}
 	// This comes last, since it may use up the probe of an open breaker.
@@ -78,7 +78,7 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 // work. The requests that wait at an endpoint when it is found to hang are exempt: they all need a retry at the same
 // moment, and no further requests follow them.
 func (f *attemptError) usesBudget() bool {
-	return f.sent && f.outcome != failover.Stalled || f.overloaded
+	return (f.sent && f.outcome != failover.Stalled) || f.overloaded
 }
 
 // repeatable says whether the endpoint may get the request twice.

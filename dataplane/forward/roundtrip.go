@@ -115,7 +115,7 @@ func (fw *Forwarder) exchangeHeads(x *exchange.Exchange, c upstreamExchange, beg
 	}
 	if x.Body != nil {
 		responded, err := fw.awaitContinue(x, c, timeout)
-		if err != nil || responded && !wantsBody(x, c.hasEnded()) {
+		if err != nil || (responded && !wantsBody(x, c.hasEnded())) {
 			return err
 		}
 		if err = c.sendBody(fw, responded); err != nil || responded {
@@ -160,7 +160,8 @@ func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, beg
 		case interim == upstream.MaxInterimResponses:
 			return message.ErrResponse
 		default:
-			if interim++; r.Status != 100 { // the Downstream has sent 100 Continue itself
+			interim++
+			if r.Status != 100 { // the Downstream has sent 100 Continue itself
 				x.Downstream.Inform(r.Status, r.Fields)
 			}
 		}

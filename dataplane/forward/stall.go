@@ -44,7 +44,7 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 			return err
 		}
 		waited := fw.Pauses.Running(from)
-		if last && (waited >= timeout || !fw.Pauses.Since(from)) || x.IsPastGRPCDeadline(time.Now()) {
+		if (last && (waited >= timeout || !fw.Pauses.Since(from))) || x.IsPastGRPCDeadline(time.Now()) {
 			return err
 		}
 		if x.Attempt.Endpoint.State.HangsSince(begun) && mayRetryStall(x) && hasAlternative(x) {

@@ -96,10 +96,10 @@ func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 // the failure is no reason to move the session.
 func staysInSession(x *exchange.Exchange, f *attemptError) bool {
 	e, at := x.StickyEndpoint, x.Attempt.Endpoint
-	if e == nil || !f.sent && !f.unprocessed && !f.overloaded || f.outcome == failover.Stalled {
+	if e == nil || (!f.sent && !f.unprocessed && !f.overloaded) || f.outcome == failover.Stalled {
 		return false
 	}
-	return (at == e || at.Gateway != "" && at.Address.Region == e.Address.Region) && keepsSessions(x, e)
+	return (at == e || (at.Gateway != "" && at.Address.Region == e.Address.Region)) && keepsSessions(x, e)
 }
 
 // retryInSession returns the endpoint of the session for a retry, or another gateway that leads to it. If the endpoint

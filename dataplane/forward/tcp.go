@@ -34,7 +34,7 @@ func (fw *Forwarder) roundTripUpgrade(x *exchange.Exchange, e *endpoint.Endpoint
 // connectTCP opens a new connection to a TCP endpoint, and makes up the response that begins a tunnel. None of the
 // client's data has been sent when an attempt fails, so another endpoint can always be tried.
 func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*attemptError, failover.Kind) {
-	if x.Target.Upstream.IsStrict() && e.State.FailsChecks() || fw.isReplaced(x, e) { // since it was picked
+	if (x.Target.Upstream.IsStrict() && e.State.FailsChecks()) || fw.isReplaced(x, e) { // since it was picked
 		return &attemptError{Error: noEndpoint(x.Target.Upstream), dismissed: true}, failover.Canceled
 	}
 	ctx, cancel := context.WithCancel(context.Background())

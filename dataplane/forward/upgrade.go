@@ -34,7 +34,8 @@ func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
 		defer fw.Tunnels.Add(x.Rule.Name, shut, func(route string) bool { return fw.Table.Load().Rule(route) != nil })()
 	}
 	if u := x.Attempt.Upload; u != nil {
-		if <-u.Done; !u.Complete {
+		<-u.Done
+		if !u.Complete {
 			return errReadBody
 		}
 	}

@@ -37,7 +37,8 @@ func IsServing(body []byte) bool {
 			status, n := protowire.ConsumeVarint(message)
 			return n > 0 && status == serving
 		}
-		if n = protowire.ConsumeFieldValue(number, kind, message); n < 0 {
+		n = protowire.ConsumeFieldValue(number, kind, message)
+		if n < 0 {
 			return false
 		}
 		message = message[n:]

@@ -21,7 +21,8 @@ func (w *MessageBuffer) Add(piece []byte) (held, more []byte) {
 	if len(w.held) > 0 {
 		n := min(w.missing(), len(piece))
 		w.held = append(w.held, piece[:n]...)
-		if piece = piece[n:]; w.missing() > 0 && len(w.held) >= prefixLength && len(piece) > 0 { // the prefix has arrived
+		piece = piece[n:]
+		if w.missing() > 0 && len(w.held) >= prefixLength && len(piece) > 0 { // the prefix has arrived
 			n = min(w.missing(), len(piece))
 			w.held = append(w.held, piece[:n]...)
 			piece = piece[n:]
@@ -41,7 +42,7 @@ func (w *MessageBuffer) Add(piece []byte) (held, more []byte) {
 		switch {
 		case len(rest) == 0:
 			return held, piece
-		case len(rest) < prefixLength || size(rest) <= maxBuffered && size(rest) > len(rest):
+		case len(rest) < prefixLength || (size(rest) <= maxBuffered && size(rest) > len(rest)):
 			w.held = append(w.spare(held), rest...)
 			return held, piece[:end]
 		}

@@ -23,7 +23,8 @@ func TestMessagesPassAsAWhole(t *testing.T) {
 			begin := len(body)
 			body = binary.BigEndian.AppendUint32(append(body, 0), uint32(n))
 			body = append(body, bytes.Repeat([]byte{byte(i + 1)}, n)...)
-			if ends[len(body)] = true; n+5 > 64<<10 {
+			ends[len(body)] = true
+			if n+5 > 64<<10 {
 				large = append(large, [2]int{begin, len(body)})
 			}
 		}
@@ -36,13 +37,14 @@ func TestMessagesPassAsAWhole(t *testing.T) {
 			at += n
 			whole := ends[len(passed)]
 			for _, l := range large {
-				whole = whole || len(passed) > l[0] && len(passed) < l[1]
+				whole = whole || (len(passed) > l[0] && len(passed) < l[1])
 			}
 			if !whole || !bytes.Equal(passed, body[:len(passed)]) {
 				t.Fatalf("of %d bytes, %d have passed", at, len(passed))
 			}
 		}
-		if passed = append(passed, w.Rest()...); !bytes.Equal(passed, body) {
+		passed = append(passed, w.Rest()...)
+		if !bytes.Equal(passed, body) {
 			t.Fatalf("%d of %d bytes have passed", len(passed), len(body))
 		}
 	})

@@ -82,7 +82,7 @@ func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange) []byte {
 	var set live.GatewayHeaders
 	if edit := x.Rule.RequestHeaders; edit != nil {
 		for i := range edit.Set {
-			if f := &edit.Set[i]; strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0 || strings.HasPrefix(f.Name, certHeaderPrefix) {
+			if f := &edit.Set[i]; (strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0) || strings.HasPrefix(f.Name, certHeaderPrefix) {
 				set |= live.GatewayHeader(f.Name)
 				b = append(append(b, f.Name...), ": "...)
 				b = append(h.appendValue(b, x, f), "\r\n"...)

@@ -118,7 +118,8 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 		b = setCredential(b, firstField, e.Credential)
 	}
 	b = appendFraming(b, x)
-	if b = append(b, "\r\n"...); len(x.Buffered) > 0 {
+	b = append(b, "\r\n"...)
+	if len(x.Buffered) > 0 {
 		b = append(b, x.Buffered...)
 	}
 	x.Scratch.Request = b
@@ -155,7 +156,8 @@ func PrefixIn(x *exchange.Exchange, received []byte) int {
 
 // appendClientFields appends the client's headers that are forwarded.
 func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.Endpoint, fields []message.Field) []byte {
-	if x.Scratch.ConnectionOptions = x.Scratch.ConnectionOptions[:0]; x.FieldIDs.Has(message.Connection) {
+	x.Scratch.ConnectionOptions = x.Scratch.ConnectionOptions[:0]
+	if x.FieldIDs.Has(message.Connection) {
 		x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions, x.Fields)
 	}
 	for i := range fields {

@@ -38,7 +38,8 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 	if x.Attempt.Timeout > 0 {
 		l.Deadline = x.Attempt.Timeout - time.Since(x.Start)
 	}
-	if l.TCP = x.Rule.TCP; l.TCP {
+	l.TCP = x.Rule.TCP
+	if l.TCP {
 		from, to := x.TCPAddresses()
 		l.ClientPort, l.Destination = from.Port(), to
 	}

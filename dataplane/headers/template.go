@@ -78,7 +78,8 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.RequestPort:
 		return strconv.AppendInt(b, int64(x.PublicPort()), 10)
 	case routetable.RequestURI:
-		if b = append(b, x.UpstreamPath...); x.HasQuery {
+		b = append(b, x.UpstreamPath...)
+		if x.HasQuery {
 			b = append(append(b, '?'), x.Query...)
 		}
 		return b

@@ -42,7 +42,7 @@ func (c *Conn) GotGoAway() bool {
 func (c *Conn) Reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err != nil || c.draining || len(c.streams)+c.reserved >= c.peerStreams || !c.windowEmptyAt.IsZero() && time.Since(c.windowEmptyAt) > stalledAfter {
+	if c.err != nil || c.draining || len(c.streams)+c.reserved >= c.peerStreams || (!c.windowEmptyAt.IsZero() && time.Since(c.windowEmptyAt) > stalledAfter) {
 		return false
 	}
 	c.reserved++

@@ -244,15 +244,18 @@ func (c *Conn) handleSilence() error {
 	next := c.cfg.Silence
 	heard, unused := c.takesData() || c.hasRead, len(c.streams) == 0 && !c.wasUsed
 	c.hasRead, c.wasUsed = false, false
-	if c.unusedFor += c.interval; !unused {
+	c.unusedFor += c.interval
+	if !unused {
 		c.unusedFor = 0
 	}
-	if c.silentFor += c.interval; heard || unused {
+	c.silentFor += c.interval
+	if heard || unused {
 		c.silentFor = 0
 	}
 	switch {
 	case c.goAwaySent: // the client has not replied to the PING
-		if c.sendLastGoAway(); len(c.streams) == 0 {
+		c.sendLastGoAway()
+		if len(c.streams) == 0 {
 			next = lastWriteTimeout
 		}
 	case c.draining && len(c.streams) == 0 && !c.out.writing:
@@ -409,14 +412,15 @@ func checkFrame(f frame) error {
 	switch f.kind {
 	case frameData, frameHeaders, framePushPromise, frameContinuation:
 	case framePriority:
-		if length = 5; f.length != length && f.stream != 0 {
+		length = 5
+		if f.length != length && f.stream != 0 {
 			return streamError{FrameSizeError, "frame_size"}
 		}
 	case frameRSTStream:
 		length = 4
 	case frameSettings:
 		onStream = false
-		if f.length%6 != 0 || f.has(flagAck) && f.length != 0 {
+		if f.length%6 != 0 || (f.has(flagAck) && f.length != 0) {
 			return connError{FrameSizeError, "frame_size"}
 		}
 	case framePing:
@@ -479,7 +483,7 @@ func (c *Conn) applySetting(id uint16, value uint32) error {
 	case settingTableSize:
 		c.out.confirmTableSize = true
 	case settingEnablePush:
-		if value > 1 || value == 1 && !c.server {
+		if value > 1 || (value == 1 && !c.server) {
 			return connError{ProtocolError, "setting"}
 		}
 	case settingStreams:
@@ -491,7 +495,8 @@ func (c *Conn) applySetting(id uint16, value uint32) error {
 		more := int64(value) - c.peerWindow
 		c.peerWindow = int64(value)
 		for _, s := range c.streams {
-			if s.sendWindow += more; s.sendWindow > maxWindow {
+			s.sendWindow += more
+			if s.sendWindow > maxWindow {
 				return connError{FlowControlError, "setting"}
 			}
 			wake(&s.writer)
@@ -527,7 +532,8 @@ func (c *Conn) handleWindowUpdate(stream uint32, more int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if stream == 0 {
-		if c.window += more; more == 0 || c.window > maxWindow {
+		c.window += more
+		if more == 0 || c.window > maxWindow {
 			return connError{windowErrorCode(more), "window"}
 		}
 		c.windowEmptyAt = time.Time{}
@@ -538,7 +544,8 @@ func (c *Conn) handleWindowUpdate(stream uint32, more int64) error {
 	if s == nil {
 		return c.handleClosedStream(stream, false)
 	}
-	if s.sendWindow += more; more == 0 || s.sendWindow > maxWindow {
+	s.sendWindow += more
+	if more == 0 || s.sendWindow > maxWindow {
 		return streamError{windowErrorCode(more), "window"}
 	}
 	wake(&s.writer)

@@ -166,7 +166,7 @@ func (d *headDecoder) checkRequest() string {
 // isFieldName reports whether name is valid in HTTP/2: a token without capitals.
 func isFieldName(name []byte) bool {
 	for _, c := range name {
-		if 'A' <= c && c <= 'Z' || !message.IsTokenByte(c) {
+		if ('A' <= c && c <= 'Z') || !message.IsTokenByte(c) {
 			return false
 		}
 	}

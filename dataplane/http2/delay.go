@@ -26,7 +26,7 @@ type delayedStream struct {
 // even room for it to wait. c.mu is held.
 func (c *Conn) startOrDelay(s *Stream) {
 	memory := c.cfg.Memory
-	if c.handlers == 0 || c.cfg.NeverDelay || len(c.delayed) == 0 && !memory.IsCrowded() {
+	if c.handlers == 0 || c.cfg.NeverDelay || (len(c.delayed) == 0 && !memory.IsCrowded()) {
 		c.handlers++
 		c.startHandler(s)
 		return
@@ -41,7 +41,8 @@ func (c *Conn) startOrDelay(s *Stream) {
 		return
 	}
 	c.handlers++
-	if c.delayed = append(c.delayed, d); len(c.idle.waiting) > 0 {
+	c.delayed = append(c.delayed, d)
+	if len(c.idle.waiting) > 0 {
 		c.startHandler(c.takeDelayed())
 	} else if !c.pollsMemory {
 		c.pollsMemory = true
@@ -63,7 +64,8 @@ func (c *Conn) startDelayed() {
 	if len(c.delayed) > 0 && c.err == nil && !memory.ShouldWait(c.delayed[0].since) && !memory.IsExhausted() && !c.hasBlockedWriter() {
 		c.startHandler(c.takeDelayed())
 	}
-	if c.pollsMemory = len(c.delayed) > 0 && c.err == nil; c.pollsMemory {
+	c.pollsMemory = len(c.delayed) > 0 && c.err == nil
+	if c.pollsMemory {
 		time.AfterFunc(budget.Poll, c.startDelayed)
 	}
 }
@@ -82,7 +84,8 @@ func (c *Conn) hasBlockedWriter() bool {
 func (c *Conn) takeDelayed() *Stream {
 	d, memory := c.delayed[0], c.cfg.Memory
 	c.delayed[0] = delayedStream{}
-	if c.delayed = c.delayed[1:]; len(c.delayed) == 0 {
+	c.delayed = c.delayed[1:]
+	if len(c.delayed) == 0 {
 		c.delayed = nil
 	}
 	memory.Add(-d.cost)

@@ -147,7 +147,8 @@ func appendHeaders(b []byte, stream uint32, block []byte, end bool) []byte {
 			flags |= flagEndHeaders
 		}
 		b = append(appendFrame(b, n, kind, flags, stream), block[:n]...)
-		if block = block[n:]; len(block) == 0 {
+		block = block[n:]
+		if len(block) == 0 {
 			return b
 		}
 		kind, flags = frameContinuation, 0

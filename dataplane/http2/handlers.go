@@ -80,7 +80,8 @@ func (c *Conn) runHandler(s *Stream) {
 func (c *Conn) awaitStream(h *idleHandler, last *Stream) *Stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.handlers--; len(c.delayed) > 0 {
+	c.handlers--
+	if len(c.delayed) > 0 {
 		return c.takeDelayed()
 	}
 	if c.err == nil && len(c.idle.waiting) < maxIdleHandlers {
@@ -90,12 +91,14 @@ func (c *Conn) awaitStream(h *idleHandler, last *Stream) *Stream {
 		if c.idle.timer == nil {
 			c.idle.timer = time.AfterFunc(handlerIdle, c.endUnusedHandlers)
 		}
-		if c.wait(&h.woken, time.Time{}); h.next != nil {
+		c.wait(&h.woken, time.Time{})
+		if h.next != nil {
 			return h.next
 		}
 	}
 	c.cfg.Memory.Add(-handlerCost)
-	if c.handlerRoutines--; c.handlerRoutines == 0 {
+	c.handlerRoutines--
+	if c.handlerRoutines == 0 {
 		wake(&c.noHandlers)
 	}
 	return nil
@@ -106,7 +109,8 @@ func (c *Conn) endUnusedHandlers() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endIdleHandlers(c.idle.unused)
-	if c.idle.unused = len(c.idle.waiting); c.idle.unused > 0 {
+	c.idle.unused = len(c.idle.waiting)
+	if c.idle.unused > 0 {
 		c.idle.timer.Reset(handlerIdle)
 	} else {
 		c.idle.timer = nil

@@ -350,7 +350,7 @@ func TestALeavingServerLosesNoRequest(t *testing.T) {
 		}
 		_ = request(p, 3, true) // may find it closed
 		synctest.Wait()
-		if got := fmt.Sprint(p.all()); got != "[HEADERS 1 GOAWAY 0 NO_ERROR]" && got != "[GOAWAY 0 NO_ERROR HEADERS 1]" || len(served) != 1 {
+		if got := fmt.Sprint(p.all()); (got != "[HEADERS 1 GOAWAY 0 NO_ERROR]" && got != "[GOAWAY 0 NO_ERROR HEADERS 1]") || len(served) != 1 {
 			t.Errorf("then %s, served %d", got, len(served))
 		}
 		time.Sleep(2 * time.Second)

@@ -30,7 +30,8 @@ func (s *Stream) settle() {
 
 // dropBody frees the unread data of a stream that has ended.
 func (s *Stream) dropBody() {
-	if s.body.drop(); s.charged != 0 {
+	s.body.drop()
+	if s.charged != 0 {
 		s.conn.cfg.Memory.Add(-int64(s.charged))
 		s.charged = 0
 	}

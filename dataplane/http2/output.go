@@ -49,7 +49,8 @@ func (o *output) grow(n int) {
 		return
 	}
 	small := o.buf
-	if o.buf = append(outputBuffers.Get().(*[outputSize]byte)[:0], small...); o.spare == nil {
+	o.buf = append(outputBuffers.Get().(*[outputSize]byte)[:0], small...)
+	if o.spare == nil {
 		o.spare = small[:0]
 	}
 }
@@ -175,7 +176,8 @@ func (o *output) write(b []byte, n int) (taken int, err error) {
 		cfg.Memory.Add(held)
 		defer cfg.Memory.Add(-held)
 	}
-	if b = b[n:]; len(b) > 0 && cfg.Progress == 0 {
+	b = b[n:]
+	if len(b) > 0 && cfg.Progress == 0 {
 		return conn.Write(b)
 	}
 	for ; len(b) > 0; b = b[n:] {
@@ -185,7 +187,7 @@ func (o *output) write(b []byte, n int) (taken int, err error) {
 		}
 		n, err = conn.Write(b)
 		taken += n
-		if err != nil && (o.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || n == 0 && cfg.Pauses.Excused(began) == 0) {
+		if err != nil && (o.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || (n == 0 && cfg.Pauses.Excused(began) == 0)) {
 			return taken, err
 		}
 	}

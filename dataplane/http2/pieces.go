@@ -75,7 +75,8 @@ func (q *pieces) done() {
 	if p.r < p.w {
 		return
 	}
-	if q.first = p.next; q.first == nil {
+	q.first = p.next
+	if q.first == nil {
 		q.last = nil
 	}
 	p.free()

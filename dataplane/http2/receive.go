@@ -15,7 +15,8 @@ func (c *Conn) handleData(f frame, p []byte) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.received += int64(f.length); c.received >= connWindow/2 {
+	c.received += int64(f.length)
+	if c.received >= connWindow/2 {
 		c.out.buf = appendWindowUpdate(c.out.buf, 0, uint32(c.received)) // at most a frame more
 		c.received = 0
 	}
@@ -98,7 +99,8 @@ func (c *Conn) handleContinuation(f frame, p []byte) error {
 	if c.splitHead.stream == 0 {
 		return connError{ProtocolError, "continuation"}
 	}
-	if c.splitCost += max(len(p), minFrameCost); c.splitCost > 8*c.cfg.HeadLimit {
+	c.splitCost += max(len(p), minFrameCost)
+	if c.splitCost > 8*c.cfg.HeadLimit {
 		return connError{EnhanceYourCalm, "head_too_large"}
 	}
 	c.splitBlock = append(c.splitBlock, p...)
@@ -107,7 +109,8 @@ func (c *Conn) handleContinuation(f frame, p []byte) error {
 	}
 	first, block := c.splitHead, c.splitBlock
 	c.splitHead = frame{}
-	if c.splitBlock = block[:0]; cap(block) > maxFrame {
+	c.splitBlock = block[:0]
+	if cap(block) > maxFrame {
 		c.splitBlock = nil
 	}
 	return c.handleHead(first, block)

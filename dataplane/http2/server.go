@@ -50,7 +50,8 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 	s.Head = *h
 	s.Head.Fields = fields
 	s.length = bodyLength(h.Fields)
-	if c.streams[f.stream] = s; len(c.streams) == c.cfg.Streams {
+	c.streams[f.stream] = s
+	if len(c.streams) == c.cfg.Streams {
 		c.handler.Full()
 	}
 	s.peerDone = f.has(flagEndStream)
@@ -85,7 +86,8 @@ func (c *Conn) startHandlers() {
 	reset, now := c.starting[:0], time.Now()
 	c.mu.Lock()
 	for _, s := range c.starting {
-		if s.Opened = now; s.err != nil {
+		s.Opened = now
+		if s.err != nil {
 			reset = append(reset, s)
 			continue
 		}

@@ -45,7 +45,7 @@ func (e *LostError) Unwrap() error { return e.err }
 
 // Is implements the interface of errors.Is.
 func (e *LostError) Is(target error) bool {
-	return e.notBegun && target == ErrNotBegun || e.announced && target == ErrLeaving
+	return (e.notBegun && target == ErrNotBegun) || (e.announced && target == ErrLeaving)
 }
 
 var errPeerStopped = errors.New("the peer wants no more of the body")
@@ -180,7 +180,8 @@ func (s *Stream) waitUntil(at **waiter, idle time.Duration, by time.Time) error 
 		case s.progress != moved, at == &s.writer && s.waitsForSocket():
 			return nil
 		}
-		if until = since.Add(idle + s.conn.cfg.Pauses.Excused(*since)); !until.After(time.Now()) {
+		until = since.Add(idle + s.conn.cfg.Pauses.Excused(*since))
+		if !until.After(time.Now()) {
 			return os.ErrDeadlineExceeded
 		}
 	}
@@ -212,7 +213,8 @@ func (s *Stream) Watch(onReset func(), limits Limits) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	s.limits = limits
-	if s.onReset = onReset; !s.watching {
+	s.onReset = onReset
+	if !s.watching {
 		go onReset()
 	}
 }
@@ -274,7 +276,8 @@ func (s *Stream) next(n int) ([]byte, error) {
 // returnWindow returns n read bytes to the receive window. The window grows if the stream is read
 // as fast as data arrives. conn.mu is held.
 func (s *Stream) returnWindow(n int) {
-	if s.windowOwed += n; s.peerDone || s.err != nil || s.windowOwed < s.windowSize/2 {
+	s.windowOwed += n
+	if s.peerDone || s.err != nil || s.windowOwed < s.windowSize/2 {
 		return
 	}
 	more := s.windowOwed
@@ -399,7 +402,8 @@ func (s *Stream) SendHead(block []byte, final, end bool) error {
 		return nil // an endless series of interim responses must not pile up for a client that does not read
 	}
 	c.out.queueHeaders(s.id, block, end)
-	if s.headSent = s.headSent || final; end {
+	s.headSent = s.headSent || final
+	if end {
 		s.endSending()
 	}
 	if end || !final {
@@ -455,11 +459,11 @@ func (s *Stream) send(p []byte, last bool) (left int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	turn := false // this stream may use the capacity of the connection
-	for err == nil && (len(p) > 0 || last && !s.sendDone) {
+	for err == nil && (len(p) > 0 || (last && !s.sendDone)) {
 		if err = s.sendErr(); err != nil {
 			break
 		}
-		if room := c.sendCapacity(); len(p) == 0 || s.sendWindow > 0 && room > 0 && (turn || len(c.waiting) == 0) {
+		if room := c.sendCapacity(); len(p) == 0 || (s.sendWindow > 0 && room > 0 && (turn || len(c.waiting) == 0)) {
 			n := min(len(p), maxFrame, int(min(s.sendWindow, maxFrame)), max(room, 0))
 			c.sendData(s, p[:n], last && n == len(p))
 			p, turn = p[n:], false
@@ -497,7 +501,8 @@ func (c *Conn) sendData(s *Stream, p []byte, end bool) {
 	c.out.grow(frameHead + len(p))
 	c.out.buf = append(appendFrame(c.out.buf, len(p), frameData, flags, s.id), p...)
 	s.sendWindow -= int64(len(p))
-	if c.window -= int64(len(p)); c.window == 0 && !c.server {
+	c.window -= int64(len(p))
+	if c.window == 0 && !c.server {
 		c.windowEmptyAt = time.Now()
 	}
 	s.progress++

@@ -28,7 +28,7 @@ func ReadTrace(traceparent []byte, below uint64) (t Trace) {
 func (t *Trace) Read(traceparent []byte, below uint64) {
 	if p := traceparent; len(p) >= 55 && p[2] == '-' && p[35] == '-' && p[52] == '-' &&
 		isLowerHex(p[:2]) && isLowerHex(p[36:52]) && isLowerHex(p[53:55]) &&
-		string(p[:2]) != "ff" && (len(p) == 55 || string(p[:2]) != "00" && p[55] == '-') &&
+		string(p[:2]) != "ff" && (len(p) == 55 || (string(p[:2]) != "00" && p[55] == '-')) &&
 		IsTraceID(p[3:35]) && !allZero(p[36:52]) {
 		copy(t.ID[:], p[3:35])
 		t.Parent = p[36:52]

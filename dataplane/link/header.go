@@ -57,7 +57,8 @@ func (l *Header) Append(b []byte) []byte {
 	b = strconv.AppendInt(append(b, "hop="...), int64(l.Hop), 10)
 	b = append(append(b, ";node="...), l.Node...)
 	b = append(append(b, ";region="...), l.Region...)
-	if b = append(b, ";upstream="...); l.TCP {
+	b = append(b, ";upstream="...)
+	if l.TCP {
 		b = append(b, tcpPrefix...)
 	}
 	b = append(b, l.Upstream...)

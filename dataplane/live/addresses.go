@@ -79,7 +79,8 @@ func (a *AddressBook) expand(endpoints []routetable.Address, isDirect bool) []ro
 	}
 	var all []routetable.Address
 	for _, address := range endpoints {
-		if before := len(all); address.Set {
+		before := len(all)
+		if address.Set {
 			all = a.appendSet(all, address, isDirect)
 			if len(all) > before {
 				continue
@@ -116,7 +117,7 @@ func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nod
 		if !address.Set && address.Region == region {
 			return nil
 		}
-		if !address.Set || a.EndpointSets == nil || address.Region != "" && address.Region != region {
+		if !address.Set || a.EndpointSets == nil || (address.Region != "" && address.Region != region) {
 			continue
 		}
 		for _, part := range a.EndpointSets.Find(address.Host) {
@@ -145,7 +146,7 @@ func (a *AddressBook) whyEmpty(address routetable.Address) string {
 
 // resolves reports whether an endpoint has a host name whose addresses are looked up.
 func (a *AddressBook) resolves(service *routetable.Service, address routetable.Address) bool {
-	if address.SRV || address.Set || address.Socket != "" || !a.node.IsLocal(address) && !service.Direct {
+	if address.SRV || address.Set || address.Socket != "" || (!a.node.IsLocal(address) && !service.Direct) {
 		return false
 	}
 	_, err := netip.ParseAddr(address.Host)

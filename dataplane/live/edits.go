@@ -93,7 +93,7 @@ func IsWithheld(edit *routetable.HeaderEdit, f *message.Field) bool {
 		return false
 	}
 	isAlias := func(alias string) bool { return message.SharesVariable(f.Name, alias) }
-	return IsEdited(edit, f.Name) || f.ID != message.ContentType && slices.ContainsFunc(edit.Aliases, isAlias)
+	return IsEdited(edit, f.Name) || (f.ID != message.ContentType && slices.ContainsFunc(edit.Aliases, isAlias))
 }
 
 // IsAdded reports whether edit adds a header called name.

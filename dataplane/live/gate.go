@@ -68,10 +68,11 @@ func (g *Gate) IsClosed() bool { return g.closed.Load() }
 func (g *Gate) Close(now, failed time.Time) (watch bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.inUse || !g.IsClosed() && g.since.After(failed) {
+	if !g.inUse || (!g.IsClosed() && g.since.After(failed)) {
 		return false
 	}
-	if watch = !g.isWanted(now); watch {
+	watch = !g.isWanted(now)
+	if watch {
 		g.graceUntil = now.Add(startGrace)
 	}
 	g.wantedUntil = now.Add(wantedFor)
@@ -148,7 +149,7 @@ func (g *Gate) Watch(now time.Time, isStopping bool) bool {
 
 func (g *Gate) needsProbe(now time.Time, isStopping bool) bool {
 	expected := g.probeOnce || now.Before(g.wantedUntil) || now.Before(g.probeUntil)
-	return g.IsClosed() && (g.queue.Queued.Load() > 0 || !isStopping && expected)
+	return g.IsClosed() && (g.queue.Queued.Load() > 0 || (!isStopping && expected))
 }
 
 // claimProbe reports whether a round of probes is due, and if so notes that it takes place.

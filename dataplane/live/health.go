@@ -92,11 +92,11 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	}
 	wantsRequest := false
 	for _, e := range u.Endpoints {
-		if e.Unusable != "" || e.Address.IsDrained() && !u.IsStrict() { // a drained endpoint may still have connections to close
+		if e.Unusable != "" || (e.Address.IsDrained() && !u.IsStrict()) { // a drained endpoint may still have connections to close
 			continue
 		}
 		p.checkEndpoint(now, u, e, mesh, plan.probeReason(e.State.Region()))
-		wantsRequest = wantsRequest || e.State.NeedsRequestProbe() && plan.IsPassedOver(e.State.Region())
+		wantsRequest = wantsRequest || (e.State.NeedsRequestProbe() && plan.IsPassedOver(e.State.Region()))
 	}
 	u.Shared.TrialWanted.Store(wantsRequest)
 	p.checkGateways(now, u, plan)

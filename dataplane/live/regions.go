@@ -150,7 +150,8 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 		state.Health, state.Unchecked = planned.balancer.Health()
 		state.New, state.Intact = !planned.balancer.HasServed(), !planned.balancer.HasLostEndpoint()
 	case u.Direct:
-		if planned.balancer = u.remoteBalancers[name]; planned.balancer != nil {
+		planned.balancer = u.remoteBalancers[name]
+		if planned.balancer != nil {
 			state.Health, state.Unchecked = planned.balancer.Health()
 			state.Intact = !planned.balancer.HasLostEndpoint()
 		}
@@ -226,7 +227,7 @@ func (p *RegionPlan) Pick(now time.Time, key uint64, tried []*failover.Endpoint)
 	}
 	for i := range p.Regions {
 		isLastResort := p.Split.Dark && (i == 0 || p.direct)
-		if i == drawn || p.Share(i) == 0 && !isLastResort {
+		if i == drawn || (p.Share(i) == 0 && !isLastResort) {
 			continue
 		}
 		if e := p.Regions[i].Pick(now, key, tried); e != nil {
@@ -307,9 +308,9 @@ func (p *RegionPlan) HasOtherRegion() bool { return p.HasAvailableOutside(p.Regi
 // HasUsable reports whether an endpoint that is in service and not in tried could take a request. With localOnly,
 // other regions don't count.
 func (u *Upstream) HasUsable(tried []*failover.Endpoint, localOnly bool) bool {
-	return u.LocalBalancer.AnyUsable(tried) || !localOnly && slices.ContainsFunc(u.RegionPlan.Load().Regions, func(r PlannedRegion) bool {
+	return u.LocalBalancer.AnyUsable(tried) || (!localOnly && slices.ContainsFunc(u.RegionPlan.Load().Regions, func(r PlannedRegion) bool {
 		return r.Available && r.balancer != nil && r.balancer.AnyUsable(tried)
-	})
+	}))
 }
 
 // Rejects reports whether a request of priority p must be rejected. If all regions together

@@ -276,7 +276,8 @@ func (r *Rule) ChooseTarget() *Target {
 	}
 	n := rand.IntN(r.Weight)
 	for _, t := range r.shares {
-		if n -= t.weight; n < 0 {
+		n -= t.weight
+		if n < 0 {
 			return t
 		}
 	}

@@ -135,7 +135,7 @@ func (p *Table) previousUpstream(service *routetable.Service) *Upstream {
 		return nil
 	}
 	present := p.UpstreamByName[service.Name]
-	if p.Trial == nil || present != nil && present.Service == service {
+	if p.Trial == nil || (present != nil && present.Service == service) {
 		return present
 	}
 	tried := p.Trial.Live.UpstreamByName[service.Name]
@@ -189,8 +189,8 @@ func (p *Table) NamesStayIn(next *Table) bool {
 		return false
 	}
 	was, is := p.Compiled, next.Compiled
-	return was == is || isSubsequence(was.Rules(), is.Rules(), func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }) &&
-		isSubsequence(was.Services(), is.Services(), func(a, b *routetable.Service) bool { return a.Name == b.Name })
+	return was == is || (isSubsequence(was.Rules(), is.Rules(), func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }) &&
+		isSubsequence(was.Services(), is.Services(), func(a, b *routetable.Service) bool { return a.Name == b.Name }))
 }
 
 // isSubsequence reports whether all has the elements of part, in the same order.

@@ -102,7 +102,8 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 		if e == nil || !e.Fits(u.Service) {
 			e = p.newEndpoint(u, place, e)
 		}
-		if e = e.At(place); place.Gone {
+		e = e.At(place)
+		if place.Gone {
 			e.Unusable = "no such name: " + place.Address.Host
 		}
 		e.Configure(u.Service)

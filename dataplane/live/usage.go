@@ -33,7 +33,8 @@ func (g *Gate) Rest(now time.Time, idle time.Duration, requests uint64, busy boo
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.look(now, requests, busy || g.isWanted(now))
-	if used = now.Sub(g.usedAt); used < idle {
+	used = now.Sub(g.usedAt)
+	if used < idle {
 		return used, false
 	}
 	g.close(now)

@@ -26,7 +26,8 @@ func (id *Identifier) clientBehindProxies(x *exchange.Exchange) (client netip.Ad
 				return client, hops // nothing to its left can be trusted
 			}
 			hops++
-			if client = ip; !id.IsTrustedProxy(ip) {
+			client = ip
+			if !id.IsTrustedProxy(ip) {
 				return client, hops
 			}
 		}

@@ -53,7 +53,8 @@ func proxyValue(fields []message.Field, name string, hops int) []byte {
 		for rest := f.Value; len(rest) > 0; hops-- {
 			comma := bytes.LastIndexByte(rest, ',')
 			value = bytes.Trim(rest[comma+1:], " \t")
-			if rest = rest[:max(comma, 0)]; hops <= 1 {
+			rest = rest[:max(comma, 0)]
+			if hops <= 1 {
 				return value
 			}
 		}

@@ -27,7 +27,7 @@ func FuzzForwardedFor(f *testing.F) {
 		want := x.Peer
 		hops := strings.Split(string(fields[0].Value)+","+string(fields[1].Value), ",")
 		for i := len(hops) - 1; i >= 0 && id.IsTrustedProxy(want); i-- {
-			if strings.TrimSpace(hops[i]) == "" && (i == len(hops)-1 && len(fields[1].Value) == 0 || i == 0 && len(fields[0].Value) == 0) {
+			if strings.TrimSpace(hops[i]) == "" && ((i == len(hops)-1 && len(fields[1].Value) == 0) || (i == 0 && len(fields[0].Value) == 0)) {
 				continue // an empty field
 			}
 			ip, ok := parseForwardedAddr([]byte(strings.Trim(hops[i], " \t")))

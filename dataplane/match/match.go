@@ -85,7 +85,8 @@ func isSafeDoubleSlash(p *live.Table, m *routetable.Request, rule *routetable.Ru
 		return true
 	}
 	other := *m
-	if other.Path = []byte{'/'}; len(m.Path) > 1 {
+	other.Path = []byte{'/'}
+	if len(m.Path) > 1 {
 		if host := bytes.IndexByte(m.Path[1:], '/'); host >= 0 {
 			other.Path = m.Path[1+host:]
 		}

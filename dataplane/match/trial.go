@@ -19,7 +19,8 @@ const PreviewHeader = "x-meshgw-preview"
 
 // ChooseTable sets the table that serves the request: the one in use, unless the request is on trial.
 func (m *Matcher) ChooseTable(x *exchange.Exchange) {
-	if x.Table = m.Table.Load(); x.Table.Trial != nil {
+	x.Table = m.Table.Load()
+	if x.Table.Trial != nil {
 		m.chooseForTrial(x)
 	}
 }
@@ -31,7 +32,7 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	t := p.Trial
 	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
 	bucket, previewed := t.Split.Bucket(m.trialKey(x, p)), isPreview(t, x)
-	if bucket < 0 && !previewed || !t.All && m.ruleOf(x, t.Live) == m.ruleOf(x, p) {
+	if (bucket < 0 && !previewed) || (!t.All && m.ruleOf(x, t.Live) == m.ruleOf(x, p)) {
 		return
 	}
 	x.Trial, x.TrialBucket = t, bucket

@@ -16,7 +16,7 @@ func ParseChunkSize(line []byte) (int64, error) {
 	size, extension := CutByte(line, ';')
 	size = bytes.TrimRight(size, " \t")
 	for _, c := range extension {
-		if c < ' ' && c != '\t' || c == 0x7f {
+		if (c < ' ' && c != '\t') || c == 0x7f {
 			return 0, ErrChunk
 		}
 	}
@@ -79,7 +79,8 @@ func (d *ChunkDecoder) Line(line []byte) (size int64, err error) {
 	case chunkSize:
 	}
 	size, err = ParseChunkSize(line)
-	if d.expected = chunkEnd; size == 0 {
+	d.expected = chunkEnd
+	if size == 0 {
 		d.expected = trailerField
 	}
 	return size, err

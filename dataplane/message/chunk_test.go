@@ -39,7 +39,7 @@ func TestChunkDecoder(t *testing.T) {
 				}
 				sizes += size
 			}
-			if !errors.Is(err, want) || sizes != c.sizes || want == nil && (!d.Ended || len(d.Trailers) != c.trailers) {
+			if !errors.Is(err, want) || sizes != c.sizes || (want == nil && (!d.Ended || len(d.Trailers) != c.trailers)) {
 				t.Errorf("%.40q, response %v: %d bytes, %v, ended %v, trailers %v", c.lines, response, sizes, err, d.Ended, d.Trailers)
 			}
 		}

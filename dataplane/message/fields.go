@@ -106,7 +106,8 @@ func ParseField(line []byte) (Field, error) {
 func Find(fields []Field, id ID) (value []byte, count int) {
 	for i := range fields {
 		if fields[i].ID == id {
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				value = fields[i].Value
 			}
 		}
@@ -119,7 +120,8 @@ func Find(fields []Field, id ID) (value []byte, count int) {
 func Named(fields []Field, name string) (value []byte, count int) {
 	for i := range fields {
 		if EqualFold(fields[i].Name, name) {
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				value = fields[i].Value
 			}
 		}

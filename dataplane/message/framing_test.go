@@ -82,7 +82,7 @@ func TestStatusLine(t *testing.T) {
 		"":                       {},
 	} {
 		status, http10, rest, err := message.ParseStatusLine([]byte(line + "\r\nrest"))
-		if status != want.status || http10 != want.http10 || (err == nil) != (want.status != 0) || err == nil && string(rest) != "rest" {
+		if status != want.status || http10 != want.http10 || (err == nil) != (want.status != 0) || (err == nil && string(rest) != "rest") {
 			t.Errorf("%q: %d, %v, %q, %v", line, status, http10, rest, err)
 		}
 	}

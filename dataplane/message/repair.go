@@ -15,7 +15,8 @@ func RepairHead(head []byte) []byte {
 	var framing repairedFraming
 	fields := make([]byte, 0, len(head)+len("transfer-encoding: chunked\r\n"))
 	for len(rest) > 0 {
-		if line, rest = cutLine(rest); len(line) == 0 {
+		line, rest = cutLine(rest)
+		if len(line) == 0 {
 			break
 		}
 		for len(rest) > 0 && isBlank(rest[0]) {

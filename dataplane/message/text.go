@@ -87,7 +87,8 @@ func endOfText(b []byte, from int) int {
 			from += 8
 			continue
 		}
-		if from += bits.TrailingZeros64(found) / 8; !isText(b[from]) {
+		from += bits.TrailingZeros64(found) / 8
+		if !isText(b[from]) {
 			return from
 		}
 		from++
@@ -98,7 +99,7 @@ func endOfText(b []byte, from int) int {
 	return from
 }
 
-func isText(c byte) bool { return c >= ' ' && c != 0x7f || c == '\t' }
+func isText(c byte) bool { return (c >= ' ' && c != 0x7f) || c == '\t' }
 
 // ListMembers yields the non-empty members of a comma-separated list.
 func ListMembers(value []byte) iter.Seq[[]byte] {
@@ -106,7 +107,8 @@ func ListMembers(value []byte) iter.Seq[[]byte] {
 		for rest := value; len(rest) > 0; {
 			var member []byte
 			member, rest = CutByte(rest, ',')
-			if member = TrimBlanks(member); len(member) > 0 && !yield(member) {
+			member = TrimBlanks(member)
+			if len(member) > 0 && !yield(member) {
 				return
 			}
 		}

@@ -12,7 +12,7 @@ func TestTextEndsAtAControlByte(t *testing.T) {
 	anyByte := rapid.OneOf(rapid.ByteRange(' ', '~'), rapid.SampledFrom([]byte("\t\t\r\x00\x1f\x7f\x80\xff")))
 	rapid.Check(t, func(t *rapid.T) {
 		b := rapid.SliceOfN(anyByte, 0, 40).Draw(t, "b")
-		want := slices.IndexFunc(b, func(c byte) bool { return c < ' ' && c != '\t' || c == 0x7f })
+		want := slices.IndexFunc(b, func(c byte) bool { return (c < ' ' && c != '\t') || c == 0x7f })
 		if want < 0 {
 			want = len(b)
 		}
@@ -43,7 +43,7 @@ func TestOnlyTheCaseOfLettersMayDiffer(t *testing.T) {
 		}
 		want := true
 		for i := range b {
-			want = want && (b[i] == lower[i] || 'a' <= lower[i] && lower[i] <= 'z' && b[i] == lower[i]-0x20)
+			want = want && (b[i] == lower[i] || ('a' <= lower[i] && lower[i] <= 'z' && b[i] == lower[i]-0x20))
 		}
 		if got := EqualFold(b, string(lower)); got != want {
 			t.Errorf("%q and %q: %v", b, lower, got)

@@ -12,7 +12,7 @@ func SharesVariable(name []byte, lower string) bool {
 		return false
 	}
 	for i, c := range name {
-		if isAlphanumeric(c) != isAlphanumeric(lower[i]) || isAlphanumeric(c) && c|0x20 != lower[i] {
+		if isAlphanumeric(c) != isAlphanumeric(lower[i]) || (isAlphanumeric(c) && c|0x20 != lower[i]) {
 			return false
 		}
 	}
@@ -22,7 +22,7 @@ func SharesVariable(name []byte, lower string) bool {
 // ReadsAs is like SharesVariable, but it tells names apart if name has no punctuation other than dashes and underscores.
 // A route may copy X-User to X_User on purpose.
 func ReadsAs(name []byte, lower string) bool {
-	return len(name) == len(lower) && (EqualFold(name, lower) || SharesVariable(name, lower) && hasUnusualPunctuation(name))
+	return len(name) == len(lower) && (EqualFold(name, lower) || (SharesVariable(name, lower) && hasUnusualPunctuation(name)))
 }
 
 // AppendWithDashes appends name with a dash in place of all its punctuation.
@@ -40,4 +40,4 @@ func hasUnusualPunctuation(name []byte) bool {
 	return slices.ContainsFunc(name, func(c byte) bool { return !isAlphanumeric(c) && c != '-' && c != '_' })
 }
 
-func isAlphanumeric(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' }
+func isAlphanumeric(c byte) bool { return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') }

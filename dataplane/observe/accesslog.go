@@ -155,7 +155,8 @@ func appendNames(b []byte, x *exchange.Exchange) []byte {
 func appendMilliseconds(b []byte, d time.Duration) []byte {
 	us := max(0, d.Microseconds())
 	b = strconv.AppendInt(b, us/1000, 10)
-	if us %= 1000; us == 0 {
+	us %= 1000
+	if us == 0 {
 		return b
 	}
 	b = append(b, '.', '0'+byte(us/100), '0'+byte(us/10%10), '0'+byte(us%10))

@@ -19,9 +19,9 @@ const abandonedAfter = time.Second
 func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 	t := x.Trial
 	_, cut := exchange.IsIncomplete(err)
-	isGone := errors.Is(err, exchange.ErrClientClosed) || err != nil && !cut || x.Result.Status == exchange.StatusClientClosed
+	isGone := errors.Is(err, exchange.ErrClientClosed) || (err != nil && !cut) || x.Result.Status == exchange.StatusClientClosed
 	isAbandoned := x.Result.Status == exchange.StatusClientClosed && took >= abandonedAfter
-	if x.TrialBucket < 0 || t.Counter == nil || isGone && !isAbandoned {
+	if x.TrialBucket < 0 || t.Counter == nil || (isGone && !isAbandoned) {
 		return
 	}
 	if p := x.Result.Problem; p != nil && p.Code == problem.Maintenance {
@@ -38,7 +38,8 @@ func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 		r.Route = x.Rule.Name
 	}
 	if r.Outcome != "" {
-		if r.Error = errorName(x, err); r.Error == "" {
+		r.Error = errorName(x, err)
+		if r.Error == "" {
 			r.Error = strconv.Itoa(x.Result.Status)
 		}
 	}

@@ -58,14 +58,14 @@ func (d *Detector) Tick(now time.Time) (paused bool) {
 // Since reports whether the process has been paused since then, or is just waking up.
 func (d *Detector) Since(then time.Time) bool {
 	ended := d.ended.Load()
-	return time.Since(d.Now()) >= minPause || ended != nil && !ended.Before(then)
+	return time.Since(d.Now()) >= minPause || (ended != nil && !ended.Before(then))
 }
 
 // LongWithin reports whether a pause of 5 s or more has ended within the last d, or is
 // just ending.
 func (d *Detector) LongWithin(now time.Time, last time.Duration) bool {
 	ended := d.longEnded.Load()
-	return now.Sub(d.Now()) >= longPause || ended != nil && now.Sub(*ended) < last
+	return now.Sub(d.Now()) >= longPause || (ended != nil && now.Sub(*ended) < last)
 }
 
 // Excused returns for how long the process has been paused since then, including a pause from which it

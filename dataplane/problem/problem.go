@@ -123,7 +123,9 @@ func (c Code) GRPCStatus() grpc.Status {
 
 // HasRetryAfter reports whether the response gets a Retry-After that the gateway computes. Only the operator knows
 // how long a maintenance takes.
-func (c Code) HasRetryAfter() bool { return c.Status() == 503 && c != Maintenance || c.Status() == 429 }
+func (c Code) HasRetryAfter() bool {
+	return (c.Status() == 503 && c != Maintenance) || c.Status() == 429
+}
 
 // Error is an error response that the gateway itself makes.
 type Error struct {

@@ -63,7 +63,7 @@ func readLine(r io.Reader, line []byte) (Client, error) {
 	if words[1] == "UNKNOWN" {
 		return Client{}, nil
 	}
-	if len(words) != 6 || words[1] != "TCP4" && words[1] != "TCP6" {
+	if len(words) != 6 || (words[1] != "TCP4" && words[1] != "TCP6") {
 		return Client{}, ErrHeader
 	}
 	from, err := netip.ParseAddr(words[2])
@@ -118,7 +118,8 @@ func hasTLS(extensions []byte) bool {
 	const ofTLS, overTLS = 0x20, 1
 	for len(extensions) >= 3 {
 		kind, length := extensions[0], int(binary.BigEndian.Uint16(extensions[1:]))
-		if extensions = extensions[3:]; length > len(extensions) {
+		extensions = extensions[3:]
+		if length > len(extensions) {
 			return false
 		}
 		if kind == ofTLS {

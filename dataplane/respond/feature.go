@@ -31,5 +31,5 @@ func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response
 // mustClose reports whether the connection ends after a response of the gateway itself: because the node
 // is draining, or because the request's body may not have been read.
 func (rs *Responder) mustClose(x *exchange.Exchange) bool {
-	return rs.Draining.Load() || x.Length != 0 && x.Body != nil
+	return rs.Draining.Load() || (x.Length != 0 && x.Body != nil)
 }

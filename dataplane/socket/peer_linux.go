@@ -24,7 +24,8 @@ func Unacked(raw syscall.RawConn) (n int, lost bool) {
 		return 0, false
 	}
 	_ = raw.Control(func(fd uintptr) {
-		if n = queueLength(fd, unix.SIOCOUTQ); n > 0 {
+		n = queueLength(fd, unix.SIOCOUTQ)
+		if n > 0 {
 			info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 			lost = err == nil && info.State == unix.BPF_TCP_CLOSE
 		}

@@ -51,7 +51,8 @@ func (t *transfer) writeRest(fd uintptr) bool {
 		if err == syscall.EAGAIN { //nolint:errorlint // TryWrite returns it bare
 			return false
 		}
-		if t.err = err; err != nil {
+		t.err = err
+		if err != nil {
 			return true
 		}
 		t.advance(n)

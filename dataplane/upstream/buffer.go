@@ -30,7 +30,8 @@ var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBuff
 
 // ChargeTo makes the exchange that has just begun use large buffers only if account can pay for them.
 func (c *Conn) ChargeTo(account *budget.Account) {
-	if c.account = account; c.tls != nil {
+	c.account = account
+	if c.tls != nil {
 		account.Add(tlsCost)
 		c.tlsInput = tlsInput{covered: smallTLSInput}
 	}

@@ -102,7 +102,8 @@ func NewCheckConn(c net.Conn, registry *Registry) (*Conn, error) {
 func (c *Conn) writeOut(fd int) bool {
 	c.readBytes = 0
 	if c.unchecked {
-		if c.unchecked = false; !socket.IsIdle(fd) {
+		c.unchecked = false
+		if !socket.IsIdle(fd) {
 			c.ioErr = errNotIdle
 			return false
 		}
@@ -206,7 +207,8 @@ func (c *Conn) deadlineMoved(err error) bool {
 // fails if the endpoint has closed it, or has sent something, which would be taken for the response.
 func (c *Conn) Write(p []byte) (int, error) {
 	if c.unchecked {
-		if c.unchecked = false; !c.isIdle() {
+		c.unchecked = false
+		if !c.isIdle() {
 			return 0, errNotIdle
 		}
 	}
@@ -368,7 +370,8 @@ func (c *Conn) filled(n int, err error) error {
 	if n == 0 {
 		return err
 	}
-	if c.received = true; n >= SmallBufferSize {
+	c.received = true
+	if n >= SmallBufferSize {
 		c.payForBulk()
 	}
 	return nil
@@ -414,7 +417,7 @@ func endOfHead(b []byte, from int) (end int, whole bool) {
 		}
 		from += next
 		switch after := b[from+1:]; {
-		case len(after) == 0 || len(after) == 1 && after[0] == '\r':
+		case len(after) == 0 || (len(after) == 1 && after[0] == '\r'):
 			return from, false
 		case after[0] == '\n':
 			return from + 2, true

@@ -111,7 +111,8 @@ func (p *Pool) ReleaseDial(took time.Duration, err error, out bool) {
 		}
 		p.waitingDials = nil
 	}
-	if p.grantDials(); p.dialing == 0 {
+	p.grantDials()
+	if p.dialing == 0 {
 		p.dialLimit = dialLimit{}
 	}
 }

@@ -22,10 +22,11 @@ func TestTheEndOfAHeadIsFound(t *testing.T) {
 			}
 			want := emptyLine.FindIndex(b[:n])
 			end, whole := endOfHead(b[:n], at)
-			if whole != (want != nil) || whole && end != want[1] {
+			if whole != (want != nil) || (whole && end != want[1]) {
 				t.Fatalf("%q: %d, %v, want %v", b[:n], end, whole, want)
 			}
-			if at = end; whole {
+			at = end
+			if whole {
 				return
 			}
 		}

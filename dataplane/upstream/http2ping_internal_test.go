@@ -64,7 +64,7 @@ func TestEndpointsGetFewPings(t *testing.T) {
 					t.Errorf("%s: PINGs %v apart", name, gap)
 				}
 			}
-			if len(pings) > 0 && streams == 0 || len(pings) == 0 && streams > 0 {
+			if (len(pings) > 0 && streams == 0) || (len(pings) == 0 && streams > 0) {
 				t.Errorf("%s: %d PINGs", name, len(pings))
 			}
 		})

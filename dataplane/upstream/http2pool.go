@@ -79,7 +79,8 @@ func dialHTTP2(ctx context.Context, dial Dialer) (net.Conn, error) {
 // exchange that started it is sure to get a place.
 func (p *HTTP2Pool) Reserve(ctx context.Context) (c *HTTP2Conn, fresh bool, err error) {
 	for {
-		if c = p.Available(time.Now()); c != nil {
+		c = p.Available(time.Now())
+		if c != nil {
 			return c, false, nil
 		}
 		o, mine := p.begin()

@@ -78,7 +78,8 @@ func (l *Lease) Drop() {
 // again.
 func (l *Lease) End(now time.Time) {
 	c, p, isStream := l.Conn, l.pool, l.isStream
-	if *l = (Lease{}); c != nil {
+	*l = (Lease{})
+	if c != nil {
 		c.End()
 		c.MarkIdle(now)
 	}

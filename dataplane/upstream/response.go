@@ -207,7 +207,8 @@ func (r *Response) line() ([]byte, error) {
 			r.keepAlive = false // see message.RepairHead
 			return line[:len(line)-1], nil
 		}
-		if seen = len(view); seen > maxLine {
+		seen = len(view)
+		if seen > maxLine {
 			return nil, message.ErrChunk
 		}
 		if err := r.fill(); err != nil {

@@ -41,7 +41,8 @@ func FuzzReadAnswer(f *testing.F) {
 				}
 				return
 			}
-			if limit--; limit < 0 {
+			limit--
+			if limit < 0 {
 				t.Fatal("does not end")
 			}
 		}

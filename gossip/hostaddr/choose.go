@@ -75,7 +75,7 @@ func Choose(nics []Interface, hints Hints, only4 bool) netip.Addr {
 // and private addresses to public ones, except on the interface with the default route,
 // where the first address wins.
 func (n Interface) rank(ip netip.Addr) int {
-	byDefault := ip.Is4() && n.Default4 || ip.Is6() && n.Default6
+	byDefault := (ip.Is4() && n.Default4) || (ip.Is6() && n.Default6)
 	rank := 10
 	switch {
 	case ip.IsLinkLocalUnicast() && ip.Is6():

@@ -45,7 +45,7 @@ func TestTheReachableAddressIsChosen(t *testing.T) {
 		{name: "peers have seen that of a router", nics: []Interface{lo, eth}, around: Hints{SeenByPeers: netip.MustParseAddr("198.51.100.7")}, want: "10.77.0.1"},
 	} {
 		got := Choose(c.nics, c.around, c.only4)
-		if got.IsValid() != (c.want != "") || got.IsValid() && got.String() != c.want {
+		if got.IsValid() != (c.want != "") || (got.IsValid() && got.String() != c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, got, c.want)
 		}
 	}

@@ -143,7 +143,7 @@ func (srv *Server) accept(c net.Conn) (*Stream, error) {
 		return nil, ErrKey
 	}
 	secure := head[1]&modeTLS != 0
-	if secure && srv.TLS == nil || !secure && srv.TLSRequired {
+	if (secure && srv.TLS == nil) || (!secure && srv.TLSRequired) {
 		_, _ = c.Write([]byte{certificateMismatch})
 		return nil, ErrCertificate
 	}

@@ -101,7 +101,8 @@ func (s *Stream) write(parts ...[]byte) error {
 		for len(parts) > 0 && len(frame) < maxFrame {
 			n := min(len(parts[0]), maxFrame-len(frame))
 			frame = append(frame, parts[0][:n]...)
-			if parts[0] = parts[0][n:]; len(parts[0]) == 0 {
+			parts[0] = parts[0][n:]
+			if len(parts[0]) == 0 {
 				parts = parts[1:]
 			}
 		}

@@ -100,7 +100,8 @@ func TestAStreamTakesFramesOfAnySize(t *testing.T) {
 				head |= lastFrame
 			}
 			_, _ = peer.Write(append(binary.BigEndian.AppendUint32(nil, head), rest[:n]...))
-			if rest = rest[n:]; len(rest) == 0 {
+			rest = rest[n:]
+			if len(rest) == 0 {
 				return
 			}
 		}

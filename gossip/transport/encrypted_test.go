@@ -85,7 +85,8 @@ func TestIncomingStreamsAreLimited(t *testing.T) {
 		if err != nil {
 			break
 		}
-		if read += n; read > 2*maxUnauthenticated {
+		read += n
+		if read > 2*maxUnauthenticated {
 			t.Fatal("a state without end is read on and on")
 		}
 	}

@@ -62,7 +62,8 @@ func (s *inboundStreams) remove(c *inboundStream) {
 	s.open--
 	s.bytes -= c.bytes
 	c.closed = true
-	if s.perIP[c.ip]--; s.perIP[c.ip] == 0 {
+	s.perIP[c.ip]--
+	if s.perIP[c.ip] == 0 {
 		delete(s.perIP, c.ip)
 	}
 }

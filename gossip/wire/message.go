@@ -129,7 +129,8 @@ func DecodeMessage(b []byte) (msg Message, err error) {
 			if err != nil {
 				return Message{}, err
 			}
-			if msg.Hashes = append(msg.Hashes, h); len(msg.Hashes) > maxHashes {
+			msg.Hashes = append(msg.Hashes, h)
+			if len(msg.Hashes) > maxHashes {
 				return Message{}, fmt.Errorf("more than %d hashes: %w", maxHashes, ErrMalformed)
 			}
 		}

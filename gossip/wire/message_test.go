@@ -45,7 +45,8 @@ func TestMessageEncoding(t *testing.T) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 	got = Message{Service: "limits", Data: []byte{1, 2}}.Encode()
-	if want = []byte("\xf0\x01\x32\x06limits\x1a\x02\x01\x02"); !bytes.Equal(got, want) {
+	want = []byte("\xf0\x01\x32\x06limits\x1a\x02\x01\x02")
+	if !bytes.Equal(got, want) {
 		t.Errorf("datagram: got  %q\nwant %q", got, want)
 	}
 }
@@ -95,7 +96,7 @@ func FuzzTrailer(f *testing.F) {
 	f.Add(AppendTrailer([]byte("x"), Message{Sender: "h", Hashes: []StateHash{{State: "routes", Sum: 1}}}))
 	f.Fuzz(func(t *testing.T, blob []byte) {
 		first, second := SplitTrailer(blob)
-		if second == nil && !bytes.Equal(first, blob) || len(first)+len(second) > len(blob) {
+		if (second == nil && !bytes.Equal(first, blob)) || len(first)+len(second) > len(blob) {
 			t.Errorf("%q, %q of %q", first, second, blob)
 		}
 	})

@@ -70,7 +70,7 @@ func TestCommandLines(t *testing.T) {
 		{"version -o xml", 2, "text|json"},
 	} {
 		code, out := run(t, strings.Fields(c.args)...)
-		if code != c.code || !strings.Contains(out, c.want) || code != 0 && strings.Contains(out, "serving") {
+		if code != c.code || !strings.Contains(out, c.want) || (code != 0 && strings.Contains(out, "serving")) {
 			t.Errorf("prog %s: got exit code %d and %q, want %d and %q", c.args, code, out, c.code, c.want)
 		}
 	}

@@ -42,7 +42,8 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { flags["--"+f.Name] = struct{}{} })
 	name := "--" + unknown.GetSpecifiedName()
 	if letters := unknown.GetSpecifiedShortnames(); len(letters) > 1 {
-		if name = "--" + letters; cmd.Flags().Lookup(letters) != nil {
+		name = "--" + letters
+		if cmd.Flags().Lookup(letters) != nil {
 			return fmt.Errorf("unknown flag -%s, did you mean %q?", letters, name)
 		}
 	}

@@ -112,7 +112,7 @@ func (z *Zone) answer(reply *dns.Msg, q Query) {
 	name := strings.ToLower(question.Name)
 	h := z.hosts[name]
 	isTransfer := question.Qtype == dns.TypeAXFR || question.Qtype == dns.TypeIXFR
-	if isTransfer || question.Qclass != dns.ClassINET || h == nil && !dns.IsSubDomain(z.apex, name) {
+	if isTransfer || question.Qclass != dns.ClassINET || (h == nil && !dns.IsSubDomain(z.apex, name)) {
 		reply.Rcode = dns.RcodeRefused
 		return
 	}

@@ -228,7 +228,7 @@ func TestLargeAnswersNeedEDNSOrTCP(t *testing.T) {
 			query.SetEdns0(4096, true)
 		}
 		m := respond(t, z, dnszone.Query{Message: pack(t, query), TCP: tt.tcp, Challenges: slices.Repeat([]string{strings.Repeat("x", 43)}, tt.values)})
-		if m.Truncated != tt.truncated || !tt.truncated && len(m.Answer) != tt.values || (m.IsEdns0() != nil) != tt.edns {
+		if m.Truncated != tt.truncated || (!tt.truncated && len(m.Answer) != tt.values) || (m.IsEdns0() != nil) != tt.edns {
 			t.Errorf("%+v: got %v", tt, m)
 		}
 	}

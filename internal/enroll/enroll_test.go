@@ -91,7 +91,8 @@ func (m *testMesh) Call(_ context.Context, member, service string, request []byt
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.recorded = append(m.recorded, request); m.lose != nil && m.lose(member, orderIn(request)) {
+	m.recorded = append(m.recorded, request)
+	if m.lose != nil && m.lose(member, orderIn(request)) {
 		return nil, errors.New("lost")
 	}
 	return m.nodes[member].serveOrder(request)

@@ -30,7 +30,8 @@ func TestTheJSONDocumentsAgreeWithTheProtoFile(t *testing.T) {
 			described[string(fields.Get(i).Name())] = describedType(fields.Get(i))
 		}
 		for field := range kind.Fields() {
-			if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); field.IsExported() {
+			key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if field.IsExported() {
 				written[key] = writtenType(field.Type, names)
 			}
 		}

@@ -34,7 +34,7 @@ type invitation struct {
 func (all invitations) add(id string, added invitation, now time.Time) (invitations, error) {
 	next := invitations{id: added}
 	for id, known := range all {
-		if now.Before(known.Expires) || now.Sub(known.Expires) < keepExpired && len(all) < maxInvitations {
+		if now.Before(known.Expires) || (now.Sub(known.Expires) < keepExpired && len(all) < maxInvitations) {
 			next[id] = known
 		}
 	}

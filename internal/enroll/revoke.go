@@ -105,7 +105,8 @@ func (n *Node) sendAll(ctx context.Context, p plan, o order, keys []byte) (gener
 			r, err := n.send(ctx, to, o, keys)
 			mu.Lock()
 			defer mu.Unlock()
-			if generation = max(generation, r.Generation); err != nil {
+			generation = max(generation, r.Generation)
+			if err != nil {
 				failures = append(failures, fmt.Sprintf("%s: %v", to.Name, err))
 			}
 			return nil
@@ -117,7 +118,8 @@ func (n *Node) sendAll(ctx context.Context, p plan, o order, keys []byte) (gener
 }
 
 func (n *Node) send(ctx context.Context, to pin, o order, keys []byte) (r receipt, err error) {
-	if o.To = fingerprint(to.SigningKey); o.Step == stepPrepare {
+	o.To = fingerprint(to.SigningKey)
+	if o.Step == stepPrepare {
 		if o.Keys, err = encryptFor(to, o.keysInfo(), keys); err != nil {
 			return r, err
 		}

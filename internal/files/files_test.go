@@ -36,7 +36,7 @@ func TestWhatNeverEndsOrKeepsWaitingIsNotOpened(t *testing.T) {
 		at("socket"): "not a regular file", dir: "not a regular file", "/dev/zero": "not a regular file", at("none"): "no such file",
 	} {
 		data, err := files.Read(path, 5)
-		if wrong == "" && (err != nil || string(data) != "12345") || wrong != "" && (err == nil || !strings.Contains(err.Error(), wrong)) {
+		if (wrong == "" && (err != nil || string(data) != "12345")) || (wrong != "" && (err == nil || !strings.Contains(err.Error(), wrong))) {
 			t.Errorf("%s: got %q, %v; want the error %q", path, data, err, wrong)
 		}
 	}

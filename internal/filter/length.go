@@ -28,7 +28,8 @@ func (b *checkedBody) Next() ([]byte, error) {
 		return nil, errWrongLength
 	}
 	piece, err := b.Stream.Next()
-	if b.left -= int64(len(piece)); b.left < 0 || b.left > 0 && errors.Is(err, io.EOF) {
+	b.left -= int64(len(piece))
+	if b.left < 0 || (b.left > 0 && errors.Is(err, io.EOF)) {
 		return nil, errWrongLength
 	}
 	return piece, err

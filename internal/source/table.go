@@ -157,7 +157,8 @@ func (t *Table) send(ctx context.Context, spec *routetable.Spec, o api.ApplyOpti
 	o.Source = t.Source
 	o.Message = t.Message
 	applied, err := t.Client.Apply(ctx, file, o)
-	if problem, _ = errors.AsType[*api.Problem](err); problem == nil {
+	problem, _ = errors.AsType[*api.Problem](err)
+	if problem == nil {
 		t.version, t.digest = applied.Version, applied.Digest
 	}
 	return problem, err

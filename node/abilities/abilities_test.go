@@ -85,7 +85,8 @@ routes:
 	if !slices.EqualFunc(got, want, strings.HasPrefix) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
-	if close(looked); len(looked) != 2 {
+	close(looked)
+	if len(looked) != 2 {
 		t.Errorf("looked up %d names, want known and gone", len(looked))
 	}
 }

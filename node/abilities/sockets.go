@@ -19,7 +19,7 @@ import (
 func (n Node) sockets(upstreams []*routetable.Service) (problems []api.Mistake) {
 	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
-			if e.Socket == "" || e.Region != "" && e.Region != n.Region {
+			if e.Socket == "" || (e.Region != "" && e.Region != n.Region) {
 				continue
 			}
 			if err := checkSocket(n.SocketDirs, e.Socket); err != nil {

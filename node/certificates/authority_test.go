@@ -91,7 +91,8 @@ func (a *bindingAuthority) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		reply(http.StatusBadRequest, map[string]any{"type": "urn:ietf:params:acme:error:accountDoesNotExist"})
 		return
 	default:
-		if a.bindings++; a.bindings > 1 || account.ExternalAccountBinding == nil {
+		a.bindings++
+		if a.bindings > 1 || account.ExternalAccountBinding == nil {
 			reply(http.StatusForbidden, map[string]any{"type": "urn:ietf:params:acme:error:unauthorized", "detail": "unknown binding"})
 			return
 		}
@@ -223,7 +224,7 @@ func TestTheProfileOfAnOrder(t *testing.T) {
 		if got == "" {
 			got = err.Error()
 		}
-		if !strings.Contains(got, tt.want) || strings.Contains(got, `"profile"`) && tt.want == "" {
+		if !strings.Contains(got, tt.want) || (strings.Contains(got, `"profile"`) && tt.want == "") {
 			t.Errorf("%s with profile %q of %v: got %s, want %s", tt.name, tt.wanted, tt.offered, got, tt.want)
 		}
 	}

@@ -304,7 +304,7 @@ func (a *Automatic) look(now time.Time) issuance.View {
 	a.view.Orders = func(node, name string) bool {
 		scope, reported := scopes[node]
 		if a.orderURL(names, name) != "" { // only nodes that say so order names on demand, because older nodes do not
-			return scope.OnDemand && !scope.HasFile(name) || scope.Includes(name, nil)
+			return (scope.OnDemand && !scope.HasFile(name)) || scope.Includes(name, nil)
 		}
 		return !reported || scope.Includes(name, names.words[name])
 	}
@@ -336,7 +336,8 @@ func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (n
 	}
 	a.clean(now)
 	if full := a.store.IsFull(); full != a.full {
-		if a.full = full; full {
+		a.full = full
+		if full {
 			a.log.Error().Int("names", issuance.MaxNames).Msg("there is no room for the certificates of more names; those of names that are not used any more go when they expire")
 		}
 	}
@@ -386,7 +387,7 @@ func (a *Automatic) candidates(now time.Time, n *names) (candidates []string) {
 // accountKey returns the key of the mesh's account. One node makes it; until it has arrived
 // here it is empty.
 func (a *Automatic) accountKey() string {
-	if key := a.store.Account(); key != "" || !a.ownsAccount() && !a.opensAccountInstead() {
+	if key := a.store.Account(); key != "" || (!a.ownsAccount() && !a.opensAccountInstead()) {
 		return key
 	}
 	key, err := newAccountKey()

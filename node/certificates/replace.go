@@ -162,7 +162,7 @@ func (r *Replacer) revoke(ctx context.Context, now time.Time) (done, mayClose bo
 		life, has := lives[name]
 		isDropped := (!has || life.Refused) && isOnDemand // by the operator or the application
 		unused := (view.Owner(name) == "" || isDropped) && now.Sub(old.At) > unusedAfter && now.Sub(view.Since) > unusedAfter
-		if nodes.Owner(name) != a.self || !hasNew(lives, name, old) && !unused {
+		if nodes.Owner(name) != a.self || (!hasNew(lives, name, old) && !unused) {
 			continue
 		}
 		if !r.settle(ctx, name, old, a.authority.revoke(ctx, old.Leaf, old.Key)) {
@@ -214,5 +214,5 @@ func (r *Replacer) settle(ctx context.Context, name string, old issuance.Replace
 // isFinal reports whether another try would have the same result.
 func isFinal(err error) bool {
 	problem, refused := errors.AsType[acme.Problem](err)
-	return errors.Is(err, errNoRevocation) || refused && problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeServerInternal
+	return errors.Is(err, errNoRevocation) || (refused && problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeServerInternal)
 }

@@ -95,7 +95,7 @@ func (d *draft) publicAddresses(values []string) error {
 	for _, value := range values {
 		a, err := netip.ParseAddr(strings.Trim(value, "[]"))
 		a = a.Unmap()
-		if err != nil || a.Zone() != "" || !a.IsGlobalUnicast() && !a.IsLoopback() {
+		if err != nil || a.Zone() != "" || (!a.IsGlobalUnicast() && !a.IsLoopback()) {
 			return fmt.Errorf("%q: want an IP address that clients can connect to, without a port, such as 203.0.113.10", value)
 		}
 		if !slices.Contains(all, a) {

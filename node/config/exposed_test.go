@@ -17,7 +17,7 @@ func TestFilesThatOtherUsersCanReadAreExposed(t *testing.T) {
 		if err := os.Chmod(path, mode); err != nil {
 			t.Fatal(err)
 		}
-		if advice := Exposed(path); (advice != "") != exposed || exposed && !strings.Contains(advice, "0600") {
+		if advice := Exposed(path); (advice != "") != exposed || (exposed && !strings.Contains(advice, "0600")) {
 			t.Errorf("mode %o: got %q", mode, advice)
 		}
 	}

@@ -209,7 +209,8 @@ func suggestKey(section, name string) string {
 	words := map[string]struct{}{}
 	for _, s := range settings() {
 		rest, below := strings.CutPrefix("."+s.Key, strings.TrimRight("."+section, ".")+".")
-		if word, _, _ := strings.Cut(rest, "."); below {
+		word, _, _ := strings.Cut(rest, ".")
+		if below {
 			words[strings.TrimSuffix(word, "[]")] = struct{}{}
 		}
 	}

@@ -15,7 +15,8 @@ func TestTheFilesRootMustNotContainTheDataDirectory(t *testing.T) {
 	for root, refused := range map[string]bool{dir: true, link: true, "/": true, dir + "/www": false} {
 		d := &draft{}
 		d.DataDir, d.FilesRoots = dir+"/data", []string{root}
-		if d.checkFilesRoots(); (len(d.refusals) > 0) != refused {
+		d.checkFilesRoots()
+		if (len(d.refusals) > 0) != refused {
 			t.Errorf("--files-root %s: got %v", root, d.refusals)
 		}
 	}

@@ -189,5 +189,5 @@ func Loopback(addr string) bool {
 		return false
 	}
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+	return host == "localhost" || (err == nil && ip.Unmap().IsLoopback())
 }

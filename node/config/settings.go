@@ -366,7 +366,7 @@ func (d *draft) advertised(values []string) error {
 		}
 		addr = net.JoinHostPort(ip.String(), "0")
 	}
-	if host, _, err := net.SplitHostPort(addr); err != nil || host != "" && net.ParseIP(host) == nil {
+	if host, _, err := net.SplitHostPort(addr); err != nil || (host != "" && net.ParseIP(host) == nil) {
 		return fmt.Errorf("%q: want IP, IP:PORT or :PORT; a name is not looked up", addr)
 	}
 	return address(&d.Gossip.Advertise)([]string{addr})
@@ -425,7 +425,7 @@ func checkDNS(value string) error {
 		return nil
 	}
 	kind, target, ok := strings.Cut(value, ":")
-	if !ok || target == "" || kind != "exec" && kind != "rfc2136" {
+	if !ok || target == "" || (kind != "exec" && kind != "rfc2136") {
 		return fmt.Errorf("%q: want mesh, cloudflare, exec:COMMAND or rfc2136:ADDR", value)
 	}
 	return nil
@@ -451,7 +451,7 @@ func (d *draft) upstreamURLs(values []string) error {
 			value = "http://" + value
 			urls[i] = value
 		}
-		if u, err := url.Parse(value); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+		if u, err := url.Parse(value); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil {
 			if strings.Contains(value, "@") { // don't quote a password
 				return errors.New("must be a URL like http://127.0.0.1:3000, without user:password@")
 			}

@@ -157,7 +157,8 @@ func (m *MeshTLS) StreamServer() *tls.Config { return m.loaded.Load().stream.ser
 // of the mesh if node is empty. MeshTLS must be enabled.
 func (m *MeshTLS) StreamClient(node string) *tls.Config {
 	config := m.loaded.Load().stream.client.Clone()
-	if config.ServerName = node; node != "" {
+	config.ServerName = node
+	if node != "" {
 		return config
 	}
 	config.ClientSessionCache = nil  // it is kept by server name

@@ -34,7 +34,7 @@ func TestTheTransportForLoginProvidersReachesNoBlockedAddress(t *testing.T) {
 		if err == nil {
 			response.Body.Close()
 		}
-		if (err == nil) != isAllowed || err != nil && !strings.Contains(err.Error(), "address not allowed") {
+		if (err == nil) != isAllowed || (err != nil && !strings.Contains(err.Error(), "address not allowed")) {
 			t.Errorf("%s: got the error %v, want allowed=%v", address, err, isAllowed)
 		}
 	}

@@ -140,7 +140,7 @@ func (s *source) readIfChanged(secrets files.Secrets) (data []byte, changed bool
 func (s *source) claimFetch(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.fetching || now.Before(s.due) && s.waiting == nil {
+	if s.fetching || (now.Before(s.due) && s.waiting == nil) {
 		return false
 	}
 	s.fetching = true

@@ -308,7 +308,8 @@ func TestFilesAreReadBeforeAnybodyIsJudgedAndWhenTheyChange(t *testing.T) {
 		t.Errorf("trouble: %v", err)
 	}
 	empty, _ := ruleWith(t)
-	if c.Retain(empty); len(c.all()) != 0 {
+	c.Retain(empty)
+	if len(c.all()) != 0 {
 		t.Error("what no route names is kept")
 	}
 	set := filepath.Join(dir, "keys.json")

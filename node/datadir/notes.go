@@ -49,7 +49,8 @@ func (d *Dir) writeNotes() {
 	for {
 		n.mu.Lock()
 		pending := n.pending
-		if n.pending = nil; len(pending) == 0 {
+		n.pending = nil
+		if len(pending) == 0 {
 			close(n.idle)
 			n.idle = nil
 			n.mu.Unlock()

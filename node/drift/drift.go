@@ -28,7 +28,7 @@ type ServedTable struct {
 // tables with the same version the one with the greater digest. All nodes choose the same one.
 func Newest(tables []ServedTable) (top ServedTable) {
 	for _, h := range tables {
-		if h.Version > top.Version || h.Version == top.Version && h.Digest > top.Digest {
+		if h.Version > top.Version || (h.Version == top.Version && h.Digest > top.Digest) {
 			top = h
 		}
 	}

@@ -42,11 +42,13 @@ func TestDriftNamesWhoLagsBehindTheNewestAndSinceWhen(t *testing.T) {
 func TestANodeThatKnowsNoSettingDoesNotDrift(t *testing.T) {
 	var d Watch
 	tables := []ServedTable{{Name: "a", Alive: true, Version: 7}, {Name: "b", Alive: true, Version: 7, Unserved: 1, Problem: "older binary: setting/trial: unknown kind of object"}}
-	if d.Update(time.Unix(1000, 0), tables); len(d.Current().Nodes) > 0 {
+	d.Update(time.Unix(1000, 0), tables)
+	if len(d.Current().Nodes) > 0 {
 		t.Errorf("got %+v", d.Current())
 	}
 	tables[1].Unserved = 2
-	if d.Update(time.Unix(1001, 0), tables); len(d.Current().Nodes) != 1 {
+	d.Update(time.Unix(1001, 0), tables)
+	if len(d.Current().Nodes) != 1 {
 		t.Errorf("beside a route that it does not serve: %+v", d.Current())
 	}
 }

@@ -52,7 +52,7 @@ func (h *State) sumOf(id string) (sum failover.Loads) {
 	for part := 0; ; part++ {
 		value, _ := h.Get(sumKey(id, part))
 		loads, _ := failover.DecodeLoads(value) // checkHealthEntry has validated it
-		if loads.Incarnation == 0 || part > 0 && loads.Incarnation != sum.Incarnation {
+		if loads.Incarnation == 0 || (part > 0 && loads.Incarnation != sum.Incarnation) {
 			break
 		}
 		loads.Loads = append(sum.Loads, loads.Loads...)

@@ -35,7 +35,8 @@ func TestASumTravelsInPacketsAndIsWithdrawnWhole(t *testing.T) {
 	before := a.Digest()
 	calm := manyLoads(300)
 	calm[7].Headroom += 100
-	if a.SetSum(calm); !bytes.Equal(a.Digest(), before) {
+	a.SetSum(calm)
+	if !bytes.Equal(a.Digest(), before) {
 		t.Error("a tenth more is news")
 	}
 	a.SetSum(nil)

@@ -16,7 +16,8 @@ func (l *Limiter) Redact(answer []api.LimitUse, asked string) (used []api.LimitU
 		for i := range use.Keys {
 			use.Keys[i].Of = hideValues(l.Secret(), use.Keys[i].Of)
 		}
-		if use.Keys = matchingKeys(use.Name, use.Keys, asked, forms...); use.Keys != nil {
+		use.Keys = matchingKeys(use.Name, use.Keys, asked, forms...)
+		if use.Keys != nil {
 			used = append(used, use)
 		}
 	}

@@ -36,7 +36,7 @@ type keeping struct {
 // accepts reports whether a record of another node is worth keeping.
 func (s *State) accepts(r *quota.Record) bool {
 	now := s.now()
-	return s.keeping.all.Load() || !s.hasEnded(now, r) && !isAhead(now, r)
+	return s.keeping.all.Load() || (!s.hasEnded(now, r) && !isAhead(now, r))
 }
 
 // hasEnded reports whether all that was used has refilled.

@@ -46,7 +46,8 @@ func TestUsageThatHasRefilledIsDroppedAndRefused(t *testing.T) {
 		t.Errorf("a late peer brought back what has ended: %+v, %v", a.records(), err)
 	}
 	now = now.Add(24 * time.Hour)
-	if a.Sweep(); len(a.records()) != 0 || len(a.Snapshot()) != 0 {
+	a.Sweep()
+	if len(a.records()) != 0 || len(a.Snapshot()) != 0 {
 		t.Errorf("after a day there is still %+v, %d bytes", a.records(), len(a.Snapshot()))
 	}
 }
@@ -56,11 +57,13 @@ func TestUsageOfAnUnknownLimitIsKeptForADay(t *testing.T) {
 	a := stateOf(&now, &quota.Limit{Name: "other", Rate: 1, Burst: 1000})
 	a.AddRecords([]quota.Record{usageOf(l, 1, 1, now)})
 	now = now.Add(24 * time.Hour)
-	if a.Sweep(); len(a.records()) != 1 {
+	a.Sweep()
+	if len(a.records()) != 1 {
 		t.Error("dropped too early")
 	}
 	now = now.Add(2 * time.Hour)
-	if a.Sweep(); len(a.records()) != 0 {
+	a.Sweep()
+	if len(a.records()) != 0 {
 		t.Error("kept for ever")
 	}
 }
@@ -77,7 +80,8 @@ func TestWhoIsNearestToTheLimitIsKeptLongest(t *testing.T) {
 	left, least := 0, int64(100)
 	for _, r := range a.records() {
 		least = min(least, r.Taken)
-		if left++; r.Key == 1 {
+		left++
+		if r.Key == 1 {
 			records = nil
 		}
 	}
@@ -167,7 +171,8 @@ func TestAResetOutlastsTheRecordsThatItHasMadeVoid(t *testing.T) {
 	a := stateOf(&now, l)
 	a.AddRecords([]quota.Record{usageOf(l, 1, 200, now), {Key: 1, Limit: l.RecordID(), Charged: 1, Taken: -200, At: now}})
 	now = now.Add(47 * time.Hour)
-	if a.Sweep(); len(a.records()) != 2 {
+	a.Sweep()
+	if len(a.records()) != 2 {
 		t.Errorf("kept %+v, want the record and the reset", a.records())
 	}
 	now = now.Add(2 * time.Hour)
@@ -189,7 +194,8 @@ func TestATenthOfAQuotaIsSentEarlyInAtMostTwoPushesASecond(t *testing.T) {
 				taken = append(taken, r.Taken)
 			}
 		}
-		if taken = slices.Compact(taken); len(taken) != 4 || taken[0] < 10 || taken[0] > 12 {
+		taken = slices.Compact(taken)
+		if len(taken) != 4 || taken[0] < 10 || taken[0] > 12 {
 			t.Errorf("the records of two seconds show %v, want four, of which the first shows a tenth", taken)
 		}
 	})

@@ -41,7 +41,7 @@ func (n *node) Members() (all []Member) {
 	defer n.net.mu.Unlock()
 	for _, other := range n.net.nodes {
 		m := Member{Name: other.name, Addr: other.name, Member: quota.Member{ID: NodeID(other.id.ID), Incarnation: 1, State: quota.Alive}}
-		if other.gone && !time.Now().Before(other.noticed) || n.net.isSplit && other.side != n.side {
+		if (other.gone && !time.Now().Before(other.noticed)) || (n.net.isSplit && other.side != n.side) {
 			m.State = quota.Failed
 		}
 		all = append(all, m)
@@ -331,7 +331,8 @@ func TestWaitEndsWhenTheClientHasGone(t *testing.T) {
 				continue
 			}
 			began := time.Now()
-			if d = a.Wait(d.Ticket, func() bool { return true }); d.Verdict == quota.Allow {
+			d = a.Wait(d.Ticket, func() bool { return true })
+			if d.Verdict == quota.Allow {
 				a.Release(asks)
 			}
 			if took := time.Since(began); took > 100*time.Millisecond {

@@ -40,7 +40,7 @@ func hideValues(secret *quota.Secret, subject string) string {
 func isAddress(value string) bool {
 	ip, err := netip.ParseAddr(value)
 	_, networkErr := netip.ParsePrefix(value)
-	return err == nil && ip.Zone() == "" || networkErr == nil
+	return (err == nil && ip.Zone() == "") || networkErr == nil
 }
 
 func hidden(secret *quota.Secret, value string) string {

@@ -36,7 +36,7 @@ func TestTheAnswerOfAnOlderNodeIsRedactedAndMatchesOnlyWholeValues(t *testing.T)
 		"s3c": false, `x-api-key="s3`: false, "other=s3cret=": false,
 	} {
 		got := l.Redact([]api.LimitUse{{Limit: api.Limit{Name: "per-key"}, Keys: []api.LimitKey{{Key: "a1", Of: `x-api-key="s3cret="`}}}}, asked)
-		if (len(got) > 0) != found || found && !strings.HasPrefix(got[0].Keys[0].Of, "x-api-key=(hidden:") {
+		if (len(got) > 0) != found || (found && !strings.HasPrefix(got[0].Keys[0].Of, "x-api-key=(hidden:")) {
 			t.Errorf("%q: got %+v, want found %t", asked, got, found)
 		}
 	}

@@ -70,7 +70,8 @@ func addKey(sum *api.LimitKey, node string, k api.LimitKey) {
 		return
 	}
 	u := findUser(sum, node)
-	if u.Rate = k.Rate; u.Demand == 0 && u.Lease == 0 {
+	u.Rate = k.Rate
+	if u.Demand == 0 && u.Lease == 0 {
 		u.Demand, u.Lease = k.Demand, k.Lease
 	}
 }

@@ -28,7 +28,8 @@ func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 	for _, limit := range all {
 		keys := byLimit[limit.Name]
 		use := api.LimitUse{Limit: limit, Tracked: len(keys)}
-		if keys = matchingKeys(limit.Name, keys, asked, forms...); keys == nil {
+		keys = matchingKeys(limit.Name, keys, asked, forms...)
+		if keys == nil {
 			continue
 		}
 		use.Keys = busiest(keys)

@@ -47,7 +47,7 @@ func TestARegionWithoutAWorkingLinkIsClosed(t *testing.T) {
 		result := l.test(t.Context())
 		l.closed.Store(&result)
 		closed := l.Closed()
-		if len(closed) > 0 != (tt.want != "") || len(closed) > 0 && (closed[0].Region != "us" || !strings.Contains(closed[0].Reason, tt.want)) {
+		if len(closed) > 0 != (tt.want != "") || (len(closed) > 0 && (closed[0].Region != "us" || !strings.Contains(closed[0].Reason, tt.want))) {
 			t.Errorf("%s: got %+v, want %q", name, closed, tt.want)
 		}
 	}

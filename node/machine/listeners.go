@@ -119,11 +119,11 @@ func (l *Listeners) take(i int) io.Closer {
 func listensAt(ln net.Listener, addr string, sameName bool) bool {
 	want, err := net.ResolveTCPAddr("tcp", addr)
 	got, ok := ln.Addr().(*net.TCPAddr)
-	if err != nil || !ok || want.Port != got.Port && (want.Port != 0 || !sameName) {
+	if err != nil || !ok || (want.Port != got.Port && (want.Port != 0 || !sameName)) {
 		return false
 	}
 	wantsAll := want.IP == nil || want.IP.Equal(net.IPv4zero) // for both, Go opens a socket with the address [::]
-	return want.IP.Equal(got.IP) || wantsAll && got.IP.IsUnspecified()
+	return want.IP.Equal(got.IP) || (wantsAll && got.IP.IsUnspecified())
 }
 
 // Store closes what was passed and is not used any more, and lets systemd keep the rest for the next

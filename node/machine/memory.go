@@ -29,7 +29,7 @@ func CgroupMemory(root fs.FS) (used, limit float64) {
 			continue
 		}
 		most := lowestLimit(root, dir, bounds)
-		if most == 0 || limit > 0 && most >= limit {
+		if most == 0 || (limit > 0 && most >= limit) {
 			continue
 		}
 		now, err := strconv.ParseFloat(readText(root, path.Join(dir, usage)), 64)

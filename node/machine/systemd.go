@@ -29,7 +29,7 @@ func IsJournal(f *os.File) bool {
 		named := syscall.Fstat(int(fd), &s) == nil && os.Getenv("JOURNAL_STREAM") == fmt.Sprintf("%d:%d", s.Dev, s.Ino)
 		peer, _ := syscall.Getpeername(int(fd))
 		socket, ok := peer.(*syscall.SockaddrUnix)
-		found = named || ok && socket.Name == "/run/systemd/journal/stdout"
+		found = named || (ok && socket.Name == "/run/systemd/journal/stdout")
 	})
 	return found && err == nil
 }

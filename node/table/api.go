@@ -45,7 +45,8 @@ func (r *Routes) document(version string, asJSON bool, edit func(routetable.Obje
 		then, _ := routetable.Compile(spec) // even if it would not be valid today
 		of = api.RoutesVersion{Version: stamp.Version, Digest: then.Digest()}
 	}
-	if objects := spec.Objects(); edit != nil {
+	objects := spec.Objects()
+	if edit != nil {
 		for o := range objects.All {
 			edit(o)
 		}

@@ -31,7 +31,7 @@ func TestIfMatchIsAnETagOrAVersion(t *testing.T) {
 		if p, ok := errors.AsType[*api.Problem](err); ok {
 			status = p.Status
 		}
-		if status != want.status || err == nil && (e.IfVersion != want.stamp || e.IfDigest != want.digest) {
+		if status != want.status || (err == nil && (e.IfVersion != want.stamp || e.IfDigest != want.digest)) {
 			t.Errorf("%s: %v %q, %v; want %v %q, status %d", given, e.IfVersion, e.IfDigest, err, want.stamp, want.digest, want.status)
 		}
 	}

@@ -94,11 +94,13 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 		f := t.byVersion[r.Version]
 		f.add(failures{1, r.Start})
 		t.byVersion[r.Version] = f
-		if t.newest = max(t.newest, r.Version); r.Start.After(t.last) {
+		t.newest = max(t.newest, r.Version)
+		if r.Start.After(t.last) {
 			t.last = r.Start
 		}
 		t.upstream = cmp.Or(r.Upstream, t.upstream)
-		if why := causeOf(&r); t.cause == "" || len(r.Attempts) > 0 {
+		why := causeOf(&r)
+		if t.cause == "" || len(r.Attempts) > 0 {
 			t.cause = why
 		}
 	}
@@ -114,7 +116,7 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 			continue
 		}
 		mended := slices.ContainsFunc(history[:at], func(rev replica.Revision) bool { return rev.Stamp.Version > t.newest && affects(rev, t, served) })
-		if mended || worst != nil && failed.count <= worst.Failed {
+		if mended || (worst != nil && failed.count <= worst.Failed) {
 			continue
 		}
 		if t.route == "" || !succeeded(t.route, version.Version, failed.first.Add(-blameTrial)) {
@@ -132,7 +134,7 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 
 // isFailure reports whether the route table can be the cause of a response.
 func isFailure(r *telemetry.Record) bool {
-	return r.Status >= http.StatusInternalServerError && r.Error != problem.Maintenance.String() || r.Error == "no_route" || r.Error == "upstream_reset"
+	return (r.Status >= http.StatusInternalServerError && r.Error != problem.Maintenance.String()) || r.Error == "no_route" || r.Error == "upstream_reset"
 }
 
 // causeOf returns why a request failed. The outcome of the last attempt says more than the

@@ -30,7 +30,8 @@ func (f *routeFile) findDeleted() {
 	history := f.routes.store.History() // the newest first
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.deleted = nil; !slices.ContainsFunc(history, f.deletesElsewhere) {
+	f.deleted = nil
+	if !slices.ContainsFunc(history, f.deletesElsewhere) {
 		return // as usual, and the file may have many objects
 	}
 	mine := map[string]sourceObject{}

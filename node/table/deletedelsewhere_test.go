@@ -49,7 +49,7 @@ func TestAnObjectThatMovedBetweenRouteFilesInTheWrongOrderIsToldOf(t *testing.T)
 		later := a.file.routes.cfg.Now().Add(rolloutTime)
 		a.file.routes.cfg.Now = func() time.Time { return later }
 		pending := a.Pending()
-		if (len(pending) == 1) != step.told || step.told && !strings.Contains(pending[0].Reason, "route r was deleted from the mesh, because b has removed it from its file "+b.dir) {
+		if (len(pending) == 1) != step.told || (step.told && !strings.Contains(pending[0].Reason, "route r was deleted from the mesh, because b has removed it from its file "+b.dir)) {
 			t.Errorf("%s: told %v, want %v", step.what, pending, step.told)
 		}
 		a.file.routes.cfg.Now = time.Now

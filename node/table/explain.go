@@ -81,7 +81,7 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 func applyLenientReading(table *routetable.Table, request *routetable.Request, sentURL string) string {
 	sent, _, _ := strings.Cut(sentURL, "?")
 	hit, ok := table.Match(request)
-	if !ok || !strings.Contains(sent, ";") && !strings.HasSuffix(string(request.Path), "%0A") {
+	if !ok || (!strings.Contains(sent, ";") && !strings.HasSuffix(string(request.Path), "%0A")) {
 		return ""
 	}
 	switch path, canHandOver := table.ProtectedPath(request, hit.Rule); {

@@ -279,7 +279,8 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	f.setHidden(next.Objects, c.hidden)
 	next.Objects = append(next.Objects, c.kept...)
 	f.mu.Lock()
-	if f.kept = c.kept; len(c.kept) > 0 {
+	f.kept = c.kept
+	if len(c.kept) > 0 {
 		f.log.Warn().Str("file", f.path).Str("objects", summaryOfNames(c.kept)).Msg("removed from the route file but not deleted, because it has no empty list such as routes: []")
 	}
 	f.mu.Unlock()
@@ -376,7 +377,7 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 	p, warnings, err := apply(func(id routetable.ID) bool { return c.write[id] })
 	if _, wrong := errors.AsType[routetable.Problems](err); wrong {
 		needed := func(id routetable.ID) bool {
-			return c.write[id] || id.Kind != routetable.KindRoute && !f.routes.store.Trace(id, nil).There
+			return c.write[id] || (id.Kind != routetable.KindRoute && !f.routes.store.Trace(id, nil).There)
 		}
 		if again, more, failed := apply(needed); failed == nil {
 			p, warnings, err = again, more, nil

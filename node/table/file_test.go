@@ -194,7 +194,8 @@ func TestAnUpstreamOfAnEarlierRouteFileStaysWhileItIsUsed(t *testing.T) {
 	for _, r := range n.store.Spec().Routes {
 		names = append(names, r.Name)
 	}
-	if slices.Sort(names); !slices.Equal(names, []string{"all", "s"}) {
+	slices.Sort(names)
+	if !slices.Equal(names, []string{"all", "s"}) {
 		t.Errorf("got the routes %v", names)
 	}
 }
@@ -290,7 +291,7 @@ func TestAnEditThatAFileWillUndoSaysSoBeforeItIsMade(t *testing.T) {
 	n.hooks.WatchedFiles = func() map[string]string { return map[string]string{n.file.path: "a"} }
 	for text, told := range map[string]bool{fileOf("r=two"): true, fileOf("r=two", "t=two"): true, fileOf("r=one"): false, fileOf("s=one"): false} {
 		a, err := n.Apply(t.Context(), []byte(text), api.ApplyOptions{DryRun: true})
-		if err != nil || (len(a.Warnings) == 1) != told || told && !strings.Contains(a.Warnings[0].Detail, n.file.path) {
+		if err != nil || (len(a.Warnings) == 1) != told || (told && !strings.Contains(a.Warnings[0].Detail, n.file.path)) {
 			t.Errorf("%s: warned of %+v, %v", text, a.Warnings, err)
 		}
 	}

@@ -57,7 +57,8 @@ func (f *routeFile) watch(ctx context.Context) {
 				f.reapplyLost()
 			case asked = <-f.recheck:
 			case <-look.C:
-				if due = w.isDue(); due {
+				due = w.isDue()
+				if due {
 					w.waitQuiet(ctx, f.hasShrunk)
 				}
 			}
@@ -125,7 +126,8 @@ func (f *routeFile) acceptMeshTable() {
 	objects, hidden := f.markUnapplied(sourceObjects(file)), map[string]bool{}
 	var new []sourceObject
 	for _, o := range objects {
-		if hidden[o.ID] = o.Hidden; o.Hidden {
+		hidden[o.ID] = o.Hidden
+		if o.Hidden {
 			new = append(new, o)
 		}
 	}

@@ -48,7 +48,8 @@ func openProbation(dir *datadir.Dir, now time.Time) *probation {
 	last, _ := datadir.ReadJSON[runRecord](dir, runFile) // without it, no table is set aside
 	p := &probation{dir: dir, record: nextRun(last, dir.CatchCrash(), machine.BootID(os.DirFS("/")), now)}
 	if a := p.record.Aside; a != nil {
-		if a.writes, _ = replica.ParseWrites(a.New); len(a.writes) == 0 {
+		a.writes, _ = replica.ParseWrites(a.New)
+		if len(a.writes) == 0 {
 			p.record.Aside = nil
 		}
 	}
@@ -86,7 +87,7 @@ func (p *probation) Warned(t replica.NewTable) {
 func (p *probation) Taking(t replica.NewTable) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if a := p.record.Aside; a != nil && (t.Replaces(a.writes) || a.Elsewhere && t.Brings(a.writes)) {
+	if a := p.record.Aside; a != nil && (t.Replaces(a.writes) || (a.Elsewhere && t.Brings(a.writes))) {
 		p.record.Aside = nil
 	}
 	p.digest = t.Digest()

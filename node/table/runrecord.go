@@ -68,7 +68,7 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 	next := runRecord{Boot: boot, Proven: last.Proven, Aside: last.Aside}
 	tookUp := last.Phase == phaseTaking || last.Phase == phaseServing
 	isKilled := !last.Stopped && last.Boot == boot
-	if !tookUp || crash == "" && !isKilled {
+	if !tookUp || (crash == "" && !isKilled) {
 		return next
 	}
 	next.Deaths, next.Suspect = last.Deaths, last.Suspect

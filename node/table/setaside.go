@@ -30,7 +30,8 @@ func (r *Routes) tellSetAside() {
 	if aside == r.toldAside {
 		return
 	}
-	if r.toldAside = aside; aside != nil && aside.Elsewhere {
+	r.toldAside = aside
+	if aside != nil && aside.Elsewhere {
 		r.log.Warn().Str("reason", aside.Reason).Uint64("routes_version", r.Table().Version()).Msg("table set aside")
 		r.hooks.ReportChanged()
 	}

@@ -56,7 +56,8 @@ func (w *fileWatch) waitQuiet(ctx context.Context, shrunk func() bool) {
 		if time.Since(begun) >= most {
 			return
 		}
-		if loop.Pause(ctx, quiet); files.Look(w.paths...).Equal(before) {
+		loop.Pause(ctx, quiet)
+		if files.Look(w.paths...).Equal(before) {
 			return
 		}
 	}

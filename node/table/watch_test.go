@@ -73,7 +73,8 @@ func TestARouteFileIsWatchedThroughLinksAndWithoutItsNeighbours(t *testing.T) {
 	} {
 		w := watchFiles([]string{at("etc/routes.yaml")})
 		awaitFileClock(t)
-		if tt.do(); w.isDue() != tt.due {
+		tt.do()
+		if w.isDue() != tt.due {
 			t.Errorf("after %s the file is due: %v, want %v", tt.what, !tt.due, tt.due)
 		}
 	}

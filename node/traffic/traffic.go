@@ -53,7 +53,8 @@ func (r *Reports) Run(ctx context.Context) {
 	slots := 0
 	loop.Every(ctx, telemetry.SlotLength, func(time.Time) {
 		r.traffic.Advance()
-		if slots++; slots%int(telemetry.Window/telemetry.SlotLength) == 0 {
+		slots++
+		if slots%int(telemetry.Window/telemetry.SlotLength) == 0 {
 			r.history.Add(r.cfg.Now(), r.traffic.Routes(), r.cfg.CPU())
 		}
 	})

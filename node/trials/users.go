@@ -92,7 +92,8 @@ func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base
 	t.cfg.Mesh.Push()
 	t.Follow(time.Now())
 	t.awaitHolders(ctx, next.Ref())
-	if running = t.current(); running == nil || running.Ref() != next.Ref() {
+	running = t.current()
+	if running == nil || running.Ref() != next.Ref() {
 		return api.Trial{}, api.NewProblem(http.StatusConflict, "nothing was changed: another trial began at the same time")
 	}
 	if next.Steps[0] > running.Share {

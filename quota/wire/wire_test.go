@@ -34,7 +34,8 @@ func TestReportsSurviveEncoding(t *testing.T) {
 		data := Header{7, 3}.Append(nil)
 		for i := range want {
 			before := len(data)
-			if data = want[i].Append(data); len(data)-before > MaxMessage {
+			data = want[i].Append(data)
+			if len(data)-before > MaxMessage {
 				rt.Fatalf("an entry of %d bytes", len(data)-before)
 			}
 		}

@@ -74,7 +74,8 @@ func isDottedQuad(name []byte) bool {
 		switch {
 		case '0' <= c && c <= '9' && (digits == 0 || n > 0):
 			digits++
-			if n = 10*n + int(c-'0'); n > 255 {
+			n = 10*n + int(c-'0')
+			if n > 255 {
 				return false
 			}
 		case c == '.' && digits > 0:
@@ -115,7 +116,8 @@ func parsePort(digits []byte) (int, error) {
 		if c < '0' || c > '9' {
 			return 0, fmt.Errorf("%w: bad port", ErrHost)
 		}
-		if port = port*10 + int(c-'0'); port > 65535 {
+		port = port*10 + int(c-'0')
+		if port > 65535 {
 			return 0, fmt.Errorf("%w: bad port", ErrHost)
 		}
 	}

@@ -185,13 +185,13 @@ func appendPath(dst, path []byte, decodeDelimiters bool) ([]byte, pathParts, err
 		switch {
 		case escaped && c == 0, !escaped && (c <= ' ' || c == 0x7f || c == '\\' || c == '#'): // some servers end the path at a NUL
 			return nil, found, fmt.Errorf("%w: byte %#02x in path", ErrTarget, c)
-		case isUnreserved(c) || !escaped && isPathByte(c):
+		case isUnreserved(c) || (!escaped && isPathByte(c)):
 			dst = append(dst, c)
 		case decodeDelimiters && isPathByte(c):
 			found.delimiters = true
 			dst = append(dst, c)
 		default:
-			found.outsideASCII = found.outsideASCII || !escaped && c >= 0x80
+			found.outsideASCII = found.outsideASCII || (!escaped && c >= 0x80)
 			dst = append(dst, '%', upperHex[c>>4], upperHex[c&15])
 		}
 	}
@@ -208,7 +208,7 @@ func isPlain(path []byte) bool {
 	}
 	last := byte(0)
 	for _, c := range path {
-		if !isPlainByte(c) || last == '/' && (c == '/' || c == '.') {
+		if !isPlainByte(c) || (last == '/' && (c == '/' || c == '.')) {
 			return false
 		}
 		last = c
@@ -301,7 +301,8 @@ func nextEscapedSlash(path []byte) int {
 		if next < 0 {
 			return -1
 		}
-		if at += next; at+len(EscapedSlash) > len(path) {
+		at += next
+		if at+len(EscapedSlash) > len(path) {
 			return -1
 		}
 		if escape := string(path[at : at+len(EscapedSlash)]); escape == EscapedSlash || escape == escapedBackslash {
@@ -339,7 +340,7 @@ func isUnreserved(c byte) bool {
 
 // IsLetterOrDigit reports whether c is an ASCII letter or digit.
 func IsLetterOrDigit(c byte) bool {
-	return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9'
+	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9')
 }
 
 // isPathByte reports whether c may be unescaped in a path segment, apart from unreserved

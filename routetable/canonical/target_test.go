@@ -185,7 +185,7 @@ func TestHostsGetTheirCanonicalForm(t *testing.T) {
 		"user:pass@host:80": {},
 	} {
 		host, port, err := canonical.ParseHost(nil, []byte(raw))
-		if string(host) != want.host && err == nil || port != want.port && err == nil || (err != nil) != (want.host == "") {
+		if (string(host) != want.host && err == nil) || (port != want.port && err == nil) || (err != nil) != (want.host == "") {
 			t.Errorf("ParseHost(%q) = %q, %d, %v; want %v", raw, host, port, err, want)
 		}
 		if err != nil && !errors.Is(err, canonical.ErrHost) {

@@ -16,7 +16,7 @@ func TestNetworksAreMasked(t *testing.T) {
 		"10.1.2":           "",
 	} {
 		got, err := check.Network(text)
-		if err != nil && want != "" || err == nil && got.String() != want {
+		if (err != nil && want != "") || (err == nil && got.String() != want) {
 			t.Errorf("%s: got %s, %v, want %q", text, got, err, want)
 		}
 	}

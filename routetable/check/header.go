@@ -21,7 +21,7 @@ func IsToken(s string) bool {
 // IsHeaderValue reports whether s is valid as the value of a header.
 func IsHeaderValue(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c < ' ' && c != '\t' || c == 0x7f {
+		if c := s[i]; (c < ' ' && c != '\t') || c == 0x7f {
 			return false
 		}
 	}

@@ -42,7 +42,7 @@ func coversClients(c, o []netip.Prefix) bool {
 	isOutside := func(inner netip.Prefix) bool {
 		return !slices.ContainsFunc(c, func(outer netip.Prefix) bool { return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr()) })
 	}
-	return len(c) == 0 || len(o) > 0 && !slices.ContainsFunc(o, isOutside)
+	return len(c) == 0 || (len(o) > 0 && !slices.ContainsFunc(o, isOutside))
 }
 
 // describeClient returns the condition on the client's address for an explanation.

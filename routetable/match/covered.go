@@ -105,7 +105,7 @@ func coveredByAll[R any](before []*Match[R], m *Match[R]) (by *Match[R], isTie b
 // coversPath reports whether m, which is tried before o, matches all paths that o matches. It may say no
 // although it does.
 func (m *Match[R]) coversPath(o *Match[R]) bool {
-	if m.regex == nil || o.regex != nil && o.pattern() == m.pattern() {
+	if m.regex == nil || (o.regex != nil && o.pattern() == m.pattern()) {
 		return true // the path is the same, or a prefix of it
 	}
 	start, isMore, ok := m.openStart()

@@ -33,7 +33,8 @@ type host[R any] struct {
 // that matched, or -1 if the route did not match by prefix. It does not allocate.
 func (x *Index[R]) Find(r *Request) (route *R, prefix int) {
 	if h := x.exact[string(r.Host)]; h != nil {
-		if route, prefix = h.find(r); route != nil {
+		route, prefix = h.find(r)
+		if route != nil {
 			return route, prefix
 		}
 	}
@@ -52,7 +53,8 @@ func (x *Index[R]) Find(r *Request) (route *R, prefix int) {
 				continue
 			}
 			if h := x.wildcard[string(rest)]; h != nil {
-				if route, prefix = h.find(r); route != nil {
+				route, prefix = h.find(r)
+				if route != nil {
 					return route, prefix
 				}
 			}

@@ -119,7 +119,8 @@ func Hosts(patterns []string) []string {
 	}
 	hosts := make([]string, 0, len(patterns))
 	for _, h := range patterns {
-		if h = canonicalHost(h); !slices.Contains(hosts, h) {
+		h = canonicalHost(h)
+		if !slices.Contains(hosts, h) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -163,8 +164,8 @@ func canonicalPath(pattern string) string {
 
 // admit reports whether all conditions hold. c may be nil.
 func (c *Conditions) admit(r *Request) bool {
-	return c == nil || contains(c.Listeners, r.Listener) && contains(c.Methods, r.Method) && !c.excludes(r.Path) &&
-		(len(c.Headers)|len(c.Query)|len(c.Cookies)|len(c.Clients) == 0 || c.admitFields(r.Fields))
+	return c == nil || (contains(c.Listeners, r.Listener) && contains(c.Methods, r.Method) && !c.excludes(r.Path) &&
+		(len(c.Headers)|len(c.Query)|len(c.Cookies)|len(c.Clients) == 0 || c.admitFields(r.Fields)))
 }
 
 func (c *Conditions) admitFields(fields Fields) bool {

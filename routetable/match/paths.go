@@ -28,7 +28,7 @@ func (p *paths) includesBytes(path []byte) bool {
 	case !p.byPrefix || len(path) <= len(p.path):
 		return string(path) == p.path
 	}
-	return p.path == "" || path[len(p.path)] == '/' && string(path[:len(p.path)]) == p.path
+	return p.path == "" || (path[len(p.path)] == '/' && string(path[:len(p.path)]) == p.path)
 }
 
 // pattern returns the pattern that p was compiled from.

@@ -43,7 +43,7 @@ func MatchesNoPath(pattern string) bool {
 		return false
 	}
 	start, _ := re.LiteralPrefix()
-	return start != "" && start[0] != '/' || strings.ContainsAny(start, "?#")
+	return (start != "" && start[0] != '/') || strings.ContainsAny(start, "?#")
 }
 
 // LooksLikePrefix reports whether a valid pattern seems to be meant for the beginning of a path, as in nginx: it

@@ -29,7 +29,8 @@ func (s *state) findPrograms() (all []Program) {
 		if !isProgram(e.source) {
 			continue
 		}
-		if wrote(e.source, e.writtenAt()); !e.deleted() {
+		wrote(e.source, e.writtenAt())
+		if !e.deleted() {
 			objects[e.source]++
 		}
 	}

@@ -44,7 +44,8 @@ func (s *state) findConflicts() []Conflict {
 		after[c.stamp] = c.dependsOn
 		for _, w := range c.writes {
 			f := fork{w.ID, w.replaced}
-			if branches[f] = append(branches[f], w); len(branches[f]) == 2 {
+			branches[f] = append(branches[f], w)
+			if len(branches[f]) == 2 {
 				parted = append(parted, f)
 			}
 		}
@@ -57,7 +58,7 @@ func (s *state) findConflicts() []Conflict {
 			versions = after[e.stamp]
 		}
 		for _, loser := range branches[f] {
-			if loser.stamp == winner.stamp || loser.deleted() == winner.deleted() && bytes.Equal(loser.data, winner.data) {
+			if loser.stamp == winner.stamp || (loser.deleted() == winner.deleted() && bytes.Equal(loser.data, winner.data)) {
 				continue
 			}
 			out = append(out, Conflict{

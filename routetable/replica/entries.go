@@ -48,7 +48,8 @@ func (l entries) with(more entries) entries {
 	for _, e := range more {
 		at, found := l.find(e.ID)
 		all = append(append(all, l[:at]...), e)
-		if l = l[at:]; found {
+		l = l[at:]
+		if found {
 			l = l[1:]
 		}
 	}

@@ -66,7 +66,8 @@ func (e *entry) decode(objects *objectReader) {
 	}
 	if e.fault != "" && e.Kind == routetable.KindRoute {
 		e.refusing, err = routetable.RefusingRoute(e.data)
-		if e.isUnclear = err != nil; err == nil && e.refusing.Name != e.Name {
+		e.isUnclear = err != nil
+		if err == nil && e.refusing.Name != e.Name {
 			e.refusing = nil // it is damaged
 		}
 	}

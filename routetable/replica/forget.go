@@ -29,7 +29,8 @@ func (s *state) setMilestone(c *changeset) {
 	}
 	var last milestone
 	for _, before := range slices.Backward(s.history) {
-		if last = before.next; !last.at.IsZero() {
+		last = before.next
+		if !last.at.IsZero() {
 			break
 		}
 	}

@@ -103,7 +103,7 @@ func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) 
 func (s *state) resolve(version crdt.Stamp) (*changeset, error) {
 	var found *changeset
 	for _, c := range s.history {
-		if c.stamp.Version != version.Version || version.Node != "" && c.stamp.Node != version.Node {
+		if c.stamp.Version != version.Version || (version.Node != "" && c.stamp.Node != version.Node) {
 			continue
 		}
 		if found != nil && !found.sameWrites(c) {

@@ -82,7 +82,8 @@ func TestEveryListedVersionIsExactOrTooOld(t *testing.T) {
 		}
 		commit(t, s)(p, err)
 		want := bodies(tables[target.Stamp], "ours")
-		if maps.Copy(want, theirs); !maps.Equal(bodies(s.Spec(), ""), want) {
+		maps.Copy(want, theirs)
+		if !maps.Equal(bodies(s.Spec(), ""), want) {
 			t.Fatalf("rollback to %s: got %v, want %v", target.Stamp, bodies(s.Spec(), ""), want)
 		}
 	})

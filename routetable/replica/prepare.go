@@ -14,7 +14,7 @@ import (
 // checkConditions checks IfVersion and IfDigest.
 func (s *state) checkConditions(e Edit) error {
 	newest := s.newest()
-	if v := e.IfVersion; !v.IsZero() && (v.Version != newest.Version || v.Node != "" && v.Node != newest.Node) {
+	if v := e.IfVersion; !v.IsZero() && (v.Version != newest.Version || (v.Node != "" && v.Node != newest.Node)) {
 		return fmt.Errorf("%w: its version is %s, not %d", ErrStale, newest, v.Version)
 	}
 	if !strings.HasPrefix(s.contentDigest, e.IfDigest) {
@@ -139,7 +139,7 @@ func (n namedObjects) deletes(e Edit, old *entry) bool {
 	}
 	// Prune does not delete objects that this version cannot parse: the user could not have
 	// put them into the file.
-	return e.Prune && old.object != nil && !isProgram(old.source) || e.Source != "" && !e.Part && old.source == e.Source || n.deleted[old.ID]
+	return (e.Prune && old.object != nil && !isProgram(old.source)) || (e.Source != "" && !e.Part && old.source == e.Source) || n.deleted[old.ID]
 }
 
 // ownerAfter returns the source of an object after e has written it.

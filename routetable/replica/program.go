@@ -108,7 +108,7 @@ type historyLimit struct {
 
 func (l *historyLimit) admit(size int) bool {
 	l.size += size
-	l.full = l.full || l.kept == maxHistory || l.size > maxHistoryBytes && l.kept > 0
+	l.full = l.full || l.kept == maxHistory || (l.size > maxHistoryBytes && l.kept > 0)
 	if !l.full {
 		l.kept++
 	}

@@ -96,7 +96,7 @@ func (s *state) whyNameIsTaken(l *routetable.Listener, e Edit, others foreignLis
 
 // sharePort reports whether a node may be unable to open both listeners.
 func sharePort(a, b *routetable.Listener) bool {
-	if a.Name == b.Name || a.Region != b.Region && a.Region != "" && b.Region != "" {
+	if a.Name == b.Name || (a.Region != b.Region && a.Region != "" && b.Region != "") {
 		return false
 	}
 	ipA, portA := splitAddress(a.Address)
@@ -108,7 +108,8 @@ func sharePort(a, b *routetable.Listener) bool {
 func splitAddress(address string) (ip net.IP, port int) {
 	host, number, _ := net.SplitHostPort(address) // the validator reports a malformed address
 	port, _ = strconv.Atoi(number)
-	if ip = net.ParseIP(host); ip.IsUnspecified() {
+	ip = net.ParseIP(host)
+	if ip.IsUnspecified() {
 		return nil, port
 	}
 	return ip, port

@@ -666,7 +666,8 @@ func TestWorkOnALargeTableIsDoneInSteps(t *testing.T) {
 		{"a snapshot", func() { s.Snapshot() }},
 	} {
 		yields = 0
-		if work.do(); yields < least {
+		work.do()
+		if yields < least {
 			t.Errorf("%s: %d yields, want at least %d", work.name, yields, least)
 		}
 	}

@@ -143,7 +143,8 @@ func readVersions(versions map[string]uint64, data []byte) error {
 	if err := readStamp(&s, data); err != nil {
 		return err
 	}
-	if versions[s.Node] = max(versions[s.Node], s.Version); len(versions) > maxAuthors {
+	versions[s.Node] = max(versions[s.Node], s.Version)
+	if len(versions) > maxAuthors {
 		return wireErrorf("too_big", "more than %d authors", maxAuthors)
 	}
 	return nil

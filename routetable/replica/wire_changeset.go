@@ -75,7 +75,8 @@ func (r reader) entry(data []byte) (*entry, error) {
 			return nil, err
 		}
 	}
-	if e.decode(r.objects); e.fault != "" && !json.Valid(e.data) {
+	e.decode(r.objects)
+	if e.fault != "" && !json.Valid(e.data) {
 		return nil, wireErrorf("invalid", "object is not JSON")
 	}
 	return e, nil
@@ -175,7 +176,7 @@ func (c *changeset) check() error {
 			return wireErrorf("invalid", "changeset %s after version %d", c.stamp, version)
 		}
 	}
-	if !c.floor.IsZero() && !c.floor.Less(c.stamp) || c.stamp.Less(c.next.stamp) {
+	if (!c.floor.IsZero() && !c.floor.Less(c.stamp)) || c.stamp.Less(c.next.stamp) {
 		return wireErrorf("invalid", "changeset %s with the floor %s, %s", c.stamp, c.floor, c.next.stamp)
 	}
 	for i, w := range c.writes {

@@ -137,7 +137,7 @@ func FilesIn(sources []Source) (paths []string) {
 
 func isEnvName(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c != '_' && (!canonical.IsLetterOrDigit(c) || i == 0 && c <= '9') {
+		if c := s[i]; c != '_' && (!canonical.IsLetterOrDigit(c) || (i == 0 && c <= '9')) {
 			return false
 		}
 	}

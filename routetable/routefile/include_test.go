@@ -19,7 +19,8 @@ func inMemory(files map[string]string) routefile.FileReader {
 		Glob: func(pattern string) (found []string, err error) {
 			for name := range files {
 				ok, badPattern := filepath.Match(pattern, name)
-				if err = badPattern; ok {
+				err = badPattern
+				if ok {
 					found = append(found, name)
 				}
 			}

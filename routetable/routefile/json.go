@@ -58,7 +58,8 @@ func (r *jsonReader) next() (c byte, column int) {
 func (r *jsonReader) value(depth int) *node {
 	c, column := r.next()
 	line := r.line
-	if r.nodes++; r.nodes > maxValues {
+	r.nodes++
+	if r.nodes > maxValues {
 		r.tooMany = true
 		return r.overflow
 	}

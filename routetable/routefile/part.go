@@ -66,7 +66,7 @@ func DeclaresNone(env func(name string) (value string, set bool), kind string, f
 		}
 		for _, key := range append(objectLists(), "include") {
 			other := root.get(key)
-			hasList = hasList || other != nil && other.shape == list && (len(other.items) > 0 || key == "routes")
+			hasList = hasList || (other != nil && other.shape == list && (len(other.items) > 0 || key == "routes"))
 		}
 	}
 	return hasList

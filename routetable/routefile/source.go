@@ -49,7 +49,7 @@ func (s *source) find(line, column int) position {
 		i = max(0, i-1)
 	}
 	at := s.index[i]
-	for at.offset < len(s.text) && (at.line < line || at.line == line && at.column < column && s.text[at.offset] != '\n') {
+	for at.offset < len(s.text) && (at.line < line || (at.line == line && at.column < column && s.text[at.offset] != '\n')) {
 		at = s.after(at)
 	}
 	return at
@@ -80,7 +80,8 @@ func (s *source) excerpt(line, column int) (text string, skipped int) {
 		return "", 0
 	}
 	text = s.text[from:to]
-	if skipped = at.column - 1 - utf8.RuneCountInString(s.text[from:at.offset]); skipped > 0 {
+	skipped = at.column - 1 - utf8.RuneCountInString(s.text[from:at.offset])
+	if skipped > 0 {
 		const cut = "..."
 		text, skipped = cut+text, skipped-len(cut)
 	}

@@ -141,7 +141,8 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 	root := &node{children: g.noChildren, file: file, line: 1, column: 1}
 	g.overflow = root
 	if isJSON(data) {
-		if root = g.json(); root != nil {
+		root = g.json()
+		if root != nil {
 			listTopLevel(root)
 		}
 		return root, g.problems

@@ -37,7 +37,8 @@ func (b *bench) load(p *process, w way, script string, seconds int) (loadRun, er
 // callLoad makes gRPC calls.
 func (b *bench) callLoad(p *process, w way, seconds int) (loadRun, error) {
 	calls := p.plan("")
-	if calls.TLS = w.tls; !w.tls {
+	calls.TLS = w.tls
+	if !w.tls {
 		calls.Addr = p.setup.HTTP2
 	}
 	calls.Streams, calls.Stay = w.streams, w.calls == "streaming"

@@ -98,7 +98,8 @@ func (l *load) client(due <-chan time.Time) {
 			c = nil
 		}
 		if c == nil {
-			if c, r = l.connect(); c == nil {
+			c, r = l.connect()
+			if c == nil {
 				l.failed(at, "connect")
 				continue
 			}
@@ -128,7 +129,7 @@ func ended(c net.Conn) (closed bool) {
 	var b [1]byte
 	_ = raw.Control(func(fd uintptr) {
 		n, _, err := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
-		closed = n == 0 && err == nil || err != nil && !errors.Is(err, unix.EAGAIN)
+		closed = (n == 0 && err == nil) || (err != nil && !errors.Is(err, unix.EAGAIN))
 	})
 	return closed
 }

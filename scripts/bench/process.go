@@ -151,7 +151,8 @@ func (p *process) serves() error {
 		req.Host = p.host
 		if resp, err := client.Do(req); err == nil {
 			_ = resp.Body.Close()
-			if last = resp.Status; resp.StatusCode == 200 && resp.ContentLength == 1<<10 {
+			last = resp.Status
+			if resp.StatusCode == 200 && resp.ContentLength == 1<<10 {
 				return nil
 			}
 		}

@@ -104,7 +104,8 @@ func (w *scenarioRun) whole(names []string) error {
 			}
 		}
 		want := slices.Sorted(slices.Values(names))
-		if slices.Sort(alive); !slices.Equal(alive, want) {
+		slices.Sort(alive)
+		if !slices.Equal(alive, want) {
 			return fmt.Errorf("%s sees %v alive", m.name, alive)
 		}
 		return nil
@@ -223,7 +224,8 @@ func get(ctx context.Context, url, token string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if req.Close = true; token != "" {
+	req.Close = true
+	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := http.DefaultClient.Do(req)

@@ -178,7 +178,8 @@ func (w *scenarioRun) typed(m *machine, line string) (printed string, err error)
 	cmd := exec.CommandContext(w.ctx, words[0], words[1:]...)
 	cmd.Dir, cmd.WaitDelay = w.path("site"), time.Second
 	out, err := cmd.CombinedOutput()
-	if printed = strings.TrimSpace(string(out)); err != nil {
+	printed = strings.TrimSpace(string(out))
+	if err != nil {
 		err = fmt.Errorf("%w: %s", err, printed)
 	}
 	return printed, err

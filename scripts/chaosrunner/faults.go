@@ -16,7 +16,7 @@ import (
 
 // cut stops what some machines send to others, one way or both.
 func (w *scenarioRun) cut(words []string) error {
-	if len(words) != 3 || words[1] != "->" && words[1] != "<->" {
+	if len(words) != 3 || (words[1] != "->" && words[1] != "<->") {
 		return errors.New("want NAMES -> NAMES or NAMES <-> NAMES")
 	}
 	from, err := w.find(strings.Split(words[0], ",")...)

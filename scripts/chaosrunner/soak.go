@@ -81,7 +81,7 @@ func draw(r *rand.Rand, nodes, endpoints []string) (faults, mend []string, lasts
 		if verb == "stop" {
 			verb = "kill"
 		}
-		if touched[verb] || verb == "kill" && touched["freeze"] || verb == "freeze" && touched["kill"] {
+		if touched[verb] || (verb == "kill" && touched["freeze"]) || (verb == "freeze" && touched["kill"]) {
 			continue
 		}
 		touched[verb] = true

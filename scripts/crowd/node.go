@@ -130,7 +130,8 @@ var (
 func (n *node) sent() (total, streamed float64) {
 	for _, m := range gossipSent.FindAllStringSubmatch(n.get("/metrics"), -1) {
 		bytes, _ := strconv.ParseFloat(m[2], 64)
-		if total += bytes; m[1] == "stream" {
+		total += bytes
+		if m[1] == "stream" {
 			streamed += bytes
 		}
 	}

@@ -36,7 +36,8 @@ func printScenarios(only string, first uint64, seeds int) {
 func worstOf(sc scenario, first uint64, seeds int, a func() limiter) (r result) {
 	for i := range seeds {
 		sc.seed = first + uint64(i)
-		if one := run(sc, a()); i == 0 {
+		one := run(sc, a())
+		if i == 0 {
 			r = one
 		} else {
 			r = r.worst(one)

@@ -78,7 +78,7 @@ type events []event
 
 func (q events) Len() int { return len(q) }
 func (q events) Less(a, b int) bool {
-	return q[a].at < q[b].at || q[a].at == q[b].at && q[a].seq < q[b].seq
+	return q[a].at < q[b].at || (q[a].at == q[b].at && q[a].seq < q[b].seq)
 }
 func (q events) Swap(a, b int) { q[a], q[b] = q[b], q[a] }
 func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
@@ -303,7 +303,8 @@ func poisson(r *rand.Rand, mean float64) int {
 	}
 	l, p := math.Exp(-mean), 1.0
 	for k := 0; ; k++ {
-		if p *= r.Float64(); p <= l {
+		p *= r.Float64()
+		if p <= l {
 			return k
 		}
 	}

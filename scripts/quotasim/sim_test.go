@@ -14,7 +14,7 @@ func TestRequirementsAreMet(t *testing.T) {
 	}
 	slow := func(name string) bool {
 		isLarge := strings.HasSuffix(name, "N200") || strings.HasSuffix(name, "N1000")
-		return isLarge || strings.HasPrefix(name, "crash-equal") && !strings.HasSuffix(name, "-3")
+		return isLarge || (strings.HasPrefix(name, "crash-equal") && !strings.HasSuffix(name, "-3"))
 	}
 	one, two := newRuns(1, 1), newRuns(1, 2)
 	for _, w := range requirements() {

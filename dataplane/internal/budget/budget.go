@@ -128,7 +128,8 @@ func (b *Budget) take(n, percent int64) bool {
 	if (b.Used()+n)*100 > b.limit.Load()*percent { // a hopeless attempt must not make others fail meanwhile
 		return false
 	}
-	if b.held.Add(n); b.exceeds(percent) {
+	b.held.Add(n)
+	if b.exceeds(percent) {
 		b.held.Add(-n)
 		return false
 	}

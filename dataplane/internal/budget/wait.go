@@ -81,7 +81,8 @@ func (b *Budget) TakeForBacklog(n int64) bool { return b.take(n, backlogUpTo) }
 // Enqueue counts a request that is about to wait for room, unless too many requests wait already.
 // If it returns true, the caller must call Dequeue.
 func (b *Budget) Enqueue() bool {
-	if b.queued.Add(1); b.heldByQueue() > b.limit.Load()/queueShare {
+	b.queued.Add(1)
+	if b.heldByQueue() > b.limit.Load()/queueShare {
 		b.Dequeue()
 		return false
 	}

@@ -43,10 +43,12 @@ func Splice(to, from net.Conn, most int64, memory Memory) (Pipe, bool) {
 	if p.cost < minSplice {
 		return Pipe{}, false
 	}
-	if p.cost = min(p.cost, int64(receiver.BulkRoom())); p.cost < minSplice || !memory.TakeOptional(p.cost) {
+	p.cost = min(p.cost, int64(receiver.BulkRoom()))
+	if p.cost < minSplice || !memory.TakeOptional(p.cost) {
 		return Pipe{}, false
 	}
-	if p.kernel = takeKernelPipe(); p.kernel != nil {
+	p.kernel = takeKernelPipe()
+	if p.kernel != nil {
 		p.Len = p.kernel.fill(socket.Raw(from), int(p.cost))
 	}
 	if p.Len == 0 {

@@ -100,7 +100,8 @@ func TestAPipeKeepsItsDataWhenAWriteDeadlinePasses(t *testing.T) {
 	if err := pipe.Flush(); err != nil || pipe.Sent != size-1 {
 		t.Fatalf("sent %d bytes: %v", pipe.Sent, err)
 	}
-	if pipe.Release(); m.used != 0 {
+	pipe.Release()
+	if m.used != 0 {
 		t.Errorf("%d bytes of the budget were not given back", m.used)
 	}
 	expect(t, receiver, data[:size-1])

@@ -181,7 +181,7 @@ func (s *Stream) step() error {
 	case err != nil:
 		return err
 	case isExtension(r.kind):
-	case s.hasTrailers || r.kind != frameData && r.kind != frameHeaders:
+	case s.hasTrailers || (r.kind != frameData && r.kind != frameHeaders):
 		return connError(frameUnexpected)
 	case r.kind == frameHeaders:
 		s.hasTrailers = true

@@ -172,7 +172,7 @@ func readSettings(r *frameReader) error {
 		if err != nil {
 			return connError(frameError)
 		}
-		if isName && (number == 0 || 2 <= number && number <= 5) { // reserved, because HTTP/2 uses them
+		if isName && (number == 0 || (2 <= number && number <= 5)) { // reserved, because HTTP/2 uses them
 			return connError(settingsError)
 		}
 		payload = payload[size:]

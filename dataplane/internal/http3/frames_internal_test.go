@@ -17,7 +17,8 @@ type hesitantReader struct {
 }
 
 func (r *hesitantReader) Read(p []byte) (int, error) {
-	if r.hasWaited = !r.hasWaited; r.hasWaited {
+	r.hasWaited = !r.hasWaited
+	if r.hasWaited {
 		return 0, os.ErrDeadlineExceeded
 	}
 	return r.in.Read(p[:1])

@@ -63,7 +63,7 @@ func (p *Pacer) Close() {
 
 // Wait returns when so many requests may begin. Those that have to wait begin in the order of their calls.
 func (p *Pacer) Wait(requests int) {
-	if p == nil || p.inProgress.Load() < fewBatches*p.size && p.left.Load() >= 0 {
+	if p == nil || (p.inProgress.Load() < fewBatches*p.size && p.left.Load() >= 0) {
 		return
 	}
 	if p.left.Add(-int64(requests)) < 0 {

@@ -64,7 +64,8 @@ func (t *Tree[L]) Add(d *routetable.Descriptor, limit *L) {
 func (v *level[L]) addPattern(key, value string, order int) *level[L] {
 	p := &pattern[L]{key: key, value: value, parts: strings.Split(value, "*"), order: order, next: &level[L]{}}
 	if i := slices.IndexFunc(v.patterns, func(o *pattern[L]) bool { return o.key == key && o.value == value }); i >= 0 {
-		if p = v.patterns[i]; p.order <= order {
+		p = v.patterns[i]
+		if p.order <= order {
 			return p.next
 		}
 		p.order, v.patterns = order, slices.Delete(v.patterns, i, i+1)

@@ -43,7 +43,8 @@ func (p *inPlace) Read(into []byte) (int, error) {
 // forward returns false to wait for more input. It must not block, because closing the socket waits for it.
 func (p *inPlace) forward(fd uintptr) (done bool) {
 	n, drained, err := socket.TryReadAll(int(fd), p.into)
-	if p.unsent, p.err = p.into[:n], err; err != nil {
+	p.unsent, p.err = p.into[:n], err
+	if err != nil {
 		return err != syscall.EAGAIN //nolint:errorlint // TryReadAll returns it bare
 	}
 	if n == len(p.into) { // the caller may want a larger buffer

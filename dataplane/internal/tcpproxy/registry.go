@@ -277,7 +277,7 @@ func (in *group) endpointIn(u *live.Upstream) *endpoint.Endpoint {
 	for _, e := range u.Endpoints {
 		// A new host name has no address yet, so it is compared with the name that it replaces.
 		isUnresolved := !e.IP.IsValid() && e.Address.Socket == ""
-		if addressOf(e) == in.key.Server || isUnresolved && e.Address.HostPort == in.endpoint.Address.HostPort {
+		if addressOf(e) == in.key.Server || (isUnresolved && e.Address.HostPort == in.endpoint.Address.HostPort) {
 			return e
 		}
 	}

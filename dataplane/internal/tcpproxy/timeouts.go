@@ -104,7 +104,7 @@ func (d *direction) checkDelivery() (isWaiting bool) {
 	if !isWaiting {
 		return false
 	}
-	hasMoved := acked != before.acked || acked == 0 && d.delivery.written != before.written
+	hasMoved := acked != before.acked || (acked == 0 && d.delivery.written != before.written)
 	d.delivery.stalledSince = before.stalledSince
 	if hasMoved || before.stalledSince.IsZero() {
 		d.delivery.stalledSince = time.Now()

@@ -59,7 +59,8 @@ func TestIsIdleSeesWhatArrivedBehindAResponse(t *testing.T) {
 					response := h.written.Len()
 					_, _ = io.WriteString(s, "more")
 					_, _ = raw.Write(h.written.Bytes()[:min(response+c.arrived, h.written.Len())])
-					if h.on = false; c.closed {
+					h.on = false
+					if c.closed {
 						_ = s.CloseWrite()
 					}
 				}

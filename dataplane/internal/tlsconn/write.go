@@ -29,7 +29,8 @@ func (b *transport) SetWriteDeadline(by time.Time) error {
 	d := &b.writing
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.by = by; d.pauses != nil {
+	d.by = by
+	if d.pauses != nil {
 		d.setAt = d.pauses.Now()
 	}
 	return b.Conn.SetWriteDeadline(by)
@@ -39,7 +40,8 @@ func (b *transport) SetWriteDeadline(by time.Time) error {
 func (b *transport) Write(p []byte) (written int, err error) {
 	for {
 		n, err := b.Conn.Write(p[written:])
-		if written += n; err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !b.extendWrite() {
+		written += n
+		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) || !b.extendWrite() {
 			return written, err
 		}
 	}

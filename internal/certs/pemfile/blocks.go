@@ -61,7 +61,8 @@ func blocksIn(data []byte) ([]block, error) {
 			all = append(all, block{kind: kind, line: line, err: errors.New("the block that ends here has no beginning")})
 		default:
 			b := &all[len(all)-1]
-			if b.err = nil; b.kind != kind {
+			b.err = nil
+			if b.kind != kind {
 				b.err = fmt.Errorf("the block begins with BEGIN %s and ends with END %s", b.kind, kind)
 			} else {
 				b.read(text[open:at[0]])

@@ -26,7 +26,8 @@ func Pair(certPath, keyPath string, read Reader) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	if public := publicOf(key); public != nil {
-		if chain = sortChain(chain, public); !public.Equal(chain[0].PublicKey) {
+		chain = sortChain(chain, public)
+		if !public.Equal(chain[0].PublicKey) {
 			return tls.Certificate{}, fmt.Errorf("%s: the key does not match the certificate in %s, which is for %s", keyPath, certPath, subject(chain[0]))
 		}
 	}

@@ -112,8 +112,8 @@ func (m *machine) found(ctx context.Context) (_ Result, err error) {
 // checkNoSplit refuses to give a certificate to a member of a mesh whose other nodes could then no longer reach it.
 func (m *machine) checkNoSplit(cfg *config.Config, keepsKey bool) error {
 	wasInterrupted := exists(cfg.MeshTLS.Key) // the keyring is then from an earlier init
-	hasMesh := membership.KnowsPeers(m.dataDir, cfg.Node.Name) || keepsKey && !wasInterrupted && len(cfg.Gossip.Join) > 0
-	if !hasMesh || keepsKey && (cfg.MeshTLS.ExternalCA != "" || cfg.Gossip.Streams == "prefer") {
+	hasMesh := membership.KnowsPeers(m.dataDir, cfg.Node.Name) || (keepsKey && !wasInterrupted && len(cfg.Gossip.Join) > 0)
+	if !hasMesh || (keepsKey && (cfg.MeshTLS.ExternalCA != "" || cfg.Gossip.Streams == "prefer")) {
 		return nil
 	}
 	return fmt.Errorf("this node belongs to a mesh without mesh certificates, and init would cut it off from the other nodes, so nothing was changed. "+
@@ -132,7 +132,7 @@ func Join(ctx context.Context, token enroll.Token, o Options) (Result, error) {
 	repeated := p.Token == token.ID()
 	switch {
 	case repeated && p.Installing: // an interrupted join continues
-	case m.isMember && (repeated && p.Done || !o.Force):
+	case m.isMember && ((repeated && p.Done) || !o.Force):
 		cfg, err := m.checkMember(ctx, token)
 		if err == nil {
 			return m.converge(ctx, cfg, "This machine has already joined the mesh, so nothing was changed.")
@@ -263,7 +263,7 @@ func (m *machine) configure(fromMesh map[string][]string) (config.Config, error)
 	if m.settings.get("mesh-auto") != "" {
 		values["mesh-auto"] = []string{"true"}
 	}
-	if m.settings.get("data-dir") == "" || m.HasService && absolute(m.settings.get("data-dir")) != m.settings.get("data-dir") {
+	if m.settings.get("data-dir") == "" || (m.HasService && absolute(m.settings.get("data-dir")) != m.settings.get("data-dir")) {
 		values["data-dir"] = []string{m.dataDir}
 	}
 	if path := m.settings.get("mesh-ca"); path != "" && absolute(path) == m.inDataDir("mesh-ca.pem") {

@@ -107,7 +107,7 @@ func parseURLs(field string, texts []string) (all []string, err error) {
 			return nil, invalid("prefix: expected no wildcard, because a prefix matches whatever follows it, got %.200q", text)
 		}
 		selector := string(host) + string(selectorPath(target.Sent))
-		if len(target.Query) > 0 || field == "prefix" && strings.HasSuffix(text, "?") {
+		if len(target.Query) > 0 || (field == "prefix" && strings.HasSuffix(text, "?")) {
 			selector += "?" + string(target.Query)
 		}
 		all = append(all, selector)

@@ -51,7 +51,8 @@ func (l lookup) refresh(x *exchange.Exchange) {
 	l.route.cache.host.Proxy.Background(x, fields, func(own *exchange.Exchange) error {
 		defer t.end()
 		defer t.loan.end()
-		if t.receive(own); t.fill == nil {
+		t.receive(own)
+		if t.fill == nil {
 			return nil
 		}
 		return t.fill.drain()
@@ -190,7 +191,8 @@ func (t *fetch) begin(x *exchange.Exchange, requested time.Time) bool {
 	if e == nil {
 		return false
 	}
-	if t.fill = newFill(t, e, x.Attempt.Body, r.Length); t.fill == nil {
+	t.fill = newFill(t, e, x.Attempt.Body, r.Length)
+	if t.fill == nil {
 		return false
 	}
 	x.Attempt.Body = t.fill

@@ -101,7 +101,8 @@ func (l lookup) resolve(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 			return nil, l.forward(x, f)
 		case follows:
 		}
-		if waits++; deadline == nil {
+		waits++
+		if deadline == nil {
 			deadline = time.After(maxWait)
 		}
 		switch ended := await(x, f, deadline); {
@@ -110,7 +111,8 @@ func (l lookup) resolve(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 		case !ended:
 			waits = maxWaits
 		case f.failed:
-			if l.find(x); l.entry != nil && l.entry.policy.ReplacesError(l.now) {
+			l.find(x)
+			if l.entry != nil && l.entry.policy.ReplacesError(l.now) {
 				return l.serve(x, stale)
 			}
 			waits = maxWaits // in a queue, each request would wait for the failures of all earlier requests

@@ -50,7 +50,8 @@ func TestRequestsDoNotQueueBehindAPrivateResponse(t *testing.T) {
 	var rest sync.WaitGroup
 	rest.Add(n - 1)
 	g := start(t, plain, func(w http.ResponseWriter, r *http.Request) {
-		if <-release; w.Header().Get("Fetch") != "1" {
+		<-release
+		if w.Header().Get("Fetch") != "1" {
 			rest.Done()
 			rest.Wait() // all other requests are at the service at the same time
 		}

@@ -18,7 +18,7 @@ type patterns []string
 func (p patterns) match(name []byte) bool {
 	for _, pattern := range p {
 		prefix, isPrefix := strings.CutSuffix(pattern, "*")
-		if string(name) == pattern || isPrefix && bytes.HasPrefix(name, message.UnsafeBytes(prefix)) {
+		if string(name) == pattern || (isPrefix && bytes.HasPrefix(name, message.UnsafeBytes(prefix))) {
 			return true
 		}
 	}

@@ -137,7 +137,7 @@ func (r *route) appendPartition(b []byte, x *exchange.Exchange, privacy httpcach
 
 // isVerified reports whether the route's authentication has established the value of s.
 func isVerified(x *exchange.Exchange, s separator) bool {
-	return len(x.Rule.Spec.Auth) > 0 && (s.kind == "tenant" || s.kind == "claim" || s.kind == "header" && slices.Contains(x.AuthHeaders, s.name))
+	return len(x.Rule.Spec.Auth) > 0 && (s.kind == "tenant" || s.kind == "claim" || (s.kind == "header" && slices.Contains(x.AuthHeaders, s.name)))
 }
 
 // appendValue appends nothing if the request lacks the value.

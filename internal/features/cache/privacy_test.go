@@ -145,7 +145,7 @@ func TestNoUserGetsThePrivateResponseOfAnotherUser(t *testing.T) {
 			return slices.ContainsFunc(slices.Concat(directives, headers), func(s string) bool { return slices.Contains(words, s) })
 		}
 		// This is the service's permission, which is derived without the cache's code.
-		mayShare := (says("public", "s-maxage=60") || strings.HasPrefix(credential, "Cookie") && says("max-age=60")) &&
+		mayShare := (says("public", "s-maxage=60") || (strings.HasPrefix(credential, "Cookie") && says("max-age=60"))) &&
 			!says("Private", `private="x"`, "no-store", "Set-Cookie: a=b", "Vary: *", varyByUser)
 
 		for range 8 {

@@ -201,7 +201,7 @@ func TestAPurgeThatCanNeverMatchGetsAWarning(t *testing.T) {
 		result, err := g.Admin("cache", "POST /purge", api.PurgeRequest{Route: "shop", URLs: strings.Fields(c.url), Prefixes: strings.Fields(c.prefix)})
 		must(t, err)
 		got := strings.Join(result.(api.Purge).Warnings, "\n")
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%+v: got the warnings %q", c, got)
 		}
 	}

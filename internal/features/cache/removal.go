@@ -53,7 +53,7 @@ func (s *store) removedSince(since uint64, at *place, e *entry) bool {
 	}
 	a := at.address()
 	for i := since; i < s.removalCount; i++ {
-		if r := s.removals[i%maxRemovals]; r.selection == nil && r.address == a || r.selection.matches(at, e) {
+		if r := s.removals[i%maxRemovals]; (r.selection == nil && r.address == a) || r.selection.matches(at, e) {
 			return true
 		}
 	}

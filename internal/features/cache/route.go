@@ -69,7 +69,8 @@ func (r *route) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 		return nil, r.invalidator
 	}
 	r.cache.markIfCached(x)
-	if r.cache.host.Proxy.ChooseTarget(x); x.Target.Upstream == nil {
+	r.cache.host.Proxy.ChooseTarget(x)
+	if x.Target.Upstream == nil {
 		return nil, nil // this share of the split has a response of its own
 	}
 	l := lookup{route: r, asked: httpcache.ParseRequest(x.Fields, r.settings)}
@@ -100,7 +101,7 @@ func (l *lookup) answer(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 // isBoundToClient reports whether the response depends on more than the request's head: on a body, or on a session
 // or connection that the client has with one endpoint.
 func isBoundToClient(x *exchange.Exchange, asked *httpcache.Request) bool {
-	if x.Length != 0 || x.Upgrade != nil || x.GRPC || asked.Credentials && x.AuthenticatesConn() || x.Private.EndpointOf(x.Target.Upstream) != nil {
+	if x.Length != 0 || x.Upgrade != nil || x.GRPC || (asked.Credentials && x.AuthenticatesConn()) || x.Private.EndpointOf(x.Target.Upstream) != nil {
 		return true
 	}
 	return hasSessionID(x, x.Fields) || hasSessionID(x, x.AuthUpstreamFields)
@@ -126,7 +127,8 @@ func hasSessionID(x *exchange.Exchange, fields []message.Field) bool {
 // find looks for the newest variant that the request may use.
 func (l *lookup) find(x *exchange.Exchange) {
 	l.now, l.entry = l.route.cache.host.Now(), nil
-	if l.resource, l.since = l.route.cache.store.find(l.key); l.resource == nil {
+	l.resource, l.since = l.route.cache.store.find(l.key)
+	if l.resource == nil {
 		return
 	}
 	var vary []string

@@ -108,5 +108,5 @@ func (s *selectors) match(u url, tags []string) bool {
 // beginsWithOneOf takes a result of shortestPrefixes, in which only the predecessor of target can be its prefix.
 func beginsWithOneOf(target string, prefixes []string) bool {
 	at, found := slices.BinarySearch(prefixes, target)
-	return found || at > 0 && strings.HasPrefix(target, prefixes[at-1])
+	return found || (at > 0 && strings.HasPrefix(target, prefixes[at-1]))
 }

@@ -95,7 +95,8 @@ func (s *store) configure(capacity int64, inUse map[revision]bool) {
 func (s *store) find(k key) (r *resource, since uint64) {
 	s.mu.Lock()
 	found, exists := s.resources.Get(k)
-	if since = s.removalCount; exists {
+	since = s.removalCount
+	if exists {
 		since = min(since, s.unfinished) // a purge that is in progress may not have reached the resource
 	}
 	s.mu.Unlock()
@@ -184,7 +185,8 @@ func (s *store) replace(old, next *resource) {
 	case old != nil:
 		s.resources.Remove(old.key)
 		a := old.address()
-		if delete(s.byAddress[a], old.key); len(s.byAddress[a]) == 0 {
+		delete(s.byAddress[a], old.key)
+		if len(s.byAddress[a]) == 0 {
 			delete(s.byAddress, a)
 		}
 	}
@@ -242,7 +244,8 @@ func (s *store) dropIf(matches func(*resource, *entry) bool) (dropped int64) {
 				dropped += int64(len(old.variants) - len(next.variants))
 				s.replace(old, next)
 			}
-			if examined++; examined%scanStep == 0 {
+			examined++
+			if examined%scanStep == 0 {
 				s.mu.Unlock()
 				runtime.Gosched()
 				s.mu.Lock()

@@ -32,7 +32,8 @@ func (c *cache) markIfCached(x *exchange.Exchange) {
 	if x.Trial == nil {
 		return
 	}
-	if c.host.Proxy.ChooseTarget(x); x.Target.Upstream == nil {
+	c.host.Proxy.ChooseTarget(x)
+	if x.Target.Upstream == nil {
 		return
 	}
 	x.Result.WasCached = slices.ContainsFunc(c.routes.Load().rules[x.Rule.Name], func(rule *routetable.Rule) bool {

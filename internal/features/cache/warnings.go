@@ -65,10 +65,10 @@ func mayServe(m *routetable.Match, path []byte, isPrefix bool) bool {
 		return pattern.Match(path) || pattern.MatchString(given)
 	case m.Path != "":
 		served := respelledPath(m.Path)
-		return given == served || isPrefix && strings.HasPrefix(served, given)
+		return given == served || (isPrefix && strings.HasPrefix(served, given))
 	}
 	served := strings.TrimSuffix(respelledPath(m.PathPrefix), "/") + "/"
-	return strings.HasPrefix(given+"/", served) || isPrefix && strings.HasPrefix(served, given)
+	return strings.HasPrefix(given+"/", served) || (isPrefix && strings.HasPrefix(served, given))
 }
 
 // respelledPath converts a path of a route file to the form of url.target.

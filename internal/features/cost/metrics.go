@@ -108,7 +108,7 @@ func (m *metrics) prune(table, onTrial *routetable.Table) {
 	}
 	for key := range m.owners.Range {
 		o := key.(owner)
-		if o.existsIn(table) || onTrial != nil && o.existsIn(onTrial) {
+		if o.existsIn(table) || (onTrial != nil && o.existsIn(onTrial)) {
 			continue
 		}
 		m.owners.Delete(o)

@@ -83,7 +83,7 @@ func policyOf(r *Response, authorized bool, now time.Time) policy {
 	}
 	p.private = p.private || r.Header.Get("Set-Cookie") != "" // shared caches usually don't store such a response
 	// The status 200 of the gathered response must not make a failure cacheable.
-	p.noStore = p.noStore || !p.hasLifetime && !isCacheableByDefault(r.Status)
+	p.noStore = p.noStore || (!p.hasLifetime && !isCacheableByDefault(r.Status))
 	return p
 }
 
@@ -130,7 +130,7 @@ func (p *policy) String() string {
 		}
 	}
 	// With a lifetime or must-revalidate of another part, a shared cache might store a part that is ownerOnly.
-	private := p.private || p.ownerOnly && (p.hasLifetime || p.mustRevalidate)
+	private := p.private || (p.ownerOnly && (p.hasLifetime || p.mustRevalidate))
 	add(private, "private")
 	add(p.noStore, "no-store")
 	if !p.noStore {

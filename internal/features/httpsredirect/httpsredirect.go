@@ -52,7 +52,7 @@ func (c Config) Applies(table *routetable.Table, r *routetable.Request) bool {
 // allowsHTTP reports whether a route asks for plain HTTP. A route that is not served on the listener https does, because
 // the redirect would make it unreachable.
 func allowsHTTP(r *routetable.Route) bool {
-	return r.AllowHTTP || len(r.Listeners) > 0 && !slices.Contains(r.Listeners, "https")
+	return r.AllowHTTP || (len(r.Listeners) > 0 && !slices.Contains(r.Listeners, "https"))
 }
 
 func (c Config) intercept(x *exchange.Exchange) *filter.Response {

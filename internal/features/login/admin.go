@@ -34,7 +34,8 @@ func (f *feature) logOutUser(r *http.Request, caller string, decode func(any) er
 	} else {
 		f.node.Log.Info().Str("user", ask.User).Str("by", caller).Msg("ended the logins of a user")
 	}
-	if f.count("logout", err == nil); err != nil {
+	f.count("logout", err == nil)
+	if err != nil {
 		return nil, api.NewProblem(http.StatusServiceUnavailable, "the logout is in effect, but may not survive a restart: %v", err)
 	}
 	return api.Logout{User: ask.User, Confirmed: confirmed, Unconfirmed: unconfirmed}, nil

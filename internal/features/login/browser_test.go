@@ -154,7 +154,7 @@ func TestALogoutLeadsToTheChosenPage(t *testing.T) {
 		s.apply(wikiWith(keys))
 		s.open("/", 200, "ann")
 		body := s.send(http.MethodPost, "/.meshgw/logout", 200, "", "Sec-Fetch-Site", "same-origin", "Sec-Fetch-Mode", "cors").Body
-		if got := member(t, body, "logout_url"); !strings.HasPrefix(got, want) || strings.Contains(keys, "logout_uri") && !strings.HasSuffix(got, "&logout_uri=x") {
+		if got := member(t, body, "logout_url"); !strings.HasPrefix(got, want) || (strings.Contains(keys, "logout_uri") && !strings.HasSuffix(got, "&logout_uri=x")) {
 			t.Errorf("%s: got %s, want %s", keys, got, want)
 		}
 		s.expect("/", 401, "")

@@ -120,10 +120,10 @@ func (c client) withSecret(p *provider, call func(secret string, inBody bool) er
 		inBody = p.wantsSecretInBody()
 	}
 	err = call(stored.Secret, inBody)
-	if blamesClient(err) || !isKnown && mayBlameClient(err) {
+	if blamesClient(err) || (!isKnown && mayBlameClient(err)) {
 		inBody = !inBody
 		// The second error counts only if the first error can have been caused by the wrong style alone.
-		if second := call(stored.Secret, inBody); second == nil || !isKnown && !blamesClient(second) {
+		if second := call(stored.Secret, inBody); second == nil || (!isKnown && !blamesClient(second)) {
 			err = second
 		}
 	}

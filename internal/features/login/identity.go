@@ -37,7 +37,7 @@ type statements struct {
 // leavesOpen reports whether an ID token lacks something that the UserInfo endpoint may have. idToken may be nil.
 func leavesOpen(idToken claims, names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		return len(idToken[name]) == 0 || name == "email" && len(idToken["email_verified"]) == 0
+		return len(idToken[name]) == 0 || (name == "email" && len(idToken["email_verified"]) == 0)
 	})
 }
 
@@ -118,7 +118,7 @@ func (id identity) awaitsVerdict(address string, said statements) bool {
 	if address == "" || said.userInfo != nil {
 		return false
 	}
-	return said.userInfoIsDown && address != id.Claims.first("email") || id.isEmailInDoubt()
+	return (said.userInfoIsDown && address != id.Claims.first("email")) || id.isEmailInDoubt()
 }
 
 // isEmailInDoubt reports whether the provider has yet to say whether the address is verified. An earlier verdict on the

@@ -206,7 +206,7 @@ func (r *registry) forHost(host []byte) (found []*method) {
 	name := string(host)
 	covers := func(pattern string) bool {
 		suffix, isWildcard := strings.CutPrefix(strings.ToLower(pattern), "*")
-		return suffix == name || isWildcard && strings.HasSuffix(name, suffix)
+		return suffix == name || (isWildcard && strings.HasSuffix(name, suffix))
 	}
 	for _, m := range r.methods {
 		if hosts := m.rule.Spec.Hosts; len(hosts) == 0 || slices.ContainsFunc(hosts, covers) {

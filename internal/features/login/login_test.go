@@ -121,7 +121,8 @@ func TestALargeLoginIsSplitOrGetsAnError(t *testing.T) {
 		}
 		s.set("groups", groups)
 		s.pass(13 * time.Hour)
-		if s.open("/", c.status, c.text); len(s.cookies()) != c.cookies {
+		s.open("/", c.status, c.text)
+		if len(s.cookies()) != c.cookies {
 			t.Errorf("%d groups: got %d cookies, want %d", c.groups, len(s.cookies()), c.cookies)
 		}
 	}
@@ -155,7 +156,8 @@ func TestFailuresNameTheirCauseInsteadOfRedirecting(t *testing.T) {
 	s.fail("")
 	for suffix, want := range map[string]string{"/": "set issuer to exactly that value", "/realm": "cannot be loaded: status 404"} {
 		s.apply(strings.Replace(wiki, "ISSUER", `"`+s.issuer+suffix+`"`, 1))
-		if s.open("/", 503, "discovery document"); !strings.HasSuffix(s.missing(), want) {
+		s.open("/", 503, "discovery document")
+		if !strings.HasSuffix(s.missing(), want) {
 			t.Errorf("the status says %q, want %q", s.missing(), want)
 		}
 	}
@@ -182,7 +184,7 @@ func TestARouteCannotSendKeysPasswordsOrTheSecretsOfOthers(t *testing.T) {
 		route := &routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{method}}
 		objects := routetable.Objects{Routes: []*routetable.Route{route}, ProgramOf: func(routetable.ID) string { return c.program }}
 		table := new(routetable.Table).Recompile(objects, crdt.Stamp{}, "")
-		if got := s.feature.Lacks(table.Rules()); (len(got) == 0) != (c.want == "") || len(got) > 0 && !strings.Contains(got[0].Detail, c.want) {
+		if got := s.feature.Lacks(table.Rules()); (len(got) == 0) != (c.want == "") || (len(got) > 0 && !strings.Contains(got[0].Detail, c.want)) {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
@@ -260,7 +262,7 @@ func TestAPatternInRequireGetsAWarningWithAHint(t *testing.T) {
 	} {
 		l := &routetable.Login{Issuer: "https://id.test", ClientID: "a", Require: map[string][]string{c.claim: {c.value}}}
 		got := routetable.ValidateObject(&routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{{Login: l}}})
-		if len(got.Errors()) > 0 || (len(got) == 0) != (c.want == "") || len(got) > 0 && !strings.Contains(got[0].Message, c.want) {
+		if len(got.Errors()) > 0 || (len(got) == 0) != (c.want == "") || (len(got) > 0 && !strings.Contains(got[0].Message, c.want)) {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

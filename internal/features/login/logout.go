@@ -112,7 +112,8 @@ func (m *method) endSession(s *openedSession) {
 		keys = append(keys, m.claimKey("sid", sid))
 	}
 	_, err := m.ended.end(max(m.node.Now().UnixMilli(), s.Started), m.limitKeys(s.Claims.first("sub"), keys...)...)
-	if m.count("logout", err == nil); err != nil {
+	m.count("logout", err == nil)
+	if err != nil {
 		m.node.Log.Error().Err(err).Msg("a logout is in effect, but is not saved yet")
 	}
 }

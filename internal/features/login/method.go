@@ -119,7 +119,7 @@ func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
 // needsConfirmation reports whether the route's decision to admit a user depends on something that the provider has not
 // confirmed.
 func (m *method) needsConfirmation(s *session) bool {
-	return slices.ContainsFunc(s.Unconfirmed, m.rules.Needs) || m.doubtsEmail(s) && m.rules.Needs("email")
+	return slices.ContainsFunc(s.Unconfirmed, m.rules.Needs) || (m.doubtsEmail(s) && m.rules.Needs("email"))
 }
 
 // doubtsEmail reports whether the route must do without the user's address until the provider has answered about it.
@@ -139,7 +139,7 @@ func (m *method) usableClaims(s *session) claims {
 
 // lacksToken reports whether the route passes an access token on, and only a new login can supply that token.
 func (m *method) lacksToken(s *session, now time.Time) bool {
-	return m.spec.AccessTokenHeader != "" && (s.AccessToken == "" || s.TokenEnd != 0 && now.UnixMilli() >= s.TokenEnd)
+	return m.spec.AccessTokenHeader != "" && (s.AccessToken == "" || (s.TokenEnd != 0 && now.UnixMilli() >= s.TokenEnd))
 }
 
 // userName returns the name of a user for the access log. `meshgw logout` accepts this name.

@@ -72,7 +72,7 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 	}
 	for _, address := range []string{p.AuthURL, p.TokenURL, p.UserInfoURL, p.JWKSURL, p.EndSessionURL, p.IntrospectionURL} {
 		u, err := url.Parse(address) // it rejects control characters, which must not reach a header
-		if address != "" && (err != nil || u.Scheme != "https" && (u.Scheme != "http" || strings.HasPrefix(from.document, "https:"))) {
+		if address != "" && (err != nil || (u.Scheme != "https" && (u.Scheme != "http" || strings.HasPrefix(from.document, "https:")))) {
 			return nil, fmt.Errorf("the document names the endpoint %.200q, which is not an https:// URL", address)
 		}
 	}

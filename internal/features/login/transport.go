@@ -21,7 +21,7 @@ func newHTTPClient(transport http.RoundTripper) *http.Client {
 // checkRedirect follows no redirect that could take credentials elsewhere, or that leaves HTTPS.
 func checkRedirect(to *http.Request, via []*http.Request) error {
 	first := via[0]
-	if len(via) > 3 || first.Method != http.MethodGet || first.Header.Get("Authorization") != "" || first.URL.Scheme == "https" && to.URL.Scheme != "https" {
+	if len(via) > 3 || first.Method != http.MethodGet || first.Header.Get("Authorization") != "" || (first.URL.Scheme == "https" && to.URL.Scheme != "https") {
 		return http.ErrUseLastResponse
 	}
 	return nil

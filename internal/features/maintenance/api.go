@@ -118,7 +118,8 @@ func (a *adminAPI) off(r *http.Request, caller string, decode func(any) error) (
 	}
 	a.node.Log.Info().Str("host", host).Str("by", caller).Msg("maintenance mode turned off")
 	result := a.confirmAll(r.Context(), change{Host: host})
-	if result.Host = host; ended != nil {
+	result.Host = host
+	if ended != nil {
 		result.Maintenance = ended.shown
 	}
 	if wider != nil {

@@ -51,5 +51,5 @@ func affects(host string, route *routetable.Route) bool {
 // covers reports whether pattern matches all hosts that other matches.
 func covers(pattern, other string) bool {
 	suffix, isWildcard := strings.CutPrefix(pattern, "*")
-	return pattern == other || isWildcard && strings.HasSuffix(other, suffix)
+	return pattern == other || (isWildcard && strings.HasSuffix(other, suffix))
 }

@@ -57,7 +57,8 @@ func (n node) post(path string, ask any) (api.MaintenanceChange, error) {
 // page returns the page that a client gets, or "" if its request passes.
 func (n node) page(host, client string) string {
 	x := &exchange.Exchange{Host: []byte(host), Client: netip.MustParseAddr(client)}
-	if n.Intercept(x); x.Result.Problem == nil {
+	n.Intercept(x)
+	if x.Result.Problem == nil {
 		return ""
 	}
 	return string(n.ErrorBody(x).Body)

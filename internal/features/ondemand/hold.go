@@ -57,7 +57,7 @@ func (h *holds) follow(upstream string, r record) {
 func (h *holds) end(upstream string, id uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if last := h.latest[upstream]; id > last.id || id == last.id && last.active {
+	if last := h.latest[upstream]; id > last.id || (id == last.id && last.active) {
 		h.latest[upstream] = hold{id: id}
 		h.upstreams.Release(upstream)
 	}

@@ -102,7 +102,7 @@ func (s *Starter) awaitDown(ctx context.Context, upstream string, limit time.Dur
 		probe, cancel := context.WithTimeout(ctx, shutdownProbe)
 		runs := s.cfg.Upstreams.Runs(probe, upstream)
 		cancel()
-		if ctx.Err() != nil || runs && !time.Now().Before(end) {
+		if ctx.Err() != nil || (runs && !time.Now().Before(end)) {
 			return false
 		}
 		if !runs {

@@ -102,7 +102,8 @@ func (s *Starter) noteFailed(now time.Time, matters bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range nodes {
-		if _, known := s.failedAt[n.Name]; n.Alive {
+		_, known := s.failedAt[n.Name]
+		if n.Alive {
 			delete(s.failedAt, n.Name)
 		} else if !known {
 			s.failedAt[n.Name] = now

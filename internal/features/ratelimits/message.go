@@ -106,7 +106,8 @@ func Read(body []byte) (*Request, error) {
 			if err != nil {
 				return nil, err
 			}
-			if r.Descriptors = append(r.Descriptors, d); len(r.Descriptors) > maxDescriptors {
+			r.Descriptors = append(r.Descriptors, d)
+			if len(r.Descriptors) > maxDescriptors {
 				return nil, ErrTooLarge
 			}
 		case f.Num == 3 && f.Type == protowire.VarintType:
@@ -134,7 +135,8 @@ func readDescriptor(b []byte) (Descriptor, error) {
 			if err := (protofields.Message{1: &e.Key, 2: &e.Value}).Read(f.Bytes, 0); err != nil {
 				return d, fmt.Errorf("an entry is %w", protofields.ErrMalformed)
 			}
-			if d.Entries = append(d.Entries, e); len(d.Entries) > maxEntries {
+			d.Entries = append(d.Entries, e)
+			if len(d.Entries) > maxEntries {
 				return d, ErrTooLarge
 			}
 		case f.Num == 3 && f.Type == protowire.BytesType: // a message with the number, so that 0 can be told from none

@@ -39,7 +39,7 @@ func New(host *filter.Host) filter.Feature {
 // the response, or false if it has rejected the call.
 func Answer(x *exchange.Exchange, limiter filter.Limiter, draining bool) (response []byte, ok bool) {
 	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
-	if !x.GRPC || string(x.Path) != routetable.RateLimitMethod && !isHealthCheck {
+	if !x.GRPC || (string(x.Path) != routetable.RateLimitMethod && !isHealthCheck) {
 		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})
 	}
 	body, err := x.ReadBody(MaxSize + 1)
@@ -78,7 +78,8 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 			if request.Descriptors[i].HasOwnCost() {
 				ask.Charge = quota.ChargeCallAlways
 			}
-			if l.decision = limiter.Take([]quota.Ask{ask}); l.decision.First {
+			l.decision = limiter.Take([]quota.Ask{ask})
+			if l.decision.First {
 				limiter.Name(l.key, request.Descriptors[i].String())
 			}
 		}
@@ -108,7 +109,8 @@ func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 	subject := x.Scratch.LimitSubject // not stored back, because a value can have megabytes
 	for i := range limits {
 		l := &limits[i]
-		if l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0]); l.Limit == nil {
+		l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0])
+		if l.Limit == nil {
 			continue
 		}
 		if len(l.Quotas) > 0 {
@@ -128,7 +130,7 @@ func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 
 // status counts the decision in the limit's metrics, and returns it as Envoy gets it.
 func (l *descriptorLimit) status() Status {
-	if l.Limit == nil || !l.Blocked && len(l.Quotas) == 0 {
+	if l.Limit == nil || (!l.Blocked && len(l.Quotas) == 0) {
 		return Status{Unlimited: l.Limit != nil}
 	}
 	s := Status{Name: l.Name, Per: l.Per, Reset: l.Per}

@@ -87,7 +87,7 @@ func TestTheDirectoryMayBeALinkThatStaysInTheRoot(t *testing.T) {
 	}{{"v1", 200, "one"}, {top + "/www/v2", 200, "two"}, {"../private", 503, ""}, {"gone", 503, ""}} {
 		must(t, os.Symlink(tt.target, current+".new"))
 		must(t, os.Rename(current+".new", current))
-		if a := g.cache(t, "/a"); a.status != tt.status || a.status == 200 && a.body != tt.body {
+		if a := g.cache(t, "/a"); a.status != tt.status || (a.status == 200 && a.body != tt.body) {
 			t.Errorf("current -> %s: %d %q", tt.target, a.status, a.body)
 		}
 	}

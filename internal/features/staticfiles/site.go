@@ -128,7 +128,7 @@ func (s *site) choose(x *exchange.Exchange, found *search) (*file, labels, error
 	name, ok := nameOf(path)
 	isHidden := s.spec.Hides(name)
 	// Paths such as /.env get no fallback, because a scanner would report status 200 as a leak.
-	if first, _, _ := strings.Cut(name, "/"); !ok || isHidden && s.spec.Hides(first) {
+	if first, _, _ := strings.Cut(name, "/"); !ok || (isHidden && s.spec.Hides(first)) {
 		return nil, labels{}, errRefused
 	}
 	l := labels{private: s.private, immutable: s.isImmutable(name)}

@@ -28,7 +28,7 @@ func (g *gateway) expect(t *testing.T, all []expectation, lines ...string) {
 		method, target, _ := strings.Cut(want.request, " ")
 		a, err := g.send(method, target, lines...)
 		must(t, err)
-		if a.status != want.status || want.body != "" && a.body != want.body || a.header.Get(want.header) != want.value {
+		if a.status != want.status || (want.body != "" && a.body != want.body) || a.header.Get(want.header) != want.value {
 			t.Errorf("got %d %.100q %v, want %.100s", a.status, a.body, a.header, fmt.Sprint(want))
 		}
 	}

@@ -69,7 +69,7 @@ func TestPathsSelectFiles(t *testing.T) {
 		{"/media/" + strings.Repeat("a", 300), page, 404, "", "", ""},
 	} {
 		a := g.get(t, tt.target, "Accept: "+tt.accept)
-		if a.status != tt.status || a.status < 400 && a.body != tt.body || a.header.Get(tt.header) != tt.value {
+		if a.status != tt.status || (a.status < 400 && a.body != tt.body) || a.header.Get(tt.header) != tt.value {
 			t.Errorf("%s: got %d %q %v, want %d %q with %s: %s", tt.target, a.status, a.body, a.header, tt.status, tt.body, tt.header, tt.value)
 		}
 	}
@@ -164,7 +164,7 @@ func TestConditionsAndRangesOfSmallAndLargeFiles(t *testing.T) {
 			{`If-Match: "other"`, 412, ""},
 			{"If-Unmodified-Since: " + old, 412, ""},
 		} {
-			if a := g.get(t, "/f", strings.Split(tt.lines, "|")...); a.status != tt.status || a.status < 400 && a.body != tt.body {
+			if a := g.get(t, "/f", strings.Split(tt.lines, "|")...); a.status != tt.status || (a.status < 400 && a.body != tt.body) {
 				t.Errorf("%d bytes, %s: got %d with %d bytes, want %d with %d", size, tt.lines, a.status, len(a.body), tt.status, len(tt.body))
 			}
 		}

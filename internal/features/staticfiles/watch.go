@@ -48,7 +48,8 @@ func (w *watcher) run(ctx context.Context) {
 		case <-w.changed:
 		case <-again:
 		}
-		if again = nil; w.check() {
+		again = nil
+		if w.check() {
 			again = time.After(watchInterval)
 		}
 	}
@@ -65,7 +66,8 @@ func (w *watcher) check() (inUse bool) {
 		_, err := checkFiles(w.roots, rule.Spec.Files)
 		switch {
 		case err != nil:
-			if now[rule.Name] = err.Error(); now[rule.Name] != before[rule.Name] {
+			now[rule.Name] = err.Error()
+			if now[rule.Name] != before[rule.Name] {
 				w.log.Warn().Err(err).Str("route", rule.Name).Msg("static files are not available")
 			}
 		case before[rule.Name] != "":

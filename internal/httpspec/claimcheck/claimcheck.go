@@ -47,7 +47,7 @@ func (r *Rules) Denial(c Claims) string {
 // Needs reports whether the rules depend on a claim.
 func (r *Rules) Needs(name string) bool {
 	_, isRequired := r.Require[name]
-	return isRequired || name == "email" && len(r.EmailDomains) > 0
+	return isRequired || (name == "email" && len(r.EmailDomains) > 0)
 }
 
 // DistrustsEmail reports whether the claim email must not be used.
@@ -87,7 +87,7 @@ func (r *Rules) allowsAddress(address string) bool {
 		suffix, isWildcard := strings.CutPrefix(pattern, "*")
 		// Both sides have the same length in bytes, so no other Unicode letter can fold to a letter of the ASCII pattern.
 		extra := len(domain) - len(suffix)
-		if (isWildcard && extra > 0 || !isWildcard && extra == 0) && strings.EqualFold(domain[extra:], suffix) {
+		if ((isWildcard && extra > 0) || (!isWildcard && extra == 0)) && strings.EqualFold(domain[extra:], suffix) {
 			return true
 		}
 	}

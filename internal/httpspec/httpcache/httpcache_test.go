@@ -48,7 +48,7 @@ func TestAResponseIsFreshForTheTimeThatItsHeadersGive(t *testing.T) {
 		freshAt := func(second int) bool {
 			return p.Use(&httpcache.Request{}, noon.Add(time.Duration(second)*time.Second)) == httpcache.Serve
 		}
-		if stored != (want != notStored) || stored && (freshAt(want) || want > 0 && !freshAt(want-1)) {
+		if stored != (want != notStored) || (stored && (freshAt(want) || (want > 0 && !freshAt(want-1)))) {
 			t.Errorf("%s: got stored %v with the lifetime %v, want %d s", headers, stored, p.Lifetime(), want)
 		}
 	}

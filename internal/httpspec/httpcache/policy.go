@@ -156,11 +156,11 @@ func (p *Policy) IsUsable(now time.Time) bool {
 func (p *Policy) HasEnded(now time.Time) bool { return now.Sub(p.received) >= MaxResidence }
 
 // IsError reports whether a stale response may replace a response with this status (RFC 5861, section 4).
-func IsError(status int) bool { return status == 500 || status >= 502 && status <= 504 }
+func IsError(status int) bool { return status == 500 || (status >= 502 && status <= 504) }
 
 // IsTemporary reports whether a status describes the state of the upstream, and says nothing about the resource.
 func IsTemporary(status int) bool {
-	return status == 408 || status == 425 || status == 429 || status >= 500 && status != 501
+	return status == 408 || status == 425 || status == 429 || (status >= 500 && status != 501)
 }
 
 // explicitLifetime returns the lifetime that the response states (RFC 9111, section 4.2.1).

@@ -50,7 +50,7 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 	if hasDirectives && !s.IgnoreRequestDirectives {
 		d := fieldvalue.ParseDirectives(fields, "cache-control")
 		r.Bypass = r.Bypass || d.NoStore
-		r.Reload = d.NoCache || d.MaxAge.Present && d.MaxAge.Duration == 0 || forbidsByPragma(fields)
+		r.Reload = d.NoCache || (d.MaxAge.Present && d.MaxAge.Duration == 0) || forbidsByPragma(fields)
 		r.maxAge, r.minFresh = d.MaxAge, d.MinFresh.Duration
 	}
 	return r

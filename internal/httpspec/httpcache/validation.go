@@ -44,7 +44,7 @@ func IsNotModified(request []message.Field, status int, response []message.Field
 	if has(request, "if-none-match") {
 		etag, count := message.Named(response, "etag")
 		for tag := range fieldvalue.ETags(request, "if-none-match") {
-			if string(tag) == "*" || count > 0 && fieldvalue.WeakMatch(tag, etag) {
+			if string(tag) == "*" || (count > 0 && fieldvalue.WeakMatch(tag, etag)) {
 				return true
 			}
 		}

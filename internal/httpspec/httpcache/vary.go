@@ -56,7 +56,8 @@ func AppendNormalized(b []byte, name string, value []byte) []byte {
 	}
 	for more := true; more; more = value != nil {
 		var member []byte
-		if member, value = fieldvalue.CutMember(value); name == "accept-language" {
+		member, value = fieldvalue.CutMember(value)
+		if name == "accept-language" {
 			b = message.AppendLower(b, member)
 		} else {
 			b = append(b, member...)

@@ -89,7 +89,7 @@ func (r *Request) Model(path string) string {
 	model := r.model
 	for _, found := range modelInPath.FindAllStringSubmatch(path, -1) {
 		inPath := found[1] + found[2]
-		if len(inPath) > longestToken || model != "" && strings.TrimPrefix(model, "models/") != inPath {
+		if len(inPath) > longestToken || (model != "" && strings.TrimPrefix(model, "models/") != inPath) {
 			return ""
 		}
 		model = strings.Clone(inPath)

@@ -92,7 +92,7 @@ func (s *Scanner) scanBetweenEvents(piece []byte) int {
 			return i + s.beginEvent(piece[i:])
 		case wasAtLineStart && c == 'd':
 			s.isEventStream = true
-		case wasAtLineStart && (c == ':' || 'a' <= c && c <= 'z'):
+		case wasAtLineStart && (c == ':' || ('a' <= c && c <= 'z')):
 			s.state = inSkippedLine
 			return i + 1
 		}

@@ -99,7 +99,8 @@ func TestWorkGoesOnWhileRequestsNeverEnd(t *testing.T) {
 	var steps []int // between two waits
 	for last := int64(-1); len(steps) < 15; steps[len(steps)-1]++ {
 		compute(step)
-		if background.Yield(); rounds.Load() != last {
+		background.Yield()
+		if rounds.Load() != last {
 			last, steps = rounds.Load(), append(steps, 0)
 		}
 	}

@@ -15,7 +15,8 @@ func TestWorkEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := 0
 		loop.Every(ctx, time.Second, func(time.Time) {
-			if done++; done == 3 {
+			done++
+			if done == 3 {
 				cancel()
 			}
 		})

@@ -96,7 +96,8 @@ func (s *Sets) update(name, region string) {
 		}
 	}
 	if len(parts) == 0 {
-		if delete(s.parts, name); len(s.parts) == 0 { // a Go map never shrinks
+		delete(s.parts, name)
+		if len(s.parts) == 0 { // a Go map never shrinks
 			s.parts = map[string][]Part{}
 		}
 		return

@@ -118,7 +118,8 @@ func at(m protoreflect.Message, path ...protoreflect.Name) protoreflect.Value {
 	value := protoreflect.ValueOfMessage(m)
 	for _, name := range path {
 		field := value.Message().Descriptor().Fields().ByName(name)
-		if value = value.Message().Get(field); field.IsList() {
+		value = value.Message().Get(field)
+		if field.IsList() {
 			value = value.List().Get(value.List().Len() - 1)
 		}
 	}

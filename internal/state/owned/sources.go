@@ -31,7 +31,8 @@ func (m *Map) Sources() map[string]Source {
 			continue
 		}
 		s := sources[v.Source]
-		if s.Values++; v.WrittenAt.After(s.WrittenAt) {
+		s.Values++
+		if v.WrittenAt.After(s.WrittenAt) {
 			s.WrittenAt = v.WrittenAt
 		}
 		sources[v.Source] = s

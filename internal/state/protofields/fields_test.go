@@ -36,7 +36,8 @@ func FuzzAll(f *testing.F) {
 			if failed {
 				t.Fatal("a field after an error")
 			}
-			if failed = err != nil; failed && !errors.Is(err, protofields.ErrMalformed) {
+			failed = err != nil
+			if failed && !errors.Is(err, protofields.ErrMalformed) {
 				t.Errorf("got %v", err)
 			}
 			if len(field.Bytes) > len(b) {

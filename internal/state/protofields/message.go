@@ -82,7 +82,8 @@ func (m Message) Set(f Field, most int) error {
 	typ, largest := protowire.VarintType, uint64(math.MaxUint64)
 	switch v := m[f.Num].(type) {
 	case *string:
-		if typ = protowire.BytesType; len(f.Bytes) > most || !utf8.Valid(f.Bytes) {
+		typ = protowire.BytesType
+		if len(f.Bytes) > most || !utf8.Valid(f.Bytes) {
 			return fmt.Errorf("field %d: %w", f.Num, ErrMalformed)
 		}
 		*v = string(f.Bytes)

@@ -103,7 +103,7 @@ func (f *File) commitAll(batch []*commit) {
 		}
 	}
 	// A request that changes nothing is acknowledged too, so after a failure its value has to be written first.
-	if len(accepted) == 0 || changes == nil && !f.failed {
+	if len(accepted) == 0 || (changes == nil && !f.failed) {
 		return
 	}
 	err := f.writeChanges(changes)

@@ -35,7 +35,8 @@ func (f *File) unlock() (merged bool) {
 	}
 	name := f.content.Name + lockedSuffix
 	data, err := f.node.Dir.Read(name)
-	if f.locked.Store(data != nil); err != nil || data == nil {
+	f.locked.Store(data != nil)
+	if err != nil || data == nil {
 		return false
 	}
 	if data, err = f.decode(data); err == nil {

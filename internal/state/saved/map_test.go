@@ -149,7 +149,8 @@ func TestTheLastChangeWinsAtANodeThatIsBehind(t *testing.T) {
 	must(t, errors.Join(mesh.Put("put", value("missed")), mesh.Put("removed", value("missed"))))
 	must(t, errors.Join(behind.Put("put", value("old")), behind.Remove("removed", "")))
 	before := behind.Digest()
-	if must(t, behind.Put("put", value("old"))); !bytes.Equal(behind.Digest(), before) {
+	must(t, behind.Put("put", value("old")))
+	if !bytes.Equal(behind.Digest(), before) {
 		t.Error("a controller that repeats its state causes a write each time")
 	}
 	pull(t, mesh, behind)
@@ -181,7 +182,8 @@ func TestAFileWithoutContentIsDamaged(t *testing.T) {
 	for _, keys := range []saved.Keyring{nil, &keyring{[]string{"key"}}} {
 		d := newDir()
 		d.files["file"] = []byte{}
-		if open(t, d, keys, time.Now); d.Exists("file") || !d.Exists("file.damaged") {
+		open(t, d, keys, time.Now)
+		if d.Exists("file") || !d.Exists("file.damaged") {
 			t.Errorf("with the keyring %v, the directory has %v", keys, d.files)
 		}
 	}

@@ -76,7 +76,7 @@ func (p *probe) checkStrangers() {
 		if p.has("cors") {
 			p.rule = rulePreflight
 			x := p.send(p.stranger(guard, "public").preflight())
-			isDenied := x.from == strangerAddress || x.from == visitorAddress && p.has("allow")
+			isDenied := x.from == strangerAddress || (x.from == visitorAddress && p.has("allow"))
 			p.expect(x.Status == http.StatusNoContent || isDenied, "the preflight got %d", x.Status)
 		}
 	}

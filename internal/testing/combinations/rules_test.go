@@ -60,7 +60,7 @@ func (p *probe) checkCalls(x *exchange) {
 			p.report(ruleWithheld, x, "the %s got the login cookie", c.Service)
 		}
 		for _, e := range p.entries {
-			applies := c.Service == application || c.Service == errorPages || c.Service == mirror && e.Name != "split"
+			applies := c.Service == application || c.Service == errorPages || (c.Service == mirror && e.Name != "split")
 			if i := slices.IndexFunc(e.Removes, func(name string) bool { return c.Header.Get(name) != "" }); i >= 0 && applies {
 				p.report(ruleWithheld, x, "the %s got the header %s", c.Service, e.Removes[i])
 			}
@@ -74,7 +74,7 @@ func (p *probe) checkCaching(x *exchange) {
 		p.report(ruleErrorStored, x, "the error has Cache-Control: %q", x.Header.Values("cache-control"))
 	}
 	for name := range x.setCookies() {
-		if isLoginCookie(name) && (allowsSharing || !x.has("cache-control", "private") && !x.has("cache-control", "no-store")) {
+		if isLoginCookie(name) && (allowsSharing || (!x.has("cache-control", "private") && !x.has("cache-control", "no-store"))) {
 			p.report(ruleLoginStored, x, "the cookie %s comes with Cache-Control: %q", name, x.Header.Values("cache-control"))
 		}
 	}

@@ -73,7 +73,8 @@ func anchors(page docpage.Page) []string {
 	seen := map[string]int{}
 	for _, title := range page.Headings {
 		name := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
-		if seen[name]++; seen[name] > 1 {
+		seen[name]++
+		if seen[name] > 1 {
 			name = fmt.Sprintf("%s-%d", name, seen[name]-1)
 		}
 		all = append(all, name)

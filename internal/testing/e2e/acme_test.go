@@ -467,7 +467,7 @@ func (a *acmeAuthority) request(ctx context.Context, p *process, name string, ke
 			a.w.t.Errorf("request %d: status %d", requests, resp.StatusCode)
 		}
 	}
-	if requests == 0 || keeps && dialed != 1 {
+	if requests == 0 || (keeps && dialed != 1) {
 		a.w.t.Errorf("%d requests over %d connections", requests, dialed)
 	}
 }

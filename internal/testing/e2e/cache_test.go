@@ -128,7 +128,8 @@ func TestAPurgeReachesAllNodesAndTheirFetches(t *testing.T) {
 
 	b.kill()
 	out, err = w.try("meshgw", "cache", "purge", "catalog", "--wait", "all", "--timeout", "500ms", "--admin", a.listen.Admin)
-	if wantIn(t, "purge without b", out, "not confirmed by b"); exitCode(err) != 1 {
+	wantIn(t, "purge without b", out, "not confirmed by b")
+	if exitCode(err) != 1 {
 		t.Errorf("got %v, want the exit code 1", err)
 	}
 }

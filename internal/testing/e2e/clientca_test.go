@@ -55,7 +55,8 @@ routes: [{name: all, auth: [{mtls: {}}], respond: {status: 200}}]`, address, w.d
 				if err != nil {
 					return err
 				}
-				if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+				resp.Body.Close()
+				if resp.StatusCode != http.StatusOK {
 					return fmt.Errorf("status %d", resp.StatusCode)
 				}
 				return nil

@@ -26,7 +26,7 @@ func (p *process) typed(line string) (string, error) {
 func (p *process) works(line string) {
 	p.w.t.Helper()
 	out, err := p.typed(line)
-	if code := exitCode(err); code != 0 && code != 1 && (code != 7 || !strings.HasPrefix(line, "curl ")) || strings.TrimSpace(out) == "" || strings.Contains(out, "too large") || strings.HasPrefix(out, "meshgw: ") {
+	if code := exitCode(err); (code != 0 && code != 1 && (code != 7 || !strings.HasPrefix(line, "curl "))) || strings.TrimSpace(out) == "" || strings.Contains(out, "too large") || strings.HasPrefix(out, "meshgw: ") {
 		p.w.t.Errorf("%s: exit %d: %s", line, exitCode(err), out)
 	}
 }

@@ -152,7 +152,7 @@ limits: [{name: paced, rate: 20/s, burst: 1, wait: 500ms}, {name: long, rate: 10
 	pipes := w.stall(b)
 	// What is charged to the long limit is saved every ten seconds, all by itself.
 	for began := time.Now(); time.Since(began) < 12*time.Second; time.Sleep(50 * time.Millisecond) {
-		if status, err := b.statusFor("192.0.2.1"); err != nil || status != 200 && status != 429 {
+		if status, err := b.statusFor("192.0.2.1"); err != nil || (status != 200 && status != 429) {
 			t.Fatalf("status %d, %v", status, err)
 		}
 	}

@@ -156,7 +156,8 @@ func (w *zoneWorld) awaitAllAddresses() {
 	for name, resolver := range resolvers {
 		eventually(w.t, name+" returns all nodes", func() error {
 			got, err := resolveAt(resolver, "shop.example.com.")
-			if slices.Sort(got); err == nil && !slices.Equal(got, zoneAddresses) {
+			slices.Sort(got)
+			if err == nil && !slices.Equal(got, zoneAddresses) {
 				err = fmt.Errorf("got %v", got)
 			}
 			return err
@@ -295,7 +296,7 @@ func (w *zoneWorld) freeze(victim int) {
 	for name := range resolvers {
 		gone := goneSince[name]
 		t.Logf("n%d, %s: failed after %v, gone after %v", victim+1, name, failed.Sub(frozen).Round(time.Millisecond), gone.Sub(frozen).Round(time.Millisecond))
-		if gone.IsZero() || os.Getenv("MESHGW_FULL") != "" && gone.Sub(failed) > zoneTTL+2*time.Second {
+		if gone.IsZero() || (os.Getenv("MESHGW_FULL") != "" && gone.Sub(failed) > zoneTTL+2*time.Second) {
 			t.Errorf("%s returns n%d for longer than the TTL and two seconds after its failure", name, victim+1)
 		}
 	}

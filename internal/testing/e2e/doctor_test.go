@@ -271,7 +271,7 @@ func TestTheDoctorRemembersOverARestart(t *testing.T) {
 	routes := w.routeFile("routes.yaml", "/", "http://"+freePort(t))
 	a := w.start("a", "--routes", routes)
 	for range 3 {
-		if answer, err := a.get("/"); err != nil || answer.status != http.StatusBadGateway && answer.status != http.StatusServiceUnavailable {
+		if answer, err := a.get("/"); err != nil || (answer.status != http.StatusBadGateway && answer.status != http.StatusServiceUnavailable) {
 			t.Fatalf("%+v, %v", answer, err)
 		}
 	}

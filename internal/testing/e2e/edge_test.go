@@ -263,7 +263,7 @@ routes:
 	time.Sleep(time.Second)
 	each := float64(a.resident()-before) / float64(crowd)
 	t.Logf("%d idle connections: %.1f KiB each", crowd, each)
-	if bound := 9.5; each > bound && !raced || each > 20*bound {
+	if bound := 9.5; (each > bound && !raced) || each > 20*bound {
 		t.Errorf("%.1f KiB each, want at most %v", each, bound)
 	}
 }

@@ -141,7 +141,8 @@ func (r *joinRelay) forward(client net.Conn, to string) {
 	})
 	for buf := make([]byte, 4096); err == nil; {
 		var n int
-		if n, err = node.Read(buf); !pastHello.Load() || !r.loseResponse.Load() {
+		n, err = node.Read(buf)
+		if !pastHello.Load() || !r.loseResponse.Load() {
 			client.Write(buf[:n])
 		}
 	}

@@ -227,7 +227,7 @@ func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
 	for range 20 {
 		began := time.Now()
 		got, err := a.get("/")
-		if code := got.header.Get("x-meshgw-error"); err != nil || got.status != 503 || code != "circuit_open" && code != "no_healthy_upstream" {
+		if code := got.header.Get("x-meshgw-error"); err != nil || got.status != 503 || (code != "circuit_open" && code != "no_healthy_upstream") {
 			t.Errorf("%v: %+v, want a refusal without a try to connect", err, got)
 		}
 		took = append(took, time.Since(began))
@@ -471,7 +471,7 @@ func TestAFrozenGatewayIsLeftSoon(t *testing.T) {
 	time.Sleep(4 * time.Second)
 	results := l.stop()
 	_ = busy.Thaw()
-	if n := count(results, failed); n > len(results)/50 || full() && n > 0 { // those that the other has no CPU for just then go nowhere else
+	if n := count(results, failed); n > len(results)/50 || (full() && n > 0) { // those that the other has no CPU for just then go nowhere else
 		t.Errorf("%d of %d requests failed", n, len(results))
 	}
 	slow := count(results, func(r result) bool { return r.at.Sub(frozen) > 3*time.Second && r.took > time.Second })

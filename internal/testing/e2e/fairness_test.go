@@ -31,7 +31,8 @@ func TestANoisyTenantHardlySlowsAQuietOne(t *testing.T) {
 	}
 	var all, quiet atomic.Int64 // served
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if all.Add(1); r.Header.Get("X-Tenant") == "quiet" {
+		all.Add(1)
+		if r.Header.Get("X-Tenant") == "quiet" {
 			quiet.Add(1)
 		}
 		time.Sleep(each/2 + rand.N(each)) // lest all connections come free at once
@@ -123,7 +124,8 @@ func (p *process) busy(ctx context.Context, tenant string, connections int) (got
 	}
 	wg.Wait()
 	slices.Sort(took)
-	if got.requests = len(took); got.requests > 0 {
+	got.requests = len(took)
+	if got.requests > 0 {
 		got.p50, got.p99 = took[len(took)/2], took[len(took)*99/100]
 	}
 	return got

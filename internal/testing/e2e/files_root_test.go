@@ -258,7 +258,8 @@ func TestConditionalAndRangeRequestsGetTheAnswersOfNginx(t *testing.T) {
 		"If-Unmodified-Since: junk":                      200,
 	} {
 		ours, theirs := compare("GET", "small", lines)
-		if t.Logf("%s: nginx answers %d", lines, theirs.status); ours.status != want {
+		t.Logf("%s: nginx answers %d", lines, theirs.status)
+		if ours.status != want {
 			t.Errorf("%s: got %d, want %d", lines, ours.status, want)
 		}
 	}

@@ -97,7 +97,7 @@ tenants: [{name: acme, identify: {header: x-tenant, value: acme}}]
 		}
 		for _, path := range []string{"/open", "/inner", "/few"} {
 			status, plain := ask("127.0.0.2", path, false)
-			if got, body := ask("127.0.0.2", path, true); got != status || got == 200 && body != plain {
+			if got, body := ask("127.0.0.2", path, true); got != status || (got == 200 && body != plain) {
 				t.Errorf("HTTP/%d %s: answered %d, %d without what is forged; the endpoint was sent\n%s\nwithout\n%s", version, path, got, status, body, plain)
 			}
 		}

@@ -132,7 +132,8 @@ func crowd(n, times int, path string, nodes ...*process) (failures []string, las
 					}
 				}
 				mu.Lock()
-				if last = time.Now(); failure != "" {
+				last = time.Now()
+				if failure != "" {
 					failures = append(failures, p.name+": "+failure)
 				}
 				mu.Unlock()

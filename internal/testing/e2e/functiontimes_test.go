@@ -47,7 +47,8 @@ routes:
 			nodes = w.growTo(size, "spare", nodes)
 			time.Sleep(meshSettled)
 			took := f.killCaller(500, nodes)
-			if t.Logf("a node is killed during its call: the next one calls after %v", took.Round(time.Millisecond)); took > 4*time.Second {
+			t.Logf("a node is killed during its call: the next one calls after %v", took.Round(time.Millisecond))
+			if took > 4*time.Second {
 				t.Error("want at most 4 s")
 			}
 		})

@@ -35,7 +35,8 @@ func TestMain(m *testing.M) {
 	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
 		_ = run.Set("^TestSmoke") // a string flag accepts every value
 	}
-	if bin = os.Getenv(binVariable); bin != "" {
+	bin = os.Getenv(binVariable)
+	if bin != "" {
 		os.Exit(m.Run())
 	}
 	programs.ClearSettings()

@@ -42,7 +42,8 @@ func (p *process) keys() (k api.GossipKeys) {
 func (p *process) keysOf(keys, sealing int) (k api.GossipKeys) {
 	p.w.t.Helper()
 	eventually(p.w.t, fmt.Sprintf("%s tells of %d keys, %d seal with the first", p.name, keys, sealing), func() error {
-		if k = p.keys(); len(k.Keys) != keys || len(k.Keys[0].Primary) != sealing {
+		k = p.keys()
+		if len(k.Keys) != keys || len(k.Keys[0].Primary) != sealing {
 			return fmt.Errorf("%+v", k)
 		}
 		return nil

@@ -67,7 +67,7 @@ func TestNamespaceSplitHoldsALimitToItsParts(t *testing.T) {
 	if worst1 > 0.4 || worst10 > 0.06 || apart1 > 0.03 {
 		t.Error("too much is admitted")
 	}
-	if offered > 1200 && parted < 800 || wholeOffered > 1200 && whole < 850 {
+	if (offered > 1200 && parted < 800) || (wholeOffered > 1200 && whole < 850) {
 		t.Error("too little is admitted")
 	}
 	if failed := load.failed.Load(); failed > 0 {

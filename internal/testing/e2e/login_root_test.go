@@ -125,7 +125,8 @@ func refreshAtOnce(s *loginSite) {
 	for i := range 20 {
 		all.Go(func() {
 			got := s.ask(s.nodes[i%3], "/page", "Cookie", cookie)
-			if s.expect("a request with an expired token", got, 200, "ann@example.com"); got.header.Get("Set-Cookie") == "" {
+			s.expect("a request with an expired token", got, 200, "ann@example.com")
+			if got.header.Get("Set-Cookie") == "" {
 				s.t.Error("the response has no new cookie")
 			}
 		})
@@ -139,7 +140,8 @@ func refreshAtOnce(s *loginSite) {
 func rejectWrongAnswers(s *loginSite) {
 	rejected := func(what string, v *visitor, status int, text string) {
 		s.t.Helper()
-		if s.expect(what, v.logIn("ann", "/page"), status, text); v.cookie() != "" {
+		s.expect(what, v.logIn("ann", "/page"), status, text)
+		if v.cookie() != "" {
 			s.t.Errorf("%s: the browser got a session", what)
 		}
 	}

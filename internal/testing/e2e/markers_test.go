@@ -185,7 +185,8 @@ func adminRoutes(t *testing.T) (patterns []string) {
 			method, registers := methods[name.String()]
 			switch first := call.Args[0].(type) {
 			case *ast.BasicLit:
-				if pattern, _ := strconv.Unquote(first.Value); registers {
+				pattern, _ := strconv.Unquote(first.Value)
+				if registers {
 					patterns = append(patterns, method+pattern)
 				}
 			case *ast.BinaryExpr:
@@ -336,7 +337,7 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 					call.target = path + call.target
 				}
 				status, text := a.callAs(role, strings.Replace(method, "/", "GET", 1), call.target, call.body)
-				if method == http.MethodPost && (role == "read" || role == "source" && !forSources.MatchString(path)) && status != http.StatusForbidden {
+				if method == http.MethodPost && (role == "read" || (role == "source" && !forSources.MatchString(path))) && status != http.StatusForbidden {
 					t.Errorf("POST %s as %s: got %d, want 403", call.target, role, status)
 				}
 				forbidden := anyMarker

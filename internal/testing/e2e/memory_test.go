@@ -60,7 +60,8 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 			t.Logf("small requests until the budget has room again: %+v; afterwards: %+v", during, after)
 			for _, node := range nodes {
 				peak := peakMebibytes(t, node)
-				if t.Logf("peak of %s: %d MiB", node.name, peak); peak >= 256 {
+				t.Logf("peak of %s: %d MiB", node.name, peak)
+				if peak >= 256 {
 					t.Errorf("%s took %d MiB, want less than 256", node.name, peak)
 				}
 			}
@@ -218,7 +219,8 @@ func probeSmallRequests(p *process) (end func() probeResult) {
 				began := time.Now()
 				err := getSmall(c, p)
 				mu.Lock()
-				if result.Longest = max(result.Longest, time.Since(began)); err == nil {
+				result.Longest = max(result.Longest, time.Since(began))
+				if err == nil {
 					result.Served++
 				} else {
 					result.Failures = append(result.Failures, fmt.Sprintf("%v (new connection: %t)", err, reconnects))

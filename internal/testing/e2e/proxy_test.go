@@ -141,7 +141,7 @@ func TestSmokeADeadUpstreamIsTheGatewaysErrorAndAnotherEndpointTakesOver(t *test
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.status != 502 && got.status != 503 || got.header.Get("x-meshgw-error") == "" {
+	if (got.status != 502 && got.status != 503) || got.header.Get("x-meshgw-error") == "" {
 		t.Errorf("with none: %+v", got)
 	}
 }

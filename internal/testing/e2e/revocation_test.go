@@ -59,7 +59,8 @@ routes:
 			if resp, err := client.Do(req); err == nil {
 				_, _ = io.Copy(io.Discard, resp.Body)
 				_ = resp.Body.Close()
-				if got = resp.Header.Get("x-client"); resp.StatusCode != http.StatusOK {
+				got = resp.Header.Get("x-client")
+				if resp.StatusCode != http.StatusOK {
 					got = resp.Status
 				}
 			}

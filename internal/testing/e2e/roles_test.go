@@ -125,7 +125,8 @@ routes:
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Body.Close(); resp.StatusCode != want {
+		resp.Body.Close()
+		if resp.StatusCode != want {
 			t.Errorf("%s: the program's tenant got %d, want %d", path, resp.StatusCode, want)
 		}
 	}

@@ -157,7 +157,8 @@ func TestSlowClientsMakeRoomForNewOnes(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 			pause = max(pause, time.Since(began))
 			n, err := io.ReadFull(reading, buf)
-			if total += n; err != nil && pause < time.Second { // else it is one of those, for want of CPU
+			total += n
+			if err != nil && pause < time.Second { // else it is one of those, for want of CPU
 				done <- fmt.Errorf("after %d bytes: %w", total, err)
 				return
 			}

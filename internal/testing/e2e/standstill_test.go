@@ -116,7 +116,8 @@ routes:
 			continue
 		}
 		body, err := io.ReadAll(resp.Body)
-		if _ = resp.Body.Close(); err != nil || resp.StatusCode != 200 || string(body) != "half,whole" {
+		_ = resp.Body.Close()
+		if err != nil || resp.StatusCode != 200 || string(body) != "half,whole" {
 			t.Errorf("%s: status %d, %q, %v", what, resp.StatusCode, body, err)
 		}
 	}

@@ -124,7 +124,8 @@ func TestSecretsOutliveAReplacedKeyring(t *testing.T) {
 	b.end()
 	a.kill()
 	setKeys("[%q]", newKey)
-	if a = w.launch("a"); a.end() == 0 || !strings.Contains(a.log.String(), "secrets.snapshot.locked is encrypted") {
+	a = w.launch("a")
+	if a.end() == 0 || !strings.Contains(a.log.String(), "secrets.snapshot.locked is encrypted") {
 		t.Fatal("a did not refuse to start without its secrets")
 	}
 	setKeys("[%q, %q]", newKey, oldKey)

@@ -135,7 +135,8 @@ routes:
 	} else {
 		response.Body.Close()
 	}
-	if <-done; status != 200 || failure != nil {
+	<-done
+	if status != 200 || failure != nil {
 		t.Errorf("the request that was in progress got %d, %v", status, failure)
 	}
 	if out, err := apply("[]"); err != nil {

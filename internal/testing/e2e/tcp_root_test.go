@@ -202,7 +202,8 @@ routes: [{name: db, listeners: [eu, us], upstream: primary}]`, gateways[0], gate
 	inUS.isPrimary.Store(true)
 	for i, at := range gateways {
 		awaitAnswer(t, at, "insert into moves values (current_setting('cluster_name')) returning region", "us")
-		if <-sleepers[i].Ended(); sleepers[i].ExitCode() == 0 {
+		<-sleepers[i].Ended()
+		if sleepers[i].ExitCode() == 0 {
 			t.Error("psql has not noticed that its connection was closed")
 		}
 	}

@@ -65,7 +65,8 @@ func TestATrialWithADeadUpstreamIsTakenBack(t *testing.T) {
 			if status == 200 {
 				continue
 			}
-			if failed[address] = true; !tried[address] {
+			failed[address] = true
+			if !tried[address] {
 				t.Errorf("%s is not on trial and gets %d", address, status)
 			}
 		}

@@ -394,7 +394,7 @@ func (s *stream) RemoteAddr() net.Addr { return s.remote }
 
 // between reports whether s is a stream between the machines at a and b.
 func (s *stream) between(a, b string) bool {
-	return s.host.IP == a && s.peer.IP == b || s.host.IP == b && s.peer.IP == a
+	return (s.host.IP == a && s.peer.IP == b) || (s.host.IP == b && s.peer.IP == a)
 }
 
 func (s *stream) Write(b []byte) (int, error) {

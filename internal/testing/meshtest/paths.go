@@ -62,7 +62,7 @@ const maxUnread = 256
 func (n *Network) deliver(to *packetConn, p packet, fromIP string, extra time.Duration) {
 	path := n.path(fromIP, to.host.IP)
 	rng := n.link(fromIP, to.host.IP)
-	if path.Blocked || path.Loss > 0 && rng.Float64() < path.Loss {
+	if path.Blocked || (path.Loss > 0 && rng.Float64() < path.Loss) {
 		return
 	}
 	if path.Unread {
@@ -106,7 +106,7 @@ func (h *Host) handshake(ip string) (wait time.Duration, isOpen bool) {
 	defer h.net.mu.Unlock()
 	there := h.net.path(h.IP, ip)
 	back := h.net.path(ip, h.IP)
-	if h.dead || there.Blocked || back.Blocked && !there.Unread {
+	if h.dead || there.Blocked || (back.Blocked && !there.Unread) {
 		return synInterval, false
 	}
 	return there.Delay + back.Delay, true

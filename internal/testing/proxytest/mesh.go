@@ -58,7 +58,7 @@ func (m *Mesh) all() []*Gateway {
 func (m *Mesh) reaches(from, to string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return from == to || !m.cutOff[from] && !m.cutOff[to]
+	return from == to || (!m.cutOff[from] && !m.cutOff[to])
 }
 
 // push sends the states of one gateway to the other gateways.

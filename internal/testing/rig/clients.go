@@ -123,7 +123,8 @@ func (c *Clients) ask(i int) {
 			break
 		}
 		resp, err := c.HTTP.Do(req)
-		if a.Err = err; err == nil {
+		a.Err = err
+		if err == nil {
 			_ = resp.Body.Close()
 			a.Response = resp
 			break

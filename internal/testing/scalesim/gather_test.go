@@ -59,7 +59,8 @@ routes:
 							return
 						}
 						defer resp.Body.Close()
-						if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+						body, _ := io.ReadAll(resp.Body)
+						if resp.StatusCode != http.StatusOK {
 							m.t.Errorf("%+v: got %s: %s", c, resp.Status, body)
 						}
 					})

@@ -157,7 +157,7 @@ func TestAWaitingRequestFollowsANewTable(t *testing.T) {
 			began := time.Now()
 			m.apply(c.table)
 			err := <-result
-			if took := time.Since(began); took > takesTime+time.Second || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			if took := time.Since(began); took > takesTime+time.Second || (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 				m.t.Errorf("%s: got %v after %v, want %q", c.change, err, took, c.want)
 			}
 		})

@@ -180,7 +180,8 @@ func (s *service) close() {
 	s.work.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed = true; s.server != nil {
+	s.closed = true
+	if s.server != nil {
 		_ = s.server.Close()
 	}
 }

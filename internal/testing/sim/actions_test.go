@@ -166,7 +166,8 @@ func (w *world) split(r *rand.Rand) {
 	var left []string
 	side := make([]bool, len(w.machines))
 	for i := range side {
-		if side[i] = r.IntN(2) == 0; side[i] {
+		side[i] = r.IntN(2) == 0
+		if side[i] {
 			left = append(left, w.machines[i].name)
 		}
 	}

@@ -293,7 +293,7 @@ func (d *databases) wasCalm(s *session) bool {
 	now := states[0]
 	hasGateway := false
 	for i, n := range d.tr.shape.nodes {
-		hasGateway = hasGateway || now.nodes[i] == nodeServing && n.region == d.tr.shape.servers[d.primary].region
+		hasGateway = hasGateway || (now.nodes[i] == nodeServing && n.region == d.tr.shape.servers[d.primary].region)
 	}
 	return len(states) == 1 && now.isHealthy() && hasGateway && d.changedAt.Before(from)
 }

@@ -113,7 +113,8 @@ func TestRowsThatNodesWriteLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 			away.kill(r)
 			time.Sleep(untilSaved)
 
-			if w.settle(); !w.within(20*time.Second, "all saved rows are equal", w.equalDigests) {
+			w.settle()
+			if !w.within(20*time.Second, "all saved rows are equal", w.equalDigests) {
 				return
 			}
 			copies.replay(w, everyRow)

@@ -84,7 +84,8 @@ func (w *world) day(name string) (c dayCost) {
 		mu.Lock()
 		defer mu.Unlock()
 		c.slowest = max(c.slowest, time.Since(asked))
-		if answers[status]++; user != heavy && status != http.StatusOK {
+		answers[status]++
+		if user != heavy && status != http.StatusOK {
 			w.log.fail("%s day: user %s got status %d after %v", name, user, status, time.Since(asked))
 		}
 	}

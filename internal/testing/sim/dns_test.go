@@ -136,7 +136,7 @@ func (tr *traffic) judgeHealthyLookup(l *lookup) {
 			serving++
 		}
 	}
-	if answered < min(serving, 4) || len(l.nodes) > 4 || serving > 0 && answered < len(l.nodes) {
+	if answered < min(serving, 4) || len(l.nodes) > 4 || (serving > 0 && answered < len(l.nodes)) {
 		tr.broken("dns: region", l, "the region %s has %d serving nodes", tr.shape.regions[l.region], serving)
 	}
 }

@@ -94,7 +94,8 @@ func (w *world) took(what string, began time.Time, limit time.Duration, why func
 		time.Sleep(10 * time.Millisecond)
 	}
 	took := time.Since(began)
-	if w.log.logf("%s after %v", what, took); took > limit {
+	w.log.logf("%s after %v", what, took)
+	if took > limit {
 		w.log.fail("%s only after %v, not within %v", what, took, limit)
 	}
 }

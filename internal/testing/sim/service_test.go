@@ -80,7 +80,7 @@ func (v *service) ways(s *shape, node int) (all []way) {
 	for server, p := range s.servers {
 		isLocal := p.region == s.nodes[node].region
 		switch {
-		case !isLocal && (v.noFailover || v.regions != nil && !slices.Contains(v.regions, p.region)):
+		case !isLocal && (v.noFailover || (v.regions != nil && !slices.Contains(v.regions, p.region))):
 		case isLocal || v.direct:
 			all = append(all, way{node: node, gateway: node, server: server})
 		default:
@@ -100,7 +100,7 @@ func (w way) hasGateway(t *truth) bool {
 	if w.gateway == w.node {
 		return true
 	}
-	isAway := t.nodes[w.node] == nodePaused || t.nodes[w.node] == nodeStarting && !t.isHealthy()
+	isAway := t.nodes[w.node] == nodePaused || (t.nodes[w.node] == nodeStarting && !t.isHealthy())
 	return !isAway && t.nodes[w.gateway] == nodeServing && t.nodesConnected(w.node, w.gateway)
 }
 

@@ -156,7 +156,7 @@ func (m *machine) servesNewest(history []*changeset) error {
 	var errs []error
 	for name, e := range ends {
 		stamp, there := served[name]
-		if !e.ambiguous && (there != e.written || there && stamp != e.stamp) {
+		if !e.ambiguous && (there != e.written || (there && stamp != e.stamp)) {
 			errs = append(errs, fmt.Errorf("route %s was last touched by %s (written: %v), served is %q", name, e.stamp, e.written, stamp))
 		}
 		delete(served, name)

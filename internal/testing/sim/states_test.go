@@ -50,7 +50,8 @@ func (s *stateLedger) play(r *rand.Rand) {
 		w.changeNetwork, w.cut, w.split, w.heal, w.killOne, w.leave, w.revive, w.revive, w.revive, w.setClock, w.loseDisk, w.mendDisk,
 	}
 	for range 25 {
-		if time.Sleep(pause(r) / 4); !w.failed() {
+		time.Sleep(pause(r) / 4)
+		if !w.failed() {
 			actions[r.IntN(len(actions))](r)
 		}
 	}
@@ -165,7 +166,8 @@ func (s *stateLedger) check(m *machine) (err error) {
 	s.eachRow(m, func(row string, e entries) {
 		count := 0
 		for key, value := range s.want[row] {
-			if count += min(value, 1); !e.has(key, value) {
+			count += min(value, 1)
+			if !e.has(key, value) {
 				err = fmt.Errorf("%s at %s: key %d does not have the value %d (0 means removed or rejected)", row, m.name, key, value)
 			}
 		}

@@ -145,7 +145,7 @@ func pathsOf(t *truth) func(from, to string) meshtest.Path {
 		}
 		sender, fromNode := nodes[from]
 		receiver, toNode := nodes[to]
-		if fromNode && t.nodes[sender] == nodePaused || fromNode && toNode && !t.nodesConnected(sender, receiver) {
+		if (fromNode && t.nodes[sender] == nodePaused) || (fromNode && toNode && !t.nodesConnected(sender, receiver)) {
 			path.Blocked = true
 		}
 		path.Unread = toNode && t.nodes[receiver] == nodePaused

@@ -20,7 +20,8 @@ func (n Names) Take(wanted string) string {
 		}
 		return '-'
 	}, wanted)
-	if base = strings.Trim(base[:min(len(base), routetable.MaxName-32)], "-._"); base == "" {
+	base = strings.Trim(base[:min(len(base), routetable.MaxName-32)], "-._")
+	if base == "" {
 		base = "unnamed"
 	}
 	name := base

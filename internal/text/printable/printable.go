@@ -80,7 +80,8 @@ func Caret(source string, number, column int) string {
 	// The padding repeats the tabs of the line, so that the caret is right at any tab width.
 	var pad strings.Builder
 	for _, r := range source {
-		if column--; column < 1 {
+		column--
+		if column < 1 {
 			break
 		}
 		if r != '\t' {

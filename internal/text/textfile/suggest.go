@@ -15,7 +15,7 @@ func DidYouMean(word string, known map[string]struct{}) string {
 	word = strings.ToLower(strings.Trim(word, "“”„‟‘’‚"))
 	best, bestDistance := "", min(max(1, len(word)/3), len(word)-1)+1
 	for k := range known {
-		if d := editDistance(word, strings.ToLower(k)); d < bestDistance || d == bestDistance && best != "" && k < best {
+		if d := editDistance(word, strings.ToLower(k)); d < bestDistance || (d == bestDistance && best != "" && k < best) {
 			best, bestDistance = k, d
 		}
 	}

@@ -51,7 +51,7 @@ func (s *syntax) usual() *Error {
 	isJSON, begun := false, false
 	for n := 1; n <= min(s.at.Line, len(s.lines)); n++ {
 		line := strings.TrimSpace(s.line(n))
-		isJSON = isJSON || !begun && strings.HasPrefix(line, "{")
+		isJSON = isJSON || (!begun && strings.HasPrefix(line, "{"))
 		switch {
 		case n == s.at.Line && strings.HasPrefix(strings.TrimLeft(s.line(n), " "), "\t"):
 			return &Error{n, 1, "expected spaces, got a tab: YAML is indented with spaces"}
@@ -108,7 +108,8 @@ func (s *syntax) cause() string {
 // character returns the character at a place.
 func (s *syntax) character(at yaml.Mark) string {
 	for _, r := range s.line(at.Line) {
-		if at.Column--; at.Column < 1 {
+		at.Column--
+		if at.Column < 1 {
 			return string(r)
 		}
 	}

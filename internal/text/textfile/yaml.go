@@ -88,7 +88,8 @@ func (s *spaceCleaner) line(rest []byte) {
 		case s.flow == 0 && (c == '-' || c == '?') && endsWord(rest[1:]):
 			parent = utf8.RuneCount(s.out[begin:])
 			s.out = append(s.out, c)
-			if rest = s.spaces(rest[1:]); len(rest) > 0 && !blockHeader.Match(rest) {
+			rest = s.spaces(rest[1:])
+			if len(rest) > 0 && !blockHeader.Match(rest) {
 				parent = utf8.RuneCount(s.out[begin:])
 			}
 			continue
@@ -192,7 +193,7 @@ func (s *spaceCleaner) word(rest []byte) []byte {
 		r, size := utf8.DecodeRune(rest[i:])
 		c := rest[i]
 		switch {
-		case c == ':' && (endsWord(rest[i+1:]) || s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), rest[i+1]) >= 0),
+		case c == ':' && (endsWord(rest[i+1:]) || (s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), rest[i+1]) >= 0)),
 			c == '#' && i > end,
 			s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), c) >= 0:
 			s.out = append(s.out, rest[:end]...)

@@ -47,7 +47,7 @@ func (s *Sets) Find(name string) []endpointset.Part {
 		return parts
 	}
 	isForeign := parts[i].OnlyFor != "" && parts[i].OnlyFor != s.node
-	if isForeign || s.keeps(parts[i]) && !s.leases.isValid(name) {
+	if isForeign || (s.keeps(parts[i]) && !s.leases.isValid(name)) {
 		parts = slices.Clone(parts)
 		parts[i].Addresses = nil
 	}

@@ -69,7 +69,7 @@ func (c *Challenges) Receive(message []byte, now time.Time) error {
 	if a.Version < last.Version {
 		return nil
 	}
-	if len(c.Values())-len(last.Values)+len(a.Values) > maxChallenges || !known && len(c.byNode) >= maxSenders {
+	if len(c.Values())-len(last.Values)+len(a.Values) > maxChallenges || (!known && len(c.byNode) >= maxSenders) {
 		return fmt.Errorf("more than %d challenges would be in progress", maxChallenges)
 	}
 	if c.byNode == nil {

@@ -106,7 +106,8 @@ func (s *Secrets) Problems() (all []string) {
 			if !known || v.versions != versions || v.err != nil { // a file of the pair may have been corrected
 				v = need.judge(find, versions)
 			}
-			if now[need] = v; v.err != nil {
+			now[need] = v
+			if v.err != nil {
 				all = append(all, describe(uses, v.err, v.hasValidPair))
 			}
 		}

@@ -31,7 +31,7 @@ func LooksLikeSearch(pattern string) bool {
 	if err != nil {
 		return false
 	}
-	return hiddenFiles.MatchString(pattern) || parsed.Op == syntax.OpLiteral && parsed.Flags&syntax.FoldCase == 0
+	return hiddenFiles.MatchString(pattern) || (parsed.Op == syntax.OpLiteral && parsed.Flags&syntax.FoldCase == 0)
 }
 
 // IsFixedText reports whether an alternative of a pattern is a choice of fixed texts that does not end with $, such as
@@ -63,7 +63,7 @@ func LacksBeginning(pattern string) bool {
 	}
 	isForFiles := kindOfFile.MatchString(pattern) && !anyDirectory.MatchString(pattern)
 	return hasAlternative(pattern, func(re *syntax.Regexp) bool {
-		return beginsWithoutSlash(re) || isForFiles && endsWithAnchor(re) && !reachesBeginning(re)
+		return beginsWithoutSlash(re) || (isForFiles && endsWithAnchor(re) && !reachesBeginning(re))
 	})
 }
 

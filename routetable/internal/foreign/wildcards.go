@@ -60,7 +60,7 @@ func regexAdvice(path string, isPrefix bool, dotStar string) string {
 
 // LooksLikeRegex reports whether a path has the syntax of a regular expression: alternatives, or an anchor at its end.
 func LooksLikeRegex(path string) bool {
-	return strings.HasSuffix(path, "$") || strings.Contains(path, "(") && strings.Contains(path, "|")
+	return strings.HasSuffix(path, "$") || (strings.Contains(path, "(") && strings.Contains(path, "|"))
 }
 
 // LooksLikeGlob reports whether a star in a valid regular expression seems to mean any text, as in /admin* or /*.php.

@@ -137,7 +137,7 @@ func (v *Inventory) Replace(now time.Time, mark uint64, all []Listed) {
 		}
 	}
 	isCurrent := mark == v.events // otherwise a missing container may just be newer than the listing
-	maps.DeleteFunc(v.holds, func(h hold, event uint64) bool { return event <= mark || isCurrent && !present[h.container] })
+	maps.DeleteFunc(v.holds, func(h hold, event uint64) bool { return event <= mark || (isCurrent && !present[h.container]) })
 	maps.DeleteFunc(v.signals, func(id string, _ *signals) bool { return isCurrent && !present[id] })
 }
 

@@ -153,7 +153,7 @@ func (w *Watcher) list(ctx context.Context) error {
 	// The first listing should be complete, or the missing containers lose the routes of an earlier run. But a container
 	// that can never be inspected must not keep the others out of service.
 	isOverdue := w.attempts >= firstAttempts && slices.ContainsFunc(all, func(l Listed) bool { return l.IsReady })
-	if err == nil || isOverdue || all != nil && w.hasListed { // only this goroutine writes hasListed
+	if err == nil || isOverdue || (all != nil && w.hasListed) { // only this goroutine writes hasListed
 		w.update(func() {
 			w.inventory.Replace(time.Now(), mark, all)
 			w.hasListed = true

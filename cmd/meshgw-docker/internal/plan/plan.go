@@ -192,7 +192,7 @@ func StandIn(r *routetable.Route) routetable.Route {
 // covers reports whether pattern includes every name that host stands for. Both can be wildcards.
 func covers(pattern, host string) bool {
 	suffix, isWildcard := strings.CutPrefix(pattern, "*")
-	return pattern == host || isWildcard && strings.HasSuffix(host, suffix)
+	return pattern == host || (isWildcard && strings.HasSuffix(host, suffix))
 }
 
 // scopeOf returns a text that is equal for routes that compete for the same requests.

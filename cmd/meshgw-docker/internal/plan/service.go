@@ -102,7 +102,7 @@ func component(text string) string {
 	const maxLength = 31 // four components and their dots fit in a name
 	const hashLength = 9 // with the dash
 	clean := strings.Trim(strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' || r == '_' {
+		if ('a' <= r && r <= 'z') || ('0' <= r && r <= '9') || r == '_' {
 			return r
 		}
 		return '-'

@@ -137,7 +137,7 @@ func (c *chain) changePath(kind string, o options) (err error) {
 	if before.pattern != nil || (kind == "replacepathregex" && before.isSet()) {
 		return errors.New("replacepathregex cannot be combined with another change of the path")
 	}
-	if before.add != "" || before.replacement != "" || kind == "stripprefix" && len(before.strip) > 0 {
+	if before.add != "" || before.replacement != "" || (kind == "stripprefix" && len(before.strip) > 0) {
 		return errors.New("of several changes to the path, only stripprefix followed by addprefix is supported")
 	}
 	return err

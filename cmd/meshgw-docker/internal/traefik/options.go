@@ -29,7 +29,8 @@ func (o options) takeBool(key string) bool {
 
 func (o options) takeList(key string) (list []string) {
 	for element := range strings.SplitSeq(o.take(key), ",") {
-		if element = strings.TrimSpace(element); element != "" {
+		element = strings.TrimSpace(element)
+		if element != "" {
 			list = append(list, element)
 		}
 	}

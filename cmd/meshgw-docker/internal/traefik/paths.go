@@ -30,7 +30,7 @@ type path struct {
 // includes reports whether p is known to match every path that other matches.
 func (p path) includes(other path) bool {
 	isLiteral := other.kind == exactPath || other.kind == pathPrefix
-	return p.kind == anyPath || p == other || p.kind == pathPrefix && isLiteral && strings.HasPrefix(other.text, p.text)
+	return p.kind == anyPath || p == other || (p.kind == pathPrefix && isLiteral && strings.HasPrefix(other.text, p.text))
 }
 
 // match converts the condition. A prefix becomes a regular expression, because Traefik's /api also matches /apiary.

@@ -170,7 +170,8 @@ func (t *translator) parseService(d definition) (u routetable.Upstream, scheme s
 	u.Balance = &routetable.Balance{Policy: "round_robin"}
 	u.Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(30 * time.Second)), Response: none, Request: none}
 	o.take("server.port")
-	if scheme = cmp.Or(strings.ToLower(o.take("server.scheme")), "http"); scheme == "h2c" {
+	scheme = cmp.Or(strings.ToLower(o.take("server.scheme")), "http")
+	if scheme == "h2c" {
 		u.Protocol = scheme
 		scheme = "http"
 	}

@@ -45,7 +45,7 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 			return nil, fmt.Errorf("--tokens: %w", err)
 		}
 	}
-	if (s.Cert == "") != (s.Key == "") || s.ClientCA != "" && s.Cert == "" {
+	if (s.Cert == "") != (s.Key == "") || (s.ClientCA != "" && s.Cert == "") {
 		return nil, errors.New("--tls-cert and --tls-key go together, and --tls-client-ca needs them")
 	}
 	if s.Cert == "" {
@@ -90,7 +90,8 @@ func readTokens(path string) (map[digest]bool, error) {
 	}
 	tokens := map[digest]bool{}
 	for line := range strings.Lines(data) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			tokens[sha256.Sum256([]byte(line))] = true
 		}
 	}
@@ -103,5 +104,5 @@ func readTokens(path string) (map[digest]bool, error) {
 func loopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
-	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
+	return err == nil && (host == "localhost" || (ip != nil && ip.IsLoopback()))
 }

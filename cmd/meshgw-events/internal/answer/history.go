@@ -104,7 +104,8 @@ func (h *History) learn(eventType string, routed bool) {
 }
 
 func (h *History) fail(a *Attempts, v Verdict) {
-	if a.streak++; !a.overtaken || v == Pause {
+	a.streak++
+	if !a.overtaken || v == Pause {
 		a.streak = 0
 	}
 	a.bad = a.bad || a.streak >= 2

@@ -205,7 +205,8 @@ func explain(status, gateway string, text []byte) string {
 	if gateway != "" {
 		reason += " (" + gateway + ")"
 	}
-	if text = bytes.TrimSpace(text); len(text) > 0 {
+	text = bytes.TrimSpace(text)
+	if len(text) > 0 {
 		reason += ": " + string(bytes.ToValidUTF8(text[:min(len(text), enough)], nil))
 	}
 	return reason

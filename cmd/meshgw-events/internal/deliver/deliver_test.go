@@ -136,7 +136,7 @@ func TestLoadSheddingMakesNoDeadLetters(t *testing.T) {
 		delivered, dead, _ := run(t, load{count: 300, atOnce: 64}, func(n int, since time.Duration) failure {
 			mu.Lock()
 			defer mu.Unlock()
-			if random.IntN(10) < 5 || n == 0 && since < 5*time.Minute {
+			if random.IntN(10) < 5 || (n == 0 && since < 5*time.Minute) {
 				return f
 			}
 			return accepted

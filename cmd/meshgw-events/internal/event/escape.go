@@ -10,7 +10,7 @@ import (
 func HeaderValue(s string) string {
 	return escape(s, func(i int) bool {
 		inner := i > 0 && i < len(s)-1
-		return s[i] > ' ' && s[i] != 0x7f || inner && (s[i] == ' ' || s[i] == '\t')
+		return (s[i] > ' ' && s[i] != 0x7f) || (inner && (s[i] == ' ' || s[i] == '\t'))
 	})
 }
 
@@ -32,7 +32,8 @@ func escape(s string, keep func(int) bool) string {
 	var b strings.Builder
 	b.WriteString(s[:i])
 	for ; i < len(s); i++ {
-		if c := s[i]; keep(i) {
+		c := s[i]
+		if keep(i) {
 			b.WriteByte(c)
 		} else {
 			b.Write([]byte{'%', hex[c>>4], hex[c&15]})

@@ -148,7 +148,8 @@ func TestMessagesOfOtherProducersKeepTheirAttributes(t *testing.T) {
 			for i := 0; i < len(test.want); i += 2 {
 				want.Set(test.want[i], test.want[i+1])
 			}
-			if e.Received("orders", "0-42", "shop.in").WriteTo(got, nil); !reflect.DeepEqual(got, want) {
+			e.Received("orders", "0-42", "shop.in").WriteTo(got, nil)
+			if !reflect.DeepEqual(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		})

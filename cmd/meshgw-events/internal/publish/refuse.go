@@ -59,7 +59,7 @@ func refuseBatch(c *fasthttp.RequestCtx, events []*event.Event, errs []error) {
 			continue
 		}
 		p.Refused = append(p.Refused, refused{i, events[i].Attribute("id"), err.Error()})
-		if s := status(err); code == 0 || s == fasthttp.StatusServiceUnavailable && !errors.Is(err, errSkipped) {
+		if s := status(err); code == 0 || (s == fasthttp.StatusServiceUnavailable && !errors.Is(err, errSkipped)) {
 			code = s
 		}
 	}

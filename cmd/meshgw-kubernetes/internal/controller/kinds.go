@@ -94,7 +94,8 @@ func (d *definitions) dropForbidden(ctx context.Context, cluster client.Reader) 
 // not list it yet.
 func awaitDefinitions(ctx context.Context, config *rest.Config, missing []string) error {
 	for len(missing) > 0 {
-		if pause(ctx, rediscoverEvery, nil); ctx.Err() != nil {
+		pause(ctx, rediscoverEvery, nil)
+		if ctx.Err() != nil {
 			break
 		}
 		_, now, err := findDefinitions(config)

@@ -39,7 +39,7 @@ func (w *writer) writeServices(ctx context.Context, all []corev1.Service, plan *
 		w.services[name] = s
 	}
 	for name, s := range existing {
-		if plan.Keeps(s) || !w.kinds.gateways && derive.IsOfGateway(s) { // without the definition, it is not known which Gateways exist
+		if plan.Keeps(s) || (!w.kinds.gateways && derive.IsOfGateway(s)) { // without the definition, it is not known which Gateways exist
 			continue
 		}
 		if refusal := w.cluster.Delete(ctx, s, client.Preconditions{ResourceVersion: &s.ResourceVersion}); refusal != nil && !apierrors.IsNotFound(refusal) {

@@ -59,7 +59,7 @@ func (w *writer) tell(ctx context.Context, v verdict) (err error) {
 	}
 	isOutdated := false
 	for _, o := range all {
-		if ctx.Err() != nil || time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0) {
+		if ctx.Err() != nil || (time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0)) {
 			return err
 		}
 		if w.written[o.GetUID()] == o.GetResourceVersion() && o.GetUID() != "" { // the verdict is older than that write

@@ -32,7 +32,8 @@ func (b *builder) addPolicies() {
 	for _, p := range policies {
 		own := &ourPolicy{Policy: p, secrets: map[string]string{}, gateways: map[*ourGateway]bool{}, open: map[*ourGateway][]string{}}
 		b.plan.policies = append(b.plan.policies, own)
-		if own.problem = b.readRoute(own); own.problem == nil {
+		own.problem = b.readRoute(own)
+		if own.problem == nil {
 			own.problem = own.readUpstream()
 		}
 		for i := range p.Spec.TargetRefs {

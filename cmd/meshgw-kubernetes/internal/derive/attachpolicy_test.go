@@ -31,7 +31,7 @@ func shopWithUsers(t *testing.T, policies ...policy.Policy) *derive.Cluster {
 
 func wantCondition(t *testing.T, plan *derive.Plan, name, kind, want string) {
 	t.Helper()
-	if got := conditionOf(t, plan, derive.Answer{}, name, kind); !strings.Contains(got, want) || want == "" && got != "" {
+	if got := conditionOf(t, plan, derive.Answer{}, name, kind); !strings.Contains(got, want) || (want == "" && got != "") {
 		t.Errorf("%s of %s: got %q, want %q", kind, name, got, want)
 	}
 }
@@ -88,7 +88,7 @@ func TestARouteKeepsTheAuthenticationOfItsGateway(t *testing.T) {
 			t.Parallel()
 			plan := from(t, shopWithUsers(t, policyFor(t, "all", "Gateway", "web", tt.gateway), policyFor(t, "one", "HTTPRoute", "cart", tt.route)))
 			r := &plan.Table.Routes[0]
-			if !tt.isRight(r) || len(r.Auth) > 0 && r.Auth[0].Basic != nil && len(plan.Secrets) == 0 {
+			if !tt.isRight(r) || (len(r.Auth) > 0 && r.Auth[0].Basic != nil && len(plan.Secrets) == 0) {
 				t.Errorf("got %+v with %d secrets", r, len(plan.Secrets))
 			}
 			wantCondition(t, plan, "cart", policyApplied, tt.ofRoute)

@@ -78,7 +78,7 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	secrets, _ := b.certificates(l) // it was checked
 	port := l.gateway.ports[l.Port]
 	catchAll := port.hosts[""]
-	isFallback := l == catchAll || l.kind == "Gateway" && (catchAll == nil || !catchAll.isServed()) // for clients that ask for an unknown name
+	isFallback := l == catchAll || (l.kind == "Gateway" && (catchAll == nil || !catchAll.isServed())) // for clients that ask for an unknown name
 	for _, s := range secrets {
 		files, needs := b.addSecret(s)
 		l.needs = append(l.needs, needs...)

@@ -69,7 +69,8 @@ func aboveShare(all []usage, total int, size func(usage) int) []bool {
 	}
 	used := map[string]int{}
 	for i, u := range all {
-		if isAbove[i] = u.namespace != "" && used[u.namespace]+size(u) > share; !isAbove[i] {
+		isAbove[i] = u.namespace != "" && used[u.namespace]+size(u) > share
+		if !isAbove[i] {
 			used[u.namespace] += size(u)
 		}
 	}

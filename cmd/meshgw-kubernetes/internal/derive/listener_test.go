@@ -110,8 +110,8 @@ func TestClientsAreVerifiedAsTheGatewaySays(t *testing.T) {
 		c.Gateways[0] = parse[gateway.Gateway](t, `{metadata: {name: web, namespace: shop}, spec: {gatewayClassName: meshgw, tls: {frontend: {default: {validation: `+tt.validation+`}}},
   listeners: [{name: https, protocol: HTTPS, port: 443, tls: {certificateRefs: [{name: tls}]}}]}}`)
 		plan := from(t, c)
-		if served := plan.Table.Listeners; len(served) > 0 && (served[0].TLS.ClientCertRequired != tt.required || (served[0].TLS.ClientCA != "") != tt.ca || served[0].TLS.AnyClientCert == tt.ca) ||
-			len(served) == 0 && tt.resolved == "ResolvedRefs" {
+		if served := plan.Table.Listeners; (len(served) > 0 && (served[0].TLS.ClientCertRequired != tt.required || (served[0].TLS.ClientCA != "") != tt.ca || served[0].TLS.AnyClientCert == tt.ca)) ||
+			(len(served) == 0 && tt.resolved == "ResolvedRefs") {
 			t.Errorf("%s: got %+v", tt.validation, served)
 		}
 		for _, o := range plan.Statuses(derive.Answer{}) {

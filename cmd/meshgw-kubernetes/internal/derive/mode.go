@@ -47,7 +47,7 @@ func (m mode) join(other mode) (joined mode, ok bool) {
 	if m == modePassthrough && other.endsTLS() {
 		return other, true
 	}
-	return m, m == other || m.endsTLS() && other == modePassthrough
+	return m, m == other || (m.endsTLS() && other == modePassthrough)
 }
 
 // validation says how the listener checks client certificates, or is nil. The Gateway API defines this only for HTTPS.

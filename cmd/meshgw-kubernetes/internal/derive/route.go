@@ -116,7 +116,7 @@ func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*
 	refusal = &problem{string(gateway.RouteReasonNoMatchingParent), "parentRefs: no listener has this name and port"}
 	isAttached := false
 	for _, l := range listeners {
-		if parent.SectionName != nil && *parent.SectionName != l.Name || parent.Port != nil && *parent.Port != l.Port {
+		if (parent.SectionName != nil && *parent.SectionName != l.Name) || (parent.Port != nil && *parent.Port != l.Port) {
 			continue
 		}
 		common := commonHosts(l.host, r.hosts)

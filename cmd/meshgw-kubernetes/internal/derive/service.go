@@ -146,7 +146,7 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain},
 	}
 	other := b.services[key(&s)]
-	if len(validation.IsDNS1035Label(s.Name)) > 0 || other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g)) {
+	if len(validation.IsDNS1035Label(s.Name)) > 0 || (other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g))) {
 		s.Name = balancer.Name
 	}
 	return s

@@ -42,7 +42,7 @@ func TestABackendWithWeightZeroKeepsItsSessions(t *testing.T) {
   {name: cart, port: 8080, weight: 0, filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: [x-new]}}]},
   {name: cart, port: 8080, weight: `+weight+`}]}]}}`))
 		split := plan.Table.Routes[0].Split
-		if len(split) != want || want > 0 && (split[0].Weight != 0 || !split[0].KeepSessions) {
+		if len(split) != want || (want > 0 && (split[0].Weight != 0 || !split[0].KeepSessions)) {
 			t.Errorf("beside a backend with weight %s: got %+v", weight, split)
 		}
 	}

@@ -130,7 +130,8 @@ func (g *ourGateway) status(a *Answer) gateway.GatewayStatus {
 	case refusal != nil:
 		why = &problem{invalid, "the nodes refuse it: " + refusal.message}
 	default:
-		if why = g.lacksAddress(next.Addresses); why == nil && !isListening {
+		why = g.lacksAddress(next.Addresses)
+		if why == nil && !isListening {
 			why = &problem{string(gateway.GatewayReasonPending), "not all nodes have opened its ports yet"}
 		}
 	}
@@ -150,7 +151,8 @@ func (g *ourGateway) addOptionalStatus(next *gateway.GatewayStatus) {
 		v := l.validation()
 		return v != nil && v.Mode == gateway.AllowInsecureFallback
 	})
-	if kind := string(gateway.GatewayConditionInsecureFrontendValidationMode); isInsecure {
+	kind := string(gateway.GatewayConditionInsecureFrontendValidationMode)
+	if isInsecure {
 		setCondition(&next.Conditions, g.Generation, kind, true, problem{string(gateway.GatewayReasonConfigurationChanged), "clients without a valid certificate are served"})
 	} else {
 		meta.RemoveStatusCondition(&next.Conditions, kind)
@@ -303,8 +305,10 @@ func (l *listener) status(all []gateway.ListenerStatus, a *Answer) gateway.Liste
 	setVerdict(&next.Conditions, generation, "ResolvedRefs", string(gateway.ListenerReasonResolvedRefs), l.refs)
 	conflict := cmp.Or(l.conflict, &problem{reason: string(gateway.ListenerReasonNoConflicts)})
 	setCondition(&next.Conditions, generation, "Conflicted", l.conflict != nil, *conflict)
-	if why = l.conflict; why == nil {
-		if why = cmp.Or(l.gateway.problem, l.problem, a.refusal(l.needs)); why != nil {
+	why = l.conflict
+	if why == nil {
+		why = cmp.Or(l.gateway.problem, l.problem, a.refusal(l.needs))
+		if why != nil {
 			why = &problem{string(gateway.ListenerReasonInvalid), why.message}
 		}
 	}

@@ -78,7 +78,7 @@ func TestAPolicyGuardsATCPRoute(t *testing.T) {
 		c := streams(t, `{name: db, port: 5432, protocol: TCP}`)
 		c.Policies = parse[[]policy.Policy](t, `[{metadata: {name: p, namespace: shop}, spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: web}], route: {`+settings+`}}}]`)
 		plan := from(t, c)
-		if r := plan.Table.Routes[0]; (r.Deny != nil) != isClosed || !isClosed && (r.Allow == nil || len(r.Limits) != 1) {
+		if r := plan.Table.Routes[0]; (r.Deny != nil) != isClosed || (!isClosed && (r.Allow == nil || len(r.Limits) != 1)) {
 			t.Errorf("%s: got %+v", settings, r)
 		}
 		isAccepted := false

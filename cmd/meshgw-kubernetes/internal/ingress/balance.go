@@ -11,7 +11,8 @@ func (t *Translator) balance(of *object, sticky *routetable.Sticky) *routetable.
 	out := &routetable.Balance{Sticky: sticky}
 	switch by := of.text("upstream-hash-by", ""); {
 	case by != "":
-		if out.Hash = hashBy(of, by); out.Hash != nil {
+		out.Hash = hashBy(of, by)
+		if out.Hash != nil {
 			out.Policy = "consistent_hash"
 		}
 	case of.text("load-balance", "") == "ewma":

@@ -19,7 +19,8 @@ import (
 func (c *config) block(key, header string) {
 	var patterns []string
 	for entry := range strings.SplitSeq(c.value(key, ""), ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		pattern, err := blockedPattern(entry)
@@ -141,7 +142,8 @@ func (t *translation) runIf(d directive) bool {
 		return false
 	}
 	words[0], words[len(words)-1] = strings.TrimPrefix(words[0], "("), strings.TrimSuffix(words[len(words)-1], ")")
-	if words = slices.DeleteFunc(words, func(w string) bool { return w == "" }); len(words) != 3 {
+	words = slices.DeleteFunc(words, func(w string) bool { return w == "" })
+	if len(words) != 3 {
 		return false
 	}
 	variable, operator, operand := words[0], words[1], words[2]

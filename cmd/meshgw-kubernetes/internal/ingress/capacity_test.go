@@ -113,7 +113,8 @@ func checkBounds(t *testing.T, plan *derive.Plan) {
 	table, secrets, objects := 0, 0, plan.Table.Objects()
 	for o := range objects.All {
 		data, err := routetable.StoredJSON(o)
-		if table += len(data); err != nil || len(data) > 256<<10 {
+		table += len(data)
+		if err != nil || len(data) > 256<<10 {
 			t.Errorf("%s has %d bytes: %v", o.ID(), len(data), err)
 		}
 	}

@@ -26,7 +26,7 @@ func (c *certificate) covers(host string) bool {
 		return false
 	}
 	byName := x509.Certificate{DNSNames: []string{c.leaf.Subject.CommonName}}
-	return c.leaf.VerifyHostname(host) == nil || len(c.leaf.DNSNames) == 0 && byName.VerifyHostname(host) == nil
+	return c.leaf.VerifyHostname(host) == nil || (len(c.leaf.DNSNames) == 0 && byName.VerifyHostname(host) == nil)
 }
 
 // chooser chooses the certificate of each host.
@@ -205,7 +205,7 @@ func (c *chooser) choose(s *server, host string) *certificate {
 			guest.objects[0].tell("spec.tls", "namespace %s owns the host %s, which keeps the default certificate", owner.namespace, host)
 		}
 	}
-	isUnknown := c.IsPart && (isNamed || c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil)
+	isUnknown := c.IsPart && (isNamed || (c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil))
 	if found == nil && c.fallback == nil && !isUnknown {
 		for _, o := range owner.objects {
 			if len(o.Spec.TLS) > 0 && host == s.host && !s.isPassthrough {

@@ -42,7 +42,8 @@ func (t *translation) readCORS() *corsRule {
 	if slices.Contains(origins, "*") || slices.Contains(origins, "$http_origin") { // ingress-nginx reads the variable as *
 		return c
 	}
-	if c.origins = t.originPatterns(origins, hasCredentials); len(c.origins) == 0 {
+	c.origins = t.originPatterns(origins, hasCredentials)
+	if len(c.origins) == 0 {
 		return nil
 	}
 	c.headers["access-control-allow-origin"] = "${request.header.origin}"
@@ -52,7 +53,7 @@ func (t *translation) readCORS() *corsRule {
 // corsList returns an annotation that lists methods or header names.
 func (t *translation) corsList(name, otherwise string) string {
 	text := t.of.text(name, otherwise)
-	isInvalid := func(word string) bool { return !check.IsToken(word) || word == "*" && name != "cors-expose-headers" }
+	isInvalid := func(word string) bool { return !check.IsToken(word) || (word == "*" && name != "cors-expose-headers") }
 	if slices.ContainsFunc(splitList(text), isInvalid) {
 		t.of.ignore(name, "expected a list of names, got %q, which ingress-nginx ignores, too", text)
 		return otherwise

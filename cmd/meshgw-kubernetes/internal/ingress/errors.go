@@ -40,7 +40,8 @@ func (t *translation) errorPages() {
 	if hasLogin && (slices.Contains(page.On, "401") || slices.Contains(page.On, "403")) {
 		t.of.tell(subject, "a 401 or 403 of the login service is replaced only if it has no body")
 	}
-	if page.Upstream = t.ownDefaultBackend(); page.Upstream == "" {
+	page.Upstream = t.ownDefaultBackend()
+	if page.Upstream == "" {
 		page.Upstream = t.defaultBackend()
 	}
 	if page.Upstream == "" {
@@ -90,7 +91,7 @@ func (t *translation) ownDefaultBackend() string {
 // defaultBackend returns the upstream for --default-backend-service, or "" if there is none.
 func (b *builder) defaultBackend() string {
 	service := b.services[b.DefaultBackend]
-	if b.DefaultBackend == "" || service == nil && !b.IsPart {
+	if b.DefaultBackend == "" || (service == nil && !b.IsPart) {
 		return ""
 	}
 	return b.addFirstPort(b.name("_default-backend"), service)

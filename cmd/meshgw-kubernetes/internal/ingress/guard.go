@@ -176,7 +176,7 @@ func (t *translation) trustClients(secret *corev1.Secret) {
 // password asks for a user name and a password.
 func (t *translation) password() *routetable.Auth {
 	kind := t.of.own("auth-type")
-	if kind == "" && t.of.own("auth-secret") == "" || t.config.isExempt("no-auth-locations", t.path) {
+	if (kind == "" && t.of.own("auth-secret") == "") || t.config.isExempt("no-auth-locations", t.path) {
 		return nil
 	}
 	if kind == "" {

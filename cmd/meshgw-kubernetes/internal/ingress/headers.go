@@ -68,7 +68,7 @@ const hstsHeader = "strict-transport-security"
 // hsts returns the value of hstsHeader for HTTPS, or "" if there is none. Browsers ignore the header with a self-signed
 // certificate, so a host without any other certificate does not need it.
 func (t *translation) hsts() string {
-	if !t.config.isOn("hsts", true) || !t.hasTLS() && t.DefaultCertificate == "" {
+	if !t.config.isOn("hsts", true) || (!t.hasTLS() && t.DefaultCertificate == "") {
 		return ""
 	}
 	value := "max-age=" + t.config.value("hsts-max-age", "31536000")

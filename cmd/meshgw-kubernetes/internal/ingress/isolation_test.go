@@ -198,8 +198,8 @@ func observeShop(t *testing.T, plan *derive.Plan) map[string]string {
 	}
 	seen := map[string]string{}
 	for _, r := range plan.Table.Routes {
-		if r.TLS == derive.Passthrough && (slices.Contains(r.Listeners, "eu.ingress.443") && slices.ContainsFunc(r.Hosts, func(h string) bool { return h != "dev.test" && h != "login.elsewhere.test" }) ||
-			slices.Contains(r.Listeners, "eu.shop.edge.443") && slices.Contains(r.Hosts, "store.test")) {
+		if r.TLS == derive.Passthrough && ((slices.Contains(r.Listeners, "eu.ingress.443") && slices.ContainsFunc(r.Hosts, func(h string) bool { return h != "dev.test" && h != "login.elsewhere.test" })) ||
+			(slices.Contains(r.Listeners, "eu.shop.edge.443") && slices.Contains(r.Hosts, "store.test"))) {
 			t.Errorf("%s takes the connections for %v", r.Name, r.Hosts)
 		}
 	}
@@ -234,7 +234,8 @@ func observeTLS(plan *derive.Plan, tls *routetable.ListenerTLS, host string) (se
 	}
 	shown = append(shown, tls.Certificates[len(tls.Certificates)-1])
 	for _, name := range []string{shown[0].Cert, tls.CAs().For(host), tls.CAs().RevocationFileFor(host)} {
-		if seen += " " + name; !strings.Contains(name, "self-signed") { // each translator makes its own
+		seen += " " + name
+		if !strings.Contains(name, "self-signed") { // each translator makes its own
 			seen += fmt.Sprintf(" %.4x", sha256.Sum256([]byte(plan.Secrets[strings.TrimPrefix(name, "secret:")])))
 		}
 	}

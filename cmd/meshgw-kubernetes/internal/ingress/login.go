@@ -176,7 +176,7 @@ func (d directive) mayAnswer(path string) bool {
 		matches, _ := regexp.MatchString(m.PathRegex, path) // partOf has validated it
 		return matches
 	default:
-		return m.Path == path || m.PathPrefix != "" && strings.HasPrefix(path, m.PathPrefix)
+		return m.Path == path || (m.PathPrefix != "" && strings.HasPrefix(path, m.PathPrefix))
 	}
 }
 
@@ -189,7 +189,7 @@ func (l *location) onlyForwards(path string) bool {
 // they usually lack its cluster IP, which the API server assigns.
 func (t *translation) canCall(l *location, path string) bool {
 	if t.IsPart && l.onlyForwards(path) {
-		if s := t.services[l.of.Namespace+"/"+l.service.Name]; s == nil || s.Spec.ClusterIP == "" && s.Spec.Type != corev1.ServiceTypeExternalName {
+		if s := t.services[l.of.Namespace+"/"+l.service.Name]; s == nil || (s.Spec.ClusterIP == "" && s.Spec.Type != corev1.ServiceTypeExternalName) {
 			return true
 		}
 	}

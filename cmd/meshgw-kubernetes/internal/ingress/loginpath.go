@@ -148,18 +148,21 @@ func (b *builder) isProtectedBy(l *location, p loginPath) bool {
 	}
 	ownServer, _ := b.serverNamed(own.host)
 	s, _ := b.serverNamed(p.host)
-	return own.host == p.host || s != nil && s == ownServer
+	return own.host == p.host || (s != nil && s == ownServer)
 }
 
 // serverNamed returns the server that has a name as its host or alias, and the first Ingress that used the name. If the
 // name only redirects, the server is nil. If no Ingress uses the name, the Ingress is nil.
 func (b *builder) serverNamed(name string) (s *server, first *object) {
-	if s = b.servers[name]; s != nil && len(s.shares) > 0 {
+	s = b.servers[name]
+	if s != nil && len(s.shares) > 0 {
 		return s, cmp.Or(b.otherNames[name], s.owner().objects[0]) // its namespace may have used the name as an alias before
 	}
-	if first = b.otherNames[name]; first != nil {
+	first = b.otherNames[name]
+	if first != nil {
 		for _, rule := range first.Spec.Rules {
-			if s = b.servers[hostOf(rule.Host)]; s != nil && slices.Contains(s.aliases, name) {
+			s = b.servers[hostOf(rule.Host)]
+			if s != nil && slices.Contains(s.aliases, name) {
 				return s, first
 			}
 		}

@@ -103,7 +103,7 @@ func (s *server) rival(l *location) *location {
 	for _, other := range s.locations {
 		isSame := other.path == l.path && other.kind == l.kind
 		isAlike := strings.TrimSuffix(other.path, "/") == strings.TrimSuffix(l.path, "/") && other.kind != networkingv1.PathTypeExact && l.kind != networkingv1.PathTypeExact
-		if isSame || isAlike && other.share != l.share {
+		if isSame || (isAlike && other.share != l.share) {
 			return other
 		}
 	}

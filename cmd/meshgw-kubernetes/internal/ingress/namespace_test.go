@@ -102,7 +102,8 @@ func TestAnotherNamespaceCannotTakeOrCloseAWorkingLogin(t *testing.T) {
 		c := twoTenants(t)
 		protected, guest := newIngress(t, "a", "a.test", `auth-url: "`+tc.url+`"`, "/admin web Prefix"), newIngress(t, "guest", "a.test", "", tc.added)
 		guest.Namespace, guest.CreationTimestamp = "dev", metav1.Unix(1, 0)
-		if protected.Namespace = tc.user; tc.user != "shop" {
+		protected.Namespace = tc.user
+		if tc.user != "shop" {
 			protected.Spec.Rules[0].Host = "staff.test"
 		}
 		translator := ingress.Translator{Settings: ingress.Settings{Settings: derive.Settings{Region: "eu"}, Options: ingress.Options{Classes: []string{"nginx"}}}}
@@ -245,7 +246,7 @@ func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
 				was, is := before.loginOf(user), now.loginOf(user)
 				isTaken := now.servedBy(host, "/api/auth") != before.servedBy(host, "/api/auth")
 				isAlias := strings.Contains(strings.Join(all, " "), "server-alias: "+host) // a wildcard can have the exact name as an alias
-				mayClose := was == "" || isWide[was] && (!isCatchAll[was] || isAlias) || loginHosts[was] != "" || place[was] > place[user] || namespaceOf(was) == namespaceOf(added)
+				mayClose := was == "" || (isWide[was] && (!isCatchAll[was] || isAlias)) || loginHosts[was] != "" || place[was] > place[user] || namespaceOf(was) == namespaceOf(added)
 				switch {
 				case is == was && is != closed && isTaken:
 					outcomes["kept"]++
@@ -255,7 +256,7 @@ func TestANewIngressNeverTakesTheLoginChecksOfAnotherNamespace(t *testing.T) {
 					outcomes["catch-all"]++
 				case is == closed && isTaken && mayClose && now.notes[user][0].Impact == ingress.Closed:
 					outcomes["closed"]++
-				case was == "" || is != closed && (loginHosts[was] != "" || namespaceOf(was) == namespaceOf(added)):
+				case was == "" || (is != closed && (loginHosts[was] != "" || namespaceOf(was) == namespaceOf(added))):
 					outcomes["first or moved"]++ // there was no login service, or its own namespace has replaced it
 				case was == closed && slices.ContainsFunc(all[:i], func(text string) bool {
 					return namespaceOf(text) == namespaceOf(added) && strings.Contains(text, "server-alias: "+host)

@@ -34,9 +34,9 @@ func (o *Options) servesWithoutClass(classes []networkingv1.IngressClass) bool {
 		if c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] != "true" {
 			continue
 		}
-		if newest == nil || c.CreationTimestamp.After(newest.CreationTimestamp.Time) || c.CreationTimestamp.Equal(&newest.CreationTimestamp) && c.Name < newest.Name {
+		if newest == nil || c.CreationTimestamp.After(newest.CreationTimestamp.Time) || (c.CreationTimestamp.Equal(&newest.CreationTimestamp) && c.Name < newest.Name) {
 			newest = c
 		}
 	}
-	return o.WithoutClass || newest != nil && slices.Contains(o.Classes, newest.Name)
+	return o.WithoutClass || (newest != nil && slices.Contains(o.Classes, newest.Name))
 }

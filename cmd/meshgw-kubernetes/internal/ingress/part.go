@@ -68,7 +68,7 @@ func (t *translation) addParts() {
 		t.of.parts++
 		kind, r := "part-"+strconv.Itoa(t.of.parts), part.answered()
 		switch isAnswered := r.Respond != nil || r.Redirect != nil; {
-		case part.isClosed || t.isClosed && !isAnswered:
+		case part.isClosed || (t.isClosed && !isAnswered):
 			part.cors = nil
 			part.addOne(kind, part.closed())
 		case isAnswered:
@@ -104,7 +104,8 @@ func (t *translation) rankOf(d directive, m routetable.Match, isOwn bool) rank {
 	r := rank{place: math.MaxInt - len(t.parts)}
 	switch {
 	case m.PathRegex == "":
-		if r.length = len(m.PathPrefix); t.server.isShared() {
+		r.length = len(m.PathPrefix)
+		if t.server.isShared() {
 			r.depth = len(strings.TrimSuffix(m.PathPrefix, "/"))
 		}
 	case d.name != "rewrite":
@@ -184,7 +185,7 @@ func (t *translation) runRewrite(subject string, args []string, isOwn bool) bool
 	case flag == "redirect" || isURL(target):
 		return t.redirectRewritten(subject, target, pattern, http.StatusFound)
 	}
-	if stays := isOwn && args[len(args)-1] == "break"; !strings.HasPrefix(target, "/") || !stays && t.mayLeave(target) {
+	if stays := isOwn && args[len(args)-1] == "break"; !strings.HasPrefix(target, "/") || (!stays && t.mayLeave(target)) {
 		return false
 	}
 	path, usesGroups, err := fillTarget(target, pattern)

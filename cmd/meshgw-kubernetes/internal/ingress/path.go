@@ -68,9 +68,10 @@ func (t *translation) checkPath() (isServed bool) {
 	t.close("path "+t.path, "the gateway cannot match this path (%s)", why)
 	start := t.path[:min(len(t.path), 200)]
 	if end := strings.IndexFunc(start, func(r rune) bool {
-		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/-_", r)
+		return r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/-_", r))
 	}); end >= 0 {
-		if start = start[:end]; t.share.hasPatterns && end > 1 && strings.ContainsRune("?*{", rune(t.path[end])) {
+		start = start[:end]
+		if t.share.hasPatterns && end > 1 && strings.ContainsRune("?*{", rune(t.path[end])) {
 			start = start[:end-1] // the last letter is optional
 		}
 	}

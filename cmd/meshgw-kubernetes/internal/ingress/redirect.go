@@ -70,7 +70,7 @@ func (t *translation) redirectRewritten(subject, target, pattern string, code in
 		u := url.URL{Host: afterScheme[:end]}
 		to.Scheme, to.Host, to.Port, rest = strings.TrimSuffix(scheme, ":"), u.Hostname(), parseNumber(u.Port()), afterScheme[end:]
 	}
-	if strings.ContainsAny(rest, "?#") || dropsQuery && !strings.Contains(rest, "$") {
+	if strings.ContainsAny(rest, "?#") || (dropsQuery && !strings.Contains(rest, "$")) {
 		if !dropsQuery {
 			t.of.tell(subject, "the query of the request is not appended to %s", target)
 		}

@@ -51,7 +51,7 @@ func (b *builder) translateLocations(s *server) bool {
 		if t.checkPath() {
 			t.translate()
 			// The table compares headers before creation times, so a header must not decide between patterns of equal length.
-			s.needsRanks = s.needsRanks || (t.canary != nil || l.of.isOn("enable-cors", false)) && len(s.equalPatterns(l)) > 0
+			s.needsRanks = s.needsRanks || ((t.canary != nil || l.of.isOn("enable-cors", false)) && len(s.equalPatterns(l)) > 0)
 		}
 	}
 	fits := !s.needsRanks || orderByRank(s.routes)

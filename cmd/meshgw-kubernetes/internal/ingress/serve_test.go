@@ -275,7 +275,7 @@ func (s *site) expect(t *testing.T, host, request string, wanted ...string) {
 	got := s.ask(t, host, request)
 	for i, want := range wanted {
 		not, isNot := strings.CutPrefix(want, "!")
-		if isNot && strings.Contains(got, not) || !isNot && !strings.Contains(got, want) || i == 0 && want[0] >= '0' && want[0] <= '9' && !strings.HasPrefix(got, want) {
+		if (isNot && strings.Contains(got, not)) || (!isNot && !strings.Contains(got, want)) || (i == 0 && want[0] >= '0' && want[0] <= '9' && !strings.HasPrefix(got, want)) {
 			t.Errorf("%s: %s: want %q, got\n%s", host, request, want, got)
 		}
 	}
@@ -331,7 +331,7 @@ func TestNoAnnotationIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range strings.FieldsSeq(string(list)) {
-		if !ingress.IsKnown(name) || ingress.IsTranslated(name) && !tried[name] {
+		if !ingress.IsKnown(name) || (ingress.IsTranslated(name) && !tried[name]) {
 			t.Errorf("%s: known %t, translated %t, tried %t", name, ingress.IsKnown(name), ingress.IsTranslated(name), tried[name])
 		}
 		delete(tried, name)

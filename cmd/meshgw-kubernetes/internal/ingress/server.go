@@ -72,7 +72,8 @@ func (b *builder) addServers() {
 		for _, l := range s.locations {
 			l.share.hasPatterns = l.share.hasPatterns || l.makesPatterns()
 		}
-		if s.aliases = slices.DeleteFunc(s.aliases, isServer); isServer(s.www) {
+		s.aliases = slices.DeleteFunc(s.aliases, isServer)
+		if isServer(s.www) {
 			s.www = ""
 		}
 	}
@@ -139,7 +140,8 @@ func (b *builder) addOtherNames(s *server, o *object) {
 		return false
 	}
 	for _, alias := range o.list("server-alias") {
-		if alias = strings.ToLower(alias); claim("server-alias", alias) {
+		alias = strings.ToLower(alias)
+		if claim("server-alias", alias) {
 			s.aliases = append(s.aliases, alias)
 		}
 	}

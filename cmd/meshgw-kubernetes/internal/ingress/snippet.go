@@ -123,7 +123,7 @@ func (t *translation) runAccessRules(from snippet, all []directive) []directive 
 			denied = append(denied, d.args[0])
 		}
 	}
-	if len(allowed)+len(denied) == 0 && !deniesRest || t.route.Allow != nil || t.of.own("satisfy") == "any" {
+	if (len(allowed)+len(denied) == 0 && !deniesRest) || t.route.Allow != nil || t.of.own("satisfy") == "any" {
 		return all
 	}
 	if deniesRest && len(allowed) == 0 {
@@ -159,7 +159,7 @@ func (t *translation) joinAddedHeaders(from snippet, all []directive) (out []dir
 
 // addsHeader reports whether a directive is a valid add_header with a value.
 func (d directive) addsHeader() bool {
-	return d.name == "add_header" && (len(d.args) == 2 || len(d.args) == 3 && d.args[2] == "always") && d.args[1] != ""
+	return d.name == "add_header" && (len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")) && d.args[1] != ""
 }
 
 // run translates a directive.
@@ -181,7 +181,7 @@ func (t *translation) run(from snippet, d directive) {
 	case "more_clear_input_headers":
 		done = clearAll(d.args, t.setRequest)
 	case "add_header":
-		done = (len(d.args) == 2 || len(d.args) == 3 && d.args[2] == "always") && t.setAll([]string{d.args[0] + ": " + d.args[1]}, t.addResponse)
+		done = (len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")) && t.setAll([]string{d.args[0] + ": " + d.args[1]}, t.addResponse)
 	case "proxy_set_header", "grpc_set_header":
 		done = len(d.args) == 2 && t.setForService(d.args[0], d.args[1])
 	case "auth_request_set": // see setForService
@@ -192,7 +192,8 @@ func (t *translation) run(from snippet, d directive) {
 	case "return":
 		done = t.returns(d.args)
 	case "gzip":
-		if t.route.Compress, done = nil, true; slices.Equal(d.args, []string{"on"}) {
+		t.route.Compress, done = nil, true
+		if slices.Equal(d.args, []string{"on"}) {
 			t.route.Compress = t.gzip()
 		}
 	case "if":
@@ -202,9 +203,9 @@ func (t *translation) run(from snippet, d directive) {
 	}
 	switch {
 	case done:
-	case isNeedless(d.name) || from.level == inHTTP && isDefinition(d.name):
+	case isNeedless(d.name) || (from.level == inHTTP && isDefinition(d.name)):
 		t.of.report(NoEffect, from.subject, "%s has no effect", d.name)
-	case isHarmless(d) || from.level == inHTTP && d.name == "server":
+	case isHarmless(d) || (from.level == inHTTP && d.name == "server"):
 		t.of.tell(from.subject, "%s has no effect", d.name)
 	default:
 		t.close(from.subject, "%s is not translated", d)

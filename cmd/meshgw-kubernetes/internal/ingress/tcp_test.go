@@ -82,7 +82,7 @@ func TestTCPServicesAreServed(t *testing.T) {
 		fmt.Fprint(conn, tc.send)
 		got, _ := io.ReadAll(conn)
 		_ = conn.Close()
-		if !strings.HasPrefix(string(got), tc.want) || tc.want == "" && len(got) > 0 {
+		if !strings.HasPrefix(string(got), tc.want) || (tc.want == "" && len(got) > 0) {
 			t.Errorf("port %s: got %q, want %q", tc.port, got, tc.want)
 		}
 		if strings.Contains(tc.want, "PROXY") && !strings.HasSuffix(strings.TrimSpace(string(got)), " "+tc.port) {

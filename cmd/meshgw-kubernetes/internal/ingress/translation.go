@@ -81,7 +81,7 @@ func (t *translation) translate() {
 
 // redirects reports whether a route responds with a redirect.
 func redirects(r *routetable.Route) bool {
-	return r.Redirect != nil || r.Respond != nil && r.Respond.Headers["location"] != ""
+	return r.Redirect != nil || (r.Respond != nil && r.Respond.Headers["location"] != "")
 }
 
 // addServed adds a route, and the routes that come before it: for preflight requests and for plain HTTP.
@@ -154,7 +154,7 @@ func (t *translation) hasCanary() bool {
 		return false
 	}
 	key := t.canary.of.Namespace + "/" + t.canary.service.Name
-	if service := t.services[key]; !t.IsPart && (service == nil || service.Spec.Type != corev1.ServiceTypeExternalName && portOf(service, t.canary) == nil) {
+	if service := t.services[key]; !t.IsPart && (service == nil || (service.Spec.Type != corev1.ServiceTypeExternalName && portOf(service, t.canary) == nil)) {
 		t.canary.of.ignore("canary", "there is no Service %s with the port %s, so the canary gets no requests", key, portName(t.canary))
 	}
 	return t.IsPart || t.hasEndpoints(t.canary)
@@ -279,7 +279,7 @@ func (t *translation) redirectsToHTTPS() bool {
 	if t.config.isExempt("no-tls-redirect-locations", t.path) {
 		return false
 	}
-	return t.of.isOn("force-ssl-redirect", false) || t.hasTLS() && t.of.isOn("ssl-redirect", true)
+	return t.of.isOn("force-ssl-redirect", false) || (t.hasTLS() && t.of.isOn("ssl-redirect", true))
 }
 
 func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {

@@ -159,7 +159,7 @@ func (b *builder) hasEndpoints(l *location) bool {
 // itself.
 func (t *translation) externalEndpoint(l *location, service *corev1.Service, scheme string) string {
 	host := strings.TrimSuffix(service.Spec.ExternalName, ".")
-	if ip := net.ParseIP(host); strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost") || ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast()) {
+	if ip := net.ParseIP(host); strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost") || (ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast())) {
 		l.of.report(Closed, "path "+l.path, "Service %s/%s leads to %s, which is the node itself", service.Namespace, service.Name, host)
 		return ""
 	}
@@ -280,7 +280,8 @@ func fillTarget(target, path string) (filled string, usesGroups bool, err error)
 			filled += target[i : i+1]
 			continue
 		}
-		if i++; i == len(target) || target[i] < '0' || target[i] > '9' {
+		i++
+		if i == len(target) || target[i] < '0' || target[i] > '9' {
 			return "", false, fmt.Errorf("only $1 to $9 are replaced: %s", target)
 		}
 		if n := int(target[i] - '0'); n >= 1 && n <= groups { // other groups expand to nothing

@@ -85,7 +85,8 @@ func (b *balancer) balance(ctx context.Context, s *corev1.Service) error {
 	if at == nil {
 		b.last++
 		at = &balanced{address: fmt.Sprintf("10.250.%d.%d", b.last/250, 1+b.last%250), listeners: map[int32]net.Listener{}, targets: map[int32]int32{}}
-		if at.wanted = s.Spec.LoadBalancerIP; at.wanted != "" {
+		at.wanted = s.Spec.LoadBalancerIP
+		if at.wanted != "" {
 			at.address = at.wanted
 		}
 		b.open[s.UID] = at

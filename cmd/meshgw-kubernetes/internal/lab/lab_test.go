@@ -75,7 +75,8 @@ func runLab(m *testing.M, definitions string) (code int, err error) {
 	if err := os.Setenv("KUBECONFIG", here.kubeconfig); err != nil {
 		return 0, err
 	}
-	if code = m.Run(); code != 0 {
+	code = m.Run()
+	if code != 0 {
 		fmt.Println("logs are in", here.dir)
 		return code, nil
 	}

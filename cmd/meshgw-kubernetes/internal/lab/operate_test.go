@@ -120,7 +120,7 @@ func TestASecondInstallationServesItsClassesAtSeparateLoadBalancers(t *testing.T
 			}
 			for _, address := range ing.Status.LoadBalancer.Ingress {
 				for _, o := range all.Items {
-					if at := o.Status.LoadBalancer.Ingress; o.Spec.ClusterIP == address.IP || len(at) > 0 && at[0].IP == address.IP {
+					if at := o.Status.LoadBalancer.Ingress; o.Spec.ClusterIP == address.IP || (len(at) > 0 && at[0].IP == address.IP) {
 						balancers[class] = &o
 						return nil
 					}
@@ -153,7 +153,8 @@ func TestASecondInstallationServesItsClassesAtSeparateLoadBalancers(t *testing.T
 			t.Fatal(err)
 		}
 		body, _ := io.ReadAll(resp.Body)
-		if resp.Body.Close(); resp.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
+		resp.Body.Close()
+		if resp.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
 			t.Errorf("%s: got %d %s", path, resp.StatusCode, body)
 		}
 	}

@@ -26,7 +26,8 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 		tls.Certificates = slices.DeleteFunc(slices.Clone(tls.Certificates), isUnusable)
 		tls.HostCertificates, tls.HostClientCAs, tls.HostClientCRLs = maps.Clone(tls.HostCertificates), maps.Clone(tls.HostClientCAs), maps.Clone(tls.HostClientCRLs)
 		for host, all := range tls.HostCertificates {
-			if tls.HostCertificates[host] = slices.DeleteFunc(slices.Clone(all), isUnusable); len(tls.HostCertificates[host]) == 0 {
+			tls.HostCertificates[host] = slices.DeleteFunc(slices.Clone(all), isUnusable)
+			if len(tls.HostCertificates[host]) == 0 {
 				delete(tls.HostCertificates, host)
 			}
 		}

@@ -73,7 +73,8 @@ func TestARejectedResponseIsSentAgainOnlyWhenItChanges(t *testing.T) {
 		if r := c.answer(); r.GetTypeUrl() != resource.ClusterType {
 			t.Fatalf("got the rejected response again: %v", r)
 		}
-		if f.Set(meshIn("eu", "us")); firstRegion(t, c.answer()) != "us" {
+		f.Set(meshIn("eu", "us"))
+		if firstRegion(t, c.answer()) != "us" {
 			t.Error("got the rejected response again, instead of the change")
 		}
 	}

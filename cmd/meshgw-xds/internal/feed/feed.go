@@ -74,7 +74,8 @@ func (f *Feed) home(named string) string {
 func (f *Feed) of(client *core.Node) *region {
 	name := client.GetLocality().GetRegion()
 	if f.regions[name] == nil && (len(f.regions) >= maxRegions || len(name) > maxName) {
-		if f.forgetUnused(); len(f.regions) >= maxRegions || len(name) > maxName {
+		f.forgetUnused()
+		if len(f.regions) >= maxRegions || len(name) > maxName {
 			name = f.home(name)
 		}
 	}

@@ -44,7 +44,7 @@ func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 // endpoint.
 func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	at, err := url.Parse(e.URL)
-	if err != nil || at.Path != "" || at.Scheme != "http" && at.Scheme != "https" {
+	if err != nil || at.Path != "" || (at.Scheme != "http" && at.Scheme != "https") {
 		return nil
 	}
 	port, _ := strconv.Atoi(at.Port())
@@ -107,7 +107,7 @@ func (f *Follower) noteDifferences() {
 // hostName returns the host of a URL if it has to be looked up.
 func hostName(text string) string {
 	at, err := url.Parse(text)
-	if err != nil || at.Scheme != "http" && at.Scheme != "https" { // a service name or endpoint set that resolves to no address
+	if err != nil || (at.Scheme != "http" && at.Scheme != "https") { // a service name or endpoint set that resolves to no address
 		return ""
 	}
 	if _, err := netip.ParseAddr(at.Hostname()); err == nil {

@@ -66,7 +66,8 @@ func (u *Upstream) split(home string) []region {
 	for i := range regions {
 		r := &regions[i]
 		r.share = min(left, overprovisioning*r.share)
-		if left -= r.share; left < 1e-9 {
+		left -= r.share
+		if left < 1e-9 {
 			left = 0
 		}
 	}

@@ -43,7 +43,7 @@ func fits(m *route.RouteMatch, path string, headers fields) bool {
 	if pattern := m.GetSafeRegex().GetRegex(); pattern != "" {
 		return regexp.MustCompile("^(?:" + pattern + ")$").MatchString(path)
 	}
-	return m.GetPath() == path || m.GetPrefix() != "" && strings.HasPrefix(path, m.GetPrefix())
+	return m.GetPath() == path || (m.GetPrefix() != "" && strings.HasPrefix(path, m.GetPrefix()))
 }
 
 // randomTable returns routes that compete for the same calls.

@@ -31,7 +31,7 @@ func candidates(t *routetable.Table, host string) []candidate {
 	isNamed := false
 	for _, rule := range t.Rules() {
 		pattern := narrowest(match.Hosts(rule.Spec.Hosts), host)
-		if pattern == "" || rule.TCP || len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener) {
+		if pattern == "" || rule.TCP || (len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener)) {
 			continue
 		}
 		isNamed = isNamed || pattern != "*"
@@ -62,7 +62,7 @@ func fitsCalls(m *routetable.Match) bool {
 func narrowest(patterns []string, host string) (best string) {
 	for _, p := range patterns {
 		suffix, isWild := strings.CutPrefix(p, "*")
-		covers := p == host || p == "*" || isWild && len(host) > len(suffix) && strings.HasSuffix(host, suffix)
+		covers := p == host || p == "*" || (isWild && len(host) > len(suffix) && strings.HasSuffix(host, suffix))
 		if covers && (best == "" || compareHosts(p, best) < 0) {
 			best = p
 		}

@@ -76,7 +76,7 @@ func read(file []byte) (*document, error) {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err != nil || len(next.Content) > 0 && !isAbsent(next.Content[0]) {
+		if err != nil || (len(next.Content) > 0 && !isAbsent(next.Content[0])) {
 			return nil, errors.New("expected one YAML document, got several: the rate limit service reads only the first")
 		}
 	}
@@ -122,7 +122,8 @@ type fields map[string]*yaml.Node
 // key that belongs to another place.
 func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fields {
 	var all map[string]yaml.Node
-	if n = resolve(n); n.Kind != yaml.MappingNode {
+	n = resolve(n)
+	if n.Kind != yaml.MappingNode {
 		r.errorf(n, "expected %s to be a mapping with the keys %s, got %s", what, keys, describe(n))
 		return nil
 	}
@@ -159,7 +160,8 @@ func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fiel
 
 func (r *reader) descriptorList(parent fields, depth int) (all []*descriptor) {
 	for _, n := range r.list(parent, "descriptors") {
-		if r.descriptors++; r.descriptors > maxDescriptors || depth == maxDepth {
+		r.descriptors++
+		if r.descriptors > maxDescriptors || depth == maxDepth {
 			if r.descriptors <= maxDescriptors+1 {
 				r.errorf(n, "expected at most %d descriptors, nested at most %d deep", maxDescriptors, maxDepth)
 			}

@@ -107,7 +107,7 @@ func (c *Cache) Validate(report check.Reporter) {
 	for i, pattern := range c.IgnoreCookies {
 		prefix, isPrefix := strings.CutSuffix(PerCookie+":"+pattern, "*")
 		for _, element := range c.Per {
-			if element == prefix || isPrefix && strings.HasPrefix(element, prefix) {
+			if element == prefix || (isPrefix && strings.HasPrefix(element, prefix)) {
 				report(check.Element("ignore_cookies", i), "%q removes the cookie of %q in per", pattern, element)
 			}
 		}

@@ -267,7 +267,8 @@ func (i *Introspect) Validate(report check.Reporter) {
 }
 
 func validateClient(report check.Reporter, issuer, id, secret string) {
-	if base, _, isDocument := strings.Cut(issuer, "/.well-known/"); !isURL(issuer) || strings.ContainsAny(issuer, "?#") {
+	base, _, isDocument := strings.Cut(issuer, "/.well-known/")
+	if !isURL(issuer) || strings.ContainsAny(issuer, "?#") {
 		report("issuer", "expected a URL without a query, such as https://id.example.com, got %q", issuer)
 	} else if isDocument {
 		report("issuer", "expected the issuer and not its discovery document: write %s", base)
@@ -275,7 +276,7 @@ func validateClient(report check.Reporter, issuer, id, secret string) {
 	if !isText(id) {
 		report("client_id", "expected the ID of the client that is registered at the provider")
 	}
-	if secret != "" && !isText(secret) || secret == "secret:" {
+	if (secret != "" && !isText(secret)) || secret == "secret:" {
 		report("client_secret", "expected secret:NAME, or one line of up to %d ASCII characters", maxText)
 	}
 }

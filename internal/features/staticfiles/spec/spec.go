@@ -111,7 +111,7 @@ func (f *Files) validateTry(report check.Reporter) {
 		return
 	}
 	for field, suffix := range report.Each("try", f.Try) {
-		if len(suffix) < 2 || suffix[0] != '.' && suffix[0] != '/' || !f.isFilePath("/name"+suffix) || strings.ContainsAny(suffix, "$*") {
+		if len(suffix) < 2 || (suffix[0] != '.' && suffix[0] != '/') || !f.isFilePath("/name"+suffix) || strings.ContainsAny(suffix, "$*") {
 			report(field, "expected a suffix for the request's path, such as .html or /index.html, got %q", suffix)
 		}
 	}

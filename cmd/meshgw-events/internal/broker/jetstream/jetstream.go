@@ -113,7 +113,7 @@ func token(path string) (string, error) {
 		return "", err
 	}
 	text, marked := strings.CutPrefix(strings.TrimSpace(text), ":")
-	if text == "" || strings.Contains(text, "\n") || !marked && strings.Contains(text, ":") {
+	if text == "" || strings.Contains(text, "\n") || (!marked && strings.Contains(text, ":")) {
 		return "", fmt.Errorf("%s: is not one line with a token", path)
 	}
 	return text, nil

@@ -187,7 +187,8 @@ func (r *reader) survey(ctx context.Context, stream jetstream.Stream, parts []pa
 			unread = unread || !slices.ContainsFunc(parts, func(p part) bool { return p.filter == subject })
 		}
 	}
-	if name := info.Config.Name; unread {
+	name := info.Config.Name
+	if unread {
 		r.settings.WarnOnce("the stream has messages with other subjects, which are not delivered", "stream "+name,
 			fmt.Sprintf("to deliver all its messages, add --read-from %s=%s", r.subscription.Topic, name))
 	}
@@ -277,7 +278,8 @@ func (r *reader) hold(msg jetstream.Msg) heldMessage {
 		about = &jetstream.MsgMetadata{}
 	}
 	e := read(msg.Headers(), msg.Data(), about.Timestamp)
-	if e.Origin = ""; r.existing {
+	e.Origin = ""
+	if r.existing {
 		e.Origin = msg.Subject()
 	}
 	e = e.Received(r.subscription.Topic, strconv.FormatUint(about.Sequence.Stream, 10), e.Origin)

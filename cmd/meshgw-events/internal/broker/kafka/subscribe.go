@@ -127,7 +127,8 @@ func (m *member) deliver(ctx context.Context, r *kgo.Record) {
 		return
 	}
 	e := received(m.subscription.Topic, r)
-	if e.Origin = ""; m.topic != m.subscription.Topic {
+	e.Origin = ""
+	if m.topic != m.subscription.Topic {
 		e.Origin = m.topic
 	}
 	m.jobs.Add(e.Key, func() {

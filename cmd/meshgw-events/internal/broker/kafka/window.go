@@ -121,7 +121,8 @@ func (w *window) deliver(e *pending, do func(context.Context) error) {
 		return
 	}
 	w.client.MarkCommitOffsets(map[string]map[int32]kgo.EpochOffset{w.topic: {p.number: last.next}})
-	if p.moved = true; len(p.open) < w.far() {
+	p.moved = true
+	if len(p.open) < w.far() {
 		w.pause(p, false)
 	}
 }
@@ -175,7 +176,8 @@ func (w *window) pause(p *partition, paused bool) {
 		return
 	}
 	which := map[string][]int32{w.topic: {p.number}}
-	if p.paused = paused; paused {
+	p.paused = paused
+	if paused {
 		w.client.PauseFetchPartitions(which)
 	} else {
 		w.client.ResumeFetchPartitions(which)

@@ -100,7 +100,7 @@ func (g *guard) run(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		if time.Now().After(due) || safeOn != nil && safeOn != conn { // a broker that was restarted may have new policies
+		if time.Now().After(due) || (safeOn != nil && safeOn != conn) { // a broker that was restarted may have new policies
 			due, safeOn = time.Now().Add(overflowRetry), nil
 			switch err := g.checkOverflow(ctx, conn); {
 			case err == nil:

@@ -129,7 +129,7 @@ func explain(err error) error {
 // ensure declares q if need be, unless q is zero.
 func (p *publisher) ensure(conn *amqp.Connection, q queue) error {
 	value, known := p.known.Load(q)
-	if deleted, _ := value.(time.Time); q != (queue{}) && (!known || !deleted.IsZero() && time.Since(deleted) > redeclareAfter) {
+	if deleted, _ := value.(time.Time); q != (queue{}) && (!known || (!deleted.IsZero() && time.Since(deleted) > redeclareAfter)) {
 		if err := declare(conn, q); err != nil {
 			return fmt.Errorf("declare queue %s: %w", q, err)
 		}

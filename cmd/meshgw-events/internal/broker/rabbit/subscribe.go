@@ -102,7 +102,8 @@ func (c *consumer) checkPolicies(ctx context.Context) error {
 		topic = broker.DeadTopic(topic)
 	}
 	// A subscription that has run before carries on under drop-head, because its queues would otherwise fill up.
-	if g := c.guard(topic); !c.subscription.Started() {
+	g := c.guard(topic)
+	if !c.subscription.Started() {
 		if found, err := g.wait(ctx); err != nil || found.overflow != nil {
 			return cmp.Or(found.overflow, err)
 		}
