@@ -108,7 +108,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	}
 	revision := p.revision() // read first, so that no change is missed
 	mesh, rates := p.Mesh.Load(), u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
-	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct, MaxConcurrent: cmp.Or(u.maxConcurrent(now), p.capacityInAdvance(u, mesh))}
+	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct}
 	order := u.failoverOrder(p.region, mesh)
 	regions := make([]failover.Region, 0, len(order))
 	plan.Regions = make([]PlannedRegion, 0, len(order))
@@ -121,6 +121,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	if !plan.Split.Dark {
 		plan.rejectShares = failover.Refuse(plan.Split.Refused, rates.fromClients)
 	}
+	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, plan.Split.Dark), p.capacityInAdvance(u, mesh))
 	plan.steady = regions[0].Health == 1 && plan.Share(0) == 1
 	plan.affinity = u.newKeyAffinity(plan.Split, regions)
 	u.RegionPlan.Store(plan)

@@ -140,16 +140,17 @@ func slotTime(slots int, used, rate, pending float64) time.Duration {
 }
 
 // maxConcurrent returns how many concurrent requests the usable endpoints of this region
-// allow. Endpoints whose first health check is still to come count too.
+// allow. Endpoints whose first health check is still to come count too. If no region can serve u
+// (isDark), so do the endpoints that are a last resort: only a request can show that they have recovered.
 //
 // A region with only standby endpoints offers the capacity of one endpoint. Other regions send nothing until that
 // endpoint passes its strict check, and then they don't have to wait for the next load report.
-func (u *Upstream) maxConcurrent(now time.Time) int {
+func (u *Upstream) maxConcurrent(now time.Time, isDark bool) int {
 	sum, standby := 0, 0
 	for _, e := range u.Endpoints {
 		switch {
 		case !e.Local || e.Unusable != "" || e.Sharing <= 0 || e.Address.Weight <= 0 || u.IsIdleBackup(e):
-		case e.State.State(now).Status == failover.Closed || e.State.OnlyNew():
+		case e.State.State(now).Status == failover.Closed || e.State.OnlyNew() || (isDark && e.State.NeedsRequestProbe()):
 			sum += e.Connections(u.MaxConnections)
 		case u.IsStrict() && e.State.FailsChecks():
 			standby = e.Connections(u.MaxConnections)
