@@ -57,6 +57,7 @@ func (a *absentPeers) find(ctx context.Context, candidates []gossip.Peer, answer
 	}
 }
 
+// add lists a peer as absent.
 func (a *absentPeers) add(p gossip.Peer) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -16,15 +16,22 @@ import (
 
 // addresses knows where this node listens, and announces that when the node starts to serve.
 type addresses struct {
-	self  *localNode
+	self  *process
 	ports *listeners
 	added *tableListeners
-	mesh  *meshRef
+	mesh  GossipPorts
 
 	announced atomic.Bool // the ready file is written, or about to be
 }
 
-func newAddresses(self *localNode, mesh *meshRef, ports *listeners, added *tableListeners) *addresses {
+// GossipPorts returns the addresses of gossip and of Serf's RPC port.
+type GossipPorts interface {
+	Addr() string
+	RPCAddr() string
+}
+
+// newAddresses returns the addresses of the given ports.
+func newAddresses(self *process, mesh GossipPorts, ports *listeners, added *tableListeners) *addresses {
 	return &addresses{self: self, mesh: mesh, ports: ports, added: added}
 }
 
@@ -51,7 +58,7 @@ func (a *addresses) announce(routesVersion uint64) {
 	l := a.listenAddrs()
 	a.self.log.Info().Str("version", a.self.build).Str("id", a.self.identity.ID).Str("http", l.HTTP).Str("https", l.HTTPS).Str("mesh", l.Mesh).
 		Str("admin", l.Admin).Str("gossip", l.Gossip).Str("rpc", l.RPC).
-		Uint64("routes_version", routesVersion).Dur("after_ms", a.self.env.now().Sub(a.self.started)).Msg("serving")
+		Uint64("routes_version", routesVersion).Dur("after_ms", a.self.now().Sub(a.self.started)).Msg("serving")
 	a.announced.Store(true)
 	if err := errors.Join(machine.NotifySystemd("READY=1"), a.writeReady()); err != nil {
 		a.self.log.Error().Err(err).Msg("serving, but could not report it")

@@ -59,7 +59,7 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	if t.isShared() {
 		records, nodes, alone := mesh.Synced(certificatesState), mesh.Synced(nodesState), t.self.isAlone()
 		others.Ready = func() bool {
-			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.env.now().Sub(t.self.started) >= issuance.Takeover)
+			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.now().Sub(t.self.started) >= issuance.Takeover)
 		}
 		others.Push = func() { mesh.Push(certificatesState) }
 	}
@@ -172,12 +172,4 @@ func (t *automaticTLS) status() *api.Certificates {
 		return nil
 	}
 	return t.certificates.Status()
-}
-
-// filesForClients returns the certificates from files that clients are shown.
-func (l *listeners) filesForClients() (all []*x509.Certificate) {
-	for _, c := range l.forClients {
-		all = append(all, c.Leaves()...)
-	}
-	return all
 }

@@ -23,6 +23,7 @@ type catchUp struct {
 		Members() []gossip.Member
 		Push(state string)
 	}
+	routes  string    // the name of the state that is the route table
 	alone   bool      // this node knew no other node when it started
 	started time.Time // by the clock of Member.Failed
 
@@ -34,8 +35,10 @@ type catchUp struct {
 	answered bool            // another node has answered the last fetch
 }
 
-func newCatchUp(table *states.Table, mesh *gossip.Mesh, alone bool) *catchUp {
-	return &catchUp{table: table, mesh: mesh, alone: alone, started: time.Now(), asked: make(chan struct{}), fetched: map[string]bool{}}
+// newCatchUp returns a Fetcher for the states in table. routes names the route table among them, and alone says that this
+// node knows no other node.
+func newCatchUp(table *states.Table, routes string, mesh *gossip.Mesh, alone bool) *catchUp {
+	return &catchUp{table: table, routes: routes, mesh: mesh, alone: alone, started: time.Now(), asked: make(chan struct{}), fetched: map[string]bool{}}
 }
 
 // fetch asks the peers once for the route table, and for the other states that this node still lacks. It returns
@@ -46,11 +49,11 @@ func (c *catchUp) fetch(ctx context.Context) (routes []gossip.FetchResult) {
 	c.mu.Unlock()
 	var all sync.WaitGroup
 	for _, row := range c.table.Replicated() {
-		if row.BeforeReady && (row.Name == routesState || !c.has(row.Name)) {
+		if row.BeforeReady && (row.Name == c.routes || !c.has(row.Name)) {
 			all.Go(func() {
 				results := c.mesh.Fetch(ctx, row.Name, maxFormerPeers)
 				c.record(row.Name, results)
-				if row.Name == routesState {
+				if row.Name == c.routes {
 					routes = results
 				}
 			})
@@ -105,7 +108,7 @@ func (c *catchUp) missing() string {
 	}
 	var names []string
 	for _, row := range c.table.Replicated() {
-		if row.BeforeReady && row.Name != routesState && !c.has(row.Name) { // tableDiscovery waits for the routes
+		if row.BeforeReady && row.Name != c.routes && !c.has(row.Name) { // tableDiscovery waits for the routes
 			names = append(names, row.Name)
 		}
 	}

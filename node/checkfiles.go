@@ -24,11 +24,10 @@ func CheckFiles(cfg config.Config) error {
 			errs = append(errs, fmt.Errorf("%s: %w", what, err))
 		}
 	}
-	var l listeners
 	load := func(name string, files []config.Certificate, clientCA string) {
 		var err error
 		if len(files) > 0 {
-			_, _, err = l.loadTLS(files, clientCA, nil)
+			err = CheckCertificates(files, clientCA)
 		} else if clientCA != "" { // beside certificates by ACME
 			_, err = pemfile.Certificates(clientCA, os.ReadFile)
 		}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -58,4 +59,31 @@ func (n *Node) UseKey(ctx context.Context, fingerprint, by string) (api.KeyChang
 // files, or is unreachable.
 func (n *Node) RemoveKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
 	return n.keys.remove(ctx, fingerprint, by)
+}
+
+// Rotate drains or undrains a node of the mesh and returns its new state. Errors for the user
+// are of type *api.Problem.
+func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (api.Node, error) {
+	return n.rotate(ctx, name, roster.DrainRequest{Drain: drain, By: by})
+}
+
+// KeepDrained implements admin.DrainKeeper.
+func (n *Node) KeepDrained(ctx context.Context, name, by string) (api.Node, error) {
+	return n.rotate(ctx, name, roster.DrainRequest{Drain: true, Keep: true, By: by})
+}
+
+func (n *Node) rotate(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
+	if name == n.self.cfg.Node.Name {
+		if err := n.availability.rotate(ask); err != nil {
+			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)
+		}
+		return n.Status().Node, nil
+	}
+	report, isKept, err := n.availability.requestRotation(ctx, name, ask)
+	if err != nil {
+		return api.Node{}, err
+	}
+	node := apiNode(report)
+	node.DrainKept = isKept
+	return node, nil
 }

@@ -62,7 +62,7 @@ type meshDNS struct {
 func newMeshDNS(self *localNode, mesh *meshRef, members *members, monitor *reach.Monitor, report *selfReport) *meshDNS {
 	d := &meshDNS{
 		self: self, mesh: mesh, members: members, reach: monitor,
-		phase:    func() roster.Phase { return *report.phase.Load() },
+		phase:    func() roster.Phase { return report.Phase() },
 		hadPeers: len(savedPeers(self.dir)) > 0,
 	}
 	d.publisher = nameserver.NewPublisher(self.identity.ID, self.identity.Incarnation, d.callNameServers)
@@ -179,7 +179,7 @@ func (d *meshDNS) hasPeers() bool { return d.hadPeers || len(d.self.cfg.Gossip.J
 // reachesAtMostHalf reports whether this node may be cut off from a part of the mesh that is as large as its own.
 func (d *meshDNS) reachesAtMostHalf(members []memberInfo) bool {
 	alive := 0
-	lost := len(d.members.unheardPeers(d.self.cfg.Gossip.ForgetFailedAfter, isClosed(d.mesh.Synced(nodesState))))
+	lost := len(d.members.unheardPeers())
 	for _, info := range members {
 		switch {
 		case !info.member.Node:
@@ -223,7 +223,7 @@ func (d *meshDNS) zone(members []memberInfo, doubts zoneDoubts) *dnszone.Zone {
 			Addresses: parseAddresses(report.PublicAddresses), State: dnsState(statuses[report.Name], report.Phase),
 		})
 	}
-	for _, p := range d.members.unlistedPeers(cfg.Gossip.ForgetFailedAfter) {
+	for _, p := range d.members.unlistedPeers() {
 		// Reports are not saved, so the name of a failed region would vanish when the remaining nodes restart together.
 		if !doubts.incomplete && p.Region != "" && d.members.roster.Find(p.Name) == nil {
 			mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: p.Name, Region: p.Region, State: dnszone.Failed})

@@ -40,14 +40,14 @@ const (
 
 // Doctor collects the facts of all nodes and returns a diagnosis.
 func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
-	now := n.self.env.now().UTC()
-	round := n.members.survey(n.calls.callSupported(ctx, factsService, nil))
+	now := n.self.now().UTC()
+	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
 	round.Node, round.Now = n.self.cfg.Node.Name, now
 	return doctor.Diagnose(round)
 }
 
 // survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
-func (m members) survey(results []calls.Result) (round doctor.Survey) {
+func survey(m *members, results []calls.Result) (round doctor.Survey) {
 	answers, unanswered := calls.Decode[doctor.Facts](results)
 	for _, a := range answers {
 		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
@@ -60,7 +60,7 @@ func (m members) survey(results []calls.Result) (round doctor.Survey) {
 	for _, u := range unanswered {
 		info := m.find(u.Node)
 		if info.alive() && info.report.IsUnsupported() {
-			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: unsupportedError{info.report.Build}.Error()})
+			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: unsupportedError{Build: info.report.Build}.Error()})
 			continue
 		}
 		round.Silent = append(round.Silent, doctor.Unreachable{
@@ -79,8 +79,8 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 		Routes: status.Routes, Drift: status.Drift,
 		Upstreams: unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
 		Members:   n.memberFacts(states), Isolated: status.Isolated,
-		Uses: n.resourceUsage(status.Upstreams), Shedding: *n.report.phase.Load() == roster.Shedding,
-		Errors:       recentFailures(n.observability.requests, n.self.env.now()),
+		Uses: n.resourceUsage(status.Upstreams), Shedding: n.report.Phase() == roster.Shedding,
+		Errors:       recentFailures(n.observability.requests, n.self.now()),
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
 	}
@@ -93,24 +93,24 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	}
 	f.Maintenance = status.MaintenanceHosts()
 	f.DNS = n.dns.facts(status.Listen)
-	f.HTTP3 = n.tableListeners.http3Facts()
+	f.HTTP3 = n.tableListeners.http3Facts(maxFailures)
 	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
 	problems := n.features.problems()
 	f.FeatureProblems = problems[:min(len(problems), maxFailures)]
 	unusable := n.secrets.Problems()
 	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
 	f.Unverified = unverified(n.routes.Table())
-	f.Keys, f.Sealed = n.keys.keyUsage(n.self.env.now().UTC())
+	f.Keys, f.Sealed = n.keys.keyUsage(n.self.now().UTC())
 	f.Started, f.Unfinished = n.self.started.UTC(), n.unfinished()
 	if e := n.enrollment; e != nil {
 		f.Enrolled, f.RenewalError, f.Unfinished.Revoking = true, e.RenewalError(), e.Revoking()
 	}
 	f.RPC = n.addresses.listenAddrs().RPC
-	if past := n.memory.past.Load(); past != nil {
+	if past := n.findings.past.Load(); past != nil {
 		f.Past = *past
 	}
 	f.OpenRPC = len(f.Keys) > 0 && n.self.cfg.Gossip.RPCAuth == "" && f.RPC != ""
-	f.Clock = n.self.env.now().UTC() // last, because the calls above take time
+	f.Clock = n.self.now().UTC() // last, because the calls above take time
 	return f
 }
 
@@ -179,7 +179,7 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 	held, budget := n.plane.Memory()
 	users, remembered := n.limiter.Remembered()
 	all := []doctor.Use{
-		{What: doctor.CPU, Used: n.report.load.Load().CPU, Limit: 1},
+		{What: doctor.CPU, Used: n.report.Load().CPU, Limit: 1},
 		{What: doctor.Memory, Used: memory, Limit: most},
 		{What: doctor.Heap, Used: heap, Limit: bound},
 		{What: doctor.MemoryBudget, Used: float64(held), Limit: float64(budget)},
@@ -254,7 +254,7 @@ func unverified(t *routetable.Table) (upstreams []string) {
 
 func (n *Node) certificateFacts() []doctor.Certificate {
 	all := []doctor.Certificate{}
-	for _, leaf := range n.listenerCertificates() {
+	for _, leaf := range n.tableListeners.listenerCertificates() {
 		all = append(all, certificateOf("https", leaf))
 	}
 	if own, roots := n.meshTLS.Certificates(); own != nil {

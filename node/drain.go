@@ -5,10 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/machine"
@@ -31,7 +28,7 @@ func (a *availability) drainForStop(ctx context.Context) {
 
 // drain implements Node.Drain.
 func (a *availability) drain() {
-	a.rotation.setDrained(true, a.self.env.now())
+	a.rotation.setDrained(true, a.self.now())
 	a.report.setPhase(roster.Draining)
 	a.plane.SetDraining(true)
 }
@@ -40,22 +37,10 @@ func (a *availability) drain() {
 func (a *availability) undrain() {
 	a.rotation.setDrained(false, time.Time{})
 	a.plane.SetDraining(false)
-	if isClosed(a.startup.done) {
+	if a.startup.IsDone() {
 		a.report.setPhase(roster.Serving)
 	} else {
 		a.report.setPhase(roster.Starting)
-	}
-}
-
-// markStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
-// they would count as failed for days. One node does it for all.
-func markStopped(mesh *gossip.Mesh, members *members, log zerolog.Logger) {
-	for _, info := range members.all() {
-		if m := &info.member; m.Node && m.Status == api.MemberFailed && info.report.Phase == roster.Draining && members.hasLowestName() {
-			if err := mesh.MarkLeft(m.Name); err != nil {
-				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
-			}
-		}
 	}
 }
 

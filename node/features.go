@@ -58,7 +58,7 @@ type features struct {
 
 // create makes the features of g. It opens and starts nothing.
 func (fs *features) create(g *gateway) {
-	fs.host = filter.Host{Node: g.self.cfg.Node.Name, Log: g.self.log, Now: g.self.env.now, Mesh: featureMesh{g.mesh, &g.members, g.calls}}
+	fs.host = filter.Host{Node: g.self.cfg.Node.Name, Log: g.self.log, Now: g.self.now, Mesh: featureMesh{g.mesh, g.members, g.calls}}
 	fs.all = append(fs.all, listFeatures(&fs.host, g)...)
 }
 

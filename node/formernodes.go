@@ -3,29 +3,33 @@ package node
 import (
 	"slices"
 	"time"
+
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/roster"
 )
 
 // cleanInterval is how often what is left of former nodes is looked for. Reports of nodes that go are
 // deleted when Serf removes the member. A peer that was cut off for days can bring them back.
 const cleanInterval = 12 * time.Hour
 
-// cleanFormerNodes deletes the reports of nodes that are no members any more.
-func (x *healthExchange) cleanFormerNodes(former *formerNodes) {
-	members, reports := map[string]bool{}, x.members.roster
-	for _, m := range x.mesh.Members() {
+// clean deletes the reports of nodes that are no members any more.
+func (f *formerNodes) clean(list *members, state *health.State) {
+	members, reports := map[string]bool{}, list.roster
+	for _, m := range list.mesh.Members() {
 		members[m.Name] = true
 	}
-	present, known := map[string]bool{}, x.health.Nodes()
+	present, known := map[string]bool{}, state.Nodes()
 	for _, n := range reports.Nodes() {
 		present[n.ID] = members[n.Name]
 		known = append(known, n.ID)
 	}
-	for _, id := range former.update(present, known) {
+	for _, id := range f.update(present, known) {
 		reports.Delete(id)
-		x.health.DeleteNode(id)
+		state.DeleteNode(id)
 	}
 	reports.SweepTombstones()
-	x.health.SweepTombstones()
+	state.SweepTombstones()
 }
 
 // formerNodes has the IDs of nodes that were no members at the last look.
@@ -47,4 +51,33 @@ func (f *formerNodes) update(present map[string]bool, known []string) (gone []st
 	}
 	*f = absent
 	return gone
+}
+
+// goneMembers maps the name of each failed or left member to the node IDs that had the name
+// then. A node that lost its data directory returns with the same name and a new ID, maybe
+// before Serf removes the old member.
+type goneMembers map[string][]string
+
+// update processes a member event and returns the IDs whose reports can be deleted.
+func (d goneMembers) update(name string, change gossip.Change, known []roster.Node) (forget []string) {
+	var now []string
+	for _, node := range known {
+		if node.Name == name {
+			now = append(now, node.ID)
+		}
+	}
+	switch change {
+	case gossip.Failed, gossip.Left:
+		d[name] = now
+	case gossip.Joined:
+		delete(d, name)
+	case gossip.Reaped:
+		was, seen := d[name]
+		delete(d, name)
+		if seen {
+			return was
+		}
+		return now // the member failed before this node started
+	}
+	return nil
 }

@@ -32,6 +32,9 @@ import (
 	"github.com/meshgw/meshgw/telemetry"
 )
 
+// longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.
+const longestHold = 5 * time.Second
+
 // gateway is a running node. It creates the parts (open.go), passes events between them, and starts and stops them.
 // The work itself belongs in the parts. Each part has a constructor that takes what the part needs.
 type gateway struct {
@@ -41,11 +44,12 @@ type gateway struct {
 	// open sets the other fields. They do not change afterwards.
 
 	mesh    *meshRef
-	members members
+	members *members
 	reach   *reach.Monitor
 	calls   *meshCalls
 	states  *states.Table
 	peers   *peerSaver
+	gone    goneMembers // used only by memberChanged
 
 	routes      *table.Routes
 	trials      *trials.Trials
@@ -66,11 +70,13 @@ type gateway struct {
 	ports          *listeners
 	tableListeners *tableListeners
 	addresses      *addresses
+	admin          adminPort
 	dns            *meshDNS
 	plane          *dataplane.Server
 
 	report        *selfReport
 	rotation      *rotation
+	startup       *startup
 	availability  *availability
 	observability *observability
 
@@ -110,7 +116,7 @@ func (g *gateway) tableServed() {
 	g.tableListeners.sync()
 	g.automatic.setRoutes(g.routes.Table())
 	g.report.publish()
-	loop.Wake(g.tallies.moved)
+	g.tallies.tableChanged()
 }
 
 // publishTables has the data plane serve the current table, and that of the running trial to its
@@ -136,13 +142,13 @@ func (g *gateway) publishTables() {
 // memberChanged saves the peers at once, because a node without seeds could not rejoin after a
 // crash. It also deletes the reports of a member that Serf has removed.
 func (g *gateway) memberChanged(m gossip.Member, change gossip.Change) {
-	loop.Wake(g.peers.changed)
+	g.peers.peersChanged()
 	if change == gossip.Joined && !m.Self {
-		loop.Wake(g.report.peerJoined)
+		g.report.PeerJoined()
 	}
 	g.limiter.MembersChanged()
 	g.automatic.membersChanged()
-	for _, id := range g.peers.gone.update(m.Name, change, g.members.roster.Nodes()) {
+	for _, id := range g.gone.update(m.Name, change, g.members.roster.Nodes()) {
 		g.members.roster.Delete(id)
 		g.health.DeleteNode(id)
 	}
@@ -155,7 +161,7 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 	if g.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{Client: g.meshTLS.StreamClient, Server: g.meshTLS.StreamServer, Prefer: c.Streams == "prefer"}
 	}
-	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.env.now, g.mesh.Call) } // for callAll of others
+	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.now, g.mesh.Call) } // for callAll of others
 	return gossip.Config{
 		Name: g.self.cfg.Node.Name, ID: g.self.identity.ID, Region: g.self.cfg.Node.Region,
 		Bind: c.Bind, Advertise: c.Advertise, RPC: c.RPC, RPCAuth: string(c.RPCAuth),
@@ -213,7 +219,7 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Secret:           g.limiter.Secret,
 		Credentials:      g.credentials,
 		Features:         g.features.all,
-		Now:              g.self.env.now,
+		Now:              g.self.now,
 		Dial:             g.self.env.Dial,
 		Resolve:          g.self.env.Resolve,
 		SocketDirs:       g.self.cfg.SocketDirs,
@@ -241,7 +247,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	rest, endRest := context.WithCancel(inner)
 	defer endRest()
 	group.Go(func() error { return admin(rest) })
-	group.Go(func() error { return g.availability.startup.run(rest) })
+	group.Go(func() error { return g.startup.run(rest) })
 	if g.observability.spans != nil {
 		group.Go(func() error { return g.observability.spans.Run(rest) })
 	}
@@ -270,14 +276,9 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	case <-inner.Done():
 		return group.Wait()
 	}
-	select {
-	case <-g.availability.startup.done:
-	case <-g.availability.startup.delayed:
-	case <-g.availability.discovery.late:
-	case <-rest.Done():
-	}
+	g.startup.Wait(rest)
 	if ctx.Err() == nil && rest.Err() == nil { // not stopped meanwhile
-		if isClosed(g.availability.startup.done) {
+		if g.startup.IsDone() {
 			g.availability.startServing()
 		} else {
 			group.Go(func() error { g.availability.becomeReady(rest); return nil }) // inner lasts until it returns
@@ -304,26 +305,27 @@ func (g *gateway) loops() []func(context.Context) {
 	if g.enrollment != nil {
 		health.revoked = g.enrollment.Shunned
 	}
+	sendTally := func(node string, message []byte) { g.mesh.SendDatagram(node, nodesState, message) }
 	all := []func(context.Context){
-		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, g.mesh.Mesh) },
-		g.routes.Run, g.states.Run, g.availability.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
+		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, sendTally) },
+		g.routes.Run, g.states.Run, g.startup.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
 		g.reach.Run, g.report.introduce, g.availability.followRotationRequests,
 		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
-		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.members, &g.drift) },
+		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.drift) },
 		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },
-		func(ctx context.Context) { logUnsupported(ctx, &g.members, g.self.log) },
+		func(ctx context.Context) { logUnsupported(ctx, g.members, g.self.log) },
 		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },
 		func(ctx context.Context) { g.sets.Run(ctx, g.self.log) },
 		func(ctx context.Context) {
-			loop.Every(ctx, time.Second, func(time.Time) { markStopped(g.mesh.Mesh, &g.members, g.self.log) })
+			loop.Every(ctx, time.Second, func(time.Time) { markStopped(g.mesh.Mesh, g.members, g.self.log) })
 		},
-		func(ctx context.Context) { loop.Every(ctx, listenerRetry, func(time.Time) { g.tableListeners.sync() }) },
+		g.tableListeners.run,
 	}
 	all = append(all, g.dns.loops()...)
 	if c := g.automatic.certificates; c != nil {
 		all = append(all, c.Run)
 	}
-	if g.self.env.Listen == nil { // there is a real network to test
+	if !g.self.isSimulated { // there is a real network to test
 		all = append(all, g.regionLinks.Run)
 	}
 	return all

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +36,7 @@ type healthExchange struct {
 	health  *health.State
 	mesh    *gossip.Mesh
 	plane   *dataplane.Server
-	members members
+	members *members
 	reach   *reach.Monitor
 	self    func() roster.Node       // report of this node
 	trials  func() map[string]string // see dataplane.Mesh
@@ -68,7 +67,7 @@ func (x *healthExchange) run(ctx context.Context) {
 	loop.Every(ctx, healthInterval, func(now time.Time) {
 		if now.Sub(cleaned) >= cleanInterval {
 			cleaned = now
-			x.cleanFormerNodes(&former)
+			former.clean(x.members, x.health)
 		}
 		if states := x.reach.States(now); !maps.Equal(states, x.states) {
 			x.states = states
@@ -121,7 +120,8 @@ func (x *healthExchange) offeredCapacity() []failover.Load {
 
 // updateMesh makes a new snapshot of the live nodes if anything has changed, and returns whether it did.
 func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
-	of := [...]uint64{x.members.mesh.Revision(), x.members.roster.Revision(), x.health.Revision()} // before the rest is read, so that no change is missed
+	revisions := x.members.revisions() // before the rest is read, so that no change is missed
+	of := [...]uint64{revisions[0], revisions[1], x.health.Revision()}
 	if x.revoked != nil {
 		if name := x.revoked(); name != x.shunned {
 			x.shunned, x.known = name, nil
@@ -179,9 +179,6 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	return m
 }
 
-// isBefore060 reports whether a supported node's build is older than version 0.6.0.
-func isBefore060(build string) bool { return strings.HasPrefix(build, "0.5.") }
-
 // lostRegions returns the regions in which nodes have failed and no node is alive.
 func lostRegions(all []memberInfo) map[string]bool {
 	lost := map[string]bool{}
@@ -206,22 +203,4 @@ func (x *healthExchange) failoverPeer(report roster.Node) failover.Peer {
 		ID: report.Name, Region: report.Region, Incarnation: report.Incarnation, Weight: report.Weight,
 		Ready: report.Phase == roster.Serving, Verdicts: health.Verdicts, Loads: health.Loads, Sum: health.Sum,
 	}
-}
-
-// reachable returns the address of a peer's listener as seen from this node. A listener on
-// all interfaces is reached at the gossip address. The result is empty if the listener is on
-// the loopback interface of another machine.
-func reachable(listen, gossip string) string {
-	at, err := netip.ParseAddrPort(listen)
-	if err != nil {
-		return ""
-	}
-	peer, err := netip.ParseAddrPort(gossip)
-	switch {
-	case err != nil, at.Addr().IsLoopback() && !peer.Addr().IsLoopback():
-		return ""
-	case at.Addr().IsUnspecified():
-		return netip.AddrPortFrom(peer.Addr(), at.Port()).String()
-	}
-	return listen
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,21 +12,6 @@ import (
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 )
-
-func TestWhereAPeersListenerIsReached(t *testing.T) {
-	for _, tt := range []struct{ listen, gossip, want string }{
-		{"127.0.0.1:7443", "127.0.0.1:7946", "127.0.0.1:7443"},
-		{"[::]:7443", "10.0.0.7:7946", "10.0.0.7:7443"},
-		{"0.0.0.0:7443", "[fd00::1]:7946", "[fd00::1]:7443"},
-		{"", "10.0.0.7:7946", ""},
-		{"0.0.0.0:7443", "nonsense", ""},
-		{"127.0.0.1:7443", "10.0.0.7:7946", ""},
-	} {
-		if got := reachable(tt.listen, tt.gossip); got != tt.want {
-			t.Errorf("reachable(%q, %q) = %q, want %q", tt.listen, tt.gossip, got, tt.want)
-		}
-	}
-}
 
 // crowd returns the exchange of the first of many nodes, each of which reports its load for all upstreams, and a peer.
 func crowd(tb testing.TB, nodes, upstreams int) (*healthExchange, *health.State) {
@@ -50,8 +34,10 @@ func crowd(tb testing.TB, nodes, upstreams int) (*healthExchange, *health.State)
 		list = append(list, gossip.Member{Name: name, Region: region, Addr: "10.0.0.1:7946", Status: api.MemberAlive, Node: true, Self: i == 0, RTT: time.Millisecond})
 	}
 	self, _ := reports.ByName("n00000")
+	all := newMembers(membersConfig{Mesh: list})
+	all.roster = reports
 	return &healthExchange{
-		health: state, members: members{mesh: list, roster: reports, last: new(atomic.Pointer[membersAt])},
+		health: state, members: all,
 		self: func() roster.Node { return self }, trials: func() map[string]string { return nil },
 	}, peer
 }

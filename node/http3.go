@@ -24,8 +24,8 @@ const (
 var errNoUDP = errors.New("the environment of this node has no UDP")
 
 // listenHTTP3 opens the UDP port that has the address of an HTTPS listener.
-func listenHTTP3(self *localNode, secure *dataplane.Listener) (*dataplane.HTTP3Listener, error) {
-	if self.env.Listen != nil {
+func listenHTTP3(self *process, secure *dataplane.Listener) (*dataplane.HTTP3Listener, error) {
+	if self.isSimulated {
 		return nil, errNoUDP
 	}
 	addr := secure.Addr().String()
@@ -42,7 +42,7 @@ func listenHTTP3(self *localNode, secure *dataplane.Listener) (*dataplane.HTTP3L
 
 // resetKey returns the key for the stateless resets of a socket. Each socket of each node has its own key, because a
 // socket would otherwise reveal the tokens that end the connections of another socket (RFC 9000, section 21.11).
-func resetKey(self *localNode, addr string) [32]byte {
+func resetKey(self *process, addr string) [32]byte {
 	secret, err := datadir.ReadJSON[string](self.dir, resetKeyFile)
 	if secret == "" {
 		secret = rand.Text()
@@ -108,7 +108,8 @@ func (l *tableListeners) closeHTTP3(open *tableListener) {
 }
 
 // http3Facts describes the UDP ports of the settings and of the table. It returns nil if there are none.
-func (l *tableListeners) http3Facts() *doctor.HTTP3 {
+// It names at most maxFailures ports that could not be opened.
+func (l *tableListeners) http3Facts(maxFailures int) *doctor.HTTP3 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var facts doctor.HTTP3

@@ -33,7 +33,7 @@ func (a *availability) restoreDrain() {
 	if !a.self.dir.Exists(keptDrainFile) {
 		return
 	}
-	saved := keptDrain{Node: a.self.cfg.Node.Name, Since: a.self.env.now()}
+	saved := keptDrain{Node: a.self.cfg.Node.Name, Since: a.self.now()}
 	if data, err := a.self.dir.Read(keptDrainFile); err == nil {
 		_ = json.Unmarshal(data, &saved) // the defaults stay
 	}
@@ -51,7 +51,7 @@ func (a *availability) restoreDrain() {
 func (a *availability) keepDrain(by string) error {
 	since, _ := a.rotation.drained()
 	if since.IsZero() {
-		since = a.self.env.now()
+		since = a.self.now()
 	}
 	if err := a.self.dir.WriteJSON(keptDrainFile, keptDrain{Node: a.self.cfg.Node.Name, Since: since.UTC(), By: by}); err != nil {
 		err = fmt.Errorf("the drain cannot be saved: %w", err)
@@ -76,14 +76,18 @@ func (a *availability) forgetDrain() error {
 	return nil
 }
 
+// isKept reports whether the drain of this node outlasts a restart.
 func (r *rotation) isKept() bool { return r.kept.Load().Kept }
+
+// ServeKeptDrain answers a call of KeptDrainService.
+func (r *rotation) ServeKeptDrain([]byte) ([]byte, error) { return json.Marshal(r.kept.Load()) }
 
 // askKeptDrain asks another node whether its drain is kept. Without an answer, as from a node before version 0.6.0, the
 // drain does not count as kept.
-func (n *Node) askKeptDrain(ctx context.Context, name string) (answer keptDrainAnswer) {
+func (a *availability) askKeptDrain(ctx context.Context, name string) (answer keptDrainAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
 	defer cancel()
-	if data, err := n.mesh.Call(ctx, name, keptDrainService, nil); err == nil {
+	if data, err := a.call(ctx, name, keptDrainService, nil); err == nil {
 		_ = json.Unmarshal(data, &answer)
 	}
 	return answer

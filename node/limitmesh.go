@@ -10,7 +10,6 @@ import (
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -24,28 +23,6 @@ type limitMesh struct {
 
 // Members returns the nodes that can be homes of keys, and those that could.
 func (g limitMesh) Members() []limits.Member { return g.absent.addTo(g.members.now().forLimits()) }
-
-func limitMembers(members []memberInfo) []limits.Member {
-	all := make([]limits.Member, 0, len(members))
-	for _, v := range members {
-		if !v.member.Node || v.report.ID == "" {
-			continue // its id is in its first report, which arrives soon
-		}
-		m := limits.Member{Name: v.member.Name, Addr: v.member.Addr, Member: quota.Member{
-			ID: limits.NodeID(v.report.ID), Incarnation: v.report.Incarnation, RTT: v.member.RTT,
-		}}
-		switch v.member.Status {
-		case api.MemberAlive:
-			m.State = quota.Alive
-		case api.MemberFailed:
-			m.State = quota.Failed
-		default:
-			m.State = quota.Left
-		}
-		all = append(all, m)
-	}
-	return all
-}
 
 // reportsTimeout is how long a starting node waits for the first reports of the live nodes. It is short, because a
 // node that has just failed never reports.

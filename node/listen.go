@@ -2,17 +2,16 @@ package node
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 	"golang.org/x/net/netutil"
 
-	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
@@ -21,7 +20,6 @@ import (
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/credentials"
 	"github.com/meshgw/meshgw/node/machine"
-	"github.com/meshgw/meshgw/roster"
 )
 
 // maxAdminConns reserves descriptors for requests, however many clients use the admin port.
@@ -34,8 +32,6 @@ type listeners struct {
 	now          func() time.Time   // wall clock
 	forRequests  []dataplane.Listener
 	admin        net.Listener
-	adminTokens  admin.Tokens
-	adminLocal   admin.Local
 	certificates []*edgetls.Certificates  // of all listeners
 	forClients   []*edgetls.Certificates  // of the listeners for clients
 	https        *edgetls.Certificates    // of the listener https; nil if it is closed
@@ -45,18 +41,13 @@ type listeners struct {
 	bound        api.Listen
 }
 
-func newListeners(env Environment, tickets *rotating.Keys) *listeners {
-	return &listeners{listen: env.listen, now: env.now, tickets: tickets}
-}
-
-// readTokens reads the tokens of the admin API. It is called before openAll.
-func (l *listeners) readTokens(cfg *config.Config) (err error) {
-	l.adminTokens, err = readAdminTokens(cfg)
-	return err
+// newListeners returns listeners that are not open yet.
+func newListeners(self *process, tickets *rotating.Keys) *listeners {
+	return &listeners{listen: self.listen, now: self.now, tickets: tickets}
 }
 
 // openAll opens the ports of the settings. automatic is nil if no name gets a certificate by ACME.
-func (l *listeners) openAll(self *localNode, automatic *certificates.Automatic, meshTLS *credentials.MeshTLS) (err error) {
+func (l *listeners) openAll(self *process, automatic *certificates.Automatic, meshTLS *credentials.MeshTLS) (err error) {
 	cfg := &self.cfg
 	if automatic != nil {
 		l.automatic = automatic
@@ -81,7 +72,6 @@ func (l *listeners) openAll(self *localNode, automatic *certificates.Automatic, 
 	if l.passed != nil {
 		l.store(self.log)
 	}
-	l.adminLocal = l.newLocalAccess(self)
 	return nil
 }
 
@@ -100,19 +90,6 @@ func (l *listeners) openAdmin(addr string, files config.AdminTLS) (err error) {
 		l.admin = tls.NewListener(l.admin, secure)
 	}
 	return err
-}
-
-// readAdminTokens reads the tokens that the admin API accepts.
-func readAdminTokens(cfg *config.Config) (tokens admin.Tokens, err error) {
-	file := cfg.AdminTokensFile
-	if file == "" {
-		return tokens, nil
-	}
-	tokens, err = admin.ReadTokens(file, os.Getenv)
-	if err == nil && tokens.AskForCertificates() && cfg.AdminTLS.ClientCA == "" {
-		err = fmt.Errorf("%s: tokens of the form san:NAME need client certificates: set --admin-client-ca", file)
-	}
-	return tokens, err
 }
 
 // openForClients opens the listeners for clients.
@@ -235,10 +212,26 @@ func (l *listeners) close() {
 	}
 }
 
-func rosterListen(l api.Listen) roster.Listen {
-	return roster.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
+// filesForClients returns the certificates from files that clients are shown.
+func (l *listeners) filesForClients() (all []*x509.Certificate) {
+	for _, c := range l.forClients {
+		all = append(all, c.Leaves()...)
+	}
+	return all
 }
 
-func apiListen(l roster.Listen) api.Listen {
-	return api.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
+// reload reads the certificates again, and returns an error for each listener that keeps its old certificates.
+func (l *listeners) reload() (errs []error) {
+	for _, certificates := range l.certificates {
+		if err := certificates.Reload(); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errs
+}
+
+// CheckCertificates returns the error with which a listener of the settings would fail to load these files.
+func CheckCertificates(files []config.Certificate, clientCA string) error {
+	_, _, err := new(listeners).loadTLS(files, clientCA, nil)
+	return err
 }

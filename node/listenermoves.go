@@ -129,7 +129,7 @@ func (l *tableListeners) tryPort(spec *routetable.Listener) error {
 	if open := l.open[spec.Name]; open != nil && open.spec.Address == spec.Address {
 		return nil
 	}
-	ln, err := l.self.env.listen(spec.Address)
+	ln, err := l.self.listen(spec.Address)
 	if err == nil {
 		return ln.Close()
 	}
@@ -142,7 +142,7 @@ func (l *tableListeners) tryPort(spec *routetable.Listener) error {
 // otherHolder returns an error if a socket besides this node's table listeners keeps spec from being opened. That
 // happens when a listener widens from one address to all addresses. Its own port hides the conflict from a test.
 func (l *tableListeners) otherHolder(spec *routetable.Listener) error {
-	if l.self.env.Listen != nil { // the sockets are not those of this machine
+	if l.self.isSimulated { // the sockets are not those of this machine
 		return nil
 	}
 	own, port := map[netip.Addr]bool{}, 0

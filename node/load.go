@@ -51,22 +51,22 @@ func (m *meter) measure(now time.Time, cpu time.Duration, requests uint64, infli
 
 // reportLoad measures the load and reports changes with the periodic gossip rounds. The
 // larger the mesh, the less often.
-func (a *availability) reportLoad(ctx context.Context, mesh *members, differences *drift.Watch) {
+func (a *availability) reportLoad(ctx context.Context, differences *drift.Watch) {
 	var m meter
 	var o overload
 	var pace reportPace
 	var compared *membersAt
 	loop.Every(ctx, 200*time.Millisecond, func(now time.Time) {
 		l := a.plane.Load()
-		load := m.measure(now, a.self.env.cpuTime(), l.Requests, l.Inflight)
+		load := m.measure(now, a.self.cpuTime(), l.Requests, l.Inflight)
 		a.report.load.Store(&load)
 		a.shed(&o, o.observe(now, m.used, a.self.live.Load().ShedCPU, l.Arrived))
-		if members := mesh.now(); members != compared {
-			differences.Update(now, members.served)
-			compared = members
+		if current := a.members.now(); current != compared {
+			differences.Update(now, current.served)
+			compared = current
 		}
-		nodes := len(mesh.roster.Nodes())
-		if pace.isDue(now, a.report.isOutdated(), nodes, mesh.isLarge(nodes) && a.report.differsLittle()) {
+		nodes := len(a.members.roster.Nodes())
+		if pace.isDue(now, a.report.isOutdated(), nodes, a.members.isLarge(nodes) && a.report.differsLittle()) {
 			a.report.update()
 		}
 	})

@@ -1,36 +1,32 @@
 package node
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
-// localNode is this process: its settings, machine, log and data directory. Most parts of a node use it.
+// localNode is this process: its settings, machine, log and data directory. The internal packages get only its local.Node.
 type localNode struct {
-	cfg   config.Config                 // the settings with which the node has started
-	live  atomic.Pointer[config.Config] // the newest settings; only the live settings of config.Setting are read from it
-	env   Environment
-	skew  atomic.Int64 // the offset of the wall clock in nanoseconds; see Node.SetClock
-	build string
-	logs  *logs.Log
-	log   zerolog.Logger // for events
-
-	// open sets these fields.
-	started  time.Time
-	dir      *datadir.Dir
-	identity datadir.Identity
+	process
+	env  Environment
+	skew atomic.Int64 // the offset of the wall clock in nanoseconds; see Node.SetClock
+	logs *logs.Log
 }
 
 func newLocalNode(cfg config.Config, build string, log *logs.Log) *localNode {
-	l := &localNode{cfg: cfg, build: build, logs: log, log: namedLog(log.Events, cfg.Node)}
+	l := &localNode{process: process{cfg: cfg, build: build, log: namedLog(log.Events, cfg.Node)}, logs: log}
 	l.live.Store(&cfg)
+	l.now = func() time.Time { return l.env.now() } // env is not final until open has run
 	return l
 }
 
@@ -42,6 +38,9 @@ func namedLog(log zerolog.Logger, node config.Identity) zerolog.Logger {
 // open locks the data directory, and begins a new incarnation of the node.
 func (l *localNode) open() (err error) {
 	l.env = l.env.withSkew(&l.skew)
+	l.cpuTime = l.env.cpuTime
+	l.listen = l.env.listen
+	l.isSimulated = l.env.Listen != nil
 	l.started = l.now()
 	if l.dir, err = datadir.Open(l.cfg.DataDir, l.log); err != nil {
 		return err
@@ -72,11 +71,18 @@ func (l *localNode) removeReady() {
 	}
 }
 
-// now returns the time of the wall clock.
-func (l *localNode) now() time.Time { return l.env.now() }
-
 // encryptsGossip reports whether this node has a gossip key. Without a key, secrets must not leave the machine.
 func (l *localNode) encryptsGossip() bool { return l.cfg.Gossip.KeyringFile != "" }
 
 // isAlone reports whether this node knows no other node, from its settings or an earlier run.
 func (l *localNode) isAlone() bool { return len(l.cfg.Gossip.Join) == 0 && len(savedPeers(l.dir)) == 0 }
+
+// dropSharedIdentity returns err. If another node has the same ID, this node gets a new one at
+// its next start.
+func dropSharedIdentity(dir *datadir.Dir, err error) error {
+	if errors.Is(err, gossip.ErrIDInUse) {
+		dir.ForgetIdentity()
+		return fmt.Errorf("%w; this node gets a new identity at its next start", err)
+	}
+	return err
+}

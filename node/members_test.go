@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/links"
 	"github.com/meshgw/meshgw/roster"
@@ -35,9 +35,9 @@ func (l memberList) Peers() (all []gossip.Peer) {
 }
 
 // testMembers returns the members as node b sees them. Those with a report have sent it.
-func testMembers(t *testing.T, reports map[string]roster.Node, list ...gossip.Member) members {
+func testMembers(t *testing.T, reports map[string]roster.Node, list ...gossip.Member) *members {
 	t.Helper()
-	m := members{mesh: memberList(list), roster: roster.New("id-b", 1), last: new(atomic.Pointer[membersAt])}
+	m := newMembers(membersConfig{Mesh: memberList(list), Self: datadir.Identity{ID: "id-b", Incarnation: 1}})
 	for name, report := range maps.All(reports) {
 		report.Name = name
 		if name == "b" {
@@ -143,7 +143,7 @@ func TestThreeNodesOfEachRegionMeasureThePeersOfALargeMesh(t *testing.T) {
 		measuring := 0
 		for i := range all {
 			all[i].Self = true
-			if (members{}).measuresPeers(all) {
+			if new(members).measuresPeers(all) {
 				measuring++
 			}
 			all[i].Self = false
@@ -160,5 +160,20 @@ func TestANodeDoesNotShareLimitsWithItsPredecessor(t *testing.T) {
 	m := testMembers(t, map[string]roster.Node{"a": {}}, self)
 	if got := m.now().forLimits(); len(got) != 0 {
 		t.Errorf("the limiter knows %+v before the node has made its own report", got)
+	}
+}
+
+func TestWhereAPeersListenerIsReached(t *testing.T) {
+	for _, tt := range []struct{ listen, gossip, want string }{
+		{"127.0.0.1:7443", "127.0.0.1:7946", "127.0.0.1:7443"},
+		{"[::]:7443", "10.0.0.7:7946", "10.0.0.7:7443"},
+		{"0.0.0.0:7443", "[fd00::1]:7946", "[fd00::1]:7443"},
+		{"", "10.0.0.7:7946", ""},
+		{"0.0.0.0:7443", "nonsense", ""},
+		{"127.0.0.1:7443", "10.0.0.7:7946", ""},
+	} {
+		if got := reachable(tt.listen, tt.gossip); got != tt.want {
+			t.Errorf("reachable(%q, %q) = %q, want %q", tt.listen, tt.gossip, got, tt.want)
+		}
 	}
 }

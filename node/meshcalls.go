@@ -54,3 +54,9 @@ func (c *meshCalls) callNode(ctx context.Context, node, service string, request 
 	data, err := c.mesh.Call(ctx, node, service, request)
 	return calls.Result{Node: node, Data: data, Err: err}, nil
 }
+
+// callSupported is like callAll, but replaces the answers of unsupported nodes with an error. It is for answers that
+// are shown to users with the role read, because early releases do not remove secrets from these answers.
+func (c *meshCalls) callSupported(ctx context.Context, service string, request []byte) []calls.Result {
+	return rejectUnsupported(c.callAll(ctx, service, request), c.members.roster)
+}

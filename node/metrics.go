@@ -95,7 +95,7 @@ func (n collector) Collect(ch chan<- prometheus.Metric) {
 	set("routes_pending", float64(len(n.routes.Pending())))
 	n.collectTrials(set)
 	set("bans", float64(n.bans.Count()))
-	set("cpu_usage_ratio", n.report.load.Load().CPU)
+	set("cpu_usage_ratio", n.report.Load().CPU)
 	n.collectGossip(set)
 	n.collectLimits(ch, d["limit_report_age_seconds"], set)
 	n.collectSpans(set)

@@ -50,18 +50,6 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 	return append(own, r.features.lacks(rules)...)
 }
 
-// knownListeners returns the names of the listeners of all nodes. own are those of the node self.
-func (m members) knownListeners(self string, own []string) []string {
-	names := own
-	for _, report := range m.roster.Nodes() {
-		if report.ID != self {
-			names = append(names, strings.Split(report.Listeners, ",")...)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // listenerNames returns the listeners of this node's settings, and those of the route table for any node.
 func (r *requirements) listenerNames() []string {
 	names := r.self.cfg.Listen.Names()

@@ -3,9 +3,6 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
 	"sync"
 
 	"github.com/meshgw/meshgw/admin"
@@ -29,9 +26,8 @@ type Node struct {
 	endpointTraffic *endpointtraffic.Reports
 	keys            *gossipKeys
 	unfinishedWork  unfinishedWork
-	memory          memory
-	reloadMu        sync.Mutex             // held by Reload; guards admin
-	admin           *admin.Server          // nil = it does not serve yet
+	findings        findingHistory
+	reloadMu        sync.Mutex             // held by Reload
 	replacer        *certificates.Replacer // nil = no name gets a certificate by ACME
 }
 
@@ -70,58 +66,44 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.close()
 	err := n.open(n.queries(), n.services())
 	if err == nil {
-		n.keys = &gossipKeys{keyring: n.mesh.Mesh, call: n.calls.callAll, store: n.self.dir, events: n.self.log, work: &n.unfinishedWork}
-		n.adminBans = n.bans
-		n.adminEndpointSets = n.sets
-		n.adminSecrets = n.secrets
-		n.trafficReports = n.observability.reports
-		n.endpointTraffic = endpointtraffic.New(endpointtraffic.Config{
-			Endpoints: n.plane.EachEndpoint, Members: func() int { return len(n.mesh.Members()) }, CallAll: n.calls.callAll,
-		})
-		n.observability.registry.MustRegister(collector{n})
+		n.createAPIParts()
 	}
 	close(n.opened)
 	if err != nil {
 		return err
 	}
-	loops := []func(context.Context){func(ctx context.Context) { n.keys.saveKeyUsage(ctx, n.self.env.now) }, n.rememberFindings, n.endpointTraffic.Run}
+	loops := []func(context.Context){
+		func(ctx context.Context) { n.keys.saveKeyUsage(ctx, n.self.now) },
+		func(ctx context.Context) { n.findings.run(ctx, n.self.dir, n.diagnoseSelf) },
+		n.endpointTraffic.Run,
+	}
 	loops = append(loops, n.features.loops()...)
 	if n.automatic.certificates != nil {
 		n.replacer = certificates.NewReplacer(n.automatic.certificates)
 		loops = append(loops, n.replacer.Run)
 	}
-	return dropSharedIdentity(n.self.dir, n.serve(ctx, n.serveAdmin, loops...))
+	serveAdmin := func(ctx context.Context) error { return n.admin.serve(ctx, n) }
+	return dropSharedIdentity(n.self.dir, n.serve(ctx, serveAdmin, loops...))
 }
 
-func (n *Node) serveAdmin(ctx context.Context) error {
-	n.reloadMu.Lock()
-	server := admin.New(n, n.trialRoutes(), n.ports.adminTokens, n.self.cfg.Insecure, n.observability.registry, n.self.log).WithLocal(n.ports.adminLocal)
-	n.admin = server
-	n.reloadMu.Unlock()
-	return server.Serve(ctx, n.ports.admin)
-}
-
-// reloadAdminTokens reads the file with the tokens of the admin API again.
-func (n *Node) reloadAdminTokens() error {
-	if info, err := os.Stat(n.self.cfg.AdminTokensFile); err == nil && !info.Mode().IsRegular() {
-		return nil // a pipe, which can be read only once
-	}
-	tokens, err := readAdminTokens(&n.self.cfg)
-	if err != nil || len(tokens) == 0 {
-		return err
-	}
-	n.ports.adminTokens = tokens
-	if n.admin != nil {
-		n.admin.SetTokens(tokens)
-	}
-	return nil
+// createAPIParts creates the parts that only the admin API needs.
+func (n *Node) createAPIParts() {
+	n.keys = &gossipKeys{keyring: n.mesh.Mesh, call: n.calls.callAll, store: n.self.dir, events: n.self.log, work: &n.unfinishedWork}
+	n.adminBans = n.bans
+	n.adminEndpointSets = n.sets
+	n.adminSecrets = n.secrets
+	n.trafficReports = n.observability.reports
+	n.endpointTraffic = endpointtraffic.New(endpointtraffic.Config{
+		Endpoints: n.plane.EachEndpoint, Members: func() int { return len(n.mesh.Members()) }, CallAll: n.calls.callAll,
+	})
+	n.observability.registry.MustRegister(collector{n})
 }
 
 // queries returns the handlers of Serf queries.
 func (n *Node) queries() map[string]func([]byte) []byte {
 	return map[string]func([]byte) []byte{
 		"meshgw-version": func([]byte) []byte { return queryAnswer(n.versionAnswer()) },
-		"meshgw-load":    func([]byte) []byte { return queryAnswer(apiLoad(*n.report.load.Load())) },
+		"meshgw-load":    func([]byte) []byte { return queryAnswer(apiLoad(n.report.Load())) },
 		"meshgw-health":  func(upstream []byte) []byte { return queryAnswer(n.healthAnswer(string(upstream))) },
 	}
 }
@@ -133,7 +115,7 @@ func (n *Node) services() map[string]gossip.Service {
 		explainService:   func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
 		requestService:   n.serveRequest,
 		keysService:      n.serveKeys,
-		keptDrainService: func([]byte) ([]byte, error) { return json.Marshal(n.rotation.kept.Load()) },
+		keptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
 		factsService:     func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
 		eventsService:    n.serveEvents,
 		limitService:     func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
@@ -151,43 +133,11 @@ func (n *Node) services() map[string]gossip.Service {
 	}
 }
 
-// Reload reads settings, certificates, keys, admin tokens and the route file again, once Run has read them. If a file
-// cannot be read, the error is logged and returned, and the old content stays in use.
-func (n *Node) Reload() error {
-	<-n.opened
-	if n.plane == nil {
-		return nil // open has failed
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
-	n.reloadMu.Lock()
-	defer n.reloadMu.Unlock()
-	badSettings := n.reloadSettings() // renewed certificates don't wait until they are mended
-	var errs []error
-	check := func(err error, message string) {
-		if err != nil {
-			n.self.log.Error().Err(err).Msg(message)
-			errs = append(errs, fmt.Errorf("%s: %w", message, err))
-		}
-	}
-	if reopen := n.self.env.ReopenAccessLog; reopen != nil {
-		check(reopen(), "access log not reopened; the old file stays in use")
-	}
-	for _, certificates := range n.ports.certificates {
-		check(certificates.Reload(), "certificates not reloaded; the old ones stay in use")
-	}
-	check(n.tableListeners.reload(), "certificates of listeners not reloaded; the old ones stay in use")
-	n.plane.RecheckClientCertificates()
-	check(n.reloadAdminTokens(), "admin tokens not reloaded; the old ones stay valid")
-	check(n.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
-	check(n.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
-	n.automatic.retry()
-	check(n.states.Reseal(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
-	n.credentials.Reload()
-	err := errors.Join(errs...)
-	n.unfinishedWork.failedReload.Store(errorLines(err))
-	n.self.log.Info().Msg("reloaded")
-	err = errors.Join(badSettings, err)
-	if fileErr := n.routes.RecheckFile(); fileErr != nil { // it is watched, logged and reported by itself
-		err = errors.Join(err, fmt.Errorf("the route file is not applied; the current routes stay in use: %w", fileErr))
-	}
-	return err
 }

@@ -34,7 +34,7 @@ func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *
 	o.traffic.SetYield(background.Yield)
 	o.reports = traffic.New(traffic.Config{
 		Node: self.cfg.Node.Name, Region: self.cfg.Node.Region, Now: self.now,
-		CPU:     func() float64 { return report.load.Load().CPU },
+		CPU:     func() float64 { return report.Load().CPU },
 		Members: func() int { return len(mesh.Members()) },
 		CallAll: calls.callAll, Call: calls.callNode,
 	}, o.traffic)

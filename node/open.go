@@ -49,9 +49,12 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 		return err
 	}
 	g.mesh = new(meshRef)
-	g.members = newMembers(g.mesh, g.self.identity, g.self.env.LargeMesh)
-	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, &g.members})
-	g.calls = newMeshCalls(g.self, g.mesh, &g.members)
+	g.members = newMembers(membersConfig{
+		Mesh: g.mesh, Self: g.self.identity, Large: g.self.env.LargeMesh, ForgetAfter: g.self.cfg.Gossip.ForgetFailedAfter,
+		IsSynced: func() bool { return isClosed(g.mesh.Synced(nodesState)) },
+	})
+	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, g.members})
+	g.calls = newMeshCalls(g.self, g.mesh, g.members)
 	g.states = states.NewTable(g.self.encryptsGossip())
 
 	if err := g.loadStates(); err != nil {
@@ -63,8 +66,8 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if err := g.createMesh(queries, services); err != nil {
 		return err
 	}
-	catchUp := newCatchUp(g.states, g.mesh.Mesh, g.self.isAlone())
-	if err := g.openPorts(catchUp); err != nil {
+	fetcher := newCatchUp(g.states, routesState, g.mesh.Mesh, g.self.isAlone())
+	if err := g.openPorts(fetcher); err != nil {
 		return err
 	}
 	if err := g.routes.ApplyFile(); err != nil {
@@ -72,9 +75,13 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	}
 
 	g.createDataPlane()
-	g.availability = newAvailability(g.self, g.routes, g.plane, g.report, g.rotation)
-	g.availability.restoreDrain()
-	g.availability.prepareStart(catchUp, &g.members, g.awaitPeers, g.useStates)
+	g.startup = newStartup(startupConfig{
+		Self: &g.self.process, Routes: g.routes, Fetcher: fetcher, ExpectedTable: g.members.expectedTable, AwaitPeers: g.awaitPeers, UseStates: g.useStates,
+	})
+	g.availability = newAvailability(availabilityConfig{
+		Self: &g.self.process, Routes: g.routes, Plane: g.plane, Members: g.members, Startup: g.startup, Report: g.report, Rotation: g.rotation,
+		PushRequests: func() { g.mesh.Push(rotationState) }, Call: g.mesh.Call,
+	})
 	g.routes.Start(g.tableHooks())
 	g.tableListeners.start(g.plane, g.report.publish)
 	g.connectEnrollment(enrollment)
@@ -113,35 +120,37 @@ func (g *gateway) loadStates() (err error) {
 // createParts creates the parts that must exist before the mesh. It opens no port.
 func (g *gateway) createParts() (err error) {
 	self := g.self
-	g.ports = newListeners(self.env, g.tickets)
-	g.tableListeners = newTableListeners(self, g.routes, g.ports, g.secrets.Find, g.tickets)
-	g.addresses = newAddresses(self, g.mesh, g.ports, g.tableListeners)
+	g.ports = newListeners(&self.process, g.tickets)
+	g.tableListeners = newTableListeners(&self.process, g.routes, g.ports, g.secrets.Find, g.tickets)
+	g.addresses = newAddresses(&self.process, g.mesh, g.ports, g.tableListeners)
 
 	g.credentials = credentials.New(self.dir, g.addresses.isForbiddenAddr, self.log)
 	g.credentials.UseSecrets(g.secrets.Find)
 	if g.meshTLS, err = credentials.LoadMeshTLS(self.cfg.Node.Name, self.cfg.MeshTLS, self.now); err != nil {
 		return err
 	}
-	if g.automatic, err = newAutomaticTLS(self, &g.members, g.ports.filesForClients); err != nil {
+	if g.automatic, err = newAutomaticTLS(self, g.members, g.ports.filesForClients); err != nil {
 		return err
 	}
 	g.automatic.askThrough(askTransport(g))
-	g.needs = newRequirements(self, g.routes, &g.members, &g.features, g.credentials, g.secrets.Find)
+	g.needs = newRequirements(self, g.routes, g.members, &g.features, g.credentials, g.secrets.Find)
 
-	g.report = newSelfReport(self, &g.members, g.routes, g.addresses, g.automatic.sharedAuthority(), g.states.Pusher(nodesState))
+	publicAddresses := formatAddresses(self.cfg.DNS.PublicAddresses)
+	g.report = newSelfReport(&self.process, g.members.roster, g.routes, g.addresses, g.automatic.sharedAuthority(), publicAddresses, g.states.Pusher(nodesState))
 	if g.observability, err = newObservability(self, g.mesh, g.calls, g.report); err != nil {
 		return err
 	}
 	g.convergence = drift.NewConvergence(g.observability.registry)
-	g.peers = newPeerSaver(self, g.mesh)
-	g.dns = newMeshDNS(self, g.mesh, &g.members, g.reach, g.report)
+	g.gone = goneMembers{}
+	g.peers = newPeerSaver(&self.process, g.mesh)
+	g.dns = newMeshDNS(self, g.mesh, g.members, g.reach, g.report)
 
-	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, &g.members}, reach: g.reach, absent: newAbsentPeers(self.cfg.Gossip)}
+	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, g.members}, reach: g.reach, absent: newAbsentPeers(self.cfg.Gossip)}
 	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.identity, g.limitMesh, g.limitState, self.log)
 	g.members.onArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
 		Node: self.cfg.Node.Name, ID: self.identity.ID, Incarnation: self.identity.Incarnation, Routes: g.routes, Now: self.now, Log: self.log,
-		Mesh: trialMesh{mesh: g.mesh, members: &g.members, requests: g.observability.requests, publish: g.publishTables},
+		Mesh: trialMesh{mesh: g.mesh, members: g.members, requests: g.observability.requests, publish: g.publishTables},
 	})
 	g.features.create(g)
 	return nil
@@ -164,24 +173,28 @@ func (g *gateway) createMesh(queries map[string]func([]byte) []byte, services ma
 
 // openPorts opens all ports before anything is served, so that a port in use is found in time. It also loads the
 // remaining states, which may need the keyring that the mesh reads when it listens.
-func (g *gateway) openPorts(catchUp *catchUp) (err error) {
-	if err := g.ports.readTokens(&g.self.cfg); err != nil {
+func (g *gateway) openPorts(fetcher *catchUp) (err error) {
+	if g.admin.tokens, err = readAdminTokens(&g.self.cfg); err != nil {
 		return err
 	}
 	if err := g.mesh.Listen(); err != nil {
 		return err
 	}
 	g.automatic.open(g.mesh.Mesh, g.addresses.announced.Load, g.dns.publisher)
-	if err := g.states.Open(g.self.dir, g.mesh.Mesh, catchUp.meshFor, g.self.log); err != nil {
+	if err := g.states.Open(g.self.dir, g.mesh.Mesh, fetcher.meshFor, g.self.log); err != nil {
 		return err
 	}
-	if g.self.env.Listen == nil {
+	if !g.self.isSimulated {
 		g.ports.takePassed(g.self.log)
 	}
 	if g.ports.bound.DNS, err = g.dns.listen(g.ports.passed, g.observability.registry); err != nil {
 		return err
 	}
-	return g.ports.openAll(g.self, g.automatic.certificates, g.meshTLS)
+	if err := g.ports.openAll(&g.self.process, g.automatic.certificates, g.meshTLS); err != nil {
+		return err
+	}
+	g.admin.local = g.admin.newLocalAccess(g.self, g.ports.bound.Admin)
+	return nil
 }
 
 // createDataPlane creates the data plane with the current table.
@@ -223,7 +236,7 @@ func (g *gateway) tableHooks() table.Hooks {
 	}
 	g.needs.fillHooks(&hooks)
 	g.members.fillHooks(&hooks)
-	g.availability.discovery.fillHooks(&hooks)
+	g.startup.fillHooks(&hooks)
 	g.trialRoutes().fillHooks(&hooks)
 	return hooks
 }

@@ -52,9 +52,9 @@ func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
 	t.Parallel()
 	n, _ := startForOpenAPI(t, "a")
 	described := readDescription(t, n.addresses.listenAddrs().Admin).described()
-	n.reloadMu.Lock()
-	served := n.admin.Patterns()
-	n.reloadMu.Unlock()
+	n.admin.mu.Lock()
+	served := n.admin.server.Patterns()
+	n.admin.mu.Unlock()
 	for _, pattern := range served {
 		isForPeople := slices.Contains([]string{"/", "GET /{$}", "GET /ui/"}, pattern) || strings.HasPrefix(pattern, "GET /debug/pprof/")
 		if !isForPeople && !slices.Contains(described, pattern) {

@@ -2,13 +2,12 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/datadir"
@@ -26,17 +25,19 @@ func savedPeers(dir *datadir.Dir) []gossip.Peer {
 
 // peerSaver saves the known peers for the next start when they change.
 type peerSaver struct {
-	mesh    *meshRef
+	mesh    Mesh
 	dir     *datadir.Dir
 	changed chan struct{}
 	log     zerolog.Logger
-
-	gone goneMembers // used by gateway.memberChanged only
 }
 
-func newPeerSaver(self *localNode, mesh *meshRef) *peerSaver {
-	return &peerSaver{mesh: mesh, dir: self.dir, log: self.log, changed: make(chan struct{}, 1), gone: goneMembers{}}
+// newPeerSaver returns a PeerSaver that writes to the data directory of self.
+func newPeerSaver(self *process, mesh Mesh) *peerSaver {
+	return &peerSaver{mesh: mesh, dir: self.dir, log: self.log, changed: make(chan struct{}, 1)}
 }
+
+// peersChanged makes Run save the peers at once.
+func (p *peerSaver) peersChanged() { loop.Wake(p.changed) }
 
 // run saves the peers until ctx ends.
 func (p *peerSaver) run(ctx context.Context) {
@@ -68,45 +69,6 @@ func samePeers(a, b []gossip.Peer) bool {
 	})
 }
 
-// goneMembers maps the name of each failed or left member to the node IDs that had the name
-// then. A node that lost its data directory returns with the same name and a new ID, maybe
-// before Serf removes the old member.
-type goneMembers map[string][]string
-
-// update processes a member event and returns the IDs whose reports can be deleted.
-func (d goneMembers) update(name string, change gossip.Change, known []roster.Node) (forget []string) {
-	var now []string
-	for _, node := range known {
-		if node.Name == name {
-			now = append(now, node.ID)
-		}
-	}
-	switch change {
-	case gossip.Failed, gossip.Left:
-		d[name] = now
-	case gossip.Joined:
-		delete(d, name)
-	case gossip.Reaped:
-		was, seen := d[name]
-		delete(d, name)
-		if seen {
-			return was
-		}
-		return now // the member failed before this node started
-	}
-	return nil
-}
-
-// dropSharedIdentity returns err. If another node has the same ID, this node gets a new one at
-// its next start.
-func dropSharedIdentity(dir *datadir.Dir, err error) error {
-	if errors.Is(err, gossip.ErrIDInUse) {
-		dir.ForgetIdentity()
-		return fmt.Errorf("%w; this node gets a new identity at its next start", err)
-	}
-	return err
-}
-
 // warnIsolated logs a warning every minute while this node reaches less than half of the mesh.
 func warnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
 	var since, warned time.Time
@@ -123,4 +85,16 @@ func warnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
 			since, warned = time.Time{}, time.Time{}
 		}
 	})
+}
+
+// markStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
+// they would count as failed for days. One node does it for all.
+func markStopped(mesh *gossip.Mesh, members *members, log zerolog.Logger) {
+	for _, info := range members.all() {
+		if m := &info.member; m.Node && m.Status == api.MemberFailed && info.report.Phase == roster.Draining && members.hasLowestName() {
+			if err := mesh.MarkLeft(m.Name); err != nil {
+				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
+			}
+		}
+	}
 }

@@ -19,48 +19,46 @@ const findingsFile = "findings.json"
 // findingsSaved is how often findings that go on are saved. New ones are at once.
 const findingsSaved = time.Minute
 
-// memory has the past findings of this node. Only rememberFindings writes it.
-type memory struct {
+// findingHistory has the past findings of this node. Only run writes it.
+type findingHistory struct {
 	past  atomic.Pointer[[]doctor.Past]
 	saved []doctor.Past
 	at    time.Time // when they were saved
 }
 
-// rememberFindings diagnoses this node until ctx ends, and keeps what it finds over restarts.
-func (n *Node) rememberFindings(ctx context.Context) {
-	m := &n.memory
-	m.saved, _ = datadir.ReadJSON[[]doctor.Past](n.self.dir, findingsFile) // without it, the memory begins anew
-	for i := range m.saved {
-		m.saved[i].What = redact.Problems(m.saved[i].What) // version 0.3.0 saved the faulty lines of route files
+// run diagnoses this node until ctx ends, and keeps what it finds over restarts.
+func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose func() api.Diagnosis) {
+	h.saved, _ = datadir.ReadJSON[[]doctor.Past](dir, findingsFile) // without it, the history starts empty
+	for i := range h.saved {
+		h.saved[i].What = redact.Problems(h.saved[i].What) // version 0.3.0 saved the faulty lines of route files
 	}
-	m.past.Store(&m.saved)
-	loop.Every(ctx, doctor.LookEvery, func(time.Time) { n.remember(n.diagnoseSelf()) })
-	last := n.diagnoseSelf()
+	h.past.Store(&h.saved)
+	loop.Every(ctx, doctor.LookEvery, func(time.Time) { h.add(dir, diagnose()) })
+	last := diagnose()
 	last.Checks = slices.DeleteFunc(last.Checks, func(c api.Check) bool { return c.Name != api.CheckErrors }) // the rest is of a node that has left
-	m.at = time.Time{}
-	n.remember(last)
+	h.at = time.Time{}
+	h.add(dir, last)
 }
 
 // diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
 // is not wrong later.
 func (n *Node) diagnoseSelf() api.Diagnosis {
-	now := n.self.env.now().UTC()
+	now := n.self.now().UTC()
 	facts := n.factsWith(nil)
 	facts.Past = nil
 	return doctor.Diagnose(doctor.Survey{Node: n.self.cfg.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
 }
 
-// remember adds the findings of d to the memory, and saves it if it has to be.
-func (n *Node) remember(d api.Diagnosis) {
-	m := &n.memory
-	past := doctor.Remember(*m.past.Load(), d)
-	m.past.Store(&past)
-	same := slices.EqualFunc(past, m.saved, func(a, b doctor.Past) bool { return a.What == b.What && a.Last.Equal(b.Last) })
-	if same || (len(past) == len(m.saved) && time.Since(m.at) < findingsSaved) {
+// add records the findings of d, and saves the history if that is due.
+func (h *findingHistory) add(dir *datadir.Dir, d api.Diagnosis) {
+	past := doctor.Remember(*h.past.Load(), d)
+	h.past.Store(&past)
+	same := slices.EqualFunc(past, h.saved, func(a, b doctor.Past) bool { return a.What == b.What && a.Last.Equal(b.Last) })
+	if same || (len(past) == len(h.saved) && time.Since(h.at) < findingsSaved) {
 		return
 	}
-	m.at = time.Now()
-	if n.self.dir.WriteJSON(findingsFile, past) == nil { // else that is a finding, too
-		m.saved = past
+	h.at = time.Now()
+	if dir.WriteJSON(findingsFile, past) == nil { // else that is a finding, too
+		h.saved = past
 	}
 }

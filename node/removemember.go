@@ -56,7 +56,7 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(http.StatusServiceUnavailable, "the removal of %s may not have reached the other nodes: %v", name, err)
 	}
-	if report := n.members.roster.Find(name); report != nil && n.isUnheard(name) { // no event of Serf deletes it here
+	if report := n.members.roster.Find(name); report != nil && slices.Contains(n.members.unheardPeers(), name) { // no event of Serf deletes it here
 		n.members.roster.Delete(report.ID)
 	}
 	return member, nil
@@ -74,5 +74,5 @@ func (n *Node) findMember(name string) (api.Member, bool) {
 			return m, true
 		}
 	}
-	return api.Member{Name: name, Status: api.MemberFailed}, n.isUnheard(name)
+	return api.Member{Name: name, Status: api.MemberFailed}, slices.Contains(n.members.unheardPeers(), name)
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/roster"
@@ -31,16 +32,16 @@ type selfReport struct {
 }
 
 // newSelfReport returns the report of a starting node. authority is the ACME directory whose certificates the node
-// shares with other nodes, or empty.
-func newSelfReport(self *localNode, members *members, routes *table.Routes, addresses *addresses, authority string, push func()) *selfReport {
+// shares with other nodes, or empty. publicAddresses is the value of roster.Node.PublicAddresses.
+func newSelfReport(self *process, reports *roster.Roster, routes *table.Routes, addresses *addresses, authority, publicAddresses string, push func()) *selfReport {
 	node := self.cfg.Node
 	r := &selfReport{
 		constant: roster.Node{
 			ID: self.identity.ID, Incarnation: self.identity.Incarnation, Name: node.Name, Region: node.Region, Zone: node.Zone,
 			Build: self.build, StartedAt: self.started.UnixMilli(), Authority: authority,
-			PublicAddresses: formatAddresses(self.cfg.DNS.PublicAddresses), DNSZone: self.cfg.DNS.Zone,
+			PublicAddresses: publicAddresses, DNSZone: self.cfg.DNS.Zone,
 		},
-		roster:    members.roster,
+		roster:    reports,
 		listen:    func() roster.Listen { return rosterListen(addresses.listenAddrs()) },
 		listeners: addresses.clientListeners,
 		routes:    routes.Report,
@@ -61,6 +62,15 @@ func (r *selfReport) state() roster.Node {
 	node.Weight, node.Phase, node.Load = int(r.weight.Load()), *r.phase.Load(), *r.load.Load()
 	return node
 }
+
+// Phase returns the current phase of this node.
+func (r *selfReport) Phase() roster.Phase { return *r.phase.Load() }
+
+// Load returns the load that was measured last.
+func (r *selfReport) Load() roster.Load { return *r.load.Load() }
+
+// PeerJoined notes that another node has joined. See Introduce.
+func (r *selfReport) PeerJoined() { loop.Wake(r.peerJoined) }
 
 // update rebuilds the report, which the next gossip rounds then send.
 func (r *selfReport) update() {
@@ -153,4 +163,8 @@ func (r *selfReport) switchPhase(from, to roster.Phase) bool {
 	}
 	r.publish()
 	return true
+}
+
+func rosterListen(l api.Listen) roster.Listen {
+	return roster.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
 }

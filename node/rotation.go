@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -45,79 +46,66 @@ type rotation struct {
 	by    string           // who drained it
 }
 
+// newRotation returns the state of a node that is not drained.
 func newRotation() *rotation {
 	r := &rotation{requests: newRotationRequests(), done: map[string]int64{}}
 	r.kept.Store(new(keptDrainAnswer))
 	return r
 }
 
+// Requests returns the replicated state that holds the requests of all nodes.
+func (r *rotation) Requests() gossip.State { return r.requests }
+
 // rotateTimeout limits how long a node may take. Normally it takes about 0.2 s.
 const rotateTimeout = 10 * time.Second
 
-// Rotate drains or undrains a node of the mesh and returns its new state. Errors for the user
-// are of type *api.Problem.
-func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (api.Node, error) {
-	return n.requestRotation(ctx, name, roster.DrainRequest{Drain: drain, By: by})
-}
-
-// KeepDrained implements admin.DrainKeeper.
-func (n *Node) KeepDrained(ctx context.Context, name, by string) (api.Node, error) {
-	return n.requestRotation(ctx, name, roster.DrainRequest{Drain: true, Keep: true, By: by})
-}
-
-func (n *Node) requestRotation(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
-	if name == n.self.cfg.Node.Name {
-		if err := n.availability.rotate(ask); err != nil {
-			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)
-		}
-		return n.Status().Node, nil
-	}
-	to, err := n.members.liveNode(name, n.self.cfg.Node.Name)
+// requestRotation asks another node to drain or undrain itself. It returns the node's new report, and whether its drain is
+// kept over restarts. Errors for the user are of type *api.Problem.
+func (a *availability) requestRotation(ctx context.Context, name string, ask roster.DrainRequest) (report roster.Node, isKept bool, err error) {
+	to, err := a.members.liveNode(name, a.self.cfg.Node.Name)
 	if err != nil {
-		return api.Node{}, err
+		return roster.Node{}, false, err
 	}
 	if ask.Keep && isBefore060(to.report.Build) {
-		return api.Node{}, api.NewProblem(http.StatusConflict, "%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep", name, to.report.Build)
+		return roster.Node{}, false, api.NewProblem(http.StatusConflict, "%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep", name, to.report.Build)
 	}
-	n.rotation.requestMu.Lock()
-	defer n.rotation.requestMu.Unlock()
-	n.rotation.requestCount++
-	ask.Number = int64(n.self.identity.Incarnation)<<31 + n.rotation.requestCount
+	a.rotation.requestMu.Lock()
+	defer a.rotation.requestMu.Unlock()
+	a.rotation.requestCount++
+	ask.Number = int64(a.self.identity.Incarnation)<<31 + a.rotation.requestCount
 	ask.Of = to.report.ID
 	ask.Incarnation = to.report.Incarnation
-	ask.By += " at " + n.self.cfg.Node.Name
-	n.rotation.requests.Put(n.self.identity.ID, uint64(n.self.identity.Incarnation)<<32, []byte(ask.String()))
-	n.mesh.Push(rotationState)
+	ask.By += " at " + a.self.cfg.Node.Name
+	a.rotation.requests.Put(a.self.identity.ID, uint64(a.self.identity.Incarnation)<<32, []byte(ask.String()))
+	a.pushRequests()
 	defer func() {
-		n.rotation.requests.Delete(n.self.identity.ID)
-		n.mesh.Push(rotationState)
+		a.rotation.requests.Delete(a.self.identity.ID)
+		a.pushRequests()
 	}()
-	return n.awaitRotation(ctx, name, ask)
+	return a.awaitRotation(ctx, name, ask)
 }
 
 // awaitRotation waits until another node has carried out a request. The node's report has its phase, but only the node
 // itself knows what it has saved.
-func (n *Node) awaitRotation(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
+func (a *availability) awaitRotation(ctx context.Context, name string, ask roster.DrainRequest) (report roster.Node, isKept bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
 	hint := "Try its own admin port"
 	for {
-		now, ok := n.members.roster.ByName(name)
+		now, ok := a.members.roster.ByName(name)
 		hasPhase := ok && now.ID == ask.Of && (now.Phase == roster.Draining) == ask.Drain
 		if hasPhase || ask.Keep {
-			answer := n.askKeptDrain(ctx, name)
+			answer := a.askKeptDrain(ctx, name)
 			isSaved := answer.Kept == ask.Keep || (ask.Drain && !ask.Keep) // a plain drain leaves the disk alone
 			if hasPhase && isSaved {
-				node := apiNode(now)
-				node.DrainKept = answer.Kept
-				return node, nil
+				return now, answer.Kept, nil
 			}
 			if answer.Error != "" {
 				hint = "It reports: " + answer.Error
 			}
 		}
 		if !loop.Pause(ctx, 50*time.Millisecond) {
-			return api.Node{}, api.NewProblem(http.StatusGatewayTimeout, "%s did not do it within %v, and the request was withdrawn. %s", name, rotateTimeout, hint)
+			return roster.Node{}, false, api.NewProblem(http.StatusGatewayTimeout, "%s did not do it within %v, and the request was withdrawn. %s", name, rotateTimeout, hint)
 		}
 	}
 }

@@ -10,6 +10,52 @@ import (
 	"github.com/meshgw/meshgw/node/config"
 )
 
+// Reload reads settings, certificates, keys, admin tokens and the route file again, once Run has read them. If a file
+// cannot be read, the error is logged and returned, and the old content stays in use.
+func (n *Node) Reload() error {
+	<-n.opened
+	if n.plane == nil {
+		return nil // open has failed
+	}
+	n.reloadMu.Lock()
+	defer n.reloadMu.Unlock()
+	badSettings := n.reloadSettings() // renewed certificates don't wait until they are mended
+	err := n.reloadFiles()
+	n.unfinishedWork.failedReload.Store(errorLines(err))
+	n.self.log.Info().Msg("reloaded")
+	err = errors.Join(badSettings, err)
+	if fileErr := n.routes.RecheckFile(); fileErr != nil { // it is watched, logged and reported by itself
+		err = errors.Join(err, fmt.Errorf("the route file is not applied; the current routes stay in use: %w", fileErr))
+	}
+	return err
+}
+
+// reloadFiles reads the certificates, keys and tokens again, and reopens the access log. It logs and returns all errors.
+func (g *gateway) reloadFiles() error {
+	var errs []error
+	check := func(err error, message string) {
+		if err != nil {
+			g.self.log.Error().Err(err).Msg(message)
+			errs = append(errs, fmt.Errorf("%s: %w", message, err))
+		}
+	}
+	if reopen := g.self.env.ReopenAccessLog; reopen != nil {
+		check(reopen(), "access log not reopened; the old file stays in use")
+	}
+	for _, err := range g.ports.reload() {
+		check(err, "certificates not reloaded; the old ones stay in use")
+	}
+	check(g.tableListeners.reload(), "certificates of listeners not reloaded; the old ones stay in use")
+	g.plane.RecheckClientCertificates()
+	check(g.admin.reloadTokens(&g.self.cfg), "admin tokens not reloaded; the old ones stay valid")
+	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
+	check(g.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
+	g.automatic.retry()
+	check(g.states.Reseal(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
+	g.credentials.Reload()
+	return errors.Join(errs...)
+}
+
 // reloadSettings reads the settings again, uses those that a running node can take, and records which wait
 // for a restart. A mistake in them is logged and returned, and changes nothing.
 func (n *Node) reloadSettings() error {

@@ -2,9 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,13 +9,16 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/table"
 )
 
 // startup waits until a starting node can serve everything: the route table, the other states that it needs,
 // and the listeners of the route table.
 type startup struct {
-	settled <-chan struct{} // closed once the node serves the table of the mesh, or knows that there is none
-	states  interface {
+	discovery *tableDiscovery
+	hasRoutes func() bool     // whether a route table is in service
+	settled   <-chan struct{} // closed once the node serves the table of the mesh, or knows that there is none
+	states    interface {
 		fetchAgain(context.Context)
 		missing() string
 	}
@@ -40,10 +40,42 @@ const (
 	// A new node has nothing to fall back on, and keeps trying.
 	statesTimeout = 30 * time.Second
 	startupRetry  = 250 * time.Millisecond
-
-	// longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.
-	longestHold = 5 * time.Second
 )
+
+// startupConfig is what a Startup needs.
+type startupConfig struct {
+	Self    *process
+	Routes  *table.Routes
+	Fetcher *catchUp
+
+	ExpectedTable func(names []string) string // names a node that may still bring a table, or returns ""
+	AwaitPeers    func(context.Context)       // returns when the limiter and the data plane know the other nodes
+	UseStates     func() string               // puts the states into use, and returns why a listener is not open, or ""
+}
+
+// newStartup returns the start-up of a node. A node without a mesh must have applied its route file by then.
+func newStartup(c startupConfig) *startup {
+	cfg, store := &c.Self.cfg, c.Routes.Store()
+	s := &startup{
+		settled: c.Routes.Settled(), states: c.Fetcher, apply: c.UseStates, awaitPeers: c.AwaitPeers, log: c.Self.log,
+		hasRoutes: func() bool { return c.Routes.Table().Version() > 0 },
+		isServed:  func() bool { return c.Routes.Table() == store.Table() },
+		checkLost: func() error { return c.Fetcher.table.CheckLost(cfg.DataDir) },
+		done:      make(chan struct{}), delayed: make(chan struct{}),
+	}
+	s.restarted = s.hasRoutes()
+	s.discovery = &tableDiscovery{
+		fetch:         c.Fetcher.fetch,
+		version:       func() uint64 { return store.Table().Version() },
+		changed:       store.Changed,
+		expectedTable: c.ExpectedTable,
+		alone:         s.tableSettled(),
+		hasSeeds:      len(cfg.Gossip.Join) > 0,
+		hasRouteFile:  cfg.RoutesFile != "" || len(cfg.Upstream) > 0,
+		known:         make(chan struct{}), late: make(chan struct{}),
+	}
+	return s
+}
 
 // run returns when everything is in place or ctx ends. An error ends the node.
 func (s *startup) run(ctx context.Context) error {
@@ -106,14 +138,55 @@ func (s *startup) waitsFor() string {
 	return "opening the listeners of the route table"
 }
 
-// whyClosed returns why a listener that this node should have is not open, or "" if all are open.
-func (l *tableListeners) whyClosed() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(l.failed)) {
-		if why := l.failed[name].reason; l.open[name] == nil && why != errListenerOfSettings.Error() {
-			return fmt.Sprintf("listener %s is not open: %s", name, why)
-		}
+// startupState describes what a starting node is waiting for.
+func (s *startup) startupState() string {
+	switch {
+	case s.tableSettled():
+		return s.waitsFor()
+	case isClosed(s.discovery.known):
+		return "applying the route file"
 	}
-	return ""
+	return s.discovery.reason()
+}
+
+// tableSettled reports whether this node serves the table of the mesh, or knows that there is
+// none.
+func (s *startup) tableSettled() bool { return isClosed(s.settled) }
+
+// awaitsRoutes reports whether this node has no routes because its mesh has not answered yet.
+func (s *startup) awaitsRoutes() bool {
+	return !s.hasRoutes() && !s.tableSettled()
+}
+
+// fillHooks lets the route table know whether it is the table of the mesh.
+func (s *startup) fillHooks(hooks *table.Hooks) {
+	hooks.Known = s.discovery.known
+	hooks.Synced = s.discovery.synced.Load
+}
+
+// Done returns a channel that is closed when everything is in place.
+func (s *startup) Done() <-chan struct{} { return s.done }
+
+// IsDone reports whether everything is in place.
+func (s *startup) IsDone() bool { return isClosed(s.done) }
+
+// Wait returns when everything is in place, when that will not happen soon, or when ctx ends.
+func (s *startup) Wait(ctx context.Context) {
+	select {
+	case <-s.done:
+	case <-s.delayed:
+	case <-s.discovery.late:
+	case <-ctx.Done():
+	}
+}
+
+// Overdue describes what the node has awaited for too long: its first routes, or anything else. Both are usually empty.
+func (s *startup) Overdue() (routes, other string) {
+	if s.awaitsRoutes() && isClosed(s.discovery.late) {
+		routes = s.startupState()
+	}
+	if isClosed(s.delayed) && !s.IsDone() {
+		other = s.waitsFor()
+	}
+	return routes, other
 }

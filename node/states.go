@@ -27,7 +27,7 @@ func (g *gateway) stateRows() []states.Row {
 		// A starting node needs the reports early, because it can't answer for a limit until it knows the other nodes.
 		{Name: nodesState, State: g.members.roster, Receive: g.tallies.receive, BeforeReady: true},
 		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat},
-		{Name: rotationState, State: g.rotation.requests},
+		{Name: rotationState, State: g.rotation.Requests()},
 		{Name: trialsState, State: g.trials, Receive: g.trials.Receive},
 
 		// The route table has several files, with its history and earlier versions, which package table writes.

@@ -22,17 +22,17 @@ func (n *Node) Status() api.Status {
 		Isolated: n.mesh.Isolated(),
 		Routes: api.RoutesStatus{
 			Version: table.Version(), Digest: table.Digest(), AppliedAt: n.routes.AppliedAt(),
-			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.watchedFileNames(), Blamed: n.routes.Blame(n.self.env.now(), n.observability.requests),
+			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.watchedFileNames(), Blamed: n.routes.Blame(n.self.now(), n.observability.requests),
 			Trial: n.trials.ShowRunning(),
 		},
-		Drift:     n.drift.Status(n.expectedNodes()),
+		Drift:     n.drift.Status(n.members.expectedNodes()),
 		Upstreams: n.upstreams(),
 		Limits:    n.limitStatus(),
 
 		Certificates: n.automatic.status(),
 		DNS:          n.dns.status(),
 		Sources:      n.sources(),
-		Load:         apiLoad(*n.report.load.Load()),
+		Load:         apiLoad(n.report.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
 		Features:     n.features.status(),
 	}
@@ -60,8 +60,8 @@ func apiMember(v memberInfo) api.Member {
 // joinProblems returns why this node waits for the routes of the mesh or, if it has routes, which
 // seeds it has never reached.
 func (n *Node) joinProblems() (all []string) {
-	if n.availability.awaitsRoutes() {
-		return []string{"not ready, all requests get 404: " + n.availability.startupState()}
+	if n.startup.awaitsRoutes() {
+		return []string{"not ready, all requests get 404: " + n.startup.startupState()}
 	}
 	for _, s := range n.mesh.UnreachedSeeds() {
 		all = append(all, "the seed address "+s.Seed+" has never been reached: "+s.Reason)
@@ -138,4 +138,8 @@ func (n *Node) healthAnswer(upstream string) any {
 	return struct {
 		Error string `json:"error"`
 	}{"no upstream " + upstream}
+}
+
+func apiListen(l roster.Listen) api.Listen {
+	return api.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
 }

@@ -38,12 +38,6 @@ const (
 	maxPeerErrors = 3
 )
 
-// fillHooks lets the route table know whether it is the table of the mesh.
-func (a *tableDiscovery) fillHooks(hooks *table.Hooks) {
-	hooks.Known = a.known
-	hooks.Synced = a.synced.Load
-}
-
 // run asks the peers again and again until the result is known or ctx ends.
 func (a *tableDiscovery) run(ctx context.Context) {
 	if a.alone {

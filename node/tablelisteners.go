@@ -2,8 +2,11 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -15,6 +18,8 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
@@ -22,7 +27,7 @@ import (
 
 // tableListeners are the listeners of the route table that this node has open.
 type tableListeners struct {
-	self    *localNode
+	self    *process
 	routes  *table.Routes
 	ports   *listeners // those of the settings
 	plane   *dataplane.Server
@@ -60,7 +65,8 @@ var errListenerOfSettings = errors.New("a controller created this listener, but 
 
 var errNoAutoCertificates = errors.New("tls.auto needs certificates in the settings of this node: start it with --tls, or with --tls-cert and --tls-key")
 
-func newTableListeners(self *localNode, routes *table.Routes, ports *listeners, secrets files.Secrets, tickets *rotating.Keys) *tableListeners {
+// newTableListeners returns listeners that Start opens. A listener with tls.auto shares the certificates of ports.
+func newTableListeners(self *process, routes *table.Routes, ports *listeners, secrets files.Secrets, tickets *rotating.Keys) *tableListeners {
 	return &tableListeners{
 		self: self, routes: routes, ports: ports, secrets: secrets, tickets: tickets,
 		open: map[string]*tableListener{}, failed: map[string]listenerFailure{},
@@ -72,6 +78,11 @@ func (l *tableListeners) start(plane *dataplane.Server, changed func()) {
 	l.plane = plane
 	l.changed = changed
 	l.openAndClose()
+}
+
+// run tries again to open the listeners that could not be opened, until ctx ends.
+func (l *tableListeners) run(ctx context.Context) {
+	loop.Every(ctx, listenerRetry, func(time.Time) { l.sync() })
 }
 
 // sync opens and closes listeners so that they are those of the route table for this region. What
@@ -178,7 +189,7 @@ func (l *tableListeners) prepare(spec *routetable.Listener) (*tableListener, err
 // listen opens the port of next, and then closes the port that a listener of this name had before.
 func (l *tableListeners) listen(next *tableListener) error {
 	name := next.spec.Name
-	ln, err := l.self.env.listen(next.spec.Address)
+	ln, err := l.self.listen(next.spec.Address)
 	if err != nil {
 		return err
 	}
@@ -250,7 +261,7 @@ func (l *tableListeners) listenerTLS(spec *routetable.Listener) (*edgetls.Certif
 		return nil, nil, err
 	}
 	secure := certificates.Config()
-	secure.Time = l.self.env.now
+	secure.Time = l.self.now
 	shareTickets(secure, l.tickets, spec.Name)
 	if spec.IsTCP() {
 		secure.NextProtos = spec.TLS.ALPN
@@ -293,4 +304,38 @@ func (l *tableListeners) addresses() map[string]string {
 		all[name] = open.served.Addr().String()
 	}
 	return all
+}
+
+// leaves returns the certificates of the open listeners.
+func (l *tableListeners) leaves() (all []*x509.Certificate) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, open := range l.open {
+		if open.certificates != nil {
+			all = append(all, open.certificates.Leaves()...)
+		}
+	}
+	return all
+}
+
+// whyClosed returns why a listener that this node should have is not open, or "" if all are open.
+func (l *tableListeners) whyClosed() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(l.failed)) {
+		if why := l.failed[name].reason; l.open[name] == nil && why != errListenerOfSettings.Error() {
+			return fmt.Sprintf("listener %s is not open: %s", name, why)
+		}
+	}
+	return ""
+}
+
+// listenerCertificates returns the certificates from files, for the listeners of the route table and of the settings.
+func (l *tableListeners) listenerCertificates() []*x509.Certificate {
+	leaves := l.leaves()
+	for _, certificates := range l.ports.certificates {
+		leaves = append(leaves, certificates.Leaves()...)
+	}
+	smallsort.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
+	return slices.CompactFunc(leaves, (*x509.Certificate).Equal) // several listeners may have the same certificate
 }

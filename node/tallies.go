@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -19,9 +19,13 @@ type tallies struct {
 	moved chan struct{} // wakes run: this node may serve another table
 }
 
+// newTallies returns tallies that Run exchanges.
 func newTallies() *tallies {
 	return &tallies{inbox: make(chan []byte, 64), moved: make(chan struct{}, 1)}
 }
+
+// tableChanged notes that this node may serve another table.
+func (t *tallies) tableChanged() { loop.Wake(t.moved) }
 
 // receive takes the message of another node. If many are waiting, it is dropped: nodes ask again.
 func (t *tallies) receive(message []byte) {
@@ -32,7 +36,7 @@ func (t *tallies) receive(message []byte) {
 }
 
 // run exchanges the tallies of the node with this id until ctx ends.
-func (t *tallies) run(ctx context.Context, id string, members members, mesh *gossip.Mesh) {
+func (t *tallies) run(ctx context.Context, id string, members *members, send func(node string, message []byte)) {
 	var tally roster.Tally
 	var of [2]uint64 // revisions of the nodes that the tally knows
 	var updated time.Time
@@ -51,7 +55,7 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 		}
 		now := time.Now()
 		isDue := message == nil || now.Sub(updated) >= tallyPause // most messages change the roster, and the tally knows that
-		if current := [...]uint64{mesh.Revision(), members.roster.Revision()}; current != of && isDue {
+		if current := members.revisions(); current != of && isDue {
 			of, updated = current, now
 			tally.Update(now, id, servedByLive(members.all()))
 		}
@@ -61,13 +65,13 @@ func (t *tallies) run(ctx context.Context, id string, members members, mesh *gos
 				members.roster.SetServed(changed...)
 			}
 			if answer != nil {
-				mesh.SendDatagram(sender, nodesState, answer)
+				send(sender, answer)
 			}
 		}
 		next, to := tally.Next(now, rand.IntN)
 		for _, node := range to {
 			background.Yield()
-			mesh.SendDatagram(node, nodesState, next)
+			send(node, next)
 		}
 	}
 }
@@ -83,6 +87,7 @@ func servedByLive(all []memberInfo) []roster.Served {
 	return served
 }
 
+// servedBy returns which table a node serves, according to its report.
 func servedBy(n *roster.Node) roster.Served {
 	return roster.Served{ID: n.ID, Name: n.Name, Incarnation: n.Incarnation, Table: roster.Table{Version: n.Routes.Version, Digest: n.Routes.Digest}}
 }

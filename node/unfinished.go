@@ -40,12 +40,10 @@ func (n *Node) unfinished() doctor.Unfinished {
 	if since := l.manyKeys.Load(); since != nil {
 		u.ManyKeys = *since
 	}
-	if n.availability.awaitsRoutes() && isClosed(n.availability.discovery.late) {
-		u.AwaitsRoutes = n.availability.startupState()
-	}
+	u.AwaitsRoutes, u.NotReady = n.startup.Overdue()
 	dir, _ := filepath.Abs(n.self.cfg.DataDir) // for a command that is typed elsewhere
 	if waited := n.self.dir.Stalled(); waited >= frozenAfter {
-		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.env.now().Add(-waited).UTC()}
+		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.now().Add(-waited).UTC()}
 	}
 	routes := n.routes.SaveError()
 	if why := cmp.Or(routes, n.self.dir.Unsaved()); why != "" {
@@ -54,9 +52,6 @@ func (n *Node) unfinished() doctor.Unfinished {
 	for _, name := range n.states.Locked() {
 		path, _ := filepath.Abs(filepath.Join(n.self.cfg.DataDir, name))
 		u.Locked = append(u.Locked, path)
-	}
-	if isClosed(n.availability.startup.delayed) && !isClosed(n.availability.startup.done) {
-		u.NotReady = n.availability.startup.waitsFor()
 	}
 	for _, s := range n.mesh.UnreachedSeeds() {
 		u.SeedsLost = append(u.SeedsLost, doctor.SeedLost(s))

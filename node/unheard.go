@@ -17,19 +17,18 @@ import (
 const defaultForgetAfter = 72 * time.Hour
 
 // unlistedPeers returns the saved peers that Serf does not list, although the mesh may not have forgotten them yet.
-// forgetAfter is the setting forget_failed_after, or zero.
-func (m members) unlistedPeers(forgetAfter time.Duration) []gossip.Peer {
+func (m *members) unlistedPeers() []gossip.Peer {
 	all := m.all()
 	return slices.DeleteFunc(m.mesh.Peers(), func(p gossip.Peer) bool {
 		_, isListed := slices.BinarySearchFunc(all, p.Name, func(info memberInfo, name string) int { return cmp.Compare(info.member.Name, name) })
-		return isListed || time.Since(p.Seen) >= cmp.Or(forgetAfter, defaultForgetAfter)
+		return isListed || time.Since(p.Seen) >= cmp.Or(m.forgetAfter, defaultForgetAfter)
 	})
 }
 
-// unheardPeers returns the names of the unlisted peers that may still belong to the mesh. isSynced says that this node
-// has the reports of another node.
-func (m members) unheardPeers(forgetAfter time.Duration, isSynced bool) (names []string) {
-	for _, p := range m.unlistedPeers(forgetAfter) {
+// unheardPeers returns the names of the unlisted peers that may still belong to the mesh.
+func (m *members) unheardPeers() (names []string) {
+	isSynced := m.isSynced()
+	for _, p := range m.unlistedPeers() {
 		report := m.roster.Find(p.Name)
 		switch {
 		case !p.Left.IsZero():
@@ -44,25 +43,19 @@ func (m members) unheardPeers(forgetAfter time.Duration, isSynced bool) (names [
 
 // seemsRemoved reports whether a peer of which no node has a report was removed from the mesh. The other explanation is
 // that all nodes have restarted since it failed. It then counts for as long as it does for limits.
-func (m members) seemsRemoved(p gossip.Peer) bool {
+func (m *members) seemsRemoved(p gossip.Peer) bool {
 	knewIt := func(info memberInfo) bool {
 		return info.alive() && info.report.ID != "" && info.report.StartedAt <= p.Seen.UnixMilli()
 	}
 	return time.Since(p.Seen) >= absentFor || slices.ContainsFunc(m.all(), knewIt)
 }
 
-func (n *Node) unheardPeers() []string {
-	return n.members.unheardPeers(n.self.cfg.Gossip.ForgetFailedAfter, isClosed(n.mesh.Synced(nodesState)))
-}
-
-func (n *Node) isUnheard(name string) bool { return slices.Contains(n.unheardPeers(), name) }
-
 // expectedNodes returns the names of the other nodes that should serve the route table.
-func (n *Node) expectedNodes() []string {
-	names := n.unheardPeers()
-	for _, info := range n.members.all() {
-		if m := &info.member; m.Node && !m.Self && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
-			names = append(names, m.Name)
+func (m *members) expectedNodes() []string {
+	names := m.unheardPeers()
+	for _, info := range m.all() {
+		if member := &info.member; member.Node && !member.Self && (info.alive() || member.Status == api.MemberFailed) {
+			names = append(names, member.Name)
 		}
 	}
 	return names

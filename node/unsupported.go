@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -16,24 +17,19 @@ import (
 const unsupportedInterval = 2 * time.Second
 
 // unsupportedError says that a node runs a release before roster.OldestRelease. Its text follows the node's name.
-type unsupportedError struct{ build string }
+type unsupportedError struct{ Build string }
 
 func (e unsupportedError) Error() string {
 	return fmt.Sprintf("runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
-		e.build, roster.OldestRelease)
+		e.Build, roster.OldestRelease)
 }
 
-// callSupported is like callAll, but replaces the answers of unsupported nodes with an error. It is for answers that
-// are shown to users with the role read, because early releases do not remove secrets from these answers.
-func (c *meshCalls) callSupported(ctx context.Context, service string, request []byte) []calls.Result {
-	return rejectUnsupported(c.callAll(ctx, service, request), c.members.roster)
-}
-
+// rejectUnsupported replaces the answers of unsupported nodes with an UnsupportedError.
 func rejectUnsupported(results []calls.Result, reports *roster.Roster) []calls.Result {
 	for i, r := range results {
 		report := reports.Find(r.Node)
 		if report != nil && report.IsUnsupported() {
-			results[i] = calls.Result{Node: r.Node, Err: unsupportedError{report.Build}}
+			results[i] = calls.Result{Node: r.Node, Err: unsupportedError{Build: report.Build}}
 		}
 	}
 	return results
@@ -58,9 +54,12 @@ func logNewUnsupported(all []memberInfo, logged map[string]string, log zerolog.L
 			next[name] = build
 		} else if info.alive() {
 			next[name] = build
-			log.Error().Str("peer", name).Str("version", build).Str("reason", name+" "+unsupportedError{build}.Error()).
+			log.Error().Str("peer", name).Str("version", build).Str("reason", name+" "+unsupportedError{Build: build}.Error()).
 				Msg("a node runs an unsupported release")
 		}
 	}
 	return next
 }
+
+// isBefore060 reports whether a supported node's build is older than version 0.6.0.
+func isBefore060(build string) bool { return strings.HasPrefix(build, "0.5.") }

@@ -16,7 +16,7 @@ import (
 const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
 
 // besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
-func besideOldNode(t *testing.T, old roster.Node, status string) members {
+func besideOldNode(t *testing.T, old roster.Node, status string) *members {
 	t.Helper()
 	reports := map[string]roster.Node{
 		"a":   {Build: "0.5.0", LimitMessages: roster.LimitInquiries},
@@ -65,7 +65,7 @@ func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T)
 		{Node: "joining", Data: []byte(`{"node":"joining"}`)},
 		{Node: "old", Data: []byte(`{"node":"old","routes":{"pending":[{"kind":"file","reason":"s3cret"}]}}`)},
 	}, m.roster)
-	d := doctor.Diagnose(m.survey(results))
+	d := doctor.Diagnose(survey(m, results))
 	if got := strings.Join(d.Nodes, " "); got != "a b joining" || d.OK {
 		t.Errorf("got the answers of %s, and OK is %t", got, d.OK)
 	}

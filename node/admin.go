@@ -1,0 +1,87 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/meshgw/meshgw/admin"
+	"github.com/meshgw/meshgw/node/config"
+)
+
+// adminPort serves the admin API, and keeps the tokens that it accepts.
+type adminPort struct {
+	local admin.Local
+
+	mu     sync.Mutex // guards the rest
+	tokens admin.Tokens
+	server *admin.Server // nil until it serves
+}
+
+// serve serves the API of n until ctx ends.
+func (p *adminPort) serve(ctx context.Context, n *Node) error {
+	p.mu.Lock()
+	server := admin.New(n, n.trialRoutes(), p.tokens, n.self.cfg.Insecure, n.observability.registry, n.self.log).WithLocal(p.local)
+	p.server = server
+	p.mu.Unlock()
+	return server.Serve(ctx, n.ports.admin)
+}
+
+// reloadTokens reads the file with the tokens again.
+func (p *adminPort) reloadTokens(cfg *config.Config) error {
+	if info, err := os.Stat(cfg.AdminTokensFile); err == nil && !info.Mode().IsRegular() {
+		return nil // a pipe, which can be read only once
+	}
+	tokens, err := readAdminTokens(cfg)
+	if err != nil || len(tokens) == 0 {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.tokens = tokens
+	if p.server != nil {
+		p.server.SetTokens(tokens)
+	}
+	return nil
+}
+
+// readAdminTokens reads the tokens that the admin API accepts.
+func readAdminTokens(cfg *config.Config) (tokens admin.Tokens, err error) {
+	file := cfg.AdminTokensFile
+	if file == "" {
+		return tokens, nil
+	}
+	tokens, err = admin.ReadTokens(file, os.Getenv)
+	if err == nil && tokens.AskForCertificates() && cfg.AdminTLS.ClientCA == "" {
+		err = fmt.Errorf("%s: tokens of the form san:NAME need client certificates: set --admin-client-ca", file)
+	}
+	return tokens, err
+}
+
+// localTokenFile has the address of the admin API and a token for it, which is valid as long as the process
+// runs. The commands of users who can read the data directory use it.
+const localTokenFile = "admin.token"
+
+// newLocalAccess returns how programs on this machine authenticate at the admin API. If there are tokens,
+// it makes a new one for them. If that cannot be written, they need one of the operator's.
+func (p *adminPort) newLocalAccess(node *localNode, addr string) admin.Local {
+	node.dir.Remove(localTokenFile) // left by a crash
+	local := admin.Local{Trusted: node.cfg.AdminTrustLocal}
+	if len(p.tokens) == 0 {
+		return local
+	}
+	token := rand.Text()
+	path, err := filepath.Abs(filepath.Join(node.cfg.DataDir, localTokenFile))
+	if err == nil {
+		err = node.dir.Write(localTokenFile, fmt.Appendf(nil, "%s %s\n", addr, token))
+	}
+	if err != nil {
+		node.log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
+		return local
+	}
+	local.Token, local.TokenFile = token, path
+	return local
+}
