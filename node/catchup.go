@@ -64,8 +64,6 @@ func (c *catchUp) fetch(ctx context.Context) (routes []gossip.FetchResult) {
 	return routes
 }
 
-func (c *catchUp) fetchAgain(ctx context.Context) { c.fetch(ctx) }
-
 // record notes whether a fetch has brought the state. There is nothing to fetch if the peers that answer do not
 // have the state, for example because they run an older release.
 func (c *catchUp) record(state string, results []gossip.FetchResult) {

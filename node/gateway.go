@@ -308,7 +308,7 @@ func (g *gateway) loops() []func(context.Context) {
 	sendTally := func(node string, message []byte) { g.mesh.SendDatagram(node, nodesState, message) }
 	all := []func(context.Context){
 		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, sendTally) },
-		g.routes.Run, g.states.Run, g.startup.discovery.run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
+		g.routes.Run, g.states.Run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
 		g.reach.Run, g.report.introduce, g.availability.followRotationRequests,
 		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
 		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.drift) },

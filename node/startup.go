@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,10 +17,8 @@ type startup struct {
 	discovery *tableDiscovery
 	hasRoutes func() bool     // whether a route table is in service
 	settled   <-chan struct{} // closed once the node serves the table of the mesh, or knows that there is none
-	states    interface {
-		fetchAgain(context.Context)
-		missing() string
-	}
+	fetch     fetchFunc
+	missing   func() string // names the states besides the route table that the node still needs
 	isServed  func() bool   // whether the newest route table that has arrived is in service
 	checkLost func() error  // returns an error if the node must not start because a state is lost
 	restarted bool          // the node had a route table on its disk
@@ -34,13 +31,6 @@ type startup struct {
 	delayed chan struct{} // closed when that will not happen soon
 	reason  atomic.Pointer[string]
 }
-
-const (
-	// statesTimeout is how long a restarted node tries to fetch newer states before it serves those of its disk.
-	// A new node has nothing to fall back on, and keeps trying.
-	statesTimeout = 30 * time.Second
-	startupRetry  = 250 * time.Millisecond
-)
 
 // startupConfig is what a Startup needs.
 type startupConfig struct {
@@ -57,7 +47,7 @@ type startupConfig struct {
 func newStartup(c startupConfig) *startup {
 	cfg, store := &c.Self.cfg, c.Routes.Store()
 	s := &startup{
-		settled: c.Routes.Settled(), states: c.Fetcher, apply: c.UseStates, awaitPeers: c.AwaitPeers, log: c.Self.log,
+		settled: c.Routes.Settled(), fetch: c.Fetcher.fetch, missing: c.Fetcher.missing, apply: c.UseStates, awaitPeers: c.AwaitPeers, log: c.Self.log,
 		hasRoutes: func() bool { return c.Routes.Table().Version() > 0 },
 		isServed:  func() bool { return c.Routes.Table() == store.Table() },
 		checkLost: func() error { return c.Fetcher.table.CheckLost(cfg.DataDir) },
@@ -65,7 +55,6 @@ func newStartup(c startupConfig) *startup {
 	}
 	s.restarted = s.hasRoutes()
 	s.discovery = &tableDiscovery{
-		fetch:         c.Fetcher.fetch,
 		version:       func() uint64 { return store.Table().Version() },
 		changed:       store.Changed,
 		expectedTable: c.ExpectedTable,
@@ -79,13 +68,13 @@ func newStartup(c startupConfig) *startup {
 
 // run returns when everything is in place or ctx ends. An error ends the node.
 func (s *startup) run(ctx context.Context) error {
+	fetchUntil(ctx, s.fetch, s.discovery)
 	select {
 	case <-ctx.Done():
 		return nil
 	case <-s.settled:
 	}
-	markDelayed := sync.OnceFunc(func() { close(s.delayed) })
-	s.awaitStates(ctx, markDelayed)
+	fetchUntil(ctx, s.fetch, &statesGoal{s: s, timeout: catchUpTimeout})
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -97,7 +86,7 @@ func (s *startup) run(ctx context.Context) error {
 	s.awaitPeers(ctx)
 	for why := s.apply(); why != ""; why = s.apply() {
 		s.reason.Store(&why)
-		markDelayed()
+		s.markDelayed()
 		if !loop.Pause(ctx, time.Second) {
 			return nil
 		}
@@ -106,27 +95,10 @@ func (s *startup) run(ctx context.Context) error {
 	return nil
 }
 
-func (s *startup) awaitStates(ctx context.Context, markDelayed func()) {
-	began := time.Now()
-	for timeout := catchUpTimeout; ctx.Err() == nil; timeout = min(2*timeout, statesTimeout) {
-		missing := s.states.missing()
-		if missing == "" {
-			return
-		}
-		s.reason.Store(new("fetching from the mesh: " + missing))
-		if time.Since(began) >= statesTimeout {
-			if s.restarted {
-				s.log.Warn().Str("reason", "could not fetch from the mesh: "+missing).Msg("serving what this node has on its disk")
-				return
-			}
-			markDelayed()
-		}
-		limited, cancel := context.WithTimeout(ctx, timeout) // a peer that hangs must not delay the answers of other peers
-		s.states.fetchAgain(limited)
-		cancel()
-		if s.states.missing() != "" {
-			loop.Pause(ctx, startupRetry)
-		}
+// markDelayed ends Wait. Only the goroutine of Run calls it.
+func (s *startup) markDelayed() {
+	if !isClosed(s.delayed) {
+		close(s.delayed)
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/meshgw/meshgw/gossip"
 )
 
 // slowStates are states that arrive at a given time.
 type slowStates struct{ arrival time.Time }
-
-func (slowStates) fetchAgain(context.Context) {}
 
 func (s slowStates) missing() string {
 	if time.Now().Before(s.arrival) {
@@ -38,12 +38,16 @@ func TestANodeIsReadyOnlyWhenEverythingIsInPlace(t *testing.T) {
 				began, settled := time.Now(), make(chan struct{})
 				close(settled)
 				s := startup{
-					settled: settled, states: slowStates{began.Add(tt.secrets)}, restarted: tt.restarted, isServed: func() bool { return true },
+					settled: settled, missing: slowStates{began.Add(tt.secrets)}.missing, restarted: tt.restarted, isServed: func() bool { return true },
 					apply: func() string {
 						if time.Since(began) < tt.listener {
 							return "address in use"
 						}
 						return ""
+					},
+					fetch: func(context.Context) []gossip.FetchResult { return nil },
+					discovery: &tableDiscovery{
+						version: func() uint64 { return 1 }, changed: func() <-chan struct{} { return nil }, known: make(chan struct{}),
 					},
 					checkLost: func() error { return nil },
 					done:      make(chan struct{}), delayed: make(chan struct{}),

@@ -11,10 +11,9 @@ import (
 	"github.com/meshgw/meshgw/node/table"
 )
 
-// tableDiscovery finds out at start which route table the mesh has. Until then the node is not
+// tableDiscovery is the goal of knowing which route table the mesh has. Until then the node is not
 // ready: it would answer requests with 404, or by an outdated table.
 type tableDiscovery struct {
-	fetch         func(context.Context) []gossip.FetchResult
 	version       func() uint64               // of the table on this node
 	changed       func() <-chan struct{}      // closed when the table changes
 	expectedTable func(names []string) string // names a node that may still bring a table; empty if none may
@@ -26,11 +25,16 @@ type tableDiscovery struct {
 	late          chan struct{} // closed after table.StartTimeout without a result
 	synced        atomic.Bool   // the table has been compared with that of a peer
 	pendingReason atomic.Pointer[string]
+
+	pause        time.Duration   // between two fetches; zero until the first pause has passed
+	changedSince <-chan struct{} // closed if the table has changed since the last fetch began
 }
 
 const (
 	// catchUpTimeout is how long a node that has a table waits for a newer one of the mesh.
 	catchUpTimeout = 2 * time.Second
+	// firstPause is the pause after the first fetch. It doubles up to a second.
+	firstPause = 50 * time.Millisecond
 	// maxFormerPeers is the number of peers of earlier runs that are asked in addition to the
 	// seeds.
 	maxFormerPeers = 8
@@ -38,51 +42,54 @@ const (
 	maxPeerErrors = 3
 )
 
-// run asks the peers again and again until the result is known or ctx ends.
-func (a *tableDiscovery) run(ctx context.Context) {
-	if a.alone {
-		close(a.known)
-		return
+// plan implements goal. A node that already has a table waits only for catchUpTimeout.
+func (a *tableDiscovery) plan(time.Duration) (timeout time.Duration, isReached bool) {
+	a.changedSince = a.changed() // read before the peers are asked, so that no change is missed
+	hasTable := a.version() > 0
+	switch {
+	case a.alone, hasTable && a.synced.Load(): // in the second case, gossip has brought the table
+		a.markKnown()
+		return 0, true
+	case hasTable:
+		return catchUpTimeout, false
 	}
-	began, pause := time.Now(), 50*time.Millisecond
-	for {
-		changed := a.changed() // read before the peers are asked, so that no change is missed
-		asked := a.fetchOnce(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		for _, f := range asked {
-			if f.Err == nil && !f.Self {
-				a.synced.Store(true)
-			}
-		}
-		waited := time.Since(began)
-		why := a.whyUnknown(asked, waited)
-		if why == "" {
-			a.pendingReason.Store(nil)
-			close(a.known)
-			return
-		}
-		a.pendingReason.Store(&why)
-		if waited >= table.StartTimeout && !isClosed(a.late) {
-			close(a.late)
-		}
-		next := pause
-		if waited < table.StartTimeout { // a node without peers is ready exactly then
-			next = min(pause, table.StartTimeout-waited)
-		}
-		if a.wait(ctx, next, changed, func() bool { return a.whyUnknown(asked, waited) == "" }) {
-			pause = min(2*pause, time.Second)
-		}
-		if ctx.Err() != nil {
-			return
+	return 0, false
+}
+
+// review implements goal.
+func (a *tableDiscovery) review(ctx context.Context, asked []gossip.FetchResult, waited time.Duration) (isReached bool) {
+	for _, f := range asked {
+		if f.Err == nil && !f.Self {
+			a.synced.Store(true)
 		}
 	}
+	why := a.whyUnknown(asked, waited)
+	if why == "" {
+		a.markKnown()
+		return true
+	}
+	a.pendingReason.Store(&why)
+	pause := max(a.pause, firstPause)
+	next := pause
+	if waited < table.StartTimeout { // a node without peers is ready exactly then
+		next = min(pause, table.StartTimeout-waited)
+	} else if !isClosed(a.late) {
+		close(a.late)
+	}
+	if a.wait(ctx, next, func() bool { return a.whyUnknown(asked, waited) == "" }) {
+		a.pause = min(2*pause, time.Second)
+	}
+	return false
+}
+
+func (a *tableDiscovery) markKnown() {
+	a.pendingReason.Store(nil)
+	close(a.known)
 }
 
 // wait reports whether the pause has passed. It ends earlier if the table changes, or if the last answers are enough by now,
 // since reports of nodes have arrived.
-func (a *tableDiscovery) wait(ctx context.Context, pause time.Duration, changed <-chan struct{}, isEnough func() bool) (passed bool) {
+func (a *tableDiscovery) wait(ctx context.Context, pause time.Duration, isEnough func() bool) (passed bool) {
 	end, look := time.After(pause), time.NewTicker(100*time.Millisecond)
 	defer look.Stop()
 	for {
@@ -91,7 +98,7 @@ func (a *tableDiscovery) wait(ctx context.Context, pause time.Duration, changed 
 			return true
 		case <-ctx.Done():
 			return false
-		case <-changed:
+		case <-a.changedSince:
 			return false
 		case <-look.C:
 			if isEnough() {
@@ -99,20 +106,6 @@ func (a *tableDiscovery) wait(ctx context.Context, pause time.Duration, changed 
 			}
 		}
 	}
-}
-
-// fetchOnce asks all peers once. A node that already has a table waits only for
-// catchUpTimeout.
-func (a *tableDiscovery) fetchOnce(ctx context.Context) []gossip.FetchResult {
-	if a.version() > 0 && a.synced.Load() {
-		return nil // gossip has brought it
-	}
-	if a.version() > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, catchUpTimeout)
-		defer cancel()
-	}
-	return a.fetch(ctx)
 }
 
 // whyUnknown returns why it is not yet known which table the mesh has, or "" if it is known.

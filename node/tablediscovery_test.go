@@ -58,13 +58,13 @@ func TestWhatANodeKnowsOfTheMeshsTable(t *testing.T) {
 func TestANodeThatFindsOnlyItselfWaitsNoLongerThanTheTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		fetch := func(context.Context) []gossip.FetchResult { return []gossip.FetchResult{{Self: true}} }
 		d := tableDiscovery{
-			fetch:   func(context.Context) []gossip.FetchResult { return []gossip.FetchResult{{Self: true}} },
 			version: func() uint64 { return 0 }, changed: func() <-chan struct{} { return nil },
 			hasSeeds: true, known: make(chan struct{}), late: make(chan struct{}),
 		}
 		began := time.Now()
-		d.run(t.Context())
+		fetchUntil(t.Context(), fetch, &d)
 		if took := time.Since(began); took != table.StartTimeout {
 			t.Errorf("known after %v, want %v", took, table.StartTimeout)
 		}
@@ -76,8 +76,8 @@ func TestANodeDoesNotWaitForItsNextQuestionOnceNobodyMayBringATable(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		const reportAfter = 3*time.Second + time.Millisecond // it asks only once a second by then
 		began := time.Now()
+		fetch := func(context.Context) []gossip.FetchResult { return []gossip.FetchResult{{Name: "b"}} }
 		d := tableDiscovery{
-			fetch:   func(context.Context) []gossip.FetchResult { return []gossip.FetchResult{{Name: "b"}} },
 			version: func() uint64 { return 0 }, changed: func() <-chan struct{} { return nil },
 			expectedTable: func([]string) string {
 				if time.Since(began) < reportAfter {
@@ -87,7 +87,7 @@ func TestANodeDoesNotWaitForItsNextQuestionOnceNobodyMayBringATable(t *testing.T
 			},
 			hasSeeds: true, known: make(chan struct{}), late: make(chan struct{}),
 		}
-		d.run(t.Context())
+		fetchUntil(t.Context(), fetch, &d)
 		if late := time.Since(began) - reportAfter; late < 0 || late > 100*time.Millisecond {
 			t.Errorf("known %v after the report, want within 100ms", late)
 		}
