@@ -181,10 +181,16 @@ linters:
           files: ["**/node/*/**.go", "!$test"]
           deny:
             - {pkg: github.com/meshgw/meshgw/admin, desc: only package node sees all layers}
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: only package node sees all layers}
-            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: only package node sees all layers}
             - {pkg: github.com/hashicorp, desc: only package node sees all layers}
             - {pkg: github.com/valyala/fasthttp, desc: only package node sees all layers}
+        node-parts-gossip:
+          files: ["**/node/*/**.go", "!$test", "!**/node/internal/members/*.go", "!**/node/internal/startup/*.go"]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only members and startup import gossip"}
+        node-parts-dataplane:
+          files: ["**/node/*/**.go", "!$test", "!**/node/internal/listeners/*.go", "!**/node/internal/availability/*.go"]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only listeners and availability import the data plane"}
         # A feature knows the contract in internal/filter, and nothing that is above it or beside it.
         features:
           files: ["**/internal/features/**.go", "!$test"]

@@ -8,9 +8,9 @@ import (
 
 // accessLog returns which requests the data plane logs, and where it writes their lines.
 func (l *localNode) accessLog() dataplane.AccessLog {
-	live := l.live.Load().Log
-	started := l.cfg.Log // the file and the format need a restart
-	lines := namedLog(l.logs.Requests, l.cfg.Node)
+	live := l.Live.Load().Log
+	started := l.Config.Log // the file and the format need a restart
+	lines := namedLog(l.logs.Requests, l.Config.Node)
 	log := dataplane.AccessLog{
 		Off: live.Access.Off, ErrorsOnly: live.Access.ErrorsOnly, Ratio: live.Access.Ratio, Slow: live.Access.Slow, Log: &lines,
 	}
@@ -22,7 +22,7 @@ func (l *localNode) accessLog() dataplane.AccessLog {
 	case started.AccessFormat == "combined":
 		log.Combined = l.logs.Access
 	case started.AccessFile != "" && l.logs.Access != nil:
-		lines = namedLog(l.logs.Requests, l.cfg.Node).Output(l.logs.Access)
+		lines = namedLog(l.logs.Requests, l.Config.Node).Output(l.logs.Access)
 	}
 	return log
 }

@@ -24,10 +24,10 @@ type adminPort struct {
 // serve serves the API of n until ctx ends.
 func (p *adminPort) serve(ctx context.Context, n *Node) error {
 	p.mu.Lock()
-	server := admin.New(n, n.trialRoutes(), p.tokens, n.self.cfg.Insecure, n.observability.registry, n.self.log).WithLocal(p.local)
+	server := admin.New(n, n.trialRoutes(), p.tokens, n.self.Config.Insecure, n.observability.registry, n.self.Log).WithLocal(p.local)
 	p.server = server
 	p.mu.Unlock()
-	return server.Serve(ctx, n.ports.admin)
+	return server.Serve(ctx, n.ports.Admin)
 }
 
 // reloadTokens reads the file with the tokens again.
@@ -68,18 +68,18 @@ const localTokenFile = "admin.token"
 // newLocalAccess returns how programs on this machine authenticate at the admin API. If there are tokens,
 // it makes a new one for them. If that cannot be written, they need one of the operator's.
 func (p *adminPort) newLocalAccess(node *localNode, addr string) admin.Local {
-	node.dir.Remove(localTokenFile) // left by a crash
-	local := admin.Local{Trusted: node.cfg.AdminTrustLocal}
+	node.Dir.Remove(localTokenFile) // left by a crash
+	local := admin.Local{Trusted: node.Config.AdminTrustLocal}
 	if len(p.tokens) == 0 {
 		return local
 	}
 	token := rand.Text()
-	path, err := filepath.Abs(filepath.Join(node.cfg.DataDir, localTokenFile))
+	path, err := filepath.Abs(filepath.Join(node.Config.DataDir, localTokenFile))
 	if err == nil {
-		err = node.dir.Write(localTokenFile, fmt.Appendf(nil, "%s %s\n", addr, token))
+		err = node.Dir.Write(localTokenFile, fmt.Appendf(nil, "%s %s\n", addr, token))
 	}
 	if err != nil {
-		node.log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
+		node.Log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
 		return local
 	}
 	local.Token, local.TokenFile = token, path

@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/issuance"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/nameserver"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -24,15 +25,15 @@ type automaticTLS struct {
 	self         *localNode
 	certificates *certificates.Automatic // nil if no name gets a certificate by ACME
 	mesh         *gossip.Mesh
-	members      *members
+	members      *members.List
 }
 
 // newAutomaticTLS prepares the certificates, if the settings ask for any. files returns the certificates that
 // are read from files.
-func newAutomaticTLS(self *localNode, members *members, files func() []*x509.Certificate) (t *automaticTLS, err error) {
+func newAutomaticTLS(self *localNode, members *members.List, files func() []*x509.Certificate) (t *automaticTLS, err error) {
 	t = &automaticTLS{self: self, members: members}
-	if len(self.cfg.Listen.Automatic) > 0 {
-		t.certificates, err = certificates.New(&self.cfg, self.build, self.now, files, self.log)
+	if len(self.Config.Listen.Automatic) > 0 {
+		t.certificates, err = certificates.New(&self.Config, self.Build, self.Now, files, self.Log)
 	}
 	return t, err
 }
@@ -42,7 +43,7 @@ func (t *automaticTLS) sharedAuthority() string {
 	if !t.isShared() {
 		return ""
 	}
-	return t.self.cfg.ACME.Directory
+	return t.self.Config.ACME.Directory
 }
 
 // isShared reports whether the nodes share automatic certificates.
@@ -59,12 +60,12 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	if t.isShared() {
 		records, nodes, alone := mesh.Synced(certificatesState), mesh.Synced(nodesState), t.self.isAlone()
 		others.Ready = func() bool {
-			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.now().Sub(t.self.started) >= issuance.Takeover)
+			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.Now().Sub(t.self.Started) >= issuance.Takeover)
 		}
 		others.Push = func() { mesh.Push(certificatesState) }
 	}
 	t.certificates.Connect(others)
-	t.certificates.Open(t.self.dir, mesh)
+	t.certificates.Open(t.self.Dir, mesh)
 }
 
 // setRoutes passes on which hosts the route table has.
@@ -105,10 +106,10 @@ func (t *automaticTLS) serveChallenge(question []byte) ([]byte, error) {
 // orderingNodes returns the names of the nodes that order certificates from the same authority
 // and are alive or have been absent for a short time, sorted, and how many are absent.
 func (t *automaticTLS) orderingNodes() (names []string, absent int) {
-	names = []string{t.self.cfg.Node.Name}
-	for _, info := range t.members.all() {
-		m := info.member
-		if m.Self || info.report.Authority != t.self.cfg.ACME.Directory {
+	names = []string{t.self.Config.Node.Name}
+	for _, info := range t.members.All() {
+		m := info.Member
+		if m.Self || info.Report.Authority != t.self.Config.ACME.Directory {
 			continue
 		}
 		switch {

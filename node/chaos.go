@@ -10,10 +10,10 @@ import (
 
 // setClock implements Node.SetClock.
 func (l *localNode) setClock(offset time.Duration) error {
-	if !l.cfg.AllowChaos {
+	if !l.Config.AllowChaos {
 		return api.NewProblem(http.StatusForbidden, "this node was not started with --allow-chaos")
 	}
-	l.log.Warn().Stringer("offset", offset).Msg("wall clock shifted for a test")
+	l.Log.Warn().Stringer("offset", offset).Msg("wall clock shifted for a test")
 	l.skew.Store(int64(offset))
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/credentials"
+	"github.com/meshgw/meshgw/node/internal/listeners"
 )
 
 // CheckFiles returns every mistake in the certificates, keys and tokens that cfg names, with which a node
@@ -27,7 +28,7 @@ func CheckFiles(cfg config.Config) error {
 	load := func(name string, files []config.Certificate, clientCA string) {
 		var err error
 		if len(files) > 0 {
-			err = CheckCertificates(files, clientCA)
+			err = listeners.CheckCertificates(files, clientCA)
 		} else if clientCA != "" { // beside certificates by ACME
 			_, err = pemfile.Certificates(clientCA, os.ReadFile)
 		}

@@ -17,21 +17,21 @@ func (n *Node) Ready() (ok bool, why string) {
 	case n.availability == nil:
 		return false, string(roster.Starting) + ": it could not open its ports"
 	}
-	return n.availability.ready()
+	return n.availability.Ready()
 }
 
 // Drain takes this node out of rotation: it is not ready, tells the mesh, and closes each
 // connection after the next response. It still serves all requests that arrive.
-func (n *Node) Drain() { n.availability.drain() }
+func (n *Node) Drain() { n.availability.Drain() }
 
 // Undrain puts this node into rotation again.
 func (n *Node) Undrain() {
-	_ = n.availability.rotate(roster.DrainRequest{}) // the error is logged, and the status shows that the drain is still kept
+	_ = n.availability.Rotate(roster.DrainRequest{}) // the error is logged, and the status shows that the drain is still kept
 }
 
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an
 // *api.Problem if weight is not between 1 and 65535.
-func (n *Node) SetWeight(weight int) error { return n.availability.setWeight(weight) }
+func (n *Node) SetWeight(weight int) error { return n.availability.SetWeight(weight) }
 
 // SetClock shifts this node's wall clock by offset, to test a machine without time
 // synchronization. This affects the time of edits, the validity of tokens and certificates,
@@ -73,13 +73,13 @@ func (n *Node) KeepDrained(ctx context.Context, name, by string) (api.Node, erro
 }
 
 func (n *Node) rotate(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
-	if name == n.self.cfg.Node.Name {
-		if err := n.availability.rotate(ask); err != nil {
+	if name == n.self.Config.Node.Name {
+		if err := n.availability.Rotate(ask); err != nil {
 			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)
 		}
 		return n.Status().Node, nil
 	}
-	report, isKept, err := n.availability.requestRotation(ctx, name, ask)
+	report, isKept, err := n.availability.RequestRotation(ctx, name, ask)
 	if err != nil {
 		return api.Node{}, err
 	}

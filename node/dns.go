@@ -22,6 +22,8 @@ import (
 	"github.com/meshgw/meshgw/internal/dnszone"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/availability"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/nameserver"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
@@ -50,7 +52,7 @@ const (
 type meshDNS struct {
 	self       *localNode
 	mesh       *meshRef
-	members    *members
+	members    *members.List
 	reach      *reach.Monitor
 	phase      func() roster.Phase
 	hadPeers   bool // the node was part of a mesh before this start
@@ -59,20 +61,20 @@ type meshDNS struct {
 	server     *nameserver.Server // nil unless this node is a name server
 }
 
-func newMeshDNS(self *localNode, mesh *meshRef, members *members, monitor *reach.Monitor, report *selfReport) *meshDNS {
+func newMeshDNS(self *localNode, mesh *meshRef, list *members.List, monitor *reach.Monitor, report *availability.Report) *meshDNS {
 	d := &meshDNS{
-		self: self, mesh: mesh, members: members, reach: monitor,
-		phase:    func() roster.Phase { return report.Phase() },
-		hadPeers: len(savedPeers(self.dir)) > 0,
+		self: self, mesh: mesh, members: list, reach: monitor,
+		phase:    report.Phase,
+		hadPeers: len(members.SavedPeers(self.Dir)) > 0,
 	}
-	d.publisher = nameserver.NewPublisher(self.identity.ID, self.identity.Incarnation, d.callNameServers)
+	d.publisher = nameserver.NewPublisher(self.Identity.ID, self.Identity.Incarnation, d.callNameServers)
 	return d
 }
 
 // listen opens the port if this node is a name server, and returns its address. passed is nil if the network is not
 // a real one.
 func (d *meshDNS) listen(passed *machine.Listeners, registry prometheus.Registerer) (bound string, err error) {
-	cfg := &d.self.cfg
+	cfg := &d.self.Config
 	if cfg.Listen.DNS == "" {
 		return "", nil
 	}
@@ -119,7 +121,7 @@ func (d *meshDNS) loops() (all []func(context.Context)) {
 	if d.server != nil {
 		all = append(all, d.serve)
 	}
-	if d.self.cfg.ACME.DNS == "mesh" {
+	if d.self.Config.ACME.DNS == "mesh" {
 		all = append(all, d.publisher.Run)
 	}
 	return all
@@ -135,7 +137,7 @@ func (d *meshDNS) serve(ctx context.Context) {
 		}
 	}
 	doubts := zoneDoubts{incomplete: d.isIncomplete(), challenges: d.hasPeers()} // first, so that the members are at least as new
-	d.server.SetZone(d.zone(d.members.all(), doubts))
+	d.server.SetZone(d.zone(d.members.All(), doubts))
 	var running sync.WaitGroup
 	running.Go(func() { d.followMembers(ctx) })
 	d.server.Run(ctx)
@@ -144,7 +146,7 @@ func (d *meshDNS) serve(ctx context.Context) {
 
 // followMembers gives the server new answers whenever the members have changed.
 func (d *meshDNS) followMembers(ctx context.Context) {
-	var last *membersAt
+	var last *members.Snapshot
 	var lastDoubts zoneDoubts
 	var isOutnumbered bool
 	var doubtUntil time.Time
@@ -154,16 +156,16 @@ func (d *meshDNS) followMembers(ctx context.Context) {
 	loop.Every(ctx, zoneInterval, func(now time.Time) {
 		d.challenges.Expire(now)
 		incomplete := d.isIncomplete() // first, so that the members are at least as new
-		current := d.members.now()
+		current := d.members.Snapshot()
 		if current != last {
-			isOutnumbered = d.reachesAtMostHalf(current.all)
+			isOutnumbered = d.reachesAtMostHalf(current.All)
 		}
-		if isOutnumbered || d.reachesNoPeer(now, current.all) || (incomplete && d.hasPeers()) {
+		if isOutnumbered || d.reachesNoPeer(now, current.All) || (incomplete && d.hasPeers()) {
 			doubtUntil = now.Add(challengeDelay)
 		}
 		doubts := zoneDoubts{incomplete: incomplete, challenges: now.Before(doubtUntil)}
 		if current != last || doubts != lastDoubts {
-			d.server.SetZone(d.zone(current.all, doubts))
+			d.server.SetZone(d.zone(current.All, doubts))
 			last = current
 			lastDoubts = doubts
 		}
@@ -174,18 +176,18 @@ func (d *meshDNS) followMembers(ctx context.Context) {
 type zoneDoubts struct{ incomplete, challenges bool }
 
 // hasPeers reports whether this node was started as a part of a mesh.
-func (d *meshDNS) hasPeers() bool { return d.hadPeers || len(d.self.cfg.Gossip.Join) > 0 }
+func (d *meshDNS) hasPeers() bool { return d.hadPeers || len(d.self.Config.Gossip.Join) > 0 }
 
 // reachesAtMostHalf reports whether this node may be cut off from a part of the mesh that is as large as its own.
-func (d *meshDNS) reachesAtMostHalf(members []memberInfo) bool {
+func (d *meshDNS) reachesAtMostHalf(all []members.Info) bool {
 	alive := 0
-	lost := len(d.members.unheardPeers())
-	for _, info := range members {
+	lost := len(d.members.UnheardPeers())
+	for _, info := range all {
 		switch {
-		case !info.member.Node:
-		case info.alive():
+		case !info.Member.Node:
+		case info.Alive():
 			alive++
-		case info.member.Status == api.MemberFailed:
+		case info.Member.Status == api.MemberFailed:
 			lost++
 		}
 	}
@@ -193,11 +195,11 @@ func (d *meshDNS) reachesAtMostHalf(members []memberInfo) bool {
 }
 
 // reachesNoPeer reports whether this node has been cut off so recently that gossip still lists other nodes as alive.
-func (d *meshDNS) reachesNoPeer(now time.Time, members []memberInfo) bool {
+func (d *meshDNS) reachesNoPeer(now time.Time, all []members.Info) bool {
 	states := d.reach.States(now)
-	isPeer := func(info memberInfo) bool { return info.alive() && info.member.Node && !info.member.Self }
-	isReached := func(info memberInfo) bool { return isPeer(info) && states[info.member.Name] < reach.Silent }
-	return slices.ContainsFunc(members, isPeer) && !slices.ContainsFunc(members, isReached)
+	isPeer := func(info members.Info) bool { return info.Alive() && info.Member.Node && !info.Member.Self }
+	isReached := func(info members.Info) bool { return isPeer(info) && states[info.Member.Name] < reach.Silent }
+	return slices.ContainsFunc(all, isPeer) && !slices.ContainsFunc(all, isReached)
 }
 
 // isIncomplete reports whether the mesh may have nodes that this node has not heard of since it started.
@@ -207,15 +209,15 @@ func (d *meshDNS) isIncomplete() bool {
 
 // zone computes the answers. It starts from the reports, because a node that has just joined receives the reports of
 // failed nodes, although Serf does not list those nodes.
-func (d *meshDNS) zone(members []memberInfo, doubts zoneDoubts) *dnszone.Zone {
-	cfg := &d.self.cfg
-	statuses := make(map[string]string, len(members))
-	for _, info := range members {
-		statuses[info.member.Name] = info.member.Status
+func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
+	cfg := &d.self.Config
+	statuses := make(map[string]string, len(all))
+	for _, info := range all {
+		statuses[info.Member.Name] = info.Member.Status
 	}
 	mesh := dnszone.Mesh{Self: cfg.Node.Name, RTT: d.mesh.RTT, Incomplete: doubts.incomplete, MayMissChallenges: doubts.challenges}
-	for _, report := range d.members.roster.Nodes() {
-		if current := d.members.roster.Find(report.Name); current == nil || current.ID != report.ID {
+	for _, report := range d.members.Roster.Nodes() {
+		if current := d.members.Roster.Find(report.Name); current == nil || current.ID != report.ID {
 			continue // another machine has taken over the name
 		}
 		mesh.Nodes = append(mesh.Nodes, dnszone.Node{
@@ -223,13 +225,13 @@ func (d *meshDNS) zone(members []memberInfo, doubts zoneDoubts) *dnszone.Zone {
 			Addresses: parseAddresses(report.PublicAddresses), State: dnsState(statuses[report.Name], report.Phase),
 		})
 	}
-	for _, p := range d.members.unlistedPeers() {
+	for _, p := range d.members.UnlistedPeers() {
 		// Reports are not saved, so the name of a failed region would vanish when the remaining nodes restart together.
-		if !doubts.incomplete && p.Region != "" && d.members.roster.Find(p.Name) == nil {
+		if !doubts.incomplete && p.Region != "" && d.members.Roster.Find(p.Name) == nil {
 			mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: p.Name, Region: p.Region, State: dnszone.Failed})
 		}
 	}
-	if d.members.roster.Find(cfg.Node.Name) == nil { // this node has not reported yet
+	if d.members.Roster.Find(cfg.Node.Name) == nil { // this node has not reported yet
 		mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: cfg.Node.Name, Region: cfg.Node.Region, Addresses: cfg.DNS.PublicAddresses, State: dnszone.NotServing})
 	}
 	return dnszone.New(dnszone.Settings{Name: cfg.DNS.Zone, NameServers: cfg.DNS.NameServers, TTL: cfg.DNS.TTL}, mesh)
@@ -270,18 +272,18 @@ func parseAddresses(list string) (addresses []netip.Addr) {
 // callNameServers sends challenges to the live name servers of this node's zone.
 func (d *meshDNS) callNameServers(ctx context.Context, message []byte) []calls.Result {
 	var names []string
-	for _, info := range d.members.all() {
-		if info.alive() && info.report.Listen.DNS != "" && info.report.DNSZone == d.self.cfg.DNS.Zone {
-			names = append(names, info.member.Name)
+	for _, info := range d.members.All() {
+		if info.Alive() && info.Report.Listen.DNS != "" && info.Report.DNSZone == d.self.Config.DNS.Zone {
+			names = append(names, info.Member.Name)
 		}
 	}
-	return calls.All(ctx, names, d.self.now, func(ctx context.Context, node string) ([]byte, error) {
+	return calls.All(ctx, names, d.self.Now, func(ctx context.Context, node string) ([]byte, error) {
 		return d.mesh.Call(ctx, node, challengeService, message)
 	})
 }
 
 func (d *meshDNS) serveChallenges(message []byte) ([]byte, error) {
-	if d.self.cfg.Listen.DNS == "" {
+	if d.self.Config.Listen.DNS == "" {
 		return nil, errors.New("this node is not a name server")
 	}
 	return nil, d.challenges.Receive(message, time.Now())
@@ -289,13 +291,13 @@ func (d *meshDNS) serveChallenges(message []byte) ([]byte, error) {
 
 // status returns the answers that this node gives, or would give as a name server. It is nil without a zone.
 func (d *meshDNS) status() *api.DNS {
-	cfg := &d.self.cfg.DNS
+	cfg := &d.self.Config.DNS
 	if cfg.Zone == "" {
 		return nil
 	}
 	s := &api.DNS{Zone: cfg.Zone, NameServers: cfg.NameServers, TTLSeconds: int(cfg.TTL / time.Second), Answers: []api.DNSAnswer{}}
 	doubts := zoneDoubts{incomplete: d.isIncomplete()}
-	for _, a := range d.zone(d.members.all(), doubts).Answers() {
+	for _, a := range d.zone(d.members.All(), doubts).Answers() {
 		shown := api.DNSAnswer{Name: a.Name, Type: a.Type, Region: a.Region, Nodes: len(a.Nodes), Fallback: a.Fallback}
 		for _, n := range a.Nodes {
 			for _, address := range n.Addresses[:min(len(n.Addresses), maxShownAddresses-len(shown.Addresses))] {
@@ -309,13 +311,13 @@ func (d *meshDNS) status() *api.DNS {
 
 // facts returns this node's DNS settings for the doctor, or nil if it has none.
 func (d *meshDNS) facts(listen api.Listen) *doctor.DNS {
-	cfg := &d.self.cfg
+	cfg := &d.self.Config
 	if cfg.DNS.Zone == "" && len(cfg.DNS.PublicAddresses) == 0 {
 		return nil
 	}
 	return &doctor.DNS{
 		Zone: cfg.DNS.Zone, NameServers: cfg.DNS.NameServers, TTL: cfg.DNS.TTL, Listens: d.server != nil,
-		Public: len(cfg.DNS.PublicAddresses) > 0, Drain: d.self.live.Load().Drain.AcceptFor,
+		Public: len(cfg.DNS.PublicAddresses) > 0, Drain: d.self.Live.Load().Drain.AcceptFor,
 		Addresses: cfg.DNS.PublicAddresses, Listeners: clientAddresses(listen),
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
@@ -40,14 +41,14 @@ const (
 
 // Doctor collects the facts of all nodes and returns a diagnosis.
 func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
-	now := n.self.now().UTC()
+	now := n.self.Now().UTC()
 	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
-	round.Node, round.Now = n.self.cfg.Node.Name, now
+	round.Node, round.Now = n.self.Config.Node.Name, now
 	return doctor.Diagnose(round)
 }
 
 // survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
-func survey(m *members, results []calls.Result) (round doctor.Survey) {
+func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 	answers, unanswered := calls.Decode[doctor.Facts](results)
 	for _, a := range answers {
 		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
@@ -58,14 +59,14 @@ func survey(m *members, results []calls.Result) (round doctor.Survey) {
 	}
 	smallsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
 	for _, u := range unanswered {
-		info := m.find(u.Node)
-		if info.alive() && info.report.IsUnsupported() {
-			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: unsupportedError{Build: info.report.Build}.Error()})
+		info := m.Find(u.Node)
+		if info.Alive() && info.Report.IsUnsupported() {
+			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: members.UnsupportedError{Build: info.Report.Build}.Error()})
 			continue
 		}
 		round.Silent = append(round.Silent, doctor.Unreachable{
-			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.report.Region, info.member.Region),
-			Status: info.member.Status, Descriptors: info.report.Load.Descriptors,
+			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.Report.Region, info.Member.Region),
+			Status: info.Member.Status, Descriptors: info.Report.Load.Descriptors,
 		})
 	}
 	return round
@@ -75,12 +76,12 @@ func survey(m *members, results []calls.Result) (round doctor.Survey) {
 func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	status := n.Status()
 	f := doctor.Facts{
-		Node: n.self.cfg.Node.Name, Region: n.self.cfg.Node.Region, Build: n.self.build,
+		Node: n.self.Config.Node.Name, Region: n.self.Config.Node.Region, Build: n.self.Build,
 		Routes: status.Routes, Drift: status.Drift,
 		Upstreams: unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
 		Members:   n.memberFacts(states), Isolated: status.Isolated,
 		Uses: n.resourceUsage(status.Upstreams), Shedding: n.report.Phase() == roster.Shedding,
-		Errors:       recentFailures(n.observability.requests, n.self.now()),
+		Errors:       recentFailures(n.observability.requests, n.self.Now()),
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
 	}
@@ -93,24 +94,24 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	}
 	f.Maintenance = status.MaintenanceHosts()
 	f.DNS = n.dns.facts(status.Listen)
-	f.HTTP3 = n.tableListeners.http3Facts(maxFailures)
+	f.HTTP3 = n.tableListeners.HTTP3Facts(maxFailures)
 	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
 	problems := n.features.problems()
 	f.FeatureProblems = problems[:min(len(problems), maxFailures)]
 	unusable := n.secrets.Problems()
 	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
 	f.Unverified = unverified(n.routes.Table())
-	f.Keys, f.Sealed = n.keys.keyUsage(n.self.now().UTC())
-	f.Started, f.Unfinished = n.self.started.UTC(), n.unfinished()
+	f.Keys, f.Sealed = n.keys.keyUsage(n.self.Now().UTC())
+	f.Started, f.Unfinished = n.self.Started.UTC(), n.unfinished()
 	if e := n.enrollment; e != nil {
 		f.Enrolled, f.RenewalError, f.Unfinished.Revoking = true, e.RenewalError(), e.Revoking()
 	}
-	f.RPC = n.addresses.listenAddrs().RPC
+	f.RPC = n.addresses.All().RPC
 	if past := n.findings.past.Load(); past != nil {
 		f.Past = *past
 	}
-	f.OpenRPC = len(f.Keys) > 0 && n.self.cfg.Gossip.RPCAuth == "" && f.RPC != ""
-	f.Clock = n.self.now().UTC() // last, because the calls above take time
+	f.OpenRPC = len(f.Keys) > 0 && n.self.Config.Gossip.RPCAuth == "" && f.RPC != ""
+	f.Clock = n.self.Now().UTC() // last, because the calls above take time
 	return f
 }
 
@@ -185,7 +186,7 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 		{What: doctor.MemoryBudget, Used: float64(held), Limit: float64(budget)},
 		{What: doctor.Descriptors, Used: float64(open), Limit: float64(files)},
 		{What: doctor.Connections, Used: float64(load.Clients), Limit: float64(n.plane.MaxConns())},
-		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(n.self.live.Load().MaxInflight)},
+		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(n.self.Live.Load().MaxInflight)},
 		{What: doctor.LimitUsers, Used: float64(users), Limit: float64(remembered)},
 	}
 	table := n.routes.Table()
@@ -254,7 +255,7 @@ func unverified(t *routetable.Table) (upstreams []string) {
 
 func (n *Node) certificateFacts() []doctor.Certificate {
 	all := []doctor.Certificate{}
-	for _, leaf := range n.tableListeners.listenerCertificates() {
+	for _, leaf := range n.tableListeners.Certificates() {
 		all = append(all, certificateOf("https", leaf))
 	}
 	if own, roots := n.meshTLS.Certificates(); own != nil {

@@ -22,7 +22,7 @@ func (n *Node) EndpointUse(ctx context.Context, url string) api.EndpointUse {
 
 func (n *Node) serveEndpoint(url []byte) ([]byte, error) {
 	table := n.routes.Table()
-	use := api.NodeUse{Node: n.self.cfg.Node.Name, RoutesVersion: table.Version()}
+	use := api.NodeUse{Node: n.self.Config.Node.Name, RoutesVersion: table.Version()}
 	for _, e := range n.plane.Upstreams() {
 		if strings.TrimRight(e.Endpoint, "/") == strings.TrimRight(string(url), "/") {
 			use.Known = true

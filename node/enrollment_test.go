@@ -55,8 +55,8 @@ func TestOpenAPIMatchesTheResponsesOfAnEnrolledNode(t *testing.T) {
 	if n.plane == nil {
 		t.FailNow()
 	}
-	awaitBody(t, n.addresses.listenAddrs().Admin+"/readyz", "ready\n")
-	d := readDescription(t, n.addresses.listenAddrs().Admin)
+	awaitBody(t, n.addresses.All().Admin+"/readyz", "ready\n")
+	d := readDescription(t, n.addresses.All().Admin)
 	var invitation api.Invitation
 	d.decode(d.call("POST /v1/features/enrollment/invite", `{"count": 2, "ttl": "1m", "region": "us"}`, http.StatusOK), &invitation)
 	token, err := enroll.ParseToken(invitation.Token)

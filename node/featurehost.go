@@ -10,18 +10,19 @@ import (
 	"github.com/meshgw/meshgw/internal/features/login"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/node/credentials"
+	"github.com/meshgw/meshgw/node/internal/members"
 )
 
 // featureMesh implements filter.Mesh.
 type featureMesh struct {
 	mesh    *meshRef
-	members *members
+	members *members.List
 	calls   *meshCalls
 }
 
 func (m featureMesh) Nodes() (all []filter.Node) {
-	for _, info := range m.members.all() {
-		if member := &info.member; member.Node && (member.Status == api.MemberAlive || member.Status == api.MemberFailed) {
+	for _, info := range m.members.All() {
+		if member := &info.Member; member.Node && (member.Status == api.MemberAlive || member.Status == api.MemberFailed) {
 			all = append(all, filter.Node{Name: member.Name, Alive: member.Status == api.MemberAlive})
 		}
 	}
@@ -47,7 +48,7 @@ func webhookCaller(g *gateway) func(ctx context.Context, url string) error {
 	if g.self.env.Post != nil {
 		return g.self.env.Post
 	}
-	return credentials.NewCaller(g.addresses.isForbiddenAddr).Post
+	return credentials.NewCaller(g.addresses.IsForbiddenAddr).Post
 }
 
 // askTransport returns the transport for the tls_ask URLs of the routes.
@@ -55,14 +56,14 @@ func askTransport(g *gateway) http.RoundTripper {
 	if g.self.env.Dial != nil {
 		return &http.Transport{DialContext: g.self.env.Dial, DisableKeepAlives: true}
 	}
-	return credentials.NewTransport(g.addresses.isForbiddenAddr)
+	return credentials.NewTransport(g.addresses.IsForbiddenAddr)
 }
 
 // loginConfig returns what the feature login needs from the node.
 func loginConfig(g *gateway) login.Config {
 	return login.Config{
 		Transport: func(roots *x509.CertPool) http.RoundTripper {
-			return credentials.NewTransportWithCAs(g.addresses.isForbiddenAddr, roots)
+			return credentials.NewTransportWithCAs(g.addresses.IsForbiddenAddr, roots)
 		},
 		SharesKeys: g.self.encryptsGossip(), Push: g.states.Push,
 		RetireTicketKeys: func() { g.tickets.Retire() },

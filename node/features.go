@@ -37,17 +37,17 @@ func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 		maintenance.New(host),
 		login.New(host, loginConfig(g)),
 		ondemand.New(host, onDemandPlane{g}, webhookCaller(g)),
-		staticfiles.New(host, g.self.cfg.FilesRoots), // before the cache, which only sees requests that have no file
-		cache.New(host, g.self.cfg.CacheSize),        // the last filter that can respond in place of the upstream
-		cost.New(host),                               // after the cache, because a hit costs nothing
+		staticfiles.New(host, g.self.Config.FilesRoots), // before the cache, which only sees requests that have no file
+		cache.New(host, g.self.Config.CacheSize),        // the last filter that can respond in place of the upstream
+		cost.New(host),                                  // after the cache, because a hit costs nothing
 		ratelimits.New(host),
 		gather.New(host),
 	}
 }
 
 func httpsRedirect(g *gateway) httpsredirect.Config {
-	listen := &g.self.cfg.Listen
-	return httpsredirect.Config{On: listen.RedirectToHTTPS, Port: listen.RedirectPort, ListenerPort: g.ports.httpsPort, HasCertificate: g.ports.hasCertificate}
+	listen := &g.self.Config.Listen
+	return httpsredirect.Config{On: listen.RedirectToHTTPS, Port: listen.RedirectPort, ListenerPort: g.ports.HTTPSPort, HasCertificate: g.ports.HasCertificate}
 }
 
 // features connects the features with the node.
@@ -58,7 +58,7 @@ type features struct {
 
 // create makes the features of g. It opens and starts nothing.
 func (fs *features) create(g *gateway) {
-	fs.host = filter.Host{Node: g.self.cfg.Node.Name, Log: g.self.log, Now: g.self.now, Mesh: featureMesh{g.mesh, g.members, g.calls}}
+	fs.host = filter.Host{Node: g.self.Config.Node.Name, Log: g.self.Log, Now: g.self.Now, Mesh: featureMesh{g.mesh, g.members, g.calls}}
 	fs.all = append(fs.all, listFeatures(&fs.host, g)...)
 }
 

@@ -120,7 +120,7 @@ func startWithMotto(t *testing.T, cfg config.Config) (at api.Listen, stop func()
 	if n.plane == nil {
 		t.FailNow()
 	}
-	at = n.addresses.listenAddrs()
+	at = n.addresses.All()
 	awaitBody(t, at.Admin+"/readyz", "ready\n")
 	return at, stop
 }

@@ -22,9 +22,13 @@ import (
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
+	"github.com/meshgw/meshgw/node/internal/listeners"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/secrets"
+	"github.com/meshgw/meshgw/node/internal/startup"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
 	"github.com/meshgw/meshgw/node/table"
@@ -44,12 +48,12 @@ type gateway struct {
 	// open sets the other fields. They do not change afterwards.
 
 	mesh    *meshRef
-	members *members
+	members *members.List
 	reach   *reach.Monitor
 	calls   *meshCalls
 	states  *states.Table
-	peers   *peerSaver
-	gone    goneMembers // used only by memberChanged
+	peers   *members.PeerSaver
+	gone    members.GoneMembers // used only by memberChanged
 
 	routes      *table.Routes
 	trials      *trials.Trials
@@ -67,21 +71,21 @@ type gateway struct {
 	needs       *requirements
 	features    features
 
-	ports          *listeners
-	tableListeners *tableListeners
-	addresses      *addresses
+	ports          *listeners.FromSettings
+	tableListeners *listeners.FromTable
+	addresses      *listeners.Addresses
 	admin          adminPort
 	dns            *meshDNS
 	plane          *dataplane.Server
 
-	report        *selfReport
-	rotation      *rotation
-	startup       *startup
-	availability  *availability
+	report        *availability.Report
+	rotation      *availability.Rotation
+	startup       *startup.Startup
+	availability  *availability.Manager
 	observability *observability
 
 	health      *health.State
-	tallies     *tallies
+	tallies     *members.Tallies
 	drift       drift.Watch
 	convergence *drift.Convergence
 	regionLinks *links.Links
@@ -95,28 +99,28 @@ type gateway struct {
 func (g *gateway) secretsChanged() {
 	g.plane.RefreshEndpoints()
 	g.credentials.Reload()
-	if err := g.tableListeners.reload(); err != nil {
-		g.self.log.Error().Err(err).Msg("certificates of listeners not reloaded; the old ones stay in use")
+	if err := g.tableListeners.Reload(); err != nil {
+		g.self.Log.Error().Err(err).Msg("certificates of listeners not reloaded; the old ones stay in use")
 	}
 	g.plane.RecheckClientCertificates()
-	g.tableListeners.sync() // a listener may have waited for its certificate
+	g.tableListeners.Sync() // a listener may have waited for its certificate
 }
 
 // useStates puts the states that a starting node has fetched into use, without the usual delay. It returns why
 // a listener is not open, or "".
 func (g *gateway) useStates() string {
 	g.publishTables()
-	g.tableListeners.sync()
-	return g.tableListeners.whyClosed()
+	g.tableListeners.Sync()
+	return g.tableListeners.WhyClosed()
 }
 
 // tableServed passes a new table to the data plane and reports its version.
 func (g *gateway) tableServed() {
 	g.publishTables()
-	g.tableListeners.sync()
+	g.tableListeners.Sync()
 	g.automatic.setRoutes(g.routes.Table())
-	g.report.publish()
-	g.tallies.tableChanged()
+	g.report.Publish()
+	g.tallies.TableChanged()
 }
 
 // publishTables has the data plane serve the current table, and that of the running trial to its
@@ -142,37 +146,37 @@ func (g *gateway) publishTables() {
 // memberChanged saves the peers at once, because a node without seeds could not rejoin after a
 // crash. It also deletes the reports of a member that Serf has removed.
 func (g *gateway) memberChanged(m gossip.Member, change gossip.Change) {
-	g.peers.peersChanged()
+	g.peers.PeersChanged()
 	if change == gossip.Joined && !m.Self {
 		g.report.PeerJoined()
 	}
 	g.limiter.MembersChanged()
 	g.automatic.membersChanged()
-	for _, id := range g.gone.update(m.Name, change, g.members.roster.Nodes()) {
-		g.members.roster.Delete(id)
+	for _, id := range g.gone.Update(m.Name, change, g.members.Roster.Nodes()) {
+		g.members.Roster.Delete(id)
 		g.health.DeleteNode(id)
 	}
 }
 
 func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services map[string]gossip.Service) gossip.Config {
-	c := g.self.cfg.Gossip
-	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.dir, keyUsageFile) // without it, keys seem to be newer than they are
+	c := g.self.Config.Gossip
+	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.Dir, keyUsageFile) // without it, keys seem to be newer than they are
 	var secure *gossip.StreamTLS
 	if g.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{Client: g.meshTLS.StreamClient, Server: g.meshTLS.StreamServer, Prefer: c.Streams == "prefer"}
 	}
-	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.now, g.mesh.Call) } // for callAll of others
+	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.Now, g.mesh.Call) } // for callAll of others
 	return gossip.Config{
-		Name: g.self.cfg.Node.Name, ID: g.self.identity.ID, Region: g.self.cfg.Node.Region,
+		Name: g.self.Config.Node.Name, ID: g.self.Identity.ID, Region: g.self.Config.Node.Region,
 		Bind: c.Bind, Advertise: c.Advertise, RPC: c.RPC, RPCAuth: string(c.RPCAuth),
-		Seeds: c.Join, Peers: savedPeers(g.self.dir), Profile: gossip.Profile(c.Profile), KeyringFile: c.KeyringFile, ReplaceFile: datadir.ReplaceAnywhere, Sealed: encrypted,
+		Seeds: c.Join, Peers: members.SavedPeers(g.self.Dir), Profile: gossip.Profile(c.Profile), KeyringFile: c.KeyringFile, ReplaceFile: datadir.ReplaceAnywhere, Sealed: encrypted,
 		ReconnectTimeout: c.ForgetFailedAfter,
 		TLS:              secure, Queries: queries, Services: services,
 		Datagrams: g.states.Datagrams(),
 		OnChange:  g.memberChanged,
 		OnMove: func() {
-			g.report.publish()
-			g.addresses.moved()
+			g.report.Publish()
+			g.addresses.Moved()
 		},
 		OnLeaveCommand: func() { g.limiter.Retire() },
 		Network:        g.self.env.Gossip,
@@ -181,7 +185,7 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 
 func (g *gateway) planeConfig() dataplane.Config {
 	var link func(node string) *tls.Config
-	if g.self.cfg.Listen.Mesh != "" {
+	if g.self.Config.Listen.Mesh != "" {
 		link = g.meshTLS.LinkClient
 	}
 	var linkRevoked func([]*x509.Certificate) bool
@@ -196,10 +200,10 @@ func (g *gateway) planeConfig() dataplane.Config {
 	if c := g.automatic.certificates; c != nil {
 		challenge = c.HTTPChallenge
 	}
-	live := g.self.live.Load()
+	live := g.self.Live.Load()
 	return dataplane.Config{
 		Link: link, LinkRevoked: linkRevoked, Challenge: challenge, Traced: traced, TraceRatio: live.Tracing.Ratio,
-		Node: g.self.cfg.Node.Name, Region: g.self.cfg.Node.Region,
+		Node: g.self.Config.Node.Name, Region: g.self.Config.Node.Region,
 		TrustedProxies: live.TrustedProxies,
 		ForwardedHost:  live.Forwarded.Host, ForwardedPrefix: live.Forwarded.Prefix, ForwardedCert: live.Forwarded.Cert,
 		ForwardedHeaders: live.ForwardedHeaders,
@@ -208,7 +212,7 @@ func (g *gateway) planeConfig() dataplane.Config {
 		MaxConns:         live.MaxConns,
 		MaxConnsPerIP:    live.MaxConnsPerIP,
 		AccessLog:        g.self.accessLog(),
-		Control:          g.addresses.isManagementAddr,
+		Control:          g.addresses.IsManagementAddr,
 		Banned:           g.bans.Contains,
 		EndpointSets:     g.sets,
 		Secrets:          g.secrets.Find,
@@ -219,13 +223,13 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Secret:           g.limiter.Secret,
 		Credentials:      g.credentials,
 		Features:         g.features.all,
-		Now:              g.self.now,
+		Now:              g.self.Now,
 		Dial:             g.self.env.Dial,
 		Resolve:          g.self.env.Resolve,
-		SocketDirs:       g.self.cfg.SocketDirs,
+		SocketDirs:       g.self.Config.SocketDirs,
 
 		IdleTimeout: live.IdleTimeout, ProxyIdleTimeout: live.ProxyIdleTimeout,
-		MaxRequestLine: g.self.cfg.MaxRequestLine, MaxHeader: g.self.cfg.MaxHeader,
+		MaxRequestLine: g.self.Config.MaxRequestLine, MaxHeader: g.self.Config.MaxHeader,
 	}
 }
 
@@ -235,7 +239,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	group, inner := errgroup.WithContext(context.WithoutCancel(ctx))
 	g.releaseRequests = g.limiter.HoldRequests(longestHold)
 	defer g.releaseRequests()
-	plane := startTask(inner, group, func(ctx context.Context) error { return g.plane.Serve(ctx, g.ports.forRequests...) })
+	plane := startTask(inner, group, func(ctx context.Context) error { return g.plane.Serve(ctx, g.ports.ForRequests...) })
 	limiter := startTask(inner, group, func(ctx context.Context) error { g.limiter.Run(ctx); return nil })
 	mesh := startTask(inner, group, func(ctx context.Context) error {
 		err := g.mesh.Run(ctx)
@@ -247,7 +251,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	rest, endRest := context.WithCancel(inner)
 	defer endRest()
 	group.Go(func() error { return admin(rest) })
-	group.Go(func() error { return g.startup.run(rest) })
+	group.Go(func() error { return g.startup.Run(rest) })
 	if g.observability.spans != nil {
 		group.Go(func() error { return g.observability.spans.Run(rest) })
 	}
@@ -258,7 +262,7 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 		defer endRest()
 		select {
 		case <-ctx.Done():
-			g.availability.drainForStop(inner)
+			g.availability.DrainForStop(inner)
 			g.limiter.Retire()
 			g.mesh.Leave() // before the plane ends: it takes seconds, in which clients are still accepted
 		case <-g.mesh.LeftByCommand():
@@ -279,11 +283,11 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	g.startup.Wait(rest)
 	if ctx.Err() == nil && rest.Err() == nil { // not stopped meanwhile
 		if g.startup.IsDone() {
-			g.availability.startServing()
+			g.availability.StartServing()
 		} else {
-			group.Go(func() error { g.availability.becomeReady(rest); return nil }) // inner lasts until it returns
+			group.Go(func() error { g.availability.BecomeReady(rest); return nil }) // inner lasts until it returns
 		}
-		g.addresses.announce(g.routes.Table().Version())
+		g.addresses.Announce(g.routes.Table().Version())
 	}
 	err := group.Wait()
 	if errors.Is(err, gossip.ErrLeft) {
@@ -293,39 +297,39 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 }
 
 func (g *gateway) drainAfterLeaving(ctx context.Context) {
-	g.self.log.Info().Msg("left the mesh because of serf leave")
-	g.availability.drainForStop(ctx)
+	g.self.Log.Info().Msg("left the mesh because of serf leave")
+	g.availability.DrainForStop(ctx)
 }
 
 // loops returns the parts that need no special order at the end.
 func (g *gateway) loops() []func(context.Context) {
 	health := healthExchange{
-		health: g.health, mesh: g.mesh.Mesh, plane: g.plane, members: g.members, reach: g.reach, self: g.report.state, trials: g.trials.Holders,
+		health: g.health, mesh: g.mesh.Mesh, plane: g.plane, members: g.members, reach: g.reach, self: g.report.State, trials: g.trials.Holders,
 	}
 	if g.enrollment != nil {
 		health.revoked = g.enrollment.Shunned
 	}
 	sendTally := func(node string, message []byte) { g.mesh.SendDatagram(node, nodesState, message) }
 	all := []func(context.Context){
-		func(ctx context.Context) { g.tallies.run(ctx, g.self.identity.ID, g.members, sendTally) },
-		g.routes.Run, g.states.Run, health.run, g.peers.run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
-		g.reach.Run, g.report.introduce, g.availability.followRotationRequests,
-		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.dir.Probe() }) },
-		func(ctx context.Context) { g.availability.reportLoad(ctx, &g.drift) },
-		func(ctx context.Context) { warnIsolated(ctx, g.mesh.Mesh, g.self.log) },
-		func(ctx context.Context) { logUnsupported(ctx, g.members, g.self.log) },
-		func(ctx context.Context) { g.convergence.Run(ctx, g.members.servedTables) },
-		func(ctx context.Context) { g.sets.Run(ctx, g.self.log) },
+		func(ctx context.Context) { g.tallies.Run(ctx, g.self.Identity.ID, g.members, sendTally) },
+		g.routes.Run, g.states.Run, health.run, g.peers.Run, g.credentials.Run, g.bans.Run, g.observability.reports.Run, g.trials.Run, g.tickets.Run,
+		g.reach.Run, g.report.Introduce, g.availability.FollowRotationRequests,
+		func(ctx context.Context) { loop.Every(ctx, diskProbeInterval, func(time.Time) { g.self.Dir.Probe() }) },
+		func(ctx context.Context) { g.availability.ReportLoad(ctx, &g.drift) },
+		func(ctx context.Context) { members.WarnIsolated(ctx, g.mesh.Mesh, g.self.Log) },
+		func(ctx context.Context) { members.LogUnsupported(ctx, g.members, g.self.Log) },
+		func(ctx context.Context) { g.convergence.Run(ctx, g.members.ServedTables) },
+		func(ctx context.Context) { g.sets.Run(ctx, g.self.Log) },
 		func(ctx context.Context) {
-			loop.Every(ctx, time.Second, func(time.Time) { markStopped(g.mesh.Mesh, g.members, g.self.log) })
+			loop.Every(ctx, time.Second, func(time.Time) { members.MarkStopped(g.mesh.Mesh, g.members, g.self.Log) })
 		},
-		g.tableListeners.run,
+		g.tableListeners.Run,
 	}
 	all = append(all, g.dns.loops()...)
 	if c := g.automatic.certificates; c != nil {
 		all = append(all, c.Run)
 	}
-	if !g.self.isSimulated { // there is a real network to test
+	if !g.self.IsSimulated { // there is a real network to test
 		all = append(all, g.regionLinks.Run)
 	}
 	return all

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/internal/members"
 )
 
 // gossipPort implements reach.Network.
 type gossipPort struct {
 	self    *localNode
 	mesh    *meshRef
-	members *members
+	members *members.List
 }
 
 func (g gossipPort) MissesAnswers() bool { return g.mesh.MissesAnswers() }
@@ -22,9 +23,9 @@ func (g gossipPort) Unheard(now time.Time) (names []string) {
 	if !g.mesh.HearsNobody(now) {
 		return nil
 	}
-	for _, info := range g.members.all() {
-		if info.alive() && !info.member.Self {
-			names = append(names, info.member.Name)
+	for _, info := range g.members.All() {
+		if info.Alive() && !info.Member.Self {
+			names = append(names, info.Member.Name)
 		}
 	}
 	return names

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -36,7 +37,7 @@ type healthExchange struct {
 	health  *health.State
 	mesh    *gossip.Mesh
 	plane   *dataplane.Server
-	members *members
+	members *members.List
 	reach   *reach.Monitor
 	self    func() roster.Node       // report of this node
 	trials  func() map[string]string // see dataplane.Mesh
@@ -62,12 +63,12 @@ type healthExchange struct {
 // run exchanges health until ctx ends.
 func (x *healthExchange) run(ctx context.Context) {
 	var reported time.Time
-	var former formerNodes
+	var former members.FormerNodes
 	cleaned := time.Now()
 	loop.Every(ctx, healthInterval, func(now time.Time) {
-		if now.Sub(cleaned) >= cleanInterval {
+		if now.Sub(cleaned) >= members.CleanInterval {
 			cleaned = now
-			former.clean(x.members, x.health)
+			former.Clean(x.members, x.health)
 		}
 		if states := x.reach.States(now); !maps.Equal(states, x.states) {
 			x.states = states
@@ -120,14 +121,14 @@ func (x *healthExchange) offeredCapacity() []failover.Load {
 
 // updateMesh makes a new snapshot of the live nodes if anything has changed, and returns whether it did.
 func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
-	revisions := x.members.revisions() // before the rest is read, so that no change is missed
+	revisions := x.members.Revisions() // before the rest is read, so that no change is missed
 	of := [...]uint64{revisions[0], revisions[1], x.health.Revision()}
 	if x.revoked != nil {
 		if name := x.revoked(); name != x.shunned {
 			x.shunned, x.known = name, nil
 		}
 	}
-	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, rttAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
+	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, members.RTTAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
 		!x.hasRefutationTimeEnded(now) {
 		return false
 	}
@@ -142,17 +143,17 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m.Older = map[string]bool{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
-	all := x.members.all()
+	all := x.members.All()
 	peers := make([]failover.Peer, 0, len(all))
 	var unreached []string
 	for _, info := range all {
 		if mayRefuteFailure(now, info, own.Region) {
-			m.Doubted[info.member.Name] = info.member.Failed
-			m.Words += xxhash.Sum64String(info.member.Name)
-		} else if !info.alive() || info.member.Self || info.report.ID == "" {
+			m.Doubted[info.Member.Name] = info.Member.Failed
+			m.Words += xxhash.Sum64String(info.Member.Name)
+		} else if !info.Alive() || info.Member.Self || info.Report.ID == "" {
 			continue
 		}
-		report, rtt := info.report, info.member.RTT
+		report, rtt := info.Report, info.Member.RTT
 		peers = append(peers, x.failoverPeer(*report))
 		if x.states[report.Name] != reach.Reachable {
 			unreached = append(unreached, report.Name)
@@ -161,10 +162,10 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		if least, known := m.RoundTrip[report.Region]; rtt > 0 && (!known || rtt < least) {
 			m.RoundTrip[report.Region] = rtt
 		}
-		if addr := reachable(report.Listen.Mesh, info.member.Addr); addr != "" && report.Name != x.shunned {
+		if addr := members.ListenerAddr(report.Listen.Mesh, info.Member.Addr); addr != "" && report.Name != x.shunned {
 			m.Links[report.Name] = addr
 		}
-		if isBefore060(report.Build) {
+		if members.IsBefore060(report.Build) {
 			m.Older[report.Name] = true
 		}
 	}
@@ -180,16 +181,16 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 }
 
 // lostRegions returns the regions in which nodes have failed and no node is alive.
-func lostRegions(all []memberInfo) map[string]bool {
+func lostRegions(all []members.Info) map[string]bool {
 	lost := map[string]bool{}
 	for _, info := range all {
-		if info.member.Node && info.member.Status == api.MemberFailed {
-			lost[info.member.Region] = true
+		if info.Member.Node && info.Member.Status == api.MemberFailed {
+			lost[info.Member.Region] = true
 		}
 	}
 	for _, info := range all {
-		if info.member.Node && (info.alive() || info.member.Self) {
-			delete(lost, info.member.Region)
+		if info.Member.Node && (info.Alive() || info.Member.Self) {
+			delete(lost, info.Member.Region)
 		}
 	}
 	return lost

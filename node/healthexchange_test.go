@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 )
@@ -34,8 +35,8 @@ func crowd(tb testing.TB, nodes, upstreams int) (*healthExchange, *health.State)
 		list = append(list, gossip.Member{Name: name, Region: region, Addr: "10.0.0.1:7946", Status: api.MemberAlive, Node: true, Self: i == 0, RTT: time.Millisecond})
 	}
 	self, _ := reports.ByName("n00000")
-	all := newMembers(membersConfig{Mesh: list})
-	all.roster = reports
+	all := members.New(members.Config{Mesh: list})
+	all.Roster = reports
 	return &healthExchange{
 		health: state, members: all,
 		self: func() roster.Node { return self }, trials: func() map[string]string { return nil },
@@ -74,7 +75,7 @@ func TestTheViewOfTheMeshIsMadeOnlyAfterAChange(t *testing.T) {
 	}
 	node := x.self()
 	node.Phase = roster.Draining
-	x.members.roster.SetSelf(node)
+	x.members.Roster.SetSelf(node)
 	if !x.updateMesh(now) {
 		t.Error("no new view after a node has changed its phase")
 	}

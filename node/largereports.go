@@ -17,7 +17,7 @@ func (x *healthExchange) reportLoads(now time.Time) {
 		return // it may be about to join a large mesh, which needs no loads of single nodes
 	}
 	loads, view, self := x.offeredCapacity(), x.known.View, x.self()
-	x.reporting.Update(now, x.members.isLarge(x.living), view.HasSum())
+	x.reporting.Update(now, x.members.IsLarge(x.living), view.HasSum())
 	if x.reporting.ToAll {
 		x.health.SetLoads(loads)
 	} else {
@@ -51,6 +51,6 @@ func (x *healthExchange) collectVerdicts() (mayDiffer bool) {
 
 // verdicts returns what this node reports on endpoints, as of the last call of collectVerdicts.
 func (x *healthExchange) verdicts(now time.Time) []failover.Verdict {
-	x.breakers.All = !x.members.isLarge(x.living)
+	x.breakers.All = !x.members.IsLarge(x.living)
 	return x.breakers.Filter(now, x.known.View, x.collected, rand.N)
 }

@@ -45,9 +45,9 @@ func (n *Node) sources() (all []api.Source) {
 
 // knownRegions returns the regions that have nodes. A failed node counts, because it is reported as such.
 func (g *gateway) knownRegions() regions.Known {
-	known := regions.Known{g.self.cfg.Node.Region: {}}
-	for _, m := range g.members.all() {
-		if region := cmp.Or(m.report.Region, m.member.Region); region != "" && m.member.Node && m.member.Status != api.MemberLeft {
+	known := regions.Known{g.self.Config.Node.Region: {}}
+	for _, m := range g.members.All() {
+		if region := cmp.Or(m.Report.Region, m.Member.Region); region != "" && m.Member.Node && m.Member.Status != api.MemberLeft {
 			known[region] = struct{}{}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/roster"
@@ -18,11 +19,11 @@ type limitMesh struct {
 	gossipPort
 
 	reach  *reach.Monitor
-	absent *absentPeers
+	absent *members.AbsentPeers
 }
 
 // Members returns the nodes that can be homes of keys, and those that could.
-func (g limitMesh) Members() []limits.Member { return g.absent.addTo(g.members.now().forLimits()) }
+func (g limitMesh) Members() []limits.Member { return g.absent.AddTo(g.members.Snapshot().ForLimits()) }
 
 // reportsTimeout is how long a starting node waits for the first reports of the live nodes. It is short, because a
 // node that has just failed never reports.
@@ -31,15 +32,15 @@ const reportsTimeout = 2 * time.Second
 // introduceTo waits until the limiter of a starting node knows the other nodes. Until then the limiter takes itself
 // for the home of their keys, and would give out again what they have counted.
 func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
-	g.absent.find(ctx, slices.DeleteFunc(g.mesh.Peers(), g.isAccountedFor), g.reach.Answers)
-	g.awaitKnown(ctx, limiter, reportsTimeout, func() []string { return append(g.absent.ids(), g.liveIDs()...) })
-	for _, info := range g.members.all() {
-		m := info.member
-		if m.Node && !m.Self && info.report.ID == "" && (info.alive() || m.Status == api.MemberFailed) {
-			g.absent.add(gossip.Peer{Name: m.Name, Addr: m.Addr, Seen: time.Now()})
+	g.absent.Find(ctx, slices.DeleteFunc(g.mesh.Peers(), g.isAccountedFor), g.reach.Answers)
+	g.awaitKnown(ctx, limiter, reportsTimeout, func() []string { return append(g.absent.IDs(), g.liveIDs()...) })
+	for _, info := range g.members.All() {
+		m := info.Member
+		if m.Node && !m.Self && info.Report.ID == "" && (info.Alive() || m.Status == api.MemberFailed) {
+			g.absent.Add(gossip.Peer{Name: m.Name, Addr: m.Addr, Seen: time.Now()})
 		}
 	}
-	g.awaitKnown(ctx, limiter, absentProbeTimeout, g.absent.ids)
+	g.awaitKnown(ctx, limiter, members.AbsentProbeTimeout, g.absent.IDs)
 }
 
 // awaitKnown waits until the limiter knows the nodes with the given ids, or until the timeout.
@@ -54,17 +55,17 @@ func (g limitMesh) awaitKnown(ctx context.Context, limiter *limits.Limiter, time
 
 // isAccountedFor reports whether a peer of the previous run is a member, or has told the mesh that it stops.
 func (g limitMesh) isAccountedFor(p gossip.Peer) bool {
-	if report := g.members.roster.Find(p.Name); report != nil && report.Phase == roster.Draining {
+	if report := g.members.Roster.Find(p.Name); report != nil && report.Phase == roster.Draining {
 		return true
 	}
-	return slices.ContainsFunc(g.members.all(), func(info memberInfo) bool { return info.member.Name == p.Name })
+	return slices.ContainsFunc(g.members.All(), func(info members.Info) bool { return info.Member.Name == p.Name })
 }
 
 // liveIDs returns the ids of the other live nodes. The id is empty if the node's first report has not arrived.
 func (g limitMesh) liveIDs() (ids []string) {
-	for _, info := range g.members.all() {
-		if info.member.Node && !info.member.Self && info.alive() {
-			ids = append(ids, info.report.ID)
+	for _, info := range g.members.All() {
+		if info.Member.Node && !info.Member.Self && info.Alive() {
+			ids = append(ids, info.Report.ID)
 		}
 	}
 	return ids
@@ -83,5 +84,5 @@ func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
 	if g.self.isAlone() || waited >= limits.CreateSecretAfter {
 		return true
 	}
-	return isClosed(g.mesh.Synced(limitsState)) && g.members.hasLowestName()
+	return isClosed(g.mesh.Synced(limitsState)) && g.members.HasLowestName()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
@@ -30,7 +31,7 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 	if err != nil {
 		return api.LimitReset{}, err
 	}
-	if older := nodesWithoutResets(n.members.all()); len(older) > 0 {
+	if older := nodesWithoutResets(n.members.All()); len(older) > 0 {
 		return api.LimitReset{}, api.NewProblem(http.StatusConflict,
 			"nothing was reset, because these nodes run meshgw 0.5.0 or older: %s. Upgrade or remove them first", strings.Join(older, ", "))
 	}
@@ -38,7 +39,7 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 	if err != nil {
 		return api.LimitReset{}, saved.Problem("limit "+rule.Name, err)
 	}
-	n.self.log.Info().Str("name", rule.Name).Str("key", hash).Str("by", by).Msg("quota reset")
+	n.self.Log.Info().Str("name", rule.Name).Str("key", hash).Str("by", by).Msg("quota reset")
 	return api.LimitReset{Limit: rule.Name, Key: hash}, nil
 }
 
@@ -100,11 +101,11 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 }
 
 // nodesWithoutResets returns the members that would ignore a reset. A failed member counts, because it may return.
-func nodesWithoutResets(members []memberInfo) (names []string) {
+func nodesWithoutResets(members []members.Info) (names []string) {
 	for _, info := range members {
-		isMember := info.alive() || info.member.Status == api.MemberFailed
-		if isMember && info.report.ID != "" && info.report.LimitMessages < roster.LimitResets {
-			names = append(names, info.member.Name)
+		isMember := info.Alive() || info.Member.Status == api.MemberFailed
+		if isMember && info.Report.ID != "" && info.Report.LimitMessages < roster.LimitResets {
+			names = append(names, info.Member.Name)
 		}
 	}
 	return names

@@ -13,20 +13,22 @@ import (
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/internal/local"
+	"github.com/meshgw/meshgw/node/internal/members"
 )
 
 // localNode is this process: its settings, machine, log and data directory. The internal packages get only its local.Node.
 type localNode struct {
-	process
+	local.Node
 	env  Environment
 	skew atomic.Int64 // the offset of the wall clock in nanoseconds; see Node.SetClock
 	logs *logs.Log
 }
 
 func newLocalNode(cfg config.Config, build string, log *logs.Log) *localNode {
-	l := &localNode{process: process{cfg: cfg, build: build, log: namedLog(log.Events, cfg.Node)}, logs: log}
-	l.live.Store(&cfg)
-	l.now = func() time.Time { return l.env.now() } // env is not final until open has run
+	l := &localNode{Node: local.Node{Config: cfg, Build: build, Log: namedLog(log.Events, cfg.Node)}, logs: log}
+	l.Live.Store(&cfg)
+	l.Now = func() time.Time { return l.env.now() } // env is not final until open has run
 	return l
 }
 
@@ -38,44 +40,46 @@ func namedLog(log zerolog.Logger, node config.Identity) zerolog.Logger {
 // open locks the data directory, and begins a new incarnation of the node.
 func (l *localNode) open() (err error) {
 	l.env = l.env.withSkew(&l.skew)
-	l.cpuTime = l.env.cpuTime
-	l.listen = l.env.listen
-	l.isSimulated = l.env.Listen != nil
-	l.started = l.now()
-	if l.dir, err = datadir.Open(l.cfg.DataDir, l.log); err != nil {
+	l.CPUTime = l.env.cpuTime
+	l.Listen = l.env.listen
+	l.IsSimulated = l.env.Listen != nil
+	l.Started = l.Now()
+	if l.Dir, err = datadir.Open(l.Config.DataDir, l.Log); err != nil {
 		return err
 	}
 	l.removeReady() // only now, because a node that holds the directory may still serve
-	l.identity, err = l.dir.BeginAs(l.cfg.Node.Name)
+	l.Identity, err = l.Dir.BeginAs(l.Config.Node.Name)
 	return err
 }
 
 // close releases the data directory, if open has locked it.
 func (l *localNode) close() {
-	if l.dir == nil {
+	if l.Dir == nil {
 		return
 	}
 	l.removeReady()
-	l.dir.Remove(localTokenFile)
-	l.dir.Close()
+	l.Dir.Remove(localTokenFile)
+	l.Dir.Close()
 }
 
 // removeReady removes the ready file of an earlier run, which may name other ports. A pipe or a device stays.
 func (l *localNode) removeReady() {
-	path := l.cfg.ReadyFile
+	path := l.Config.ReadyFile
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return
 	}
 	if err := os.Remove(path); err != nil && os.Truncate(path, 0) != nil {
-		l.log.Warn().Err(err).Msg("could not remove the ready file of an earlier run")
+		l.Log.Warn().Err(err).Msg("could not remove the ready file of an earlier run")
 	}
 }
 
 // encryptsGossip reports whether this node has a gossip key. Without a key, secrets must not leave the machine.
-func (l *localNode) encryptsGossip() bool { return l.cfg.Gossip.KeyringFile != "" }
+func (l *localNode) encryptsGossip() bool { return l.Config.Gossip.KeyringFile != "" }
 
 // isAlone reports whether this node knows no other node, from its settings or an earlier run.
-func (l *localNode) isAlone() bool { return len(l.cfg.Gossip.Join) == 0 && len(savedPeers(l.dir)) == 0 }
+func (l *localNode) isAlone() bool {
+	return len(l.Config.Gossip.Join) == 0 && len(members.SavedPeers(l.Dir)) == 0
+}
 
 // dropSharedIdentity returns err. If another node has the same ID, this node gets a new one at
 // its next start.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/members"
 )
 
 // meshCalls calls the services of other nodes.
@@ -15,11 +16,11 @@ type meshCalls struct {
 	self    string // the name of this node
 	now     func() time.Time
 	mesh    *meshRef
-	members *members
+	members *members.List
 }
 
-func newMeshCalls(self *localNode, mesh *meshRef, members *members) *meshCalls {
-	return &meshCalls{self: self.cfg.Node.Name, now: self.now, mesh: mesh, members: members}
+func newMeshCalls(self *localNode, mesh *meshRef, members *members.List) *meshCalls {
+	return &meshCalls{self: self.Config.Node.Name, now: self.Now, mesh: mesh, members: members}
 }
 
 // callAll calls a service of every node that has not left, this one included, and returns
@@ -46,7 +47,7 @@ func (c *meshCalls) callByStatus(ctx context.Context, service string, request []
 
 // callNode calls a service of one live node. Its error is for the user: there is no such node.
 func (c *meshCalls) callNode(ctx context.Context, node, service string, request []byte) (calls.Result, error) {
-	if _, err := c.members.liveNode(node, c.self); err != nil {
+	if _, err := c.members.LiveNode(node, c.self); err != nil {
 		return calls.Result{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
@@ -58,5 +59,5 @@ func (c *meshCalls) callNode(ctx context.Context, node, service string, request 
 // callSupported is like callAll, but replaces the answers of unsupported nodes with an error. It is for answers that
 // are shown to users with the role read, because early releases do not remove secrets from these answers.
 func (c *meshCalls) callSupported(ctx context.Context, service string, request []byte) []calls.Result {
-	return rejectUnsupported(c.callAll(ctx, service, request), c.members.roster)
+	return members.RejectUnsupported(c.callAll(ctx, service, request), c.members.Roster)
 }

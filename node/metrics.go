@@ -84,12 +84,12 @@ func (n collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(d[name], kind, value, labels...)
 	}
-	set("build_info", 1, n.self.build, runtime.Version())
+	set("build_info", 1, n.self.Build, runtime.Version())
 	n.collectMembers(set)
 	table := n.routes.Table()
 	set("routes_version", float64(table.Version()))
 	set("routes_info", 1, table.Digest(), n.meshID())
-	set("routes_versions_behind", float64(drift.Newest(n.members.servedTables()).Version-min(table.Version(), drift.Newest(n.members.servedTables()).Version)))
+	set("routes_versions_behind", float64(drift.Newest(n.members.ServedTables()).Version-min(table.Version(), drift.Newest(n.members.ServedTables()).Version)))
 	set("routes_drift_seconds", n.drift.Duration(time.Now()).Seconds())
 	set("routes_conflicts_total", float64(n.routes.ConflictCount()))
 	set("routes_pending", float64(len(n.routes.Pending())))
@@ -119,7 +119,7 @@ type setter func(name string, value float64, labels ...string)
 func (n collector) collectMembers(set setter) {
 	count := map[[2]string]int{}
 	members := n.mesh.Members()
-	measures := n.members.measuresPeers(members)
+	measures := n.members.MeasuresPeers(members)
 	for _, m := range members {
 		count[[2]string{m.Region, m.Status}]++
 		if measures && m.RTT > 0 && m.Status == api.MemberAlive {
@@ -135,7 +135,7 @@ func (n collector) collectMembers(set setter) {
 	}
 	set("isolated", isolated)
 	drained := 0.0
-	if since, _ := n.rotation.drained(); !since.IsZero() {
+	if since, _ := n.rotation.Drained(); !since.IsZero() {
 		drained = time.Since(since).Seconds()
 	}
 	set("drained_seconds", drained)

@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/node/abilities"
 	"github.com/meshgw/meshgw/node/credentials"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -19,13 +20,13 @@ import (
 type requirements struct {
 	self        *localNode
 	routes      *table.Routes
-	members     *members
+	members     *members.List
 	features    *features
 	credentials *credentials.Store
 	secrets     files.Secrets
 }
 
-func newRequirements(self *localNode, routes *table.Routes, members *members, features *features, credentials *credentials.Store, secrets files.Secrets) *requirements {
+func newRequirements(self *localNode, routes *table.Routes, members *members.List, features *features, credentials *credentials.Store, secrets files.Secrets) *requirements {
 	return &requirements{self: self, routes: routes, members: members, features: features, credentials: credentials, secrets: secrets}
 }
 
@@ -44,15 +45,15 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 		lookup = discovery.SystemLookup
 	}
 	own := abilities.Node{
-		Region: r.self.cfg.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: lookup, LookupSRV: net.DefaultResolver.LookupSRV,
-		SocketDirs: r.self.cfg.SocketDirs,
+		Region: r.self.Config.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: lookup, LookupSRV: net.DefaultResolver.LookupSRV,
+		SocketDirs: r.self.Config.SocketDirs,
 	}.Lacks(rules, upstreams)
 	return append(own, r.features.lacks(rules)...)
 }
 
 // listenerNames returns the listeners of this node's settings, and those of the route table for any node.
 func (r *requirements) listenerNames() []string {
-	names := r.self.cfg.Listen.Names()
+	names := r.self.Config.Listen.Names()
 	for _, l := range r.routes.Store().Table().Listeners() {
 		names = append(names, l.Name)
 	}
@@ -61,19 +62,19 @@ func (r *requirements) listenerNames() []string {
 
 // nodeListeners implements table.Hooks.NodeListeners.
 func (r *requirements) nodeListeners() (own, elsewhere []string) {
-	for _, report := range r.members.roster.Nodes() {
-		if report.ID != r.self.identity.ID {
+	for _, report := range r.members.Roster.Nodes() {
+		if report.ID != r.self.Identity.ID {
 			elsewhere = append(elsewhere, strings.Split(report.Listeners, ",")...)
 		}
 	}
-	return r.self.cfg.Listen.Names(), elsewhere
+	return r.self.Config.Listen.Names(), elsewhere
 }
 
 // unknownListeners returns a warning for each listener that a route names and no node has.
 func (r *requirements) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
-	known := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
+	known := r.members.KnownListeners(r.self.Identity.ID, r.listenerNames())
 	for i := range routes {
-		if routes[i].TLS == "auto" && len(r.self.cfg.Listen.Automatic) == 0 {
+		if routes[i].TLS == "auto" && len(r.self.Config.Listen.Automatic) == 0 {
 			warnings = append(warnings, routetable.Problem{
 				Severity: routetable.Warning, Path: fmt.Sprintf("routes[%d].tls", i), Object: "route/" + routes[i].Name,
 				Message: "this node gets no certificates: start it with --tls routes",
@@ -105,8 +106,8 @@ func (r *requirements) missingFor() func(*routetable.Rule) []string {
 // do not have: client certificates that this node does not ask for, or a listener that no node
 // has.
 func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
-	known := r.members.knownListeners(r.self.identity.ID, r.listenerNames())
-	asksClients := r.self.cfg.Listen.AsksClients() || slices.ContainsFunc(r.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
+	known := r.members.KnownListeners(r.self.Identity.ID, r.listenerNames())
+	asksClients := r.self.Config.Listen.AsksClients() || slices.ContainsFunc(r.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
 		return l.TLS != nil && len(l.TLS.CAs().Files()) > 0
 	})
 	return func(rule *routetable.Rule) (all []string) {
@@ -115,7 +116,7 @@ func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 				all = append(all, "auth by mtls accepts no request, because this node has no listen.https.client_ca")
 			}
 		}
-		if rule.Spec.TLSAsk != "" && !slices.ContainsFunc(r.self.cfg.Listen.Automatic, func(word string) bool { return word == "auto" || word == "routes" }) {
+		if rule.Spec.TLSAsk != "" && !slices.ContainsFunc(r.self.Config.Listen.Automatic, func(word string) bool { return word == "auto" || word == "routes" }) {
 			all = append(all, "tls_ask gets no certificates, because this node has neither --tls auto nor --tls routes")
 		}
 		named := rule.Spec.Listeners

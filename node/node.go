@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/internal/endpointtraffic"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
@@ -73,8 +74,8 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	loops := []func(context.Context){
-		func(ctx context.Context) { n.keys.saveKeyUsage(ctx, n.self.now) },
-		func(ctx context.Context) { n.findings.run(ctx, n.self.dir, n.diagnoseSelf) },
+		func(ctx context.Context) { n.keys.saveKeyUsage(ctx, n.self.Now) },
+		func(ctx context.Context) { n.findings.run(ctx, n.self.Dir, n.diagnoseSelf) },
 		n.endpointTraffic.Run,
 	}
 	loops = append(loops, n.features.loops()...)
@@ -83,12 +84,12 @@ func (n *Node) Run(ctx context.Context) error {
 		loops = append(loops, n.replacer.Run)
 	}
 	serveAdmin := func(ctx context.Context) error { return n.admin.serve(ctx, n) }
-	return dropSharedIdentity(n.self.dir, n.serve(ctx, serveAdmin, loops...))
+	return dropSharedIdentity(n.self.Dir, n.serve(ctx, serveAdmin, loops...))
 }
 
 // createAPIParts creates the parts that only the admin API needs.
 func (n *Node) createAPIParts() {
-	n.keys = &gossipKeys{keyring: n.mesh.Mesh, call: n.calls.callAll, store: n.self.dir, events: n.self.log, work: &n.unfinishedWork}
+	n.keys = &gossipKeys{keyring: n.mesh.Mesh, call: n.calls.callAll, store: n.self.Dir, events: n.self.Log, work: &n.unfinishedWork}
 	n.adminBans = n.bans
 	n.adminEndpointSets = n.sets
 	n.adminSecrets = n.secrets
@@ -111,16 +112,16 @@ func (n *Node) queries() map[string]func([]byte) []byte {
 // services returns what other nodes can call at this one. See gossip.Config.Services.
 func (n *Node) services() map[string]gossip.Service {
 	return map[string]gossip.Service{
-		checkService:     func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
-		explainService:   func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
-		requestService:   n.serveRequest,
-		keysService:      n.serveKeys,
-		keptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
-		factsService:     func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
-		eventsService:    n.serveEvents,
-		limitService:     func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
-		endpointService:  n.serveEndpoint,
-		acmeService:      func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
+		checkService:                  func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
+		explainService:                func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
+		requestService:                n.serveRequest,
+		keysService:                   n.serveKeys,
+		availability.KeptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
+		factsService:                  func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
+		eventsService:                 n.serveEvents,
+		limitService:                  func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
+		endpointService:               n.serveEndpoint,
+		acmeService:                   func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
 		failedMembersService: func([]byte) ([]byte, error) { return json.Marshal(n.ownFailedMembers()) },
 

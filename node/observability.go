@@ -5,6 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/telemetry"
 	"github.com/meshgw/meshgw/tracing"
@@ -19,21 +20,21 @@ type observability struct {
 	spans    *tracing.Exporter // nil if tracing is off
 }
 
-func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *selfReport) (*observability, error) {
-	spans, err := newExporter(&self.cfg, self.build, self.log)
+func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *availability.Report) (*observability, error) {
+	spans, err := newExporter(&self.Config, self.Build, self.Log)
 	if err != nil {
 		return nil, err
 	}
 	o := &observability{
 		registry: prometheus.NewRegistry(),
-		requests: telemetry.NewRing(self.cfg.Requests.Records, self.cfg.Requests.Bytes),
+		requests: telemetry.NewRing(self.Config.Requests.Records, self.Config.Requests.Bytes),
 		traffic:  telemetry.NewTraffic(),
 		spans:    spans,
 	}
 	o.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	o.traffic.SetYield(background.Yield)
 	o.reports = traffic.New(traffic.Config{
-		Node: self.cfg.Node.Name, Region: self.cfg.Node.Region, Now: self.now,
+		Node: self.Config.Node.Name, Region: self.Config.Node.Region, Now: self.Now,
 		CPU:     func() float64 { return report.Load().CPU },
 		Members: func() int { return len(mesh.Members()) },
 		CallAll: calls.callAll, Call: calls.callNode,

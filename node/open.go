@@ -16,9 +16,13 @@ import (
 	"github.com/meshgw/meshgw/node/credentials"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
+	"github.com/meshgw/meshgw/node/internal/listeners"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/secrets"
+	"github.com/meshgw/meshgw/node/internal/startup"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/links"
 	"github.com/meshgw/meshgw/node/table"
@@ -34,23 +38,23 @@ type meshRef struct{ *gossip.Mesh }
 // open creates the parts, and acquires everything that may be missing or in use. queries and services are the
 // handlers for Serf queries and for calls from other nodes.
 func (g *gateway) open(queries map[string]func([]byte) []byte, services map[string]gossip.Service) error {
-	enrollment, err := enroll.New(&g.self.cfg, g.self.now, g.self.log)
+	enrollment, err := enroll.New(&g.self.Config, g.self.Now, g.self.Log)
 	if err != nil {
 		return err
 	}
 	g.features.all = append(g.features.all, enrollment.Feature())
-	if g.self.cfg.MeshTLS.Auto {
+	if g.self.Config.MeshTLS.Auto {
 		g.enrollment = enrollment
 	}
 	if err := g.self.open(); err != nil {
 		return err
 	}
-	if err := enrollment.Prepare(g.self.dir.Write); err != nil {
+	if err := enrollment.Prepare(g.self.Dir.Write); err != nil {
 		return err
 	}
 	g.mesh = new(meshRef)
-	g.members = newMembers(membersConfig{
-		Mesh: g.mesh, Self: g.self.identity, Large: g.self.env.LargeMesh, ForgetAfter: g.self.cfg.Gossip.ForgetFailedAfter,
+	g.members = members.New(members.Config{
+		Mesh: g.mesh, Self: g.self.Identity, Large: g.self.env.LargeMesh, ForgetAfter: g.self.Config.Gossip.ForgetFailedAfter,
 		IsSynced: func() bool { return isClosed(g.mesh.Synced(nodesState)) },
 	})
 	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, g.members})
@@ -66,7 +70,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if err := g.createMesh(queries, services); err != nil {
 		return err
 	}
-	fetcher := newCatchUp(g.states, routesState, g.mesh.Mesh, g.self.isAlone())
+	fetcher := startup.NewFetcher(g.states, routesState, g.mesh.Mesh, g.self.isAlone())
 	if err := g.openPorts(fetcher); err != nil {
 		return err
 	}
@@ -75,15 +79,15 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	}
 
 	g.createDataPlane()
-	g.startup = newStartup(startupConfig{
-		Self: &g.self.process, Routes: g.routes, Fetcher: fetcher, ExpectedTable: g.members.expectedTable, AwaitPeers: g.awaitPeers, UseStates: g.useStates,
+	g.startup = startup.New(startup.Config{
+		Self: &g.self.Node, Routes: g.routes, Fetcher: fetcher, ExpectedTable: g.members.ExpectedTable, AwaitPeers: g.awaitPeers, UseStates: g.useStates,
 	})
-	g.availability = newAvailability(availabilityConfig{
-		Self: &g.self.process, Routes: g.routes, Plane: g.plane, Members: g.members, Startup: g.startup, Report: g.report, Rotation: g.rotation,
+	g.availability = availability.New(availability.Config{
+		Self: &g.self.Node, Routes: g.routes, Plane: g.plane, Members: g.members, Startup: g.startup, Report: g.report, Rotation: g.rotation,
 		PushRequests: func() { g.mesh.Push(rotationState) }, Call: g.mesh.Call,
 	})
 	g.routes.Start(g.tableHooks())
-	g.tableListeners.start(g.plane, g.report.publish)
+	g.tableListeners.Start(g.plane, g.report.Publish)
 	g.connectEnrollment(enrollment)
 	return nil
 }
@@ -91,65 +95,65 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 // loadStates creates the replicated states that depend on no other part, and loads those that open their own files.
 // The callbacks that it passes run only after open has returned or, for Lacks and Secret, when open applies the route file.
 func (g *gateway) loadStates() (err error) {
-	self, cfg := g.self, &g.self.cfg
+	self, cfg := g.self, &g.self.Config
 	g.routes, err = table.Open(table.Config{
-		Node: cfg.Node.Name, File: cfg.RoutesFile, Upstream: cfg.Upstream, Alone: self.isAlone(), Now: self.now, Unsupported: dataplane.Unsupported,
+		Node: cfg.Node.Name, File: cfg.RoutesFile, Upstream: cfg.Upstream, Alone: self.isAlone(), Now: self.Now, Unsupported: dataplane.Unsupported,
 		Lacks: func(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
 			return g.needs.lacks(rules, upstreams)
 		},
 		Secret: func() *quota.Secret { return g.limiter.Secret() },
-	}, self.dir, self.log)
+	}, self.Dir, self.Log)
 	if err != nil {
 		return err
 	}
-	if g.limitState, err = limits.OpenState(self.dir, self.now, self.log); err != nil {
+	if g.limitState, err = limits.OpenState(self.Dir, self.Now, self.Log); err != nil {
 		return err
 	}
-	if g.bans, err = bans.Open(bans.Config{Node: cfg.Node.Name, Now: self.now, Push: g.states.Pusher(bansState)}, self.dir, self.log); err != nil {
+	if g.bans, err = bans.Open(bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: g.states.Pusher(bansState)}, self.Dir, self.Log); err != nil {
 		return err
 	}
-	g.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.now, func() { g.plane.RefreshEndpoints() })
-	g.secrets = secrets.New(self.encryptsGossip, self.now, g.tablesInService, g.secretsChanged)
-	g.tickets = rotating.New(rotating.Config{Name: ticketKeysState, Lifetime: ticketLifetime, Now: self.now, Push: g.states.Push})
-	g.health = health.New(self.identity.ID, self.identity.Incarnation, cfg.Node.Region)
-	g.rotation = newRotation()
-	g.tallies = newTallies()
+	g.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { g.plane.RefreshEndpoints() })
+	g.secrets = secrets.New(self.encryptsGossip, self.Now, g.tablesInService, g.secretsChanged)
+	g.tickets = rotating.New(rotating.Config{Name: ticketKeysState, Lifetime: listeners.TicketLifetime, Now: self.Now, Push: g.states.Push})
+	g.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
+	g.rotation = availability.NewRotation()
+	g.tallies = members.NewTallies()
 	return nil
 }
 
 // createParts creates the parts that must exist before the mesh. It opens no port.
 func (g *gateway) createParts() (err error) {
 	self := g.self
-	g.ports = newListeners(&self.process, g.tickets)
-	g.tableListeners = newTableListeners(&self.process, g.routes, g.ports, g.secrets.Find, g.tickets)
-	g.addresses = newAddresses(&self.process, g.mesh, g.ports, g.tableListeners)
+	g.ports = listeners.NewFromSettings(&self.Node, g.tickets)
+	g.tableListeners = listeners.NewFromTable(&self.Node, g.routes, g.ports, g.secrets.Find, g.tickets)
+	g.addresses = listeners.NewAddresses(&self.Node, g.mesh, g.ports, g.tableListeners)
 
-	g.credentials = credentials.New(self.dir, g.addresses.isForbiddenAddr, self.log)
+	g.credentials = credentials.New(self.Dir, g.addresses.IsForbiddenAddr, self.Log)
 	g.credentials.UseSecrets(g.secrets.Find)
-	if g.meshTLS, err = credentials.LoadMeshTLS(self.cfg.Node.Name, self.cfg.MeshTLS, self.now); err != nil {
+	if g.meshTLS, err = credentials.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
 		return err
 	}
-	if g.automatic, err = newAutomaticTLS(self, g.members, g.ports.filesForClients); err != nil {
+	if g.automatic, err = newAutomaticTLS(self, g.members, g.ports.FilesForClients); err != nil {
 		return err
 	}
 	g.automatic.askThrough(askTransport(g))
 	g.needs = newRequirements(self, g.routes, g.members, &g.features, g.credentials, g.secrets.Find)
 
-	publicAddresses := formatAddresses(self.cfg.DNS.PublicAddresses)
-	g.report = newSelfReport(&self.process, g.members.roster, g.routes, g.addresses, g.automatic.sharedAuthority(), publicAddresses, g.states.Pusher(nodesState))
+	publicAddresses := formatAddresses(self.Config.DNS.PublicAddresses)
+	g.report = availability.NewReport(&self.Node, g.members.Roster, g.routes, g.addresses, g.automatic.sharedAuthority(), publicAddresses, g.states.Pusher(nodesState))
 	if g.observability, err = newObservability(self, g.mesh, g.calls, g.report); err != nil {
 		return err
 	}
 	g.convergence = drift.NewConvergence(g.observability.registry)
-	g.gone = goneMembers{}
-	g.peers = newPeerSaver(&self.process, g.mesh)
+	g.gone = members.GoneMembers{}
+	g.peers = members.NewPeerSaver(&self.Node, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, g.members, g.reach, g.report)
 
-	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, g.members}, reach: g.reach, absent: newAbsentPeers(self.cfg.Gossip)}
-	g.limiter = limits.Config{ReclaimAfter: self.cfg.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.identity, g.limitMesh, g.limitState, self.log)
-	g.members.onArrival(g.limiter.MembersChanged)
+	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, g.members}, reach: g.reach, absent: members.NewAbsentPeers(self.Config.Gossip)}
+	g.limiter = limits.Config{ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.Identity, g.limitMesh, g.limitState, self.Log)
+	g.members.OnArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
-		Node: self.cfg.Node.Name, ID: self.identity.ID, Incarnation: self.identity.Incarnation, Routes: g.routes, Now: self.now, Log: self.log,
+		Node: self.Config.Node.Name, ID: self.Identity.ID, Incarnation: self.Identity.Incarnation, Routes: g.routes, Now: self.Now, Log: self.Log,
 		Mesh: trialMesh{mesh: g.mesh, members: g.members, requests: g.observability.requests, publish: g.publishTables},
 	})
 	g.features.create(g)
@@ -164,7 +168,7 @@ func (g *gateway) createMesh(queries map[string]func([]byte) []byte, services ma
 	if err := g.features.join(g.states, services); err != nil {
 		return err
 	}
-	if g.mesh.Mesh, err = gossip.New(g.gossipConfig(queries, services), gossipStates(g.states), g.self.log); err != nil {
+	if g.mesh.Mesh, err = gossip.New(g.gossipConfig(queries, services), gossipStates(g.states), g.self.Log); err != nil {
 		return err
 	}
 	g.states.Connect(g.mesh.Push)
@@ -173,36 +177,36 @@ func (g *gateway) createMesh(queries map[string]func([]byte) []byte, services ma
 
 // openPorts opens all ports before anything is served, so that a port in use is found in time. It also loads the
 // remaining states, which may need the keyring that the mesh reads when it listens.
-func (g *gateway) openPorts(fetcher *catchUp) (err error) {
-	if g.admin.tokens, err = readAdminTokens(&g.self.cfg); err != nil {
+func (g *gateway) openPorts(fetcher *startup.Fetcher) (err error) {
+	if g.admin.tokens, err = readAdminTokens(&g.self.Config); err != nil {
 		return err
 	}
 	if err := g.mesh.Listen(); err != nil {
 		return err
 	}
-	g.automatic.open(g.mesh.Mesh, g.addresses.announced.Load, g.dns.publisher)
-	if err := g.states.Open(g.self.dir, g.mesh.Mesh, fetcher.meshFor, g.self.log); err != nil {
+	g.automatic.open(g.mesh.Mesh, g.addresses.Announced.Load, g.dns.publisher)
+	if err := g.states.Open(g.self.Dir, g.mesh.Mesh, fetcher.MeshFor, g.self.Log); err != nil {
 		return err
 	}
-	if !g.self.isSimulated {
-		g.ports.takePassed(g.self.log)
+	if !g.self.IsSimulated {
+		g.ports.TakePassed(g.self.Log)
 	}
-	if g.ports.bound.DNS, err = g.dns.listen(g.ports.passed, g.observability.registry); err != nil {
+	if g.ports.Bound.DNS, err = g.dns.listen(g.ports.Passed, g.observability.registry); err != nil {
 		return err
 	}
-	if err := g.ports.openAll(&g.self.process, g.automatic.certificates, g.meshTLS); err != nil {
+	if err := g.ports.Open(&g.self.Node, g.automatic.certificates, g.meshTLS); err != nil {
 		return err
 	}
-	g.admin.local = g.admin.newLocalAccess(g.self, g.ports.bound.Admin)
+	g.admin.local = g.admin.newLocalAccess(g.self, g.ports.Bound.Admin)
 	return nil
 }
 
 // createDataPlane creates the data plane with the current table.
 func (g *gateway) createDataPlane() {
 	current := g.routes.Table()
-	g.plane = dataplane.New(g.planeConfig(), g.self.log, g.observability.registry)
-	if g.ports.http3 != nil {
-		g.plane.AddHTTP3(g.ports.http3, 0)
+	g.plane = dataplane.New(g.planeConfig(), g.self.Log, g.observability.registry)
+	if g.ports.HTTP3 != nil {
+		g.plane.AddHTTP3(g.ports.HTTP3, 0)
 	}
 	g.features.connect(g.plane.Proxy())
 	g.features.registerMetrics(g.observability.registry)
@@ -211,9 +215,9 @@ func (g *gateway) createDataPlane() {
 	g.credentials.Retain(current)
 	g.automatic.setRoutes(current)
 	g.regionLinks = links.New(links.Config{
-		Region: g.self.cfg.Node.Region, Enabled: g.self.cfg.Listen.Mesh != "", Nodes: g.members.linkedNodes, Table: g.routes.Table, SetRegions: g.sets.Regions,
+		Region: g.self.Config.Node.Region, Enabled: g.self.Config.Listen.Mesh != "", Nodes: g.members.LinkedNodes, Table: g.routes.Table, SetRegions: g.sets.Regions,
 		Check: g.plane.CheckLink,
-	}, g.self.log)
+	}, g.self.Log)
 }
 
 // tableHooks returns what the route table needs from the other parts. Each provider fills in its own hooks.
@@ -224,19 +228,19 @@ func (g *gateway) tableHooks() table.Hooks {
 			g.convergence.Add(g.routes.Store().Table().Version(), time.Now())
 		},
 		Served:        g.tableServed,
-		ReportChanged: g.report.publish,
+		ReportChanged: g.report.Publish,
 
 		Obstacle:          func(question []byte) error { return obstacle(g.calls.callAll, question) },
 		MemberSynced:      g.mesh.Synced(routesState),
 		UnknownRegions:    g.unknownRegions,
 		MissingSecrets:    g.secrets.Missing,
-		LacksForListeners: g.tableListeners.lacksForListeners,
+		LacksForListeners: g.tableListeners.Lacks,
 		ExplainIntercept:  g.features.explain,
 		RedirectsToHTTPS:  httpsRedirect(g).Applies,
 	}
 	g.needs.fillHooks(&hooks)
-	g.members.fillHooks(&hooks)
-	g.startup.fillHooks(&hooks)
+	g.members.FillHooks(&hooks)
+	g.startup.FillHooks(&hooks)
 	g.trialRoutes().fillHooks(&hooks)
 	return hooks
 }
@@ -249,7 +253,7 @@ func (g *gateway) trialRoutes() trialRoutes {
 // close releases what open has acquired, unless serve has closed it.
 func (g *gateway) close() {
 	if g.ports != nil {
-		g.ports.close()
+		g.ports.Close()
 	}
 	if g.dns != nil {
 		g.dns.close()
@@ -264,9 +268,9 @@ func (g *gateway) close() {
 func (g *gateway) awaitPeers(ctx context.Context) {
 	g.limitMesh.introduceTo(ctx, g.limiter)
 	g.releaseRequests()
-	region := g.self.cfg.Node.Region
-	isElsewhere := func(info memberInfo) bool { return info.alive() && info.member.Node && info.member.Region != region }
-	if slices.ContainsFunc(g.members.all(), isElsewhere) {
+	region := g.self.Config.Node.Region
+	isElsewhere := func(info members.Info) bool { return info.Alive() && info.Member.Node && info.Member.Region != region }
+	if slices.ContainsFunc(g.members.All(), isElsewhere) {
 		loop.Pause(ctx, planningDelay)
 	}
 }

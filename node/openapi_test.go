@@ -44,14 +44,14 @@ func startForOpenAPI(t *testing.T, name string, join ...string) (n *Node, stop f
 	if n.plane == nil {
 		t.FailNow()
 	}
-	awaitBody(t, n.addresses.listenAddrs().Admin+"/readyz", "ready\n")
+	awaitBody(t, n.addresses.All().Admin+"/readyz", "ready\n")
 	return n, stop
 }
 
 func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
 	t.Parallel()
 	n, _ := startForOpenAPI(t, "a")
-	described := readDescription(t, n.addresses.listenAddrs().Admin).described()
+	described := readDescription(t, n.addresses.All().Admin).described()
 	n.admin.mu.Lock()
 	served := n.admin.server.Patterns()
 	n.admin.mu.Unlock()
@@ -71,11 +71,11 @@ func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
 func TestOpenAPIMatchesTheResponseOfEveryCall(t *testing.T) {
 	t.Parallel()
 	a, _ := startForOpenAPI(t, "a")
-	d := readDescription(t, a.addresses.listenAddrs().Admin)
+	d := readDescription(t, a.addresses.All().Admin)
 	d.readEverything() // many lists are still empty
-	b, stopB := startForOpenAPI(t, "b", a.addresses.listenAddrs().Gossip)
-	awaitBody(t, d.node+"/v1/mesh", b.addresses.listenAddrs().Admin)
-	d.changeRoutes(a.addresses.listenAddrs().HTTP)
+	b, stopB := startForOpenAPI(t, "b", a.addresses.All().Gossip)
+	awaitBody(t, d.node+"/v1/mesh", b.addresses.All().Admin)
+	d.changeRoutes(a.addresses.All().HTTP)
 	d.runTrials()
 	d.changeStates()
 	d.rotateKey()
@@ -233,7 +233,7 @@ func (d *description) decode(body string, into any) {
 func TestOpenAPIMatchesEveryBlockOfAnExportedRouteFile(t *testing.T) {
 	t.Parallel()
 	n, _ := startForOpenAPI(t, "a")
-	d := readDescription(t, n.addresses.listenAddrs().Admin)
+	d := readDescription(t, n.addresses.All().Admin)
 	examples, err := filepath.Glob("../routetable/testdata/examples/*.yaml")
 	if err != nil || len(examples) == 0 {
 		t.Fatalf("found no examples: %v", err)

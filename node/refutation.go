@@ -1,6 +1,10 @@
 package node
 
-import "time"
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/node/internal/members"
+)
 
 // This file decides how long a gateway remains a member. The link monitor decides whether it is reachable meanwhile.
 
@@ -10,8 +14,8 @@ import "time"
 const refutationTime = 3 * time.Second
 
 // mayRefuteFailure reports whether a member has failed according to gossip, but still counts as a gateway.
-func mayRefuteFailure(now time.Time, info memberInfo, ownRegion string) bool {
-	return now.Sub(info.member.Failed) < refutationTime && info.report.Listen.Mesh != "" && info.report.Region != ownRegion
+func mayRefuteFailure(now time.Time, info members.Info, ownRegion string) bool {
+	return now.Sub(info.Member.Failed) < refutationTime && info.Report.Listen.Mesh != "" && info.Report.Region != ownRegion
 }
 
 // hasRefutationTimeEnded reports whether the last snapshot has a doubted gateway that no longer counts.

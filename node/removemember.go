@@ -19,8 +19,8 @@ const failedMembersService = "failed-members"
 func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 	failed := n.ownFailedMembers()
 	isListed := map[string]bool{}
-	for _, info := range n.members.all() {
-		isListed[info.member.Name] = true
+	for _, info := range n.members.All() {
+		isListed[info.Member.Name] = true
 	}
 	lists, _ := calls.Values[[]api.Member](n.calls.callLive(ctx, failedMembersService, nil))
 	for _, m := range slices.Concat(lists...) {
@@ -35,8 +35,8 @@ func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 
 func (n *Node) ownFailedMembers() []api.Member {
 	failed := []api.Member{}
-	for _, info := range n.members.all() {
-		if info.member.Status == api.MemberFailed {
+	for _, info := range n.members.All() {
+		if info.Member.Status == api.MemberFailed {
 			failed = append(failed, apiMember(info))
 		}
 	}
@@ -56,16 +56,16 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(http.StatusServiceUnavailable, "the removal of %s may not have reached the other nodes: %v", name, err)
 	}
-	if report := n.members.roster.Find(name); report != nil && slices.Contains(n.members.unheardPeers(), name) { // no event of Serf deletes it here
-		n.members.roster.Delete(report.ID)
+	if report := n.members.Roster.Find(name); report != nil && slices.Contains(n.members.UnheardPeers(), name) { // no event of Serf deletes it here
+		n.members.Roster.Delete(report.ID)
 	}
 	return member, nil
 }
 
 // findMember returns a member that this node lists or remembers, or that another node lists as failed.
 func (n *Node) findMember(name string) (api.Member, bool) {
-	for _, info := range n.members.all() {
-		if info.member.Name == name {
+	for _, info := range n.members.All() {
+		if info.Member.Name == name {
 			return apiMember(info), true
 		}
 	}
@@ -74,5 +74,5 @@ func (n *Node) findMember(name string) (api.Member, bool) {
 			return m, true
 		}
 	}
-	return api.Member{Name: name, Status: api.MemberFailed}, slices.Contains(n.members.unheardPeers(), name)
+	return api.Member{Name: name, Status: api.MemberFailed}, slices.Contains(n.members.UnheardPeers(), name)
 }

@@ -18,7 +18,7 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 		rule := table.Rule(traffic[i].Route)
 		traffic[i].TCP = rule != nil && rule.TCP
 	}
-	if n.members.measuresPeers(n.mesh.Members()) {
+	if n.members.MeasuresPeers(n.mesh.Members()) {
 		n.reach.Refresh(context.Background())
 		f = n.factsWith(n.reach.States(time.Now()))
 	} else {

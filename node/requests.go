@@ -57,7 +57,7 @@ func (n *Node) requestSeen(id string) []api.RequestRecord {
 	all := []api.RequestRecord{}
 	records := n.observability.requests.Find(id)
 	for i := max(0, len(records)-maxRecordsPerID); i < len(records); i++ {
-		all = append(all, apiRequestSeen(n.self.cfg.Node, &records[i]))
+		all = append(all, apiRequestSeen(n.self.Config.Node, &records[i]))
 	}
 	return all
 }

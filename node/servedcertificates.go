@@ -12,7 +12,7 @@ import (
 // ServedCertificates implements admin.CertificateLister.
 func (n *Node) ServedCertificates() []api.ServedCertificate {
 	all := []api.ServedCertificate{}
-	for _, leaf := range n.tableListeners.listenerCertificates() {
+	for _, leaf := range n.tableListeners.Certificates() {
 		all = append(all, api.ServedCertificate{Names: namesIn(leaf), Until: leaf.NotAfter})
 	}
 	if n.automatic.certificates != nil {

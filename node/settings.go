@@ -22,7 +22,7 @@ func (n *Node) Reload() error {
 	badSettings := n.reloadSettings() // renewed certificates don't wait until they are mended
 	err := n.reloadFiles()
 	n.unfinishedWork.failedReload.Store(errorLines(err))
-	n.self.log.Info().Msg("reloaded")
+	n.self.Log.Info().Msg("reloaded")
 	err = errors.Join(badSettings, err)
 	if fileErr := n.routes.RecheckFile(); fileErr != nil { // it is watched, logged and reported by itself
 		err = errors.Join(err, fmt.Errorf("the route file is not applied; the current routes stay in use: %w", fileErr))
@@ -35,19 +35,19 @@ func (g *gateway) reloadFiles() error {
 	var errs []error
 	check := func(err error, message string) {
 		if err != nil {
-			g.self.log.Error().Err(err).Msg(message)
+			g.self.Log.Error().Err(err).Msg(message)
 			errs = append(errs, fmt.Errorf("%s: %w", message, err))
 		}
 	}
 	if reopen := g.self.env.ReopenAccessLog; reopen != nil {
 		check(reopen(), "access log not reopened; the old file stays in use")
 	}
-	for _, err := range g.ports.reload() {
+	for _, err := range g.ports.Reload() {
 		check(err, "certificates not reloaded; the old ones stay in use")
 	}
-	check(g.tableListeners.reload(), "certificates of listeners not reloaded; the old ones stay in use")
+	check(g.tableListeners.Reload(), "certificates of listeners not reloaded; the old ones stay in use")
 	g.plane.RecheckClientCertificates()
-	check(g.admin.reloadTokens(&g.self.cfg), "admin tokens not reloaded; the old ones stay valid")
+	check(g.admin.reloadTokens(&g.self.Config), "admin tokens not reloaded; the old ones stay valid")
 	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	check(g.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
 	g.automatic.retry()
@@ -68,7 +68,7 @@ func (n *Node) reloadSettings() error {
 	}
 	n.unfinishedWork.badSettings.Store(errorLines(err))
 	if err != nil {
-		n.self.log.Error().Err(err).Msg("the settings have a mistake, with which this node would not start again; none has changed")
+		n.self.Log.Error().Err(err).Msg("the settings have a mistake, with which this node would not start again; none has changed")
 		return fmt.Errorf("the settings are invalid, and this node would not start again with them; none has changed:\n%w", err)
 	}
 	if len(change.Taken) > 0 {
@@ -76,18 +76,18 @@ func (n *Node) reloadSettings() error {
 	}
 	n.unfinishedWork.restartFor.Store(&change.Waiting)
 	if len(change.Waiting) > 0 {
-		n.self.log.Warn().Str("settings", strings.Join(change.Waiting, ", ")).Msg("changed settings wait for a restart")
+		n.self.Log.Warn().Str("settings", strings.Join(change.Waiting, ", ")).Msg("changed settings wait for a restart")
 	}
 	return nil
 }
 
 // useSettings uses the live settings of cfg, of which those with these keys have changed.
 func (n *Node) useSettings(cfg *config.Config, changed []string) {
-	n.self.live.Store(cfg)
+	n.self.Live.Store(cfg)
 	n.self.logs.SetLevel(cfg.Log.Level)
 	n.plane.Reconfigure(n.planeConfig())
 	if slices.Contains(changed, "node.weight") { // else that of meshgw weight stays
 		_ = n.SetWeight(cfg.Node.Weight) // it was checked when the file was read
 	}
-	n.self.log.Info().Str("settings", strings.Join(changed, ", ")).Msg("changed settings are in use")
+	n.self.Log.Info().Str("settings", strings.Join(changed, ", ")).Msg("changed settings are in use")
 }

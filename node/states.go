@@ -25,7 +25,7 @@ func (g *gateway) stateRows() []states.Row {
 	rows := []states.Row{
 		// These states describe running nodes, so they are not saved.
 		// A starting node needs the reports early, because it can't answer for a limit until it knows the other nodes.
-		{Name: nodesState, State: g.members.roster, Receive: g.tallies.receive, BeforeReady: true},
+		{Name: nodesState, State: g.members.Roster, Receive: g.tallies.Receive, BeforeReady: true},
 		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat},
 		{Name: rotationState, State: g.rotation.Requests()},
 		{Name: trialsState, State: g.trials, Receive: g.trials.Receive},

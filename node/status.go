@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/version"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/roster"
 )
 
@@ -15,17 +16,17 @@ import (
 func (n *Node) Status() api.Status {
 	table := n.routes.Table()
 	s := api.Status{
-		Node:     apiNode(n.report.state()),
+		Node:     apiNode(n.report.State()),
 		Commit:   version.Commit(),
-		Listen:   n.addresses.listenAddrs(),
+		Listen:   n.addresses.All(),
 		Members:  []api.Member{},
 		Isolated: n.mesh.Isolated(),
 		Routes: api.RoutesStatus{
 			Version: table.Version(), Digest: table.Digest(), AppliedAt: n.routes.AppliedAt(),
-			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.watchedFileNames(), Blamed: n.routes.Blame(n.self.now(), n.observability.requests),
+			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.WatchedFileNames(), Blamed: n.routes.Blame(n.self.Now(), n.observability.requests),
 			Trial: n.trials.ShowRunning(),
 		},
-		Drift:     n.drift.Status(n.members.expectedNodes()),
+		Drift:     n.drift.Status(n.members.ExpectedNodes()),
 		Upstreams: n.upstreams(),
 		Limits:    n.limitStatus(),
 
@@ -36,32 +37,32 @@ func (n *Node) Status() api.Status {
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
 		Features:     n.features.status(),
 	}
-	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.pending()...)
-	s.Node.DrainKept = n.rotation.isKept()
-	s.Node.StartedAt, s.Problems = n.self.started, n.joinProblems()
+	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.Pending()...)
+	s.Node.DrainKept = n.rotation.IsKept()
+	s.Node.StartedAt, s.Problems = n.self.Started, n.joinProblems()
 	if why := n.routes.SaveError(); why != "" {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)
 	}
 	s.Problems = append(s.Problems, n.features.problems()...)
-	for _, v := range n.members.all() {
+	for _, v := range n.members.All() {
 		s.Members = append(s.Members, apiMember(v))
 	}
 	return s
 }
 
-func apiMember(v memberInfo) api.Member {
+func apiMember(v members.Info) api.Member {
 	return api.Member{
-		Name: v.member.Name, Address: v.member.Addr, Region: cmp.Or(v.report.Region, v.member.Region), Weight: v.report.Weight,
-		Status: v.member.Status, RTTMillis: millis(v.member.RTT),
-		RoutesVersion: v.report.Routes.Version, RoutesDigest: v.report.Routes.Digest, Load: apiLoad(v.report.Load), Plain: !v.member.Node,
+		Name: v.Member.Name, Address: v.Member.Addr, Region: cmp.Or(v.Report.Region, v.Member.Region), Weight: v.Report.Weight,
+		Status: v.Member.Status, RTTMillis: millis(v.Member.RTT),
+		RoutesVersion: v.Report.Routes.Version, RoutesDigest: v.Report.Routes.Digest, Load: apiLoad(v.Report.Load), Plain: !v.Member.Node,
 	}
 }
 
 // joinProblems returns why this node waits for the routes of the mesh or, if it has routes, which
 // seeds it has never reached.
 func (n *Node) joinProblems() (all []string) {
-	if n.startup.awaitsRoutes() {
-		return []string{"not ready, all requests get 404: " + n.startup.startupState()}
+	if n.startup.AwaitsRoutes() {
+		return []string{"not ready, all requests get 404: " + n.startup.Reason()}
 	}
 	for _, s := range n.mesh.UnreachedSeeds() {
 		all = append(all, "the seed address "+s.Seed+" has never been reached: "+s.Reason)
@@ -71,14 +72,14 @@ func (n *Node) joinProblems() (all []string) {
 
 // Mesh returns what this node knows about each member.
 func (n *Node) Mesh() api.Mesh {
-	m := api.Mesh{Node: n.self.cfg.Node.Name, Isolated: n.mesh.Isolated(), Members: []api.MeshNode{}}
-	for _, v := range n.members.all() {
-		node := apiNode(*v.report)
-		node.Name, node.Region = v.member.Name, cmp.Or(node.Region, v.member.Region)
+	m := api.Mesh{Node: n.self.Config.Node.Name, Isolated: n.mesh.Isolated(), Members: []api.MeshNode{}}
+	for _, v := range n.members.All() {
+		node := apiNode(*v.Report)
+		node.Name, node.Region = v.Member.Name, cmp.Or(node.Region, v.Member.Region)
 		m.Members = append(m.Members, api.MeshNode{
-			Node: node, Address: v.member.Addr, Status: v.member.Status, RTTMillis: millis(v.member.RTT),
-			Listen: apiListen(v.report.Listen), Listeners: strings.FieldsFunc(v.report.Listeners, func(r rune) bool { return r == ',' }), Load: apiLoad(v.report.Load),
-			Routes: api.RoutesVersion{Version: v.report.Routes.Version, Digest: v.report.Routes.Digest},
+			Node: node, Address: v.Member.Addr, Status: v.Member.Status, RTTMillis: millis(v.Member.RTT),
+			Listen: apiListen(v.Report.Listen), Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }), Load: apiLoad(v.Report.Load),
+			Routes: api.RoutesVersion{Version: v.Report.Routes.Version, Digest: v.Report.Routes.Digest},
 		})
 	}
 	return m

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/node/trials"
 	"github.com/meshgw/meshgw/telemetry"
@@ -12,16 +13,16 @@ import (
 // trialMesh implements trials.Mesh.
 type trialMesh struct {
 	mesh     *meshRef
-	members  *members
+	members  *members.List
 	requests *telemetry.Ring
 	publish  func() // has the data plane serve the current tables
 }
 
 // Members returns the living nodes.
 func (g trialMesh) Members() (all []trials.Member) {
-	for _, info := range g.members.all() {
-		if info.member.Node && info.alive() {
-			all = append(all, trials.Member{Name: info.member.Name, ID: info.report.ID, Self: info.member.Self})
+	for _, info := range g.members.All() {
+		if info.Member.Node && info.Alive() {
+			all = append(all, trials.Member{Name: info.Member.Name, ID: info.Report.ID, Self: info.Member.Self})
 		}
 	}
 	return all

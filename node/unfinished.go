@@ -35,22 +35,22 @@ func (n *Node) unfinished() doctor.Unfinished {
 	if len(u.RestartFor) > 0 {
 		u.Restart = machine.RestartCommand()
 	}
-	u.DrainedSince, u.DrainedBy = n.rotation.drained()
-	u.DrainKept = n.rotation.isKept()
+	u.DrainedSince, u.DrainedBy = n.rotation.Drained()
+	u.DrainKept = n.rotation.IsKept()
 	if since := l.manyKeys.Load(); since != nil {
 		u.ManyKeys = *since
 	}
 	u.AwaitsRoutes, u.NotReady = n.startup.Overdue()
-	dir, _ := filepath.Abs(n.self.cfg.DataDir) // for a command that is typed elsewhere
-	if waited := n.self.dir.Stalled(); waited >= frozenAfter {
-		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.now().Add(-waited).UTC()}
+	dir, _ := filepath.Abs(n.self.Config.DataDir) // for a command that is typed elsewhere
+	if waited := n.self.Dir.Stalled(); waited >= frozenAfter {
+		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.Now().Add(-waited).UTC()}
 	}
 	routes := n.routes.SaveError()
-	if why := cmp.Or(routes, n.self.dir.Unsaved()); why != "" {
+	if why := cmp.Or(routes, n.self.Dir.Unsaved()); why != "" {
 		u.Unsaved = &doctor.Unsaved{Dir: dir, Reason: why, ButRoutes: routes == ""}
 	}
 	for _, name := range n.states.Locked() {
-		path, _ := filepath.Abs(filepath.Join(n.self.cfg.DataDir, name))
+		path, _ := filepath.Abs(filepath.Join(n.self.Config.DataDir, name))
 		u.Locked = append(u.Locked, path)
 	}
 	for _, s := range n.mesh.UnreachedSeeds() {

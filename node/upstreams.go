@@ -118,17 +118,17 @@ func otherRegions(d dataplane.RegionSplit) (regions []string) {
 // last. The health checks of the single addresses are returned separately.
 func (n *Node) verdicts() (map[[2]string][]api.Verdict, addressChecks) {
 	all, checks := map[[2]string][]api.Verdict{}, addressChecks{}
-	for _, v := range n.members.all() {
-		health := n.health.Of(v.report.ID).Verdicts
-		if !v.alive() || v.report.ID == "" || health.Incarnation != v.report.Incarnation {
+	for _, v := range n.members.All() {
+		health := n.health.Of(v.Report.ID).Verdicts
+		if !v.Alive() || v.Report.ID == "" || health.Incarnation != v.Report.Incarnation {
 			continue
 		}
 		for _, verdict := range health.Verdicts {
 			of := [2]string{verdict.Upstream, verdict.URL}
-			if n := len(all[of]); n > 0 && all[of][n-1].Node == v.report.Name {
+			if n := len(all[of]); n > 0 && all[of][n-1].Node == v.Report.Name {
 				all[of] = all[of][:n-1]
 			}
-			all[of] = append(all[of], apiVerdict(v.report.Name, verdict))
+			all[of] = append(all[of], apiVerdict(v.Report.Name, verdict))
 			checks.add(verdict)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 func TestValidationThroughTheAPIReturnsTheWarningsAlsoForAppliedRoutes(t *testing.T) {
 	t.Parallel()
 	n, _ := startForOpenAPI(t, "a")
-	client, err := api.New(n.addresses.listenAddrs().Admin, "", nil)
+	client, err := api.New(n.addresses.All().Admin, "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

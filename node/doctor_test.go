@@ -1,0 +1,49 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/doctor"
+	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/roster"
+)
+
+func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T) {
+	t.Parallel()
+	m := besideOldNode(t, roster.Node{Build: "0.4.0", LimitMessages: roster.LimitCalls}, api.MemberAlive)
+	results := members.RejectUnsupported([]calls.Result{
+		{Node: "a", Data: []byte(`{"node":"a"}`)},
+		{Node: "b", Data: []byte(`{"node":"b"}`)},
+		{Node: "joining", Data: []byte(`{"node":"joining"}`)},
+		{Node: "old", Data: []byte(`{"node":"old","routes":{"pending":[{"kind":"file","reason":"s3cret"}]}}`)},
+	}, m.Roster)
+	d := doctor.Diagnose(survey(m, results))
+	if got := strings.Join(d.Nodes, " "); got != "a b joining" || d.OK {
+		t.Errorf("got the answers of %s, and OK is %t", got, d.OK)
+	}
+	var findings []string
+	for _, check := range d.Checks {
+		for _, f := range check.Findings {
+			findings = append(findings, f.What)
+		}
+	}
+	if len(findings) != 1 || findings[0] != adviceFor040 {
+		t.Errorf("got the findings %q, want only %q", findings, adviceFor040)
+	}
+}
+
+const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
+
+// besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
+func besideOldNode(t *testing.T, old roster.Node, status string) *members.List {
+	t.Helper()
+	reports := map[string]roster.Node{
+		"a":   {Build: "0.5.0", LimitMessages: roster.LimitInquiries},
+		"b":   {Build: "0.6.0", LimitMessages: roster.LimitResets},
+		"old": old,
+	}
+	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))
+}

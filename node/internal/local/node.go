@@ -1,0 +1,29 @@
+package local
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/datadir"
+)
+
+// Node describes this process to the parts of a node. Its fields do not change once the node has opened its
+// data directory.
+type Node struct {
+	Config   config.Config                 // the settings with which the node has started
+	Live     atomic.Pointer[config.Config] // the newest settings; only the live settings of config.Setting are read from it
+	Build    string                        // the version of the program
+	Log      zerolog.Logger                // for events
+	Started  time.Time
+	Dir      *datadir.Dir
+	Identity datadir.Identity
+
+	Now         func() time.Time                        // the wall clock
+	CPUTime     func() time.Duration                    // the CPU time that the node has used
+	Listen      func(addr string) (net.Listener, error) // opens a TCP port
+	IsSimulated bool                                    // listen does not use the network of this machine
+}

@@ -1,0 +1,147 @@
+package startup
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/internal/state/states"
+)
+
+// Fetcher fetches the states that a node needs before it is ready, and knows whether the node's replicas may be
+// behind those of the mesh.
+type Fetcher struct {
+	table *states.Table
+	mesh  interface {
+		Fetch(ctx context.Context, state string, peers int) []gossip.FetchResult
+		Synced(state string) <-chan struct{}
+		Members() []gossip.Member
+		Push(state string)
+	}
+	routes  string    // the name of the state that is the route table
+	alone   bool      // this node knew no other node when it started
+	started time.Time // by the clock of Member.Failed
+
+	asked     chan struct{} // closed when the first fetch has ended
+	askedOnce sync.Once
+
+	mu       sync.Mutex      // guards the rest
+	fetched  map[string]bool // by the name of the state
+	answered bool            // another node has answered the last fetch
+}
+
+// NewFetcher returns a Fetcher for the states in table. routes names the route table among them, and alone says that this
+// node knows no other node.
+func NewFetcher(table *states.Table, routes string, mesh *gossip.Mesh, alone bool) *Fetcher {
+	return &Fetcher{table: table, routes: routes, mesh: mesh, alone: alone, started: time.Now(), asked: make(chan struct{}), fetched: map[string]bool{}}
+}
+
+// fetch asks the peers once for the route table, and for the other states that this node still lacks. It returns
+// the results for the route table.
+func (c *Fetcher) fetch(ctx context.Context) (routes []gossip.FetchResult) {
+	c.mu.Lock()
+	c.answered = false
+	c.mu.Unlock()
+	var all sync.WaitGroup
+	for _, row := range c.table.Replicated() {
+		if row.BeforeReady && (row.Name == c.routes || !c.has(row.Name)) {
+			all.Go(func() {
+				results := c.mesh.Fetch(ctx, row.Name, maxFormerPeers)
+				c.record(row.Name, results)
+				if row.Name == c.routes {
+					routes = results
+				}
+			})
+		}
+	}
+	all.Wait()
+	c.askedOnce.Do(func() { close(c.asked) })
+	return routes
+}
+
+// record notes whether a fetch has brought the state. There is nothing to fetch if the peers that answer do not
+// have the state, for example because they run an older release.
+func (c *Fetcher) record(state string, results []gossip.FetchResult) {
+	var got, unknown, failed bool
+	for _, r := range results {
+		switch {
+		case r.Self, r.Name == "":
+		case r.Err == nil:
+			got = true
+		case errors.Is(r.Err, gossip.ErrUnknownState):
+			unknown = true
+		default:
+			failed = true
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.answered = c.answered || got || unknown || failed
+	c.fetched[state] = c.fetched[state] || got || (unknown && !failed)
+}
+
+// has reports whether a state has been compared with that of a peer since this node started.
+func (c *Fetcher) has(state string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fetched[state] || isClosed(c.mesh.Synced(state))
+}
+
+// missing returns the names of the states that this node needs and a peer can still send, separated by commas.
+// A node that reaches no peer serves the states from its disk.
+func (c *Fetcher) missing() string {
+	c.mu.Lock()
+	hasPeer := c.answered
+	c.mu.Unlock()
+	for _, m := range c.mesh.Members() {
+		hasPeer = hasPeer || (m.Node && !m.Self && m.Status == api.MemberAlive)
+	}
+	if c.alone || !hasPeer {
+		return ""
+	}
+	var names []string
+	for _, row := range c.table.Replicated() {
+		if row.BeforeReady && row.Name != c.routes && !c.has(row.Name) { // tableGoal waits for the routes
+			names = append(names, row.Name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// awaitStartTimeout is how long a write waits for the first fetch.
+const awaitStartTimeout = 4 * time.Second
+
+// MeshFor returns what the file of a state needs to commit changes.
+func (c *Fetcher) MeshFor(state string) saved.Mesh {
+	return saved.Mesh{
+		Push: func() { c.mesh.Push(state) },
+		AwaitStart: func() bool {
+			if c.alone || c.has(state) {
+				return true
+			}
+			select {
+			case <-c.asked:
+			case <-c.mesh.Synced(state):
+			case <-time.After(awaitStartTimeout):
+				return c.has(state)
+			}
+			return true
+		},
+		BehindSince: func() (since time.Time) {
+			if !c.alone && !c.has(state) {
+				since = c.started
+			}
+			for _, m := range c.mesh.Members() {
+				if m.Node && m.Status == api.MemberFailed && m.Failed.After(since) {
+					since = m.Failed
+				}
+			}
+			return since
+		},
+	}
+}

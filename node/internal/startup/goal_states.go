@@ -1,0 +1,50 @@
+package startup
+
+import (
+	"context"
+	"time"
+
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/sched/loop"
+)
+
+const (
+	// statesTimeout is how long a restarted node tries to fetch newer states before it serves those of its disk.
+	// A new node has nothing to fall back on, and keeps trying.
+	statesTimeout = 30 * time.Second
+	// statesPause is the time between two fetches of missing states.
+	statesPause = 250 * time.Millisecond
+)
+
+// statesGoal is the goal of having the states besides the route table that a node needs before it is ready.
+type statesGoal struct {
+	s       *Startup
+	timeout time.Duration // of the next fetch; it doubles up to statesTimeout
+}
+
+// plan implements goal.
+func (g *statesGoal) plan(waited time.Duration) (timeout time.Duration, isReached bool) {
+	missing := g.s.missing()
+	if missing == "" {
+		return 0, true
+	}
+	g.s.reason.Store(new("fetching from the mesh: " + missing))
+	if waited >= statesTimeout {
+		if g.s.restarted {
+			g.s.log.Warn().Str("reason", "could not fetch from the mesh: "+missing).Msg("serving what this node has on its disk")
+			return 0, true
+		}
+		g.s.markDelayed()
+	}
+	return g.timeout, false
+}
+
+// review implements goal.
+func (g *statesGoal) review(ctx context.Context, _ []gossip.FetchResult, _ time.Duration) (isReached bool) {
+	if g.s.missing() == "" {
+		return true
+	}
+	g.timeout = min(2*g.timeout, statesTimeout)
+	loop.Pause(ctx, statesPause)
+	return false
+}

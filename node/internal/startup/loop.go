@@ -1,0 +1,47 @@
+package startup
+
+import (
+	"context"
+	"time"
+
+	"github.com/meshgw/meshgw/gossip"
+)
+
+// goal is something that a starting node fetches from its peers: first the route table, then the other states.
+type goal interface {
+	// plan is called before each fetch. It returns the timeout of that fetch, where zero means none, or reports that
+	// no fetch is needed any more. waited is the time since the first call.
+	plan(waited time.Duration) (timeout time.Duration, isReached bool)
+
+	// review is called after each fetch, with the results for the route table. It reports whether the goal is reached.
+	// If not, it returns when the next fetch is due.
+	review(ctx context.Context, routes []gossip.FetchResult, waited time.Duration) (isReached bool)
+}
+
+// fetchFunc asks all peers once, and returns the results for the route table.
+type fetchFunc func(context.Context) []gossip.FetchResult
+
+// fetchUntil is the retry loop of the start-up. It fetches until the goal is reached or ctx ends.
+func fetchUntil(ctx context.Context, fetch fetchFunc, g goal) {
+	began := time.Now()
+	for ctx.Err() == nil {
+		timeout, isReached := g.plan(time.Since(began))
+		if isReached {
+			return
+		}
+		routes := fetch.within(ctx, timeout)
+		if ctx.Err() != nil || g.review(ctx, routes, time.Since(began)) {
+			return
+		}
+	}
+}
+
+// within fetches with a timeout, so that a peer that hangs does not delay the answers of other peers. Zero means no timeout.
+func (fetch fetchFunc) within(ctx context.Context, timeout time.Duration) []gossip.FetchResult {
+	if timeout == 0 {
+		return fetch(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return fetch(ctx)
+}
