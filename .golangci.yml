@@ -184,9 +184,9 @@ linters:
             - {pkg: github.com/hashicorp, desc: only package node sees all layers}
             - {pkg: github.com/valyala/fasthttp, desc: only package node sees all layers}
         node-parts-gossip:
-          files: ["**/node/*/**.go", "!$test", "!**/node/internal/members/*.go", "!**/node/internal/startup/*.go"]
+          files: ["**/node/*/**.go", "!$test", "!**/node/internal/members/*.go", "!**/node/internal/meshroutes/*.go", "!**/node/internal/startup/*.go"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only members and startup import gossip"}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only members, meshroutes and startup import gossip"}
         node-parts-dataplane:
           files: ["**/node/*/**.go", "!$test", "!**/node/internal/listeners/*.go", "!**/node/internal/availability/*.go"]
           deny:

@@ -222,3 +222,14 @@ func (n collector) collectLimits(ch chan<- prometheus.Metric, ages *prometheus.D
 	}
 	ch <- prometheus.MustNewConstHistogram(ages, s.Ages.Count, s.Ages.Sum.Seconds(), buckets)
 }
+
+func (n collector) collectTrials(set setter) {
+	s := n.trials.Stats()
+	set("routes_trial_share", s.Share)
+	for end, count := range s.Ends {
+		set("routes_trials_total", float64(count), end)
+	}
+	for labels, count := range s.Requests {
+		set("routes_trial_requests_total", float64(count), labels[:]...)
+	}
+}

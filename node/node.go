@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/internal/endpointtraffic"
+	"github.com/meshgw/meshgw/node/internal/meshroutes"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -112,8 +113,8 @@ func (n *Node) queries() map[string]func([]byte) []byte {
 // services returns what other nodes can call at this one. See gossip.Config.Services.
 func (n *Node) services() map[string]gossip.Service {
 	return map[string]gossip.Service{
-		checkService:                  func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
-		explainService:                func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
+		meshroutes.CheckService:       func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
+		meshroutes.ExplainService:     func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
 		requestService:                n.serveRequest,
 		keysService:                   n.serveKeys,
 		availability.KeptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },

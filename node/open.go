@@ -20,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
 	"github.com/meshgw/meshgw/node/internal/listeners"
 	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/node/internal/meshroutes"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/secrets"
 	"github.com/meshgw/meshgw/node/internal/startup"
@@ -230,7 +231,6 @@ func (g *gateway) tableHooks() table.Hooks {
 		Served:        g.tableServed,
 		ReportChanged: g.report.Publish,
 
-		Obstacle:          func(question []byte) error { return obstacle(g.calls.callAll, question) },
 		MemberSynced:      g.mesh.Synced(routesState),
 		UnknownRegions:    g.unknownRegions,
 		MissingSecrets:    g.secrets.Missing,
@@ -241,13 +241,13 @@ func (g *gateway) tableHooks() table.Hooks {
 	g.needs.fillHooks(&hooks)
 	g.members.FillHooks(&hooks)
 	g.startup.FillHooks(&hooks)
-	g.trialRoutes().fillHooks(&hooks)
+	g.trialRoutes().FillHooks(&hooks)
 	return hooks
 }
 
 // trialRoutes returns the route table together with the checks and trials that involve the whole mesh.
-func (g *gateway) trialRoutes() trialRoutes {
-	return trialRoutes{meshRoutes{g.routes, g.calls.callAll}, g.trials}
+func (g *gateway) trialRoutes() meshroutes.Routes {
+	return meshroutes.New(g.routes, g.trials, g.calls.callAll)
 }
 
 // close releases what open has acquired, unless serve has closed it.

@@ -1,4 +1,4 @@
-package node
+package meshroutes
 
 import (
 	"context"
@@ -7,21 +7,14 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/table"
 )
 
-// explainService is called by other nodes: it takes an api.ExplainRequest and returns an
+// ExplainService is called by other nodes: it takes an api.ExplainRequest and returns an
 // api.Explanation.
-const explainService = "explain"
-
-// meshRoutes adds to the route table what needs a call of all nodes.
-type meshRoutes struct {
-	*table.Routes
-	callAll calls.Caller
-}
+const ExplainService = "explain"
 
 // ExplainMesh returns which route answers a request on each node.
-func (m meshRoutes) ExplainMesh(ctx context.Context, q api.ExplainRequest) (api.MeshExplanation, error) {
+func (m checkedRoutes) ExplainMesh(ctx context.Context, q api.ExplainRequest) (api.MeshExplanation, error) {
 	if _, err := m.Explain(q); err != nil {
 		return api.MeshExplanation{}, err // invalid on every node
 	}
@@ -29,7 +22,7 @@ func (m meshRoutes) ExplainMesh(ctx context.Context, q api.ExplainRequest) (api.
 	if err != nil {
 		return api.MeshExplanation{}, err
 	}
-	answers, unanswered := calls.Values[api.Explanation](m.callAll(ctx, explainService, request))
+	answers, unanswered := calls.Values[api.Explanation](m.callAll(ctx, ExplainService, request))
 	differs := func(e api.Explanation) bool { return !e.SameAs(answers[0]) }
 	return api.MeshExplanation{Agree: !slices.ContainsFunc(answers, differs), Answers: answers, Unanswered: unanswered}, nil
 }

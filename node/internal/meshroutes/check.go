@@ -1,4 +1,4 @@
-package node
+package meshroutes
 
 import (
 	"context"
@@ -9,13 +9,14 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/table"
 )
 
-// checkService is called by other nodes: see table.Routes.ServeCheck.
-const checkService = "check-routes"
+// CheckService is called by other nodes: see table.Routes.ServeCheck.
+const CheckService = "check-routes"
 
 // CheckMesh asks all nodes whether they could serve the table after Apply. It changes nothing.
-func (m meshRoutes) CheckMesh(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error) {
+func (m checkedRoutes) CheckMesh(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error) {
 	all := api.RoutesCheck{Nodes: []api.NodeCheck{}}
 	question, err := m.CheckRequest(doc, o)
 	if err != nil || question == nil {
@@ -26,7 +27,7 @@ func (m meshRoutes) CheckMesh(ctx context.Context, doc []byte, o api.ApplyOption
 
 // askNodes asks all nodes the question of table.Routes.CheckRequest.
 func askNodes(ctx context.Context, callAll calls.Caller, question []byte) (all api.RoutesCheck) {
-	for _, r := range callAll(ctx, checkService, question) {
+	for _, r := range callAll(ctx, CheckService, question) {
 		all.Nodes = append(all.Nodes, checkOf(r))
 	}
 	return all
@@ -34,7 +35,7 @@ func askNodes(ctx context.Context, callAll calls.Caller, question []byte) (all a
 
 // Apply applies a route file. Unless o.Force is set, it first asks all nodes, and changes nothing if
 // one of them could not serve all of it.
-func (m meshRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
+func (m checkedRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	var c api.RoutesCheck
 	if o.Strict || (!o.Force && !o.DryRun) {
 		var err error
@@ -69,7 +70,7 @@ func moreOf(n int) string {
 	return fmt.Sprintf(", and %d more", n)
 }
 
-// checkOf interprets the answer of one node to checkService.
+// checkOf interprets the answer of one node to CheckService.
 func checkOf(r calls.Result) api.NodeCheck {
 	c := api.NodeCheck{Node: r.Node, Problems: []api.Mistake{}}
 	err := r.Err
@@ -88,4 +89,10 @@ func checkOf(r calls.Result) api.NodeCheck {
 	}
 	c.Problems = []api.Mistake{}
 	return c
+}
+
+// checkedRoutes adds to the route table what needs a call of all nodes.
+type checkedRoutes struct {
+	*table.Routes
+	callAll calls.Caller
 }

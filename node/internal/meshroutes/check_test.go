@@ -1,4 +1,4 @@
-package node
+package meshroutes
 
 import (
 	"context"
@@ -34,8 +34,8 @@ func TestANodeWithoutAnAnswerIsNamedWithTheReason(t *testing.T) {
 func TestAnApplyChangesNothingIfANodeCannotServeIt(t *testing.T) {
 	t.Parallel()
 	a, asked := routesOf(t, "a", "r"), 0
-	answer := func(data string) meshRoutes {
-		return meshRoutes{a, func(_ context.Context, service string, _ []byte) []calls.Result {
+	answer := func(data string) checkedRoutes {
+		return checkedRoutes{a, func(_ context.Context, service string, _ []byte) []calls.Result {
 			asked++
 			return []calls.Result{{Node: "a", Data: []byte("[]")}, {Node: "b", Data: []byte(data)}, {Node: "c", Err: gossip.ErrNotAlive}}
 		}}
@@ -43,7 +43,7 @@ func TestAnApplyChangesNothingIfANodeCannotServeIt(t *testing.T) {
 	file := []byte("routes: [{name: new, match: [{path: /new}], respond: {status: 200}}]")
 	unable, warns := answer(`[{"object":"route/new","detail":"no file"}]`), answer(`[{"object":"route/new","detail":"no listener","warning":true}]`)
 	for _, refused := range []struct {
-		by      meshRoutes
+		by      checkedRoutes
 		options api.ApplyOptions
 		reason  string
 	}{

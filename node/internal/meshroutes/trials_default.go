@@ -1,4 +1,4 @@
-package node
+package meshroutes
 
 import (
 	"context"
@@ -12,17 +12,17 @@ import (
 
 // Apply applies a route file. If the route table has trial, the change begins as a trial, unless o.Now is
 // set. A file that writes all that is on trial replaces the running trial.
-func (m trialRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
+func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	proposal, err := m.Propose(doc, o)
 	if err != nil || proposal == nil || o.DryRun {
-		return m.meshRoutes.Apply(ctx, doc, o)
+		return m.checkedRoutes.Apply(ctx, doc, o)
 	}
 	running, _ := m.trials.Find("")
 	isSame := running != nil && running.Content == trial.HashChanges(proposal.Changes)
 	replaces := running != nil && !isSame && proposal.Covers(running.Changes)
 	switch {
 	case o.Now || len(proposal.Changes) == 0:
-		applied, err := m.meshRoutes.Apply(ctx, doc, o)
+		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
 		if err == nil && replaces {
 			err = m.endReplaced(&applied, running, o.By)
 		}
@@ -43,7 +43,7 @@ func (m trialRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) 
 }
 
 // endReplaced ends a trial after a change for all clients has decided what becomes of its objects.
-func (m trialRoutes) endReplaced(applied *api.Applied, running *trial.Known, by string) error {
+func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by string) error {
 	if now, _ := m.trials.Find(""); now == nil || now.Ref() != running.Ref() {
 		return nil // the change itself has ended it
 	}
@@ -55,7 +55,7 @@ func (m trialRoutes) endReplaced(applied *api.Applied, running *trial.Known, by 
 }
 
 // tryFile tries a change of the route file that this node watches. See table.Hooks.Try.
-func (m trialRoutes) tryFile(p *table.Proposal, question []byte, author string) error {
+func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error {
 	running, ended := m.trials.Find(trial.HashChanges(p.Changes))
 	switch {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
