@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"sync"
+	"time"
 
 	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/api"
@@ -101,15 +102,6 @@ func (n *Node) createAPIParts() {
 	n.observability.registry.MustRegister(collector{n})
 }
 
-// queries returns the handlers of Serf queries.
-func (n *Node) queries() map[string]func([]byte) []byte {
-	return map[string]func([]byte) []byte{
-		"meshgw-version": func([]byte) []byte { return queryAnswer(n.versionAnswer()) },
-		"meshgw-load":    func([]byte) []byte { return queryAnswer(apiLoad(n.report.Load())) },
-		"meshgw-health":  func(upstream []byte) []byte { return queryAnswer(n.healthAnswer(string(upstream))) },
-	}
-}
-
 // services returns what other nodes can call at this one. See gossip.Config.Services.
 func (n *Node) services() map[string]gossip.Service {
 	return map[string]gossip.Service{
@@ -143,3 +135,8 @@ func isClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// SetClock shifts this node's wall clock by offset, to test a machine without time
+// synchronization. This affects the time of edits, the validity of tokens and certificates,
+// and long quotas. It returns an *api.Problem unless the node runs with --allow-chaos.
+func (n *Node) SetClock(offset time.Duration) error { return n.self.setClock(offset) }

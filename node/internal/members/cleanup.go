@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/roster"
@@ -80,4 +83,16 @@ func (d GoneMembers) Update(name string, change gossip.Change, known []roster.No
 		return now // the member failed before this node started
 	}
 	return nil
+}
+
+// MarkStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
+// they would count as failed for days. One node does it for all.
+func MarkStopped(mesh *gossip.Mesh, members *List, log zerolog.Logger) {
+	for _, info := range members.All() {
+		if m := &info.Member; m.Node && m.Status == api.MemberFailed && info.Report.Phase == roster.Draining && members.HasLowestName() {
+			if err := mesh.MarkLeft(m.Name); err != nil {
+				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
+			}
+		}
+	}
 }

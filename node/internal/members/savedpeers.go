@@ -7,12 +7,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/node/internal/local"
-	"github.com/meshgw/meshgw/roster"
 )
 
 const peersFile = "peers.json"
@@ -68,34 +66,4 @@ func samePeers(a, b []gossip.Peer) bool {
 	return slices.EqualFunc(a, b, func(was, now gossip.Peer) bool {
 		return was.Name == now.Name && was.Addr == now.Addr && was.Left.Equal(now.Left) && now.Seen.Sub(was.Seen) <= time.Minute
 	})
-}
-
-// WarnIsolated logs a warning every minute while this node reaches less than half of the mesh.
-func WarnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
-	var since, warned time.Time
-	loop.Every(ctx, time.Second, func(now time.Time) {
-		switch isolated := mesh.Isolated(); {
-		case isolated && now.Sub(warned) >= time.Minute:
-			if since.IsZero() {
-				since = now
-			}
-			warned = now
-			log.Warn().Time("since", since).Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").Msg("isolated")
-		case !isolated && !since.IsZero():
-			log.Info().Time("since", since).Msg("no longer isolated")
-			since, warned = time.Time{}, time.Time{}
-		}
-	})
-}
-
-// MarkStopped marks nodes as left that were killed while they drained, as docker stop does after 10 s: else
-// they would count as failed for days. One node does it for all.
-func MarkStopped(mesh *gossip.Mesh, members *List, log zerolog.Logger) {
-	for _, info := range members.All() {
-		if m := &info.Member; m.Node && m.Status == api.MemberFailed && info.Report.Phase == roster.Draining && members.HasLowestName() {
-			if err := mesh.MarkLeft(m.Name); err != nil {
-				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
-			}
-		}
-	}
 }

@@ -19,17 +19,12 @@ import (
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/internal/smallsort"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/telemetry"
 )
-
-// factsService is called by other nodes: it returns the doctor.Facts of this node.
-const factsService = "facts"
 
 // Limits for each kind of fact, so that a response stays small even if much is wrong.
 const (
@@ -39,37 +34,55 @@ const (
 	maxAutomatic = 100 // certificates by ACME
 )
 
-// Doctor collects the facts of all nodes and returns a diagnosis.
-func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
-	now := n.self.Now().UTC()
-	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
-	round.Node, round.Now = n.self.Config.Node.Name, now
-	return doctor.Diagnose(round)
+// reportedFacts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
+// region probe all others: a thousand nodes would send a million packets, and lists as long.
+func (n *Node) reportedFacts() (f doctor.Facts) {
+	traffic := trafficHistory(n.observability.traffic) // before the facts, whose clock is read last
+	table := n.routes.Table()
+	for i := range traffic {
+		rule := table.Rule(traffic[i].Route)
+		traffic[i].TCP = rule != nil && rule.TCP
+	}
+	if n.members.MeasuresPeers(n.mesh.Members()) {
+		n.reach.Refresh(context.Background())
+		f = n.factsWith(n.reach.States(time.Now()))
+	} else {
+		f = n.factsWith(nil)
+		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
+	}
+	f.Traffic = slices.DeleteFunc(traffic, func(t doctor.Traffic) bool { return n.features.diverts(table.Rule(t.Route)) })
+	return f
 }
 
-// survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
-func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
-	answers, unanswered := calls.Decode[doctor.Facts](results)
-	for _, a := range answers {
-		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
-			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
-			continue
+// emptyRegions returns the regions without nodes that the route table or endpoint sets refer to.
+func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
+	known, place := n.knownRegions(), map[[2]string]int{}
+	add := func(region, effect, kind, name string) {
+		i, ok := place[[2]string{region, effect}]
+		if !ok {
+			i, place[[2]string{region, effect}] = len(all), len(all)
+			all = append(all, doctor.EmptyRegion{Region: region, Kind: kind, Name: name, Reason: known.Explain(region, effect)})
 		}
-		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
+		all[i].Objects++
 	}
-	smallsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
-	for _, u := range unanswered {
-		info := m.Find(u.Node)
-		if info.Alive() && info.Report.IsUnsupported() {
-			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: members.UnsupportedError{Build: info.Report.Build}.Error()})
-			continue
+	for _, r := range known.OfTable(n.routes.Table()) {
+		add(r.Region, r.Effect, r.Object.Kind, r.Object.Name)
+	}
+	for name, region := range n.sets.Parts() {
+		if _, hasNodes := known[region]; !hasNodes {
+			add(region, "nothing updates its addresses", doctor.KindEndpointSet, name)
 		}
-		round.Silent = append(round.Silent, doctor.Unreachable{
-			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.Report.Region, info.Member.Region),
-			Status: info.Member.Status, Descriptors: info.Report.Load.Descriptors,
-		})
 	}
-	return round
+	return all[:min(len(all), maxFailures)]
+}
+
+// diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
+// is not wrong later.
+func (n *Node) diagnoseSelf() api.Diagnosis {
+	now := n.self.Now().UTC()
+	facts := n.factsWith(nil)
+	facts.Past = nil
+	return doctor.Diagnose(doctor.Survey{Node: n.self.Config.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
 }
 
 // factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.

@@ -40,15 +40,6 @@ func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose fun
 	h.add(dir, last)
 }
 
-// diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
-// is not wrong later.
-func (n *Node) diagnoseSelf() api.Diagnosis {
-	now := n.self.Now().UTC()
-	facts := n.factsWith(nil)
-	facts.Past = nil
-	return doctor.Diagnose(doctor.Survey{Node: n.self.Config.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
-}
-
 // add records the findings of d, and saves the history if that is due.
 func (h *findingHistory) add(dir *datadir.Dir, d api.Diagnosis) {
 	past := doctor.Remember(*h.past.Load(), d)

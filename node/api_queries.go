@@ -50,3 +50,47 @@ func summaryOf(u api.Upstream) any {
 	}
 	return short
 }
+
+// maxQueryAnswer leaves room for Serf's own fields in a response of 1024 bytes.
+const maxQueryAnswer = 900
+
+func queryAnswer(v any) []byte {
+	data, err := json.Marshal(v)
+	if err != nil || len(data) > maxQueryAnswer {
+		return []byte(`{"error":"answer too large, see GET /v1/status"}`)
+	}
+	return data
+}
+
+func (n *Node) versionAnswer() any {
+	table := n.routes.Table()
+	return struct {
+		Version uint64    `json:"version"`
+		Digest  string    `json:"digest"`
+		Since   time.Time `json:"since,omitzero"`
+		Pending int       `json:"pending"`
+	}{table.Version(), table.Digest(), n.routes.AppliedAt(), len(n.routes.Pending())}
+}
+
+func (n *Node) healthAnswer(upstream string) any {
+	for _, u := range n.upstreams() {
+		if u.Name == upstream {
+			for i := range u.Endpoints {
+				u.Endpoints[i].Verdicts = nil // other nodes answer for themselves
+			}
+			return summaryOf(u)
+		}
+	}
+	return struct {
+		Error string `json:"error"`
+	}{"no upstream " + upstream}
+}
+
+// queries returns the handlers of Serf queries.
+func (n *Node) queries() map[string]func([]byte) []byte {
+	return map[string]func([]byte) []byte{
+		"meshgw-version": func([]byte) []byte { return queryAnswer(n.versionAnswer()) },
+		"meshgw-load":    func([]byte) []byte { return queryAnswer(apiLoad(n.report.Load())) },
+		"meshgw-health":  func(upstream []byte) []byte { return queryAnswer(n.healthAnswer(string(upstream))) },
+	}
+}

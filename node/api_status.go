@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"encoding/json"
 	"strings"
 	"time"
 
@@ -102,43 +101,6 @@ func millis(d time.Duration) *float64 {
 		return nil
 	}
 	return new(inMilliseconds(d))
-}
-
-// Responses to Serf queries, which can have 1 KB.
-
-// maxQueryAnswer leaves room for Serf's own fields in a response of 1024 bytes.
-const maxQueryAnswer = 900
-
-func queryAnswer(v any) []byte {
-	data, err := json.Marshal(v)
-	if err != nil || len(data) > maxQueryAnswer {
-		return []byte(`{"error":"answer too large, see GET /v1/status"}`)
-	}
-	return data
-}
-
-func (n *Node) versionAnswer() any {
-	table := n.routes.Table()
-	return struct {
-		Version uint64    `json:"version"`
-		Digest  string    `json:"digest"`
-		Since   time.Time `json:"since,omitzero"`
-		Pending int       `json:"pending"`
-	}{table.Version(), table.Digest(), n.routes.AppliedAt(), len(n.routes.Pending())}
-}
-
-func (n *Node) healthAnswer(upstream string) any {
-	for _, u := range n.upstreams() {
-		if u.Name == upstream {
-			for i := range u.Endpoints {
-				u.Endpoints[i].Verdicts = nil // other nodes answer for themselves
-			}
-			return summaryOf(u)
-		}
-	}
-	return struct {
-		Error string `json:"error"`
-	}{"no upstream " + upstream}
 }
 
 func apiListen(l roster.Listen) api.Listen {

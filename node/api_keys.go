@@ -243,3 +243,26 @@ func (n *Node) serveKeys([]byte) ([]byte, error) {
 	}
 	return json.Marshal(keys)
 }
+
+// GossipKeys implements admin.Keys.
+func (n *Node) GossipKeys(ctx context.Context) (api.GossipKeys, error) {
+	return n.keys.list(ctx)
+}
+
+// InstallKey implements admin.Keys.
+func (n *Node) InstallKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
+	return n.keys.install(ctx, fingerprint, by)
+}
+
+// UseKey implements admin.Keys. It fails while a node lacks the key, because that node could
+// no longer decrypt gossip, and while a node is unreachable, because it might return without
+// the key.
+func (n *Node) UseKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
+	return n.keys.use(ctx, fingerprint, by)
+}
+
+// RemoveKey implements admin.Keys. It fails while a node encrypts with the key, needs it for
+// files, or is unreachable.
+func (n *Node) RemoveKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
+	return n.keys.remove(ctx, fingerprint, by)
+}

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/roster"
@@ -32,34 +31,6 @@ func (n *Node) Undrain() {
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an
 // *api.Problem if weight is not between 1 and 65535.
 func (n *Node) SetWeight(weight int) error { return n.availability.SetWeight(weight) }
-
-// SetClock shifts this node's wall clock by offset, to test a machine without time
-// synchronization. This affects the time of edits, the validity of tokens and certificates,
-// and long quotas. It returns an *api.Problem unless the node runs with --allow-chaos.
-func (n *Node) SetClock(offset time.Duration) error { return n.self.setClock(offset) }
-
-// GossipKeys implements admin.Keys.
-func (n *Node) GossipKeys(ctx context.Context) (api.GossipKeys, error) {
-	return n.keys.list(ctx)
-}
-
-// InstallKey implements admin.Keys.
-func (n *Node) InstallKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.install(ctx, fingerprint, by)
-}
-
-// UseKey implements admin.Keys. It fails while a node lacks the key, because that node could
-// no longer decrypt gossip, and while a node is unreachable, because it might return without
-// the key.
-func (n *Node) UseKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.use(ctx, fingerprint, by)
-}
-
-// RemoveKey implements admin.Keys. It fails while a node encrypts with the key, needs it for
-// files, or is unreachable.
-func (n *Node) RemoveKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.remove(ctx, fingerprint, by)
-}
 
 // Rotate drains or undrains a node of the mesh and returns its new state. Errors for the user
 // are of type *api.Problem.

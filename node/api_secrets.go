@@ -5,7 +5,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/routetable"
 )
 
 // PutSecret implements admin.Secrets. A program cannot create a secret that others already rely on to
@@ -26,18 +25,4 @@ func (n *Node) PutSecret(ask api.SecretRequest, source string) (api.Secret, erro
 // ForceRemoveSecret implements admin.SecretRemover.
 func (n *Node) ForceRemoveSecret(name, source string) (api.Secret, error) {
 	return n.secrets.ForceRemoveSecret(name, source)
-}
-
-// RemoveEndpointSetIn implements admin.EndpointSetRemover.
-func (n *Node) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error) {
-	return n.sets.RemoveEndpointSetIn(name, region, source)
-}
-
-// tablesInService returns the route table, and the table of the running trial if there is one.
-func (g *gateway) tablesInService() []*routetable.Table {
-	table := g.routes.Table()
-	if s := g.trials.Serving(table); s != nil {
-		return []*routetable.Table{table, s.Table}
-	}
-	return []*routetable.Table{table}
 }

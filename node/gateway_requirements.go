@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/abilities"
 	"github.com/meshgw/meshgw/node/credentials"
 	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/node/internal/regions"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -125,4 +127,20 @@ func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 		}
 		return all
 	}
+}
+
+// knownRegions returns the regions that have nodes. A failed node counts, because it is reported as such.
+func (g *gateway) knownRegions() regions.Known {
+	known := regions.Known{g.self.Config.Node.Region: {}}
+	for _, m := range g.members.All() {
+		if region := cmp.Or(m.Report.Region, m.Member.Region); region != "" && m.Member.Node && m.Member.Status != api.MemberLeft {
+			known[region] = struct{}{}
+		}
+	}
+	return known
+}
+
+// unknownRegions implements table.Hooks.UnknownRegions.
+func (g *gateway) unknownRegions(spec *routetable.Spec) routetable.Problems {
+	return g.knownRegions().Warnings(spec)
 }

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/doctor"
+	"github.com/meshgw/meshgw/internal/smallsort"
+	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/internal/members"
+)
+
+// factsService is called by other nodes: it returns the doctor.Facts of this node.
+const factsService = "facts"
+
+// Doctor collects the facts of all nodes and returns a diagnosis.
+func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
+	now := n.self.Now().UTC()
+	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
+	round.Node, round.Now = n.self.Config.Node.Name, now
+	return doctor.Diagnose(round)
+}
+
+// survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
+func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
+	answers, unanswered := calls.Decode[doctor.Facts](results)
+	for _, a := range answers {
+		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
+			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
+			continue
+		}
+		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
+	}
+	smallsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
+	for _, u := range unanswered {
+		info := m.Find(u.Node)
+		if info.Alive() && info.Report.IsUnsupported() {
+			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: members.UnsupportedError{Build: info.Report.Build}.Error()})
+			continue
+		}
+		round.Silent = append(round.Silent, doctor.Unreachable{
+			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.Report.Region, info.Member.Region),
+			Status: info.Member.Status, Descriptors: info.Report.Load.Descriptors,
+		})
+	}
+	return round
+}
