@@ -1,19 +1,22 @@
 // Package node assembles a gateway from its parts, and starts and stops them in order. It is the only
 // package that connects the data plane, gossip and the admin port.
 //
-// The type gateway (gateway.go) is a running node. It only creates (open.go) and connects these parts:
+// Read gateway.go first. The type gateway is a running node, and Node (node.go) adds what only the admin API
+// needs. The prefix of a file says what it holds:
 //
-//   - the settings, log and data directory of this process (localnode.go)
-//   - metrics, recent requests and traces (observability.go)
-//   - the table of replicated states (states.go)
-//   - the ports (listen.go, tablelisteners.go, addresses.go) and the machine (environment.go)
-//   - the report that the node sends to the mesh (report.go, load.go), and the exchange of endpoint
-//     health (healthexchange.go)
-//   - the monitor that decides which nodes this node can reach (internal/reach, gossipport.go)
-//   - readiness (ready.go, tablediscovery.go), load shedding (shed.go) and draining (drain.go,
-//     rotation.go)
-//   - the adapters between the subpackages and gossip (limitmesh.go, trials.go, automatictls.go)
+//   - gateway_: the assembly. gateway_open.go creates the parts, gateway_config.go passes the settings to gossip
+//     and the data plane, and gateway_serve.go runs and stops the parts.
+//   - api_: the methods of Node, with one subject in each file.
+//   - mesh_: the adapters that connect limits, trials, endpoint health, ACME, DNS and enrollment to gossip.
+//   - local_: the settings, log, clock and machine of this process.
+//   - observability_: metrics, recent requests and traces.
 //
-// Node (node.go) adds what only the admin API needs. Each part of the API has its own file, such as
-// status.go, doctor.go and requests.go. The methods that only call a part are in delegates.go.
+// The replicated states are listed in states.go, and the optional features in features.go.
+//
+// The work itself is done in the subpackages, which do not know Node. These decide how a node starts and stops:
+//
+//   - internal/listeners opens the ports of the settings and of the route table.
+//   - internal/startup fetches the states of the mesh, and decides when a starting node has all that it needs.
+//   - internal/availability decides whether the node takes requests, and reports that to the mesh.
+//   - internal/members knows the other nodes, and internal/reach decides which of them this node can reach.
 package node

@@ -26,8 +26,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// gateway is a running node. It creates the parts (open.go), passes events between them, and starts and stops them.
-// The work itself belongs in the parts. Each part has a constructor that takes what the part needs.
+// gateway is a running node. It creates the parts (gateway_open.go), passes events between them, and starts and stops
+// them (gateway_serve.go). The work itself belongs in the parts.
+// Each part has a constructor that takes what the part needs.
 type gateway struct {
 	self   *localNode
 	opened chan struct{} // closed when open has returned

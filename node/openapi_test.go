@@ -95,7 +95,7 @@ func TestOpenAPIMatchesTheResponseOfEveryCall(t *testing.T) {
 			d.call(pattern, "", http.StatusConflict)
 		} else if body, ok := needACME[pattern]; ok {
 			d.call(strings.Replace(pattern, "{name}", "shop.example", 1), body, http.StatusConflict)
-		} else if !d.succeeded[pattern] && !strings.Contains(pattern, "/enrollment/") { // enrollment_test.go makes these calls
+		} else if !d.succeeded[pattern] && !strings.Contains(pattern, "/enrollment/") { // mesh_enrollment_test.go makes these calls
 			t.Errorf("%s was never called with success. Add a call to this test, so that its response is checked.", pattern)
 		}
 	}

@@ -26,7 +26,7 @@ func (a *Manager) DrainForStop(ctx context.Context) {
 	a.plane.FinishRequests()
 }
 
-// Drain implements Node.Drain.
+// Drain takes this node out of rotation. It still serves the requests that arrive.
 func (a *Manager) Drain() {
 	a.rotation.setDrained(true, a.self.Now())
 	a.report.setPhase(roster.Draining)
@@ -44,7 +44,7 @@ func (a *Manager) undrain() {
 	}
 }
 
-// SetWeight implements Node.SetWeight.
+// SetWeight changes the capacity of this node relative to other nodes. It returns an *api.Problem for an invalid weight.
 func (a *Manager) SetWeight(weight int) error {
 	if weight < 1 || weight > config.MaxWeight {
 		return api.NewProblem(http.StatusUnprocessableEntity, "weight %d: want 1 to %d", weight, config.MaxWeight)

@@ -47,7 +47,7 @@ func (a *Manager) restoreDrain() {
 	a.self.Log.Warn().Time("since", saved.Since).Str("by", saved.By).Msg("this node stays drained until meshgw undrain")
 }
 
-// keepDrain saves a drain before it begins. The caller holds rotation.changeMu.
+// keepDrain saves a drain before it begins. The caller holds Rotation.changeMu.
 func (a *Manager) keepDrain(by string) error {
 	since, _ := a.rotation.Drained()
 	if since.IsZero() {
@@ -62,7 +62,7 @@ func (a *Manager) keepDrain(by string) error {
 	return nil
 }
 
-// forgetDrain removes a kept drain from the disk. The caller holds rotation.changeMu.
+// forgetDrain removes a kept drain from the disk. The caller holds Rotation.changeMu.
 func (a *Manager) forgetDrain() error {
 	if !a.rotation.IsKept() {
 		return nil

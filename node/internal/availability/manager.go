@@ -21,8 +21,10 @@ type Config struct {
 	Report   *Report
 	Rotation *Rotation
 
-	PushRequests func()                                                                          // sends the changes of Rotation.Requests to the mesh soon
-	Call         func(ctx context.Context, node, service string, request []byte) ([]byte, error) // calls a service of another node
+	// PushRequests sends the changes of Rotation.Requests to the mesh soon.
+	PushRequests func()
+	// Call calls a service of another node.
+	Call func(ctx context.Context, node, service string, request []byte) ([]byte, error)
 }
 
 // Manager decides whether this node takes requests, and reports that to the mesh.
@@ -49,7 +51,7 @@ func New(c Config) *Manager {
 	return a
 }
 
-// Ready implements Node.Ready.
+// Ready reports whether this node should get requests, and why not.
 func (a *Manager) Ready() (ok bool, why string) {
 	switch phase := a.report.Phase(); phase {
 	case roster.Serving, roster.Shedding:

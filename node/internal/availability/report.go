@@ -24,7 +24,7 @@ type Report struct {
 	routes    func() roster.Routes
 	push      func() // sends the report to the mesh soon
 
-	peerJoined chan struct{} // wakes introduce
+	peerJoined chan struct{} // wakes Introduce
 
 	phase  atomic.Pointer[roster.Phase]
 	weight atomic.Int64

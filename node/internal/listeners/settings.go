@@ -26,20 +26,21 @@ import (
 // maxAdminConns reserves descriptors for requests, however many clients use the admin port.
 const maxAdminConns = 256
 
-// FromSettings are the open ports of a node, except those of gossip.
+// FromSettings holds the listeners that the node's settings ask for. Its fields do not change once the node serves.
 type FromSettings struct {
+	ForRequests []dataplane.Listener // for clients and for other gateways
+	Admin       net.Listener
+	HTTP3       *dataplane.HTTP3Listener // of the listener https; nil without --http3
+	Bound       api.Listen               // the addresses of the open ports
+	Passed      *machine.Listeners       // the sockets that systemd keeps over restarts; nil in a simulated network
+
 	listen       func(addr string) (net.Listener, error)
-	Passed       *machine.Listeners // that systemd keeps over restarts; nil = the network is not a real one
-	now          func() time.Time   // wall clock
-	ForRequests  []dataplane.Listener
-	Admin        net.Listener
-	certificates []*edgetls.Certificates  // of all listeners
-	forClients   []*edgetls.Certificates  // of the listeners for clients
-	https        *edgetls.Certificates    // of the listener https; nil if it is closed
-	HTTP3        *dataplane.HTTP3Listener // of the listener https; nil without --http3
-	automatic    edgetls.Automatic        // certificates that no file has; nil = none
-	tickets      *rotating.Keys           // of the TLS sessions of clients
-	Bound        api.Listen
+	now          func() time.Time        // wall clock
+	certificates []*edgetls.Certificates // of all listeners
+	forClients   []*edgetls.Certificates // of the listeners for clients
+	https        *edgetls.Certificates   // of the listener https; nil if it is closed
+	automatic    edgetls.Automatic       // certificates that no file has; may be nil
+	tickets      *rotating.Keys          // of the TLS sessions of clients
 }
 
 // NewFromSettings returns listeners that are not open yet.

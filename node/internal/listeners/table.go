@@ -26,7 +26,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// FromTable are the listeners of the route table that this node has open.
+// FromTable holds the listeners of the route table that this node has open.
 type FromTable struct {
 	self    *local.Node
 	routes  *table.Routes
@@ -172,7 +172,8 @@ func (l *FromTable) Pending() (all []api.Pending) {
 	return all
 }
 
-// samePort reports whether a listener can become another one while it is open.
+// samePort reports whether a listener can change from a to b while it is open. An option that listen applies must be
+// compared here or in sameProtocol, so that a change of the option opens the port again.
 func samePort(a, b *routetable.Listener) bool {
 	return a.Address == b.Address && sameProtocol(a, b)
 }

@@ -1,3 +1,4 @@
+// Package local describes this process to the parts of a node: its settings, identity, log, clock and data directory.
 package local
 
 import (

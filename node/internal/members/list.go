@@ -57,7 +57,7 @@ func (m *List) Revisions() [2]uint64 { return [...]uint64{m.mesh.Revision(), m.R
 // OnArrival sets the function that is called when the first report of a node arrives.
 func (m *List) OnArrival(notify func()) { m.Roster.Arrived = notify }
 
-// Snapshot has all members at one time, for which many ask all the time. It is immutable.
+// Snapshot holds all members as they were at one time. Callers share it, so it is immutable.
 type Snapshot struct {
 	at     time.Time
 	of     [2]uint64 // revisions of what it was made of
@@ -85,7 +85,7 @@ func (m Info) Alive() bool { return m.Member.Status == api.MemberAlive }
 // may be as old as RTTAge.
 func (m *List) All() []Info { return m.Snapshot().All }
 
-// Snapshot returns all members. It makes the result anew only after a change.
+// Snapshot returns all members. It rebuilds the result only after a change.
 func (m *List) Snapshot() *Snapshot {
 	now, of := time.Now(), m.Revisions() // before the rest is read, so that no change is missed
 	if last := m.last.Load(); last != nil && last.of == of && now.Sub(last.at) < RTTAge(len(last.All)) {

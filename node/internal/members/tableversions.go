@@ -16,7 +16,7 @@ const tallyPause = 100 * time.Millisecond
 // Tallies finds out which nodes serve which table: see roster.Tally.
 type Tallies struct {
 	inbox chan []byte   // messages of other nodes
-	moved chan struct{} // wakes run: this node may serve another table
+	moved chan struct{} // wakes Run: this node may serve another table
 }
 
 // NewTallies returns tallies that Run exchanges.

@@ -19,6 +19,7 @@ const unsupportedInterval = 2 * time.Second
 // UnsupportedError says that a node runs a release before roster.OldestRelease. Its text follows the node's name.
 type UnsupportedError struct{ Build string }
 
+// Error implements error.
 func (e UnsupportedError) Error() string {
 	return fmt.Sprintf("runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
 		e.Build, roster.OldestRelease)

@@ -9,7 +9,7 @@ import (
 	"github.com/meshgw/meshgw/node/trials"
 )
 
-// Routes adds trials to the route table. It implements admin.Trials.
+// Routes adds trials and the checks of all nodes to the route table. It implements admin.Trials.
 type Routes struct {
 	checkedRoutes
 	trials *trials.Trials

@@ -103,7 +103,7 @@ func (s *Startup) markDelayed() {
 	}
 }
 
-// waitsFor describes what run is waiting for, once the table is settled.
+// waitsFor describes what Run is waiting for, once the table is settled.
 func (s *Startup) waitsFor() string {
 	if why := s.reason.Load(); why != nil {
 		return *why
