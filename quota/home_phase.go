@@ -2,21 +2,18 @@ package quota
 
 import "time"
 
-// phase says what a pool may do. DESIGN.md has the state diagram, and this file has all transitions.
+// phase says what a pool may do. DESIGN.md has the state diagram, and only this file changes a pool's phase.
 type phase uint8
 
 const (
-	// standingIn is the phase of a pool that has not served its key as the home yet. It answers for a home that is
-	// unreachable, or keeps counts in case the key moves here. Its handover is partial.
+	// standingIn is the phase of a pool that has to take over its key before it serves as the home. It answers for a home
+	// that is unreachable, or keeps counts in case the key moves here. Its handover is partial.
 	standingIn phase = iota
 	// learning is the phase of a new home that waits to hear what is in use. It leases nothing new, and holds calls.
 	learning
-	// serving is the phase of a pool that knows all that was used of its key. During an orderly change, only one
-	// pool of the mesh is in it. Only that pool gives out tokens, and only its handover is complete.
+	// serving is the phase of a pool that has the count of its key. During an orderly change, only such a pool gives
+	// out tokens, and only its handover is complete.
 	serving
-	// handedOver is the phase of a long quota's pool after its key has moved away. It stays because its last record
-	// may not have been published yet. The pool of a rate limit is deleted instead.
-	handedOver
 )
 
 // phaseAt returns the phase of the pool. Learning ends by itself, so it is stored as a deadline.
@@ -71,9 +68,10 @@ func (pool *keyPool) startLearning(now, until time.Duration) {
 // startServing is called when a pool has all that is known of its key.
 func (pool *keyPool) startServing() { pool.enter(serving) }
 
-// markHandedOver is called when the count of a long quota is sent to its new home.
+// markHandedOver is called when the count of a long quota is sent to its new home. The pool stays, because its last
+// record may not have been published yet.
 func (pool *keyPool) markHandedOver() {
-	pool.enter(handedOver)
+	pool.enter(standingIn)
 	pool.hasOwnUse = false
 }
 

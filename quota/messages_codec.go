@@ -9,7 +9,8 @@ import (
 )
 
 // On the wire, HANDOVER, HOLDING, INQUIRY and ANSWER each have several meanings. A zero key, a zero limit or the kind of
-// the limit tells them apart. Only this file knows that: it has a type for each meaning, and converts in both directions.
+// the limit tells them apart. Only this file knows that: it has a type or a function for each meaning, and converts
+// in both directions.
 
 // A ping asks for a sign of life. It is an INQUIRY without a key, which has the stamp in place of a limit.
 type ping struct{ stamp uint64 }
