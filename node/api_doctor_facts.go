@@ -44,8 +44,7 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 		traffic[i].TCP = rule != nil && rule.TCP
 	}
 	if n.members.MeasuresPeers(n.mesh.Members()) {
-		n.reach.Refresh(context.Background())
-		f = n.factsWith(n.reach.States(time.Now()))
+		f = n.factsWith(n.reach.Refresh(context.Background()))
 	} else {
 		f = n.factsWith(nil)
 		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })

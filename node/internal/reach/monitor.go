@@ -3,14 +3,14 @@ package reach
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
 )
 
 const (
-	tickInterval = 250 * time.Millisecond
+	pingInterval = 250 * time.Millisecond
+	pausePerPing = 50 * time.Millisecond // limits the traffic in a large mesh
 
 	refreshInterval = 5 * time.Second
 	refreshTimeout  = 1500 * time.Millisecond // half the timeout of a call between nodes, so that the caller gets the result
@@ -55,7 +55,8 @@ func (m *Monitor) States(now time.Time) map[string]State {
 	return m.table.States()
 }
 
-// SetPeers says which nodes are overdue or have failed. It does not keep the slice.
+// SetPeers says which nodes are overdue or have failed. The limiter calls it, because only the limiter exchanges
+// messages often enough to miss them early. It does not keep the slice.
 func (m *Monitor) SetPeers(peers []Peer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -66,10 +67,10 @@ func (m *Monitor) SetPeers(peers []Peer) {
 
 // Run sends the probes that are due until ctx ends. Pings and connections do not wait for each other.
 func (m *Monitor) Run(ctx context.Context) {
-	var rounds sync.WaitGroup
-	defer rounds.Wait()
-	var isPinging, isConnecting atomic.Bool
-	tick := time.NewTicker(tickInterval)
+	var pings sync.WaitGroup
+	defer pings.Wait()
+	pings.Go(func() { loop.Every(ctx, pingInterval, func(now time.Time) { m.pingIfDue(ctx, now) }) })
+	tick := time.NewTicker(connectTimeout)
 	defer tick.Stop()
 	for {
 		select {
@@ -78,43 +79,36 @@ func (m *Monitor) Run(ctx context.Context) {
 		case <-m.wake:
 		case <-tick.C:
 		}
-		missesAnswers := m.network.MissesAnswers()
-		m.mu.Lock()
-		now := time.Now()
-		arePingsDue := !isPinging.Load() && m.table.PingsDue(now, missesAnswers)
-		var due []Peer
-		if !isConnecting.Load() {
-			due = m.table.ConnectionsDue(now)
-		}
-		m.mu.Unlock()
-		if arePingsDue {
-			isPinging.Store(true)
-			rounds.Go(func() {
-				m.ping(ctx)
-				isPinging.Store(false)
-			})
-		}
-		if len(due) > 0 {
-			isConnecting.Store(true)
-			rounds.Go(func() {
-				m.connect(ctx, due)
-				isConnecting.Store(false)
-				loop.Wake(m.wake)
-			})
-		}
+		m.connect(ctx)
 	}
 }
 
-func (m *Monitor) ping(ctx context.Context) {
+func (m *Monitor) pingIfDue(ctx context.Context, now time.Time) {
+	missesAnswers := m.network.MissesAnswers()
+	m.mu.Lock()
+	isDue := m.table.PingsDue(now, missesAnswers)
+	m.mu.Unlock()
+	if isDue {
+		nodes := m.ping(ctx)
+		loop.Pause(ctx, time.Duration(nodes)*pausePerPing)
+	}
+}
+
+// ping sends a round of pings, and returns how many nodes it has pinged.
+func (m *Monitor) ping(ctx context.Context) int {
 	began := time.Now()
 	answered := m.network.Ping(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.table.Pinged(began, time.Now(), answered)
+	return len(answered)
 }
 
-func (m *Monitor) connect(ctx context.Context, peers []Peer) {
+func (m *Monitor) connect(ctx context.Context) {
 	began := time.Now()
+	m.mu.Lock()
+	peers := m.table.ConnectionsDue(began)
+	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var probes sync.WaitGroup
@@ -130,17 +124,19 @@ func (m *Monitor) connect(ctx context.Context, peers []Peer) {
 }
 
 // Refresh pings all live nodes, unless another call has just done so. It finds a broken path between two nodes even if
-// gossip works around that path.
-func (m *Monitor) Refresh(ctx context.Context) {
+// gossip works around that path. Its result considers only pings, so that the caller can tell blocked UDP from blocked TCP.
+func (m *Monitor) Refresh(ctx context.Context) map[string]State {
 	m.refreshMu.Lock()
 	defer m.refreshMu.Unlock()
-	if time.Since(m.refreshedAt) < refreshInterval {
-		return
+	if time.Since(m.refreshedAt) >= refreshInterval {
+		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+		m.ping(ctx)
+		m.refreshedAt = time.Now()
 	}
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-	defer cancel()
-	m.ping(ctx)
-	m.refreshedAt = time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.table.PingStates()
 }
 
 // Answers reports whether an address accepts or refuses a connection before ctx ends. In a partition it does neither.

@@ -20,6 +20,7 @@ const (
 	paused
 	partitioned
 	crashed
+	blocksTCP
 )
 
 // network has the live nodes a and b, whose names are also their addresses. No other address answers.
@@ -42,7 +43,7 @@ func (n *network) Ping(ctx context.Context) map[string]bool {
 	n.locked(func() {
 		n.pings++
 		for name, f := range n.faults {
-			answered[name] = f == none
+			answered[name] = f == none || f == blocksTCP
 		}
 	})
 	if !answered["a"] || !answered["b"] {
@@ -56,7 +57,7 @@ func (n *network) RefusesConnection(ctx context.Context, addr string) bool {
 	n.connections++
 	f, exists := n.faults[addr]
 	n.mu.Unlock()
-	if !exists || f == partitioned {
+	if !exists || f == partitioned || f == blocksTCP {
 		<-ctx.Done()
 	}
 	return f == crashed
@@ -197,6 +198,25 @@ func TestARefreshSendsOneRoundOfPingsAndLeavesNoTrace(t *testing.T) {
 		m.Refresh(m.t.Context())
 		m.after(2*time.Second, nil)
 		m.hasSent(1, 0)
+	})
+}
+
+func TestARefreshTellsBlockedTCPFromAPartition(t *testing.T) {
+	run(t, blocksTCP, partitioned, func(m *mesh) {
+		m.peers[0].Overdue = true
+		m.after(5*time.Second, states{"a": reach.CutOff, "b": reach.CutOff})
+		if got, want := m.Refresh(m.t.Context()), (states{"b": reach.Silent}); !maps.Equal(got, want) {
+			m.t.Errorf("Refresh returns %v, want %v", got, want)
+		}
+	})
+}
+
+func TestTimeoutsAtTheOldAddressDoNotCountAgainstANodeThatHasMoved(t *testing.T) {
+	run(t, none, none, func(m *mesh) {
+		m.peers[0] = reach.Peer{Name: "a", Addr: "old", Overdue: true}
+		m.after(2500*time.Millisecond, states{"a": reach.CutOff})
+		m.peers[0] = reach.Peer{Name: "a", Addr: "a"}
+		m.after(time.Millisecond, nil)
 	})
 }
 

@@ -4,7 +4,8 @@
 // mark the other side as failed. This package finds out within seconds, and sends nothing while the mesh is healthy.
 //
 // Table (table.go) turns the results of probes into a State for each node, and says which probes are due. It uses no
-// clock and no socket. Monitor (monitor.go) sends these probes.
+// clock and no socket. Monitor (monitor.go) sends these probes. The links between regions have a monitor of their own, in
+// dataplane/internal/reach.
 package reach
 
 import (
@@ -27,8 +28,7 @@ const (
 )
 
 const (
-	returnTime   = 5 * time.Second       // from a node's last missed ping until it is Reachable again
-	pausePerPing = 50 * time.Millisecond // limits the traffic in a large mesh
+	returnTime = 5 * time.Second // from a node's last missed ping until it is Reachable again
 
 	connectTimeout  = time.Second
 	connectInterval = 10 * time.Second // for each node, unless it is alive and its connections time out
@@ -49,10 +49,8 @@ func (p Peer) isMissing() bool { return p.Failed || p.Overdue }
 type Table struct {
 	missed    map[string]missedPing // by node name
 	isPinging bool                  // pings are repeated until missed is empty
-	nextPings time.Time
 
-	ports           map[string]port // of the nodes to connect to, by name
-	nextConnections time.Time
+	ports map[string]port // of the nodes to connect to, by name
 }
 
 type missedPing struct {
@@ -69,12 +67,18 @@ type port struct {
 	timeouts int // in a row
 }
 
-// States returns the states of the nodes that are not Reachable, by name.
-func (t *Table) States() map[string]State {
+// PingStates returns the nodes that are Silent or Returning according to the pings alone, by name.
+func (t *Table) PingStates() map[string]State {
 	states := map[string]State{}
 	for name, ping := range t.missed {
 		states[name] = ping.state
 	}
+	return states
+}
+
+// States returns the states of the nodes that are not Reachable, by name.
+func (t *Table) States() map[string]State {
+	states := t.PingStates()
 	for name, p := range t.ports {
 		switch {
 		case p.refused && p.isMissing():
@@ -93,7 +97,7 @@ func (t *Table) PingsDue(now time.Time, missesAnswers bool) bool {
 	if !t.isPinging {
 		t.forgetMissedPings(now)
 	}
-	return t.isPinging && !now.Before(t.nextPings)
+	return t.isPinging
 }
 
 // Pinged records a round of pings. answered has an entry for each node that was pinged.
@@ -108,7 +112,6 @@ func (t *Table) Pinged(began, now time.Time, answered map[string]bool) {
 		}
 	}
 	t.forgetMissedPings(began)
-	t.nextPings = now.Add(time.Duration(len(answered)) * pausePerPing)
 }
 
 // Unheard marks nodes as Silent without waiting for pings.
@@ -134,16 +137,15 @@ func (t *Table) forgetMissedPings(now time.Time) {
 // are overdue or have failed. While the connections to a live node time out, it chooses all nodes, because this node may
 // be on the smaller side of a partition.
 func (t *Table) SetPeers(peers []Peer) (isDue bool) {
-	mayBeCutOff := slices.ContainsFunc(peers, func(p Peer) bool { return !p.Failed && t.ports[p.Name].timeouts > 0 })
+	mayBeCutOff := slices.ContainsFunc(peers, func(p Peer) bool { return !p.Failed && t.portOf(p).timeouts > 0 })
 	next := make(map[string]port, len(t.ports))
 	for _, p := range peers {
 		if !p.isMissing() && !mayBeCutOff {
 			continue
 		}
-		last := t.ports[p.Name]
+		last := t.portOf(p)
 		if last.Addr != p.Addr || last.isMissing() != p.isMissing() {
 			last = port{timeouts: last.timeouts}
-			t.nextConnections = time.Time{}
 			isDue = true
 		}
 		last.Peer = p
@@ -153,13 +155,17 @@ func (t *Table) SetPeers(peers []Peer) (isDue bool) {
 	return isDue
 }
 
+// portOf returns the results for a node. Results from an earlier address of the node do not count.
+func (t *Table) portOf(p Peer) port {
+	if last := t.ports[p.Name]; last.Addr == p.Addr {
+		return last
+	}
+	return port{}
+}
+
 // ConnectionsDue returns the nodes for the next round of connections. A live node whose connections time out is in every
 // round, so that the end of a partition is noticed at once. Live nodes come first, because failed nodes can pile up for days.
 func (t *Table) ConnectionsDue(now time.Time) []Peer {
-	if now.Before(t.nextConnections) {
-		return nil
-	}
-	t.nextConnections = now.Add(connectTimeout)
 	var live, failed []Peer
 	for _, p := range t.ports {
 		isDue := now.Sub(p.triedAt) >= connectInterval
