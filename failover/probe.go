@@ -102,6 +102,10 @@ func (e *Endpoint) NeedsRequestProbe() bool {
 	return e.gate.Load()&(gateBreaker|gateReached|gateBlocked) == gateBreaker|gateReached
 }
 
+// SeemsRecovered reports whether the endpoint has answered its latest request well, although its breaker is still open.
+// That happens while it is a last resort.
+func (e *Endpoint) SeemsRecovered() bool { return e.NeedsRequestProbe() && !e.failedLast.Load() }
+
 // ClaimRequestProbe makes a request the probe of a half-open breaker, if a probe is due. It is for endpoints whose
 // region gets no requests, so that no Balancer would pick them.
 func (e *Endpoint) ClaimRequestProbe(now time.Time) bool {

@@ -121,7 +121,8 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	if !plan.Split.Dark {
 		plan.rejectShares = failover.Refuse(plan.Split.Refused, rates.fromClients)
 	}
-	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, plan.Split.Dark), p.capacityInAdvance(u, mesh))
+	withLastResort := regions[0].Health == 0 && u.offersLastResort(plan)
+	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, withLastResort), p.capacityInAdvance(u, mesh))
 	plan.steady = regions[0].Health == 1 && plan.Share(0) == 1
 	plan.affinity = u.newKeyAffinity(plan.Split, regions)
 	u.RegionPlan.Store(plan)

@@ -140,23 +140,32 @@ func slotTime(slots int, used, rate, pending float64) time.Duration {
 }
 
 // maxConcurrent returns how many concurrent requests the usable endpoints of this region
-// allow. Endpoints whose first health check is still to come count too. If no region can serve u
-// (isDark), so do the endpoints that are a last resort: only a request can show that they have recovered.
+// allow. Endpoints whose first health check is still to come count too. If withLastResort is set, so do the
+// endpoints that are a last resort.
 //
 // A region with only standby endpoints offers the capacity of one endpoint. Other regions send nothing until that
 // endpoint passes its strict check, and then they don't have to wait for the next load report.
-func (u *Upstream) maxConcurrent(now time.Time, isDark bool) int {
+func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
 	sum, standby := 0, 0
 	for _, e := range u.Endpoints {
 		switch {
 		case !e.Local || e.Unusable != "" || e.Sharing <= 0 || e.Address.Weight <= 0 || u.IsIdleBackup(e):
-		case e.State.State(now).Status == failover.Closed || e.State.OnlyNew() || (isDark && e.State.NeedsRequestProbe()):
+		case e.State.State(now).Status == failover.Closed || e.State.OnlyNew() || (withLastResort && e.State.NeedsRequestProbe()):
 			sum += e.Connections(u.MaxConnections)
 		case u.IsStrict() && e.State.FailsChecks():
 			standby = e.Connections(u.MaxConnections)
 		}
 	}
 	return max(sum, standby)
+}
+
+// offersLastResort reports whether this region offers capacity although none of its endpoints is in service. It does so if
+// no other region has capacity, or if an endpoint answers well again. Split.Dark cannot decide that, because a region
+// whose endpoints answer with errors looks healthy from outside.
+func (u *Upstream) offersLastResort(plan *RegionPlan) bool {
+	hasCapacity := func(r PlannedRegion) bool { return r.Available || r.isLastResort }
+	seemsRecovered := func(e *endpoint.Endpoint) bool { return e.Local && e.State.SeemsRecovered() }
+	return !slices.ContainsFunc(plan.Regions, hasCapacity) || slices.ContainsFunc(u.Endpoints, seemsRecovered)
 }
 
 // capacityInAdvance returns how many concurrent requests a region without endpoints offers: those of one endpoint. Other

@@ -31,9 +31,9 @@ func distantRegions(largeMesh int) *shape {
 }
 
 // applyUpstream creates or replaces the upstream for the path /first.
-func (tr *traffic) applyUpstream(endpoint routetable.Endpoint) {
+func (tr *traffic) applyUpstream(endpoints ...routetable.Endpoint) {
 	objects := routetable.Spec{
-		Upstreams: []routetable.Upstream{{Name: "first", Endpoints: []routetable.Endpoint{endpoint}}},
+		Upstreams: []routetable.Upstream{{Name: "first", Endpoints: endpoints}},
 		Routes:    []routetable.Route{{Name: "first", Upstream: "first", Match: []routetable.Match{{Path: "/first"}}}},
 	}
 	if err := tr.applyAt(tr.machines[distantWriter], &objects, api.ApplyOptions{}); err != nil {
