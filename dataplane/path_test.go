@@ -53,9 +53,10 @@ func TestPathsReachTheEndpointAsTheyCame(t *testing.T) {
 		a, _, _ := g.dial(t).send("GET " + asked + " HTTP/1.1\r\nHost: a.test\r\n\r\n").answer("GET")
 		got := a.Header.Get("Location")
 		heads := up.seen()
-		if a.StatusCode == 200 {
+		switch a.StatusCode {
+		case 200:
 			got = strings.Fields(heads[len(heads)-1])[1]
-		} else if a.StatusCode == 400 {
+		case 400:
 			got = "400"
 		}
 		if got != want {

@@ -46,19 +46,17 @@ func (r *remote) dial(context.Context, reach.Gateway) (net.Conn, error) {
 	return client, nil
 }
 
-// run calls test with a Monitor for which the gateway has just joined the mesh.
-func run(t *testing.T, test func(*testing.T, *reach.Monitor, *remote)) {
+// startMonitor returns a Monitor for which the gateway has just joined the mesh.
+func startMonitor(t *testing.T) (*reach.Monitor, *remote) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		pauses := new(pause.Detector)
-		pauses.Start(time.Now())
-		go loop.Every(t.Context(), pause.Interval, func(now time.Time) { pauses.Tick(now) })
-		r := new(remote)
-		m := reach.NewMonitor(reach.Config{Dial: r.dial, Spawn: func(f func()) { go f() }, Pauses: pauses, Log: zerolog.Nop()})
-		defer m.Close()
-		m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
-		test(t, m, r)
-	})
+	pauses := new(pause.Detector)
+	pauses.Start(time.Now())
+	go loop.Every(t.Context(), pause.Interval, func(now time.Time) { pauses.Tick(now) })
+	r := new(remote)
+	m := reach.NewMonitor(reach.Config{Dial: r.dial, Spawn: func(f func()) { go f() }, Pauses: pauses, Log: zerolog.Nop()})
+	t.Cleanup(m.Close)
+	m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
+	return m, r
 }
 
 func expectAfter(t *testing.T, m *reach.Monitor, d time.Duration, want reach.State) {
@@ -70,7 +68,8 @@ func expectAfter(t *testing.T, m *reach.Monitor, d time.Duration, want reach.Sta
 }
 
 func TestAGatewayIsReturningForTenSecondsAfterItJoins(t *testing.T) {
-	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r := startMonitor(t)
 		for range 2 {
 			expectAfter(t, m, 9*time.Second, reach.Returning)
 			m.SetGateways(time.Now(), map[string]string{gateway.Name: gateway.Address})
@@ -85,7 +84,8 @@ func TestAGatewayIsReturningForTenSecondsAfterItJoins(t *testing.T) {
 }
 
 func TestASilentGatewayIsLostWithinTwoSecondsAndReturns(t *testing.T) {
-	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r := startMonitor(t)
 		time.Sleep(time.Minute)
 		m.Watch(time.Now(), gateway)
 		expectAfter(t, m, 1500*time.Millisecond, reach.Reachable)
@@ -98,7 +98,8 @@ func TestASilentGatewayIsLostWithinTwoSecondsAndReturns(t *testing.T) {
 }
 
 func TestAFaultIsForgottenWhenTheGatewayIsNoLongerWatched(t *testing.T) {
-	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r := startMonitor(t)
 		r.isRefusing.Store(true)
 		for range 2 {
 			m.Watch(time.Now(), gateway)
@@ -112,7 +113,8 @@ func TestAFaultIsForgottenWhenTheGatewayIsNoLongerWatched(t *testing.T) {
 }
 
 func TestACheckConnectsOnlyToAGatewayThatIsNotWatched(t *testing.T) {
-	run(t, func(t *testing.T, m *reach.Monitor, r *remote) {
+	synctest.Test(t, func(t *testing.T) {
+		m, r := startMonitor(t)
 		check := func(want error, wantConnections int32) {
 			t.Helper()
 			err := m.Check(t.Context(), gateway)
