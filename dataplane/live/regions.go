@@ -57,6 +57,7 @@ type RegionPlan struct {
 	revision      uint64          // Planner.revision when it was made
 	direct        bool            // other regions are reached without their gateways
 	steady        bool            // this region is healthy and serves everything
+	offersNothing bool            // this region is out of service, and leaves all requests to regions that have capacity
 	Regions       []PlannedRegion // in failover order, this node's region first
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
@@ -117,12 +118,19 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 		plan.Regions, regions = append(plan.Regions, planned), append(regions, state)
 	}
 	plan.Split, u.Shared.recoveries = failover.SplitByRegion(now, mesh.View.Demand(u.Name, rates.demand()), regions, u.Shared.recoveries)
+	// A region whose endpoints answer with errors looks healthy from outside, but it offers no capacity.
+	hasCapacity := slices.ContainsFunc(plan.Regions, func(r PlannedRegion) bool { return r.Available || r.isLastResort })
+	if !hasCapacity && u.hasLocal((*failover.Endpoint).NeedsRequestProbe) {
+		plan.Split.Dark = true
+	}
 	// If no region is usable, reject nothing: requests then test whether endpoints have recovered.
 	if !plan.Split.Dark {
 		plan.rejectShares = failover.Refuse(plan.Split.Refused, rates.fromClients)
 	}
-	withLastResort := regions[0].Health == 0 && u.offersLastResort(plan)
+	isOutOfService := regions[0].Health == 0
+	withLastResort := isOutOfService && (!hasCapacity || u.hasLocal((*failover.Endpoint).SeemsRecovered))
 	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, withLastResort), p.capacityInAdvance(u, mesh))
+	plan.offersNothing = isOutOfService && hasCapacity && plan.MaxConcurrent == 0
 	plan.steady = regions[0].Health == 1 && plan.Share(0) == 1
 	plan.affinity = u.newKeyAffinity(plan.Split, regions)
 	u.RegionPlan.Store(plan)

@@ -114,8 +114,12 @@ func (u *Upstream) Load(rate, cpu float64) failover.Load {
 	r, plan := u.Shared.Traffic.latestRates(), u.RegionPlan.Load()
 	local := r.demand()*plan.Share(0) + r.forwardedServed
 	mean := slotTime(plan.MaxConcurrent, r.inflight, local, r.pending)
+	foreign := r.served()
+	if plan.offersNothing {
+		foreign = 0 // other regions count it as capacity, and would keep sending the requests that fail here
+	}
 	return failover.Load{
-		Upstream: u.Name, Foreign: r.served(), Demand: r.demand(), Wanted: plan.Split.Wanted,
+		Upstream: u.Name, Foreign: foreign, Demand: r.demand(), Wanted: plan.Split.Wanted,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
 }
@@ -159,13 +163,9 @@ func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
 	return max(sum, standby)
 }
 
-// offersLastResort reports whether this region offers capacity although none of its endpoints is in service. It does so if
-// no other region has capacity, or if an endpoint answers well again. Split.Dark cannot decide that, because a region
-// whose endpoints answer with errors looks healthy from outside.
-func (u *Upstream) offersLastResort(plan *RegionPlan) bool {
-	hasCapacity := func(r PlannedRegion) bool { return r.Available || r.isLastResort }
-	seemsRecovered := func(e *endpoint.Endpoint) bool { return e.Local && e.State.SeemsRecovered() }
-	return !slices.ContainsFunc(plan.Regions, hasCapacity) || slices.ContainsFunc(u.Endpoints, seemsRecovered)
+// hasLocal reports whether the state of an endpoint of this region meets a condition.
+func (u *Upstream) hasLocal(condition func(*failover.Endpoint) bool) bool {
+	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.Local && condition(e.State) })
 }
 
 // capacityInAdvance returns how many concurrent requests a region without endpoints offers: those of one endpoint. Other
