@@ -61,7 +61,7 @@ func apiMember(v members.Info) api.Member {
 // seeds it has never reached.
 func (n *Node) joinProblems() (all []string) {
 	if n.startup.AwaitsRoutes() {
-		return []string{"not ready, all requests get 404: " + n.startup.Reason()}
+		return []string{"not ready, all requests get 503: " + n.startup.Reason()}
 	}
 	for _, s := range n.mesh.UnreachedSeeds() {
 		all = append(all, "the seed address "+s.Seed+" has never been reached: "+s.Reason)
