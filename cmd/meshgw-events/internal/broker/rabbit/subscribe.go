@@ -101,8 +101,8 @@ func (c *consumer) checkPolicies(ctx context.Context) error {
 	if c.origin != "" {
 		topic = broker.DeadTopic(topic)
 	}
-	// A subscription that has run before carries on under drop-head, because its queues would otherwise fill up.
 	g := c.guard(topic)
+	// A subscription that has run before carries on under drop-head, because its queues would otherwise fill up.
 	if !c.subscription.Started() {
 		if found, err := g.wait(ctx); err != nil || found.overflow != nil {
 			return cmp.Or(found.overflow, err)
