@@ -120,8 +120,8 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	plan.Split, u.Shared.recoveries = failover.SplitByRegion(now, mesh.View.Demand(u.Name, rates.demand()), regions, u.Shared.recoveries)
 	// A region whose endpoints answer with errors looks healthy from outside, but it offers no capacity.
 	hasCapacity := slices.ContainsFunc(plan.Regions, func(r PlannedRegion) bool { return r.Available || r.isLastResort })
-	if !hasCapacity && u.hasLocal((*failover.Endpoint).NeedsRequestProbe) {
-		plan.Split.Dark = true
+	if plan.Split.Refused > 0 && !hasCapacity && u.hasLocal((*failover.Endpoint).NeedsRequestProbe) {
+		plan.Split.Dark = true // so that the last resort gets the requests
 	}
 	// If no region is usable, reject nothing: requests then test whether endpoints have recovered.
 	if !plan.Split.Dark {
