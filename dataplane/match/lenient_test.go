@@ -116,3 +116,24 @@ routes: [{name: search, upstream: app, match: [{path_prefix: /search}], allow: {
 		t.Errorf("the preview got %q, want v=new", got)
 	}
 }
+
+func TestARequestIsOnTrialIfOnlyTheCandidateRejectsItsPath(t *testing.T) {
+	t.Parallel()
+	const secret = "0123456789abcdef"
+	gateway := proxytest.Start(t, proxytest.Config{Service: http.NotFoundHandler()})
+	current := gateway.Compile(`routes: [{name: other, match: [{path: /other}], respond: {status: 200}}]`)
+	candidate := gateway.Compile(`
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: rest, upstream: app}
+  - {name: admin, upstream: app, match: [{path_prefix: /admin}], allow: {cidrs: [10.0.0.0/8]}}`)
+	gateway.Server.PublishWithTrial(current, &dataplane.Trial{
+		Ref: "2@a/5", Table: candidate, Preview: secret, Counter: new(trial.Counter), Split: new(trial.Trial).Split(0),
+	})
+	if got := gateway.Get("/admin%0A").Status; got != http.StatusNotFound {
+		t.Errorf("a client got %d, want 404", got)
+	}
+	if got := gateway.Get("/admin%0A", dataplane.PreviewHeader+": "+secret).Status; got != http.StatusBadRequest {
+		t.Errorf("the preview got %d, want 400", got)
+	}
+}

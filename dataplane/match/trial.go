@@ -32,7 +32,7 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	t := p.Trial
 	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
 	bucket, previewed := t.Split.Bucket(m.trialKey(x, p)), isPreview(t, x)
-	if (bucket < 0 && !previewed) || (!t.All && m.ruleOf(x, t.Live) == m.ruleOf(x, p)) {
+	if (bucket < 0 && !previewed) || (!t.All && m.routingIn(x, t.Live) == m.routingIn(x, p)) {
 		return
 	}
 	x.Trial, x.TrialBucket = t, bucket
@@ -44,23 +44,29 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	}
 }
 
-// ruleOf returns the rule that would serve a request in one of the tables, or nil. It follows CheckLenientServers.
-func (m *Matcher) ruleOf(x *exchange.Exchange, p *live.Table) *routetable.Rule {
+// routing is what a table does with a request. The zero value means that no route matches.
+type routing struct {
+	rule     *routetable.Rule // the rule that serves the request, or nil
+	rejected bool             // a route matches, but CheckLenientServers rejects the path
+}
+
+// routingIn returns what one of the tables would do with a request. It follows CheckLenientServers.
+func (m *Matcher) routingIn(x *exchange.Exchange, p *live.Table) routing {
 	x.Scratch.Match.Listener = x.Listener // find may have changed it for the other table
 	hit, ok := m.find(x, p)
 	if !ok {
-		return nil
+		return routing{}
 	}
 	switch path, canHandOver := protectedPath(x, p, hit.Rule); {
 	case path == nil:
-		return hit.Rule
+		return routing{rule: hit.Rule}
 	case canHandOver:
 		bare := x.Scratch.Match
 		bare.Path = path
 		hit, _ = p.Compiled.Match(&bare)
-		return hit.Rule
+		return routing{rule: hit.Rule}
 	}
-	return nil
+	return routing{rejected: true}
 }
 
 // isPreview reports whether a request asks for the table on trial.
@@ -80,7 +86,7 @@ func (m *Matcher) trialKey(x *exchange.Exchange, p *live.Table) uint64 {
 	case trial.ByRequest:
 		return rand.Uint64()
 	case trial.ByTenant:
-		if tenant := shownTenant(x, p.Compiled, m.ruleOf(x, p)); tenant != nil {
+		if tenant := shownTenant(x, p.Compiled, m.routingIn(x, p).rule); tenant != nil {
 			return xxhash.Sum64String(tenant.Name)
 		}
 	default:
