@@ -237,7 +237,7 @@ func guards() []*entry {
 const jwtMethod = `{jwt: {jwks: "$PROVIDER/keys", issuer: "$PROVIDER", audience: site, algorithms: [ES256]}}`
 
 func withToken(p *probe, r *request) {
-	r.with("authorization", "Bearer "+p.mesh.provider.tokens[r.user])
+	r.with("authorization", "Bearer "+p.mesh.provider.Tokens[r.user])
 }
 
 func withoutAuthorization(r *request) { r.header.Del("authorization") }
@@ -273,7 +273,7 @@ func authentication() []*entry {
 	}, {
 		Name:        "jwt-secret",
 		Route:       `auth: [{jwt: {secret: "secret:jwt-key", issuer: "$PROVIDER", algorithms: [HS256]}}]`,
-		Credentials: func(p *probe, r *request) { r.with("authorization", "Bearer "+p.mesh.provider.sharedTokens[r.user]) },
+		Credentials: func(p *probe, r *request) { r.with("authorization", "Bearer "+p.mesh.provider.SharedTokens[r.user]) },
 		Stranger:    func(r *request) { r.with("authorization", "Bearer a.b.c") },
 		Effect:      authenticates(""),
 	}, {

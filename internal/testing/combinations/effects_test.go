@@ -151,7 +151,7 @@ func (p *probe) logIn() {
 	for _, user := range users() {
 		begun := p.send(p.requestOf(user, "private").with("accept", "text/html"))
 		p.expect(begun.Status == http.StatusFound, "a browser got %d instead of the login page", begun.Status)
-		callback := p.requestOf(user, "").at(p.mesh.provider.callback(begun.Header.Get("location"), user))
+		callback := p.requestOf(user, "").at(p.mesh.provider.Callback(begun.Header.Get("location"), user))
 		maps.Copy(callback.cookies, begun.setCookies())
 		done := p.send(callback)
 		p.expect(done.Status == http.StatusFound, "the callback got %d", done.Status)

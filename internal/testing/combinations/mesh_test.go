@@ -22,6 +22,7 @@ import (
 	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/internal/boundsecret"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
+	"github.com/meshgw/meshgw/internal/testing/oidctest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/programs"
@@ -55,7 +56,7 @@ type mesh struct {
 	t        *testing.T
 	nodes    [2]*node
 	services *services
-	provider *provider
+	provider *oidctest.Provider
 	client   *client
 
 	limits []any // the shared limits that the nodes accept
@@ -71,12 +72,12 @@ type node struct {
 
 func startMesh(t *testing.T) *mesh {
 	t.Helper()
-	issuer := startProvider(t)
-	return startMeshOf(t, program(t), issuer, startServices(t, issuer.url))
+	issuer := oidctest.Start(t, users()...)
+	return startMeshOf(t, program(t), issuer, startServices(t, issuer.URL))
 }
 
 // startMeshOf starts a mesh of the program meshgw, in front of services that other meshes may use too.
-func startMeshOf(t *testing.T, meshgw string, issuer *provider, behind *services) *mesh {
+func startMeshOf(t *testing.T, meshgw string, issuer *oidctest.Provider, behind *services) *mesh {
 	t.Helper()
 	m := &mesh{t: t, provider: issuer, services: behind, client: &client{t: t, certificates: map[string]tls.Certificate{}, transports: map[way]http.RoundTripper{}}}
 	dir := t.TempDir()
@@ -134,7 +135,7 @@ func (m *mesh) putSecrets() {
 		_, err = m.nodes[0].Admin.PutSecret(m.t.Context(), api.SecretRequest{Name: "service-key", Content: string(content)})
 	}
 	if err == nil {
-		_, err = m.nodes[0].Admin.PutSecret(m.t.Context(), api.SecretRequest{Name: "jwt-key", Content: string(auth.SharedSecret(sharedSecret).Encode())})
+		_, err = m.nodes[0].Admin.PutSecret(m.t.Context(), api.SecretRequest{Name: "jwt-key", Content: string(auth.SharedSecret(oidctest.SharedSecret).Encode())})
 	}
 	if err != nil {
 		m.t.Fatal(err)

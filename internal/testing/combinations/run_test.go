@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/oidctest"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
@@ -72,7 +73,7 @@ func (m *mesh) prepare(all []*combination) []*probe {
 	inParallel(probes, (*probe).awaitReady)
 	inParallel(probes, (*probe).logIn)
 	if slices.ContainsFunc(all, func(c *combination) bool { return len(c.logins) > 0 }) {
-		time.Sleep(firstTokenLifetime) // the nodes are other processes, so their clocks cannot be advanced
+		time.Sleep(oidctest.FirstTokenLifetime) // the nodes are other processes, so their clocks cannot be advanced
 	}
 	return probes
 }
