@@ -36,7 +36,7 @@ func newEnrolledWorld(t *testing.T) *world {
 // setUp runs init or join for the named machine, which has no systemd.
 func (w *world) setUp(name string, args ...string) (string, error) {
 	w.t.Helper()
-	cmd := exec.CommandContext(w.t.Context(), filepath.Join(bin, "meshgw"), slices.Concat(args, []string{
+	cmd := exec.CommandContext(w.t.Context(), filepath.Join(w.bin, "meshgw"), slices.Concat(args, []string{
 		"--node", name, "--config", filepath.Join(w.dir, name+".yaml"), "--mesh", "127.0.0.1:0",
 	})...)
 	cmd.Env = []string{"PATH=" + w.dir, "MESHGW_NODE=overridden", "MESHGW_DATA_DIR=" + filepath.Join(w.dir, name)}

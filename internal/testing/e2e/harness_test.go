@@ -63,6 +63,7 @@ func TestMain(m *testing.M) {
 type world struct {
 	t       *testing.T
 	dir     string
+	bin     string // the directory of the programs that new nodes and commands use
 	keyring string // of all nodes; empty = none
 	cwd     string // that nodes are started in; empty = the test's own
 }
@@ -70,7 +71,7 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	programs.DependOn(t, programs.Meshgw)
-	w := &world{t: t, dir: t.TempDir()}
+	w := &world{t: t, dir: t.TempDir(), bin: bin}
 	w.keyring = filepath.Join(w.dir, "keyring.json")
 	key := strings.TrimSpace(w.run("meshgw", "keygen"))
 	if err := os.WriteFile(w.keyring, fmt.Appendf(nil, "[%q]", key), 0o600); err != nil {
@@ -94,7 +95,7 @@ func (w *world) try(name string, args ...string) (string, error) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, filepath.Join(bin, name), args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, filepath.Join(w.bin, name), args...).CombinedOutput()
 	return string(out), err
 }
 
@@ -134,7 +135,7 @@ func (w *world) launchWith(name string, change func(*process), args ...string) *
 		common = append(common, "--keyring", w.keyring)
 	}
 	p := &process{w: w, name: name}
-	p.cmd = nodetest.Command(w.t, nodetest.Config{Program: filepath.Join(bin, "meshgw"), Dir: w.dir, Name: name, Args: append(common, args...)})
+	p.cmd = nodetest.Command(w.t, nodetest.Config{Program: filepath.Join(w.bin, "meshgw"), Dir: w.dir, Name: name, Args: append(common, args...)})
 	p.cmd.Dir = w.cwd
 	change(p)
 	p.run()
