@@ -110,7 +110,7 @@ test-http2: ## the tests with processes that are marked //test:http2, with HTTP/
 	tests=$$(scripts/marked-tests http2 internal/testing/e2e) && MESHGW_HTTP2=1 go test -timeout 30m -run "$$tests" ./internal/testing/e2e
 
 .PHONY: test-release
-test-release: ## the same requests through the newest version in scripts/release and this build; PREVIOUS=PATH saves building it (minutes)
+test-release: ## compare with the newest version in scripts/release, upgrade from it and go back; PREVIOUS=PATH saves building it (minutes)
 	PREVIOUS='$(PREVIOUS)' scripts/test-release
 
 # LemonLDAP::NG's portal, and the packages that it only recommends but needs for OpenID Connect.
@@ -147,16 +147,24 @@ test-root: ## what needs Debian: network namespaces and partitions (iproute2, as
 	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
 
 # One test runs at a time, because some of them assert figures that hold only on a machine with no other work.
-FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 5h
+FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 2h
 .PHONY: test-full
-test-full: ## every test at full size and in random order, as root (hours); see sim-full for the simulations
-	scripts/install-tools.sh
-	$(FULL_TEST) -tags root $$(go list ./... | grep -vE '/internal/testing/(sim|yearsim)$$')
+test-full: ## every package at full size and in random order, except those of test-e2e, test-events, sim-full and sim-year
+	$(FULL_TEST) $$(go list ./... | grep -vE '/(internal/testing/(e2e|sim|yearsim)|cmd/meshgw-events)$$')
 	for m in $(MODULES); do (cd $$m && $(FULL_TEST) ./...) || exit; done
 
+.PHONY: test-e2e
+test-e2e: ## meshes of real processes at full size and in random order, with the promised times, as root (Debian)
+	scripts/install-tools.sh
+	$(FULL_TEST) -tags root ./internal/testing/e2e
+
 .PHONY: sim-full
-sim-full: ## the simulations at full size and in random order: two days of whole nodes, a year of limits (hours)
-	$(FULL_TEST) -p 2 ./internal/testing/sim ./internal/testing/yearsim
+sim-full: ## the simulation of whole nodes at full size and in random order, with two days of uptime
+	$(FULL_TEST) ./internal/testing/sim
+
+.PHONY: sim-year
+sim-year: ## a simulated year of changes to the replicated states
+	$(FULL_TEST) ./internal/testing/yearsim
 
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
@@ -167,17 +175,8 @@ test-gateway-api: ## the official suite alone, with all extended features; the s
 	SUITE=all scripts/test-kubernetes
 
 .PHONY: test-events
-test-events: ## meshgw-events with RabbitMQ, too, as root (minutes; micromamba)
-	scripts/test-events
-
-.PHONY: test-events-full
-test-events-full: ## the same at full size
+test-events: ## meshgw-events at full size, with RabbitMQ and JavaScript clients too, as root (minutes; micromamba)
 	MESHGW_FULL=1 scripts/test-events
-
-.PHONY: test-alerts
-test-alerts: ## of those, the rules and the dashboard of deploy/ with a real Prometheus and a real mesh
-	scripts/install-tools.sh promtool:prometheus
-	tests=$$(scripts/marked-tests alerts internal/testing/e2e) && go test -tags root -run "$$tests" -v ./internal/testing/e2e
 
 .PHONY: lint
 lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
@@ -214,10 +213,6 @@ chaos: ## every scenario that breaks a mesh of real processes, as root (minutes;
 chaos-short: ## four of them, in two minutes
 	scripts/install-tools.sh
 	scripts/chaos --short --slack 10 name-conflict node-kill mixed-releases operators-week # CI's machine may have other work
-
-.PHONY: drill-start
-drill-start: ## a mesh of three started 100 times in any order, with one name as the seed of all (minutes, as root)
-	scripts/drill-start
 
 MINUTES ?= 10
 .PHONY: soak
@@ -279,14 +274,6 @@ bench-gossip: ## meshes of 10 to 200 nodes: join, spread of news, cost of an idl
 scale: build-gateway ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
 	go -C scripts run ./crowd
 
-.PHONY: bench-limits
-bench-limits: ## what a limit costs, alone and as part of a request
-	go test -run '^$$' -bench 'Take|Key|Limited' -benchmem ./quota ./dataplane
-
-.PHONY: bench-routes
-bench-routes: ## match, compile, read and merge, up to 10,000 routes
-	go test -run '^$$' -bench 'Match|Compile|Merge|Decode|Pull' -benchmem ./routetable ./routetable/replica
-
 .PHONY: benchstat
 benchstat: ## those benchmarks against the newest version in scripts/release
 	scripts/benchstat.sh
@@ -341,8 +328,13 @@ ci: ## what CI runs for every change: check, test-root, chaos-short, site and te
 ci-tests ci-system ci-race ci-checks ci-packages:
 	scripts/run-steps tools $($@)
 
-# The workflow .github/workflows/ci.yml runs each of these targets as a job.
-NIGHTLY := build test-full sim-full sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos test-kubernetes test-gateway-api test-events-full test-machines vuln
-.PHONY: nightly
+# The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
+# hours on two cores. Unlike in .ci/run, test-dist builds with the profile here, as a release does.
+NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
+	test-kubernetes test-gateway-api test-events test-machines vuln
+.PHONY: nightly nightly-targets
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
 	scripts/run-steps $(NIGHTLY)
+
+nightly-targets:
+	@echo $(NIGHTLY)

@@ -2,6 +2,7 @@ name: ci
 on:
   push:
   pull_request:
+  workflow_dispatch:
   schedule: [{cron: "17 3 * * *"}]
 jobs:
   check: # make ci, with one job for each group of its steps
@@ -27,13 +28,23 @@ jobs:
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: make benchstat
-  nightly: # make nightly, with one job for each of its targets
-    if: github.event_name == 'schedule'
+  nightly-targets:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
+    outputs:
+      list: ${{ steps.make.outputs.list }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: make
+        run: echo "list=$(make -s nightly-targets | jq -Rc 'split(" ")')" >>"$GITHUB_OUTPUT"
+  nightly: # make nightly, with one job for each of its targets
+    needs: nightly-targets
+    runs-on: ubuntu-latest
+    timeout-minutes: 150 # two hours for the target, and time to install and compile
     strategy:
       fail-fast: false
       matrix:
-        target: [build, test-full, sim-full, sim-new, test-http2, test-release, test-sso, test-llm, test-traefik, race-e2e, fuzz, chaos, test-kubernetes, test-gateway-api, test-events-full, test-machines, vuln]
+        target: ${{ fromJSON(needs.nightly-targets.outputs.list) }}
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # a chaos scenario and test-release run the last release

@@ -24,7 +24,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var downloadSize = flag.Int("download", 2<<20, "bytes of each download that outlives restarts")
+var downloadSize = flag.Int("download", sized(2<<20, 10_000_000), "bytes of each download that outlives restarts")
 
 const (
 	downloads    = 40      // at once
@@ -33,7 +33,7 @@ const (
 )
 
 // Three nodes restart one after the other, while clients of all kinds download over ordinary lines: each
-// file arrives whole. scripts/drill-restart does so with files of 10 MB.
+// file arrives whole.
 func TestDownloadsOutliveRestarts(t *testing.T) {
 	w := newWorld(t)
 	w.certificate("edge.crt", "edge.key")

@@ -9,13 +9,13 @@ import (
 )
 
 // TestDrillBadTables applies three wrong route tables under load, to a mesh in which each change begins as a
-// trial. scripts/drill-bad-tables runs it with six nodes instead of three.
+// trial. MESHGW_FULL=1 runs it with six nodes instead of three.
 func TestDrillBadTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	nodes := []*process{w.start("n0", "--access-log", "off")}
 	more := 2
-	if wholeDrill() {
+	if full() {
 		more = 5
 	}
 	for i := range more {

@@ -1,19 +1,12 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 )
-
-// The whole drill, as scripts/drill-region-outage runs it, waits for the region's
-// return, which takes a minute.
-var wholeDrillFlag = flag.Bool("whole-drill", false, "also wait until traffic has returned, as MESHGW_FULL=1 does")
-
-func wholeDrill() bool { return *wholeDrillFlag || full() }
 
 const (
 	drillSlots = 4                  // of a gateway to each endpoint
@@ -85,7 +78,7 @@ func TestDrillRegionOutage(t *testing.T) {
 	us := startLoad(t, "GET", "/", usLoad, nodes["us"]...)
 	eu := startLoad(t, "GET", "/", room/3, nodes["eu"]...)
 	seconds, over := 1, 5*time.Second // the seconds of load before and after the outage, and the length of the measurement
-	if wholeDrill() {                 // which is about latencies, too
+	if full() {                       // which is about latencies, too
 		seconds, over = 5, 8*time.Second
 	}
 	us.awaitMore(t, seconds*usLoad)
@@ -99,10 +92,10 @@ func TestDrillRegionOutage(t *testing.T) {
 	eu.awaitMore(t, seconds*room/3)
 	first := eu.stop()
 	t.Logf("outage: %d requests of eu, %d failed, all served elsewhere after %v", len(first), count(first, failed), lastFailure(first, dead))
-	if late := lastFailure(first, dead); wholeDrill() && late > time.Second {
+	if late := lastFailure(first, dead); full() && late > time.Second {
 		t.Errorf("requests failed until %v after the outage", late)
 	}
-	if wholeDrill() { // with so few slots a moment without CPU costs requests
+	if full() { // with so few slots a moment without CPU costs requests
 		fewFail(t, first, 5, nodes["eu"]...)
 	}
 
@@ -128,19 +121,19 @@ func TestDrillRegionOutage(t *testing.T) {
 	// flood serves a small part, wherever.
 	asked := float64(count(flooded, within)+count(own, within)) / over.Seconds()
 	part := 0.3 // an endpoint that had no CPU for a second is out for half a minute
-	if wholeDrill() {
+	if full() {
 		part = 0.95
 	}
 	if want := part * min(asked, capacity); goodput < want {
 		t.Errorf("us serves %.0f/s, want at least %.0f/s", goodput, want)
 	}
-	if wholeDrill() && busy > 2*quiet {
+	if full() && busy > 2*quiet {
 		t.Errorf("the p99 of us is %v, want at most %v", busy, 2*quiet)
 	}
 	if refused == 0 && asked > 1.3*capacity {
 		t.Error("nothing was refused at eu")
 	}
-	if !wholeDrill() {
+	if !full() {
 		return
 	}
 

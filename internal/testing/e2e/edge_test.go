@@ -22,6 +22,14 @@ import (
 // full asks for the figures as they stand in docs, which take minutes.
 func full() bool { return os.Getenv("MESHGW_FULL") != "" }
 
+// sized returns large with MESHGW_FULL=1, and usual otherwise.
+func sized[T any](usual, large T) T {
+	if full() {
+		return large
+	}
+	return usual
+}
+
 // scaled is n where the full figures are asked for, else a quarter, which shows
 // the same; a tenth where everything is slower and larger.
 func scaled(n int) int {

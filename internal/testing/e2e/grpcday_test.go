@@ -23,10 +23,10 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/grpctest"
 )
 
-// How long the day lasts, and for how many clients; scripts/drill-grpc has a whole one.
+// How long the day lasts, and for how many clients.
 var (
-	dayLasts   = flag.Duration("day", 12*time.Second, "how long TestADayOfGRPC lasts")
-	dayClients = flag.Int("day.clients", 40, "how many clients it has")
+	dayLasts   = flag.Duration("day", sized(12*time.Second, 3*time.Minute), "how long TestADayOfGRPC lasts")
+	dayClients = flag.Int("day.clients", sized(40, 1000), "how many clients it has")
 )
 
 // dayFinish is how long a stopping node lets streams go on that never end. Clients keep calling that node meanwhile, and

@@ -140,7 +140,6 @@ func dashboard(t *testing.T) (queries []string) {
 	return queries
 }
 
-//test:alerts
 func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 	t.Parallel()
 	tests := []string{"../../../deploy/prometheus/meshgw.rules.test.yml", "../../../deploy/prometheus/meshgw-events.rules.test.yml"}

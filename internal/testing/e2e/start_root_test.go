@@ -17,8 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
-// starts is how often scripts/drill-start has a mesh started.
-var starts = flag.Int("starts", 3, "meshes that are started, one after the other")
+var starts = flag.Int("starts", sized(3, 100), "meshes that are started, one after the other")
 
 // soonWhole is how soon after its last node has been started a mesh is whole.
 const soonWhole = 5 * time.Second
