@@ -40,9 +40,11 @@ func TestAnUpgradeAndTheWayBackLoseNoRequestAndNoData(t *testing.T) {
 	// So far, the other nodes would have replaced any data that a node could not read from its disk.
 	t.Log("upgrading all nodes at once")
 	m.install(bin, 0, 1, 2)
+	m.checkAfterRestart("d")
 	m.storeSamples()
 	t.Log("going back with all nodes at once")
 	m.install(previous, 0, 1, 2)
+	m.checkAfterRestart("e")
 }
 
 // upgradeMesh has the enrolled nodes a and b in the region eu, and c in the region us. Changes are made at a.
@@ -50,16 +52,21 @@ type upgradeMesh struct {
 	*world
 	authority *acmeAuthority
 	nodes     []*process
-	flags     [][]string // of each node; they fix its addresses
+	flags     [][]string // each node's flags, which keep its addresses across restarts
 
 	generation int // how often storeSamples has run
 	samples    []storedSample
+	join       []string // the command of the newest invitation
 }
 
 func startUpgradeMesh(t *testing.T, release string) *upgradeMesh {
 	t.Helper()
 	m := &upgradeMesh{world: newEnrolledWorld(t)}
+	current := m.run("meshgw", "version")
 	m.bin = release
+	if m.run("meshgw", "version") == current {
+		t.Fatalf("the previous release is the same as this build: %s", current)
+	}
 	m.authority = m.startAuthority(3, 90*24*time.Hour, "PEBBLE_WFE_NONCEREJECT=0")
 	for i := range 3 {
 		flags := append(m.authority.flags(i), "--drain", "2s", "--trusted-proxies", "127.0.0.1/32", "--acme-new-names", "1000")
@@ -161,6 +168,17 @@ func (m *upgradeMesh) install(release string, indexes ...int) {
 		return nil
 	})
 	m.checkSamples()
+}
+
+// checkAfterRestart looks for losses that do not show at once. It also lets a machine join with an invitation that the
+// other release has issued.
+func (m *upgradeMesh) checkAfterRestart(newcomer string) {
+	m.t.Helper()
+	time.Sleep(5 * time.Second) // by then, a mesh would have stopped an idle upstream again
+	m.checkSamples()
+	if out, err := m.setUp(newcomer, m.join...); err != nil {
+		m.t.Errorf("%s could not join: %v\n%s", newcomer, err, out)
+	}
 }
 
 // prepareDowngrade takes the steps that the guide lists for a stopped node of this build.

@@ -113,7 +113,7 @@ routes: [{name: %[1]s, match: [{path: /%[1]s}], upstream: %[1]s}]`, name)
 	return func(p *process) error { return p.answers("/"+name, name+" GET /"+name+" ") }
 }
 
-// storeSetWithLifetime expects no address at the node that has received the set, because its restart ends the lifetime there.
+// storeSetWithLifetime does not check the addresses at the node that has received the set, because its restart ends the lifetime there.
 func (m *upgradeMesh) storeSetWithLifetime(name string) nodeCheck {
 	m.command("endpoint-set", "put", name, upstream(m.t, name).Listener.Addr().String(), "--lifetime", "1h")
 	return func(p *process) error {
@@ -144,18 +144,20 @@ func (m *upgradeMesh) storeMaintenance(name string) nodeCheck {
 	}
 }
 
-// storeCount uses up a limit of 100 requests a day. The nodes together may never admit more than most.
-func (m *upgradeMesh) storeCount(name, options string, most int) nodeCheck {
+// storeCount uses up a limit of 100 requests a day. The nodes together may never admit more than maxAdmitted.
+func (m *upgradeMesh) storeCount(name, options string, maxAdmitted int) nodeCheck {
 	m.apply(`
 limits: [{name: %[1]s, rate: 100/d%[2]s}]
 routes: [{name: %[1]s, match: [{path: /%[1]s}], limits: [%[1]s], respond: {status: 200}}]`, name, options)
 	admitted := 0
 	return func(p *process) error {
-		for admitted <= most && wantStatus(http.StatusOK, p.listen.HTTP, "/"+name) == nil {
+		got, err := p.get("/" + name)
+		for got.status == http.StatusOK && admitted <= maxAdmitted {
 			admitted++
+			got, err = p.get("/" + name)
 		}
-		if admitted < 90 || admitted > most {
-			return fmt.Errorf("%d requests were admitted, want 90 to %d", admitted, most)
+		if got.status != http.StatusTooManyRequests || admitted < 90 || admitted > maxAdmitted {
+			return errors.Join(err, fmt.Errorf("got status %d after %d requests, want 429 after 90 to %d", got.status, admitted, maxAdmitted))
 		}
 		return nil
 	}
@@ -232,7 +234,7 @@ routes: [{name: %[1]s, match: [{path: /%[1]s}], upstream: %[1]s}]`, name, f.addr
 
 // storeInvitation asks only the first node, because a join token is known only to the node that has issued it.
 func (m *upgradeMesh) storeInvitation(name string) nodeCheck {
-	m.nodes[0].invite("--region", name, "--ttl", "1h")
+	m.join = m.nodes[0].invite("--region", name, "--ttl", "1h", "--count", "2")
 	return func(*process) error {
 		open, err := m.nodes[0].Admin.Invitations(m.t.Context())
 		if !slices.ContainsFunc(open.Invitations, func(i api.OpenInvitation) bool { return i.Region == name }) {
