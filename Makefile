@@ -17,7 +17,7 @@ BUILD = go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/mesh
 
 .PHONY: help
 help: ## show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "%-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "%-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## bin/: all five programs, and the stock serf command
@@ -154,7 +154,7 @@ test-full: ## every package at full size and in random order, except those of te
 	for m in $(MODULES); do (cd $$m && $(FULL_TEST) ./...) || exit; done
 
 .PHONY: test-e2e
-test-e2e: ## meshes of real processes at full size and in random order, with the promised times, as root (Debian)
+test-e2e: ## meshes of real processes at full size and in random order, with the documented time limits, as root (Debian)
 	scripts/install-tools.sh
 	$(FULL_TEST) -tags root ./internal/testing/e2e
 
@@ -176,7 +176,7 @@ test-gateway-api: ## the official suite alone, with all extended features; the s
 
 .PHONY: test-events
 test-events: ## meshgw-events at full size, with RabbitMQ and JavaScript clients too, as root (minutes; micromamba)
-	MESHGW_FULL=1 scripts/test-events
+	MESHGW_FULL=1 scripts/test-events -test.shuffle=on
 
 .PHONY: lint
 lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
@@ -329,7 +329,7 @@ ci-tests ci-system ci-race ci-checks ci-packages:
 	scripts/run-steps tools $($@)
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
-# hours on two cores. Unlike in .ci/run, test-dist builds with the profile here, as a release does.
+# hours on two cores. Unlike in .ci/run, test-dist builds with profile-guided optimisation here, as a release does.
 NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
 	test-kubernetes test-gateway-api test-events test-machines vuln
 .PHONY: nightly nightly-targets
