@@ -50,11 +50,16 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 		t.Run(kind.name, func(t *testing.T) {
 			nodes := startFloodedNodes(t, kind.name == "link")
 			p := nodes[0]
-			endProbe := probeSmallRequests(p)
+			path := "/small"
+			if kind.name == "link" {
+				// The flood can exceed the other region's CPU. A share of all requests for its upstream is then rejected.
+				path = "/other-upstream"
+			}
+			endProbe := probeSmallRequests(p, path)
 			stopReading(t, p.listen.HTTP, kind.clients, kind.request)
 			awaitRoom(t, p) // the clients are still there
 			during := endProbe()
-			endProbe = probeSmallRequests(p)
+			endProbe = probeSmallRequests(p, "/small")
 			time.Sleep(5 * time.Second) // the period that is measured
 			after := endProbe()
 			t.Logf("small requests until the budget has room again: %+v; afterwards: %+v", during, after)
@@ -76,7 +81,7 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 func awaitRoom(t *testing.T, p *process) {
 	t.Helper()
 	fresh := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-	eventuallyWithin(t, 2*time.Minute, "a client behind the others is served", func() error { return getSmall(fresh, p) })
+	eventuallyWithin(t, 2*time.Minute, "a client behind the others is served", func() error { return getSmall(fresh, p, "/small") })
 	// Requests that were accepted may not have begun yet, so one look at the budget is not enough.
 	full := time.Now()
 	eventuallyWithin(t, 2*time.Minute, "the budget has room again", func() error {
@@ -107,7 +112,7 @@ func startFloodedNodes(t *testing.T, overLink bool) []*process {
 		_, _ = io.Copy(io.Discard, r.Body)
 		w.Header().Set("Content-Type", "application/json")
 		switch r.URL.Path {
-		case "/small":
+		case "/small", "/other-upstream":
 			_, _ = io.WriteString(w, "{}")
 		case "/part":
 			_, _ = w.Write(text)
@@ -136,6 +141,7 @@ upstreams:
 routes:
   - {name: app, upstream: app, compress: {}}
   - {name: mirrored, match: [{path: /mirrored}], upstream: app, mirror: {upstream: copy, percent: 100}}
+  - {name: other, match: [{path: /other-upstream}], upstream: copy, compress: {}}
   - name: gathered
     match: [{path: /gathered}]
     gather: [{name: a, path: /part}, {name: b, path: /part}, {name: c, path: /part}, {name: d, path: /part}]
@@ -151,7 +157,7 @@ routes:
 	}
 	us := start("us", append(w.secured("us"), "--routes", routes)...)
 	eu := start("eu", append(w.secured("eu"), "--join", us.listen.Gossip)...)
-	eventuallyWithin(t, time.Minute, "the link is in use", func() error { return getSmall(http.DefaultClient, eu) })
+	eventuallyWithin(t, time.Minute, "the link is in use", func() error { return getSmall(http.DefaultClient, eu, "/small") })
 	return []*process{eu, us}
 }
 
@@ -204,7 +210,7 @@ type probeResult struct {
 
 // probeSmallRequests sends small requests until the function that it returns is called. One client keeps
 // its connection, and another client opens a new connection for each request.
-func probeSmallRequests(p *process) (end func() probeResult) {
+func probeSmallRequests(p *process, path string) (end func() probeResult) {
 	var (
 		mu      sync.Mutex
 		result  probeResult
@@ -217,7 +223,7 @@ func probeSmallRequests(p *process) (end func() probeResult) {
 			defer c.CloseIdleConnections()
 			for {
 				began := time.Now()
-				err := getSmall(c, p)
+				err := getSmall(c, p, path)
 				mu.Lock()
 				result.Longest = max(result.Longest, time.Since(began))
 				if err == nil {
@@ -241,14 +247,15 @@ func probeSmallRequests(p *process) (end func() probeResult) {
 	}
 }
 
-func getSmall(c *http.Client, p *process) error {
-	a, err := c.Get("http://" + p.listen.HTTP + "/small")
+func getSmall(c *http.Client, p *process, path string) error {
+	a, err := c.Get("http://" + p.listen.HTTP + path)
 	if err != nil {
 		return err
 	}
 	defer a.Body.Close()
-	if _, err = io.Copy(io.Discard, a.Body); err == nil && a.StatusCode != http.StatusOK {
-		return fmt.Errorf("status %d", a.StatusCode)
+	body, err := io.ReadAll(a.Body)
+	if err == nil && a.StatusCode != http.StatusOK {
+		return fmt.Errorf("status %d: %s", a.StatusCode, body)
 	}
 	return err
 }
