@@ -118,8 +118,9 @@ static_files_mime_types=(
 			if (password && password.value) document.querySelector("#loginbut").click();
 			else if (password) { fillIn("#username", "ann"); fillIn("#password", "ann's password"); }
 			else (button("Continue") ?? document.querySelector("input[type=checkbox]:not(:checked)") ?? button("Grant access"))?.click();`,
-		logOut:      `if (!window.hasClicked && document.querySelector("button.btn-danger")) { window.hasClicked = true; document.querySelector("button.btn-danger").click(); }`,
-		isLoggedOut: `window.hasClicked && !document.querySelector("button.btn-danger")`,
+		// The page crashes if its button is clicked before it has loaded the session, and with it the client's name.
+		logOut:      `if (/The client wiki wishes/i.test(document.body.innerText)) document.querySelector("button.btn-danger").click();`,
+		isLoggedOut: shows("You are disconnected"),
 		removeUser:  func() { administer(http.MethodDelete, "/user/ann", nil) },
 	}
 }
