@@ -41,6 +41,9 @@ func TestNamespaceOfNodesWithOneNameForAllSeeds(t *testing.T) {
 	}
 	t.Logf("%d starts: whole after %v (median), %v (slowest) from the start of the last node; %d took more than %v",
 		len(all), all[len(all)/2].Round(time.Millisecond), all[len(all)-1].Round(time.Millisecond), late, soonWhole)
+	if full() && late > 0 {
+		t.Errorf("%d meshes took more than %v to form", late, soonWhole)
+	}
 }
 
 // startByOneName starts a mesh, and returns how long after its last node it is whole.
