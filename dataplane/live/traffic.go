@@ -31,13 +31,14 @@ type trafficCounts struct {
 	forwardedIn, forwardedServed uint64
 }
 
-// TrafficRates are in requests/s, except inflight and pending.
+// TrafficRates are in requests/s, except inflight, pending and backlog.
 type TrafficRates struct {
 	fromClients     failover.Mix
 	forwardedIn     float64
 	forwardedServed float64
 	inflight        float64 // average number of requests in progress at this region's endpoints
 	pending         float64 // average number of requests that wait for a connection
+	backlog         float64 // like pending, but no more than are waiting now
 }
 
 // demand returns the rate of requests of this node's clients.
@@ -61,8 +62,12 @@ const (
 // that just missed a free slot: they count as well, up to a limit, since otherwise the
 // reported capacity would fall with each of them, and slots would stay empty. It is lower
 // while requests wait, so that their queue drains.
+//
+// The other regions answer a lower rate by sending less. That must not lower the next report again, or slots would
+// stay empty for seconds after the queue has drained. So the result starts from no less than what the endpoints serve.
 func (r TrafficRates) served() float64 {
-	return max(0, min(r.forwardedIn, maxMissRatio*r.forwardedServed)-r.pending/queueDrainTime.Seconds())
+	rate := max(r.forwardedServed, min(r.forwardedIn, maxMissRatio*r.forwardedServed))
+	return max(0, rate-r.backlog/queueDrainTime.Seconds())
 }
 
 // measure updates the rates and returns them. inflight is the number of requests in
@@ -81,6 +86,7 @@ func (t *Traffic) measure(now time.Time, inflight int, pending int64) TrafficRat
 		update(&t.rates.forwardedServed, next.forwardedServed-t.previous.forwardedServed)
 		t.rates.inflight += weight * (float64(inflight) - t.rates.inflight)
 		t.rates.pending += weight * (float64(pending) - t.rates.pending)
+		t.rates.backlog = min(t.rates.pending, float64(pending))
 	}
 	t.at, t.previous = now, next
 	return t.rates
