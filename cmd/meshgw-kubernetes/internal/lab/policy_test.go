@@ -5,6 +5,7 @@ package lab
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -18,7 +19,7 @@ import (
 
 // The API server refuses a wrong value in each field of a Policy, and says in which.
 func TestEachFieldOfAPolicyIsChecked(t *testing.T) {
-	text, err := os.ReadFile("../../../../deploy/kubernetes/policy.yaml")
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(here.manifest), "policy.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
