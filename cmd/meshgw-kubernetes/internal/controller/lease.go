@@ -41,12 +41,14 @@ func Lead(ctx context.Context, config *rest.Config, settings derive.Settings, wo
 	}
 	namespace, name := settings.Namespace, settings.OwnName(leaseName)
 	endAbandoned(ctx, client.Leases(namespace), name)
+	// With the same identity in every election, a leader can renew its own Lease after an outage of the API server.
+	identity := host + "_" + string(uuid.NewUUID())
 	for ctx.Err() == nil {
 		ended := make(chan struct{})
 		elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 			Lock: &resourcelock.LeaseLock{
 				LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Client: client,
-				LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())},
+				LockConfig: resourcelock.ResourceLockConfig{Identity: identity},
 			},
 			LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: renewEvery, ReleaseOnCancel: true,
 			Callbacks: leaderelection.LeaderCallbacks{
