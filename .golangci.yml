@@ -105,7 +105,7 @@ linters:
         state:
           list-mode: lax
           files: ["**/internal/state/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/crdt, github.com/meshgw/meshgw/gossip/stream, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable/canonical]
+          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/crdt, github.com/meshgw/meshgw/gossip/stream, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/smallsort, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable/canonical]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: node connects a state with gossip and the data plane}
         # Enrollment uses gossip and the settings of the node, so it is above them. Package node starts it.
