@@ -254,6 +254,9 @@ func (w *zoneWorld) freeze(victim int) {
 	t.Helper()
 	var mu sync.Mutex
 	goneSince := map[string]time.Time{} // by resolver; zero while the resolver returns the address
+	// The first answer without the address can come seconds after the last one with it, because the resolver may
+	// ask the frozen name server first.
+	lastReturned := map[string]time.Time{}
 	var stops []func()
 	for name, resolver := range resolvers {
 		stops = append(stops, repeatedly(t, func() {
@@ -265,6 +268,7 @@ func (w *zoneWorld) freeze(victim int) {
 				t.Errorf("%s: %v", name, err)
 			case slices.Contains(got, zoneAddresses[victim]):
 				delete(goneSince, name)
+				lastReturned[name] = time.Now()
 			case goneSince[name].IsZero():
 				goneSince[name] = time.Now()
 			}
@@ -295,8 +299,9 @@ func (w *zoneWorld) freeze(victim int) {
 	}
 	for name := range resolvers {
 		gone := goneSince[name]
-		t.Logf("n%d, %s: failed after %v, gone after %v", victim+1, name, failed.Sub(frozen).Round(time.Millisecond), gone.Sub(frozen).Round(time.Millisecond))
-		if gone.IsZero() || (os.Getenv("MESHGW_FULL") != "" && gone.Sub(failed) > zoneTTL+2*time.Second) {
+		t.Logf("n%d, %s: failed after %v, last returned after %v, gone after %v", victim+1, name,
+			failed.Sub(frozen).Round(time.Millisecond), lastReturned[name].Sub(frozen).Round(time.Millisecond), gone.Sub(frozen).Round(time.Millisecond))
+		if gone.IsZero() || (os.Getenv("MESHGW_FULL") != "" && lastReturned[name].Sub(failed) > zoneTTL+2*time.Second) {
 			t.Errorf("%s returns n%d for longer than the TTL and two seconds after its failure", name, victim+1)
 		}
 	}
