@@ -18,6 +18,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
@@ -79,13 +80,15 @@ func TestManyIngressesAreServed(t *testing.T) {
 	for _, i := range []int{0, manyIngresses - 1} {
 		poll.Within(t, time.Minute, "the first and the last Ingress are served", func() error { return s.answersIngress(t.Context(), i) })
 	}
-	holdTo(t, fmt.Sprintf("from the start until %d Ingresses are served", manyIngresses), 15*time.Second, time.Since(start))
+	const limit = 15 * time.Second
+	holdTo(t, fmt.Sprintf("from the start until %d Ingresses are served", manyIngresses), limit, time.Since(start))
 	// The requests for all hosts take seconds themselves, so they are not timed. None of them gets a second attempt.
 	for i := range manyIngresses {
 		if err := s.answersIngress(t.Context(), i); err != nil {
 			t.Fatalf("Ingress %d is not served yet: %v", i, err)
 		}
 	}
+	routesUnchangedSince(t, start.Add(limit))
 	var took []time.Duration
 	for i := manyIngresses; i < manyIngresses+10; i++ {
 		if err := s.addIngress(t, i); err != nil {
@@ -94,6 +97,24 @@ func TestManyIngressesAreServed(t *testing.T) {
 		took = append(took, poll.Within(t, time.Minute, "one more is served", func() error { return s.answersIngress(t.Context(), i) }))
 	}
 	holdTo(t, "until one more is served", 2*time.Second, took...)
+}
+
+// routesUnchangedSince fails if a node began to serve its route table after the given time.
+func routesUnchangedSince(t *testing.T, since time.Time) {
+	t.Helper()
+	for node := 1; node <= nodes; node++ {
+		admin, err := api.New(nodeAt(node)+":9901", operatorToken, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		status, err := admin.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if late := status.Routes.AppliedAt.Sub(since); late > 0 {
+			t.Errorf("node %d got its route table %v too late", node, late)
+		}
+	}
 }
 
 // addIngress makes an Ingress for a host, and its Service with an endpoint.
