@@ -135,6 +135,9 @@ func (w *zoneWorld) startMesh(args ...string) {
 	w.awaitAllAddresses()
 }
 
+// zoneNameServers is how many of the first nodes are name servers.
+const zoneNameServers = 2
+
 func (w *zoneWorld) startNode(i int, more ...string) *process {
 	w.t.Helper()
 	ip := zoneAddresses[i]
@@ -142,7 +145,7 @@ func (w *zoneWorld) startNode(i int, more ...string) *process {
 		"--http", ip + ":80", "--bind", ip + ":7946", "--public-addresses", ip, "--access-log", "off",
 		"--dns-zone", "gw.example.com", "--dns-name-servers", "ns1.example.com,ns2.example.com", "--dns-ttl", zoneTTL.String(),
 	}
-	if i < 2 {
+	if i < zoneNameServers {
 		args = append(args, "--dns", ip+":53")
 	}
 	if i > 0 {
@@ -254,8 +257,6 @@ func (w *zoneWorld) freeze(victim int) {
 	t.Helper()
 	var mu sync.Mutex
 	goneSince := map[string]time.Time{} // by resolver; zero while the resolver returns the address
-	// The first answer without the address can come seconds after the last one with it, because the resolver may
-	// ask the frozen name server first.
 	lastReturned := map[string]time.Time{}
 	var stops []func()
 	for name, resolver := range resolvers {
@@ -301,7 +302,11 @@ func (w *zoneWorld) freeze(victim int) {
 		gone := goneSince[name]
 		t.Logf("n%d, %s: failed after %v, last returned after %v, gone after %v", victim+1, name,
 			failed.Sub(frozen).Round(time.Millisecond), lastReturned[name].Sub(frozen).Round(time.Millisecond), gone.Sub(frozen).Round(time.Millisecond))
-		if gone.IsZero() || (os.Getenv("MESHGW_FULL") != "" && lastReturned[name].Sub(failed) > zoneTTL+2*time.Second) {
+		until := gone
+		if victim < zoneNameServers {
+			until = lastReturned[name] // the resolver can then wait for the frozen name server for seconds, and returns nothing meanwhile
+		}
+		if gone.IsZero() || until.IsZero() || (full() && until.Sub(failed) > zoneTTL+2*time.Second) {
 			t.Errorf("%s returns n%d for longer than the TTL and two seconds after its failure", name, victim+1)
 		}
 	}

@@ -52,7 +52,7 @@ func TestTenThousandClientsThatStopReadingStayWithinTheMemoryLimit(t *testing.T)
 			p := nodes[0]
 			path := "/small"
 			if kind.name == "link" {
-				// The flood can exceed the other region's CPU. A share of all requests for its upstream is then rejected.
+				// The flood can exceed the other region's CPU capacity. A share of all requests for its upstream is then rejected.
 				path = "/other-upstream"
 			}
 			endProbe := probeSmallRequests(p, path)
