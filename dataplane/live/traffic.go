@@ -38,7 +38,7 @@ type TrafficRates struct {
 	forwardedServed float64
 	inflight        float64 // average number of requests in progress at this region's endpoints
 	pending         float64 // average number of requests that wait for a connection
-	backlog         float64 // like pending, but no more than are waiting now
+	backlog         float64 // the smaller of pending and the current length of the queue
 }
 
 // demand returns the rate of requests of this node's clients.
@@ -64,7 +64,7 @@ const (
 // while requests wait, so that their queue drains.
 //
 // The other regions answer a lower rate by sending less. That must not lower the next report again, or slots would
-// stay empty for seconds after the queue has drained. So the result starts from no less than what the endpoints serve.
+// stay empty for seconds after the queue has drained. The backlog is therefore subtracted from at least the served rate.
 func (r TrafficRates) served() float64 {
 	rate := max(r.forwardedServed, min(r.forwardedIn, maxMissRatio*r.forwardedServed))
 	return max(0, rate-r.backlog/queueDrainTime.Seconds())
