@@ -102,8 +102,8 @@ race: ## the short tests of all five programs under the race detector (needs a C
 	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaosrunner
 
 .PHONY: race-e2e
-race-e2e: ## real processes under the race detector (minutes)
-	go test $(RACE) -p 1 -parallel 1 -timeout 60m ./internal/testing/e2e ./cmd/meshgw-docker ./cmd/meshgw-events ./cmd/meshgw-xds ./cmd/meshgw-kubernetes/...
+race-e2e: ## real processes under the race detector (an hour)
+	$(GO_TEST) $(RACE) -p 1 -parallel 1 -timeout 2h ./internal/testing/e2e ./cmd/meshgw-docker ./cmd/meshgw-events ./cmd/meshgw-xds ./cmd/meshgw-kubernetes/...
 
 .PHONY: test-http2
 test-http2: ## the tests with processes that are marked //test:http2, with HTTP/2 clients (minutes)
