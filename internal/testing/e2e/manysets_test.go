@@ -13,8 +13,9 @@ import (
 
 // A thousand services of five endpoints each: a change of one is in use at all nodes within 300 ms in 95 of
 // 100 tries. Without MESHGW_FULL a few tries have ten times as long.
+//
+// This test does not run in parallel, because it would measure how long its nodes wait for those of other tests.
 func TestAChangedSetHoldsEverywhereSoon(t *testing.T) {
-	t.Parallel()
 	w := newWorld(t)
 	const services, endpoints = 1000, 5
 	tries, within := 5, 3*time.Second
