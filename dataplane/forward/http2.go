@@ -160,14 +160,16 @@ func (c *http2Exchange) checkConn() error {
 }
 
 // maxClosingConns is how many connections in one attempt may turn out to be closing: connections
-// that other requests have opened may be at their end.
+// that other requests have opened may be at their end. The bound does not apply while the endpoint accepts
+// other requests, because a burst may need many connections if each carries only a few requests.
 const maxClosingConns = 3
 
 func (c *http2Exchange) mayResend(err error, _ time.Time, times int) bool {
 	if errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, errStalled) && c.conn.Reads() == c.readsBefore {
 		c.conn.StopReuse()
 	}
-	if _, lost := errors.AsType[*http2.LostError](err); !lost || times == maxClosingConns {
+	lost, isLost := errors.AsType[*http2.LostError](err)
+	if !isLost || (times >= maxClosingConns && !lost.AcceptedOthers) {
 		return false
 	}
 	upload := c.x.Attempt.Upload

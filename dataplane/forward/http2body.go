@@ -31,7 +31,7 @@ type http2Upload struct {
 	stream       *http2.Stream // nil = the endpoint did not process the request: wait for resumeOn
 	resend       []byte        // what was sent so far
 	charged      int64         // bytes of the memory budget that resend holds
-	cannotResend bool          // resend is incomplete
+	cannotResend bool          // resend is incomplete, or the upload has failed
 	ended        bool          // the whole body was sent
 	trailers     []byte
 }
@@ -96,6 +96,7 @@ func (b *http2Upload) abort(err error) {
 	close(b.Done)
 	b.sendMu.Lock()
 	defer b.sendMu.Unlock()
+	b.cannotResend = true
 	if b.stream != nil {
 		b.stream.Reset(http2.Cancel)
 	}
@@ -147,6 +148,7 @@ func (b *http2Upload) write(piece []byte) (err error) {
 	case isUnprocessed(err) && !b.cannotResend:
 		b.stream, err = nil, nil
 	case errors.Is(err, os.ErrDeadlineExceeded): // the endpoint accepts nothing
+		b.cannotResend = true
 		b.upstream.abort(err)
 	case err == nil && b.ended && b.responseTimeout > 0:
 		b.IfNoResponse(func() { b.stream.Limit(http2.Limits{Read: b.responseTimeout}) })
@@ -159,7 +161,7 @@ func (b *http2Upload) resumeOn(c *http2Exchange) {
 	b.sendMu.Lock()
 	defer b.sendMu.Unlock()
 	b.upstream, b.stream = c, c.stream
-	if b.cannotResend { // the client has sent too much since the retry was decided
+	if b.cannotResend { // that has changed since the retry was decided
 		c.abort(http2.ErrNotBegun)
 		return
 	}

@@ -67,7 +67,7 @@ func (c *Conn) Request(block []byte, end, bodyless bool, limits Limits) (*Stream
 	c.reserved--
 	if c.err != nil || c.draining || len(c.streams) >= c.peerStreams || c.lastStream >= maxWindow-2 {
 		c.closeIfDrained()
-		return nil, &LostError{err: ErrLeaving, notBegun: true, announced: true}
+		return nil, c.leftOut()
 	}
 	if c.lastStream == 0 {
 		c.lastStream = 1
@@ -146,13 +146,19 @@ func (c *Conn) handleGoAway(last uint32) {
 		return // the client will close the connection
 	}
 	c.draining, c.gotGoAway = true, true
+	c.acceptedSome = min(last, c.lastStream) > 0
 	for id, s := range c.streams {
 		if id > last {
-			s.fail(&LostError{err: ErrLeaving, notBegun: true, announced: true})
+			s.fail(c.leftOut())
 			c.removeStream(s)
 		}
 	}
 	c.closeIfDrained()
+}
+
+// leftOut returns the error of a stream that came too late for this connection. c.mu is held.
+func (c *Conn) leftOut() error {
+	return &LostError{AcceptedOthers: c.acceptedSome, err: ErrLeaving, notBegun: true, announced: true}
 }
 
 // closeIfDrained closes a draining connection that has no streams. c.mu is held.

@@ -97,6 +97,7 @@ type Conn struct {
 	err             error     // why the connection has ended; nil = it is open
 	draining        bool      // no new streams are allowed
 	gotGoAway       bool      // the endpoint has sent GOAWAY
+	acceptedSome    bool      // its GOAWAY includes at least one stream
 	lastStream      uint32    // id of the last stream that was opened
 	goAwaySent      bool      // the first of two GOAWAY frames was sent
 	window          int64     // bytes that may be sent on all streams

@@ -32,6 +32,9 @@ type LostError struct {
 	// Another is true for all but one stream of a connection: they have one failure in common.
 	Another bool
 
+	// AcceptedOthers means that the endpoint's GOAWAY left out this stream, but not all streams of the connection.
+	AcceptedOthers bool
+
 	err       error
 	notBegun  bool
 	announced bool // the peer had sent GOAWAY
