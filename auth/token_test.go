@@ -546,7 +546,13 @@ func TestASharedCacheGivesATokenOnlyToTheKeysThatVerifiedIt(t *testing.T) {
 	cache := mapCache{}
 	token := []byte(i.token("EdDSA", nil, good()))
 	p := policy(t, "EdDSA")
-	if _, err := i.verify.VerifyWith(cache, start, token, p); err != nil || len(cache) != 1 {
+	own, err := auth.ParseKeySet(i.keySet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys := new(auth.Keys) // all tests share i.verify, so it must keep its keys
+	keys.Set(own)
+	if _, err := keys.VerifyWith(cache, start, token, p); err != nil || len(cache) != 1 {
 		t.Fatalf("%d tokens are cached, and the error is %v", len(cache), err)
 	}
 	public, _, _ := ed25519.GenerateKey(nil)
@@ -559,8 +565,8 @@ func TestASharedCacheGivesATokenOnlyToTheKeysThatVerifiedIt(t *testing.T) {
 	if _, err := other.VerifyWith(cache, start, token, p); err == nil {
 		t.Error("another issuer's keys accepted the token")
 	}
-	i.verify.Set(set)
-	if _, err := i.verify.VerifyWith(cache, start, token, p); err == nil {
+	keys.Set(set)
+	if _, err := keys.VerifyWith(cache, start, token, p); err == nil {
 		t.Error("the token outlived its key")
 	}
 }
