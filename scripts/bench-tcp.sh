@@ -35,9 +35,11 @@ pid[haproxy]=$!
 GOMAXPROCS=1 "${MESHGW:-bin/meshgw}" agent --routes "$dir/routes.yaml" --data-dir "$dir/data" --access-log off \
 	--http 127.0.0.1:0 --admin 127.0.0.1:0 --bind 127.0.0.1:0 --rpc 127.0.0.1:0 >"$dir/log" 2>&1 &
 pid[meshgw]=$!
-for _ in $(seq 100); do
-	[ "$(redis-cli -p "$meshgw" ping 2>&1)" = PONG ] && break
-	sleep 0.2
+for port in "$haproxy" "$meshgw"; do
+	for _ in $(seq 100); do
+		[ "$(redis-cli -p "$port" ping 2>&1)" = PONG ] && break
+		sleep 0.2
+	done
 done
 
 cpu_ms() { awk '{ ns += $1 } END { printf "%d", ns / 1e6 }' /proc/"${pid[$1]}"/task/*/schedstat; }
@@ -70,6 +72,6 @@ for proxy in haproxy meshgw; do
 	kill "${clients[@]}"
 done
 compare "small commands" -t get -n 20000 -c 50
-compare "one command per connection" -t get -n 3000 -c 16 -k 0 2>/dev/null
+compare "one command per connection" -t get -n 3000 -c 16 -k 0 2> >(grep -v '^WARNING: Keepalive disabled' >&2)
 redis-benchmark -q -p "$redis" -t set -n 1 -c 1 -d 4000000 >/dev/null
 compare "bulk transfer" -t get -n 100 -c 2
