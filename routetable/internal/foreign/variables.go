@@ -89,7 +89,7 @@ var dialects = []dialect{
 
 // VariableIn returns a variable of another proxy that text contains.
 func VariableIn(text string) (v Variable, found bool) {
-	if !strings.ContainsAny(text, "${%") {
+	if !strings.ContainsAny(strings.ReplaceAll(text, "${", ""), "${%") { // our own placeholders need no search
 		return v, false
 	}
 	for _, d := range dialects {
