@@ -164,5 +164,5 @@ func affects(rev replica.Revision, t *routeFailures, served map[string]uint64) b
 
 // Blame returns the change after which recent requests of this node began to fail, or nil.
 func (r *Routes) Blame(now time.Time, requests *telemetry.Ring) *api.Blame {
-	return findBlame(now, requests.Notable(now.Add(-SinceWindow)), r.store.History(), r.ServedSince, requests.HasSuccess)
+	return findBlame(now, requests.Notable(now.Add(-SinceWindow)), r.store.Outline(), r.ServedSince, requests.HasSuccess)
 }

@@ -57,13 +57,15 @@ type Revision struct {
 	Changes  []Change  // sorted by kind and name
 }
 
-func (c *changeset) revision() Revision {
+func (c *changeset) revision() Revision { return c.revisionWith((*write).change) }
+
+func (c *changeset) revisionWith(describe func(*write) Change) Revision {
 	r := Revision{
 		Stamp: c.stamp, Author: c.author, Message: c.message, At: c.at, Rollback: c.rollback,
 		Changes: make([]Change, 0, len(c.writes)),
 	}
-	for _, w := range c.writes {
-		r.Changes = append(r.Changes, w.change())
+	for i := range c.writes {
+		r.Changes = append(r.Changes, describe(&c.writes[i]))
 	}
 	return r
 }
@@ -72,13 +74,21 @@ func (w *write) change() Change {
 	return change(w.ID, w.before, w.data, w.replaced)
 }
 
+// outline is like change, but leaves out Before and After.
+func (w *write) outline() Change {
+	return Change{Kind: w.Kind, Name: w.Name, Action: action(w.before, w.data), Replaced: w.replaced}
+}
+
 func change(k routetable.ID, before, after []byte, replaced crdt.Stamp) Change {
-	c := Change{Kind: k.Kind, Name: k.Name, Action: "changed", Before: routetable.PlainJSON(k.Kind, before), After: routetable.PlainJSON(k.Kind, after), Replaced: replaced}
+	return Change{Kind: k.Kind, Name: k.Name, Action: action(before, after), Before: routetable.PlainJSON(k.Kind, before), After: routetable.PlainJSON(k.Kind, after), Replaced: replaced}
+}
+
+func action(before, after []byte) string {
 	switch {
 	case after == nil:
-		c.Action = "deleted"
+		return "deleted"
 	case before == nil:
-		c.Action = "added"
+		return "added"
 	}
-	return c
+	return "changed"
 }

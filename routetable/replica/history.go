@@ -10,11 +10,16 @@ import (
 )
 
 // History returns the latest changesets, the newest first.
-func (s *Store) History() []Revision {
+func (s *Store) History() []Revision { return s.historyWith((*write).change) }
+
+// Outline is like History, but leaves out Before and After of each change, which are costly to decode.
+func (s *Store) Outline() []Revision { return s.historyWith((*write).outline) }
+
+func (s *Store) historyWith(describe func(*write) Change) []Revision {
 	history := s.currentState().history
 	out := make([]Revision, 0, len(history))
 	for _, c := range slices.Backward(history) {
-		out = append(out, c.revision())
+		out = append(out, c.revisionWith(describe))
 	}
 	return out
 }
