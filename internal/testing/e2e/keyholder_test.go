@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"strings"
@@ -135,6 +136,13 @@ func lies(million []byte) map[string]map[string][]byte {
 	return all
 }
 
+// inTime returns the messages that a node can decode before a call times out. Under the race detector, a million
+// entries take too long.
+func inTime(messages map[string][]byte) map[string][]byte {
+	maps.DeleteFunc(messages, func(name string, _ []byte) bool { return raced && strings.HasPrefix(name, "a million") })
+	return messages
+}
+
 // Who holds the key may say what it likes; what no node could have said is refused
 // and counted, and nobody is the worse for it.
 func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
@@ -168,7 +176,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 	million := many(func(i int) []byte { return entry(fmt.Sprint("e", i), 1, nil) })
 	for state, all := range lies(million) {
 		refused := func() float64 { return refusals(t, a, fmt.Sprintf("what=%q", state)) }
-		for lie, data := range all {
+		for lie, data := range inTime(all) {
 			counted := refused()
 			if err := ask("deliver", append(wireBytes(1, []byte(state)), wireBytes(3, data)...)); err != nil && !strings.Contains(err.Error(), "deliver failed: ") { // nil: what came with it would have been taken
 				t.Errorf("%s, %s: %v, want a refusal", state, lie, err)
@@ -176,7 +184,7 @@ func TestWhatAKeyHolderCannotMeanIsRefusedAndCounted(t *testing.T) {
 				t.Errorf("%s, %s: refused (%v) and not counted", state, lie, err)
 			}
 		}
-		for what, digest := range map[string][]byte{"noise": []byte("\xff\xff noise"), "a million entries": million} {
+		for what, digest := range inTime(map[string][]byte{"noise": []byte("\xff\xff noise"), "a million entries": million}) {
 			if err := ask("sync", append(wireBytes(1, []byte(state)), wireBytes(2, digest)...)); err == nil {
 				t.Errorf("%s: a digest of %s was read", state, what)
 			}
