@@ -101,15 +101,21 @@ func (m *serviceManager) forget(which func(name string) bool) {
 // start starts a node as the main process of the service.
 func (m *serviceManager) start(name string, args ...string) *process {
 	m.w.t.Helper()
-	p := m.w.launchWith(name, func(p *process) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
+	p := m.launch(name, args...)
+	p.waitReady()
+	return p
+}
+
+// launch holds the lock until the process has inherited the descriptors, so that none is closed before.
+func (m *serviceManager) launch(name string, args ...string) *process {
+	m.w.t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.w.launchWith(name, func(p *process) {
 		p.cmd.Args = append([]string{"sh", "-c", `LISTEN_PID=$$ exec "$0" "$@"`, p.cmd.Path}, p.cmd.Args[1:]...)
 		p.cmd.Path, p.cmd.ExtraFiles = "/bin/sh", m.stored
 		p.cmd.Env = append(os.Environ(), "NOTIFY_SOCKET="+m.path, "LISTEN_FDS="+strconv.Itoa(len(m.stored)), "LISTEN_FDNAMES="+strings.Join(m.names, ":"))
 	}, args...)
-	p.waitReady()
-	return p
 }
 
 // Everybody who connects is served, by the old process or the next one, though it is the only node and a
