@@ -139,6 +139,7 @@ func lies(million []byte) map[string]map[string][]byte {
 // inTime returns the messages that a node can decode before a call times out. Under the race detector, a million
 // entries take too long.
 func inTime(messages map[string][]byte) map[string][]byte {
+	messages = maps.Clone(messages)
 	maps.DeleteFunc(messages, func(name string, _ []byte) bool { return raced && strings.HasPrefix(name, "a million") })
 	return messages
 }
