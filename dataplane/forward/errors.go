@@ -24,6 +24,7 @@ type attemptError struct {
 	sent              bool               // the endpoint may have received part of the request
 	outcome           failover.Kind      // of the attempt, if sent is set
 	unprocessed       bool               // the endpoint has not begun to process the request
+	crowdedOut        bool               // it is unprocessed because other requests have used up the connection
 	dismissed         bool               // the endpoint became unhealthy while the request waited for a slot
 	overloaded        bool               // a remote gateway had no capacity for the request
 	exhausted         string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
@@ -133,6 +134,7 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 			x.Attempt.Upload.AllowRetry()
 		}
 		failed.Status, failed.unprocessed, outcome = 503, true, exchange.IncompleteOutcome(err)
+		failed.crowdedOut = isCrowdedOut(err)
 	case closedEarly:
 		outcome = exchange.IncompleteOutcome(err)
 	case invalidResponse:

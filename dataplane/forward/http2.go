@@ -160,16 +160,14 @@ func (c *http2Exchange) checkConn() error {
 }
 
 // maxClosingConns is how many connections in one attempt may turn out to be closing: connections
-// that other requests have opened may be at their end. The bound does not apply while the endpoint accepts
-// other requests, because a burst may need many connections if each carries only a few requests.
+// that other requests have opened may be at their end.
 const maxClosingConns = 3
 
 func (c *http2Exchange) mayResend(err error, _ time.Time, times int) bool {
 	if errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, errStalled) && c.conn.Reads() == c.readsBefore {
 		c.conn.StopReuse()
 	}
-	lost, isLost := errors.AsType[*http2.LostError](err)
-	if !isLost || (times >= maxClosingConns && !lost.AcceptedOthers) {
+	if _, lost := errors.AsType[*http2.LostError](err); !lost || times == maxClosingConns {
 		return false
 	}
 	upload := c.x.Attempt.Upload
@@ -305,3 +303,9 @@ func (c *http2Exchange) wasCanceledInSilence() bool {
 
 // isUnprocessed reports whether err means that the endpoint has not begun to process the request.
 func isUnprocessed(err error) bool { return errors.Is(err, http2.ErrNotBegun) }
+
+// isCrowdedOut reports whether err means that the endpoint has closed the connection after accepting other requests.
+func isCrowdedOut(err error) bool {
+	lost, ok := errors.AsType[*http2.LostError](err)
+	return ok && lost.AcceptedOthers
+}

@@ -161,7 +161,7 @@ func (b *http2Upload) resumeOn(c *http2Exchange) {
 	b.sendMu.Lock()
 	defer b.sendMu.Unlock()
 	b.upstream, b.stream = c, c.stream
-	if b.cannotResend { // that has changed since the retry was decided
+	if b.cannotResend { // the upload failed or outgrew the buffer after the retry was decided
 		c.abort(http2.ErrNotBegun)
 		return
 	}

@@ -26,11 +26,14 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoin
 		}
 	case f.outcome == failover.Stalled && hasLostLastGateway(x):
 		x.Attempt.Unsent++
+	case f.crowdedOut && x.Attempt.Unsent < maxUnsent: // a burst needs many connections if each carries few requests
+		x.Attempt.Unsent++
 	}
 	return fw.retry(x, f)
 }
 
-// maxUnsent is how many endpoints a request may find unreachable. It bounds the work if thousands of them are down.
+// maxUnsent is how many attempts of a request may fail without using up a retry. It bounds the work if thousands of
+// endpoints are down.
 const maxUnsent = 64
 
 // isUnsent reports whether the request has reached no endpoint in this attempt and may go on to the next one. That
@@ -57,7 +60,7 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn), x.Attempt.Upload != nil:
 		return nil
 	}
-	pause := backoff(used)
+	pause := backoff(max(1, used))
 	if !hasTimeFor(x, pause) || (f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget)) {
 		return nil
 	}
