@@ -121,7 +121,11 @@ func twoRegions(t *testing.T, more ...string) (eu, us []*endpoint, eu1, eu2 *pro
 func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	t.Parallel()
 	eu, _, eu1, eu2 := twoRegions(t, "health_check: {path: /healthz, interval: 1s, timeout: 500ms}")
-	l := startLoad(t, "GET", "/", 400, eu1, eu2)
+	rate := 400
+	if raced { // the full rate would overload the nodes
+		rate = 100
+	}
+	l := startLoad(t, "GET", "/", rate, eu1, eu2)
 	l.awaitMore(t, 800)
 	frozen := time.Now()
 	for _, e := range eu {
