@@ -12,15 +12,22 @@ import (
 // fence around the whole text is removed.
 func DecodeYAML(data []byte) ([]byte, error) {
 	text, err := DecodeUTF8(data)
-	if err == nil && webPage.Match(text) {
-		return nil, errorAt(text, 0, "expected YAML or JSON, got a web page: download the file itself, which sites often call raw")
+	if err != nil {
+		return nil, err
 	}
 	if fenced := fence.FindSubmatch(text); fenced != nil {
 		text = bytes.Join([][]byte{[]byte("\n"), fenced[1]}, nil)
 	}
-	if err != nil || !hasInvisible(text) {
-		return text, err
+	if hasInvisible(text) {
+		text = cleanSpaces(text)
 	}
+	if webPage.Match(text) {
+		return nil, errorAt(text, 0, "expected YAML or JSON, got a web page: download the file itself, which sites often call raw")
+	}
+	return text, nil
+}
+
+func cleanSpaces(text []byte) []byte {
 	s := spaceCleaner{out: make([]byte, 0, len(text)), block: noBlock}
 	for line := range bytes.Lines(text) {
 		s.line(bytes.TrimSuffix(line, []byte("\n")))
@@ -28,13 +35,13 @@ func DecodeYAML(data []byte) ([]byte, error) {
 			s.out = append(s.out, '\n')
 		}
 	}
-	return s.out, nil
+	return s.out
 }
 
 var webPage = regexp.MustCompile(`(?i)^\s*<(!doctype|html)\b`)
 
 // fence matches a whole text between two ``` lines.
-var fence = regexp.MustCompile("^```[a-zA-Z]*\n((?s:.*\n))```\\s*$")
+var fence = regexp.MustCompile("^\\p{Cf}*```[a-zA-Z]*\\p{Cf}*\n((?s:.*\n))\\p{Cf}*```[\\s\\p{Zs}\\p{Cf}]*$")
 
 // hasInvisible is a fast check: most files have few characters outside ASCII.
 func hasInvisible(text []byte) bool {
@@ -55,7 +62,7 @@ func hasInvisible(text []byte) bool {
 const noBlock = -1
 
 // spaceCleaner scans YAML line by line and cleans up the white space between tokens, but not
-// text.
+// text. A zero-width character never separates two tokens, because the parser will not see it.
 type spaceCleaner struct {
 	out   []byte
 	quote byte // open quote of a string that continues on the next line; 0 = none
@@ -108,11 +115,10 @@ func (s *spaceCleaner) line(rest []byte) {
 			}
 			s.out, rest = append(s.out, c), rest[1:]
 		case c == '&' || c == '*' || c == '!': // an anchor, alias or tag before a value
-			end := 0
-			for !endsWord(rest[end:]) {
-				end++
+			for !endsWord(rest) {
+				s.out = append(s.out, rest[0])
+				rest = skipZeroWidth(rest[1:])
 			}
-			s.out, rest = append(s.out, rest[:end]...), rest[end:]
 		default:
 			rest = s.word(rest)
 		}
@@ -127,7 +133,13 @@ var blockHeader = regexp.MustCompile(`^[|>][-+0-9]*[\s\p{Zs}\p{Cf}]*(#.*)?$`)
 func (s *spaceCleaner) blockText(line []byte) bool {
 	plain := len(line) - len(bytes.TrimLeft(line, " "))
 	width, rest := 0, line // of the indentation, unusual spaces included
-	for len(rest) > 0 && (s.indent == 0 || width < s.indent) {
+	for len(rest) > 0 {
+		if plain < s.indent || plain <= s.block { // the plain spaces are not the whole indentation
+			rest = skipZeroWidth(rest)
+		}
+		if s.indent > 0 && width == s.indent {
+			break
+		}
 		r, size := utf8.DecodeRune(rest)
 		if r != ' ' && !isOtherSpace(r) {
 			break
@@ -186,18 +198,24 @@ func (s *spaceCleaner) quoted(rest []byte) []byte {
 	return nil
 }
 
-// word copies unquoted text up to the next token, without trailing white space.
+// word copies unquoted text up to the next token, without trailing white space. It removes
+// zero-width characters after a sign or a colon, where web pages use them to allow a line break.
 func (s *spaceCleaner) word(rest []byte) []byte {
 	end := 0 // end of the text without trailing white space
 	for i := 0; i < len(rest); {
 		r, size := utf8.DecodeRune(rest[i:])
 		c := rest[i]
 		switch {
-		case c == ':' && (endsWord(rest[i+1:]) || (s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), rest[i+1]) >= 0)),
+		case c == ':' && (endsWord(rest[i+1:]) || s.isFlowIndicator(skipZeroWidth(rest[i+1:])[0])),
 			c == '#' && i > end,
-			s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), c) >= 0:
+			s.isFlowIndicator(c):
 			s.out = append(s.out, rest[:end]...)
 			return rest[end:]
+		case c == ':', i == 0 && (c == '-' || c == '?'):
+			s.out = append(s.out, rest[:i+1]...)
+			rest = skipZeroWidth(rest[i+1:])
+			i, end = 0, 0
+			continue
 		case !isSpace(c) && !isOtherSpace(r) && !isZeroWidth(r):
 			end = i + size
 		}
@@ -207,10 +225,20 @@ func (s *spaceCleaner) word(rest []byte) []byte {
 	return rest[end:]
 }
 
-// endsWord reports whether rest is empty or begins with white space of any kind.
+func (s *spaceCleaner) isFlowIndicator(c byte) bool {
+	return s.flow > 0 && bytes.IndexByte([]byte(",[]{}"), c) >= 0
+}
+
+// endsWord reports whether rest is empty or begins with a space of any kind, apart from
+// zero-width characters.
 func endsWord(rest []byte) bool {
+	rest = skipZeroWidth(rest)
 	r, _ := utf8.DecodeRune(rest)
-	return len(rest) == 0 || isSpace(rest[0]) || isOtherSpace(r) || isZeroWidth(r)
+	return len(rest) == 0 || isSpace(rest[0]) || isOtherSpace(r)
+}
+
+func skipZeroWidth(rest []byte) []byte {
+	return bytes.TrimLeftFunc(rest, isZeroWidth)
 }
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' }

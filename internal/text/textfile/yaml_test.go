@@ -112,6 +112,23 @@ func TestSpacesThatAreMeantStay(t *testing.T) {
 	}
 }
 
+func TestAZeroWidthCharacterDoesNotChangeTheSyntax(t *testing.T) {
+	for _, test := range []struct{ saved, want string }{
+		{"a: http:\u200b//b", "a: http://b"},
+		{"a: -\u200b1", "a: -1"},
+		{"a: b:\u200b'c\nd:\u00a0e", "a: b:'c\nd: e"},
+		{"a: -\u200b'c\nd: '\u00a0'", "a: -'c\nd: '\u00a0'"},
+		{"a: &b\u200bc 'd:\u00a0'", "a: &bc 'd:\u00a0'"},
+		{"a: |\n  b\n\u200b  'c\nd:\u00a0e", "a: |\n  b\n  'c\nd: e"},
+		{"\u200b```yaml\na: b\n```\u200b\n", "\na: b\n"},
+	} {
+		got, err := textfile.DecodeYAML([]byte(test.saved))
+		if err != nil || string(got) != test.want {
+			t.Errorf("%q becomes %q, %v, want %q", test.saved, got, err, test.want)
+		}
+	}
+}
+
 func FuzzDecodeYAML(f *testing.F) {
 	f.Add(document)
 	f.Add("a:\u00a0\"b\n\u00a0c\": |\u200b\n\u00a0 d\n- \u00a0e")
