@@ -16,6 +16,7 @@ if [ -n "${FUZZSEED:-}" ]; then
 	cache=$bin/cache # without what earlier runs found
 	guided=
 fi
+failed=
 go list -f '{{.ImportPath}} {{.Dir}}' ./... >"$bin/packages"
 while read -r pkg dir <&3; do
 	grep -qs '^func Fuzz' "$dir"/*_test.go || continue
@@ -24,6 +25,10 @@ while read -r pkg dir <&3; do
 		echo "fuzz $pkg $target"
 		(cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "${FUZZTIME:-30s}" \
 			-test.fuzzminimizetime 1x ${FUZZSEED:+-test.parallel 1} \
-			-test.fuzzcachedir "$cache/$pkg")
+			-test.fuzzcachedir "$cache/$pkg") || failed="$failed $pkg.$target"
 	done
 done 3<"$bin/packages"
+if [ -n "$failed" ]; then
+	echo "these fuzz targets failed:$failed" >&2
+	exit 1
+fi
