@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // startHTTP2Gateway starts a gateway in front of an HTTP/2 endpoint, and returns its address.
@@ -81,9 +82,15 @@ func TestABurstIsServedByAnEndpointThatTakesOneRequestPerConnection(t *testing.T
 		_ = p.WriteGoAway(stream, http2.ErrCodeNo, nil)
 		return p.well(stream, path)
 	}}
-	clients := newCrowd(t, startHTTP2Gateway(t, peer.serve))
+	sendBurst(t, startHTTP2Gateway(t, peer.serve), 60)
+}
+
+// sendBurst sends concurrent requests, and checks that an endpoint answers each of them.
+func sendBurst(t *testing.T, addr string, requests int) {
+	t.Helper()
+	clients := newCrowd(t, addr)
 	var burst sync.WaitGroup
-	for range 60 {
+	for range requests {
 		burst.Go(func() {
 			if isAnswered, err := clients.one(0, "/burst"); !isAnswered {
 				t.Errorf("the endpoint's response did not arrive (error: %v)", err)
@@ -91,4 +98,35 @@ func TestABurstIsServedByAnEndpointThatTakesOneRequestPerConnection(t *testing.T
 		})
 	}
 	burst.Wait()
+}
+
+func TestABurstMovesOnFromAnEndpointThatTakesOneRequestPerConnection(t *testing.T) {
+	t.Parallel()
+	const requests = 20
+	var served atomic.Uint32
+	narrow := h2Peer{answer: func(p *h2Conn, stream uint32, path string) error {
+		if arrived := (stream + 1) / 2; arrived < requests-served.Load() {
+			return nil // the rest of the burst joins this connection
+		}
+		served.Add(1)
+		_ = p.WriteGoAway(1, http2.ErrCodeNo, nil)
+		return p.well(1, path)
+	}}
+	idle := h2Peer{answer: (*h2Conn).well}
+	var first atomic.Value // the address of the endpoint that the hash chooses for the whole burst
+	serve := func(c net.Conn) {
+		first.CompareAndSwap(nil, c.LocalAddr().String())
+		if first.Load() == c.LocalAddr().String() {
+			narrow.serve(c)
+		} else {
+			idle.serve(c)
+		}
+	}
+	spec := toUpstream(serveConns(t, serve), serveConns(t, serve))
+	spec.Upstreams[0].Protocol = "h2c"
+	spec.Upstreams[0].Balance = &routetable.Balance{Policy: "consistent_hash"}
+	sendBurst(t, startGateway(t, dataplane.Config{AccessLog: dataplane.AccessLog{Off: true}}, spec).addr, requests)
+	if got := served.Load(); got == 0 || got > requests/2 {
+		t.Errorf("the first endpoint served %d of %d requests, want a few", got, requests)
+	}
 }
