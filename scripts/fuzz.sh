@@ -1,10 +1,8 @@
 #!/bin/sh
 # Runs every fuzz target of the module for FUZZTIME each (default 30s), or so many
-# inputs: before Go 1.27 a time that runs out on a busy machine is at times reported
-# as a failure, "context deadline exceeded" (go.dev/issue/75804). Packages
-# are built once; what a target finds lands in its package's testdata. With FUZZSEED,
-# inputs are the same in every run, and coverage does not guide them. Guidance does little
-# for a few inputs, and it would compile every package once more.
+# inputs. Packages are built once; what a target finds lands in its package's testdata.
+# With FUZZSEED, inputs are the same in every run, and coverage does not guide them.
+# Guidance does little for a few inputs, and it would compile every package once more.
 set -eu
 cd "$(dirname "$0")/.."
 bin=$(mktemp -d)
@@ -16,6 +14,13 @@ if [ -n "${FUZZSEED:-}" ]; then
 	cache=$bin/cache # without what earlier runs found
 	guided=
 fi
+
+# Before Go 1.27, the end of FUZZTIME is sometimes reported as a failure (go.dev/issue/75804).
+# A real finding replaces this message, and the messages of a test begin with a file name.
+only_ran_out_of_time() {
+	grep -qx '    context deadline exceeded' "$bin/output"
+}
+
 failed=
 go list -f '{{.ImportPath}} {{.Dir}}' ./... >"$bin/packages"
 while read -r pkg dir <&3; do
@@ -25,7 +30,8 @@ while read -r pkg dir <&3; do
 		echo "fuzz $pkg $target"
 		(cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "${FUZZTIME:-30s}" \
 			-test.fuzzminimizetime 1x ${FUZZSEED:+-test.parallel 1} \
-			-test.fuzzcachedir "$cache/$pkg") || failed="$failed $pkg.$target"
+			-test.fuzzcachedir "$cache/$pkg") >"$bin/output" 2>&1 || only_ran_out_of_time || failed="$failed $pkg.$target"
+		cat "$bin/output"
 	done
 done 3<"$bin/packages"
 if [ -n "$failed" ]; then
