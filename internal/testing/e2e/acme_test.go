@@ -77,7 +77,7 @@ func (w *world) startAuthorityAsking(resolver string, more map[string]any, nodes
 	a.httpPort, a.tlsPort = rig.FreePort(w.t), rig.FreePort(w.t)
 	listen, management := rig.FreePort(w.t), rig.FreePort(w.t)
 	cert, key := w.ownCertificate(own)
-	a.ca, a.directory = cert, fmt.Sprintf("https://%s:%d/dir", own, listen)
+	a.ca, a.directory = cert, w.queueForPebble(own, listen, cert, key)+"/dir"
 	pebbleSettings := map[string]any{
 		"listenAddress": fmt.Sprintf("%s:%d", own, listen), "managementListenAddress": fmt.Sprintf("%s:%d", own, management),
 		"certificate": cert, "privateKey": key, "httpPort": a.httpPort, "tlsPort": a.tlsPort, "keyAlgorithm": "ecdsa",
