@@ -5,14 +5,16 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/quota"
 )
 
 // Loan lends the concurrency slots of a request to its subrequests, to one subrequest at a time. The request does no
 // work of its own while it waits for them. Without the loan, requests could hold all slots that their subrequests need.
 type Loan struct {
-	slots []quota.Ask
-	taken chan struct{} // has a value while a subrequest uses the slots
+	slots    []quota.Ask
+	taken    chan struct{} // has a value while a subrequest uses the slots
+	returned chan struct{} // wakes a subrequest that waits in the queue of a limit
 }
 
 // NewLoan returns the loan of the slots that x holds, or nil if it holds none.
@@ -21,7 +23,7 @@ func NewLoan(x *exchange.Exchange) *Loan {
 	if len(slots) == 0 {
 		return nil
 	}
-	return &Loan{slots: slots, taken: make(chan struct{}, 1)}
+	return &Loan{slots: slots, taken: make(chan struct{}, 1), returned: make(chan struct{}, 1)}
 }
 
 func (l *Loan) covers(ask quota.Ask) bool {
@@ -39,6 +41,7 @@ func (b *Borrower) ReturnLoan() {
 	if b.borrowed {
 		b.borrowed = false
 		<-b.Loan.taken
+		loop.Wake(b.Loan.returned)
 	}
 }
 
@@ -96,7 +99,7 @@ func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *B
 func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (d quota.Decision, own bool) {
 	d = checker.Limiter.Take(asks)
 	if d.Verdict == quota.Wait {
-		d = checker.Limiter.Wait(d.Ticket, func() bool { return isGone(x) || b.tryBorrow() })
+		d = checker.waitOrBorrow(x, d.Ticket, b)
 	}
 	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, func(held quota.Ask) bool { return held.Limit == d.Limit })
 	if d.Verdict == quota.Allow || isGone(x) || (!b.borrowed && !lacksLentSlot) {
@@ -107,4 +110,18 @@ func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b 
 		b.borrowed = true
 	}
 	return d, false
+}
+
+// wakeable is an optional interface of a Limiter. Without it, a returned loan stays unused until Wait next calls gone.
+type wakeable interface {
+	WaitOrWake(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision
+}
+
+// waitOrBorrow waits for the decision on t, and leaves the queue as soon as it has borrowed the parent's slots.
+func (checker *Limits) waitOrBorrow(x *exchange.Exchange, t quota.Ticket, b *Borrower) quota.Decision {
+	leaves := func() bool { return isGone(x) || b.tryBorrow() }
+	if limiter, ok := checker.Limiter.(wakeable); ok {
+		return limiter.WaitOrWake(t, leaves, b.Loan.returned)
+	}
+	return checker.Limiter.Wait(t, leaves)
 }

@@ -192,6 +192,11 @@ const (
 // Wait implements dataplane.Limiter. If the client has gone, the request is cancelled, but
 // it may have been allowed just before: the returned Decision says so.
 func (l *Limiter) Wait(t quota.Ticket, gone func() bool) quota.Decision {
+	return l.WaitOrWake(t, gone, nil)
+}
+
+// WaitOrWake is like Wait, but also calls gone whenever it receives from wake.
+func (l *Limiter) WaitOrWake(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision {
 	answer := l.waitFor(t)
 	pause := clientInterval
 	tick := time.NewTimer(pause)
@@ -203,13 +208,14 @@ func (l *Limiter) Wait(t quota.Ticket, gone func() bool) quota.Decision {
 			return d
 		case <-l.ended:
 			return quota.Decision{Verdict: quota.Deny}
+		case <-wake:
 		case <-tick.C:
-			if gone() {
-				l.engine.Cancel(t)
-				loop.Wake(l.pollNow)
-			}
 			pause = min(pause*5/4, maxClientInterval)
 			tick.Reset(pause)
+		}
+		if gone() {
+			l.engine.Cancel(t)
+			loop.Wake(l.pollNow)
 		}
 	}
 }

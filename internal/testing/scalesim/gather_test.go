@@ -19,8 +19,8 @@ func TestGatherDoesNotWaitForItsOwnSlots(t *testing.T) {
 		within       time.Duration
 	}{
 		{1, 1, "0s", 4 * part},
-		{1, 1, "8s", 4 * part},
-		{3, 1, "8s", 2 * part}, // the parts run in parallel if there are slots
+		{1, 1, "8s", 3*part + part/20}, // the slot passes to the next part at once
+		{3, 1, "8s", 2 * part},         // the parts run in parallel if there are slots
 		{4, 12, "8s", 12 * part},
 	} {
 		simulate(t, 1, platform{}, func(m *mesh) {
