@@ -86,6 +86,16 @@ func TestADiskThatTakesNothingHarmsNoRequestAndMendsItself(t *testing.T) {
 	fullDisk(t, a, b, func() { limit(0) }, func() { limit(unix.RLIM_INFINITY) })
 }
 
+// hasSaved checks that the route table on the node's disk contains text. The file's existence proves nothing, because a
+// node also saves an empty table.
+func (p *process) hasSaved(text string) error {
+	data, err := os.ReadFile(filepath.Join(p.w.dir, p.name, "routes.snapshot"))
+	if err == nil && !bytes.Contains(data, []byte(text)) {
+		err = fmt.Errorf("the snapshot lacks %q", text)
+	}
+	return err
+}
+
 // fullDisk holds b to its promises while its disk, by fill, takes nothing, and
 // once it does again by free.
 func fullDisk(t *testing.T, a, b *process, fill, free func()) {
@@ -94,13 +104,7 @@ func fullDisk(t *testing.T, a, b *process, fill, free func()) {
 	if _, err := a.client().Apply(ctx, routeTo("r", "before"), api.ApplyOptions{Wait: "all"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "b has saved the route", func() error {
-		data, err := os.ReadFile(filepath.Join(b.w.dir, b.name, "routes.snapshot"))
-		if err == nil && !bytes.Contains(data, []byte("before")) {
-			err = errors.New("the snapshot lacks the route")
-		}
-		return err
-	})
+	eventually(t, "b has saved the route", func() error { return b.hasSaved("before") })
 	fill()
 	_, err := b.client().Apply(ctx, routeTo("r", "refused"), api.ApplyOptions{})
 	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status != http.StatusInsufficientStorage {

@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 )
@@ -107,10 +106,7 @@ func TestSmokeTheTableSurvivesKillAndServesWithNoPeerInSight(t *testing.T) {
 		return err
 	}
 	eventually(t, "b holds version 1", holds)
-	eventually(t, "b has it on disk", func() error {
-		_, err := os.Stat(w.dir + "/b/routes.snapshot")
-		return err
-	})
+	eventually(t, "b has it on disk", func() error { return b.hasSaved(one.URL) })
 	a.kill()
 	b.kill()
 	b = w.start("b", "--join", a.listen.Gossip)
