@@ -44,7 +44,7 @@ routes:
   - {name: low, match: [{path_prefix: /low}], upstream: up, priority: low}
   - {name: dead, match: [{path_prefix: /dead}], upstream: dead}
   - {name: moved, match: [{path_prefix: /moved}], redirect: {host: other.test, status: 308}}
-  - {name: small, match: [{path_prefix: /small}], upstream: up, max_body: 10B}
+  - {name: small, match: [{path_prefix: /small}], upstream: up, max_body: 20000B}
   - {name: denied, match: [{path_prefix: /denied}], upstream: up, deny: {cidrs: [127.0.0.0/8]}}
   - {name: cors, match: [{path_prefix: /cors}], upstream: up, cors: {origins: ["https://a.test"]}}
   - {name: text, match: [{path_prefix: /text}], respond: {status: 200, body: "%s", headers: {content-type: text/plain}}, compress: {encodings: [gzip]}}
@@ -81,7 +81,7 @@ func protocolRequests() []protocolRequest {
 		{method: "GET", target: "/low", status: 503},
 		{method: "GET", target: "/dead", status: 502},
 		{method: "GET", target: "/moved/a?b", status: 308},
-		{method: "POST", target: "/small", size: 11, status: 413},
+		{method: "POST", target: "/small", size: 20_001, status: 413}, // a shorter body is read and counted if it arrives soon enough
 		{method: "GET", target: "/denied", status: 403},
 		{method: "GET", target: "/cors", header: "Origin: https://a.test", status: 200},
 		{method: "GET", target: "/text", header: "Accept-Encoding: gzip", status: 200},
