@@ -73,7 +73,8 @@ func TestSlotsInUseNeverExceedTheLimit(t *testing.T) {
 			m.run(time.Duration(rapid.IntRange(0, 30).Draw(rt, "pause")) * ms)
 		}
 		// Without a lease, a node may use its part of what an isolated one may use.
-		if extra := n / 2; peak > n+extra {
+		// Each node but the home rounds that part up to one slot, as the documented margin allows.
+		if extra := max(n/2, int64(len(m.engines)-1)); peak > n+extra {
 			rt.Errorf("%d in flight of %d", peak, n)
 		}
 		if m.loss == 0 && peak > n {
