@@ -10,6 +10,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strconv"
+	"sync"
 )
 
 // queueForPebble starts a proxy that sends one request at a time to Pebble, and returns the proxy's URL.
@@ -40,7 +41,11 @@ func (w *world) queueForPebble(host string, port int, cert, key string) string {
 		w.t.Fatal(err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(forward), ReadHeaderTimeout: patience}
-	go func() { _ = server.ServeTLS(listener, cert, key) }()
-	w.t.Cleanup(func() { _ = server.Close() })
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.ServeTLS(listener, cert, key) })
+	w.t.Cleanup(func() {
+		_ = server.Close()
+		serving.Wait()
+	})
 	return "https://" + listener.Addr().String()
 }
