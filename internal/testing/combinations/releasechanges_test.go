@@ -19,35 +19,7 @@ type knownChange struct {
 
 // knownChanges is emptied after each release.
 func knownChanges() []knownChange {
-	return []knownChange{{
-		sentence: "removes the sticky cookie again",
-		routes:   `"remove":\[[^\]]*"set-cookie".*"sticky"`,
-		aspects:  []string{"response header set-cookie"},
-	}, {
-		sentence: "A character class that lists `%` also matches",
-		routes:   `"path_regex":"[^"]*%`,
-		request:  `%40`,
-	}, {
-		sentence:     "now goes to the route of the path without its parameters",
-		request:      `;`,
-		statusBefore: "400",
-	}, {
-		sentence: "no longer reaches a path that `exclude` keeps from an upstream",
-		routes:   `"exclude"`,
-		request:  `;|%0A`,
-	}, {
-		sentence: "no longer changes the `Content-Type` of the gateway's own errors",
-		routes:   `"response_headers":\{"set":\{[^}]*"content-type"`,
-		aspects:  []string{"response header content-type"},
-	}, {
-		sentence: "A `Vary` that a route sets keeps `Accept-Encoding`",
-		routes:   `"files".*"vary"`,
-		aspects:  []string{"response header vary"},
-	}, {
-		sentence: "the upstream gets only the value of the first method",
-		routes:   `"satisfy":"all"`,
-		aspects:  []string{application + " header x-auth-user"},
-	}}
+	return []knownChange{}
 }
 
 func (k knownChange) appliesTo(d difference) bool {
