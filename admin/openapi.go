@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"io"
 	"net/http"
 	"slices"
 
@@ -25,11 +26,6 @@ func (s *Server) Patterns() []string { return slices.Sorted(slices.Values(s.patt
 
 // describeAPI sends the OpenAPI description of the admin API.
 func describeAPI(w http.ResponseWriter, _ *http.Request) {
-	document, err := openapi.Document()
-	if err != nil {
-		writeError(w, err)
-		return
-	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(document) // an error means that the client has disconnected
+	_, _ = io.WriteString(w, openapi.Document()) // an error means that the client has disconnected
 }

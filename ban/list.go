@@ -3,13 +3,13 @@ package ban
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -147,7 +147,7 @@ func (l *List) All(now time.Time) []Ban {
 			all = append(all, b)
 		}
 	}
-	smallsort.SortFunc(all, func(a, b Ban) int { return a.Prefix.Compare(b.Prefix) })
+	slices.SortFunc(all, func(a, b Ban) int { return a.Prefix.Compare(b.Prefix) })
 	return all
 }
 

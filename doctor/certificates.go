@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // expiryNotice is the remaining lifetime from which a certificate is reported. For lifetimes
@@ -174,7 +173,7 @@ func (r Survey) differingCerts() (all []api.Finding) {
 			}
 		}
 	}
-	for _, key := range smallsort.SortedFunc(maps.Keys(prints), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+	for _, key := range slices.SortedFunc(maps.Keys(prints), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		if len(prints[key]) > 1 {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s for %s differs between nodes: %s", certificateName(key[0]), key[1], describeGroups(prints[key])),
@@ -294,6 +293,6 @@ func minorityNodes(by map[string][]string) (nodes []string) {
 
 func keysBySize(by map[string][]string) []string {
 	keys := slices.Sorted(maps.Keys(by))
-	smallsort.SortStableFunc(keys, func(a, b string) int { return len(by[b]) - len(by[a]) })
+	slices.SortStableFunc(keys, func(a, b string) int { return len(by[b]) - len(by[a]) })
 	return keys
 }

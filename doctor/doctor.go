@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Survey has the reports of all nodes, as one node collected them. It has many methods: one for
@@ -46,7 +45,7 @@ type Unreachable struct {
 
 // Diagnose runs all checks.
 func Diagnose(r Survey) api.Diagnosis {
-	smallsort.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
 	d := api.Diagnosis{
 		Node: r.Node, Time: r.Now, OK: true, Nodes: []string{}, Unanswered: []api.Unanswered{},
 		Checks: []api.Check{r.routes(), r.upstreams(), r.members(), r.load(), r.failures(), r.certificates(), r.traffic()},

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Parts of the text of a finding about errors, by which Remember knows it.
@@ -43,7 +42,7 @@ func (r Survey) failures() api.Check {
 			sums[key], nodes[key] = sum, append(nodes[key], a.Node)
 		}
 	}
-	keys := smallsort.SortedFunc(maps.Keys(sums), func(a, b alike) int {
+	keys := slices.SortedFunc(maps.Keys(sums), func(a, b alike) int {
 		return cmp.Or(cmp.Compare(sums[b].Count, sums[a].Count), cmp.Compare(a.route, b.route), cmp.Compare(a.err, b.err), cmp.Compare(a.upstream, b.upstream))
 	})
 	upstreams := r.collectUpstreams()

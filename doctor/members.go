@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -245,7 +244,7 @@ func (r Survey) strays() (strays groups[Stray]) {
 	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool {
 		return (len(strays.nodes[s]) == 1 && r.reached(s.Name)) || r.wasOnlyLate(s, strays.nodes[s])
 	})
-	smallsort.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
+	slices.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
 	return strays
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Past is a finding that a node remembers, by its clock.
@@ -73,7 +72,7 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 		age := d.Time.Sub(p.Last)
 		return age > rememberFor || (age > apart && !p.counts()) || age < -apart // after the clock was set back
 	})
-	smallsort.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
+	slices.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
 	return past[:min(len(past), maxPast)]
 }
 
@@ -193,6 +192,6 @@ func (r Survey) past(check string) (all []Past) {
 			}
 		}
 	}
-	smallsort.SortStableFunc(all, func(a, b Past) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What)) })
+	slices.SortStableFunc(all, func(a, b Past) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What)) })
 	return all
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // unhealthyEndpoint is an endpoint that is out of service on one or more nodes.
@@ -68,7 +67,7 @@ func (r Survey) collectUpstreams() *upstreamReports {
 			}
 		}
 	}
-	smallsort.SortStableFunc(all.out.keys, func(a, b unhealthyEndpoint) int { return byUpstream(a.place(), b.place()) })
+	slices.SortStableFunc(all.out.keys, func(a, b unhealthyEndpoint) int { return byUpstream(a.place(), b.place()) })
 	return all
 }
 
@@ -158,7 +157,7 @@ func (all *upstreamReports) isDown(at place) bool {
 
 // down reports regions in which an upstream has no endpoint in service, with the causes.
 func (all *upstreamReports) down() (found []api.Finding) {
-	for _, at := range smallsort.SortedFunc(maps.Keys(all.bad), byUpstream) {
+	for _, at := range slices.SortedFunc(maps.Keys(all.bad), byUpstream) {
 		if !all.isDown(at) {
 			continue
 		}

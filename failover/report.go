@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Verdict is a node's report on an endpoint: the result of its health checks, and
@@ -42,7 +40,7 @@ func (v Verdicts) Sorted() Verdicts {
 		return v
 	}
 	v.Verdicts, v.sorted = slices.Clone(v.Verdicts), true
-	smallsort.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
+	slices.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
 	return v
 }
 
@@ -122,7 +120,7 @@ func (l Loads) Sorted() Loads {
 		return l
 	}
 	l.Loads, l.sorted = slices.Clone(l.Loads), true
-	smallsort.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
+	slices.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
 	for _, load := range l.Loads {
 		if load.Wanted > 0 {
 			l.wanting = append(l.wanting, load)

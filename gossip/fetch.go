@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"sync"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // ErrUnknownState is the error of a FetchResult if the peer does not replicate the state.
@@ -49,7 +48,7 @@ func (m *Mesh) Fetch(ctx context.Context, state string, peers int) []FetchResult
 		}
 	}
 	known := m.Peers()
-	smallsort.SortStableFunc(known, func(a, b Peer) int { return b.Seen.Compare(a.Seen) })
+	slices.SortStableFunc(known, func(a, b Peer) int { return b.Seen.Compare(a.Seen) })
 	for _, peer := range known[:min(peers, len(known))] {
 		add(peer.Addr)
 	}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/gossip/stream"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -91,7 +91,7 @@ func (p *joinProblems) recentMismatches(now time.Time) []KeyMismatch {
 			all = append(all, k)
 		}
 	}
-	smallsort.SortFunc(all, func(a, b KeyMismatch) int { return cmp.Compare(a.IP, b.IP) })
+	slices.SortFunc(all, func(a, b KeyMismatch) int { return cmp.Compare(a.IP, b.IP) })
 	return all
 }
 

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -100,10 +98,10 @@ func (s *Store) Plan(now time.Time, view View, names []string) (due []string, ne
 			due = append(due, name)
 		}
 	}
-	smallsort.SortStableFunc(due, func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) })
-	smallsort.SortFunc(requested, func(a, b string) int { return s.orders[a].Requested.Compare(s.orders[b].Requested) })
+	slices.SortStableFunc(due, func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) })
+	slices.SortFunc(requested, func(a, b string) int { return s.orders[a].Requested.Compare(s.orders[b].Requested) })
 	due = append(due, requested...)
-	smallsort.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.orders[a].Failures, s.orders[b].Failures) })
+	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.orders[a].Failures, s.orders[b].Failures) })
 	return due, next
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // ServedCertificates implements admin.CertificateLister.
@@ -20,7 +19,7 @@ func (n *Node) ServedCertificates() []api.ServedCertificate {
 			all = append(all, api.ServedCertificate{Names: []string{name}, Automatic: true, Until: life.Until, Renew: life.Renew})
 		}
 	}
-	smallsort.SortFunc(all, func(a, b api.ServedCertificate) int {
+	slices.SortFunc(all, func(a, b api.ServedCertificate) int {
 		return cmp.Or(a.Until.Compare(b.Until), slices.Compare(a.Names, b.Names))
 	})
 	return all

@@ -18,7 +18,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/roster"
@@ -149,7 +148,7 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 		}
 		out = append(out, sick)
 	}
-	smallsort.SortStableFunc(out, func(a, b doctor.Upstream) int { return len(b.Bad) - len(a.Bad) })
+	slices.SortStableFunc(out, func(a, b doctor.Upstream) int { return len(b.Bad) - len(a.Bad) })
 	return out[:min(len(out), maxUpstreams)]
 }
 
@@ -249,7 +248,7 @@ func recentFailures(requests *telemetry.Ring, now time.Time) []doctor.Failure {
 	for _, sum := range sums {
 		all = append(all, *sum)
 	}
-	smallsort.SortFunc(all, func(a, b doctor.Failure) int {
+	slices.SortFunc(all, func(a, b doctor.Failure) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Error, b.Error))
 	})
 	return all[:min(len(all), maxFailures)]
@@ -299,7 +298,7 @@ func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
 	for name, c := range n.automatic.certificates.Lives() {
 		all = append(all, doctor.Certificate{Use: doctor.ByACME, Names: name, From: c.From, Until: c.Until, Renew: c.Renew})
 	}
-	smallsort.SortFunc(all, func(a, b doctor.Certificate) int {
+	slices.SortFunc(all, func(a, b doctor.Certificate) int {
 		return cmp.Or(a.ReplaceBy().Compare(b.ReplaceBy()), cmp.Compare(a.Names, b.Names))
 	})
 	return all[:min(len(all), most)]
@@ -332,7 +331,7 @@ func trafficHistory(traffic *telemetry.Traffic) []doctor.Traffic {
 	for route, h := range traffic.History() {
 		all = append(all, doctor.Traffic{Route: route, Age: h.Age, Busy: h.Busy, Rate: h.Rate, UsualRate: h.UsualRate, Errors: h.Errors, UsualErrors: h.UsualErrors})
 	}
-	smallsort.SortFunc(all, func(a, b doctor.Traffic) int {
+	slices.SortFunc(all, func(a, b doctor.Traffic) int {
 		return cmp.Or(cmp.Compare(max(b.Rate, b.UsualRate), max(a.Rate, a.UsualRate)), cmp.Compare(a.Route, b.Route))
 	})
 	return all[:min(len(all), maxTraffic)]

@@ -9,7 +9,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
 )
 
@@ -37,7 +36,7 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
 	}
-	smallsort.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
 	all.Events = all.Events[:min(len(all.Events), maxEvents)]
 	return all
 }

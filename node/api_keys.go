@@ -15,7 +15,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/datadir"
 )
@@ -66,7 +65,7 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 			mergeKey(&all, a.Node, k)
 		}
 	}
-	smallsort.SortFunc(all.Keys, func(a, b api.GossipKey) int {
+	slices.SortFunc(all.Keys, func(a, b api.GossipKey) int {
 		return cmp.Or(cmp.Compare(len(b.Primary), len(a.Primary)), cmp.Compare(len(b.Nodes), len(a.Nodes)), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	return all, nil

@@ -2,9 +2,7 @@ package routetable_test
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"flag"
 	"os"
 	"reflect"
@@ -226,22 +224,9 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 		if err := os.WriteFile("schema.json", want.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		writeCompressed(t, "schema.json.gz", want.Bytes())
+		return
 	}
-	if got, err := os.ReadFile("schema.json"); err != nil || !bytes.Equal(got, want.Bytes()) {
-		t.Errorf("schema.json is outdated. Run: go generate ./internal/testing/docpage (%v)", err)
-	}
-	if !*update && !bytes.Equal(routetable.Schema(), want.Bytes()) {
-		t.Error("schema.json.gz is outdated. Run: go generate ./internal/testing/docpage")
-	}
-}
-
-func writeCompressed(t *testing.T, file string, content []byte) {
-	t.Helper()
-	var compressed bytes.Buffer
-	w := gzip.NewWriter(&compressed)
-	_, err := w.Write(content)
-	if err := errors.Join(err, w.Close(), os.WriteFile(file, compressed.Bytes(), 0o644)); err != nil {
-		t.Fatal(err)
+	if !bytes.Equal(routetable.Schema(), want.Bytes()) {
+		t.Error("schema.json is outdated. Run: go generate ./internal/testing/docpage")
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // scored is a bucket with clients, and how badly they fared.
@@ -39,7 +37,7 @@ func ranksHigher(all []scored, alpha float64) bool {
 	if chosen == 0 || chosen == n {
 		return false
 	}
-	smallsort.SortFunc(all, func(a, b scored) int { return cmp.Compare(a.score, b.score) })
+	slices.SortFunc(all, func(a, b scored) int { return cmp.Compare(a.score, b.score) })
 	ranks, sum, spread := make([]int, n), 0, 0.0 // twice the mean rank of equal scores, so that all are whole numbers
 	for i := 0; i < n; {
 		end := i

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Set has the trials of the mesh and their state at each node. It implements gossip.State, and is
@@ -213,7 +212,7 @@ func (s *Set) All() []Known {
 		}
 		all = append(all, k)
 	}
-	smallsort.SortFunc(all, func(a, b Known) int {
+	slices.SortFunc(all, func(a, b Known) int {
 		return cmp.Or(a.stamp().Compare(b.stamp()), strings.Compare(a.Seed, b.Seed))
 	})
 	return all

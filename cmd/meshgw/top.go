@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 func topCommand() *cobra.Command {
@@ -81,7 +81,7 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 		printf(t, "\t\t\t\t\t\t\nROUTE\tREQUESTS/S\tERRORS/S\tP50 MS\tP90 MS\tP99 MS\t\n")
 	}
 	routes := traffic.Routes
-	smallsort.SortStableFunc(routes, func(a, b api.RouteTraffic) int { return cmp.Compare(sortValue(b, order), sortValue(a, order)) })
+	slices.SortStableFunc(routes, func(a, b api.RouteTraffic) int { return cmp.Compare(sortValue(b, order), sortValue(a, order)) })
 	for _, r := range routes[:min(len(routes), max(rows, 0))] {
 		line(cmp.Or(r.Route, "(no route)"), r.TrafficRates)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
@@ -98,7 +97,7 @@ func readSRV(answer *dns.Msg) (records []dns.SRV, ttl time.Duration, err error) 
 	if len(records) == 0 && offered {
 		return nil, 0, errors.New("no SRV record")
 	}
-	smallsort.SortFunc(records, func(a, b dns.SRV) int {
+	slices.SortFunc(records, func(a, b dns.SRV) int {
 		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Priority, b.Priority))
 	})
 	return slices.CompactFunc(records, func(a, b dns.SRV) bool { return a.Target == b.Target && a.Port == b.Port }), ttl, nil

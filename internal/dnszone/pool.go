@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 const (
@@ -53,7 +51,7 @@ func fallbackPool(all []Node, inFamily func(netip.Addr) bool) *pool {
 	if len(nodes) == 0 {
 		return nil
 	}
-	smallsort.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(a.State, b.State) })
+	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(a.State, b.State) })
 	if nodes[0].State != Left {
 		nodes = slices.DeleteFunc(nodes, func(n Node) bool { return n.State == Left })
 	}

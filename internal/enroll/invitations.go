@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Bounds of the invitations of one node.
@@ -74,7 +74,7 @@ func (all invitations) open(now time.Time) []api.OpenInvitation {
 			list = append(list, api.OpenInvitation{ID: id[:8], Expires: i.Expires, Count: i.Count, Used: len(i.Uses), Region: i.Region})
 		}
 	}
-	smallsort.SortFunc(list, func(a, b api.OpenInvitation) int {
+	slices.SortFunc(list, func(a, b api.OpenInvitation) int {
 		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.ID, b.ID))
 	})
 	return list

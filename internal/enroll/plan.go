@@ -11,7 +11,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // A step is one round of a revocation. All remaining nodes finish a step before any node begins the next step,
@@ -162,7 +161,7 @@ func (s *state) prepare(o order) (err error) {
 // report lists the nodes of a plan for the operator.
 func (p plan) report(revoked string) api.Revocation {
 	r := api.Revocation{Node: revoked, LeftOut: append([]string{}, p.leftOut...)}
-	for _, kept := range smallsort.SortedFunc(maps.Values(p.remaining), func(a, b pin) int { return strings.Compare(a.Name, b.Name) }) {
+	for _, kept := range slices.SortedFunc(maps.Values(p.remaining), func(a, b pin) int { return strings.Compare(a.Name, b.Name) }) {
 		r.Remaining = append(r.Remaining, api.EnrolledNode{Name: kept.Name, InvitedBy: kept.InvitedBy})
 	}
 	return r

@@ -6,23 +6,10 @@
 // running node.
 package openapi
 
-import (
-	"compress/gzip"
-	_ "embed" // for the description
-	"io"
-	"strings"
-)
+import _ "embed" // for the description
 
-// compressed is a copy of docs/reference/openapi.json. Compression keeps 200 kB out of the program.
-//
-//go:embed openapi.json.gz
-var compressed string
+//go:embed openapi.json
+var document string
 
 // Document returns the description in OpenAPI 3.1, as JSON.
-func Document() ([]byte, error) {
-	r, err := gzip.NewReader(strings.NewReader(compressed))
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(r)
-}
+func Document() string { return document }

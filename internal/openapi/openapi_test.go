@@ -3,9 +3,7 @@ package openapi_test
 import (
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/json"
-	"errors"
 	"flag"
 	"net/http"
 	"os"
@@ -130,19 +128,13 @@ func TestTheReferenceHasTheCurrentOpenAPIDescription(t *testing.T) {
 	if err := encoder.Encode(newSchemas(t).document()); err != nil {
 		t.Fatal(err)
 	}
-	const published = "../../docs/reference/openapi.json"
-	inDocs, docsErr := os.ReadFile(published)
-	embedded, embeddedErr := openapi.Document()
-	if bytes.Equal(inDocs, want.Bytes()) && bytes.Equal(embedded, want.Bytes()) {
+	if openapi.Document() == want.String() {
 		return
 	}
 	if !*update {
-		t.Fatalf("the OpenAPI description is outdated. Run: go test ./internal/openapi -update (%v)", errors.Join(docsErr, embeddedErr))
+		t.Fatal("the OpenAPI description is outdated. Run: go test ./internal/openapi -update")
 	}
-	var compressed bytes.Buffer
-	w := gzip.NewWriter(&compressed)
-	_, err := w.Write(want.Bytes())
-	if err := errors.Join(err, w.Close(), os.WriteFile("openapi.json.gz", compressed.Bytes(), 0o644), os.WriteFile(published, want.Bytes(), 0o644)); err != nil {
+	if err := os.WriteFile("openapi.json", want.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -2,10 +2,10 @@ package limits
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -97,7 +97,7 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 			uses[i].part = r.Used(now.Truncate(endInterval), l)
 		}
 	}
-	smallsort.SortFunc(uses, func(a, b use) int { // the same on all nodes
+	slices.SortFunc(uses, func(a, b use) int { // the same on all nodes
 		return cmp.Or(cmp.Compare(b.part, a.part), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Home, b.Home), cmp.Compare(a.Incarnation, b.Incarnation))
 	})
 	for i := range uses {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // A Sum adds up the usage at several nodes. The zero value is ready to use.
@@ -98,7 +97,7 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 		l.Tracked = max(l.Tracked, len(l.Keys))
 		l.Keys = busiest(l.Keys)
 		for _, k := range l.Keys {
-			smallsort.SortFunc(k.Users, func(a, b api.LimitUser) int {
+			slices.SortFunc(k.Users, func(a, b api.LimitUser) int {
 				return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Demand, a.Demand), cmp.Compare(a.Node, b.Node))
 			})
 		}

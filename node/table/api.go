@@ -16,7 +16,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -152,7 +151,7 @@ func (r *Routes) checkEmptied(file *routefile.File, doc []byte) error {
 // The next change of an object in the file undoes them.
 func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) {
 	watched, owners, changed := r.hooks.WatchedFiles(), p.Sources(), map[string][]sourceObject{}
-	for _, id := range smallsort.SortedFunc(maps.Keys(owners), routetable.ID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(owners), routetable.ID.Compare) {
 		changed[owners[id]] = append(changed[owners[id]], sourceObject{ID: id.String()})
 	}
 	for _, file := range slices.Sorted(maps.Keys(changed)) {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/history"
 	"github.com/meshgw/meshgw/telemetry"
@@ -120,7 +119,7 @@ func (c *nodeCounts) keepBusiest(n int) {
 		func(c telemetry.Count) uint64 { return c.Requests },
 		func(c telemetry.Count) uint64 { return c.Errors },
 	} {
-		smallsort.SortFunc(names, func(a, b string) int {
+		slices.SortFunc(names, func(a, b string) int {
 			return cmp.Or(cmp.Compare(of(c.Routes[b]), of(c.Routes[a])), cmp.Compare(a, b))
 		})
 		for _, name := range names[:n] {
@@ -237,7 +236,7 @@ func byRate(counts map[string]telemetry.Count) []api.RouteTraffic {
 	for route, count := range counts {
 		all = append(all, api.RouteTraffic{Route: route, TrafficRates: ratesOf(count)})
 	}
-	smallsort.SortFunc(all, func(a, b api.RouteTraffic) int {
+	slices.SortFunc(all, func(a, b api.RouteTraffic) int {
 		return cmp.Or(cmp.Compare(b.RPS, a.RPS), cmp.Compare(a.Route, b.Route))
 	})
 	return all

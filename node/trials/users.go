@@ -10,7 +10,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/trial"
 )
@@ -233,7 +232,7 @@ func (t *Trials) Show() api.Trials {
 			shown.Running = new(t.ShowTrial(&k)) // the first one to begin is the last here
 		}
 	}
-	smallsort.SortStableFunc(shown.Ended, func(a, b api.Trial) int { return b.End.At.Compare(a.End.At) })
+	slices.SortStableFunc(shown.Ended, func(a, b api.Trial) int { return b.End.At.Compare(a.End.At) })
 	return shown
 }
 

@@ -6,7 +6,6 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/routetable/internal/pathsearch"
 )
 
@@ -114,7 +113,7 @@ func indexRivals[R any](open []*Route[R]) *rivalIndex[R] {
 }
 
 func (list rivalList[R]) sort() {
-	smallsort.SortStableFunc(list, func(a, b rival[R]) int {
+	slices.SortStableFunc(list, func(a, b rival[R]) int {
 		if a.start != b.start {
 			return strings.Compare(a.start, b.start)
 		}

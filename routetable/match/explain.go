@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
-
-	"github.com/meshgw/meshgw/internal/smallsort"
 )
 
 // Evaluation says which conditions of a match hold for a request.
@@ -30,7 +29,7 @@ func Explain[R any](all iter.Seq[*Route[R]], r *Request, older Older[R]) []*Eval
 			out = append(out, evaluate(route.Hosts, &route.Matches[i], r))
 		}
 	}
-	smallsort.SortStableFunc(out, func(a, b *Evaluation[R]) int {
+	slices.SortStableFunc(out, func(a, b *Evaluation[R]) int {
 		switch {
 		case len(a.Failed)+len(b.Failed) == 0:
 			_, order := older.reason(a, b)

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -178,7 +178,7 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 // new state with it. It sets the stamps of the writes.
 func (s *state) commit(node string, c *changeset) *state {
 	c.stamp, c.dependsOn = crdt.Stamp{Version: s.highest() + 1, Node: node}, s.recent()
-	smallsort.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
+	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {
 		w.stamp = c.stamp

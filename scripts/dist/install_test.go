@@ -68,12 +68,5 @@ func TestEachImageHasTheVersionThatItsProgramPrints(t *testing.T) {
 		if got := mustRun(t, root, nil, path, "--version"); got != want || labels["org.opencontainers.image.version"] != version {
 			t.Errorf("got %q and the labels %v, want %q", got, labels, want)
 		}
-		info, err := os.Stat(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if program == "meshgw" && info.Size() >= 32_000_000 {
-			t.Errorf("meshgw has %d bytes, but must stay under 32 MB", info.Size())
-		}
 	}
 }

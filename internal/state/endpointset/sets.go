@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/internal/state/owned"
 )
 
@@ -40,7 +39,7 @@ func (s *Sets) Values() *owned.Map { return s.values }
 // Entry checks the part of a set, and returns its key and value in the replicated map.
 func Entry(name string, p Part) (key string, v owned.Value, err error) {
 	p.Addresses = slices.Clone(p.Addresses)
-	smallsort.SortFunc(p.Addresses, Address.compare)
+	slices.SortFunc(p.Addresses, Address.compare)
 	p.Addresses = slices.Compact(p.Addresses)
 	return Key(name, p.Region), owned.Value{Source: p.Source, Content: encode(&p)}, errors.Join(CheckName(name), p.check())
 }
@@ -103,7 +102,7 @@ func (s *Sets) update(name, region string) {
 		}
 		return
 	}
-	smallsort.SortFunc(parts, func(a, b Part) int { return strings.Compare(a.Region, b.Region) })
+	slices.SortFunc(parts, func(a, b Part) int { return strings.Compare(a.Region, b.Region) })
 	s.parts[name] = parts
 }
 

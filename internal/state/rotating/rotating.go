@@ -22,7 +22,6 @@ import (
 
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/internal/state/states"
 )
@@ -219,7 +218,7 @@ func (k *Keys) update() {
 			next.keys = append(next.keys, key{id, secret, created})
 		}
 	}
-	smallsort.SortStableFunc(next.keys, func(a, b key) int { return a.created.Compare(b.created) })
+	slices.SortStableFunc(next.keys, func(a, b key) int { return a.created.Compare(b.created) })
 	close(k.set.Swap(next).replaced)
 	if k.file != nil {
 		k.file.Touch()

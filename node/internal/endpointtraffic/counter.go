@@ -3,11 +3,11 @@ package endpointtraffic
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -97,7 +97,7 @@ func (c *counter) counts(q query) nodeCounts {
 	}
 	c.mu.Unlock()
 
-	busiest := smallsort.SortedFunc(maps.Values(sums), func(a, b count) int {
+	busiest := slices.SortedFunc(maps.Values(sums), func(a, b count) int {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), a.compare(b.key))
 	})
 	kept := min(len(busiest), max(q.Most, 0))

@@ -9,13 +9,13 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -108,7 +108,7 @@ func sum(nodes []nodeCounts, unanswered []api.Unanswered) api.EndpointTraffic {
 			sums[c.key].add(c, n.Seconds)
 		}
 	}
-	for _, k := range smallsort.SortedFunc(maps.Keys(sums), key.compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(sums), key.compare) {
 		t.Endpoints = append(t.Endpoints, sums[k].rates())
 	}
 	return t

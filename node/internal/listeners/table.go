@@ -19,7 +19,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/edgetls"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/smallsort"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/node/internal/local"
 	"github.com/meshgw/meshgw/node/table"
@@ -338,6 +337,6 @@ func (l *FromTable) Certificates() []*x509.Certificate {
 	for _, certificates := range l.ports.certificates {
 		leaves = append(leaves, certificates.Leaves()...)
 	}
-	smallsort.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
+	slices.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
 	return slices.CompactFunc(leaves, (*x509.Certificate).Equal) // several listeners may have the same certificate
 }

@@ -15,5 +15,5 @@ export const sources = `${repository}/blob/${process.env.SITE_REF || 'main'}/`
 export const downloads = {
   'schemas/routes.json': 'routetable/schema.json',
   'schemas/settings.json': 'docs/reference/settings.schema.json',
-  'openapi.json': 'docs/reference/openapi.json',
+  'openapi.json': 'internal/openapi/openapi.json',
 }
