@@ -10,7 +10,6 @@ linters:
     - errcheck
     - errorlint # errors.Is and errors.As, never ==
     - forbidigo # no clock in the pure packages
-    - gochecknoglobals
     - gochecknoinits
     - govet
     - ineffassign
@@ -236,7 +235,7 @@ linters:
       checks: [all]
   exclusions:
     rules:
-      - {path: _test\.go, linters: [gochecknoglobals, errcheck, unparam]}
+      - {path: _test\.go, linters: [errcheck, unparam]}
       - {path-except: '(auth|ban|crdt|dnszone|doctor|endpointset|owned|issuance|kong|routetable|quota|failover|roster|telemetry|trial)/', linters: [forbidigo]}
       - {path: _test\.go, linters: [forbidigo]}
 

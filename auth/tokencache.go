@@ -24,7 +24,7 @@ func (c fixedTokens) Get(key [32]byte) *Token { return c.get(key) }
 
 func (c fixedTokens) Put(key [32]byte, t *Token, _ int, _ time.Time) { c.put(key, t) }
 
-var generations atomic.Uint64 //nolint:gochecknoglobals // the IDs must differ between all Keys that share a cache
+var generations atomic.Uint64
 
 func newGeneration(set *KeySet) *generation {
 	return &generation{set: set, id: generations.Add(1), cache: fixedTokens{newCache[Token](cachedTokens)}}

@@ -4,7 +4,7 @@ import "time"
 
 // origin is that of moments: long before anything, so that what has never happened was long ago. The clock of tests
 // with virtual time begins in the year 2000.
-var origin = time.Now().Add(-50 * 365 * 24 * time.Hour) //nolint:gochecknoglobals // never written
+var origin = time.Now().Add(-50 * 365 * 24 * time.Hour)
 
 // moment returns t as nanoseconds of the monotonic clock, which fit into an atomic.Int64. Steps of the system's clock
 // change no duration between moments. t must come from time.Now.

@@ -88,7 +88,7 @@ func (c *rpcConn) Read(b []byte) (int, error) {
 
 // success begins each answer without an error, in MessagePack. Without the key, only the handshake
 // and the key itself get one.
-var success = []byte("\x82\xa5Error\xa0") //nolint:gochecknoglobals // never written
+var success = []byte("\x82\xa5Error\xa0")
 
 // Write implements net.Conn.
 func (c *rpcConn) Write(b []byte) (int, error) {

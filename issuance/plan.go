@@ -202,7 +202,6 @@ func (s *Store) heldUntil(now time.Time, view View, l limits, name string) time.
 	return time.Time{}
 }
 
-//nolint:gochecknoglobals // a constant text
 var noRoom = fmt.Sprintf("the mesh has no room for more certificates than those of %d names, which are kept until they expire", MaxNames)
 
 // Status is the state of the certificate of a name.

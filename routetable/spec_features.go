@@ -26,7 +26,6 @@ type featureAction interface{ IsAction() }
 // passingAction is a featureAction that can be configured to leave some requests to another action of the route.
 type passingAction interface{ PassesRequests() bool }
 
-//nolint:gochecknoglobals // derived from the types, never written
 var routeFeatures, authFeatures = featuresOf[Route](), featuresOf[Auth]()
 
 // featureFields are the fields of T that configure features.

@@ -40,6 +40,9 @@ func (c *colorWriter) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
+// firstWordOfCell matches the first word of each cell of a table.
+var firstWordOfCell = regexp.MustCompile(`(?m)(?:^|  )(\S+)`)
+
 // colorStates colors words that fill a cell of a table.
 func colorStates(lines []byte) []byte {
 	colors := map[string]string{
@@ -49,7 +52,7 @@ func colorStates(lines []byte) []byte {
 	}
 	var out []byte
 	copied := 0
-	for _, word := range regexp.MustCompile(`(?m)(?:^|  )(\S+)`).FindAllSubmatchIndex(lines, -1) {
+	for _, word := range firstWordOfCell.FindAllSubmatchIndex(lines, -1) {
 		from, to := word[2], word[3]
 		color := colors[string(lines[from:to])]
 		if color == "" || (!bytes.HasPrefix(lines[to:], []byte("  ")) && !bytes.HasPrefix(lines[to:], []byte("\n"))) {

@@ -50,7 +50,7 @@ const (
 )
 
 // failures says what each failure means: for the client, for retries, and for the circuit breaker.
-var failures = [...]struct { //nolint:gochecknoglobals // a table, never written
+var failures = [...]struct {
 	code        problem.Code
 	detail      string
 	retryReason routetable.RetryOn // 0 = never retried

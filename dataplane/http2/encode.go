@@ -109,7 +109,7 @@ func staticSlot[T string | []byte](name T) uint8 {
 }
 
 // staticNames has the names of the static table, which package hpack knows, without pseudo-header fields.
-var staticNames = findStaticNames() //nolint:gochecknoglobals // a table, never written
+var staticNames = findStaticNames()
 
 type indexedName struct {
 	name  string

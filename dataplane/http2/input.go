@@ -15,7 +15,7 @@ const (
 )
 
 // buffers has the buffers of inputs that are empty.
-var buffers = sync.Pool{New: func() any { return new(make([]byte, inputSize)) }} //nolint:gochecknoglobals // a pool serves all the better, the more use it
+var buffers = sync.Pool{New: func() any { return new(make([]byte, inputSize)) }}
 
 func takeBuffer() *[]byte { return buffers.Get().(*[]byte) }
 

@@ -16,7 +16,7 @@ const (
 	outputSize    = maxOutput + 3<<10 // size of a large buffer; frame headers and control frames may exceed maxOutput
 )
 
-var outputBuffers = sync.Pool{New: func() any { return new([outputSize]byte) }} //nolint:gochecknoglobals // shared by all connections
+var outputBuffers = sync.Pool{New: func() any { return new([outputSize]byte) }}
 
 // output is the queued output of a connection, whose mu guards it.
 type output struct {

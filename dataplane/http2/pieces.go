@@ -14,7 +14,6 @@ type piece struct {
 	mem  []byte
 }
 
-//nolint:gochecknoglobals // pools serve all the better, the more use them
 var (
 	smallPieces = sync.Pool{New: func() any { return &piece{mem: make([]byte, smallPiece)} }}
 	largePieces = sync.Pool{New: func() any { return &piece{mem: make([]byte, largePiece)} }}

@@ -143,4 +143,4 @@ func identifyUnusual(name []byte) ID {
 
 // identityPrefixes begin the names in which proxies send what they have verified of a client, such as
 // its certificate: Traefik, RFC 9440, nginx, AWS and Azure.
-var identityPrefixes = [...]string{"x-forwarded-", "client-cert", "ssl-client-", "x-ssl-client-", "x-amzn-mtls-", "x-arr-clientcert"} //nolint:gochecknoglobals // a table, never written
+var identityPrefixes = [...]string{"x-forwarded-", "client-cert", "ssl-client-", "x-ssl-client-", "x-amzn-mtls-", "x-arr-clientcert"}

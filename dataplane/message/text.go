@@ -64,7 +64,7 @@ func IsToken(b []byte) bool {
 func IsTokenByte(c byte) bool { return nameBytes[c] || c == '_' }
 
 // nameBytes tells the bytes that may be part of a token, except "_".
-var nameBytes = tokenBytes() //nolint:gochecknoglobals // a table, never written
+var nameBytes = tokenBytes()
 
 func tokenBytes() (table [256]bool) {
 	for _, c := range []byte("!#$%&'*+-.^`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") {

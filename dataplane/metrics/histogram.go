@@ -11,7 +11,7 @@ import (
 )
 
 // buckets are the upper bounds of duration buckets, in ns: 1e6 is 1 ms.
-var buckets = [...]time.Duration{1e6, 2.5e6, 5e6, 10e6, 25e6, 50e6, 100e6, 250e6, 500e6, 1e9, 2.5e9, 5e9, 10e9, 30e9} //nolint:gochecknoglobals // a table, never written
+var buckets = [...]time.Duration{1e6, 2.5e6, 5e6, 10e6, 25e6, 50e6, 100e6, 250e6, 500e6, 1e9, 2.5e9, 5e9, 10e9, 30e9}
 
 // Histogram counts durations. Two are observed for every request, which takes a third of the work that a
 // prometheus.Histogram needs. It is safe for concurrent use.

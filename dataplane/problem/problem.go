@@ -48,7 +48,7 @@ func (c Code) String() string {
 	return ""
 }
 
-var names = [...]string{ //nolint:gochecknoglobals // a table, never written
+var names = [...]string{
 	NoRoute:             "no_route",
 	BadRequest:          "bad_request",
 	TooLarge:            "too_large",

@@ -15,7 +15,7 @@ type transfer struct {
 	err   error
 }
 
-var transfers = sync.Pool{New: func() any { //nolint:gochecknoglobals // a pool serves all the better, the more use it
+var transfers = sync.Pool{New: func() any {
 	t := &transfer{}
 	t.readReady, t.writeReady = t.read, t.writeRest
 	return t

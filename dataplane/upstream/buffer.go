@@ -26,7 +26,7 @@ type tlsInput struct {
 	advance int64 // for growth that is expected
 }
 
-var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBufferSize)) }} //nolint:gochecknoglobals // shared by all connections
+var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBufferSize)) }}
 
 // ChargeTo makes the exchange that has just begun use large buffers only if account can pay for them.
 func (c *Conn) ChargeTo(account *budget.Account) {

@@ -13,7 +13,7 @@ const Number = "0.7.0-dev"
 
 // commit is set by the linker in builds that the Makefile starts, because Go records the
 // commit only if it can run Git and -buildvcs is not switched off.
-var commit string //nolint:gochecknoglobals // the linker can only set a package variable
+var commit string
 
 // commitLength is the number of hexadecimal digits that are shown. A pseudo-version, which is
 // all that "go install" records, has no more.

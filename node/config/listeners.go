@@ -28,7 +28,7 @@ type MoreTLS struct {
 }
 
 // moreFields are the fields of an additional listener, for suggestions.
-var moreFields = map[string]struct{}{ //nolint:gochecknoglobals // a table, never written
+var moreFields = map[string]struct{}{
 	"name": {}, "address": {}, "tls": {}, "certificates": {}, "client_ca": {}, "cert": {}, "key": {},
 }
 

@@ -15,7 +15,7 @@ import (
 // Size is the length of the longest buffer, and what every buffer counts for in the memory budget.
 const Size = 256 << 10
 
-var buffers = sync.Pool{New: func() any { return new([Size]byte) }} //nolint:gochecknoglobals // shared by all connections
+var buffers = sync.Pool{New: func() any { return new([Size]byte) }}
 
 // Memory is the memory budget, or the account of a request.
 type Memory interface {

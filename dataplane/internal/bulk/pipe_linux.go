@@ -31,7 +31,7 @@ const (
 )
 
 // pipes is shared by all connections, because the kernel's limits apply to the whole process.
-var pipes struct { //nolint:gochecknoglobals // see above
+var pipes struct {
 	empty     sync.Pool
 	open      atomic.Int64
 	refusedAt atomic.Pointer[time.Time]

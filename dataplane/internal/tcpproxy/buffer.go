@@ -13,7 +13,6 @@ const (
 	recordSize = 16 << 10 // the largest TLS record
 )
 
-//nolint:gochecknoglobals // shared by all relays
 var (
 	smallBuffers = sync.Pool{New: func() any { return new([smallSize]byte) }}
 	largeBuffers = sync.Pool{New: func() any { return new([largeSize]byte) }}

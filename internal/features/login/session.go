@@ -63,7 +63,7 @@ const (
 	maxUnsealed   = 256 << 10 // bytes
 )
 
-var encoding = base64.RawURLEncoding.Strict() //nolint:gochecknoglobals // never written
+var encoding = base64.RawURLEncoding.Strict()
 
 // seal returns value as text for a cookie. Only open with the same purpose can read it.
 func (f *feature) seal(value any, purpose ...string) string {

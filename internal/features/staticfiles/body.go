@@ -12,7 +12,7 @@ import (
 
 const bufferSize = 32 << 10
 
-var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }} //nolint:gochecknoglobals // a pool has no state of its own
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
 // body is a part of an open file. It is a message.FileStream, and the hook that closes the file.
 type body struct {

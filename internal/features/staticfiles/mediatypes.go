@@ -45,7 +45,7 @@ func isCompressed(mediaType string) bool {
 }
 
 // builtInTypes are the media types by extension. Package mime reads the machine's files, so nodes could disagree.
-var builtInTypes = map[string]string{ //nolint:gochecknoglobals // a table, never written
+var builtInTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".htm": "text/html; charset=utf-8",
 	".css": "text/css; charset=utf-8",
 	".js":  "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".cjs": "text/javascript; charset=utf-8",

@@ -18,7 +18,7 @@ import (
 // minStep is how long work goes on before it yields again: far longer than the three system calls of a yield take.
 const minStep = 100 * time.Microsecond
 
-var current atomic.Pointer[yielder] //nolint:gochecknoglobals // a process has one scheduler
+var current atomic.Pointer[yielder]
 
 type yielder struct {
 	polls   *netpoll.Waiter

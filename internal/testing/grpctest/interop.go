@@ -35,7 +35,7 @@ func (panics) ErrorDepth(int, ...any)            {}
 
 // quiet sets the log of gRPC, which is the process's and must be set before others
 // write to it: once.
-var quiet = sync.OnceFunc(func() { //nolint:gochecknoglobals // as that log is
+var quiet = sync.OnceFunc(func() {
 	grpclog.SetLoggerV2(panics{grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)})
 })
 

@@ -62,7 +62,7 @@ func DependOn(t *testing.T, program string) {
 	}
 }
 
-var visited sync.Map //nolint:gochecknoglobals // one visit for each program is enough in a test process
+var visited sync.Map
 
 func visitSources(program string) error {
 	// go.mod stands for the packages of other modules.

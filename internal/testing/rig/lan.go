@@ -60,7 +60,7 @@ func IP(commands ...string) error {
 	return nil
 }
 
-var lans atomic.Int32 //nolint:gochecknoglobals // names in the kernel must differ between the LANs of a process
+var lans atomic.Int32
 
 // NewLAN makes the bridge. This process is on it too, at .254.
 func NewLAN() (*LAN, error) {

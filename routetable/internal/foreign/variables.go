@@ -27,8 +27,6 @@ type dialect struct {
 }
 
 // Only known names count, because passwords and scripts also contain dollar signs and braces.
-//
-//nolint:gochecknoglobals // compiled once, never written
 var dialects = []dialect{
 	{
 		proxy:  "nginx",

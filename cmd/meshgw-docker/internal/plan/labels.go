@@ -30,8 +30,13 @@ const (
 	labelService  = Prefix + "service"
 )
 
-func knownLabels() map[string]struct{} {
-	return map[string]struct{}{LabelHosts: {}, labelPort: {}, labelRoute: {}, labelUpstream: {}, labelNetwork: {}, labelService: {}}
+var knownLabels = map[string]struct{}{
+	LabelHosts:    {},
+	labelPort:     {},
+	labelRoute:    {},
+	labelUpstream: {},
+	labelNetwork:  {},
+	labelService:  {},
 }
 
 // addLabels adds the route, the upstream and the sets of a service.
@@ -101,7 +106,7 @@ func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {
 	isValid = true
 	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
 		if isUnknown(label) {
-			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels()))
+			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels))
 			isValid = false
 		}
 	}
@@ -112,7 +117,7 @@ func isUnknown(label string) bool {
 	if !strings.HasPrefix(strings.ToLower(label), Prefix) {
 		return false
 	}
-	_, isKnown := knownLabels()[label]
+	_, isKnown := knownLabels[label]
 	return !isKnown
 }
 

@@ -133,9 +133,12 @@ func sequenceOf(expression *syntax.Regexp) (parts []*syntax.Regexp) {
 	return parts
 }
 
+// anchorOrWildcardAtEnd matches an expression that ends with $, .* or .+.
+var anchorOrWildcardAtEnd = regexp.MustCompile(`[^\\](?:\$|\.[*+]\)*)$`)
+
 // reachesEnd reports whether each match of an expression extends to the end of the text.
 func reachesEnd(pattern string) bool {
-	return regexp.MustCompile(`[^\\](?:\$|\.[*+]\)*)$`).MatchString(pattern)
+	return anchorOrWildcardAtEnd.MatchString(pattern)
 }
 
 // add appends the part of an expression that matches the path, and the expanded replacement. groups has the texts of the

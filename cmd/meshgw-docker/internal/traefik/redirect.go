@@ -116,14 +116,23 @@ func redirectTo(to *url.URL, status int) *routetable.Redirect {
 	return &routetable.Redirect{Scheme: to.Scheme, Host: to.Hostname(), Port: port, Status: status}
 }
 
+// slashInPattern matches a slash in an expression, with the groups that open directly before it.
+var slashInPattern = regexp.MustCompile(`(?:\((?:\?:)?)*\\?/`)
+
+// endOfScheme matches the colon after a scheme, with at most one of its two slashes.
+var endOfScheme = regexp.MustCompile(`:(?:\\?/)?$`)
+
+// groupAfterOrigin matches a replacement whose path begins with a group.
+var groupAfterOrigin = regexp.MustCompile(`^(\w+://[^/$]*)?\$`)
+
 // substituteURL divides an expression at the slash where the path begins. The part before that slash has the same result
 // for all requests to one origin. substituteURL returns nil without an error if that part does not match the origin.
 func substituteURL(expression *regexp.Regexp, replacement, origin string) (*substitution, error) {
 	pattern := expression.String()
-	for _, slash := range regexp.MustCompile(`(?:\((?:\?:)?)*\\?/`).FindAllStringIndex(pattern, -1) {
+	for _, slash := range slashInPattern.FindAllStringIndex(pattern, -1) {
 		before, part := pattern[:slash[0]], pattern[slash[0]:]
 		head, headErr := regexp.Compile("(?:" + before + ")$")
-		if headErr != nil || !isSimple(expression) || regexp.MustCompile(`:(?:\\?/)?$`).MatchString(before) {
+		if headErr != nil || !isSimple(expression) || endOfScheme.MatchString(before) {
 			continue // the slash is inside a group or a class, or follows the scheme
 		}
 		found := head.FindStringSubmatchIndex(origin)
@@ -136,7 +145,7 @@ func substituteURL(expression *regexp.Regexp, replacement, origin string) (*subs
 		}
 		s.add(expression, part, replacement, head.FindStringSubmatch(origin), 1)
 		if strings.HasPrefix(part, "(") { // the group begins with a slash, and a route merges the two slashes
-			s.result = regexp.MustCompile(`^(\w+://[^/$]*)?\$`).ReplaceAllString(s.result, "$1/$$")
+			s.result = groupAfterOrigin.ReplaceAllString(s.result, "$1/$$")
 		}
 		return s, nil
 	}

@@ -140,6 +140,9 @@ func matcher(call *ast.CallExpr) ([]term, error) {
 	return terms, nil
 }
 
+// namedPattern matches a part of a host such as {name:[a-z]+}.
+var namedPattern = regexp.MustCompile(`\{\w+:(.*?)\}`)
+
 func condition(kind, arg string) (t term, isSupported bool) {
 	switch kind {
 	case "host":
@@ -148,7 +151,7 @@ func condition(kind, arg string) (t term, isSupported bool) {
 		}
 		return t, true
 	case "hostregexp":
-		pattern := regexp.MustCompile(`\{\w+:(.*?)\}`).ReplaceAllString(arg, "$1") // the syntax of Traefik 2
+		pattern := namedPattern.ReplaceAllString(arg, "$1") // the syntax of Traefik 2
 		if slices.Contains([]string{".+", ".*"}, strings.Trim(pattern, "^$")) {
 			return t, true
 		}

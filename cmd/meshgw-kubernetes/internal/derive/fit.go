@@ -18,8 +18,6 @@ type capacity struct {
 }
 
 // These bounds are slightly below the nodes' bounds, to leave room for objects that users apply directly.
-//
-//nolint:gochecknoglobals // constants of a struct type
 var (
 	listenerCapacity = capacity{"the hosts of a port", 255 << 10, 16_000}
 	tableCapacity    = capacity{"the route table", 15 << 20, 80_000}
