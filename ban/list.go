@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gaissmai/bart"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/meshgw/meshgw/crdt"
@@ -167,13 +168,13 @@ func (l *List) Count(now time.Time) (n int) {
 func (l *List) Set(now time.Time) *Set {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := new(Set)
+	networks := new(bart.Lite)
 	for key, end := range l.expiry {
 		if p, err := netip.ParsePrefix(key); err == nil && end.After(now) {
-			s.networks.Insert(p)
+			networks.Insert(p)
 		}
 	}
-	return s
+	return &Set{networks: networks}
 }
 
 func (l *List) get(now time.Time, key string) (Ban, bool) {

@@ -6,10 +6,17 @@ import (
 	"github.com/gaissmai/bart"
 )
 
+// prefixSet hides bart.Lite. If a field had that type, every package that can reach the field would compile bart's
+// generic methods again.
+type prefixSet interface {
+	Insert(netip.Prefix)
+	Lookup(netip.Addr) bool
+}
+
 // AccessRule allows or denies clients by address. It combines all Access objects. The zero
 // AccessRule allows every client.
 type AccessRule struct {
-	allow, deny *bart.Lite // nil = not set
+	allow, deny prefixSet // nil = not set
 }
 
 // Admits reports whether requests from ip are accepted. It does not allocate.
@@ -24,7 +31,7 @@ func (a *AccessRule) Admits(ip netip.Addr) bool {
 func (r *Rule) AdmitsAddress(ip netip.Addr) bool { return r.access.Admits(ip) }
 
 // networkSet returns nil for an empty list.
-func networkSet(networks []netip.Prefix) *bart.Lite {
+func networkSet(networks []netip.Prefix) prefixSet {
 	if len(networks) == 0 {
 		return nil
 	}
@@ -43,7 +50,7 @@ func compileAccess(all []*Access) (r AccessRule) {
 	return r
 }
 
-func addNetworks(set *bart.Lite, c *CIDRs) *bart.Lite {
+func addNetworks(set prefixSet, c *CIDRs) prefixSet {
 	if c == nil {
 		return set
 	}
