@@ -8,6 +8,7 @@
 //   - A tracked Map (tracked.go) remembers which writes it has seen (seen.go), so that a deleted
 //     key stays deleted after its tombstone is gone. An expiring Map (expiring.go) forgets the
 //     writes whose values have ended.
+//   - A dated value (dated.go) is for a key that any node may create. The oldest value wins.
 //   - Summary and Missing (summary.go) replace Digest and Delta for a large Map.
 //   - Entry (message.go) reads and writes the messages of a Map.
 //

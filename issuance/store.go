@@ -243,24 +243,6 @@ func (s *Store) Ordering(name string) bool {
 	return s.orders[name].Running
 }
 
-// Account returns the PEM key of the mesh's account at the authority; empty if there is none.
-func (s *Store) Account() string {
-	key, _ := s.records.Get(s.prefix + accountKind + "/")
-	return string(key)
-}
-
-// SetAccount sets the key of the account, unless another node has set one meanwhile. It
-// returns the key to use.
-func (s *Store) SetAccount(key string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if known := s.Account(); known != "" {
-		return known
-	}
-	s.put(accountKind, "", []byte(key))
-	return key
-}
-
 // Begin records that self orders a certificate for name now. It returns the start, which
 // identifies the order, and false if the order is not due any more.
 func (s *Store) Begin(now time.Time, view View, name string) (begun time.Time, ok bool) {

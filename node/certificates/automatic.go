@@ -387,6 +387,10 @@ func (a *Automatic) candidates(now time.Time, n *names) (candidates []string) {
 // accountKey returns the key of the mesh's account. One node makes it; until it has arrived
 // here it is empty.
 func (a *Automatic) accountKey() string {
+	if a.store.DateAccount() {
+		a.push()
+		a.file.Touch()
+	}
 	if key := a.store.Account(); key != "" || (!a.ownsAccount() && !a.opensAccountInstead()) {
 		return key
 	}
@@ -395,7 +399,7 @@ func (a *Automatic) accountKey() string {
 		a.log.Error().Err(err).Msg("could not make a key for the account at the ACME authority")
 		return ""
 	}
-	key = a.store.SetAccount(key)
+	key = a.store.CreateAccount(a.now(), key)
 	a.push()
 	a.file.Touch()
 	return key

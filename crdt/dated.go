@@ -1,0 +1,30 @@
+package crdt
+
+import "time"
+
+// The version of a dated value is oldestVersion minus its time of creation in Unix milliseconds, so the older of two
+// values has the higher version. A replica needs to know nothing about dates to agree with that.
+const (
+	oldestVersion     = 1 << 48
+	leastDatedVersion = oldestVersion / 2 // of the year 6429; counting writes never reaches it
+)
+
+// PutDated writes a value that any node may create, such as a random key. If several nodes do so, the oldest value
+// wins. A later Put of the key replaces the value as usual. The Map must not be tracked.
+func (m *Map) PutDated(key string, created time.Time, value []byte) {
+	age := uint64(min(max(created.UnixMilli(), 0), oldestVersion-leastDatedVersion))
+	m.Put(key, oldestVersion-age-1, value)
+}
+
+// DateAsOldest makes the value of key win over all values of PutDated, if that value has no date. Undated values keep
+// their order among each other. DateAsOldest reports whether it has changed the Map.
+func (m *Map) DateAsOldest(key string) (changed bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	old, ok := m.entries[key]
+	if !ok || old.deleted || old.version >= leastDatedVersion {
+		return false
+	}
+	m.write(key, newEntry(oldestVersion+old.version, old.value))
+	return true
+}

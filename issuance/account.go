@@ -1,0 +1,47 @@
+package issuance
+
+import "time"
+
+// Account returns the PEM key of the mesh's account at the authority; empty if there is none.
+func (s *Store) Account() string {
+	key, _ := s.records.Get(s.key(accountKind, ""))
+	return string(key)
+}
+
+// CreateAccount sets the key of the account, unless another node has set a key meanwhile. It returns the key to use.
+// If two nodes create an account before they meet, the older account wins.
+func (s *Store) CreateAccount(now time.Time, key string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if known := s.Account(); known != "" {
+		return known
+	}
+	record := s.key(accountKind, "")
+	s.records.PutDated(record, now, []byte(key))
+	s.load(record)
+	return key
+}
+
+// SetAccount is like CreateAccount, but gives the account no date, as releases up to 0.6.0 did.
+func (s *Store) SetAccount(key string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if known := s.Account(); known != "" {
+		return known
+	}
+	s.put(accountKind, "", []byte(key))
+	return key
+}
+
+// DateAccount makes an account without a date count as the oldest, and reports whether that has changed the Store.
+// Call it only after the Store has caught up with the mesh, which may have replaced the account.
+func (s *Store) DateAccount() (changed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	record := s.key(accountKind, "")
+	changed = s.records.DateAsOldest(record)
+	if changed {
+		s.load(record)
+	}
+	return changed
+}
