@@ -6,17 +6,20 @@ import (
 	"time"
 )
 
-// Quota returns the limit as clients are told it: a number of requests per window. The
+// Quota returns the limit as clients are told it: a number of requests per window. If the burst is more than Window
+// allows, the window is the time in which the burst refills, so that no more requests remain than the quota has. The
 // window of a concurrency limit is 0.
 func (l *Limit) Quota() (requests int64, window time.Duration) {
 	if l.Slots > 0 {
 		return l.Slots, 0
 	}
-	w := max(l.Window, time.Second)
-	if l.Window <= 0 && l.Rate > 0 {
-		w = max(time.Second, fromSeconds(math.Ceil(l.Burst/l.Rate)))
+	window = max(l.Window, time.Second)
+	fitsWindow := l.Window > 0 && l.Burst <= math.Round(l.Rate*window.Seconds())
+	if !fitsWindow && l.Rate > 0 {
+		const roundingError = 1e-12 // relative; it must not add a second
+		window = max(time.Second, fromSeconds(math.Ceil(l.Burst/l.Rate*(1-roundingError))))
 	}
-	return max(1, int64(math.Round(l.Rate*w.Seconds()))), w
+	return int64(max(1, l.Burst, math.Round(l.Rate*window.Seconds()))), window
 }
 
 // AppendPolicy appends the limit's item of the RateLimit-Policy field, as in

@@ -19,7 +19,7 @@ type Limit struct {
 	Burst float64 // tokens, at least 1
 	Slots int64   // if positive, the most requests in flight in the whole mesh; Rate and Burst are then unused
 
-	Window   time.Duration // shown to clients; 0 = the time in which the burst refills, at least a second
+	Window   time.Duration // the period of the rate, which clients are shown; may be zero: see Quota
 	Hold     time.Duration // how long a request may wait for the home: HoldAuto, 0 = not at all, or up to 500 ms; with Slots it may be longer, and requests wait until others have ended
 	Local    bool          // each node allows the whole limit by itself and sends nothing
 	Isolated float64       // 0..1, which part of its proportional share a minority may use; the majority gets the rest (when_isolated)

@@ -6,6 +6,7 @@ package ratelimits
 
 import (
 	"errors"
+	"math"
 	"math/rand/v2"
 	"strconv"
 
@@ -135,7 +136,7 @@ func (l *descriptorLimit) status() Status {
 	}
 	s := Status{Name: l.Name, Per: l.Per, Reset: l.Per}
 	if !l.Blocked {
-		s.Requests, _ = l.Quotas[0].Quota()
+		s.Requests = int64(math.Round(l.Quotas[0].Rate * l.Per.Seconds())) // Envoy's units can't express a longer window
 		s.Remaining, s.Reset = l.decision.Remaining, l.decision.Reset
 	}
 	if l.decision.Verdict == quota.Deny {
