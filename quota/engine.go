@@ -63,7 +63,7 @@ func New(now time.Duration, cfg Config) *Engine {
 	e.outbox.flushedAt = -coalesceFor
 	e.outbox.openDatagrams = make(map[peers.ID]int)
 	e.outbox.grants = make(map[recipient]wire.Grant)
-	e.homes = newHomes(set, cfg.MaxKeys)
+	e.homes = newHomes(set, cfg.MaxKeys, e.table.shortages)
 	none := membership{period: cfg.SyncEvery}
 	e.setMembership(none.next(0, set.Refresh(0)))
 	return e

@@ -127,13 +127,16 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 	}
 	o.writeRecalls(out, h) // they only speed up reports that come anyway
 	o.writeMoves(out, h)
+	if o.queued > 0 && o.budget.tokens < 0 {
+		o.shortages.note(now)
+	}
 }
 
 // sendReports sends up to most reports of one urgency, as far as the byte budget allows, and returns their number. It
 // sends only those that are queued now, because answers to this node itself may queue more.
 func (e *Engine) sendReports(now time.Duration, out *Output, h wire.Header, u urgency, most int, members *membership) (n int) {
 	o := &e.outbox
-	for queued := min(most, len(o.reports[u])); n < queued && o.budget.tokens >= 0; n++ {
+	for queued := min(most, len(o.reports[u])); n < queued && o.mayWrite(); n++ {
 		e.sendReport(now, out, h, o.reports[u][n], members)
 	}
 	o.queued -= n

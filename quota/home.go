@@ -14,6 +14,7 @@ type homes struct {
 	peers         *peers.Set  // the Engine's
 	members       *membership // the Engine's, at present
 	maxKeys       int
+	shortages     *shortages // of room for keys
 	limits        map[limitID]*Limit
 	byKey         map[Key]*keyPool
 	most          int // keys since byKey was last made anew
@@ -47,11 +48,11 @@ func (s *search) ended(found bool) {
 	}
 }
 
-func newHomes(set *peers.Set, maxKeys int) homes {
+func newHomes(set *peers.Set, maxKeys int, keyShortages *shortages) homes {
 	return homes{
 		self: set.Self, peers: set, maxKeys: maxKeys, limits: make(map[limitID]*Limit), byKey: make(map[Key]*keyPool),
 		records: make(records), unrecorded: make(map[Key]struct{}), audit: newAudit(),
-		dueRecords: make(map[Key]struct{}), resets: make(map[Key]Record),
+		dueRecords: make(map[Key]struct{}), resets: make(map[Key]Record), shortages: keyShortages,
 	}
 }
 
@@ -149,6 +150,7 @@ func (hs *homes) makeRoom(now time.Duration) bool {
 	if len(hs.byKey) < hs.maxKeys {
 		return true
 	}
+	hs.shortages.note(now)
 	victim, found := cheapest(maps.Keys(hs.byKey), func(k Key) (float64, bool) {
 		mesh := hs.meshState(now, k)
 		return hs.byKey[k].evictionCost(now, &mesh)

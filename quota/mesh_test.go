@@ -28,6 +28,8 @@ type mesh struct {
 	answers  map[quota.Ticket]quota.Decision // for requests that waited, by node<<32|ticket
 	next     []time.Duration                 // when each node polls again
 
+	sentBytes int // by all nodes, with the headers of IP and UDP
+
 	reclaimAfter time.Duration // for the engines that start from now on
 
 	afterStep func()                           // optional
@@ -117,6 +119,7 @@ func (m *mesh) poll(i int) {
 	m.next[i] = m.engines[i].Poll(m.now+m.offset[i], &out) - m.offset[i]
 	for _, d := range out.Datagrams {
 		to := int(d.To) - 1
+		m.sentBytes += len(d.Data) + 30
 		if m.cut(i, to) || m.rng.Float64() < m.loss {
 			continue
 		}

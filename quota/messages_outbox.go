@@ -48,7 +48,9 @@ type outbox struct {
 	answers       []pendingAnswer
 	budget        bucket // bytes
 	rate          float64
+	shortages     shortages // of the budget
 	flushedAt     time.Duration
+	flushFloor    float64          // this flush ends when the budget falls below it
 	reportsLead   bool             // in this flush, the reports of waiting requests go before the grants
 	openDatagrams map[peers.ID]int // index of the datagram in Output that still has room
 	queued        int              // messages in all queues
@@ -96,7 +98,11 @@ func (o *outbox) queueGrant(a recipient, g wire.Grant) {
 // byte budget to reports and leases, which need far fewer messages for the same requests.
 func (o *outbox) hasRoomForCall(now time.Duration) bool {
 	o.budget.fill(now, o.rate, o.rate/4)
-	return o.budget.tokens >= o.rate/8 && len(o.calls) < maxWaiters
+	if o.budget.tokens < o.rate/8 {
+		o.shortages.note(now)
+		return false
+	}
+	return len(o.calls) < maxWaiters
 }
 
 func (o *outbox) queueCall(to peers.ID, c wire.Call) {
@@ -114,10 +120,10 @@ func (o *outbox) queueAnswer(to peers.ID, a wire.Answer) {
 // writeCalls writes the queued answers and calls, as far as the byte budget allows.
 func (o *outbox) writeCalls(out *Output, h wire.Header) {
 	answers, calls := 0, 0
-	for ; answers < len(o.answers) && o.budget.tokens >= 0; answers++ {
+	for ; answers < len(o.answers) && o.mayWrite(); answers++ {
 		o.write(out, h, o.answers[answers].to, o.answers[answers].Append)
 	}
-	for ; calls < len(o.calls) && o.budget.tokens >= 0; calls++ {
+	for ; calls < len(o.calls) && o.mayWrite(); calls++ {
 		o.write(out, h, o.calls[calls].to, o.calls[calls].Append)
 	}
 	o.queued -= answers + calls
@@ -152,10 +158,10 @@ func (o *outbox) queueFarewells(to []peers.ID) {
 // writeMoves writes the messages about keys that change their home, as far as the byte budget allows.
 func (o *outbox) writeMoves(out *Output, h wire.Header) {
 	var inquiries, handovers int
-	for ; inquiries < len(o.inquiries) && o.budget.tokens >= 0; inquiries++ {
+	for ; inquiries < len(o.inquiries) && o.mayWrite(); inquiries++ {
 		o.write(out, h, o.inquiries[inquiries].to, o.inquiries[inquiries].Append)
 	}
-	for ; handovers < len(o.handovers) && o.budget.tokens >= 0; handovers++ {
+	for ; handovers < len(o.handovers) && o.mayWrite(); handovers++ {
 		o.write(out, h, o.handovers[handovers].to, o.handovers[handovers].Append)
 	}
 	for _, to := range o.farewells {
@@ -172,7 +178,7 @@ func (o *outbox) writeMoves(out *Output, h wire.Header) {
 // writeGrants writes the queued answers to reports, as far as the byte budget allows.
 func (o *outbox) writeGrants(out *Output, h wire.Header) {
 	n := 0
-	for ; n < len(o.grantOrder) && o.budget.tokens >= 0; n++ {
+	for ; n < len(o.grantOrder) && o.mayWrite(); n++ {
 		to := o.grantOrder[n]
 		g := o.grants[to]
 		delete(o.grants, to)
@@ -185,7 +191,7 @@ func (o *outbox) writeGrants(out *Output, h wire.Header) {
 // writeRecalls writes the queued recalls, as far as the byte budget allows.
 func (o *outbox) writeRecalls(out *Output, h wire.Header) {
 	n := 0
-	for ; n < len(o.recalls) && o.budget.tokens >= 0; n++ {
+	for ; n < len(o.recalls) && o.mayWrite(); n++ {
 		to := o.recalls[n]
 		o.write(out, h, to.node, func(b []byte) []byte { return wire.AppendRecall(b, uint64(to.key)) })
 	}
@@ -236,9 +242,17 @@ func (o *outbox) startFlush(now time.Duration) bool {
 	if o.budget.tokens < 0 {
 		return false
 	}
+	o.flushFloor = max(0, o.budget.tokens-maxFlushBytes)
 	o.reportsLead = !o.reportsLead // by turns, so that neither can starve the other
 	return true
 }
+
+// maxFlushBytes spreads a backlog, such as the handovers of a node that leaves, over several flushes. It is a quarter of
+// what a receiver's socket holds with the default limits of Linux.
+const maxFlushBytes = 64 << 10
+
+// mayWrite reports whether the current flush has room for another message.
+func (o *outbox) mayWrite() bool { return o.budget.tokens >= o.flushFloor }
 
 // write appends a message to the open datagram for to, or to a new one.
 func (o *outbox) write(out *Output, h wire.Header, to peers.ID, write func([]byte) []byte) {

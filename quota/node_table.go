@@ -16,6 +16,7 @@ type table struct {
 	shards      []shard
 	wokenShards []atomic.Uint64 // one bit per shard: it has woken entries
 	maxPerShard int             // entries per shard
+	shortages   *shortages      // of room for keys; the homes count there too
 }
 
 // shard is one part of the table. Never lock an entry while holding mu: a request that
@@ -32,7 +33,12 @@ type shard struct {
 
 func newTable(shards, most int) *table {
 	shards = 1 << bits.Len(uint(shards-1))
-	return &table{shards: make([]shard, shards), wokenShards: make([]atomic.Uint64, (shards+63)/64), maxPerShard: max(1, most/shards)}
+	return &table{
+		shards:      make([]shard, shards),
+		wokenShards: make([]atomic.Uint64, (shards+63)/64),
+		maxPerShard: max(1, most/shards),
+		shortages:   new(shortages),
+	}
 }
 
 func (t *table) shardIndex(k Key) int { return int(uint64(k) & uint64(len(t.shards)-1)) }
@@ -57,8 +63,11 @@ func (t *table) findOrCreate(now time.Duration, k Key, l *Limit, members *member
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.keys.get(k) == nil && s.keys.count >= t.maxPerShard && !s.evict(now, members) {
-		k = overflowKey(l)
+	if s.keys.get(k) == nil && s.keys.count >= t.maxPerShard {
+		t.shortages.note(now)
+		if !s.evict(now, members) {
+			k = overflowKey(l)
+		}
 	}
 	return s.findOrCreate(now, k, l, members)
 }

@@ -87,6 +87,14 @@ const MaxCallRate = 100.0
 // DefaultReclaimAfter is the default of Config.ReclaimAfter.
 const DefaultReclaimAfter = time.Minute
 
+// DefaultMaxKeys is the default of Config.MaxKeys.
+const DefaultMaxKeys = 200_000
+
+// DefaultEgressBudget is the default of Config.EgressBudget. An occasional client costs a report and an answer for each
+// request and limit, or about 100 bytes, so the budget covers about 80,000 such decisions a second. It does not grow
+// with the number of processors, because one goroutine handles all messages.
+const DefaultEgressBudget = 8 << 20
+
 // minCallGap is the shortest time after which a call without an answer is sent again.
 const minCallGap = 100 * time.Millisecond
 
@@ -97,8 +105,8 @@ type Config struct {
 	Incarnation uint32 // must grow with every start of the same node
 
 	SyncEvery    time.Duration // between two reports of a busy key; default 100 ms, at most 1 s
-	MaxKeys      int           // keys tracked as a node, and keys tracked as a home; default 200,000 each
-	EgressBudget int           // bytes per second sent, IP and UDP headers included; default 256 KiB
+	MaxKeys      int           // keys tracked as a node, and keys tracked as a home; default DefaultMaxKeys each
+	EgressBudget int           // bytes per second sent, IP and UDP headers included; default DefaultEgressBudget
 	Shards       int           // of the key table, rounded up to a power of two; default 256
 
 	// ReclaimAfter is how long a failed node keeps its share of each limit and its slots, on a side with at least half
@@ -113,10 +121,10 @@ func (c Config) withDefaults() Config {
 	}
 	c.SyncEvery = min(c.SyncEvery, time.Second)
 	if c.MaxKeys <= 0 {
-		c.MaxKeys = 200_000
+		c.MaxKeys = DefaultMaxKeys
 	}
 	if c.EgressBudget <= 0 {
-		c.EgressBudget = 256 << 10
+		c.EgressBudget = DefaultEgressBudget
 	}
 	if c.Shards <= 0 {
 		c.Shards = 256

@@ -141,6 +141,9 @@ type Stats struct {
 	Homes        int    // keys whose home this node is, now
 	Keys         int    // keys in use at this node, now
 
+	TrafficShortage Shortage // Config.EgressBudget has delayed messages, or has kept a call from its home
+	KeyShortage     Shortage // a new key has found no room, so an idle key was dropped or the key got no count of its own
+
 	Beyond map[string]float64 // by limit: tokens admitted beyond rate and burst, for keys whose home this node is
 	Ages   Ages               // time between two reports of a node, for keys whose home this node is
 }
@@ -150,6 +153,8 @@ func (e *Engine) Stats() Stats {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	s := e.stats
+	s.TrafficShortage = e.outbox.shortages.status(e.epoch)
+	s.KeyShortage = e.table.shortages.status(e.epoch)
 	s.UnknownLimit, s.Homes = e.homes.unknownLimits, len(e.homes.byKey)
 	s.Ages, s.Beyond = e.homes.audit.ages, map[string]float64{}
 	for id, l := range e.homes.limits {
