@@ -16,6 +16,7 @@ const (
 	fixListeners  = "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"
 	fixRegion     = "meshgw routes get # save it, correct the region, then: meshgw routes apply FILE; or start a node with that --region"
 	fixSecret     = "meshgw secret list # then write the right content: meshgw secret put NAME FILE"
+	showLimits    = "meshgw limits show"
 	showTop       = "meshgw top"
 	showErrors    = "meshgw top --sort errors"
 	showKeys      = "meshgw keys list"

@@ -109,11 +109,13 @@ const (
 	Heap            = "heap"          // bytes, against GOMEMLIMIT
 	MemoryBudget    = "memory_budget" // bytes that connections and requests hold
 	Descriptors     = "file_descriptors"
-	Connections     = "connections" // client connections
-	Requests        = "requests"    // requests in flight
-	UpstreamPending = "pending"     // requests that wait for a connection to the upstream Of
-	UpstreamBusy    = "in_flight"   // requests to the endpoint Of, against max_connections
-	LimitUsers      = "limit_users" // whose use of limits per hour and day is remembered
+	Connections     = "connections"   // client connections
+	Requests        = "requests"      // requests in flight
+	UpstreamPending = "pending"       // requests that wait for a connection to the upstream Of
+	UpstreamBusy    = "in_flight"     // requests to the endpoint Of, against max_connections
+	LimitUsers      = "limit_users"   // whose use of limits per hour and day is remembered
+	LimitTraffic    = "limit_traffic" // bytes a second of the limiter's messages; reported if they ran out within Recent
+	LimitKeys       = "limit_keys"    // keys that the limiter tracks; reported if there was no room within Recent
 )
 
 // Use is the use of a limited resource.

@@ -57,7 +57,7 @@ func (r Survey) load() api.Check {
 	c.Notes = r.smallUDPBuffers()
 	for _, of := range full.keys {
 		nodes, upTo := full.nodes[of], ""
-		if len(nodes) > 1 && of.what != UpstreamBusy {
+		if len(nodes) > 1 && !slices.Contains([]string{UpstreamBusy, LimitUsers, LimitTraffic, LimitKeys}, of.what) {
 			upTo = "up to "
 		}
 		c.Findings = append(c.Findings, api.Finding{What: joinSome(nodes) + ": " + upTo + describeUse(worst[of]), Nodes: nodes, Next: nextForUse(worst[of])})
@@ -117,6 +117,12 @@ func describeUse(u Use) string {
 		return fmt.Sprintf("all %.0f connections to %s are in use", u.Limit, u.Of)
 	case LimitUsers:
 		return fmt.Sprintf("hourly and daily rate limits have more than %.0f active keys: a restart resets the counts of the least used keys", u.Limit)
+	case LimitTraffic:
+		return fmt.Sprintf("limits have recently used up their budget of %s/s for messages to other nodes: "+
+			"clients within their limits can wait or get 429; add nodes, or give routes fewer limits", mebibytes(u.Limit))
+	case LimitKeys:
+		return fmt.Sprintf("limits have recently had more than %.0f keys: "+
+			"the counts of idle keys are dropped, and new keys can share one count", u.Limit)
 	}
 	return fmt.Sprintf("%s of %s", percent, u.What)
 }
@@ -129,6 +135,8 @@ func nextForUse(u Use) string {
 		return showSockets
 	case UpstreamPending, UpstreamBusy:
 		return showStatus
+	case LimitTraffic, LimitKeys:
+		return showLimits
 	}
 	return showTop
 }

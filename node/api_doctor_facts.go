@@ -20,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/machine"
+	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/telemetry"
@@ -200,6 +201,7 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(n.self.Live.Load().MaxInflight)},
 		{What: doctor.LimitUsers, Used: float64(users), Limit: float64(remembered)},
 	}
+	all = append(all, n.limiterShortages()...)
 	table := n.routes.Table()
 	for _, u := range upstreams {
 		service := table.Service(u.Name)
@@ -216,6 +218,19 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 		}
 	}
 	return all[:min(len(all), maxUpstreams)]
+}
+
+// limiterShortages returns the resources that the limiter has recently run out of.
+func (n *Node) limiterShortages() (all []doctor.Use) {
+	traffic, keys := n.limiter.ShortOf(doctor.Recent)
+	if traffic {
+		const budget = quota.DefaultEgressBudget
+		all = append(all, doctor.Use{What: doctor.LimitTraffic, Used: budget, Limit: budget})
+	}
+	if keys {
+		all = append(all, doctor.Use{What: doctor.LimitKeys, Used: quota.DefaultMaxKeys, Limit: quota.DefaultMaxKeys})
+	}
+	return all
 }
 
 // recentFailures groups the recent failures, the most frequent first. Errors of clients do not

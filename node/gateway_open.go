@@ -151,7 +151,11 @@ func (g *gateway) createParts() (err error) {
 	g.dns = newMeshDNS(self, g.mesh, g.members, g.reach, g.report)
 
 	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, g.members}, reach: g.reach, absent: members.NewAbsentPeers(self.Config.Gossip)}
-	g.limiter = limits.Config{ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter, Reach: g.reach}.New(self.Identity, g.limitMesh, g.limitState, self.Log)
+	g.limiter = limits.Config{
+		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
+		Reach:        g.reach,
+		NeedsSecret:  func() bool { return g.routes.Table().Version() > 0 || g.limitMesh.hasPeers() },
+	}.New(self.Identity, g.limitMesh, g.limitState, self.Log)
 	g.members.OnArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
 		Node: self.Config.Node.Name, ID: self.Identity.ID, Incarnation: self.Identity.Incarnation, Routes: g.routes, Now: self.Now, Log: self.Log,

@@ -81,8 +81,11 @@ func (g limitMesh) Push() { g.mesh.Push(limitsState) }
 // the lowest name creates the secret, once it has synced. If no node answers, each may after
 // a while.
 func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
-	if g.self.isAlone() || waited >= limits.CreateSecretAfter {
+	if (!g.hasPeers() && g.self.isAlone()) || waited >= limits.CreateSecretAfter {
 		return true
 	}
 	return isClosed(g.mesh.Synced(limitsState)) && g.members.HasLowestName()
 }
+
+// hasPeers reports whether another node is alive. After "serf join", that is so before the node has saved any peer.
+func (g limitMesh) hasPeers() bool { return len(g.liveIDs()) > 0 }

@@ -50,6 +50,8 @@ func descriptions() map[string]*prometheus.Desc {
 	add("gossip_syncs_total", "Repairs of replicated data that differed from the data of a peer (anti-entropy).", "result")
 	add("gossip_refused_total", "Rejected messages and connections from other nodes. The label \"what\" is packet, stream, frame, member, serf, limit_report or the name of a state.", "what", "reason")
 	add("limit_overshoot_total", "Requests that the mesh allowed although they exceeded the rate and burst of a limit. Each node counts only the keys for which it is the home node.", "limit")
+	add("limit_keys", "Limit keys, such as client addresses, that this node uses (role user) or is the home node of (role home). The node has room for 200,000 in each role.", "role")
+	add("limit_shortages_total", "Times that the limiter has run out of a resource: its budget for messages to other nodes (traffic), or its room for keys (keys). Limits are less accurate while this grows.", "resource")
 	add("trace_exported_total", "Spans that the collector accepted.")
 	add("trace_dropped_total", "Trace data that was lost: requests that did not fit into the export queue (queue_full), and spans that the collector did not accept (not_taken).", "reason")
 	add("log_dropped_total", "Log lines lost because the buffer was full or writing failed, by kind: request or event.", "kind")
@@ -213,6 +215,11 @@ func (n collector) collectLimits(ch chan<- prometheus.Metric, ages *prometheus.D
 	for reason, count := range map[string]uint64{"malformed": s.Malformed, "stranger": s.Strangers, "stale": s.Stale, "ahead": s.Ahead} {
 		set("gossip_refused_total", float64(count), "limit_report", reason)
 	}
+	set("gossip_refused_total", float64(n.limiter.Dropped()), "limit_report", "queue_full")
+	set("limit_keys", float64(s.Keys), "user")
+	set("limit_keys", float64(s.Homes), "home")
+	set("limit_shortages_total", float64(s.TrafficShortage.Count), "traffic")
+	set("limit_shortages_total", float64(s.KeyShortage.Count), "keys")
 	for limit, beyond := range s.Beyond {
 		set("limit_overshoot_total", beyond, limit)
 	}

@@ -2,7 +2,7 @@
 //
 // Limiter (limiter.go) makes the decisions for the data plane. Its loop (loop.go) exchanges datagrams
 // with other nodes, follows the membership, and stores the usage of long quotas. State (state.go)
-// replicates that usage, and the secret with which keys are hashed.
+// replicates that usage, and the secret with which keys are hashed (secret.go).
 //
 // reset.go gives a key its whole quota again. status.go and usage.go describe limits
 // and their keys for the admin API, and sum.go adds up the reports of all nodes.

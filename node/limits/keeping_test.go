@@ -233,3 +233,27 @@ func BenchmarkPushOfTwentyRecords(b *testing.B) {
 		})
 	}
 }
+
+func TestRecordsOfModestClientsDoNotMakeReplicasDiffer(t *testing.T) {
+	now := noon
+	l := &quota.Limit{Name: "hour", Rate: 5000.0 / 3600, Burst: 5000}
+	a, b := stateOf(&now, l), stateOf(&now, l)
+	for charged, taken := range []int{0, 1, 0} {
+		r := usageOf(l, 1, taken, now)
+		r.Charged = int64(charged + 1)
+		a.AddRecords([]quota.Record{r})
+		if err := b.Merge(a.Snapshot()); err != nil || !slices.Equal(a.Digest(), b.Digest()) {
+			t.Errorf("after %+v, the home has %+v and its peer %+v (error: %v)", r, a.records(), b.records(), err)
+		}
+		now = now.Add(recordsInterval)
+	}
+}
+
+func TestARefundReplacesTheRecordOfItsReservation(t *testing.T) {
+	now, l := noon, daily()
+	s := stateOf(&now, l)
+	s.AddRecords([]quota.Record{usageOf(l, 1, 50, now), usageOf(l, 1, 0, now)})
+	if got := s.records(); len(got) != 1 || got[0].Taken != 0 {
+		t.Errorf("got %+v, want a record without use", got)
+	}
+}

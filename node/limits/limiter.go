@@ -28,7 +28,8 @@ type Limiter struct {
 	mesh   Mesh
 	log    zerolog.Logger
 
-	reach *reach.Monitor // if nil, Run starts a monitor of its own
+	reach       *reach.Monitor // if nil, Run starts a monitor of its own
+	needsSecret func() bool    // as in Config
 
 	members []Member     // that the engine knows; only Run uses it
 	peers   []reach.Peer // a buffer for reviewMembers
@@ -48,6 +49,7 @@ type Limiter struct {
 	names         map[quota.Key]string            // what a key counts, for people
 	nodes         map[quota.NodeID]string
 
+	dropped   atomic.Uint64                 // datagrams that found the inbox full
 	namesFull atomic.Bool                   // names has reached maxNames once
 	released  atomic.Pointer[chan struct{}] // nil unless requests are held: see HoldRequests
 }
@@ -88,6 +90,9 @@ type Config struct {
 
 	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
 	Reach *reach.Monitor
+
+	// NeedsSecret reports whether the node has a use for the secret of the mesh yet. If nil, it always has.
+	NeedsSecret func() bool
 }
 
 // New returns the Limiter of the node id, with these settings.
@@ -95,7 +100,7 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	l := &Limiter{
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
-		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, log: log,
+		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, needsSecret: c.NeedsSecret, log: log,
 		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
 		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1),
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
@@ -251,6 +256,7 @@ func (l *Limiter) Receive(data []byte) {
 	select {
 	case l.inbox <- data:
 	default:
+		l.dropped.Add(1)
 	}
 }
 

@@ -29,7 +29,7 @@ func (l *Limiter) Run(ctx context.Context) {
 	defer wg.Wait()
 	loopCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	wg.Go(func() { l.state.awaitSecret(loopCtx, l.mesh) })
+	wg.Go(func() { l.awaitSecret(loopCtx) })
 	if l.reach == nil {
 		l.reach = reach.NewMonitor(connectionsOnly{l.mesh})
 		wg.Go(func() { l.reach.Run(loopCtx) })

@@ -1,8 +1,6 @@
 package limits
 
 import (
-	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
 	"maps"
@@ -32,6 +30,7 @@ type State struct {
 	local   *localUsage
 	now     func() time.Time
 	keeping keeping
+	log     zerolog.Logger
 
 	mu          sync.Mutex // guards the rest
 	allFresh    bool       // takeFresh returns all records
@@ -46,9 +45,6 @@ const (
 	recordPrefix = "charged/"
 )
 
-// CreateSecretAfter is how long a node waits for the secret of a mesh that does not answer.
-const CreateSecretAfter = 5 * time.Second
-
 // OpenState restores the state from disk. A damaged file is set aside. now is the wall
 // clock.
 func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*State, error) {
@@ -57,11 +53,13 @@ func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*Sta
 	if err := errors.Join(s.file.Open(node), s.local.file.Open(node)); err != nil {
 		return nil, err
 	}
+	s.log = log // only now, because loading the node's own secret is no news
 	return s, nil
 }
 
 func newState(now func() time.Time) *State {
 	s := &State{now: now, local: newLocalUsage(now), changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
+	s.log = zerolog.Nop()
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*maxRecords + 1, Key: 64, Value: 128}, s.checkEntry)
 	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Merge: s.Merge, Digest: s.Digest})
@@ -131,44 +129,6 @@ func (s *State) Merge(data []byte) error {
 	return err
 }
 
-// useSecret switches to the mesh's secret. s.mu is locked.
-func (s *State) useSecret() {
-	value, ok := s.Get(secretKey)
-	if !ok {
-		return
-	}
-	s.secret.Store((*quota.Secret)(bytes.Clone(value)))
-	if !s.secretKnown {
-		s.secretKnown = true
-		close(s.secretReady)
-	}
-}
-
-// awaitSecret waits until the mesh has a secret, or ctx ends. It creates the secret if
-// Mesh.MayCreateSecret allows it.
-func (s *State) awaitSecret(ctx context.Context, mesh Mesh) {
-	began := time.Now()
-	tick := time.NewTicker(membersInterval)
-	defer tick.Stop()
-	for !mesh.MayCreateSecret(time.Since(began)) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.secretReady:
-			return
-		case <-tick.C:
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.secretKnown {
-		s.Put(secretKey, 0, s.secret.Load()[:])
-		s.useSecret()
-		mesh.Push()
-		loop.Wake(s.changed)
-	}
-}
-
 // SetQuotas replaces the long quotas of the table. If there are new ones, their records, which
 // other nodes may have sent before, become fresh.
 func (s *State) SetQuotas(all []*quota.Limit) {
@@ -225,8 +185,25 @@ func (s *State) records() (all []quota.Record) {
 // AddRecords stores records of this node.
 func (s *State) AddRecords(records []quota.Record) {
 	for i := range records {
-		s.Put(recordKey(&records[i]), 0, records[i].Append(nil))
+		if r := &records[i]; s.showsUse(r) || s.replacesUse(r) {
+			s.Put(recordKey(r), 0, r.Append(nil))
+		}
 	}
+}
+
+// showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have none.
+// Other nodes reject such records, so storing them would make the replicas differ, and gossip would keep repairing them.
+func (s *State) showsUse(r *quota.Record) bool {
+	l := (*s.quotas.Load())[r.Limit]
+	return l == nil || r.IsReset() || r.Used(s.now(), l) > 0
+}
+
+// replacesUse reports whether r replaces a record that still shows use, as after a refund.
+func (s *State) replacesUse(r *quota.Record) bool {
+	key := recordKey(r)
+	value, _ := s.Get(key)
+	old, ok := recordOf(key, value)
+	return ok && s.showsUse(&old)
 }
 
 // File returns the copy of the state on disk. Limiter.Run saves it.

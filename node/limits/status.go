@@ -47,6 +47,15 @@ func (l *Limiter) Remembered() (keys, most int) {
 	return min(keys, maxRecords-1), maxRecords
 }
 
+// ShortOf reports whether the node has run out of its traffic budget, or of room for keys, within the last period.
+func (l *Limiter) ShortOf(period time.Duration) (traffic, keys bool) {
+	s := l.engine.Stats()
+	return s.TrafficShortage.Within(l.now(), period), s.KeyShortage.Within(l.now(), period)
+}
+
+// Dropped returns how many datagrams of other nodes were dropped because the Limiter could not keep up with them.
+func (l *Limiter) Dropped() uint64 { return l.dropped.Load() }
+
 func (l *Limiter) describe(s quota.KeyStatus) api.LimitKey {
 	l.mu.Lock()
 	defer l.mu.Unlock()
