@@ -29,6 +29,7 @@ func (tr *traffic) faults() []event {
 		{weight: 1, orderly: true, do: tr.restartOverlapping},
 		{weight: 1, orderly: true, do: tr.stopNode},
 		{weight: 2, orderly: true, do: tr.joinNode},
+		{weight: 2, orderly: true, do: tr.joinLater},
 		{weight: 2, orderly: true, do: tr.rollOut},
 	}
 }
@@ -167,9 +168,13 @@ func (tr *traffic) joinNode(r *rand.Rand) {
 }
 
 func (tr *traffic) startWithEmptyDisk(m *machine) {
+	tr.emptyDisk(m)
+	tr.start(m)
+}
+
+func (tr *traffic) emptyDisk(m *machine) {
 	m.dir = filepath.Join(tr.dir, fmt.Sprintf("%s.new%d", m.name, m.starts))
 	tr.log.logf("%s gets an empty disk", m.name)
-	tr.start(m)
 }
 
 // crashNode ends a node's process. In a healthy mesh, the node may return at once without its data, as a container does.

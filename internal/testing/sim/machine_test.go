@@ -41,6 +41,7 @@ type machine struct {
 	starts    int
 	off       bool // switched off: its address does not answer
 	diskFails bool
+	noSeeds   bool          // its node starts without addresses to join
 	clock     atomic.Int64  // how far its wall clock is ahead, in ns
 	slow      time.Duration // extra delay of all that it sends
 	process   *process      // nil while down
@@ -115,6 +116,9 @@ func (m *machine) config() config.Config {
 	c.Gossip.ForgetFailedAfter = m.world.scenario.forgetFailedAfter
 	for _, seed := range m.world.machines[:m.world.seeds()] {
 		c.Gossip.Join = append(c.Gossip.Join, net.JoinHostPort(seed.ip, gossipPort))
+	}
+	if m.noSeeds {
+		c.Gossip.Join = nil
 	}
 	if m.world.scenario.enrolled {
 		m.useEnrollment(&c)

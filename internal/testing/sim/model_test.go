@@ -47,6 +47,7 @@ type truth struct {
 	nodes      []nodeState
 	isolated   []bool // by node: it reaches no other node, but still reaches servers
 	poweredOff []bool // by node: its address does not answer
+	unjoined   []bool // by node: it runs alone and is not a member yet, so it counts as stopped
 	servers    []serverState
 	cuts       map[[2]int]bool // pairs of regions, in both orders, between which all traffic is dropped
 
@@ -88,6 +89,7 @@ func newModel(s *shape) *model {
 		nodes:      make([]nodeState, len(s.nodes)),
 		isolated:   make([]bool, len(s.nodes)),
 		poweredOff: make([]bool, len(s.nodes)),
+		unjoined:   make([]bool, len(s.nodes)),
 		servers:    make([]serverState, len(s.servers)),
 		cuts:       map[[2]int]bool{},
 	}}}
@@ -109,6 +111,7 @@ func (m *model) change(edit func(*truth)) {
 	next.nodes = slices.Clone(next.nodes)
 	next.isolated = slices.Clone(next.isolated)
 	next.poweredOff = slices.Clone(next.poweredOff)
+	next.unjoined = slices.Clone(next.unjoined)
 	next.servers = slices.Clone(next.servers)
 	next.cuts = maps.Clone(next.cuts)
 	edit(&next)

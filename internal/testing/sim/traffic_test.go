@@ -148,6 +148,9 @@ func pathsOf(t *truth) func(from, to string) meshtest.Path {
 		if (fromNode && t.nodes[sender] == nodePaused) || (fromNode && toNode && !t.nodesConnected(sender, receiver)) {
 			path.Blocked = true
 		}
+		if fromNode && toNode && sender != receiver && (t.unjoined[sender] || t.unjoined[receiver]) {
+			path.Blocked = true
+		}
 		path.Unread = toNode && t.nodes[receiver] == nodePaused
 		return path
 	}
