@@ -119,7 +119,8 @@ func describeUse(u Use) string {
 		return fmt.Sprintf("hourly and daily rate limits have more than %.0f active keys: a restart resets the counts of the least used keys", u.Limit)
 	case LimitTraffic:
 		return fmt.Sprintf("limits have recently used up their budget of %s/s for messages to other nodes: "+
-			"clients within their limits can wait or get 429; add nodes, or give routes fewer limits", mebibytes(u.Limit))
+			"clients within their limits can wait or get 429; add nodes, or give routes fewer limits",
+			mebibytes(u.Limit))
 	case LimitKeys:
 		return fmt.Sprintf("limits have recently had more than %.0f keys: "+
 			"the counts of idle keys are dropped, and new keys can share one count", u.Limit)

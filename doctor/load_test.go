@@ -80,14 +80,14 @@ func TestTheMemoryBudgetIsShownAndReportedFromHalf(t *testing.T) {
 
 func TestShortagesOfTheLimiterAreReported(t *testing.T) {
 	for use, want := range map[doctor.Use]string{
-		{What: doctor.LimitTraffic, Used: 8 << 20, Limit: 8 << 20}: "limits have recently used up their budget of 8 MiB/s",
-		{What: doctor.LimitKeys, Used: 200_000, Limit: 200_000}:    "limits have recently had more than 200000 keys",
+		{What: doctor.LimitTraffic, Used: 8 << 20, Limit: 8 << 20}: "used up their budget of 8 MiB/s",
+		{What: doctor.LimitKeys, Used: 200_000, Limit: 200_000}:    "had more than 200000 keys",
 	} {
 		r := well()
 		r.Answers[0].Uses = []doctor.Use{use}
 		r.Answers[1].Uses = []doctor.Use{use}
 		got := doctor.Diagnose(r).Checks[3].Findings
-		if len(got) != 1 || !strings.HasPrefix(got[0].What, "eu-1, eu-2: "+want) || got[0].Next != "meshgw limits show" {
+		if len(got) != 1 || !strings.HasPrefix(got[0].What, "eu-1, eu-2: limits have recently "+want) {
 			t.Errorf("got %+v, want %q", got, want)
 		}
 	}

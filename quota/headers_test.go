@@ -15,7 +15,10 @@ func TestRateLimitFields(t *testing.T) {
 		{quota.Limit{Name: "a", Rate: 100, Burst: 200}, `"a";q=200;w=2`, `"a";r=42;t=17`},
 		{quota.Limit{Name: "a", Rate: 10. / 60, Burst: 10, Window: time.Minute}, `"a";q=10;w=60`, `"a";r=42;t=17`},
 		{quota.Limit{Name: "a", Rate: 0.001, Burst: 1}, `"a";q=1;w=1000`, `"a";r=42;t=17`},
-		{quota.Limit{Name: "a", Rate: 300. / 86400, Burst: 9000, Window: 24 * time.Hour}, `"a";q=9000;w=2592000`, `"a";r=42;t=17`},
+		{
+			quota.Limit{Name: "a", Rate: 300. / 86400, Burst: 9000, Window: 24 * time.Hour},
+			`"a";q=9000;w=2592000`, `"a";r=42;t=17`,
+		},
 		{quota.Limit{Name: "a", Rate: 100, Burst: 150, Window: time.Second}, `"a";q=200;w=2`, `"a";r=42;t=17`},
 		{quota.Limit{Name: "a", Rate: 400. / 3600, Burst: 100, Window: time.Hour}, `"a";q=400;w=3600`, `"a";r=42;t=17`},
 		{quota.Limit{Name: "a", Slots: 50}, `"a";q=50;qu="concurrent-requests"`, `"a";r=42`},

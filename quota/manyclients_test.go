@@ -76,7 +76,11 @@ func (m *mesh) serve(c clientBase) (result servedRequests) {
 }
 
 func limitsOfManyClients() []*quota.Limit {
-	return []*quota.Limit{rate("10 a second", 10, 10), rate("60 a minute", 1, 60), rate("5000 an hour", 5000.0/3600, 5000)}
+	return []*quota.Limit{
+		rate("10 a second", 10, 10),
+		rate("60 a minute", 1, 60),
+		rate("5000 an hour", 5000.0/3600, 5000),
+	}
 }
 
 // Each client sends a request every three seconds on average. MESHGW_FULL=1 runs until nodes forget idle keys.

@@ -247,8 +247,8 @@ func (o *outbox) startFlush(now time.Duration) bool {
 	return true
 }
 
-// maxFlushBytes spreads a backlog, such as the handovers of a node that leaves, over several flushes. It is a quarter of
-// what a receiver's socket holds with the default limits of Linux.
+// maxFlushBytes spreads a backlog, such as the handovers of a node that leaves, over several flushes. It is a quarter
+// of what a receiver's socket holds with the default limits of Linux.
 const maxFlushBytes = 64 << 10
 
 // mayWrite reports whether the current flush has room for another message.

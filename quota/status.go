@@ -142,7 +142,7 @@ type Stats struct {
 	Keys         int    // keys in use at this node, now
 
 	TrafficShortage Shortage // Config.EgressBudget has delayed messages, or has kept a call from its home
-	KeyShortage     Shortage // a new key has found no room, so an idle key was dropped or the key got no count of its own
+	KeyShortage     Shortage // a new key has replaced an idle key, or has got no count of its own
 
 	Beyond map[string]float64 // by limit: tokens admitted beyond rate and burst, for keys whose home this node is
 	Ages   Ages               // time between two reports of a node, for keys whose home this node is

@@ -28,8 +28,8 @@ type Limiter struct {
 	mesh   Mesh
 	log    zerolog.Logger
 
-	reach       *reach.Monitor // if nil, Run starts a monitor of its own
-	needsSecret func() bool    // as in Config
+	reach     *reach.Monitor // if nil, Run starts a monitor of its own
+	hasRoutes func() bool    // as in Config
 
 	members []Member     // that the engine knows; only Run uses it
 	peers   []reach.Peer // a buffer for reviewMembers
@@ -40,6 +40,7 @@ type Limiter struct {
 	pollNow        chan struct{} // there is something to send
 	membersChanged chan struct{}
 	nodeJoined     chan struct{}
+	configured     chan struct{} // the node has a new route table
 	recordsDue     chan struct{} // the engine has records to send early
 	ended          chan struct{} // closed when Run has returned: waiting requests get no answer any more
 
@@ -91,18 +92,21 @@ type Config struct {
 	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
 	Reach *reach.Monitor
 
-	// NeedsSecret reports whether the node has a use for the secret of the mesh yet. If nil, it always has.
-	NeedsSecret func() bool
+	// HasRoutes reports whether the node has a route table. If nil, the node is assumed to have a table.
+	HasRoutes func() bool
 }
 
 // New returns the Limiter of the node id, with these settings.
 func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
+	if c.HasRoutes == nil {
+		c.HasRoutes = func() bool { return true }
+	}
 	l := &Limiter{
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
-		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, needsSecret: c.NeedsSecret, log: log,
+		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, hasRoutes: c.HasRoutes, log: log,
 		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
-		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1),
+		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1), configured: make(chan struct{}, 1),
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
 		names: map[quota.Key]string{}, nodes: map[quota.NodeID]string{},
 	}
@@ -121,6 +125,8 @@ func (l *Limiter) now() time.Duration { return time.Since(l.epoch) }
 
 // Configure implements dataplane.Limiter.
 func (l *Limiter) Configure(all []*quota.Limit) {
+	l.state.secretUsed.Store(l.hasRoutes())
+	loop.Wake(l.configured)
 	l.engine.Configure(l.now(), all)
 	l.state.SetQuotas(all)
 	l.mergeRecords()

@@ -12,14 +12,14 @@ import (
 // CreateSecretAfter is how long a node waits for the secret of a mesh that does not answer.
 const CreateSecretAfter = 5 * time.Second
 
-// awaitSecret waits until the mesh has a secret, or ctx ends. It creates the secret once the node needs a secret and
-// Mesh.MayCreateSecret allows it. An empty node therefore has no secret that could replace that of a mesh.
+// awaitSecret waits until the mesh has a secret, or ctx ends. It creates the secret once the node has routes or peers
+// and Mesh.MayCreateSecret allows it. An empty node therefore has no secret that could replace that of a mesh.
 func (l *Limiter) awaitSecret(ctx context.Context) {
 	neededSince := time.Now()
 	tick := time.NewTicker(membersInterval)
 	defer tick.Stop()
 	for {
-		if l.needsSecret != nil && !l.needsSecret() {
+		if !l.hasRoutes() && len(l.mesh.Members()) <= 1 {
 			neededSince = time.Now()
 		} else if l.mesh.MayCreateSecret(time.Since(neededSince)) {
 			l.state.createSecret()
@@ -33,13 +33,14 @@ func (l *Limiter) awaitSecret(ctx context.Context) {
 		case <-l.state.secretReady:
 			return
 		case <-ctx.Done(): // check once more, because the usage that is saved now is useless without its secret
+		case <-l.configured:
 		case <-tick.C:
 		}
 	}
 }
 
-// createSecret makes this node's random secret that of the mesh, unless the mesh has a secret. If two nodes do so before
-// they meet, the older secret wins.
+// createSecret makes this node's random secret that of the mesh, unless the mesh has a secret. If two nodes do so
+// before they meet, the older secret wins.
 func (s *State) createSecret() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,9 +60,9 @@ func (s *State) useSecret() {
 	}
 	if !bytes.Equal(value, s.secret.Load()[:]) {
 		s.secret.Store((*quota.Secret)(bytes.Clone(value)))
-		if s.secretKnown {
-			s.log.Warn().Msg("the secret for limit keys and sticky cookies was replaced by the older secret of another " +
-				"node; clients that used only this side of the mesh get new counts and new sticky sessions")
+		if s.secretKnown && s.secretUsed.Load() {
+			s.log.Warn().Msg("the secret for limit keys and sticky cookies was replaced by the older secret of " +
+				"another node; the clients that this node had before get new counts and new sticky sessions")
 		} else {
 			s.log.Info().Msg("using the secret of the mesh for limit keys and sticky cookies")
 		}

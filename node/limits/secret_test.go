@@ -19,6 +19,7 @@ func loneState(secret quota.Secret, created time.Time) (*State, *bytes.Buffer) {
 	log := new(bytes.Buffer)
 	s.log = zerolog.New(log)
 	s.secret.Store(&secret)
+	s.secretUsed.Store(true)
 	s.createSecret()
 	return s, log
 }
@@ -66,12 +67,12 @@ func TestASecretWithoutADateCountsAsTheOldest(t *testing.T) {
 	}
 }
 
-func TestANodeCreatesNoSecretBeforeItNeedsOne(t *testing.T) {
+func TestALoneNodeCreatesNoSecretBeforeItHasRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := new(network).add(t, "a", openTestDir(t))
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute+time.Millisecond)
 		defer stop()
-		n.needsSecret = func() bool { return ctx.Err() != nil } // it gets routes just before it stops
+		n.hasRoutes = func() bool { return ctx.Err() != nil } // it gets routes just before it stops
 		go n.Run(ctx)
 		time.Sleep(time.Minute)
 		if _, ok := n.state.Get(secretKey); ok {

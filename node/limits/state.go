@@ -32,6 +32,8 @@ type State struct {
 	keeping keeping
 	log     zerolog.Logger
 
+	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
+
 	mu          sync.Mutex // guards the rest
 	allFresh    bool       // takeFresh returns all records
 	freshKeys   []string   // takeFresh returns these
@@ -191,8 +193,8 @@ func (s *State) AddRecords(records []quota.Record) {
 	}
 }
 
-// showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have none.
-// Other nodes reject such records, so storing them would make the replicas differ, and gossip would keep repairing them.
+// showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have
+// none. Other nodes reject such records, so storing them would make gossip repair the replicas again and again.
 func (s *State) showsUse(r *quota.Record) bool {
 	l := (*s.quotas.Load())[r.Limit]
 	return l == nil || r.IsReset() || r.Used(s.now(), l) > 0
