@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,9 +20,10 @@ import (
 // Since 0.3.0 it also has an endpoint set, a secret and a removed secret.
 // The directory of 0.4.0 adds the IDs of writes, and an upstream of a controller with the time of its write.
 // The directory of 0.5.0 has a set with a lifetime, for one node only.
+// The directory of 0.6.0 has a kept drain and a reset. Package node/certificates has the sample of certificates in parts.
 func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"} {
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -51,7 +53,36 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			if release == "0.5.0" { // a restarted node uses the addresses of such a set only after the next write
 				w.says(a, 0, []string{"endpoint-set", "list", "-o", "json"}, `"web.shop"`, `"lifetime": "24h0m0s"`, `"node": "a"`)
 			}
+			if release == "0.6.0" {
+				checkKeptDrainAndReset(t, a)
+			}
 		})
+	}
+}
+
+// checkKeptDrainAndReset checks the sample of 0.6.0. Two clients had used up a burst of 20,000 that refills by one
+// request a day, and the client "reset" was then reset.
+func checkKeptDrainAndReset(t *testing.T, p *process) {
+	t.Helper()
+	if got := p.readiness(); !strings.Contains(got, "drain") {
+		t.Errorf("/readyz says %q, want a drained node", got)
+	}
+	remaining := func(client string) int {
+		response, err := getWith(p.listen.HTTP, "/quota", "X-Client: "+client)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, err := strconv.Atoi(response.header.Get("X-Ratelimit-Remaining"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	if got := remaining("spent"); got > 10_000 {
+		t.Errorf("the client that had used up its burst has %d requests left", got)
+	}
+	if got := remaining("reset"); got != 19_999 {
+		t.Errorf("the client that was reset has %d requests left, want 19,999", got)
 	}
 }
 

@@ -46,6 +46,7 @@ func (m *upgradeMesh) storeSamples() {
 		{"maintenance", m.storeMaintenance},
 		{"mesh-limit", func(name string) nodeCheck { return m.storeCount(name, "", 110) }},
 		{"node-limit", func(name string) nodeCheck { return m.storeCount(name, ", scope: node", 300) }},
+		{"reset", m.storeReset},
 		{"login", m.storeLogins},
 		{"purge", m.storePurge},
 		{"stopped", m.storeStoppedUpstream},
@@ -161,6 +162,20 @@ routes: [{name: %[1]s, match: [{path: /%[1]s}], limits: [%[1]s], respond: {statu
 		}
 		return nil
 	}
+}
+
+// storeReset uses up a daily limit and resets it. The checks together stay well within the new quota.
+func (m *upgradeMesh) storeReset(name string) nodeCheck {
+	m.apply(`
+limits: [{name: %[1]s, rate: 300/d}]
+routes: [{name: %[1]s, match: [{path: /%[1]s}], limits: [%[1]s], respond: {status: 200}}]`, name)
+	for range 300 {
+		if _, err := m.nodes[0].get("/" + name); err != nil {
+			m.t.Fatal(err)
+		}
+	}
+	m.command("limits", "reset", name)
+	return func(p *process) error { return wantStatus(http.StatusOK, p.listen.HTTP, "/"+name) }
 }
 
 // storeLogins logs two users in, and one of them out.
