@@ -26,15 +26,19 @@ func TestNothingIsDeniedEarlyWhileAMeshForms(t *testing.T) {
 	} {
 		t.Run(tt.limit.Name, func(t *testing.T) {
 			t.Parallel()
+			tried := draws(meshes)
+			if tt.most > 0 { // a few meshes could never exceed the allowance
+				tried = meshes
+			}
 			refused := 0
-			for seed := range draws(meshes) {
+			for seed := range tried {
 				if why := formed(t, tt.limit, seed); why != "" {
 					refused++
 					t.Logf("seed %d: %s", seed, why)
 				}
 			}
 			if refused > tt.most {
-				t.Errorf("%d of %d meshes refused a request that the limit has room for", refused, meshes)
+				t.Errorf("%d of %d meshes refused a request that the limit has room for", refused, tried)
 			}
 		})
 	}

@@ -55,32 +55,46 @@ func TestSlotsInUseNeverExceedTheLimit(t *testing.T) {
 		n := rapid.Int64Range(1, 30).Draw(rt, "slots")
 		l := slots(n)
 		m := newMesh(t, rapid.IntRange(1, 4).Draw(rt, "nodes"), l)
-		m.loss = rapid.SampledFrom([]float64{0, 0.3}).Draw(rt, "loss")
-		a := ask(l, "acme")
-		used := make([]int, len(m.engines))
-		var total, peak int64
-		for range 150 {
-			i := rapid.IntRange(0, len(m.engines)-1).Draw(rt, "node")
-			if used[i] > 0 && rapid.IntRange(0, 2).Draw(rt, "free") == 0 {
-				m.release(i, a)
-				used[i]--
-				total--
-			} else if m.acquire(i, a) {
-				used[i]++
-				total++
-			}
-			peak = max(peak, total)
-			m.run(time.Duration(rapid.IntRange(0, 30).Draw(rt, "pause")) * ms)
-		}
-		// Without a lease, a node may use its part of what an isolated one may use.
-		// Each node but the home rounds that part up to one slot, as the documented margin allows.
-		if extra := max(n/2, int64(len(m.engines)-1)); peak > n+extra {
+		if peak := m.useSlotsAtRandom(rt, l); peak > n {
 			rt.Errorf("%d in flight of %d", peak, n)
 		}
-		if m.loss == 0 && peak > n {
-			rt.Errorf("%d in flight of %d without loss", peak, n)
+	})
+}
+
+func TestUnderPacketLossOnlyTheSharesOfIsolatedNodesExceedTheSlots(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		n := rapid.Int64Range(1, 30).Draw(rt, "slots")
+		l := slots(n)
+		m := newMesh(t, rapid.IntRange(1, 4).Draw(rt, "nodes"), l)
+		m.loss = 0.3
+		// Without a lease, a node may use its part of what an isolated one may use.
+		// Each node but the home rounds that part up to one slot.
+		shares := max(n/2, int64(len(m.engines)-1))
+		if peak := m.useSlotsAtRandom(rt, l); peak > n+shares {
+			rt.Errorf("%d in flight of %d", peak, n)
 		}
 	})
+}
+
+// useSlotsAtRandom takes and releases slots at random nodes, and returns the most that were in use at once.
+func (m *mesh) useSlotsAtRandom(rt *rapid.T, l *quota.Limit) (peak int64) {
+	a := ask(l, "acme")
+	used := make([]int, len(m.engines))
+	var total int64
+	for range 150 {
+		i := rapid.IntRange(0, len(m.engines)-1).Draw(rt, "node")
+		if used[i] > 0 && rapid.IntRange(0, 2).Draw(rt, "free") == 0 {
+			m.release(i, a)
+			used[i]--
+			total--
+		} else if m.acquire(i, a) {
+			used[i]++
+			total++
+		}
+		peak = max(peak, total)
+		m.run(time.Duration(rapid.IntRange(0, 30).Draw(rt, "pause")) * ms)
+	}
+	return peak
 }
 
 func TestSlotsFollowTheLoad(t *testing.T) {

@@ -120,6 +120,7 @@ func twoRegions(t *testing.T, more ...string) (eu, us []*endpoint, eu1, eu2 *pro
 //test:http2
 func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	t.Parallel()
+	const leftWithin = 6 * time.Second // three failed checks, and the time for their results to spread
 	eu, _, eu1, eu2 := twoRegions(t, "health_check: {path: /healthz, interval: 1s, timeout: 500ms}")
 	rate := 400
 	if raced { // the full rate would overload the nodes
@@ -131,6 +132,9 @@ func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	for _, e := range eu {
 		_ = e.Freeze()
 	}
+	promised(t, leftWithin, "the checks have taken all frozen endpoints out", func() error {
+		return failChecks(eu, eu1, eu2)
+	})
 	gone := movedTo(t, "us", eu1, eu2)
 	l.awaitMore(t, 800)
 	results := l.stop()
@@ -145,12 +149,28 @@ func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	}
 	slow := count(results, func(r result) bool { return r.took > time.Second })
 	t.Logf("%d requests, %d failed, %d took over a second, the last of them sent %v after the freeze", len(results), count(results, failed), slow, left.Round(10*time.Millisecond))
+	if full() && left > leftWithin {
+		t.Errorf("a request that was sent %v after the freeze still waited, want at most %v", left, leftWithin)
+	}
 	if n := count(results, failed); n > len(results)/20 { // of a region that is not left all would
 		t.Errorf("%d of %d requests failed: %v", n, len(results), byAnswer(results, failed))
 	}
 	if late := count(results, func(r result) bool { return r.sent().After(gone) && (failed(r) || r.region != "us") }); late > 0 {
 		t.Errorf("%d requests were not served elsewhere though others were", late)
 	}
+}
+
+// failChecks returns an error unless all nodes give a failed health check as the reason why each endpoint is out.
+func failChecks(endpoints []*endpoint, nodes ...*process) error {
+	for _, p := range nodes {
+		for _, e := range endpoints {
+			state, err := p.endpointState(e)
+			if err != nil || state.Healthy || !strings.Contains(state.Reason, "check") {
+				return fmt.Errorf("%s: %+v, %w", p.name, state, err)
+			}
+		}
+	}
+	return nil
 }
 
 //test:http2
