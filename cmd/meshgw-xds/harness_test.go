@@ -24,9 +24,9 @@ import (
 )
 
 // startNode starts a node and waits until it serves. To form a mesh, pass --join.
-func startNode(t *testing.T, name, region string, args ...string) *nodetest.Node {
-	t.Helper()
-	return nodetest.Start(t, nodetest.Config{Program: meshgw(t), Name: name, Args: append([]string{"--region", region}, args...)})
+func startNode(tb testing.TB, name, region string, args ...string) *nodetest.Node {
+	tb.Helper()
+	return nodetest.Start(tb, nodetest.Config{Program: meshgw(tb), Name: name, Args: append([]string{"--region", region}, args...)})
 }
 
 // program returns meshgw-xds beside a node, on free ports of loopback.
@@ -42,10 +42,10 @@ type feeder struct {
 	address, metrics string
 }
 
-func startFeeder(t *testing.T, n *nodetest.Node, args ...string) *feeder {
-	t.Helper()
-	f := &feeder{Process: nodetest.Run(t, "meshgw-xds", program(n, args...))}
-	poll.NoError(t, "meshgw-xds serves", func() error {
+func startFeeder(tb testing.TB, n *nodetest.Node, args ...string) *feeder {
+	tb.Helper()
+	f := &feeder{Process: nodetest.Run(tb, "meshgw-xds", program(n, args...))}
+	poll.NoError(tb, "meshgw-xds serves", func() error {
 		f.metrics, f.address = f.logged("metrics are served"), f.logged("gRPC clients are served")
 		if f.address == "" {
 			return errors.New("it does not say so")
@@ -76,25 +76,25 @@ type server struct {
 }
 
 // startServers starts servers with these names.
-func startServers(t *testing.T, names ...string) []*server {
-	t.Helper()
+func startServers(tb testing.TB, names ...string) []*server {
+	tb.Helper()
 	var all []*server
 	for _, name := range names {
 		// No other test may get the port while the server is stopped.
-		s := &server{name: name, address: fmt.Sprint("127.0.0.1:", rig.FreePort(t))}
-		s.start(t)
-		t.Cleanup(func() { s.grpc.Stop() })
+		s := &server{name: name, address: fmt.Sprint("127.0.0.1:", rig.FreePort(tb))}
+		s.start(tb)
+		tb.Cleanup(func() { s.grpc.Stop() })
 		all = append(all, s)
 	}
 	return all
 }
 
 // start starts the server, or starts it again at the same address.
-func (s *server) start(t *testing.T) {
-	t.Helper()
+func (s *server) start(tb testing.TB) {
+	tb.Helper()
 	ln, err := rig.Listen(s.address)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	s.checked.Store(0)
 	s.grpc = grpc.NewServer(grpc.ForceServerCodec(grpctest.Plain{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
@@ -127,30 +127,30 @@ func endpoints(all []*server) string {
 }
 
 // dial returns a client in a region, whose xDS server is at uri.
-func dial(t *testing.T, target, region, uri string) *grpc.ClientConn {
-	t.Helper()
-	return dialWith(t, map[string]any{"type": "insecure"}, target, region, uri)
+func dial(tb testing.TB, target, region, uri string) *grpc.ClientConn {
+	tb.Helper()
+	return dialWith(tb, map[string]any{"type": "insecure"}, target, region, uri)
 }
 
 // dialWith is dial with credentials as in a bootstrap file.
-func dialWith(t *testing.T, credentials map[string]any, target, region, uri string) *grpc.ClientConn {
-	t.Helper()
+func dialWith(tb testing.TB, credentials map[string]any, target, region, uri string) *grpc.ClientConn {
+	tb.Helper()
 	bootstrap, err := json.Marshal(map[string]any{
 		"xds_servers": []any{map[string]any{"server_uri": uri, "channel_creds": []any{credentials}, "server_features": []string{"xds_v3"}}},
-		"node":        map[string]any{"id": t.Name(), "locality": map[string]any{"region": region}},
+		"node":        map[string]any{"id": tb.Name(), "locality": map[string]any{"region": region}},
 	})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	resolver, err := xds.NewXDSResolverWithConfigForTesting(bootstrap)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	c, err := grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithResolvers(resolver), grpc.WithDefaultCallOptions(grpc.ForceCodec(grpctest.Plain{})))
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.Close() })
+	tb.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
@@ -168,9 +168,9 @@ func callWithin(deadline time.Duration, c *grpc.ClientConn, headers ...string) (
 }
 
 // awaitAnswer waits until a server answers whose name begins like this.
-func awaitAnswer(t *testing.T, c *grpc.ClientConn, name string) {
-	t.Helper()
-	poll.NoError(t, "an answer of "+name, func() error {
+func awaitAnswer(tb testing.TB, c *grpc.ClientConn, name string) {
+	tb.Helper()
+	poll.NoError(tb, "an answer of "+name, func() error {
 		got, err := call(c)
 		if err == nil && !strings.HasPrefix(got, name) {
 			err = errors.New("answered by " + got)

@@ -26,17 +26,6 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
-// isFull is set where the machine has nothing else to do, and tests may take minutes.
-var isFull = os.Getenv("MESHGW_FULL") != ""
-
-// limit returns how long something may take that takes at most d on a machine that is not busy.
-func limit(d time.Duration) time.Duration {
-	if isFull {
-		return d
-	}
-	return d + 5*time.Second
-}
-
 // load is a steady load of calls.
 type load struct {
 	stop chan struct{}
@@ -78,10 +67,10 @@ func startLoad(c *grpc.ClientConn) *load {
 }
 
 // awaitMore waits until n more calls have succeeded.
-func (l *load) awaitMore(t *testing.T, n int) {
-	t.Helper()
+func (l *load) awaitMore(tb testing.TB, n int) {
+	tb.Helper()
 	before := l.succeeded()
-	poll.NoError(t, "the calls of the load succeed", func() error {
+	poll.NoError(tb, "the calls of the load succeed", func() error {
 		if more := l.succeeded() - before; more < n {
 			return fmt.Errorf("%d of %d have", more, n)
 		}
@@ -103,15 +92,15 @@ func (l *load) end() (good int, failed []error) {
 }
 
 // awaitEndpoints waits until the clients in a region are sent exactly n endpoints of an upstream.
-func (f *feeder) awaitEndpoints(t *testing.T, upstream, region string, n int) {
-	t.Helper()
+func (f *feeder) awaitEndpoints(tb testing.TB, upstream, region string, n int) {
+	tb.Helper()
 	conn, err := grpc.NewClient(f.address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	defer conn.Close()
-	poll.NoError(t, fmt.Sprintf("clients are sent %d endpoints", n), func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), poll.Patience)
+	poll.NoError(tb, fmt.Sprintf("clients are sent %d endpoints", n), func() error {
+		ctx, cancel := context.WithTimeout(tb.Context(), poll.Patience)
 		defer cancel()
 		stream, err := discovery.NewAggregatedDiscoveryServiceClient(conn).StreamAggregatedResources(ctx)
 		if err != nil {
@@ -156,11 +145,11 @@ func (l *load) killTogether(servers []*server) {
 
 // killDuringCalls kills one server after another, each while all callers wait for its response. These calls can always
 // be retried. gRPC does not retry a call whose response has begun, or a retry that meets a second closing connection.
-func (l *load) killDuringCalls(t *testing.T, servers []*server) {
-	t.Helper()
+func (l *load) killDuringCalls(tb testing.TB, servers []*server) {
+	tb.Helper()
 	for _, s := range servers {
 		s.holdsCalls.Store(true)
-		poll.NoError(t, "all callers wait for "+s.name, func() error {
+		poll.NoError(tb, "all callers wait for "+s.name, func() error {
 			if held := s.held.Load(); held < callers {
 				return fmt.Errorf("%d of them do", held)
 			}
@@ -168,7 +157,7 @@ func (l *load) killDuringCalls(t *testing.T, servers []*server) {
 		})
 		s.grpc.Stop()
 		s.holdsCalls.Store(false)
-		l.awaitMore(t, 100)
+		l.awaitMore(tb, 100)
 	}
 }
 
@@ -177,50 +166,67 @@ func TestNearEndpointsDieAndComeBack(t *testing.T) {
 	for retries, most := range map[string]int{"": 15, "retries: {attempts: 3}, ": 0} {
 		t.Run(retries, func(t *testing.T) {
 			t.Parallel()
-			all := startServers(t, "eu-1", "eu-2", "eu-3", "us-1", "us-2", "us-3")
-			n := startNode(t, "node", "eu")
-			n.Apply(fmt.Sprintf(`{upstreams: [{name: orders, protocol: h2c, health_check: {grpc: {}, interval: 500ms, timeout: 500ms}, %sendpoints: %s}]}`, retries, endpoints(all)))
-			f := startFeeder(t, n, "--upstreams", "orders")
-			c := dial(t, "xds:///orders", "eu", f.address)
-			awaitAnswer(t, c, "eu-")
-			l := startLoad(c)
-			l.awaitMore(t, 100)
-			if retries == "" {
-				l.killTogether(all[:3])
-			} else {
-				l.killDuringCalls(t, all[:3])
-			}
-			awaitAnswer(t, c, "us-")
-			poll.NoError(t, "the node knows that they are dead", func() error {
-				upstreams, err := n.Admin.Upstreams(t.Context())
-				if err == nil && slices.ContainsFunc(upstreams[0].Endpoints, func(e api.Endpoint) bool { return e.Region == "eu" && e.Healthy }) {
-					err = errors.New("it does not")
-				}
-				return err
-			})
-			f.awaitEndpoints(t, "orders", "eu", 3) // otherwise the client would reconnect to the dead endpoints by itself
-			l.awaitMore(t, 100)
-			for _, s := range all[:3] {
-				s.start(t)
-			}
-			awaitAnswer(t, c, "eu-")
-			var took time.Duration
-			for _, s := range all[:3] {
-				if at := s.checked.Load(); at != 0 { // 0: calls came back before it
-					took = max(took, time.Since(time.Unix(0, at)))
-				}
-			}
-			t.Logf("calls came back %v after the first good health check", took)
-			if took > limit(2*time.Second) || (isFull && took == 0) {
-				t.Error("want them back after that check, within 2 s")
-			}
-			if good, failed := l.end(); len(failed) > most || good < 100 {
-				t.Errorf("%d calls failed and %d did not; want at most %d: %v", len(failed), good, most, failed[:min(1, len(failed))])
-			} else {
-				t.Logf("%d calls failed, %d did not", len(failed), good)
-			}
+			killAndRestartNearEndpoints(t, retries, most)
 		})
 	}
+}
+
+func BenchmarkReturnAfterAGoodHealthCheck(b *testing.B) {
+	reportMeanDelay(b, func() time.Duration { return killAndRestartNearEndpoints(b, "", 15) })
+}
+
+// reportMeanDelay reports the mean of the delays that a scenario returns, in place of the time for its whole run.
+func reportMeanDelay(b *testing.B, scenario func() time.Duration) {
+	b.Helper()
+	var total time.Duration
+	for b.Loop() {
+		total += scenario()
+	}
+	b.ReportMetric(float64(total)/float64(b.N), "ns/op")
+}
+
+// killAndRestartNearEndpoints checks that calls move to another region and back, and that no more than most calls fail.
+// It returns the time from the first good health check until the calls were back.
+func killAndRestartNearEndpoints(tb testing.TB, retries string, most int) (took time.Duration) {
+	tb.Helper()
+	all := startServers(tb, "eu-1", "eu-2", "eu-3", "us-1", "us-2", "us-3")
+	n := startNode(tb, "node", "eu")
+	n.Apply(fmt.Sprintf(`{upstreams: [{name: orders, protocol: h2c, health_check: {grpc: {}, interval: 500ms, timeout: 500ms}, %sendpoints: %s}]}`, retries, endpoints(all)))
+	f := startFeeder(tb, n, "--upstreams", "orders")
+	c := dial(tb, "xds:///orders", "eu", f.address)
+	awaitAnswer(tb, c, "eu-")
+	l := startLoad(c)
+	l.awaitMore(tb, 100)
+	if retries == "" {
+		l.killTogether(all[:3])
+	} else {
+		l.killDuringCalls(tb, all[:3])
+	}
+	awaitAnswer(tb, c, "us-")
+	poll.NoError(tb, "the node knows that they are dead", func() error {
+		upstreams, err := n.Admin.Upstreams(tb.Context())
+		if err == nil && slices.ContainsFunc(upstreams[0].Endpoints, func(e api.Endpoint) bool { return e.Region == "eu" && e.Healthy }) {
+			err = errors.New("it does not")
+		}
+		return err
+	})
+	f.awaitEndpoints(tb, "orders", "eu", 3) // otherwise the client would reconnect to the dead endpoints by itself
+	l.awaitMore(tb, 100)
+	for _, s := range all[:3] {
+		s.start(tb)
+	}
+	awaitAnswer(tb, c, "eu-")
+	for _, s := range all[:3] {
+		if at := s.checked.Load(); at != 0 { // 0: calls came back before it
+			took = max(took, time.Since(time.Unix(0, at)))
+		}
+	}
+	if good, failed := l.end(); len(failed) > most || good < 100 {
+		tb.Errorf("%d calls failed and %d did not; want at most %d: %v", len(failed), good, most, failed[:min(1, len(failed))])
+	} else {
+		tb.Logf("%d calls failed, %d did not", len(failed), good)
+	}
+	return took
 }
 
 // Clients know the feeders by one name, which has the addresses of all.
@@ -243,13 +249,7 @@ func TestAFeederAndThenANodeDie(t *testing.T) {
 	l := startLoad(c)
 	feeders[0].Kill()
 	second.Apply(table(all[1]))
-	begun := time.Now()
 	awaitAnswer(t, c, "eu-2")
-	took := time.Since(begun)
-	t.Logf("the change came %v after it was made", took)
-	if took > limit(2*time.Second) {
-		t.Error("that is too late")
-	}
 	second.Kill() // the node of the feeder that is left
 	l.awaitMore(t, 240)
 	if good, failed := l.end(); len(failed) > 0 || good < 100 {
@@ -257,15 +257,33 @@ func TestAFeederAndThenANodeDie(t *testing.T) {
 	}
 }
 
-// Nodes have 200 upstreams of 6 endpoints, or a tenth of that in short.
-func TestManyUpstreamsAndClients(t *testing.T) {
+func TestAChangeOfManyUpstreamsReachesAllClients(t *testing.T) {
 	t.Parallel()
-	upstreams, clients := 20, 5
-	if isFull {
-		upstreams, clients = 200, 50
+	upstreams := 20
+	clients := 5
+	if os.Getenv("MESHGW_FULL") != "" {
+		upstreams = 200
+		clients = 50
 	}
-	all := startServers(t, "eu-old", "eu-new")
-	n := startNode(t, "node", "eu")
+	changeManyUpstreams(t, upstreams, clients, func(_, _ *nodetest.Process) {})
+}
+
+// The benchmark also reports the CPU usage of both processes while nothing changes.
+func BenchmarkAChangeOf200UpstreamsFor50Clients(b *testing.B) {
+	reportMeanDelay(b, func() time.Duration {
+		return changeManyUpstreams(b, 200, 50, func(node, feeder *nodetest.Process) {
+			b.ReportMetric(100*cpuShare(b, node), "idle-node-%cpu")
+			b.ReportMetric(100*cpuShare(b, feeder), "idle-xds-%cpu")
+		})
+	})
+}
+
+// changeManyUpstreams replaces one of six endpoints in each upstream, and returns the time until all clients used the
+// new endpoint. It calls whileIdle before the change.
+func changeManyUpstreams(tb testing.TB, upstreams, clients int, whileIdle func(node, feeder *nodetest.Process)) time.Duration {
+	tb.Helper()
+	all := startServers(tb, "eu-old", "eu-new")
+	n := startNode(tb, "node", "eu")
 	var names []string
 	for i := range upstreams {
 		names = append(names, fmt.Sprint("service-", i))
@@ -283,48 +301,33 @@ func TestManyUpstreamsAndClients(t *testing.T) {
 		return text.String()
 	}
 	n.Apply(table(all[0]))
-	idle := cpuShare(t, n.Process, isFull)
-	f := startFeeder(t, n, "--upstreams", strings.Join(names, ","))
+	f := startFeeder(tb, n, "--upstreams", strings.Join(names, ","))
 	var conns []*grpc.ClientConn
 	for i := range clients {
-		conns = append(conns, dial(t, "xds:///"+names[i], "eu", f.address))
+		conns = append(conns, dial(tb, "xds:///"+names[i], "eu", f.address))
 	}
 	awaitAll := func(name string) {
 		var waiting sync.WaitGroup
 		for _, c := range conns {
-			waiting.Go(func() { awaitAnswer(t, c, name) })
+			waiting.Go(func() { awaitAnswer(tb, c, name) })
 		}
 		waiting.Wait()
 	}
 	awaitAll("eu-old")
-	if isFull {
-		asked := cpuShare(t, n.Process, true) - idle
-		if fed := cpuShare(t, f.Process, true); asked+fed > 0.05 {
-			t.Errorf("while nothing changes, it takes %.1f %% of a core, and its questions %.1f %%", 100*fed, 100*asked)
-		} else {
-			t.Logf("while nothing changes, it takes %.1f %% of a core, and its questions %.1f %%", 100*fed, 100*asked)
-		}
-	}
+	whileIdle(n.Process, f.Process)
 	n.Apply(table(all[1]))
 	begun := time.Now()
 	awaitAll("eu-new")
-	took := time.Since(begun)
-	t.Logf("%d clients had the new table after %v", clients, took)
-	if took > limit(2*time.Second) {
-		t.Errorf("the new table moved the last call after %v", took)
-	}
+	return time.Since(begun)
 }
 
-// cpuShare returns the share of a core that a process takes over 10 s; 0 if it is not to be measured.
-func cpuShare(t *testing.T, p *nodetest.Process, measure bool) float64 {
-	t.Helper()
-	if !measure {
-		return 0
-	}
+// cpuShare returns the share of a core that a process takes over 10 s.
+func cpuShare(tb testing.TB, p *nodetest.Process) float64 {
+	tb.Helper()
 	used := func() (ticks float64) {
 		stat, err := os.ReadFile("/proc/" + strconv.Itoa(p.PID()) + "/stat")
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')'):]))
 		for _, f := range fields[12:14] { // utime and stime

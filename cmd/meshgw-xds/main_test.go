@@ -11,8 +11,8 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
-// These tests run meshgw-xds and the nodes as processes of their own, on loopback, with clients of grpc-go. With MESHGW_FULL=1 they
-// hold it to the figures of docs/grpc-clients.md, which takes minutes.
+// These tests run meshgw-xds and the nodes as processes of their own, on loopback, with clients of grpc-go. The benchmarks
+// report how long the same scenarios take.
 
 // asProgram is set in processes that are to be meshgw-xds and not a test.
 const asProgram = "MESHGW_XDS_AS_PROGRAM"
@@ -51,11 +51,11 @@ func TestMain(m *testing.M) {
 }
 
 // meshgw returns the path of the gateway. With -short it skips the test instead.
-func meshgw(t *testing.T) string {
-	t.Helper()
+func meshgw(tb testing.TB) string {
+	tb.Helper()
 	if testing.Short() {
-		t.Skip("starts real processes; make test-long runs it")
+		tb.Skip("starts real processes; make test-long runs it")
 	}
-	programs.DependOn(t, programs.Meshgw)
+	programs.DependOn(tb, programs.Meshgw)
 	return filepath.Join(bin, "meshgw")
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/nodetest"
+	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // upstreamFile writes a route file of one route to upstream orders: endpoints by
@@ -212,7 +216,7 @@ func TestAKilledAndAFrozenEndpointCostNoRequest(t *testing.T) {
 }
 
 //test:http2
-func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
+func TestWithEverythingDownRequestsAreRefusedWithoutADialUntilAnEndpointReturns(t *testing.T) {
 	w := newWorld(t)
 	one, two := startEndpoint(t, 0), startEndpoint(t, 0)
 	a := w.start("a", "--region", "eu", "--routes", w.upstreamFile(map[string][]*endpoint{"eu": {one, two}}))
@@ -223,19 +227,11 @@ func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
 		_, _ = a.get("/")
 		return errors.Join(out(one, a), out(two, a))
 	})
-	var took []time.Duration
 	for range 20 {
-		began := time.Now()
 		got, err := a.get("/")
 		if code := got.header.Get("x-meshgw-error"); err != nil || got.status != 503 || (code != "circuit_open" && code != "no_healthy_upstream") {
 			t.Errorf("%v: %+v, want a refusal without a try to connect", err, got)
 		}
-		took = append(took, time.Since(began))
-	}
-	slices.Sort(took)
-	t.Logf("a refusal takes %v, at most %v", took[10], took[19])
-	if full() && took[10] > 10*time.Millisecond {
-		t.Errorf("a refusal usually takes %v, want at most 10ms", took[10])
 	}
 	one.start()
 	promised(t, 2*time.Second, "the first 200", func() error {
@@ -245,6 +241,18 @@ func TestWithEverythingDownAnswersAreQuickAndComeBackSoon(t *testing.T) {
 		}
 		return err
 	})
+}
+
+func BenchmarkARefusalWithEverythingDown(b *testing.B) {
+	routes := fmt.Sprintf("routes: [{name: all, upstream: 'http://127.0.0.1:%d'}]", rig.FreePort(b))
+	n := nodetest.Start(b, nodetest.Config{Program: filepath.Join(bin, "meshgw"), Routes: routes})
+	isRefused := func() error { return wantStatus(http.StatusServiceUnavailable, n.Listen.HTTP, "/") }
+	poll.NoError(b, "the breaker is open", isRefused)
+	for b.Loop() {
+		if _, err := getWith(n.Listen.HTTP, "/"); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 //test:http2

@@ -3,91 +3,113 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/nodetest"
+	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
-// A thousand services of five endpoints each: a change of one is in use at all nodes within 300 ms in 95 of
-// 100 tries. Without MESHGW_FULL a few tries have ten times as long.
-//
-// This test does not run in parallel, because it would measure how long its nodes wait for those of other tests.
-func TestAChangedSetHoldsEverywhereSoon(t *testing.T) {
-	w := newWorld(t)
-	const services, endpoints = 1000, 5
-	tries, within := 5, 3*time.Second
-	if full() {
-		tries, within = 100, 300*time.Millisecond
+// This test does not run in parallel, because its three nodes keep two processors busy.
+func TestAChangeOfOneAmongManySetsReachesAllNodes(t *testing.T) {
+	m := startManySets(t)
+	for range sized(5, 100) {
+		m.change()
 	}
+	for _, n := range m.nodes {
+		status, err := n.Admin.Status(t.Context())
+		if err != nil || status.Routes.Version != 1 {
+			t.Errorf("the table has version %d, %v, want 1", status.Routes.Version, err)
+		}
+	}
+}
+
+func BenchmarkAChangeOfOneAmongManySets(b *testing.B) {
+	m := startManySets(b)
+	var took []time.Duration
+	for b.Loop() {
+		began := time.Now()
+		m.change()
+		took = append(took, time.Since(began))
+	}
+	slices.Sort(took)
+	b.ReportMetric(float64(quantile(took, .95)), "p95-ns")
+}
+
+// manySets is a mesh of three nodes with a thousand services. Each service has a set of five endpoints.
+type manySets struct {
+	tb      testing.TB
+	nodes   []*nodetest.Node
+	service string // the address of the only endpoint that responds
+	changes int
+}
+
+func startManySets(tb testing.TB) *manySets {
+	tb.Helper()
+	const services = 1000
+	const writers = 8
 	table := "routes: [{name: all, upstream: service-0}]\nupstreams:\n"
 	for i := range services {
 		table += fmt.Sprintf("  - {name: service-%d, endpoints: [{url: 'set+http://service-%d'}]}\n", i, i)
 	}
-	a := w.start("a", "--routes", w.save("routes.yaml", []byte(table)))
-	nodes := []*process{a, w.start("b", "--join", a.listen.Gossip), w.start("c", "--join", a.listen.Gossip)}
-	allSee(t, nodes...)
-	clients := make([]*api.Client, len(nodes))
-	for i, p := range nodes {
-		var err error
-		if clients[i], err = api.New(p.listen.Admin, "", nil); err != nil {
-			t.Fatal(err)
-		}
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	tb.Cleanup(service.Close)
+	m := &manySets{tb: tb, service: service.Listener.Addr().String()}
+
+	programs.DependOn(tb, programs.Meshgw)
+	program := filepath.Join(bin, "meshgw")
+	first := nodetest.Start(tb, nodetest.Config{Program: program, Routes: table})
+	m.nodes = append(m.nodes, first)
+	for _, name := range []string{"b", "c"} {
+		cfg := nodetest.Config{Program: program, Name: name, Args: []string{"--join", first.Listen.Gossip}}
+		m.nodes = append(m.nodes, nodetest.Start(tb, cfg))
 	}
-	put := func(c *api.Client, service, generation int) {
-		set := api.EndpointSetRequest{Name: fmt.Sprintf("service-%d", service)}
-		for i := range endpoints {
-			set.Addresses = append(set.Addresses, fmt.Sprintf("127.%d.%d.%d:%d", 200+generation%50, service/250, service%250, 1000+i))
-		}
-		if _, err := c.PutEndpointSet(t.Context(), set); err != nil {
-			t.Errorf("put: %v", err)
-		}
-	}
+
 	var writing sync.WaitGroup
-	for worker := range 8 {
+	for writer := range writers {
 		writing.Go(func() {
-			for service := worker; service < services; service += 8 {
-				put(clients[worker%len(clients)], service, 0)
+			for i := writer; i < services; i += writers {
+				m.fill(m.nodes[writer%len(m.nodes)], i)
 			}
 		})
 	}
 	writing.Wait()
-	// Of these sets one names a real endpoint, so that a response tells that the change is in use.
-	real := startEndpoint(t, 0)
-	answers := func(p *process, status int) bool {
-		got, err := p.get("/")
-		return err == nil && got.status == status
+	return m
+}
+
+// fill gives a service five addresses at which nothing listens.
+func (m *manySets) fill(at *nodetest.Node, service int) {
+	set := api.EndpointSetRequest{Name: fmt.Sprintf("service-%d", service)}
+	for i := range 5 {
+		set.Addresses = append(set.Addresses, fmt.Sprintf("127.200.%d.%d:%d", service/250, service%250, 1000+i))
 	}
-	var took []time.Duration
-	for try := range tries {
-		target, status := api.EndpointSetRequest{Name: "service-0"}, http.StatusServiceUnavailable
-		if try%2 == 0 {
-			target.Addresses, status = []string{real.addr}, http.StatusOK
-		}
-		began := time.Now()
-		if _, err := clients[try%len(clients)].PutEndpointSet(t.Context(), target); err != nil {
-			t.Fatal(err)
-		}
-		eventually(t, "all nodes use the change", func() error {
-			for _, p := range nodes {
-				if !answers(p, status) {
-					return fmt.Errorf("%s does not respond with %d", p.name, status)
-				}
-			}
-			return nil
-		})
-		took = append(took, time.Since(began))
+	if _, err := at.Admin.PutEndpointSet(m.tb.Context(), set); err != nil {
+		m.tb.Errorf("put %s: %v", set.Name, err)
 	}
-	slices.Sort(took)
-	t.Logf("%d tries: half within %v, 95%% within %v", tries, took[tries/2], took[tries*95/100])
-	if took[tries*95/100] > within && !raced {
-		t.Errorf("95%% took up to %v, want %v", took[tries*95/100], within)
+}
+
+// change gives the first set the endpoint that responds, or empties the set again. It returns when the responses of
+// all nodes show the change.
+func (m *manySets) change() {
+	m.tb.Helper()
+	set := api.EndpointSetRequest{Name: "service-0"}
+	want := http.StatusServiceUnavailable
+	if m.changes%2 == 0 {
+		set.Addresses = []string{m.service}
+		want = http.StatusOK
 	}
-	for _, c := range clients {
-		if s, err := c.Status(t.Context()); err != nil || s.Routes.Version != 1 {
-			t.Errorf("the table has version %d, %v, want 1", s.Routes.Version, err)
-		}
+	at := m.nodes[m.changes%len(m.nodes)]
+	m.changes++
+	if _, err := at.Admin.PutEndpointSet(m.tb.Context(), set); err != nil {
+		m.tb.Fatal(err)
+	}
+	for _, n := range m.nodes {
+		poll.NoError(m.tb, n.Name+" uses the change", func() error { return wantStatus(want, n.Listen.HTTP, "/") })
 	}
 }

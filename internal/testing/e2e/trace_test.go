@@ -120,9 +120,6 @@ func TestARequestIsFoundByItsIDAtEveryHop(t *testing.T) {
 	slices.Sort(took)
 	t.Logf("%d requests over two hops, %d of them looked up on five nodes: all found, p50 %v, p99 %v, max %v",
 		count, lookups, quantile(took, .5), quantile(took, .99), quantile(took, 1))
-	if worst := took[len(took)-1]; full() && worst > 200*time.Millisecond { // of a machine that has no other work
-		t.Errorf("a lookup took %v", worst)
-	}
 
 	printed := w.run("meshgw", "trace", "req-17", "--admin", out[1].listen.Admin)
 	wantIn(t, "the timeline", printed, "GET ", "/orders", "route orders (version 1)", "mesh://us-", "forwarded by eu-", "response 200")

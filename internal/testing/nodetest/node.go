@@ -46,36 +46,36 @@ type Node struct {
 }
 
 // Start starts a node, and waits until it is ready. The node is killed when the test ends.
-func Start(t *testing.T, cfg Config) *Node {
-	t.Helper()
-	n := Launch(t, cfg)
+func Start(tb testing.TB, cfg Config) *Node {
+	tb.Helper()
+	n := Launch(tb, cfg)
 	n.WaitReady()
 	return n
 }
 
 // Launch is like Start, but does not wait.
-func Launch(t *testing.T, cfg Config) *Node {
-	t.Helper()
+func Launch(tb testing.TB, cfg Config) *Node {
+	tb.Helper()
 	cfg.Name = cmp.Or(cfg.Name, "a")
 	if cfg.Dir == "" {
-		cfg.Dir = t.TempDir()
+		cfg.Dir = tb.TempDir()
 	}
-	return LaunchCommand(t, cfg, Command(t, cfg))
+	return LaunchCommand(tb, cfg, Command(tb, cfg))
 }
 
 // LaunchCommand is like Launch, for a test that changes the result of Command or builds its own command. cfg must have
 // a Dir and a Name, and the node must write the ready file DIR/NAME.ready.
-func LaunchCommand(t *testing.T, cfg Config, cmd *exec.Cmd) *Node {
-	t.Helper()
-	return &Node{Process: Run(t, cfg.Name, cmd), readyFile: cfg.readyFile(), token: cfg.Token}
+func LaunchCommand(tb testing.TB, cfg Config, cmd *exec.Cmd) *Node {
+	tb.Helper()
+	return &Node{Process: Run(tb, cfg.Name, cmd), readyFile: cfg.readyFile(), token: cfg.Token}
 }
 
 // Command returns the command that starts a node, and removes the ready file of an earlier run. cfg must have a Dir
 // and a Name.
-func Command(t *testing.T, cfg Config) *exec.Cmd {
-	t.Helper()
+func Command(tb testing.TB, cfg Config) *exec.Cmd {
+	tb.Helper()
 	if cfg.Program == "" {
-		cfg.Program = programs.Build(t, programs.Meshgw)
+		cfg.Program = programs.Build(tb, programs.Meshgw)
 	}
 	_ = os.Remove(cfg.readyFile()) // usually there is none
 
@@ -86,7 +86,7 @@ func Command(t *testing.T, cfg Config) *exec.Cmd {
 	if cfg.Routes != "" {
 		routeFile := dataDir + ".routes.yaml"
 		if err := os.WriteFile(routeFile, []byte(cfg.Routes), 0o600); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		cmd.Args = append(cmd.Args, "--routes", routeFile)
 	}

@@ -16,16 +16,16 @@ const Meshgw = "github.com/meshgw/meshgw/cmd/meshgw"
 
 // Build compiles the main package with that import path for one test, and returns the path of
 // the program. With -short it skips the test instead.
-func Build(t *testing.T, program string) string {
-	t.Helper()
+func Build(tb testing.TB, program string) string {
+	tb.Helper()
 	if testing.Short() {
-		t.Skip("starts real processes; make test-long runs it")
+		tb.Skip("starts real processes; make test-long runs it")
 	}
 	ClearSettings()
-	DependOn(t, program)
-	dir := t.TempDir()
+	DependOn(tb, program)
+	dir := tb.TempDir()
 	if err := Compile(dir, false, program); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return filepath.Join(dir, path.Base(program))
 }
@@ -54,11 +54,11 @@ func Compile(dir string, race bool, programs ...string) error {
 // the program changes. The cache does not see what a subprocess reads, but it does record the
 // files that a test looks at. It records nothing before the first test starts, so a call from
 // TestMain would have no effect.
-func DependOn(t *testing.T, program string) {
-	t.Helper()
+func DependOn(tb testing.TB, program string) {
+	tb.Helper()
 	once, _ := visited.LoadOrStore(program, sync.OnceValue(func() error { return visitSources(program) }))
 	if err := once.(func() error)(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 

@@ -66,10 +66,10 @@ func TestNoFaultOfTheClusterReachesRequests(t *testing.T) {
 	}
 }
 
-func signal(t *testing.T, p *os.Process, s os.Signal) {
-	t.Helper()
+func signal(tb testing.TB, p *os.Process, s os.Signal) {
+	tb.Helper()
 	if err := p.Signal(s); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 

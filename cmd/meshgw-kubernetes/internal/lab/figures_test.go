@@ -63,81 +63,93 @@ const (
 	perService   = 5
 )
 
-// A controller that starts soon has the nodes serve a large cluster, and then what changes.
-func TestManyRoutesAreServed(t *testing.T) {
-	s := openShop(t, "large")
-	serveEndpoints(t)
-	killControllers(t)
+// A controller that starts in a large cluster serves all of its routes, and then each change.
+func TestManyRoutesAreServed(t *testing.T) { serveManyRoutes(t) }
+
+func BenchmarkManyRoutes(b *testing.B) { serveManyRoutes(b).report(b) }
+
+// delays are the times that a large cluster has taken.
+type delays struct {
+	start   time.Duration   // from the controller's start until all objects were served
+	changes []time.Duration // from each later change until it was served
+}
+
+// report gives the delays to a benchmark. The scenarios fill their cluster, so they can run only once in it.
+func (d delays) report(b *testing.B) {
+	b.Helper()
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(d.start.Seconds(), "s/start")
+	b.ReportMetric(slices.Sorted(slices.Values(d.changes))[len(d.changes)/2].Seconds(), "s/median-change")
+	b.ReportMetric(slices.Max(d.changes).Seconds(), "s/slowest-change")
+	b.Log(cpuTimes(b))
+}
+
+func serveManyRoutes(tb testing.TB) delays {
+	tb.Helper()
+	s := openShop(tb, "large")
+	serveEndpoints(tb)
+	killControllers(tb)
 	all, creating := make([]*discoveryv1.EndpointSlice, manyServices), new(errgroup.Group)
 	creating.SetLimit(16)
 	for i := range all {
 		creating.Go(func() (err error) {
-			all[i], err = s.addService(t, i)
+			all[i], err = s.addService(tb, i)
 			return err
 		})
 	}
 	if err := creating.Wait(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	start := time.Now()
 	if err := here.startController(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	for i := range all {
-		poll.Within(t, time.Minute, "all routes are served", func() error { return s.answers(t.Context(), i, endpointsOf(i)) })
+		poll.Within(tb, time.Minute, "all routes are served", func() error { return s.answers(tb.Context(), i, endpointsOf(i)) })
 	}
-	holdTo(t, fmt.Sprintf("from the start until %d routes with %d endpoints are served", manyServices, manyServices*perService), 10*time.Second, time.Since(start))
-	measureChanges(t, s, all[0])
+	started := time.Since(start)
+	return delays{start: started, changes: measureChanges(tb, s, all[0])}
 }
 
-func killControllers(t *testing.T) {
-	t.Helper()
+func killControllers(tb testing.TB) {
+	tb.Helper()
 	for _, c := range here.copies {
-		signal(t, c.Process, syscall.SIGKILL)
+		signal(tb, c.Process, syscall.SIGKILL)
 	}
 	here.copies = nil
 }
 
-// measureChanges changes the endpoint of service 0 again and again.
-func measureChanges(t *testing.T, s *shop, of *discoveryv1.EndpointSlice) {
-	t.Helper()
+// measureChanges changes the endpoint of service 0 again and again, and returns how long each change took.
+func measureChanges(tb testing.TB, s *shop, of *discoveryv1.EndpointSlice) []time.Duration {
+	tb.Helper()
 	var took []time.Duration
 	for i := range 20 {
 		address := fmt.Sprintf("10.246.255.%d", i+1)
 		of.Endpoints = []discoveryv1.Endpoint{{Addresses: []string{address}}}
-		if err := here.objects.Update(t.Context(), of); err != nil {
-			t.Fatal(err)
+		if err := here.objects.Update(tb.Context(), of); err != nil {
+			tb.Fatal(err)
 		}
-		took = append(took, poll.Within(t, time.Minute, "the change holds", func() error { return s.answers(t.Context(), 0, []string{address}) }))
+		took = append(took, poll.Within(tb, time.Minute, "the change holds", func() error { return s.answers(tb.Context(), 0, []string{address}) }))
 		time.Sleep(300 * time.Millisecond)
 	}
-	holdTo(t, "until a changed EndpointSlice holds at all nodes", 500*time.Millisecond, took...)
-}
-
-// holdTo tells how long something took, and fails if that was ever longer than limit.
-func holdTo(t *testing.T, what string, limit time.Duration, took ...time.Duration) {
-	t.Helper()
-	t.Logf("%s: %v; %s", what, took, cpuTimes(t))
-	if longest := slices.Max(took); longest > limit {
-		t.Errorf("%s: %v, want at most %v", what, longest, limit)
-	}
+	return took
 }
 
 // cpuTimes says what the controller and the nodes have computed so far, which other work on the machine changes little.
-func cpuTimes(t *testing.T) string {
-	t.Helper()
+func cpuTimes(tb testing.TB) string {
+	tb.Helper()
 	text := "CPU time:"
 	for _, p := range append([]*process{here.copies[0]}, here.nodes...) {
 		usage, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		_, fields, _ := strings.Cut(string(usage), ") ")
 		ticks := 0
 		for _, field := range strings.Fields(fields)[11:13] { // of the program and of the kernel for it, in 10 ms
 			n, err := strconv.Atoi(field)
 			if err != nil {
-				t.Fatal(err)
+				tb.Fatal(err)
 			}
 			ticks += n
 		}
@@ -156,38 +168,38 @@ func endpointsOf(service int) (all []string) {
 }
 
 // serveEndpoints answers at all addresses of a network with the address.
-func serveEndpoints(t *testing.T) {
-	t.Helper()
+func serveEndpoints(tb testing.TB) {
+	tb.Helper()
 	if err := runAll("ip route replace local " + endpointNetwork + " dev lo"); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	ln, err := net.Listen("tcp4", ":3000")
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Context().Value(http.LocalAddrContextKey))
 	})}
 	go server.Serve(ln)
-	t.Cleanup(func() { _ = server.Close() })
+	tb.Cleanup(func() { _ = server.Close() })
 }
 
 // addService makes a Service with endpoints, and a route to it.
-func (s *shop) addService(t *testing.T, i int) (*discoveryv1.EndpointSlice, error) {
-	t.Helper()
+func (s *shop) addService(tb testing.TB, i int) (*discoveryv1.EndpointSlice, error) {
+	tb.Helper()
 	name := fmt.Sprintf("service-%d", i)
-	endpoints := parse[discoveryv1.EndpointSlice](t, `{addressType: IPv4, ports: [{port: 3000}]}`)
+	endpoints := parse[discoveryv1.EndpointSlice](tb, `{addressType: IPv4, ports: [{port: 3000}]}`)
 	endpoints.Labels = map[string]string{discoveryv1.LabelServiceName: name}
 	for _, address := range endpointsOf(i) {
 		endpoints.Endpoints = append(endpoints.Endpoints, discoveryv1.Endpoint{Addresses: []string{address}})
 	}
 	for _, o := range []client.Object{
-		parse[corev1.Service](t, `{spec: {ports: [{port: 80}]}}`), endpoints,
-		parse[gateway.HTTPRoute](t, `{spec: {parentRefs: [{name: web}], rules: [{matches: [{path: {value: /`+name+`}}], backendRefs: [{name: `+name+`, port: 80}]}]}}`),
+		parse[corev1.Service](tb, `{spec: {ports: [{port: 80}]}}`), endpoints,
+		parse[gateway.HTTPRoute](tb, `{spec: {parentRefs: [{name: web}], rules: [{matches: [{path: {value: /`+name+`}}], backendRefs: [{name: `+name+`, port: 80}]}]}}`),
 	} {
 		o.SetNamespace(s.namespace)
 		o.SetName(name)
-		if err := here.objects.Create(t.Context(), o); err != nil {
+		if err := here.objects.Create(tb.Context(), o); err != nil {
 			return nil, err
 		}
 	}

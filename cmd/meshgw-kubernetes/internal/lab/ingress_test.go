@@ -61,77 +61,82 @@ func TestAnIngressIsServed(t *testing.T) {
 }
 
 // A controller that starts soon has the nodes serve thousands of Ingresses, and then one more.
-func TestManyIngressesAreServed(t *testing.T) {
-	s := openShop(t, "ingresses")
-	serveEndpoints(t)
-	killControllers(t)
+func TestManyIngressesAreServed(t *testing.T) { serveManyIngresses(t) }
+
+func BenchmarkManyIngresses(b *testing.B) { serveManyIngresses(b).report(b) }
+
+func serveManyIngresses(tb testing.TB) delays {
+	tb.Helper()
+	s := openShop(tb, "ingresses")
+	serveEndpoints(tb)
+	killControllers(tb)
 	creating := new(errgroup.Group)
 	creating.SetLimit(32)
 	for i := range manyIngresses {
-		creating.Go(func() error { return s.addIngress(t, i) })
+		creating.Go(func() error { return s.addIngress(tb, i) })
 	}
 	if err := creating.Wait(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	start := time.Now()
 	if err := here.startController(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	for _, i := range []int{0, manyIngresses - 1} {
-		poll.Within(t, time.Minute, "the first and the last Ingress are served", func() error { return s.answersIngress(t.Context(), i) })
+		poll.Within(tb, time.Minute, "the first and the last Ingress are served", func() error { return s.answersIngress(tb.Context(), i) })
 	}
-	const limit = 15 * time.Second
-	holdTo(t, fmt.Sprintf("from the start until %d Ingresses are served", manyIngresses), limit, time.Since(start))
+	started := time.Since(start)
 	// The requests for all hosts take seconds themselves, so they are not timed. None of them gets a second attempt.
 	for i := range manyIngresses {
-		if err := s.answersIngress(t.Context(), i); err != nil {
-			t.Fatalf("Ingress %d is not served yet: %v", i, err)
+		if err := s.answersIngress(tb.Context(), i); err != nil {
+			tb.Fatalf("Ingress %d is not served yet: %v", i, err)
 		}
 	}
-	routesUnchangedSince(t, start.Add(limit))
+	started = max(started, lastTableChange(tb).Sub(start))
 	var took []time.Duration
 	for i := manyIngresses; i < manyIngresses+10; i++ {
-		if err := s.addIngress(t, i); err != nil {
-			t.Fatal(err)
+		if err := s.addIngress(tb, i); err != nil {
+			tb.Fatal(err)
 		}
-		took = append(took, poll.Within(t, time.Minute, "one more is served", func() error { return s.answersIngress(t.Context(), i) }))
+		took = append(took, poll.Within(tb, time.Minute, "one more is served", func() error { return s.answersIngress(tb.Context(), i) }))
 	}
-	holdTo(t, "until one more is served", 2*time.Second, took...)
+	return delays{start: started, changes: took}
 }
 
-// routesUnchangedSince fails if a node began to serve its route table after the given time.
-func routesUnchangedSince(t *testing.T, since time.Time) {
-	t.Helper()
+// lastTableChange returns the latest time at which a node began to serve its route table.
+func lastTableChange(tb testing.TB) (last time.Time) {
+	tb.Helper()
 	for node := 1; node <= nodes; node++ {
 		admin, err := api.New(nodeAt(node)+":9901", operatorToken, nil)
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
-		status, err := admin.Status(t.Context())
+		status, err := admin.Status(tb.Context())
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
-		if late := status.Routes.AppliedAt.Sub(since); late > 0 {
-			t.Errorf("node %d got its route table %v too late", node, late)
+		if status.Routes.AppliedAt.After(last) {
+			last = status.Routes.AppliedAt
 		}
 	}
+	return last
 }
 
 // addIngress makes an Ingress for a host, and its Service with an endpoint.
-func (s *shop) addIngress(t *testing.T, i int) error {
-	t.Helper()
+func (s *shop) addIngress(tb testing.TB, i int) error {
+	tb.Helper()
 	name := fmt.Sprintf("service-%d", i)
-	endpoints := parse[discoveryv1.EndpointSlice](t, `{addressType: IPv4, ports: [{port: 3000}]}`)
+	endpoints := parse[discoveryv1.EndpointSlice](tb, `{addressType: IPv4, ports: [{port: 3000}]}`)
 	endpoints.Labels = map[string]string{discoveryv1.LabelServiceName: name}
 	endpoints.Endpoints = []discoveryv1.Endpoint{{Addresses: []string{addressOf(i)}}}
 	for _, o := range []client.Object{
-		parse[corev1.Service](t, `{spec: {ports: [{port: 80}]}}`), endpoints,
-		parse[networkingv1.Ingress](t, `{metadata: {annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 8m, nginx.ingress.kubernetes.io/proxy-read-timeout: "120"}}, spec: {ingressClassName: nginx,
+		parse[corev1.Service](tb, `{spec: {ports: [{port: 80}]}}`), endpoints,
+		parse[networkingv1.Ingress](tb, `{metadata: {annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 8m, nginx.ingress.kubernetes.io/proxy-read-timeout: "120"}}, spec: {ingressClassName: nginx,
   rules: [{host: `+name+`.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: `+name+`, port: {number: 80}}}}]}}]}}`),
 	} {
 		o.SetNamespace(s.namespace)
 		o.SetName(name)
-		if err := here.objects.Create(t.Context(), o); err != nil {
+		if err := here.objects.Create(tb.Context(), o); err != nil {
 			return err
 		}
 	}

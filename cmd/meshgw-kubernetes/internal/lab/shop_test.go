@@ -34,36 +34,36 @@ type shop struct {
 const clients = 64 // at once
 
 // parse reads an object as people write it.
-func parse[T any](t *testing.T, text string) *T {
-	t.Helper()
+func parse[T any](tb testing.TB, text string) *T {
+	tb.Helper()
 	o := new(T)
 	if err := yaml.UnmarshalStrict([]byte(text), o); err != nil {
-		t.Fatalf("%v in %s", err, text)
+		tb.Fatalf("%v in %s", err, text)
 	}
 	return o
 }
 
-func openShop(t *testing.T, namespace string) *shop {
-	t.Helper()
+func openShop(tb testing.TB, namespace string) *shop {
+	tb.Helper()
 	s := &shop{
 		namespace: namespace, client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}},
-		deployment: parse[appsv1.Deployment](t, `{metadata: {name: cart}, spec: {replicas: 3, selector: {matchLabels: {app: cart}}, template: {metadata: {labels: {app: cart}},
+		deployment: parse[appsv1.Deployment](tb, `{metadata: {name: cart}, spec: {replicas: 3, selector: {matchLabels: {app: cart}}, template: {metadata: {labels: {app: cart}},
   spec: {containers: [{name: cart, image: echo, env: [{name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]}]}}}}`),
-		route: parse[gateway.HTTPRoute](t, `{metadata: {name: cart}, spec: {parentRefs: [{name: web}], rules: [{matches: [{path: {value: /cart}}], backendRefs: [{name: cart, port: 80}]}]}}`),
+		route: parse[gateway.HTTPRoute](tb, `{metadata: {name: cart}, spec: {parentRefs: [{name: web}], rules: [{matches: [{path: {value: /cart}}], backendRefs: [{name: cart, port: 80}]}]}}`),
 	}
-	g := parse[gateway.Gateway](t, `{metadata: {name: web}, spec: {gatewayClassName: `+className+`, listeners: [{name: http, protocol: HTTP, port: 80}]}}`)
-	service := parse[corev1.Service](t, `{metadata: {name: cart}, spec: {selector: {app: cart}, ports: [{port: 80, targetPort: 3000}]}}`)
-	if err := here.objects.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
-		t.Fatal(err)
+	g := parse[gateway.Gateway](tb, `{metadata: {name: web}, spec: {gatewayClassName: `+className+`, listeners: [{name: http, protocol: HTTP, port: 80}]}}`)
+	service := parse[corev1.Service](tb, `{metadata: {name: cart}, spec: {selector: {app: cart}, ports: [{port: 80, targetPort: 3000}]}}`)
+	if err := here.objects.Create(tb.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
+		tb.Fatal(err)
 	}
 	for _, o := range []client.Object{g, service, s.deployment, s.route} {
 		o.SetNamespace(namespace)
-		if err := here.objects.Create(t.Context(), o); err != nil {
-			t.Fatal(err)
+		if err := here.objects.Create(tb.Context(), o); err != nil {
+			tb.Fatal(err)
 		}
 	}
-	poll.Within(t, time.Minute, "the Gateway has an address", func() error {
-		if err := here.objects.Get(t.Context(), client.ObjectKeyFromObject(g), g); err != nil {
+	poll.Within(tb, time.Minute, "the Gateway has an address", func() error {
+		if err := here.objects.Get(tb.Context(), client.ObjectKeyFromObject(g), g); err != nil {
 			return err
 		}
 		if len(g.Status.Addresses) == 0 {
@@ -73,15 +73,15 @@ func openShop(t *testing.T, namespace string) *shop {
 		return nil
 	})
 	var services corev1.ServiceList
-	if err := here.objects.List(t.Context(), &services, client.InNamespace("meshgw")); err != nil {
-		t.Fatal(err)
+	if err := here.objects.List(tb.Context(), &services, client.InNamespace("meshgw")); err != nil {
+		tb.Fatal(err)
 	}
 	for _, service := range services.Items {
 		if service.Annotations["meshgw.github.io/gateway"] == namespace+"/web" {
 			s.port = service.Spec.Ports[0].TargetPort.IntVal
 		}
 	}
-	poll.Within(t, time.Minute, "the route is served", func() error { return s.get("/cart") })
+	poll.Within(tb, time.Minute, "the route is served", func() error { return s.get("/cart") })
 	return s
 }
 
