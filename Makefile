@@ -3,25 +3,67 @@ GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
 # there are cores. make lint runs go vet, which would otherwise analyse all dependencies again for each set of build flags.
 GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -vet=off -p 4 -parallel 8 -timeout 30m
 COMMIT = $(shell git describe --always --dirty --abbrev=12 --exclude '*' 2>/dev/null)
-# The compiler optimises what users get by cmd/meshgw/default.pgo. Tests do without: to compile all
-# for it once more takes minutes.
-PGO := auto
-export GOFLAGS := $(GOFLAGS) -pgo=off
+# All targets compile with the same flags, and so do the programs that tests build, so a package is compiled only once.
+# The flags leave out the profile and the debugging information, which both make compiling much slower.
+export GOFLAGS := $(GOFLAGS) -pgo=off -trimpath -gcflags=all=-dwarf=false
+# Releases and benchmarks are optimised with the profile cmd/meshgw/default.pgo.
+PGO := off
+dist bench profile scale: PGO := auto
 # Releases are built without cgo. The tests are too, so that they need no C compiler and share compiled packages with the programs.
 export CGO_ENABLED := 0
 # Development tools have a module of their own, which keeps their dependencies out of the programs.
 MODULES := scripts
 PROGRAMS := ./cmd/meshgw ./cmd/meshgw-docker ./cmd/meshgw-events ./cmd/meshgw-kubernetes ./cmd/meshgw-xds
-# Without what only debuggers read, which is a quarter of the program.
-BUILD = go build -pgo=$(PGO) -trimpath -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
+# The packages of the four companion programs, and all other packages of this module.
+COMPANIONS = $$(go list -find ./... | grep /cmd/meshgw-)
+GATEWAY = $$(go list -find ./... | grep -v /cmd/meshgw-)
+# Compiles packages with their tests, without linking a test program.
+COMPILE_TESTS := list -export -test -f '{{/* print nothing */}}'
+BUILD = go build -pgo=$(PGO) -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
 
 .PHONY: help
-help: ## show this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "%-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@awk -F ':.*## ' '/^##@ /{printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} /^[a-z0-9-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Everyday
+
+.PHONY: demo
+demo: ## three regions under load: what breaks, and what clients notice, for 3 min
+	@echo "Compiling meshgw. The first time this takes some minutes."
+	$(BUILD) ./cmd/meshgw
+	bin/meshgw demo --for 3m
+
+.PHONY: run
+run: ## a gateway with the routes of deploy/example, or, with UPSTREAM=URL, in front of that service
+	@echo "Compiling meshgw. The first time this takes some minutes."
+	@$(BUILD) ./cmd/meshgw
+	bin/meshgw agent --drain 0s $(if $(UPSTREAM),--upstream '$(UPSTREAM)',deploy/example/routes.yaml)
+
+.PHONY: test
+test: ## test the gateway: unit tests, simulations, and smoke tests with real processes; needs only Go
+	$(GO_TEST) -short -parallel 16 ./dataplane $(GATEWAY) # dataplane takes longest, so it starts first
 
 .PHONY: build
 build: ## bin/: all five programs, and the stock serf command
 	$(BUILD) $(PROGRAMS) github.com/hashicorp/serf/cmd/serf
+
+.PHONY: fmt
+fmt: ## rewrite into house style
+	$(GO_TOOL) golangci-lint fmt
+	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
+
+.PHONY: lint
+lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
+	go -C scripts build -o ../bin/plaingo ./plaingo
+	bin/plaingo
+	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
+	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
+
+.PHONY: check
+check: compile test test-companions build cross lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
+
+##@ Building and releasing
 
 .PHONY: build-gateway
 build-gateway: ## only bin/meshgw and bin/serf
@@ -30,10 +72,6 @@ build-gateway: ## only bin/meshgw and bin/serf
 .PHONY: build-events
 build-events: ## only bin/meshgw-events
 	$(BUILD) ./cmd/meshgw-events
-
-.PHONY: tags
-tags: ## create the Git tags that are missing for the releases in scripts/release
-	scripts/tag-releases.sh
 
 .PHONY: dist
 dist: ## dist/: archives, packages, container image, Helm chart, bill of materials and checksums
@@ -47,35 +85,36 @@ site: scripts/site/node_modules/.package-lock.json ## scripts/site/.vitepress/di
 scripts/site/node_modules/.package-lock.json: scripts/site/package.json scripts/site/package-lock.json
 	npm --prefix scripts/site ci --prefer-offline --ignore-scripts --no-audit --no-fund
 
-.PHONY: run
-run: PGO := off
-run: ## a gateway with the routes of deploy/example, or, with UPSTREAM=URL, in front of that service
-	@echo "Compiling meshgw. The first time this takes some minutes."
-	@$(BUILD) ./cmd/meshgw
-	bin/meshgw agent --drain 0s $(if $(UPSTREAM),--upstream '$(UPSTREAM)',deploy/example/routes.yaml)
+.PHONY: tags
+tags: ## create the Git tags that are missing for the releases in scripts/release
+	scripts/tag-releases.sh
 
-.PHONY: demo
-demo: ## three regions under load: what breaks, and what clients notice, for 3 min
-	@echo "Compiling meshgw. The first time this takes some minutes."
-	$(BUILD) ./cmd/meshgw
-	bin/meshgw demo --for 3m
+##@ Tests and checks of every change
 
-# go test compiles some packages while it runs the tests of others. With -exec true, it only compiles.
-.PHONY: compile compile-programs
+.PHONY: test-companions
+test-companions: ## the same tier of tests for the four companion programs and for scripts/; needs only Go
+	$(GO_TEST) -short -parallel 16 $(COMPANIONS)
+	for m in $(MODULES); do (cd $$m && $(GO_TEST) -short ./...) || exit; done
+
+.PHONY: test-laptop
+test-laptop: ## make test as an ordinary user, with one loopback address, few descriptors and a long TMPDIR (needs root)
+	scripts/as-on-a-laptop $(MAKE) --no-print-directory compile-gateway test
+
+# go test compiles some packages while it runs the tests of others.
+.PHONY: compile compile-gateway compile-programs
+compile-gateway:
+	go build ./cmd/meshgw github.com/hashicorp/serf/cmd/serf
+	go $(COMPILE_TESTS) $(GATEWAY)
+
 compile-programs:
 	go build $(PROGRAMS) github.com/hashicorp/serf/cmd/serf
 
-compile: compile-programs ## compile the tests and the programs that they start, so that no compiler runs beside them
-	for m in . $(MODULES); do go -C $$m test -vet=off -exec true ./... >/dev/null || exit; done
-
-.PHONY: test
-test: ## unit tests, simulations, and smoke tests with real processes; needs only Go
-	$(GO_TEST) -short -parallel 16 ./dataplane ./... # dataplane takes longest, so it starts first
-	for m in $(MODULES); do (cd $$m && $(GO_TEST) -short ./...) || exit; done
+compile: compile-programs ## compile all tests and the programs that they start, so that no compiler runs beside them
+	for m in . $(MODULES); do go -C $$m $(COMPILE_TESTS) ./... || exit; done
 
 # The packages below the current directory that leave out tests under -short. That includes all tests that start a node
-# as a process. dataplane marks its few long tests instead, so that its other tests are not repeated.
-LONG = $$(go list -f '{{.Dir}}' ./... | grep -v '/dataplane$$' | while read -r dir; do grep -qsE 'testing\.Short\(|programs\.Build\(|nodetest\.|\[short\]' "$$dir"/*_test.go "$$dir"/testdata/script/* && echo ".$${dir\#"$$PWD"}"; done)
+# as a process, and those that test-laptop skips. dataplane marks these tests instead, so that its others are not repeated.
+LONG = $$(go list -f '{{.Dir}}' ./... | grep -v '/dataplane$$' | while read -r dir; do grep -qsE 'testing\.Short\(|programs\.Build\(|nodetest\.|testing/needs|\[short\]' "$$dir"/*_test.go "$$dir"/testdata/script/* && echo ".$${dir\#"$$PWD"}"; done)
 # These packages of LONG keep all processors busy, so they run after the tests with processes.
 HEAVY := ./internal/testing/sim ./internal/testing/scalesim ./internal/testing/yearsim ./quota ./routetable/replica
 .PHONY: test-long
@@ -95,11 +134,103 @@ RACE := -race -exec '"$(CURDIR)/scripts/race-test"'
 .PHONY: race
 race race-e2e: CGO_ENABLED := 1
 race: ## the short tests of all five programs under the race detector (needs a C compiler)
-	go test -vet=off -race -exec true $(RACED) >/dev/null # compiles, so that no compiler runs beside the tests
+	go $(COMPILE_TESTS) -race $(RACED) # so that no compiler runs beside the tests
 	$(GO_TEST) $(RACE) -short $(RACED)
 	tests=$$(scripts/marked-tests race quota failover) && $(GO_TEST) $(RACE) -run "$$tests" ./quota ./failover
 	tests=$$(scripts/marked-tests race internal/testing/sim) && $(GO_TEST) $(RACE) -short -run "$$tests" ./internal/testing/sim
 	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaosrunner
+
+ROOT_TESTS = $(shell grep -l '^//go:build root' internal/testing/e2e/*_test.go | xargs grep -ho '^func Test[A-Za-z0-9_]*' | cut -c 6- | paste -sd '|')
+.PHONY: test-root
+test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
+	scripts/install-tools.sh
+	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
+
+.PHONY: chaos-short
+chaos-short: ## four scenarios that break a mesh of real processes, as root (two minutes)
+	scripts/install-tools.sh
+	scripts/chaos --short --slack 10 name-conflict node-kill mixed-releases operators-week # CI's machine may have other work
+
+# The results are discarded, so the compiler need not optimise them.
+CROSS := -gcflags 'all=-N -l -dwarf=false'
+.PHONY: cross
+cross: ## check that the programs and their tests compile for macOS on arm64, and the gateway for Linux on arm64
+	GOOS=darwin GOARCH=arm64 go build $(CROSS) -ldflags '-s -w' $(PROGRAMS)
+	GOOS=darwin GOARCH=arm64 go $(COMPILE_TESTS) $(CROSS) ./...
+	GOOS=linux GOARCH=arm64 go build $(CROSS) -ldflags '-s -w' -o /dev/null ./cmd/meshgw
+
+.PHONY: apidiff
+apidiff: ## no exported Go name of the newest version in scripts/release is gone or changed
+	scripts/apidiff.sh
+
+.PHONY: fuzz-short
+fuzz-short: ## every fuzz target for 200 inputs, the same in every run
+	FUZZSEED=1 FUZZTIME=200x scripts/fuzz.sh
+
+.PHONY: test-dist
+test-dist: ## build packages, image and chart, install each and send it a request, as root (Debian)
+	scripts/install-tools.sh rpm:rpm curl:curl
+	$(MAKE) dist DIST='-platforms linux/amd64'
+	cd scripts/dist && $(GO_TOOL) golangci-lint run --allow-serial-runners
+	go -C scripts/dist test -vet=off -count=1 ./...
+
+.PHONY: tools
+tools: ## install the Debian packages that make ci needs, as root
+	scripts/install-tools.sh
+	scripts/install-tools.sh rpm:rpm
+
+# The workflow .github/workflows/ci.yml runs each of these groups as a job.
+ci-tests := test-laptop compile test-companions test-long
+ci-system := compile-programs test-root chaos-short
+ci-race := race
+ci-checks := lint apidiff cross fuzz-short site
+ci-packages := build test-dist
+.PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
+ci: ## what CI runs for every change: check, test-root, chaos-short, site and test-dist, as root (Debian, Node.js 20)
+	scripts/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
+
+ci-tests ci-system ci-race ci-checks ci-packages:
+	scripts/run-steps tools $($@)
+
+##@ Nightly tests
+
+# The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
+# hours on two cores. Unlike in .ci/run, test-dist builds with profile-guided optimisation here, as a release does.
+NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
+	test-kubernetes test-gateway-api test-events test-machines vuln
+.PHONY: nightly nightly-targets
+nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
+	scripts/run-steps $(NIGHTLY)
+
+nightly-targets:
+	@echo $(NIGHTLY)
+
+# One test runs at a time, because some of them assert figures that hold only on a machine with no other work.
+FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 2h
+.PHONY: test-full
+test-full: ## every package at full size and in random order, except those of test-e2e, test-events, sim-full and sim-year
+	$(FULL_TEST) $$(go list ./... | grep -vE '/(internal/testing/(e2e|sim|yearsim)|cmd/meshgw-events)$$')
+	for m in $(MODULES); do (cd $$m && $(FULL_TEST) ./...) || exit; done
+
+.PHONY: test-e2e
+test-e2e: ## meshes of real processes at full size and in random order, with the documented time limits, as root (Debian)
+	scripts/install-tools.sh
+	$(FULL_TEST) -tags root ./internal/testing/e2e
+
+.PHONY: sim-full
+sim-full: ## the simulation of whole nodes at full size and in random order, with two days of uptime
+	$(FULL_TEST) ./internal/testing/sim
+
+.PHONY: sim-year
+sim-year: ## a simulated year of changes to the replicated states
+	$(FULL_TEST) ./internal/testing/yearsim
+
+.PHONY: sim-new
+sim-new: FROM := $(shell date -u +%Y%m%d)000
+sim-new: SEEDS = 200
+sim-new: replay-overlay ## check that a seed replays, and try 200 seeds that are new every day, in the way of make replay (an hour)
+	$(call REPLAY_TEST,replay)
+	$(call REPLAY_TEST,seeds)
 
 .PHONY: race-e2e
 race-e2e: ## real processes under the race detector (an hour)
@@ -133,39 +264,6 @@ test-traefik: ## compare the oracle of meshgw-docker's generated test with real 
 	[ -x bin/traefik/bin/traefik ] || micromamba create --yes --quiet --prefix $(CURDIR)/bin/traefik --channel conda-forge 'traefik=3.7'
 	go test -count=1 -timeout 30m ./cmd/meshgw-docker -run TestTheOracleAgreesWithTraefik -traefik $(CURDIR)/bin/traefik/bin/traefik -draws 400
 
-# The results are discarded, so the compiler need not optimise them.
-CROSS := go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w'
-.PHONY: cross
-cross: ## check that the programs compile for macOS on arm64, and the gateway for Linux on arm64
-	GOOS=darwin GOARCH=arm64 $(CROSS) $(PROGRAMS)
-	GOOS=linux GOARCH=arm64 $(CROSS) -o /dev/null ./cmd/meshgw
-
-ROOT_TESTS = $(shell grep -l '^//go:build root' internal/testing/e2e/*_test.go | xargs grep -ho '^func Test[A-Za-z0-9_]*' | cut -c 6- | paste -sd '|')
-.PHONY: test-root
-test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
-	scripts/install-tools.sh
-	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
-
-# One test runs at a time, because some of them assert figures that hold only on a machine with no other work.
-FULL_TEST := MESHGW_FULL=1 $(GO_TEST) -p 1 -parallel 1 -count=1 -shuffle=on -timeout 2h
-.PHONY: test-full
-test-full: ## every package at full size and in random order, except those of test-e2e, test-events, sim-full and sim-year
-	$(FULL_TEST) $$(go list ./... | grep -vE '/(internal/testing/(e2e|sim|yearsim)|cmd/meshgw-events)$$')
-	for m in $(MODULES); do (cd $$m && $(FULL_TEST) ./...) || exit; done
-
-.PHONY: test-e2e
-test-e2e: ## meshes of real processes at full size and in random order, with the documented time limits, as root (Debian)
-	scripts/install-tools.sh
-	$(FULL_TEST) -tags root ./internal/testing/e2e
-
-.PHONY: sim-full
-sim-full: ## the simulation of whole nodes at full size and in random order, with two days of uptime
-	$(FULL_TEST) ./internal/testing/sim
-
-.PHONY: sim-year
-sim-year: ## a simulated year of changes to the replicated states
-	$(FULL_TEST) ./internal/testing/yearsim
-
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
 	scripts/test-kubernetes
@@ -178,26 +276,14 @@ test-gateway-api: ## the official suite alone, with all extended features; the s
 test-events: ## meshgw-events at full size, with RabbitMQ and JavaScript clients too, as root (minutes; micromamba)
 	MESHGW_FULL=1 scripts/test-events -test.shuffle=on
 
-.PHONY: lint
-lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
-	go -C scripts build -o ../bin/plaingo ./plaingo
-	bin/plaingo
-	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
-	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
-	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
-
-.PHONY: vuln
-vuln: ## known vulnerabilities in what is compiled in
-	for m in . $(MODULES); do go -C $$m run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./... || exit; done
-
-.PHONY: apidiff
-apidiff: ## no exported Go name of the newest version in scripts/release is gone or changed
-	scripts/apidiff.sh
-
-.PHONY: fmt
-fmt: ## rewrite into house style
-	$(GO_TOOL) golangci-lint fmt
-	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
+.PHONY: test-machines
+test-machines: ## follow the guides with systemd and Docker in a virtual machine, and with Ansible, as root (Debian; minutes)
+	scripts/install-tools.sh qemu-system-x86_64:qemu-system-x86 depmod:kmod mke2fs:e2fsprogs ip:iproute2 curl:curl \
+		ansible-playbook:ansible-core cloud-init:cloud-init
+	[ -x /usr/lib/qemu/virtiofsd ] || scripts/install-tools.sh /usr/libexec/virtiofsd:virtiofsd
+	$(MAKE) dist DIST='-platforms linux/amd64 -only meshgw,meshgw-docker'
+	scripts/machines/automation
+	scripts/machines/run
 
 .PHONY: fuzz
 fuzz: ## every fuzz target, FUZZTIME each (default 30s), and property tests with values drawn anew
@@ -209,16 +295,11 @@ chaos: ## every scenario that breaks a mesh of real processes, as root (minutes;
 	scripts/install-tools.sh
 	scripts/chaos
 
-.PHONY: chaos-short
-chaos-short: ## four of them, in two minutes
-	scripts/install-tools.sh
-	scripts/chaos --short --slack 10 name-conflict node-kill mixed-releases operators-week # CI's machine may have other work
+.PHONY: vuln
+vuln: ## known vulnerabilities in what is compiled in
+	for m in . $(MODULES); do go -C $$m run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./... || exit; done
 
-MINUTES ?= 10
-.PHONY: soak
-soak: ## random faults under load for MINUTES (default 10), as root
-	scripts/install-tools.sh
-	scripts/chaos --soak $(MINUTES)m
+##@ Simulations and soak tests
 
 # With -C instead of a package, go test shows the table of judged responses even if all tests pass.
 SIM_TEST = tests=$$(scripts/marked-tests $(1) internal/testing/sim) && MESHGW_FROM=$(FROM) MESHGW_SEEDS=$(SEEDS) \
@@ -236,47 +317,12 @@ replay: SEEDS = 1
 replay: replay-overlay ## the scenarios of one SEED, exactly alike in every run; V=1 prints all logs (minutes the first time)
 	$(call REPLAY_TEST,seeds) $(if $(V),-v)
 
-.PHONY: sim-new
-sim-new: FROM := $(shell date -u +%Y%m%d)000
-sim-new: SEEDS = 200
-sim-new: replay-overlay ## check that a seed replays, and try 200 seeds that are new every day, in the way of make replay (an hour)
-	$(call REPLAY_TEST,replay)
-	$(call REPLAY_TEST,seeds)
-
 # The program runs in this directory, so that it edits the Go that compiles the simulation. In scripts, Go may switch to a
 # newer toolchain.
 .PHONY: replay-overlay
 replay-overlay:
 	go -C scripts build -o ../bin/replayoverlay ./replayoverlay
 	bin/replayoverlay bin/replay
-
-.PHONY: bench
-bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 15 minutes)
-	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client haproxy:haproxy valgrind:valgrind
-	go -C scripts build -o ../bin/bench ./bench
-	nginx=$$(scripts/newest-nginx.sh) && bin/bench -nginx "$$nginx" $(BENCH)
-
-.PHONY: profile
-profile: build-gateway ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
-	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
-	go -C scripts build -o ../bin/bench ./bench
-	bin/bench -only meshgw -measure profile -seconds 40
-
-.PHONY: bench-go
-bench-go: ## the benchmarks that stand beside the code
-	go test -run '^$$' -bench . -benchmem ./...
-
-.PHONY: bench-gossip
-bench-gossip: ## meshes of 10 to 200 nodes: join, spread of news, cost of an idle node (minutes)
-	go test -run '^$$' -bench Mesh -benchtime 1x -timeout 30m ./gossip
-
-.PHONY: scale
-scale: build-gateway ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
-	go -C scripts run ./crowd
-
-.PHONY: benchstat
-benchstat: ## those benchmarks against the newest version in scripts/release
-	scripts/benchstat.sh
 
 .PHONY: quota-sim
 quota-sim: ## what docs/limits.md promises, by the gateway's own code in simulated meshes (minutes)
@@ -287,54 +333,38 @@ TRIALS ?= 1000
 trial-sim: ## trials of route tables simulated, TRIALS of each kind (default 1000; minutes)
 	tests=$$(scripts/marked-tests trials trial) && MESHGW_TRIALS=$(TRIALS) go test -run "$$tests" -timeout 60m -v ./trial
 
-.PHONY: test-dist
-test-dist: ## build packages, image and chart, install each and send it a request, as root (Debian)
-	scripts/install-tools.sh rpm:rpm curl:curl
-	$(MAKE) dist DIST='-platforms linux/amd64'
-	cd scripts/dist && $(GO_TOOL) golangci-lint run --allow-serial-runners
-	go -C scripts/dist test -vet=off -count=1 ./...
-
-.PHONY: test-machines
-test-machines: ## follow the guides with systemd and Docker in a virtual machine, and with Ansible, as root (Debian; minutes)
-	scripts/install-tools.sh qemu-system-x86_64:qemu-system-x86 depmod:kmod mke2fs:e2fsprogs ip:iproute2 curl:curl \
-		ansible-playbook:ansible-core cloud-init:cloud-init
-	[ -x /usr/lib/qemu/virtiofsd ] || scripts/install-tools.sh /usr/libexec/virtiofsd:virtiofsd
-	$(MAKE) dist DIST='-platforms linux/amd64 -only meshgw,meshgw-docker'
-	scripts/machines/automation
-	scripts/machines/run
-
-.PHONY: fuzz-short
-fuzz-short: ## every fuzz target for 200 inputs, the same in every run
-	FUZZSEED=1 FUZZTIME=200x scripts/fuzz.sh
-
-.PHONY: check
-check: compile test build cross lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
-
-.PHONY: tools
-tools: ## install the Debian packages that make ci needs, as root
+MINUTES ?= 10
+.PHONY: soak
+soak: ## random faults under load for MINUTES (default 10), as root
 	scripts/install-tools.sh
-	scripts/install-tools.sh rpm:rpm
+	scripts/chaos --soak $(MINUTES)m
 
-# The workflow .github/workflows/ci.yml runs each of these groups as a job.
-ci-tests := compile test test-long
-ci-system := compile-programs test-root chaos-short
-ci-race := race
-ci-checks := lint apidiff cross fuzz-short site
-ci-packages := build test-dist
-.PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
-ci: ## what CI runs for every change: check, test-root, chaos-short, site and test-dist, as root (Debian, Node.js 20)
-	scripts/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
+##@ Benchmarks
 
-ci-tests ci-system ci-race ci-checks ci-packages:
-	scripts/run-steps tools $($@)
+.PHONY: bench
+bench: build-gateway ## meshgw beside nginx, HAProxy and, where installed, Caddy and Traefik (Debian; 15 minutes)
+	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client haproxy:haproxy valgrind:valgrind
+	go -C scripts build -o ../bin/bench ./bench
+	nginx=$$(scripts/newest-nginx.sh) && bin/bench -nginx "$$nginx" $(BENCH)
 
-# The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
-# hours on two cores. Unlike in .ci/run, test-dist builds with profile-guided optimisation here, as a release does.
-NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
-	test-kubernetes test-gateway-api test-events test-machines vuln
-.PHONY: nightly nightly-targets
-nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
-	scripts/run-steps $(NIGHTLY)
+.PHONY: bench-go
+bench-go: ## the benchmarks that stand beside the code
+	go test -run '^$$' -bench . -benchmem ./...
 
-nightly-targets:
-	@echo $(NIGHTLY)
+.PHONY: bench-gossip
+bench-gossip: ## meshes of 10 to 200 nodes: join, spread of news, cost of an idle node (minutes)
+	go test -run '^$$' -bench Mesh -benchtime 1x -timeout 30m ./gossip
+
+.PHONY: benchstat
+benchstat: ## those benchmarks against the newest version in scripts/release
+	scripts/benchstat.sh
+
+.PHONY: scale
+scale: build-gateway ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
+	go -C scripts run ./crowd
+
+.PHONY: profile
+profile: build-gateway ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
+	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
+	go -C scripts build -o ../bin/bench ./bench
+	bin/bench -only meshgw -measure profile -seconds 40

@@ -15,6 +15,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -50,6 +51,7 @@ func (h *hosts) lookup(_ context.Context, name string) (all []netip.Addr, err er
 // responds with its address.
 func onOnePort(t *testing.T, addresses ...string) (port string) {
 	t.Helper()
+	needs.LoopbackAddresses(t)
 	listeners, port := listenAt(t, addresses)
 	for i, address := range addresses {
 		up := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -90,6 +92,7 @@ func listenAt(t *testing.T, addresses []string) (all []net.Listener, port string
 	return nil, ""
 }
 
+//test:long
 func TestEachAddressOfANameGetsItsPartOfTheWeight(t *testing.T) {
 	t.Parallel()
 	port := onOnePort(t, "127.0.0.2", "127.0.0.3", "127.0.0.4")
@@ -297,6 +300,7 @@ func TestAClientStaysWithOneAddress(t *testing.T) {
 	})
 }
 
+//test:long
 func TestACopyGoesToAnAddressThatCanBeReached(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []string{"http1", "h2c"} {

@@ -8,10 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
@@ -98,32 +95,17 @@ func TestAClientMaySendEmptyLinesAfterItsLastBody(t *testing.T) {
 	}
 }
 
-// losePackets sets whether the client's socket drops all packets that it receives.
-func (c *client) losePackets(t *testing.T, on bool) {
-	t.Helper()
-	verdict := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: 1 << 30} // K is the number of bytes to keep
-	if on {
-		verdict.K = 0
-	}
-	var err error
-	closed := socket.Raw(c.Conn).Control(func(fd uintptr) {
-		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &verdict})
-	})
-	if closed != nil || err != nil {
-		t.Fatal(closed, err)
-	}
-}
-
+//test:long
 func TestALostLastResponseIsSentAgainAlthoughMoreInputArrives(t *testing.T) {
 	t.Parallel()
 	g := startGateway(t, dataplane.Config{}, toUpstream(startRecorder(t, always(lastResponse())).addr))
 	c := g.dial(t)
-	c.losePackets(t, true)
+	dropPackets(t, c.Conn, true)
 	c.send(lastRequest)
 	poll.True(t, func() bool { return strings.Contains(g.log.String(), `"message":"request"`) })
 	time.Sleep(20 * time.Millisecond) // the gateway logs the request just before it ends the connection
 	c.send("\r\n")
-	c.losePackets(t, false)
+	dropPackets(t, c.Conn, false)
 	if got := c.rest(); !strings.HasSuffix(got, "last") {
 		t.Errorf("got %q", got)
 	}

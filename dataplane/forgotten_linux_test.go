@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
 )
 
@@ -27,6 +28,7 @@ func dropPackets(t *testing.T, c net.Conn, drops bool) {
 	controlErr := raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &verdict})
 	})
+	needs.Privileges(t, err)
 	if controlErr != nil || err != nil {
 		t.Fatalf("attaching a filter: %v, %v", controlErr, err)
 	}

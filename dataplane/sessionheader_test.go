@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -166,8 +167,10 @@ func TestTimeoutsInAnotherRegionMoveNoSession(t *testing.T) {
 	})
 }
 
+//test:long
 func TestASessionIDLeadsToAnAddressOfAHostNameInAnotherRegion(t *testing.T) {
 	t.Parallel()
+	needs.LoopbackAddresses(t)
 	addresses, names := []string{"127.0.0.2", "127.0.0.3"}, &hosts{}
 	names.set("pool.test", addresses...)
 	listeners, port := listenAt(t, addresses)

@@ -234,7 +234,7 @@ func TestTheIdleTimeoutResetsAStalledUpload(t *testing.T) {
 
 func TestTheRegularCloseOfAUnixSocketIsNoReset(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := socketDir(t)
 	ln, err := net.Listen("unix", dir+"/s")
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,14 @@ jobs:
         with: {go-version-file: go.mod}
       - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run ${{ matrix.group }}
       - run: sudo chown -R "$USER" "$(go env GOCACHE)" "$(go env GOMODCACHE)" # so that the caches can be saved
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: make test
   benchmarks: # to read, not to pass
     runs-on: ubuntu-latest
     continue-on-error: true

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/edgetls"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 )
 
@@ -116,6 +117,7 @@ func TestFilesWinOverAutomaticCertificates(t *testing.T) {
 
 func TestAClientWithoutANameGetsTheCertificateOfTheAddress(t *testing.T) {
 	t.Parallel()
+	needs.LoopbackAddresses(t)
 	first, second := issue(t, 1, "file.example"), issue(t, 2, "127.0.0.2")
 	auto := automatic{"": issue(t, 3, "any.example"), "127.0.0.3": issue(t, 4, "127.0.0.3")}
 	certificates, err := edgetls.LoadWith([]edgetls.File{save(t, first), save(t, second)}, "", auto)

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command chaosrunner injects faults into meshes of real processes, and measures their effect on
 // clients.
 //

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
 )
@@ -80,6 +81,7 @@ routes:
 
 func TestABanFollowsAClientToItsNewAddress(t *testing.T) {
 	t.Parallel()
+	needs.LoopbackAddresses(t)
 	banned := func(client netip.Addr) bool { return client.String() == "127.0.0.2" }
 	g := start(t, proxytest.Config{Service: http.HandlerFunc(echo), Plane: dataplane.Config{Banned: banned}})
 	conn := g.connect()
@@ -95,6 +97,7 @@ func TestABanFollowsAClientToItsNewAddress(t *testing.T) {
 
 func TestConnectionsCountAgainstTheLimits(t *testing.T) {
 	t.Parallel()
+	needs.LoopbackAddresses(t)
 	g := start(t, proxytest.Config{Service: http.HandlerFunc(echo), Plane: dataplane.Config{
 		MaxConns: 4, MaxConnsPerIP: 1, ProxyProtocol: []netip.Prefix{netip.MustParsePrefix("127.0.0.9/32")},
 	}})

@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/internal/boundsecret"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/oidctest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
@@ -72,6 +73,7 @@ type node struct {
 
 func startMesh(t *testing.T) *mesh {
 	t.Helper()
+	needs.LoopbackAddresses(t)
 	issuer := oidctest.Start(t, users()...)
 	return startMeshOf(t, program(t), issuer, startServices(t, issuer.URL))
 }

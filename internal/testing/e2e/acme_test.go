@@ -418,18 +418,13 @@ func TestAnOldGossipKeyStaysUntilCertificatesAreSavedWithTheNewOne(t *testing.T)
 	flags := append(a.flags(1), "--keyring", w.ownKeyring("b"))
 	second := w.start("b", append(flags, "--join", first.listen.Gossip)...)
 	eventually(t, "every node serves every name", func() error { return a.served(names, first, second) })
-	limit := func(bytes uint64) {
-		if err := unix.Prlimit(second.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
 	admin := "http://" + first.listen.Admin
-	limit(1000)
+	second.limitFileSize(1000)
 	out, err := w.try("meshgw", "keys", "rotate", "--timeout", "10s", "--admin", admin)
 	if exitCode(err) != 1 || !strings.Contains(out, "b still needs the key: certificates and secrets on its disk cannot be encrypted") {
 		t.Fatalf("the rotation ends with %v:\n%s", err, out)
 	}
-	limit(unix.RLIM_INFINITY)
+	second.limitFileSize(unix.RLIM_INFINITY)
 	w.run("meshgw", "keys", "rotate", "--admin", admin)
 	first.kill()
 	second.kill()

@@ -78,12 +78,15 @@ func TestADiskThatTakesNothingHarmsNoRequestAndMendsItself(t *testing.T) {
 	a := w.start("a")
 	b := w.start("b", "--join", a.listen.Gossip)
 	allSee(t, a, b)
-	limit := func(bytes uint64) {
-		if err := unix.Prlimit(b.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil); err != nil {
-			t.Fatal(err)
-		}
+	fullDisk(t, a, b, func() { b.limitFileSize(0) }, func() { b.limitFileSize(unix.RLIM_INFINITY) })
+}
+
+// limitFileSize bounds the size of the files that a running process writes.
+func (p *process) limitFileSize(bytes uint64) {
+	p.w.t.Helper()
+	if _, err := setSoftLimit(p.PID(), unix.RLIMIT_FSIZE, bytes); err != nil {
+		p.w.t.Fatal(err)
 	}
-	fullDisk(t, a, b, func() { limit(0) }, func() { limit(unix.RLIM_INFINITY) })
 }
 
 // hasSaved checks that the route table on the node's disk contains text. The file's existence proves nothing, because a

@@ -81,14 +81,11 @@ func (p *process) openFiles() int {
 // before.
 func (p *process) limitFiles(most uint64) uint64 {
 	p.w.t.Helper()
-	var before unix.Rlimit
-	if err := unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_NOFILE, nil, &before); err != nil {
+	before, err := setSoftLimit(p.PID(), unix.RLIMIT_NOFILE, most)
+	if err != nil {
 		p.w.t.Fatal(err)
 	}
-	if err := unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: most, Max: before.Max}, nil); err != nil {
-		p.w.t.Fatal(err)
-	}
-	return before.Cur
+	return before
 }
 
 // Every line is proved by the fault that it looks for, but for the cut link: see

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/programs"
 	"github.com/meshgw/meshgw/internal/testing/rig"
@@ -70,6 +71,10 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestSmoke") {
+		needs.Linux(t)
+		needs.LoopbackAddresses(t)
+	}
 	programs.DependOn(t, programs.Meshgw)
 	w := &world{t: t, dir: t.TempDir(), bin: bin}
 	w.keyring = filepath.Join(w.dir, "keyring.json")

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 )
@@ -170,9 +168,7 @@ func TestAFullDiskKeepsTheKeyring(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := unix.Prlimit(b.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: 10, Max: unix.RLIM_INFINITY}, nil); err != nil {
-		t.Fatal(err)
-	}
+	b.limitFileSize(10)
 	out, err := w.try("meshgw", "keys", "rotate", "--timeout", "2s", "--admin", "http://"+a.listen.Admin)
 	if exitCode(err) != 1 || !strings.Contains(out, "not all nodes have the new key yet: b") {
 		t.Errorf("the rotation ends with %v:\n%s", err, out)

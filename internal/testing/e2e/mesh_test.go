@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 //test:http2
@@ -72,7 +70,7 @@ func uncachedCopy(t *testing.T, program string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close()); err != nil {
+	if err := errors.Join(f.Sync(), dropFromPageCache(f), f.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return path

@@ -1,4 +1,4 @@
-//go:build root
+//go:build root && linux
 
 package e2e
 

@@ -1,7 +1,6 @@
 package rig
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -22,8 +21,7 @@ func FreePort(tb testing.TB) int {
 	start := rand.IntN(portCount)
 	for i := range portCount {
 		port := firstPort + (start+i)%portCount
-		// An abstract socket is a lock that the kernel releases even if the process is killed.
-		lock, err := net.Listen("unix", fmt.Sprint("@meshgw-test-port-", port))
+		lock, err := lockPort(port)
 		if err != nil {
 			continue
 		}

@@ -15,12 +15,9 @@ type Process struct {
 	err   error // how it ended; valid when ended is closed
 }
 
-// Start starts cmd. The process dies with this one, even if this one is killed.
+// Start starts cmd. On Linux, the process dies with this one, even if this one is killed.
 func Start(cmd *exec.Cmd) (*Process, error) {
-	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = new(syscall.SysProcAttr)
-	}
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	dieWithParent(cmd)
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,21 @@
+package rig
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"syscall"
+)
+
+func dieWithParent(cmd *exec.Cmd) {
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = new(syscall.SysProcAttr)
+	}
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+}
+
+// lockPort uses an abstract socket as a lock, which the kernel releases even if the process is killed.
+func lockPort(port int) (io.Closer, error) {
+	return net.Listen("unix", fmt.Sprint("@meshgw-test-port-", port))
+}
