@@ -27,6 +27,7 @@ type Unfinished struct {
 	AwaitsRoutes string         `json:"awaits_routes,omitempty"` // why the node has no routes since its start
 	NotReady     string         `json:"not_ready,omitempty"`     // why a node that has routes has not been ready since its start
 	Locked       []string       `json:"locked,omitempty"`        // files whose gossip key is no longer in the keyring
+	Damaged      []string       `json:"damaged,omitempty"`       // files that the node could not read and has set aside
 	SeedsLost    []SeedLost     `json:"seeds_lost,omitempty"`    // not reached since the start of the node
 	Strangers    []KeyStranger  `json:"strangers,omitempty"`     // processes without a common gossip key
 	Unanswered   []NoAnswer     `json:"unanswered,omitempty"`    // endpoints that do not respond to requests
@@ -146,10 +147,18 @@ func (r Survey) unsavedRoutes() (all []api.Finding) {
 // incompleteStarts reports nodes that could not load a file, or are not ready although they have routes.
 func (r Survey) incompleteStarts() (all []api.Finding) {
 	for _, a := range r.Answers {
-		for _, path := range a.Unfinished.Locked {
+		if paths := a.Unfinished.Locked; len(paths) > 0 {
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("%s cannot decrypt %s, because its gossip key is no longer in the keyring. It uses the entries of the other nodes instead", a.Node, path),
-				Nodes: []string{a.Node}, Next: onNode(a.Node, "rm "+shellQuote(path)) + ", if no entry is missing",
+				What: fmt.Sprintf("%s cannot decrypt %s, because the gossip key is no longer in the keyring. "+
+					"To load the entries, add the old key to the end of the keyring file and run meshgw reload", a.Node, firstOfFiles(paths)),
+				Nodes: []string{a.Node}, Next: removeFiles(a.Node, paths),
+			})
+		}
+		if paths := a.Unfinished.Damaged; len(paths) > 0 {
+			all = append(all, api.Finding{
+				What: fmt.Sprintf("%s could not read stored data, and has set it aside as %s. "+
+					"The entries are missing unless other nodes had them", a.Node, firstOfFiles(paths)),
+				Nodes: []string{a.Node}, Next: removeFiles(a.Node, paths),
 			})
 		}
 		if why := a.Unfinished.NotReady; why != "" {
@@ -157,6 +166,22 @@ func (r Survey) incompleteStarts() (all []api.Finding) {
 		}
 	}
 	return all
+}
+
+func firstOfFiles(paths []string) string {
+	if len(paths) > 1 {
+		return paths[0] + " and other files"
+	}
+	return paths[0]
+}
+
+// removeFiles returns the next step for files that a node could not load.
+func removeFiles(node string, paths []string) string {
+	command := []string{"rm"}
+	for _, path := range paths {
+		command = append(command, shellQuote(path))
+	}
+	return onNode(node, strings.Join(command, " ")) + ", if no entry is missing"
 }
 
 // reloadErrors reports files that could not be reloaded. With some, such as the keyring, the settings are bad,

@@ -66,6 +66,14 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 			"certificates", "is not finished", "meshgw keys rotate",
 		},
 		"a rotation under way": {func(r *doctor.Survey) { r.Answers[0].Unfinished.ManyKeys = ago(time.Minute) }, "", "", ""},
+		"files whose gossip key is missing": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.Locked = []string{"/d/a.locked", "/d/b.locked"} },
+			"load", "us-1 cannot decrypt /d/a.locked and other files", "rm /d/a.locked /d/b.locked # on us-1, if no entry is missing",
+		},
+		"a damaged file": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.Damaged = []string{"/d/a.damaged"} },
+			"load", "has set it aside as /d/a.damaged", "rm /d/a.damaged # on us-1, if no entry is missing",
+		},
 		"a full disk": {
 			func(r *doctor.Survey) {
 				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device"}

@@ -49,10 +49,8 @@ func (n *Node) unfinished() doctor.Unfinished {
 	if why := cmp.Or(routes, n.self.Dir.Unsaved()); why != "" {
 		u.Unsaved = &doctor.Unsaved{Dir: dir, Reason: why, ButRoutes: routes == ""}
 	}
-	for _, name := range n.states.Locked() {
-		path, _ := filepath.Abs(filepath.Join(n.self.Config.DataDir, name))
-		u.Locked = append(u.Locked, path)
-	}
+	u.Locked = pathsIn(dir, n.states.Locked())
+	u.Damaged = pathsIn(dir, n.self.Dir.Damaged())
 	for _, s := range n.mesh.UnreachedSeeds() {
 		u.SeedsLost = append(u.SeedsLost, doctor.SeedLost(s))
 	}
@@ -65,6 +63,15 @@ func (n *Node) unfinished() doctor.Unfinished {
 		})
 	}
 	return u
+}
+
+// pathsIn returns the paths of the first files of a list. A node with many certificates has hundreds of files.
+func pathsIn(dir string, names []string) (paths []string) {
+	const most = 20
+	for _, name := range names[:min(len(names), most)] {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	return paths
 }
 
 // loaded returns the list that p points to.

@@ -57,6 +57,14 @@ func (d *disk) Remove(name string) {
 	}
 }
 
+func (d *disk) Exists(name string) bool { return d.files[name] != nil }
+
+func (d *disk) Rename(from, to string) error {
+	d.files[to] = d.files[from]
+	delete(d.files, from)
+	return nil
+}
+
 func (d *disk) list(folder string) (names []string, _ error) {
 	for name := range d.files {
 		if path.Dir(name) == folder {
@@ -127,6 +135,45 @@ func TestOneChangeWritesTheSameBytesInALargeStore(t *testing.T) {
 	}
 	if few, many := cost(200), cost(4000); few == 0 || many > few*3/2 {
 		t.Errorf("a renewal writes %d bytes among 200 names, and %d among 4,000", few, many)
+	}
+}
+
+func TestAllPartsReturnWithTheirGossipKey(t *testing.T) {
+	t.Parallel()
+	const names = 400
+	right := keysOf("a")
+	d, _ := diskWithOneFile(names, &right)
+	store, file := d.open(t, &right)
+	store.DateAccount()
+	mustSave(t, file)
+	parts := len(d.files)
+
+	keys := keysOf("b")
+	store, file = d.open(t, &keys)
+	store.CreateAccount(time.Now(), "interim")
+	for i := range 200 {
+		store.Succeed("a", fmt.Sprintf("new%d.example", i), storedCertificate(time.Now().Add(time.Hour)))
+	}
+	mustSave(t, file)
+	if locked := file.Locked(); len(locked) != parts {
+		t.Errorf("got the locked files %q, want %d", locked, parts)
+	}
+	if restarted, _ := d.open(t, &right); len(restarted.Certificates()) != names {
+		t.Errorf("after a start with the right key there are %d certificates, want %d", len(restarted.Certificates()), names)
+	}
+
+	_, file = d.open(t, &keys)
+	keys = keysOf("b", "a")
+	if err := file.Reseal(); err != nil {
+		t.Fatal(err)
+	}
+	keys = keysOf("b")
+	store, file = d.open(t, &keys)
+	if got := len(store.Certificates()); got != names+200 || len(file.Locked()) > 0 {
+		t.Errorf("after a reload with both keys there are %d certificates, and the locked files %q", got, file.Locked())
+	}
+	if got := store.Account(); got != "account" {
+		t.Errorf("with both keys, the account is %q", got)
 	}
 }
 

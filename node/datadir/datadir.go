@@ -28,6 +28,7 @@ type Dir struct {
 	log  zerolog.Logger
 
 	unsaved     sync.Map // file names with the reason why their last content could not be written
+	damaged     sync.Map // the names of the files that were set aside, in this run or earlier
 	writes      writes
 	notes       notes
 	beforeClose func() // nil = nothing
@@ -62,7 +63,9 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	// Only the message above reads it, so errors do not matter.
 	_ = lock.Truncate(0)
 	_, _ = lock.WriteAt(fmt.Appendln(nil, os.Getpid()), 0)
-	return &Dir{path: path, lock: lock, log: log}, nil
+	d := &Dir{path: path, lock: lock, log: log}
+	d.findDamaged()
+	return d, nil
 }
 
 // holder returns the id of the process that holds the lock; empty if it is of an older release.
@@ -217,15 +220,6 @@ func (d *Dir) Delete(name string) error {
 		return err
 	}
 	return syncFolder(d.path)
-}
-
-// SetAside renames a damaged file, so that it can be examined.
-func (d *Dir) SetAside(name string, why error) {
-	aside := filepath.Join(d.path, name+".damaged")
-	d.log.Error().Err(why).Str("kept_as", aside).Msg("damaged file set aside: " + name)
-	if err := os.Rename(filepath.Join(d.path, name), aside); err != nil {
-		d.log.Error().Err(err).Msg("could not set the damaged file aside")
-	}
 }
 
 // Replace writes a file in any directory. Readers see either the old or the new content. A pipe or a device,

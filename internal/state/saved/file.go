@@ -3,7 +3,7 @@
 // A File (file.go) loads, encrypts and writes the copy of one state. It saves changes from other nodes in the
 // background, and a user's change before it is acknowledged (commit.go). A State (state.go) is a replica with
 // its File, and a Map (map.go) is a State with entries that users write and remove. A large state is saved in
-// parts (parts.go).
+// parts (parts.go). A file whose gossip key is missing is kept until the key is back (locked.go).
 package saved
 
 import (
@@ -47,11 +47,10 @@ type Content struct {
 	// nil if the state has no commits.
 	Merge func(change []byte) error
 
-	// Irreplaceable means that nodes cannot create the entries again. A file whose gossip key is missing is
-	// then kept and reported, and loaded when the key is back.
+	// Irreplaceable means that nodes cannot create the entries again. See File.IsLost.
 	Irreplaceable bool
 
-	// Unlocked is called after a running node has loaded such a file. It may be nil.
+	// Unlocked is called after a running node has loaded a file whose gossip key is back. It may be nil.
 	Unlocked func()
 
 	// Digest returns a value that changes whenever the snapshot does. If Digest is nil, each Save writes the
@@ -84,9 +83,10 @@ type File struct {
 	node    Node
 	unsaved chan struct{} // the state may have changed since it was saved
 	mesh    Mesh
-	parts   *parts      // nil if the state is saved as a whole
-	locked  atomic.Bool // there is a file whose key is missing
-	empty   []byte      // the digest of the state before anything was loaded
+	parts   *parts // nil if the state is saved as a whole
+	empty   []byte // the digest of the state before anything was loaded
+
+	locked atomic.Pointer[[]string] // the files whose keys are missing; nil if there are none
 
 	queueMu sync.Mutex // guards queue
 	queue   []*commit
@@ -112,13 +112,15 @@ func NewFile(content Content) *File {
 // IsOpen reports whether Open has been called.
 func (f *File) IsOpen() bool { return f.node.Dir != nil }
 
-// Open restores the state from the file of an earlier run. A damaged file is set aside.
+// Open restores the state from the file of an earlier run. A damaged file is set aside, and a file whose gossip key
+// is missing is kept for later.
 func (f *File) Open(node Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.node, f.empty = node, f.digest()
 	if f.parts != nil {
 		f.openParts()
+		f.unlock()
 		return nil
 	}
 	data, err := node.Dir.Read(f.content.Name)
@@ -128,8 +130,8 @@ func (f *File) Open(node Node) error {
 	case data == nil:
 		f.key = f.primaryKey() // there is nothing to encrypt again
 	default:
-		if data, err = f.decode(data); f.content.Irreplaceable && isMissingKey(err) {
-			f.keepLocked(err)
+		if data, err = f.decode(data); isMissingKey(err) {
+			f.setAside(f.content.Name, err)
 			f.key, err = f.primaryKey(), nil
 		}
 	}
@@ -239,7 +241,7 @@ func (f *File) decode(file []byte) (snapshot []byte, err error) {
 // the file needs no other key. It also loads a file whose key has come back.
 func (f *File) Reseal() error {
 	f.mu.Lock()
-	unlocked := f.locked.Load() && f.unlock()
+	unlocked := f.locked.Load() != nil && f.unlock()
 	current := f.key == f.primaryKey()
 	f.mu.Unlock()
 	if unlocked && f.content.Unlocked != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -166,14 +167,32 @@ func TestEntriesReturnWithTheirGossipKey(t *testing.T) {
 	keys := &keyring{[]string{"new:"}}
 	must(t, open(t, d, keys, time.Now).Put("b", value("2")))
 	m := open(t, d, keys, time.Now)
-	if m.File.Locked() != "file.locked" || content(m, "a") != "" {
+	if !slices.Equal(m.File.Locked(), []string{"file.locked"}) || content(m, "a") != "" {
 		t.Fatalf("without the old key, Locked is %q", m.File.Locked())
 	}
 	keys.keys = append(keys.keys, "old:")
 	must(t, m.File.Reseal())
 	again := open(t, d, &keyring{[]string{"new:"}}, time.Now)
-	if m.File.Locked() != "" || len(d.files) != 1 || content(again, "a") != "1" || content(again, "b") != "2" {
+	if len(m.File.Locked()) > 0 || len(d.files) != 1 || content(again, "a") != "1" || content(again, "b") != "2" {
 		t.Errorf("a is %q, b is %q, and there are %d files", content(again, "a"), content(again, "b"), len(d.files))
+	}
+}
+
+func TestStartsWithSeveralWrongKeysLoseNoEntry(t *testing.T) {
+	t.Parallel()
+	d := newDir()
+	all := []string{"a:", "b:", "c:"}
+	for _, key := range all {
+		must(t, open(t, d, &keyring{[]string{key}}, time.Now).Put(key, value("1")))
+	}
+	for _, key := range all {
+		if m := open(t, d, &keyring{[]string{key}}, time.Now); content(m, key) != "1" || len(m.File.Locked()) != 2 {
+			t.Errorf("with the key %s, its entry is %q and the locked files are %q", key, content(m, key), m.File.Locked())
+		}
+	}
+	m := open(t, d, &keyring{all}, time.Now)
+	if got := content(m, "a:") + content(m, "b:") + content(m, "c:"); got != "111" || len(d.files) != 1 {
+		t.Errorf("with all keys, the entries are %q, in %d files", got, len(d.files))
 	}
 }
 

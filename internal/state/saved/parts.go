@@ -132,7 +132,7 @@ func (f *File) listParts() ([]int, error) {
 	return numbers, err
 }
 
-// openParts restores the state from all parts. A damaged part is set aside, and the other parts still count. The
+// openParts restores the state from all parts. A part that cannot be read is set aside, and the other parts still count. The
 // caller holds f.mu.
 func (f *File) openParts() {
 	f.key = f.primaryKey() // until restoreFile finds another key
@@ -144,7 +144,7 @@ func (f *File) openParts() {
 		name := partName(f.content.Name, part)
 		snapshot, keys, err := f.restoreFile(name)
 		if err != nil {
-			f.node.Dir.SetAside(name, err)
+			f.setAside(name, err)
 		} else if snapshot != nil {
 			f.adopt(part, keys)
 		}
@@ -152,7 +152,7 @@ func (f *File) openParts() {
 	name := pendingName(f.content.Name)
 	f.parts.pending, _, err = f.restoreFile(name)
 	if err != nil {
-		f.node.Dir.SetAside(name, err)
+		f.setAside(name, err)
 	}
 }
 

@@ -139,21 +139,21 @@ func (t *Table) Open(dir saved.Dir, keys saved.Keyring, meshFor func(state strin
 
 // Locked returns the files whose entries could not be loaded because their gossip key is missing.
 func (t *Table) Locked() (names []string) {
-	for _, file := range t.opened {
-		if name := file.Locked(); name != "" {
-			names = append(names, name)
+	for _, row := range t.rows {
+		if row.File != nil {
+			names = append(names, row.File.Locked()...)
 		}
 	}
 	return names
 }
 
-// CheckLost returns an error if a file is locked and no other node has sent its state instead. A starting node
-// calls it after it has asked the mesh. dir is the path of the data directory, for the message.
+// CheckLost returns an error if an irreplaceable state is locked and no other node has sent it instead. A starting
+// node calls it after it has asked the mesh. dir is the path of the data directory, for the message.
 func (t *Table) CheckLost(dir string) error {
 	for _, file := range t.opened {
-		if name := file.Locked(); name != "" && file.IsEmpty() {
+		if names := file.Locked(); len(names) > 0 && file.IsLost() {
 			return fmt.Errorf("%s is encrypted with a gossip key that is not in the keyring, and no other node has its entries. "+
-				"To keep the entries, add the old key to the end of the keyring file for one start. To start without them, delete the file and write the entries again", filepath.Join(dir, name))
+				"To keep the entries, add the old key to the end of the keyring file for one start. To start without them, delete the file and write the entries again", filepath.Join(dir, names[0]))
 		}
 	}
 	return nil

@@ -1,0 +1,31 @@
+package datadir
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/rs/zerolog"
+)
+
+func TestEveryDamagedFileIsKeptAndListedUntilItIsDeleted(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	var got []string
+	for _, name := range []string{"state", "state", "parts/1", "deleted"} {
+		d, err := Open(path, zerolog.Nop())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := d.Write(name, []byte("garbage")); err != nil {
+			t.Fatal(err)
+		}
+		d.SetAside(name, errors.New("garbage"))
+		d.Remove("deleted.damaged")
+		got = d.Damaged()
+		d.Close()
+	}
+	if want := []string{"parts/1.damaged", "state.1.damaged", "state.damaged"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
