@@ -16,6 +16,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
 func (s *Server) document(w http.ResponseWriter, r *http.Request) {
@@ -31,6 +32,28 @@ func (s *Server) document(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("ETag", api.ETag(of.Version, of.Digest))
+	sendRouteFile(w, r, doc, asJSON)
+}
+
+// RouteExporter is implemented by Routes that can export the route table together with the owners of its objects.
+type RouteExporter interface {
+	// Backup is like Document for the current table, but also lists the controllers that own objects.
+	Backup(asJSON, hideSecrets bool) (doc []byte, err error)
+}
+
+func backup(routes RouteExporter) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		asJSON := wantsJSON(r.Header.Get("Accept"))
+		doc, err := routes.Backup(asJSON, isRestricted(r))
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+		sendRouteFile(w, r, doc, asJSON)
+	}
+}
+
+func sendRouteFile(w http.ResponseWriter, r *http.Request, doc []byte, asJSON bool) {
 	w.Header().Set("Vary", "Accept, Authorization")
 	media := "application/yaml"
 	if asJSON {
@@ -65,7 +88,7 @@ type RouteReviewer interface {
 }
 
 func (s *Server) validate(w http.ResponseWriter, r *http.Request) (any, error) {
-	doc, err := body(w, r)
+	doc, err := readBody(w, r, routefile.MaxSize)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +107,7 @@ func checkMesh(routes RouteChecker) handler {
 		if err != nil {
 			return nil, err
 		}
-		doc, err := body(w, r)
+		doc, err := readBody(w, r, routefile.MaxSize)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +172,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, do func(doc []by
 	if err != nil {
 		return nil, err
 	}
-	doc, err := body(w, r)
+	doc, err := readBody(w, r, routefile.MaxSize)
 	if err != nil {
 		return nil, err
 	}
@@ -205,8 +228,10 @@ func schema(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write(routetable.Schema()) // an error means that the client has disconnected
 }
 
-func body(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRouteFile))
+func body(w http.ResponseWriter, r *http.Request) ([]byte, error) { return readBody(w, r, maxBody) }
+
+func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
+	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, api.NewProblem(http.StatusRequestEntityTooLarge, "the body is too large: at most %d bytes are allowed", tooLarge.Limit)
 	}

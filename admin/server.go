@@ -104,7 +104,7 @@ type RouteUndoer interface {
 
 const (
 	maxHeader       = 64 << 10
-	maxRouteFile    = 16 << 20         // enough for some 100,000 routes
+	maxBody         = 16 << 20         // of requests other than route files
 	bodyTimeout     = 30 * time.Second // for a large route file over a slow connection
 	headerTimeout   = 5 * time.Second
 	idleTimeout     = 2 * time.Minute
@@ -281,6 +281,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	if routes, ok := s.routes.(RouteLister); ok {
 		get("/v1/routes/list", show(routes.ListRoutes))
 		post("/v1/routes/delete", s.deleteRoute(routes))
+	}
+	if routes, ok := s.routes.(RouteExporter); ok {
+		m.HandleFunc("GET /v1/routes/backup", backup(routes))
 	}
 	if routes, ok := s.routes.(RouteUndoer); ok {
 		post("/v1/routes/undo", s.takeBack("undo", routes.Undo))

@@ -532,7 +532,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 		"bad timeout":           {"/v1/routes?timeout=5", "x", 400},
 		"bad query":             {"/v1/routes?dry_run=%zz", "x", 400},
 		"rollback to nothing":   {"/v1/routes/rollback", "", 400},
-		"larger than the bound": {"/v1/routes", strings.Repeat("x", 16<<20+1), 413},
+		"larger than the bound": {"/v1/routes", strings.Repeat("x", 64<<20+1), 413},
 	} {
 		t.Run(name, func(t *testing.T) {
 			resp, body := ask(t, "POST", url+test.path, test.body, "Content-Type", "application/yaml")

@@ -19,9 +19,9 @@ import (
 // DefaultURL is the default admin address of a node.
 const DefaultURL = "http://127.0.0.1:9901"
 
-// maxResponse bounds the response that a client reads. The status of a thousand nodes takes
-// about a megabyte.
-const maxResponse = 64 << 20
+// maxResponse bounds the response that a client reads. The largest responses are the export of a full route table, and
+// a dry run that replaces all of it.
+const maxResponse = 256 << 20
 
 // ErrUnreachable marks errors of nodes that did not respond. A node that responds with an
 // error returns a *Problem.
@@ -131,12 +131,22 @@ func (c *Client) Document(ctx context.Context, version string, asJSON bool) (doc
 	if version != "" {
 		query.Set("version", version)
 	}
-	header := http.Header{"Accept": {"application/yaml"}}
-	if asJSON {
-		header.Set("Accept", "application/json")
-	}
-	a, err := c.do(ctx, http.MethodGet, "/v1/routes", query, nil, header)
+	a, err := c.do(ctx, http.MethodGet, "/v1/routes", query, nil, acceptRouteFile(asJSON))
 	return a.body, a.header.Get("ETag"), err
+}
+
+// Backup returns the current route table as a route file, in YAML or JSON. Unlike Document, it also lists the
+// controllers that own objects.
+func (c *Client) Backup(ctx context.Context, asJSON bool) (doc []byte, err error) {
+	a, err := c.do(ctx, http.MethodGet, "/v1/routes/backup", nil, nil, acceptRouteFile(asJSON))
+	return a.body, err
+}
+
+func acceptRouteFile(asJSON bool) http.Header {
+	if asJSON {
+		return http.Header{"Accept": {"application/json"}}
+	}
+	return http.Header{"Accept": {"application/yaml"}}
 }
 
 // Validate checks a route file, YAML or JSON.
@@ -256,9 +266,12 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		return response{}, c.unreachable(err)
 	}
 	defer resp.Body.Close() //nolint:errcheck // read to its end or given up
-	got, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	got, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
 	if err != nil {
 		return response{}, c.unreachable(err)
+	}
+	if len(got) > maxResponse {
+		return response{}, fmt.Errorf("request %s: the response is larger than %d bytes", path, maxResponse)
 	}
 	if resp.StatusCode/100 != 2 {
 		problem := parseProblem(resp, got)

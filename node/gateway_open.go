@@ -237,6 +237,7 @@ func (g *gateway) tableHooks() table.Hooks {
 
 		MemberSynced:      g.mesh.Synced(routesState),
 		UnknownRegions:    g.unknownRegions,
+		AdminAddress:      func() string { return g.ports.Bound.Admin },
 		MissingSecrets:    g.secrets.Missing,
 		LacksForListeners: g.tableListeners.Lacks,
 		ExplainIntercept:  g.features.explain,

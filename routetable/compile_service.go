@@ -2,6 +2,7 @@ package routetable
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,7 +59,9 @@ func compileUpstream(u *Upstream) *Service {
 			a.Backup = backups
 		}
 		s.Endpoints = append(s.Endpoints, a)
+		s.urls = append(s.urls, a.URL)
 	}
+	slices.Sort(s.urls)
 	if b := u.Balance; b != nil {
 		s.Balance, _ = balancePolicy(b.Policy)
 		s.Sticky, s.HashBalanceFactor = compileSticky(b.Sticky), b.HashBalanceFactor

@@ -32,8 +32,10 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 		Attempts: 3, RetryOn: routetable.RetryConnectFailure | routetable.Retry502, RetryBudget: 20,
 		MaxConnections: 512,
 	}
-	if !reflect.DeepEqual(*s, want) {
-		t.Errorf("got  %+v\nwant %+v", *s, want)
+	for field, got := range reflect.ValueOf(*s).Fields() {
+		if wanted := reflect.ValueOf(want).FieldByIndex(field.Index); field.IsExported() && !reflect.DeepEqual(got.Interface(), wanted.Interface()) {
+			t.Errorf("%s: got %+v, want %+v", field.Name, got, wanted)
+		}
 	}
 	if got := table.Service("orders-next").Endpoints[0].HostPort; got != "10.0.1.11:80" {
 		t.Errorf("got %s, want the default of ${NEXT}", got)

@@ -91,9 +91,18 @@ func areWithin(inner, outer []netip.Prefix) bool {
 	})
 }
 
-// sharesUpstream reports whether r and other have an upstream in common.
+// sharesUpstream reports whether r and other lead to the same service.
 func (r *Rule) sharesUpstream(other *Rule) bool {
 	return slices.ContainsFunc(r.Targets, func(ours Target) bool {
-		return slices.ContainsFunc(other.Targets, func(theirs Target) bool { return ours.Upstream.Name == theirs.Upstream.Name })
+		return slices.ContainsFunc(other.Targets, func(theirs Target) bool { return ours.Upstream.isSameAs(theirs.Upstream) })
+	})
+}
+
+// isSameAs reports whether two upstreams count as one service, because they have the same name or share an endpoint as
+// written. Two routes with the same URL as their upstream have such upstreams.
+func (s *Service) isSameAs(other *Service) bool {
+	return s.Name == other.Name || slices.ContainsFunc(s.urls, func(url string) bool {
+		_, found := slices.BinarySearch(other.urls, url)
+		return found
 	})
 }

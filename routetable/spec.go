@@ -33,6 +33,19 @@ type Spec struct {
 	// Rolls out every change of the route table as a canary.
 	// Default: changes go live at once.
 	Trial *Trial `json:"trial,omitempty"`
+
+	// The controllers that own objects of this file. `meshgw routes get --owners` writes this list for a backup.
+	Owners []Owner `json:"owners,omitempty"`
+}
+
+// Owner lists the objects of a route file that belong to one controller. Applying the file gives these objects to that
+// controller, as if it had written them with `--source`.
+type Owner struct {
+	// The name of the controller, as in `--source`.
+	Source string `json:"source"`
+
+	// The objects, each as `KIND/NAME`. They must be in the route file.
+	Objects []string `json:"objects"`
 }
 
 // Trial rolls out every change of the route table as a canary. A share of the clients gets the change first, and the
@@ -844,7 +857,8 @@ type HeaderOps struct {
 	// The headers to add, by name. The existing values are kept.
 	Add map[string]string `json:"add,omitempty"`
 
-	// The names of the headers to remove. They are removed before `set` and `add` apply.
+	// The names of the headers to remove. They are removed before `set` and `add` apply. If the file's `defaults` set or
+	// add such a header, the route does not inherit it.
 	Remove []string `json:"remove,omitempty"`
 }
 
@@ -1259,9 +1273,9 @@ type Identify struct {
 	// The value that `header` must have.
 	Value string `json:"value,omitempty"`
 
-	// The SHA-256 hash of each of the tenant's API keys.
+	// The SHA-256 hash of each of the tenant's API keys. With an empty list, the tenant has no valid key.
 	// Allowed: 64 hexadecimal digits.
-	APIKeySHA256 []string `json:"api_key_sha256,omitempty"`
+	APIKeySHA256 []string `json:"api_key_sha256,omitzero"`
 
 	// A claim of a verified JSON Web Token, with the value that it must have.
 	JWTClaim *NameValue `json:"jwt_claim,omitempty"`

@@ -43,6 +43,8 @@ type Service struct {
 	OnDemand *OnDemandRule // nil = the endpoints run all the time
 
 	ProxyProtocol int // version of the PROXY header that begins each connection; zero means none
+
+	urls []string // of Endpoints, sorted
 }
 
 // SendsEndpointHost reports whether each endpoint gets its own host in the Host header. A credential requires that,

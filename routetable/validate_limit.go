@@ -117,7 +117,8 @@ func (v *validator) tenant(t *Tenant) {
 }
 
 func (v *validator) identify(id *Identify) {
-	v.oneOf("identify", choice{"header", id.Header != "" || id.Value != ""}, choice{"api_key_sha256", len(id.APIKeySHA256) > 0},
+	hasKeys := len(id.APIKeySHA256) > 0 || (id.APIKeySHA256 != nil && !id.hasOtherThanKeys())
+	v.oneOf("identify", choice{"header", id.Header != "" || id.Value != ""}, choice{"api_key_sha256", hasKeys},
 		choice{"jwt_claim", id.JWTClaim != nil}, choice{"mtls_san", id.MTLSSAN != ""})
 	if id.Header != "" || id.Value != "" {
 		v.HeaderName("identify.header", id.Header)
@@ -138,8 +139,15 @@ func (v *validator) identify(id *Identify) {
 	for field, text := range v.Each("identify.api_key_sha256", id.APIKeySHA256) {
 		if sum, err := hex.DecodeString(text); err != nil || len(sum) != 32 {
 			v.errorf(field, "expected the SHA-256 of a key in hex, 64 digits")
+		} else if isHashOfNothing([32]byte(sum)) {
+			v.warnf(warnNeverMatches, field, "is the hash of an empty key, which is never accepted: check that the script had a key to hash")
 		}
 	}
+}
+
+// hasOtherThanKeys reports whether something else than API keys identifies the tenant.
+func (id *Identify) hasOtherThanKeys() bool {
+	return id.Header != "" || id.Value != "" || id.JWTClaim != nil || id.MTLSSAN != ""
 }
 
 // identities reports tenants that share an identity.

@@ -1,6 +1,7 @@
 package routetable
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -97,7 +98,7 @@ func (v *validator) hosts(at string, hosts []string) {
 	for i, host := range hosts {
 		field := check.Element(at, i)
 		if host != "*" && !IsHostPattern(host) {
-			v.errorf(field, `expected "*", a host name or "*." and a host name, without port, got %q%s`, host, asciiHint(host))
+			v.errorf(field, `expected "*", a host name or "*." and a host name, without port, got %q%s`, host, cmp.Or(listHint(host), asciiHint(host)))
 		}
 		if slices.ContainsFunc(hosts[:i], func(o string) bool { return strings.EqualFold(o, host) }) {
 			v.warnf(warnDuplicate, field, "duplicate host %s", host)
@@ -109,6 +110,15 @@ func (v *validator) hosts(at string, hosts []string) {
 func IsHostPattern(s string) bool {
 	name := strings.TrimPrefix(s, "*.")
 	return canonical.IsHost(name) && !strings.HasSuffix(name, ".")
+}
+
+// listHint returns the end of an error message about a value that seems to be several values.
+func listHint(value string) string {
+	values := strings.Fields(strings.ReplaceAll(value, ",", " "))
+	if len(values) < 2 {
+		return ""
+	}
+	return ": write several values as a list in brackets, such as [a, b]"
 }
 
 // asciiHint returns the end of an error message about a host with letters outside ASCII.
@@ -205,6 +215,8 @@ func (v *validator) match(at string, m *Match, protects bool) {
 	v.cidrs(at+".client_ip", m.ClientIP)
 	if m.Methods != nil && len(m.Methods) == 0 {
 		v.warnf(warnEmptyList, at+".methods", "the list is empty, so every method matches")
+	} else if slices.Contains(m.Methods, "*") {
+		v.warnf(warnLiteralWildcard, at+".methods", "* is not a wildcard here, and matches no usual method: remove methods to match every method")
 	} else if m.Methods != nil && covers([]string{"CONNECT", "TRACE", "TRACK"}, m.Methods) {
 		v.warnf(warnNeverMatches, at+".methods", "matches no request: the gateway rejects %s", strings.Join(m.Methods, ", "))
 	}
@@ -233,7 +245,7 @@ func (v *validator) methods(at string, methods []string) {
 		field := check.Element(at, i)
 		switch {
 		case !check.IsToken(m):
-			v.errorf(field, "expected a method such as GET, got %q", m)
+			v.errorf(field, "expected a method such as GET, got %q%s", m, listHint(m))
 		case m != strings.ToUpper(m) && slices.Contains([]string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}, strings.ToUpper(m)):
 			v.errorf(field, "methods are case-sensitive: expected %s, got %q", strings.ToUpper(m), m)
 		case m != strings.ToUpper(m):

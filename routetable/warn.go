@@ -16,6 +16,7 @@ const (
 	warnDeniesAll        warning = "denies-all"
 	warnDuplicate        warning = "duplicate"
 	warnEmptyList        warning = "empty-list"
+	warnEmptyPath        warning = "empty-path" // reported by package routefile
 	warnForeignVariable  warning = "foreign-variable"
 	warnHostBits         warning = "host-bits"
 	warnInsecureTLS      warning = "insecure-tls"
@@ -43,6 +44,7 @@ func allWarnings() []warning {
 		warnDeniesAll,
 		warnDuplicate,
 		warnEmptyList,
+		warnEmptyPath,
 		warnForeignVariable,
 		warnHostBits,
 		warnInsecureTLS,

@@ -16,7 +16,7 @@ import (
 //
 // The warnings are about the routes of part for which isChanged returns true.
 func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
-	a := &guardAudit{table: t, changed: map[*Rule]int{}, guardIDs: map[string]int{}}
+	a := &guardAudit{table: t, changed: map[*Rule]int{}, guardIDs: map[string]int{}, bypassing: map[*match.Match[Rule]]bool{}}
 	for i := range part.Routes {
 		if r := t.Rule(part.Routes[i].Name); r != nil && isChanged(r.Spec.ID()) {
 			a.changed[r] = i
@@ -29,6 +29,7 @@ func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 	a.guardIDOf = make([]int, t.ruleIndexLimit)
 	a.checkOverrides()
 	a.checkDetours()
+	a.checkPercentClasses()
 	return a.warnings
 }
 
@@ -38,6 +39,8 @@ type guardAudit struct {
 	table    *Table
 	changed  map[*Rule]int // the index of each changed route in its file
 	warnings Problems
+
+	bypassing map[*match.Match[Rule]]bool // the open matches that a warning has named
 
 	// Routes with equal guards get the same ID. With guards in defaults, that settles nearly all comparisons.
 	guardIDs  map[string]int
@@ -67,6 +70,7 @@ func (a *guardAudit) checkOverrides() {
 		}
 	}
 	for b := range a.Bypasses(changedProtected, allRivals) {
+		a.bypassing[b.Open] = true
 		switch {
 		case b.IsUnanchored:
 			a.warn(warnBypassed, b.Protected, "%s, because its path_regex begins with .* and matches in every directory: "+
@@ -80,6 +84,7 @@ func (a *guardAudit) checkOverrides() {
 		}
 	}
 	for b := range a.Bypasses(keptProtected, changedRivals) {
+		a.bypassing[b.Open] = true
 		switch {
 		case b.IsUnanchored:
 			a.warn(warnBypassed, b.Open, "%s, because this path_regex begins with .* and matches in every directory: "+

@@ -29,21 +29,41 @@ func routesCommand() *cobra.Command {
 }
 
 func getCommand() *cobra.Command {
-	cmd := documentCommand("get", "Print the current route table as a route file", "  meshgw routes get > routes.yaml\n  meshgw routes export -o json", cli.NoArgs)
-	cmd.Aliases = []string{"export"}
-	return cmd
+	cmd := &cobra.Command{
+		Use:     "get",
+		Aliases: []string{"export"},
+		Short:   "Print the current route table as a route file",
+		Example: "  meshgw routes get > routes.yaml\n  meshgw routes get --owners > backup.yaml\n  meshgw routes export -o json",
+		Args:    cli.NoArgs,
+	}
+	owners := cmd.Flags().Bool("owners", false, "also list the controllers that own objects, so that applying the file restores them; use this for a backup")
+	return documentCommand(cmd, func(client *api.Client, _ []string, asJSON bool) ([]byte, error) {
+		if *owners {
+			return client.Backup(cmd.Context(), asJSON)
+		}
+		doc, _, err := client.Document(cmd.Context(), "", asJSON)
+		return doc, err
+	})
 }
 
 func showCommand() *cobra.Command {
-	return documentCommand("show VERSION", "Print the route table of an earlier version", "  meshgw routes show 12\n  meshgw routes show 12@eu-1", cobra.ExactArgs(1))
+	cmd := &cobra.Command{
+		Use:     "show VERSION",
+		Short:   "Print the route table of an earlier version",
+		Example: "  meshgw routes show 12\n  meshgw routes show 12@eu-1",
+		Args:    cobra.ExactArgs(1),
+	}
+	return documentCommand(cmd, func(client *api.Client, args []string, asJSON bool) ([]byte, error) {
+		doc, _, err := client.Document(cmd.Context(), args[0], asJSON)
+		return doc, err
+	})
 }
 
-func documentCommand(use, short, example string, args cobra.PositionalArgs) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Example: example, Args: args}
+// documentCommand completes a command that prints the route file which fetch returns.
+func documentCommand(cmd *cobra.Command, fetch func(client *api.Client, args []string, asJSON bool) ([]byte, error)) *cobra.Command {
 	output := addOutputFlag(cmd, "yaml", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		version := strings.Join(args, "") // none = the current one
-		doc, _, err := client.Document(cmd.Context(), version, output.value == "json")
+		doc, err := fetch(client, args, output.value == "json")
 		if err != nil {
 			return err
 		}

@@ -52,7 +52,8 @@ at most 3 s. To stop on a warning about the files themselves, run validate --str
 
 With --trial, the change starts as a canary rollout to a share of the clients; see 'meshgw
 routes trial'. A trial starts only if no node reports an error. If the route table has a
-trial block, every change starts as a trial unless you give --now.
+trial block, every change starts as a trial unless you give --now. A change that only adds
+or removes tenants or their API keys applies at once.
 
 apply exits with 1 if a file is invalid, if --if-version does not match, if a node could
 not serve the change, or if too few nodes serve the new version within --timeout. With a
@@ -83,7 +84,7 @@ applied.`,
 		if c.options.Trial, err = trial.options(cmd); err != nil {
 			return err
 		}
-		file, err := readRouteFiles(cmd.Context(), args, cmd.InOrStdin())
+		file, err := readRouteFiles(cmd, args)
 		if err != nil {
 			return err
 		}
@@ -207,17 +208,19 @@ func diffCommand() *cobra.Command {
 		Use:     "diff FILE...",
 		Short:   "Show what applying route files would change",
 		Long:    "diff runs the same checks as apply and prints the differences, but changes nothing. It exits\nwith 1 if there are differences. FILE may be - for standard input.",
-		Example: "  meshgw routes diff routes.yaml\n  meshgw routes diff upstreams.yaml routes.yaml --prune",
+		Example: "  meshgw routes diff routes.yaml\n  meshgw routes diff upstreams.yaml routes.yaml --prune\n  meshgw routes diff shop.yaml --source shop",
 		Args:    cobra.MinimumNArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	prune := cmd.Flags().Bool("prune", false, "include the deletion of objects that are not in the files")
+	source := cmd.Flags().String("source", "", "compare the files with the objects of the controller `NAME`, as apply --source would")
+	cmd.MarkFlagsMutuallyExclusive("source", "prune")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		file, err := readRouteFiles(cmd.Context(), args, cmd.InOrStdin())
+		file, err := readRouteFiles(cmd, args)
 		if err != nil {
 			return err
 		}
-		o := api.ApplyOptions{DryRun: true, Prune: *prune, Force: true}
+		o := api.ApplyOptions{DryRun: true, Prune: *prune, Source: *source, Force: true}
 		if err := file.ask(cmd, client, o, false); err != nil {
 			return err
 		}

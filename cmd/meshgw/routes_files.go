@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,40 +18,39 @@ import (
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
-// maxRouteFile is the limit of the admin API, for all files together.
-const maxRouteFile = 16 << 20
-
 // routeFiles are the route files of a command, read as one.
 type routeFiles struct {
 	file *routefile.File
 	doc  []byte // for the node, with environment variables replaced
 }
 
-// readRouteFiles reads files; - is standard input.
-func readRouteFiles(ctx context.Context, paths []string, stdin io.Reader) (*routeFiles, error) {
-	sources, err := readSources(ctx, paths, stdin)
+// readRouteFiles reads files, and prints the warnings that the node cannot give; - is standard input.
+func readRouteFiles(cmd *cobra.Command, paths []string) (*routeFiles, error) {
+	sources, err := readSources(cmd.Context(), paths, cmd.InOrStdin())
 	if err != nil {
 		return nil, err
 	}
-	file, all, err := decode(sources)
+	file, err := decode(sources)
 	if err != nil {
 		return nil, fmt.Errorf("%s:\n%w", notValid, err)
 	}
-	doc, err := routefile.EncodeForPrune(files.Lookup, file.Spec, all...)
+	if warnings := file.Warnings(); len(warnings) > 0 {
+		printf(cmd.ErrOrStderr(), "%v\n", warnings)
+	}
+	doc, err := file.EncodeForNode()
 	if err != nil {
 		return nil, err
 	}
 	return &routeFiles{file: file, doc: doc}, nil
 }
 
-// decode reads the sources and the files that they include as one file. all has both.
-func decode(sources []routefile.Source) (file *routefile.File, all []routefile.Source, err error) {
-	all, err = routefile.FileReader{Glob: filepath.Glob, Open: openFile}.Include(files.Lookup, sources...)
+// decode reads the sources and the files that they include as one file.
+func decode(sources []routefile.Source) (*routefile.File, error) {
+	all, err := routefile.FileReader{Glob: filepath.Glob, Open: openFile}.Include(files.Lookup, sources...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	file, err = routefile.Decode(files.Lookup, all...)
-	return file, all, err
+	return routefile.Decode(files.Lookup, all...)
 }
 
 func openFile(path string) (io.ReadCloser, error) { return files.Open(path) }
@@ -63,11 +63,34 @@ func (f *routeFiles) apply(ctx context.Context, client *api.Client, o api.ApplyO
 	if err := f.checkClashes(ctx, client, o); err != nil {
 		return api.Applied{}, err
 	}
+	if err := f.checkEmptied(ctx, client, o); err != nil {
+		return api.Applied{}, err
+	}
 	applied, err := client.Apply(ctx, f.doc, o)
 	if len(applied.Warnings) > 0 {
 		printf(warn, "%v\n", f.located(routetable.Warning, applied.Warnings))
 	}
 	return applied, f.locatedError(err)
+}
+
+// checkEmptied returns an error if --source would delete all objects of a kind, although the files do not say that
+// there are none. The node checks this only for --prune, because controllers delete their last object by sending {}.
+func (f *routeFiles) checkEmptied(ctx context.Context, client *api.Client, o api.ApplyOptions) error {
+	undeclared := f.file.Undeclared()
+	if o.Source == "" || len(undeclared) == 0 {
+		return nil
+	}
+	o.DryRun = true
+	planned, err := client.Apply(ctx, f.doc, o)
+	if err != nil {
+		return f.locatedError(err)
+	}
+	for _, c := range planned.Changes {
+		if c.Op == api.OpDelete && slices.Contains(undeclared, c.Kind) {
+			return fmt.Errorf("nothing was changed for the controller %s: %w", o.Source, routefile.EmptiedError(c.Kind))
+		}
+	}
+	return nil
 }
 
 // checkClashes returns an error if a route's URL would replace an upstream of other routes. The node cannot check this,
@@ -139,7 +162,7 @@ func (f *routeFiles) located(severity routetable.Severity, mistakes []api.Mistak
 // which it waits until ctx ends.
 func readSources(ctx context.Context, paths []string, stdin io.Reader) ([]routefile.Source, error) {
 	var sources []routefile.Source
-	left := maxRouteFile
+	left := routefile.MaxSize
 	for _, path := range paths {
 		data, err := readUntil(ctx, left, path, stdin)
 		if err != nil {
@@ -181,7 +204,7 @@ func readUpTo(limit int, path string, stdin io.Reader) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
 	if err == nil && len(data) > limit {
-		err = fmt.Errorf("%s: all files together are larger than the maximum of %d bytes", path, maxRouteFile)
+		err = fmt.Errorf("%s: all files together are larger than the maximum of %d bytes", path, routefile.MaxSize)
 	}
 	return data, err
 }

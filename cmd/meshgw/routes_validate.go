@@ -45,7 +45,7 @@ brackets. To accept a warning, list its name in ignore_warnings of the route, up
 // check returns the syntax errors of route files or, if there are none, the result of the
 // validator.
 func check(files []routefile.Source) routetable.Problems {
-	f, _, err := decode(files)
+	f, err := decode(files)
 	if problems, ok := errors.AsType[routetable.Problems](err); ok {
 		return problems
 	}

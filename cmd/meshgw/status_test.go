@@ -171,7 +171,7 @@ func TestClientCommands(t *testing.T) {
 		"wait for nothing": {[]string{"routes", "apply", file, "--wait", "soon"}, 2, []string{"must be all, region or a number"}},
 		"stale edit":       {[]string{"routes", "apply", file, "--if-version", "1"}, 1, []string{"the table is at version 3"}},
 		"invalid":          {[]string{"routes", "apply", file, more, "-m", "bad"}, 1, []string{more + ":3:15: routes[1].upstream: there is no upstream orders\n  3 |     upstream: orders\n    |               ^"}},
-		"several files":    {[]string{"routes", "apply", file, more, "-m", "sent"}, 2, []string{"name: from-env\n", `body: "$${x}"`, "name: b\n    upstream: orders\n"}},
+		"several files":    {[]string{"routes", "apply", file, more, "-m", "sent"}, 2, []string{`"name":"from-env"`, `"body":"$${x}"`, `{"name":"b","upstream":"orders"}`}},
 		"the same twice":   {[]string{"routes", "apply", more, more}, 1, []string{more + ":2:11: routes[1].name: duplicate name \"b\""}},
 		"no drift wanted":  {[]string{"status", "--drift"}, 1, []string{"DRIFT", "us-1", "unreachable since " + gone.Format(time.DateTime)}},
 		"drift as JSON":    {[]string{"status", "--drift", "-o", "json"}, 1, []string{`"reason": "unreachable since 2026-03-01T12:00:00Z"`}},

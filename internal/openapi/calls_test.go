@@ -152,6 +152,10 @@ func routeCalls() []call {
 			statuses: statuses{304: "The route table matches `If-None-Match`.", 404: unknown, 409: ambiguous},
 		},
 		{
+			pattern: "GET /v1/routes/backup", id: "backUpRoutes", result: routetable.Spec{},
+			about: "Get the current route table as `GET /v1/routes` does, and also the controllers that own its objects, in `owners`. Applying the response restores both.",
+		},
+		{
 			pattern: "POST /v1/routes", id: "applyRoutes", body: routetable.Spec{}, result: api.Applied{}, etag: true, params: slices.Concat(scope, change, canary),
 			about:    "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and other objects stay.",
 			statuses: statuses{409: "A node could not serve the change, or a running trial prevents it.", 412: changed, 422: invalid, 507: diskFull},

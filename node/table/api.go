@@ -44,6 +44,20 @@ func (r *Routes) document(version string, asJSON bool, edit func(routetable.Obje
 		then, _ := routetable.Compile(spec) // even if it would not be valid today
 		of = api.RoutesVersion{Version: stamp.Version, Digest: then.Digest()}
 	}
+	doc, err = export(spec, asJSON, edit)
+	return doc, of, err
+}
+
+// Backup implements admin.RouteExporter.
+func (r *Routes) Backup(asJSON, hideSecrets bool) ([]byte, error) {
+	if hideSecrets {
+		return export(r.store.SpecWithOwners(), asJSON, r.hide)
+	}
+	return export(r.store.SpecWithOwners(), asJSON, nil)
+}
+
+// export writes spec as a route file. It first applies edit, if not nil, to each object.
+func export(spec *routetable.Spec, asJSON bool, edit func(routetable.Object)) ([]byte, error) {
 	objects := spec.Objects()
 	if edit != nil {
 		for o := range objects.All {
@@ -51,11 +65,9 @@ func (r *Routes) document(version string, asJSON bool, edit func(routetable.Obje
 		}
 	}
 	if asJSON {
-		doc, err = routefile.EncodeJSON(spec)
-	} else {
-		doc, err = routefile.EncodeForPrune(nil, spec, routefile.Source{Data: []byte("routes: []")})
+		return routefile.EncodeJSON(spec)
 	}
-	return doc, of, err
+	return routefile.EncodeForPrune(nil, spec, routefile.Source{Data: []byte("routes: []")})
 }
 
 func stampOf(version string) (crdt.Stamp, error) {
@@ -96,6 +108,7 @@ func (r *Routes) Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error) {
 		inFile[object.ID()] = true
 	}
 	warnings := r.warningsAbout(file, p, func(id routetable.ID) bool { return inFile[id] })
+	warnings = append(warnings, sharedUpstreams(file, p)...)
 	return apiMistakes(warnings[:min(len(warnings), maxDiffs)]), nil
 }
 
@@ -122,27 +135,29 @@ func (r *Routes) change(doc []byte, o api.ApplyOptions) (p *replica.PreparedEdit
 		return nil, nil, err
 	}
 	if o.Prune {
-		if err := r.checkEmptied(file, doc); err != nil {
+		if err := r.checkEmptied(file); err != nil {
 			return nil, nil, err
 		}
 	}
-	return r.prepare(file, edit, o.DryRun)
+	p, warnings, err = r.prepare(file, edit, o.DryRun)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p, append(sharedUpstreams(file, p), warnings...), nil
 }
 
 // checkEmptied rejects a file that would delete all objects of a kind without an explicit
 // empty list. The output of a template may be empty by mistake.
-func (r *Routes) checkEmptied(file *routefile.File, doc []byte) error {
-	known := map[string]bool{} // kinds that the file has objects or an empty list of
-	given, here := file.Spec.Objects(), r.store.Spec().Objects()
-	for o := range given.All {
-		known[o.ID().Kind] = true
+func (r *Routes) checkEmptied(file *routefile.File) error {
+	undeclared := file.Undeclared()
+	if len(undeclared) == 0 {
+		return nil
 	}
+	here := r.store.Spec().Objects()
 	for o := range here.All {
-		kind := o.ID().Kind
-		if !known[kind] && !routefile.DeclaresNone(nil, kind, routefile.Source{Data: doc}) {
-			return api.NewProblem(http.StatusUnprocessableEntity, "nothing was changed: this would delete every %s. If that is intended, write an empty list, as in `routes: []`", kind)
+		if id := o.ID(); slices.Contains(undeclared, id.Kind) && r.store.ProgramOf(id) == "" {
+			return api.NewProblem(http.StatusUnprocessableEntity, "nothing was changed: %v", routefile.EmptiedError(id.Kind))
 		}
-		known[kind] = true
 	}
 	return nil
 }
@@ -193,7 +208,7 @@ func (r *Routes) prepareFile(file *routefile.File, e replica.Edit, dryRun bool) 
 
 // warningsAbout returns the warnings that the edit of a route file causes about the objects that isWanted selects.
 func (r *Routes) warningsAbout(file *routefile.File, p *replica.PreparedEdit, isWanted func(routetable.ID) bool) routetable.Problems {
-	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)), r.orphanedRoutes(p))
+	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)), r.orphanedRoutes(p), file.Warnings())
 	if r.hooks.UnknownRegions != nil {
 		all = append(all, r.hooks.UnknownRegions(file.Spec)...)
 	}
@@ -204,8 +219,10 @@ func (r *Routes) warningsAbout(file *routefile.File, p *replica.PreparedEdit, is
 	if next != nil {
 		all = append(all, next.Unused(file.Spec)...)
 		all = append(all, next.Bypassed(file.Spec, isWanted)...)
+		all = append(all, r.adminEndpoints(file.Spec, next)...)
 	}
-	return file.Locate(slices.DeleteFunc(all, func(w routetable.Problem) bool { return !isWanted(routetable.ParseID(w.Object)) }))
+	isUnwanted := func(w routetable.Problem) bool { return w.Object != "" && !isWanted(routetable.ParseID(w.Object)) }
+	return file.Locate(slices.DeleteFunc(all, isUnwanted))
 }
 
 // Rollback restores the content of an older version as a new version.

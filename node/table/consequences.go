@@ -51,7 +51,7 @@ func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err erro
 	if next := p.Table(); next != nil && r.hooks.MissingSecrets != nil {
 		warnings = append(warnings, ofChanged(p, r.hooks.MissingSecrets(next))...)
 	}
-	applied.Warnings = append(applied.Warnings, apiMistakes(warnings[:min(len(warnings), maxDiffs)])...)
+	applied.Warnings = slices.Concat(applied.Warnings, restoredKeys(p), apiMistakes(warnings[:min(len(warnings), maxDiffs)]))
 	return applied, nil
 }
 

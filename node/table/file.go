@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -44,6 +45,8 @@ type routeFile struct {
 	takenBack   rejectedFile // the trial of this content was taken back
 	sum         string       // of the content that is being applied
 	lookedAt    string       // the table and the file that findDeleted has seen
+
+	warnedOfTrial string // the sum of the content whose trial's warnings were logged
 
 	mu         sync.Mutex // guards the fields below
 	err        error
@@ -258,7 +261,11 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 		changed: f.applied.Path != f.path || f.applied.SHA256 != read.sum,
 		omits: func(name, kind string) bool {
 			i := slices.IndexFunc(read.sources, func(s routefile.Source) bool { return s.Name == name })
-			return i >= 0 && routefile.DeclaresNone(files.Lookup, kind, read.sources[i])
+			if i < 0 {
+				return false
+			}
+			return routefile.DeclaresNone(files.Lookup, kind, read.sources[i]) ||
+				(read.sources[i].HasIncluded() && routefile.DeclaresNone(files.Lookup, kind, read.sources...))
 		},
 	}
 	c := diffSource(f.lastApplied(now), now, f.routes.store.Trace)
@@ -267,6 +274,9 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	if _, wrong := errors.AsType[routetable.Problems](err); wrong && len(c.earlier) > 0 {
 		c.keepNeeded()
 		p, err = f.edit(file, c)
+	}
+	if errors.Is(err, ErrOnTrial) {
+		return cmp.Or(f.recordTenants(now.objects, c), err)
 	}
 	if err != nil {
 		return err
@@ -387,6 +397,9 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 		return p, err
 	}
 	f.log.Info().Str("file", f.path).Uint64("routes_version", p.Stamp().Version).Int("changes", len(p.Diff())).Msg("route file applied")
+	for _, w := range sharedUpstreams(file, p) {
+		f.log.Warn().Str("file", f.path).Msg(w.Message)
+	}
 	if len(warnings) > 0 && f.path != upstreamFlag { // with the flag nobody can heed them
 		f.log.Warn().Str("file", f.path).Int("warnings", len(warnings)).Str("reason", redact.Problems(warnings[0].Error())).Msg("route file applied with warnings; meshgw routes validate lists them")
 	}

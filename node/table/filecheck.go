@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
@@ -33,7 +34,7 @@ func (f *routeFile) check(part *routefile.File, edit replica.Edit) error {
 	if err != nil {
 		return err
 	}
-	if proposal := f.routes.propose(p, part, false); proposal != nil && len(proposal.Changes) > 0 {
+	if proposal := f.routes.propose(p, part, false); proposal != nil && !proposal.IsImmediate {
 		if hooks.Try == nil {
 			return ErrOnTrial // it begins once the node serves
 		}
@@ -90,8 +91,40 @@ func (f *routeFile) try(proposal *Proposal, question []byte) error {
 		return f.takenBack.err
 	}
 	err := f.routes.hooks.Try(proposal, question, author(f.path))
+	if errors.Is(err, ErrOnTrial) && f.warnedOfTrial != f.sum {
+		f.warnedOfTrial = f.sum
+		for _, w := range proposal.Warnings {
+			f.log.Warn().Str("file", f.path).Msg(w.Detail)
+		}
+	}
 	if errors.Is(err, ErrTakenBack) {
 		f.takenBack = rejectedFile{sum: f.sum, err: err}
 	}
 	return err
+}
+
+// recordTenants records the changes of tenants that were applied beside a running trial, while the rest of the file is
+// not applied yet. If the file then takes such a change back, that must count as a change again.
+func (f *routeFile) recordTenants(now []sourceObject, c sourceChange) error {
+	var written []sourceObject
+	isApplied := map[string]bool{}
+	for _, o := range now {
+		if id := o.id(); id.Kind == routetable.KindTenant && c.write[id] && f.routes.store.Trace(id, o.Data).Holds {
+			written = append(written, o)
+			isApplied[o.ID] = true
+		}
+	}
+	for _, object := range c.remove {
+		if id := routetable.ParseID(object); id.Kind == routetable.KindTenant && !f.routes.store.Trace(id, nil).There {
+			isApplied[object] = true
+		}
+	}
+	if len(isApplied) == 0 || f.applied.Path != f.path {
+		return nil
+	}
+	next := f.applied
+	next.Objects = slices.DeleteFunc(slices.Clone(next.Objects), func(o sourceObject) bool { return isApplied[o.ID] })
+	next.Objects = append(next.Objects, written...)
+	next.SHA256 = "" // no text of the file has exactly these objects
+	return f.saveApplied(next)
 }

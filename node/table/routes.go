@@ -71,6 +71,8 @@ type Hooks struct {
 	UnknownRegions func(*routetable.Spec) routetable.Problems
 	// MissingSecrets warns about secrets that a table names and the mesh does not have. It may be nil.
 	MissingSecrets func(*routetable.Table) routetable.Problems
+	// AdminAddress returns the address at which this node's admin port listens, as IP:PORT. It may be nil.
+	AdminAddress func() string
 	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
 	// that other nodes have open. If it is nil, there are none.
 	NodeListeners func() (own, elsewhere []string)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -32,8 +33,12 @@ func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, a
 	if err != nil {
 		return nil, applied, err
 	}
+	if p.GivesToPrograms() {
+		return nil, applied, api.NewProblem(http.StatusUnprocessableEntity,
+			"nothing was changed: a trial cannot give objects to controllers. Apply a file with owners without --trial")
+	}
 	applied.DryRun, applied.Digest = false, r.store.Table().Digest()
-	applied.Warnings = append(applied.Warnings, apiMistakes(warnings[:min(len(warnings), maxDiffs)])...)
+	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), apiMistakes(warnings[:min(len(warnings), maxDiffs)]))
 	return trialChanges(p), applied, nil
 }
 
@@ -51,8 +56,36 @@ type Proposal struct {
 	Trial   *routetable.Trial // how
 	Changes []trial.Change    // none if the table has the content already
 
+	// IsImmediate means that the change is for all clients at once, as with api.ApplyOptions.Now. Apart from
+	// settings, it only adds or removes tenants or their keys. A change that gives objects to controllers is immediate too.
+	IsImmediate bool
+
+	Warnings []api.Mistake // what the user must know if the change begins as a trial
+
 	file    map[routetable.ID]bool // the objects that the route file has
 	isWhole bool                   // other objects are deleted
+	ofKeys  map[routetable.ID]bool // the tenants that are added or removed, or only get other keys
+}
+
+// KeyChangesBeside returns what the proposal adds to the changes of a running trial. It returns nil unless the proposal
+// has all those changes, and otherwise only adds or removes tenants or their keys.
+func (p *Proposal) KeyChangesBeside(running []trial.Change) (added []trial.Change) {
+	isRunning := make(map[routetable.ID]bool, len(running))
+	for _, c := range running {
+		isRunning[routetable.ID{Kind: c.Kind, Name: c.Name}] = true
+	}
+	var rest []trial.Change
+	for _, c := range p.Changes {
+		if id := (routetable.ID{Kind: c.Kind, Name: c.Name}); p.ofKeys[id] && !isRunning[id] {
+			added = append(added, c)
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	if trial.HashChanges(rest) != trial.HashChanges(running) {
+		return nil
+	}
+	return added
 }
 
 // Covers reports whether the route file says what becomes of all the objects that these changes write.
@@ -96,6 +129,17 @@ func (r *Routes) propose(p *replica.PreparedEdit, file *routefile.File, isWhole 
 	objects := file.Spec.Objects()
 	for o := range objects.All {
 		all.file[o.ID()] = true
+	}
+	all.ofKeys = map[routetable.ID]bool{}
+	for _, c := range p.Diff() {
+		all.ofKeys[routetable.ID{Kind: c.Kind, Name: c.Name}] = onlyChangesKeys(c)
+	}
+	needsTrial := func(c trial.Change) bool {
+		return c.Kind != routetable.KindSetting && !all.ofKeys[routetable.ID{Kind: c.Kind, Name: c.Name}]
+	}
+	all.IsImmediate = p.GivesToPrograms() || !slices.ContainsFunc(all.Changes, needsTrial)
+	if !all.IsImmediate {
+		all.Warnings = unrevokedKeys(p)
 	}
 	return all
 }

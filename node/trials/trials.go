@@ -48,6 +48,11 @@ type Routes interface {
 	ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error)
 }
 
+// keyReporter is implemented by Routes that can say which API keys work again after a trial.
+type keyReporter interface {
+	RestoredKeys(changes []trial.Change) string
+}
+
 // Config has what New needs. All fields are required.
 type Config struct {
 	Node        string // its name
@@ -415,9 +420,22 @@ func kindOf(problem error) trial.EndKind {
 // end ends a trial on all nodes.
 func (t *Trials) end(ref string, e *trial.End) {
 	e.Node, e.At, e.Reason = t.cfg.Node, t.cfg.Now().UTC(), truncate(e.Reason)
+	if restored := t.restoredKeys(ref); restored != "" && e.Kind != trial.Applied {
+		e.Reason += "; " + truncate(restored)
+	}
 	t.set.SetNodeState(ref, trial.NodeState{Node: t.cfg.Node, Share: e.Share, End: e})
 	t.cfg.Mesh.Push()
 	t.Follow(time.Now())
+}
+
+// restoredKeys names the tenants whose API keys the running trial with this ref removes, or returns "".
+func (t *Trials) restoredKeys(ref string) string {
+	routes, ok := t.cfg.Routes.(keyReporter)
+	running := t.current()
+	if !ok || running == nil || running.Ref() != ref {
+		return ""
+	}
+	return routes.RestoredKeys(running.Changes)
 }
 
 // grow begins the next step on all nodes.

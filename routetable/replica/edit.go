@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +19,9 @@ type Edit struct {
 	// Source is the file that Spec comes from, by a name that is the same on all nodes with
 	// this file. The file then owns the objects that it writes, and existing ones that no
 	// file owns. Objects that it owns and that are missing in Spec are deleted. It may also be a program
-	// (SourceOfProgram), which can't write objects of others. The objects of a program keep their owner
-	// when others edit them.
+	// (SourceOfProgram), which can't write objects of others. Unless the edit is restricted, a program adopts
+	// objects that have no source and the same content. The objects of a program keep their owner when others
+	// edit them.
 	Source string
 	// Part means that Spec and Delete have only the changes since the last edit from
 	// Source. Other objects stay, and objects in Delete may be missing.
@@ -35,7 +37,7 @@ type Edit struct {
 	IfVersion crdt.Stamp // the newest changeset; a stamp without a node compares only the version
 	IfDigest  string     // first characters of Table.Digest
 
-	owners map[routetable.ID]string // the programs to which Undo returns deleted objects
+	owners map[routetable.ID]string // the sources that objects get, from Spec.Owners or from Undo; "" means none
 }
 
 // PreparedEdit is an edit that is validated but not applied yet.
@@ -65,6 +67,9 @@ func (s *Store) prepare(st *state, e Edit) (*PreparedEdit, error) {
 	if err := st.checkOwners(e); err != nil {
 		return nil, err
 	}
+	if len(e.Spec.Owners) > 0 {
+		e.owners = listedOwners(e.Spec.Owners)
+	}
 	named := namedBy(e)
 	warnings, err := st.check(e, named)
 	if err != nil {
@@ -78,7 +83,7 @@ func (s *Store) prepare(st *state, e Edit) (*PreparedEdit, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.warnings = append(warnings, st.takenNames(writes)...)
+	p.warnings = slices.Concat(warnings, st.takenNames(writes), st.adoptions(e, writes))
 	return p, nil
 }
 

@@ -144,11 +144,14 @@ func (n namedObjects) deletes(e Edit, old *entry) bool {
 
 // ownerAfter returns the source of an object after e has written it.
 func (s *state) ownerAfter(e Edit, id routetable.ID) string {
+	if owner, isGiven := e.owners[id]; isGiven {
+		return owner
+	}
 	now := s.sourceOf(id)
 	if isProgram(now) {
 		return now // otherwise the program could never write its object again
 	}
-	return cmp.Or(e.owners[id], e.Source, now)
+	return cmp.Or(e.Source, now)
 }
 
 func (s *state) sourceOf(k routetable.ID) string {
@@ -164,8 +167,10 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 	w := write{entry: &entry{ID: k, source: source, data: data}}
 	if old := s.entries.get(k); old != nil {
 		same := old.deleted() == (data == nil) && bytes.Equal(old.data, data)
-		if same && (data == nil || source == "" || old.source != "") {
-			return writes // a file can take over an object that no file owns, but not one that another file owns
+		// A file can take over an object that has no owner, but not an object of another file.
+		isTakenOver := (source != "" && old.source == "") || isProgram(source) != isProgram(old.source)
+		if same && (data == nil || !isTakenOver) {
+			return writes
 		}
 		w.replaced, w.before = old.stamp, old.data
 	} else if data == nil {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,9 +40,12 @@ func (s *state) checkOwners(e Edit) error {
 		if e.Restricted != nil {
 			return errors.New("a restricted edit must name its program")
 		}
-		return nil
+		return s.checkListedOwners(e)
 	}
 	errs := s.checkRestriction(e)
+	if len(e.Spec.Owners) > 0 {
+		errs = append(errs, routetable.Problem{Path: "owners[0]", Message: "a controller can't name owners: apply this file without --source"})
+	}
 	all := e.Spec.Objects()
 	for o := range all.All {
 		id := o.ID()
@@ -49,7 +53,13 @@ func (s *state) checkOwners(e Edit) error {
 		switch {
 		case id.Kind == routetable.KindSetting:
 			errs = append(errs, routetable.Problem{Object: id.String(), Message: "a controller can't write settings of the whole table, such as " + id.Name})
-		case old != nil && !old.deleted() && old.source != e.Source:
+		case old == nil || old.deleted() || old.source == e.Source:
+		case old.source == "" && e.Restricted == nil:
+			if data, err := routetable.StoredJSON(o); err != nil || !bytes.Equal(data, old.data) {
+				errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf(
+					"%s %s was written by someone else: use another name. To adopt the object, apply it once with its current content", id.Kind, id.Name)})
+			}
+		default:
 			errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source))})
 		}
 	}

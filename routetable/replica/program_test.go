@@ -12,7 +12,7 @@ import (
 func TestAProgramChangesOnlyWhatItHasWritten(t *testing.T) {
 	t.Parallel()
 	s, kubernetes := replica.NewStore("a"), replica.SourceOfProgram("kubernetes")
-	apply(t, s, replica.Edit{Spec: spec("ours")})
+	apply(t, s, replica.Edit{Spec: body("ours", "other content")})
 	apply(t, s, replica.Edit{Spec: spec("x", "y"), Source: kubernetes, Author: kubernetes})
 	apply(t, s, replica.Edit{Spec: spec("y", "z"), Source: kubernetes, Author: kubernetes})
 	if got := ruleNames(s); !slices.Equal(got, []string{"ours", "y", "z"}) {

@@ -94,10 +94,12 @@ func (s *Store) currentState() *state {
 }
 
 // Spec returns a copy of all objects that this version can parse, sorted by name.
-func (s *Store) Spec() *routetable.Spec {
+func (s *Store) Spec() *routetable.Spec { return s.currentState().spec() }
+
+func (s *state) spec() *routetable.Spec {
 	spec := new(routetable.Spec)
 	var objects objectReader
-	for _, e := range s.currentState().entries {
+	for _, e := range s.entries {
 		if e.object == nil {
 			continue
 		}

@@ -71,8 +71,8 @@ func (e *ChangedAgainError) Error() string {
 }
 
 // Undo prepares an edit that reverts the changes of one version and keeps all other edits. A deleted object of a
-// program is restored as that program's object. The edit is validated as in Prepare. Of by, only the author, the
-// message, the time and the conditions are used.
+// program is restored as that program's object, and an adopted object loses its owner again. The edit is validated as in
+// Prepare. Of by, only the author, the message, the time and the conditions are used.
 func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	st := s.currentState()
 	c, err := st.resolve(version)
@@ -90,8 +90,9 @@ func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 		if current := st.entries.get(w.ID); current != nil {
 			now = current.data
 		}
+		isAdoption := !w.deleted() && bytes.Equal(w.before, w.data) && isProgram(w.source) && st.sourceOf(w.ID) == w.source
 		switch {
-		case bytes.Equal(now, w.before): // reverted already
+		case bytes.Equal(now, w.before) && !isAdoption: // reverted already
 		case !bytes.Equal(now, w.data):
 			again = append(again, w.ID)
 		case w.before == nil:
@@ -104,6 +105,8 @@ func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 			e.Spec.Add(object)
 			if w.deleted() && isProgram(w.source) {
 				e.owners[w.ID] = w.source
+			} else if isAdoption {
+				e.owners[w.ID] = ""
 			}
 		}
 	}

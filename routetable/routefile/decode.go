@@ -1,6 +1,7 @@
 package routefile
 
 import (
+	"cmp"
 	"encoding"
 	"maps"
 	"math"
@@ -70,7 +71,7 @@ func (d *decoder) report(n *node, at *path, format string, args ...any) {
 func (d *decoder) value(n *node, at *path, v reflect.Value) {
 	if v.Kind() == reflect.Pointer {
 		if n.shape == null {
-			d.report(n, at, "expected %s, got nothing", expected(v.Type().Elem()))
+			d.report(n, at, "expected %s, got nothing%s", expected(v.Type().Elem()), d.emptyBlockHint(at, v.Type().Elem()))
 			return
 		}
 		v.Set(reflect.New(v.Type().Elem()))
@@ -94,7 +95,7 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		want = list
 	}
 	if n.shape != want {
-		d.report(n, at, "expected %s, got %s", expected(v.Type()), n.shape)
+		d.report(n, at, "expected %s, got %s%s", expected(v.Type()), n.shape, d.bareKeyHint(n, v.Type()))
 		return
 	}
 	switch v.Kind() {
@@ -127,7 +128,7 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		f := indexOfField(fields, k.text)
 		if f < 0 {
 			if len(d.problems) <= maxProblems {
-				d.report(k, under, "unknown key %q%s", k.text, suggestion(k.text, fields))
+				d.report(k, under, "unknown key %q%s", k.text, cmp.Or(d.misplacedKeyHint(n, i, v.Type()), suggestion(k.text, fields)))
 			}
 			continue
 		}

@@ -16,12 +16,19 @@ type Source struct {
 	Data []byte
 
 	includesFollowed bool // the included files are among the sources, too; see FileReader
+	hasIncluded      bool // a path or pattern in include matches a file
+
+	unmatched routetable.Problems // a warning for each pattern in include that matches no file
 }
+
+// HasIncluded reports whether FileReader.Include has found a file that s includes.
+func (s Source) HasIncluded() bool { return s.hasIncluded }
 
 // File is the content of one or more route files, with the position of every value.
 type File struct {
 	Spec    *routetable.Spec
 	objects map[string][]*node // by list, such as upstreams; in the same order as in Spec
+	outline outline
 }
 
 // Decode reads one or more route files into one File. It is strict: unknown keys, values of
@@ -55,6 +62,7 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 			continue
 		}
 		hasContent = true
+		f.outline.add(file, root)
 		problems = append(problems, f.collect(root)...)
 		problems = append(problems, checkInclude(root, file.includesFollowed)...)
 	}
@@ -74,6 +82,8 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 	for _, n := range f.objects[trialKey] { // one at most
 		d.value(n, &path{key: trialKey}, reflect.ValueOf(&f.Spec.Trial).Elem())
 	}
+	f.addOwners(&d)
+	f.dropUnusedKeyLists()
 	f.addSchemes(&d)
 	f.addBursts(&d)
 	problems = append(problems, d.problems...)
@@ -162,9 +172,14 @@ func (f *File) collect(root *node) routetable.Problems {
 		case strings.HasPrefix(k.text, extension):
 		case strings.HasPrefix(k.text, "//"), strings.HasPrefix(k.text, "/*"):
 			d.report(k, nil, "%s", wrongComment)
+		case k.text == ownersKey:
+			f.collectOwners(&d, value)
+		case k.text == "name":
+			d.report(k, nil, "unknown key %q: if an object begins here, put a dash before it", k.text)
 		case kind == "":
 			meant := routetable.DidYouMean(k.text, map[string]struct{}{
 				"upstreams": {}, "routes": {}, "limits": {}, "tenants": {}, "access": {}, "listeners": {}, trialKey: {}, "defaults": {}, "include": {},
+				ownersKey: {},
 			})
 			if meant == "" {
 				meant = ": keys for your own values begin with " + extension
@@ -247,6 +262,7 @@ func withDefaults(n, under *node) *node {
 	if under == nil || n.shape != mapping || under.shape != mapping {
 		return n
 	}
+	under = withoutRemoved(under, n.get("remove"))
 	out := *n
 	out.children = &children{keys: slices.Clone(n.keys), items: slices.Clone(n.items)}
 	for i, k := range out.keys {
@@ -258,6 +274,31 @@ func withDefaults(n, under *node) *node {
 		}
 	}
 	return &out
+}
+
+// withoutRemoved returns the default header changes without the headers that an object's own remove lists. Headers are
+// removed before they are set, so the default would win otherwise. remove may be nil.
+func withoutRemoved(defaults, remove *node) *node {
+	if remove == nil || remove.shape != list {
+		return defaults
+	}
+	out := defaults.within(mapping)
+	out.keys = defaults.keys
+	out.items = slices.Clone(defaults.items)
+	for i, headers := range defaults.items {
+		if headers.shape != mapping { // only set and add are mappings
+			continue
+		}
+		kept := headers.within(mapping)
+		for j, name := range headers.keys {
+			if !slices.ContainsFunc(remove.items, func(n *node) bool { return strings.EqualFold(n.text, name.text) }) {
+				kept.keys = append(kept.keys, name)
+				kept.items = append(kept.items, headers.items[j])
+			}
+		}
+		out.items[i] = kept
+	}
+	return out
 }
 
 // duplicates returns an error for each object whose name is used twice, with both
@@ -321,9 +362,9 @@ func sortedByPosition(problems routetable.Problems, files []Source) routetable.P
 	return problems
 }
 
-// Validate validates the Spec and adds the positions, as Locate does.
+// Validate validates the Spec and adds the positions, as Locate does. The result includes Warnings.
 func (f *File) Validate() routetable.Problems {
-	return f.Locate(routetable.ValidateFirst(f.Spec, maxProblems))
+	return f.Locate(append(routetable.ValidateFirst(f.Spec, maxProblems), f.Warnings()...))
 }
 
 // Locate adds file, line, column and source line to problems of f.Spec. The position of a

@@ -26,7 +26,7 @@ type FileReader struct {
 
 // File reads the route file at path. A file that is too large is an error.
 func (r FileReader) File(path string) (Source, error) {
-	data, err := r.read(path, maxFile)
+	data, err := r.read(path, MaxSize)
 	return Source{Name: path, Data: data}, err
 }
 
@@ -39,17 +39,17 @@ func (r FileReader) read(path string, limit int) ([]byte, error) {
 	defer file.Close() //nolint:errcheck // only read
 	data, err := io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	if err == nil && len(data) > limit {
-		err = fmt.Errorf("%s: more than %d bytes in all", path, maxFile)
+		err = fmt.Errorf("%s: more than %d bytes in all", path, MaxSize)
 	}
 	return data, err
 }
 
 // Include returns files and all files that they include, each once. The key "include" lists
 // paths or patterns of filepath.Match, relative to the including file. A missing file is an
-// error, a pattern without matches is not. The error is a routetable.Problems. Syntax
+// error, a pattern without matches is a warning of File.Warnings. The error is a routetable.Problems. Syntax
 // errors in the files are not reported here, but by Decode.
 func (r FileReader) Include(env func(name string) (value string, set bool), files ...Source) ([]Source, error) {
-	in := includer{FileReader: r, env: env, seen: map[string]bool{}, bytesLeft: maxFile}
+	in := includer{FileReader: r, env: env, seen: map[string]bool{}, bytesLeft: MaxSize}
 	for _, file := range files {
 		in.seen[filepath.Clean(file.Name)] = true
 	}
@@ -79,23 +79,30 @@ func (in *includer) add(file Source) {
 	if root == nil {
 		return
 	}
+	own := len(in.files) - 1
 	in.stack = append(in.stack, filepath.Clean(file.Name))
 	if patterns := root.get("include"); patterns != nil && patterns.shape == list {
 		for _, pattern := range patterns.items {
-			in.follow(filepath.Dir(file.Name), pattern)
+			if in.follow(filepath.Dir(file.Name), pattern) {
+				in.files[own].hasIncluded = true
+				continue
+			}
+			warning := pattern.problem("include", "%q matches no file", pattern.text)
+			warning.Severity = routetable.Warning
+			in.files[own].unmatched = append(in.files[own].unmatched, warning)
 		}
 	}
 	in.stack = in.stack[:len(in.stack)-1]
 }
 
-// follow adds the files that match a path or pattern.
-func (in *includer) follow(dir string, pattern *node) {
+// follow adds the files that match a path or pattern. It returns false if there are none.
+func (in *includer) follow(dir string, pattern *node) (hasMatched bool) {
 	report := func(format string, args ...any) {
 		in.problems = append(in.problems, pattern.problem("include", format, args...))
 	}
 	path := filepath.Clean(pattern.text)
 	if pattern.shape != scalar || pattern.text == "" {
-		return // Decode reports the error
+		return false // Decode reports the error
 	}
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dir, path)
@@ -115,7 +122,7 @@ func (in *includer) follow(dir string, pattern *node) {
 		case in.seen[path]:
 		case len(in.files) >= maxIncluded || len(in.stack) >= maxNesting:
 			report("too many included files: at most %d are allowed, %d levels deep", maxIncluded, maxNesting)
-			return
+			return true
 		default:
 			in.seen[path] = true
 			data, err := in.read(path, in.bytesLeft)
@@ -132,6 +139,7 @@ func (in *includer) follow(dir string, pattern *node) {
 			in.add(Source{Name: path, Data: data})
 		}
 	}
+	return len(paths) > 0
 }
 
 // isLeftByEditor reports whether a file is not one of the user's: the lock of a file that is open in

@@ -118,7 +118,7 @@ func TestAFileWithoutEndIsNotReadWhole(t *testing.T) {
 	t.Parallel()
 	reading := inMemory(nil)
 	_, err := reading.Include(tabletest.Env, routefile.Source{Name: "/etc/a.yaml", Data: []byte("include: [/dev/zero]\n")})
-	if err == nil || !strings.Contains(err.Error(), "/dev/zero: more than 16777216 bytes in all") {
+	if err == nil || !strings.Contains(err.Error(), "/dev/zero: more than 67108864 bytes in all") {
 		t.Errorf("included: %v", err)
 	}
 	if _, err := reading.File(endless); err == nil {

@@ -88,7 +88,7 @@ func TestOnlyAnEmptyListSaysThatThereAreNone(t *testing.T) {
 		"routes: []\nupstreams:\n":             {true, false},
 		"upstreams: [{name: u}]\n":             {true, true},
 		"upstreams: [{name: u}]\nroutes:\n":    {false, true},
-		"include: [parts/*.yaml]\n":            {true, true},
+		"include: [parts/*.yaml]\n":            {false, false},
 		"routes: {\n":                          {false, false},
 	} {
 		file := routefile.Source{Name: "routes.yaml", Data: []byte(text)}

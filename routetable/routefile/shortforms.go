@@ -168,3 +168,14 @@ func portOf(address string) (port uint64, isAddress bool) {
 	port, err = strconv.ParseUint(digits, 10, 16)
 	return port, err == nil && port > 0
 }
+
+// dropUnusedKeyLists drops an empty list of API keys from the tenants that are identified in another way. The list
+// means nothing there, and must not change the stored form of the tenant.
+func (f *File) dropUnusedKeyLists() {
+	for i := range f.Spec.Tenants {
+		id := f.Spec.Tenants[i].Identify
+		if id != nil && len(id.APIKeySHA256) == 0 && (id.Header != "" || id.JWTClaim != nil || id.MTLSSAN != "") {
+			id.APIKeySHA256 = nil
+		}
+	}
+}

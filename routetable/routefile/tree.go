@@ -14,18 +14,20 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// MaxSize is the largest size of the route files of one change, in bytes. The export of the largest table fits, even
+// as indented JSON.
+const MaxSize = 64 << 20
+
 // Limits that bound the cost of reading a file.
 const (
-	maxFile       = 16 << 20
-	maxDepth      = 64
-	maxNodes      = 1_000_000     // values in YAML, counted after following aliases
-	maxSeparators = 4 * maxNodes  // separators in a file; checked before parsing
-	maxValues     = maxSeparators // values in JSON, which needs a tenth of the memory
-	maxKeys       = 256           // in one mapping, because keys are compared pairwise
-	maxHostKeys   = 16_384        // in a mapping by host, which has an index; more hosts do not fit in an object
-	maxObjects    = 100_000       // the same as in a table
-	maxKey        = 8 << 10       // bytes; each error inside a value repeats the keys
-	maxProblems   = 1000          // errors that are reported
+	maxDepth    = 64
+	maxValues   = 4_000_000 // the largest table has about half as many
+	maxAliased  = 1_000_000 // values that aliases may expand a smaller file to
+	maxKeys     = 256       // in one mapping, because keys are compared pairwise
+	maxHostKeys = 16_384    // in a mapping by host, which has an index; more hosts do not fit in an object
+	maxObjects  = 100_000   // the same as in a table
+	maxKey      = 8 << 10   // bytes; each error inside a value repeats the keys
+	maxProblems = 1000      // errors that are reported
 )
 
 // node is a value with its position, parsed from YAML or JSON.
@@ -116,6 +118,7 @@ type treeBuilder struct {
 	env         func(name string) (string, bool)
 	openAliases []*yaml.Node // aliases that are being followed, to find loops
 	nodes       int
+	maxNodes    int    // of YAML, counted after following aliases
 	lastKey     string // the key whose value is read next
 	problems    routetable.Problems
 
@@ -126,17 +129,14 @@ type treeBuilder struct {
 
 // parse parses a file. The node is nil if the syntax is not valid.
 func parse(name string, data []byte, env func(string) (string, bool)) (*node, routetable.Problems) {
-	if len(data) > maxFile {
-		return nil, routetable.Problems{{File: name, Message: fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), maxFile)}}
+	if len(data) > MaxSize {
+		return nil, routetable.Problems{{File: name, Message: fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), MaxSize)}}
 	}
 	data, err := textfile.DecodeYAML(data)
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
 		return nil, routetable.Problems{{File: name, Line: at.Line, Column: at.Column, Message: at.Cause}}
 	}
 	file := &source{name: name, text: string(data)}
-	if countSeparators(data) > maxSeparators { // the YAML parser allocates some hundred bytes per value, before values can be counted
-		return nil, routetable.Problems{file.problem(1, 1, "", "more than %d values", maxNodes)}
-	}
 	g := &treeBuilder{file: file, env: env, noChildren: new(children)}
 	root := &node{children: g.noChildren, file: file, line: 1, column: 1}
 	g.overflow = root
@@ -147,6 +147,11 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 		}
 		return root, g.problems
 	}
+	entries, colons := countSeparators(data)
+	if max(entries, colons) > maxValues { // the YAML parser allocates some hundred bytes per value, before values can be counted
+		return nil, routetable.Problems{file.problem(1, 1, "", "more than %d values", maxValues)}
+	}
+	g.maxNodes = min(max(entries+colons, maxAliased), maxValues)
 	docs, err := documents(textfile.JSONAsYAML(data))
 	if at := textfile.SyntaxError(data, err); at != nil {
 		return nil, routetable.Problems{file.problem(at.Line, at.Column, "", "%s", at.Cause)}
@@ -160,23 +165,25 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 		}
 		root = g.build(doc, 0)
 	}
-	if g.nodes > maxNodes {
+	if g.nodes > g.maxNodes {
 		return nil, g.problems[:1]
 	}
 	listTopLevel(root)
 	return root, g.problems
 }
 
-// countSeparators counts characters that can separate values. There are at least as many as values.
-func countSeparators(data []byte) int {
-	n := 0
+// countSeparators counts the characters that can begin an entry of a list or mapping, and the colons. Together there
+// are at least as many as values.
+func countSeparators(data []byte) (entries, colons int) {
 	for _, c := range data {
 		switch c {
-		case '\n', ',', ':', '[', '{':
-			n++
+		case '\n', ',', '[', '{':
+			entries++
+		case ':':
+			colons++
 		}
 	}
-	return n
+	return entries, colons
 }
 
 // documents parses all YAML documents of a file that are not empty.
@@ -224,9 +231,9 @@ func (g *treeBuilder) nodeAt(line, column int, s shape) *node {
 func (g *treeBuilder) build(at *yaml.Node, depth int) *node {
 	g.nodes++
 	switch {
-	case g.nodes > maxNodes:
-		if g.nodes == maxNodes+1 {
-			g.problems = routetable.Problems{g.file.problem(at.Line, at.Column, "", "more than %d values, with aliases followed", maxNodes)}
+	case g.nodes > g.maxNodes:
+		if g.nodes == g.maxNodes+1 {
+			g.problems = routetable.Problems{g.file.problem(at.Line, at.Column, "", "more than %d values, with aliases followed", g.maxNodes)}
 		}
 		return g.overflow
 	case depth > maxDepth:
@@ -289,7 +296,11 @@ func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 		}
 		k := g.scalar(key)
 		if first := n.key(k.text); first != nil {
-			g.report(key, "duplicate key %q: already set in line %d", k.text, first.line)
+			hint := ""
+			if first == n.keys[0] && depth > 0 && at.Style&yaml.FlowStyle == 0 {
+				hint = ". If another element of a list begins here, put a dash before it"
+			}
+			g.report(key, "duplicate key %q: already set in line %d%s", k.text, first.line, hint)
 			continue
 		}
 		g.lastKey = k.text

@@ -81,6 +81,14 @@ const inQuotes = ": put the text in quotes"
 // cause returns the message of the parser in other words.
 func (s *syntax) cause() string {
 	from := s.ContextMark.Line
+	switch {
+	case strings.Contains(s.Message, "expected ',' or ']'") && s.isUnclosed(s.ContextMark):
+		return fmt.Sprintf("expected , or ] for the list that begins in line %d: close its [ with ]", from)
+	case strings.Contains(s.Message, "expected '-' indicator") && s.at.Column == s.ContextMark.Column:
+		return "expected a dash: begin each element of a list with -, or indent this line as a part of the element above"
+	case strings.Contains(s.Message, "expected key") && strings.HasPrefix(strings.TrimSpace(s.line(s.at.Line)), "- "):
+		return "expected a key with the same indentation as one above: if this is a list, its first element needs a dash too"
+	}
 	for _, known := range []struct{ message, cause string }{
 		{"mapping values are not allowed", "expected no further colon here: a text with a colon and a space needs quotes, and keys of one mapping the same indentation"},
 		{"cannot start any token", "a text cannot begin with " + s.character(s.Mark) + inQuotes},
@@ -103,6 +111,15 @@ func (s *syntax) cause() string {
 		}
 	}
 	return strings.Replace(s.Message, "did not find expected", "expected", 1)
+}
+
+// isUnclosed reports whether the text from a place to the end of the error's line opens more lists than it closes.
+func (s *syntax) isUnclosed(from yaml.Mark) bool {
+	open := 0
+	for n := from.Line; n <= max(from.Line, s.at.Line); n++ {
+		open += strings.Count(s.line(n), "[") - strings.Count(s.line(n), "]")
+	}
+	return open > 0
 }
 
 // character returns the character at a place.

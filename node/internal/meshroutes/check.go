@@ -36,23 +36,32 @@ func askNodes(ctx context.Context, callAll calls.Caller, question []byte) (all a
 // Apply applies a route file. Unless o.Force is set, it first asks all nodes, and changes nothing if
 // one of them could not serve all of it.
 func (m checkedRoutes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
-	var c api.RoutesCheck
-	if o.Strict || (!o.Force && !o.DryRun) {
-		var err error
-		if c, err = m.CheckMesh(ctx, doc, o); err != nil {
-			return api.Applied{}, err
-		}
-		refusal := c.Obstacle()
-		if o.Strict {
-			refusal = c.Refusal()
-		}
-		if refusal != nil {
-			return api.Applied{}, refusal
-		}
+	c, err := m.check(ctx, doc, o)
+	if err != nil {
+		return api.Applied{}, err
 	}
 	applied, err := m.Routes.Apply(ctx, doc, o)
 	applied.Warnings = append(applied.Warnings, c.Warnings()...)
 	return applied, err
+}
+
+// check asks all nodes about a change, if the options call for that. It returns an error if their answers prevent it.
+func (m checkedRoutes) check(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error) {
+	if !o.Strict && (o.Force || o.DryRun) {
+		return api.RoutesCheck{}, nil
+	}
+	c, err := m.CheckMesh(ctx, doc, o)
+	if err != nil {
+		return c, err
+	}
+	refusal := c.Obstacle()
+	if o.Strict {
+		refusal = c.Refusal()
+	}
+	if refusal != nil {
+		return c, refusal
+	}
+	return c, nil
 }
 
 // obstacle returns why a node could not serve a change of a route file that this node watches.

@@ -7,6 +7,7 @@ import (
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/node/trials"
+	"github.com/meshgw/meshgw/trial"
 )
 
 // Routes adds trials and the checks of all nodes to the route table. It implements admin.Trials.
@@ -93,13 +94,27 @@ func (m Routes) takeBack(ctx context.Context, version string, o api.ApplyOptions
 	dry := o
 	dry.DryRun = true
 	applied, err := do(ctx, version, dry)
-	if err != nil || o.DryRun {
+	if err != nil {
 		return applied, err
 	}
-	if m.trials.Running() {
+	running, _ := m.trials.Find("")
+	if running != nil && !o.DryRun {
 		if _, err := m.trials.Stop("by " + what + version); err != nil {
 			return api.Applied{}, err
 		}
 	}
-	return do(ctx, version, o)
+	if !o.DryRun {
+		applied, err = do(ctx, version, o)
+	}
+	if running != nil {
+		m.warnOfRestoredKeys(&applied, running)
+	}
+	return applied, err
+}
+
+// warnOfRestoredKeys adds a warning if a change ends a trial that has removed API keys.
+func (m Routes) warnOfRestoredKeys(applied *api.Applied, ended *trial.Known) {
+	if restored := m.RestoredKeys(ended.Changes); restored != "" {
+		applied.Warnings = append(applied.Warnings, api.Mistake{Detail: "trial " + ended.ID() + " ends, so " + restored})
+	}
 }

@@ -1,6 +1,7 @@
 package meshroutes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -11,22 +12,36 @@ import (
 )
 
 // Apply applies a route file. If the route table has trial, the change begins as a trial, unless o.Now is
-// set. A file that writes all that is on trial replaces the running trial.
+// set or the change only concerns the keys of tenants. A file that writes all that is on trial replaces the running trial.
 func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	proposal, err := m.Propose(doc, o)
-	if err != nil || proposal == nil || o.DryRun {
+	if err != nil || proposal == nil {
 		return m.checkedRoutes.Apply(ctx, doc, o)
 	}
 	running, _ := m.trials.Find("")
+	isImmediate := o.Now || proposal.IsImmediate
+	var keyChanges []trial.Change
+	if running != nil && !isImmediate {
+		keyChanges = proposal.KeyChangesBeside(running.Changes)
+	}
+	if o.DryRun {
+		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
+		if !isImmediate && keyChanges == nil {
+			applied.Warnings = append(applied.Warnings, proposal.Warnings...)
+		}
+		return applied, err
+	}
 	isSame := running != nil && running.Content == trial.HashChanges(proposal.Changes)
 	replaces := running != nil && !isSame && proposal.Covers(running.Changes)
 	switch {
-	case o.Now || len(proposal.Changes) == 0:
+	case isImmediate:
 		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
 		if err == nil && replaces {
 			err = m.endReplaced(&applied, running, o.By)
 		}
 		return applied, err
+	case keyChanges != nil:
+		return m.applyBeside(ctx, doc, o, running, keyChanges)
 	case isSame:
 		_, applied, err := m.TrialChanges(doc, o)
 		applied.Trial = new(m.trials.ShowTrial(running))
@@ -42,6 +57,24 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 	return m.begin(ctx, doc, o, plan)
 }
 
+// applyBeside applies the changes of keys that a file has in addition to the changes of the running trial. The trial
+// continues.
+func (m Routes) applyBeside(
+	ctx context.Context, doc []byte, o api.ApplyOptions, running *trial.Known, changes []trial.Change,
+) (api.Applied, error) {
+	if _, err := m.check(ctx, doc, o); err != nil {
+		return api.Applied{}, err
+	}
+	applied, err := m.ApplyTrial(changes, o.By, o.Message)
+	if err != nil {
+		return api.Applied{}, err
+	}
+	applied.Trial = new(m.trials.ShowTrial(running))
+	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf(
+		"the changes of tenants were applied for all clients as version %s, and trial %s continues with the other changes", applied.ID, running.ID())})
+	return applied, nil
+}
+
 // endReplaced ends a trial after a change for all clients has decided what becomes of its objects.
 func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by string) error {
 	if now, _ := m.trials.Find(""); now == nil || now.Ref() != running.Ref() {
@@ -51,6 +84,7 @@ func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by strin
 		return err
 	}
 	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf("trial %s was stopped, because this file has other content for what it changed", running.ID())})
+	m.warnOfRestoredKeys(applied, running)
 	return nil
 }
 
@@ -72,6 +106,10 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 	}
 	plan := m.trials.UsualPlan(p.Trial)
 	if running != nil {
+		if changes := p.KeyChangesBeside(running.Changes); changes != nil {
+			_, err := m.ApplyTrial(changes, author, "route file changed")
+			return cmp.Or(err, table.ErrOnTrial)
+		}
 		plan.Replaces = running.Ref()
 	}
 	if _, err := m.trials.Begin(context.Background(), plan, p.Changes, m.Routes.Table().Version(), author, "route file changed"); err != nil { // it waits a few seconds at most

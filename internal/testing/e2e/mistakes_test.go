@@ -1,0 +1,189 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+// routesCommand runs a subcommand of meshgw routes at p, which must succeed.
+func (p *process) routesCommand(args ...string) string {
+	p.w.t.Helper()
+	return p.w.run("meshgw", slices.Concat([]string{"routes"}, args, []string{"--admin", p.listen.Admin})...)
+}
+
+// applyText applies the text of a route file at p, which must succeed.
+func (p *process) applyText(text string, args ...string) string {
+	p.w.t.Helper()
+	return p.routesCommand(append([]string{"apply", p.w.save("applied.yaml", []byte(text))}, args...)...)
+}
+
+// statusWithKey returns the status of a request with an API key.
+func (p *process) statusWithKey(path, key string) (int, error) {
+	req, err := http.NewRequestWithContext(p.w.t.Context(), http.MethodGet, "http://"+p.listen.HTTP+path, nil)
+	if err != nil {
+		return 0, err
+	}
+	req.Header.Set("X-Api-Key", key)
+	resp, err := client.Do(req)
+	if err != nil {
+		return 0, err
+	}
+	return resp.StatusCode, resp.Body.Close()
+}
+
+// awaitKey waits until many requests in a row with an API key get a status, so that none depends on a trial.
+func (p *process) awaitKey(path, key string, want int) {
+	p.w.t.Helper()
+	eventually(p.w.t, fmt.Sprintf("the key %s gets %d at %s", key, want, path), func() error {
+		for range 20 {
+			got, err := p.statusWithKey(path, key)
+			if err != nil {
+				return err
+			}
+			if got != want {
+				return fmt.Errorf("got %d", got)
+			}
+		}
+		return nil
+	})
+}
+
+// tenantWithKeys returns the top-level key tenants with the tenant acme.
+func tenantWithKeys(keys ...string) string {
+	var sums []string
+	for _, key := range keys {
+		sums = append(sums, fmt.Sprintf(`"%x"`, sha256.Sum256([]byte(key))))
+	}
+	return "tenants: [{name: acme, identify: {api_key_sha256: [" + strings.Join(sums, ", ") + "]}}]\n"
+}
+
+// routeWithKeys returns the top-level key routes with one route that needs an API key.
+func routeWithKeys(name, body string) string {
+	return fmt.Sprintf("routes: [{name: %s, match: {path: /%[1]s}, auth: {api_key: {}}, respond: {status: 200, body: %s}}]\n", name, body)
+}
+
+func (p *process) runningTrial() *api.Trial {
+	p.w.t.Helper()
+	trials, err := p.client().Trials(p.w.t.Context())
+	if err != nil {
+		p.w.t.Fatal(err)
+	}
+	return trials.Running
+}
+
+func TestEmptyInputDeletesNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	w.save("team.yaml", []byte("routes: [{name: shop, respond: {status: 200}}]"))
+	for _, flags := range [][]string{{"--prune"}, {"--source", "shop"}} {
+		a.applyText("include: te*.yaml", flags...)
+		for _, text := range []string{"include: te*.yml", "include: te*.yml\nlimits: [{name: l, rate: 5/s}]", "routes:", "{}"} {
+			out, err := w.try("meshgw", append([]string{"routes", "apply", w.save("empty.yaml", []byte(text)), "--admin", a.listen.Admin}, flags...)...)
+			if exitCode(err) != 1 || !strings.Contains(out, "would delete every route") || strings.Contains(out, "matches no file") != strings.Contains(text, "include") {
+				t.Errorf("%q with %s: %v: %s", text, flags, err, out)
+			}
+		}
+		wantIn(t, "apply", a.applyText("routes: []", flags...), "delete route shop")
+	}
+	a.applyText("include: te*.yaml", "--source", "shop")
+	if applied, err := a.client().Apply(t.Context(), []byte("{}"), api.ApplyOptions{Source: "shop"}); err != nil || len(applied.Changes) != 1 {
+		t.Errorf("a controller cannot delete its last object: %+v, %v", applied, err)
+	}
+}
+
+func TestARevokedKeyStaysRevoked(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.applyText("trial: {share: 25%, for: 1h}\n" + routeWithKeys("api", "one") + tenantWithKeys("k1", "k2", "k3", "k4"))
+	wantIn(t, "a change of keys", a.applyText(tenantWithKeys("k2", "k3", "k4")), "new version 2@a")
+	a.awaitKey("/api", "k1", 401)
+
+	a.applyText(routeWithKeys("api", "two"), "--trial", "0%")
+	a.applyText(tenantWithKeys("k3", "k4"))
+	a.awaitKey("/api", "k2", 401)
+	wantIn(t, "the file of the trial", a.applyText(routeWithKeys("api", "two")+tenantWithKeys("k4")), "continues with the other changes")
+	a.awaitKey("/api", "k3", 401)
+	if a.runningTrial() == nil {
+		t.Error("a change of keys has ended the trial")
+	}
+
+	const named = "the removed API keys of these tenants work again: acme"
+	larger := routeWithKeys("api", "three") + tenantWithKeys()
+	wantIn(t, "a larger change", a.applyText(larger), "still work during the trial, and after a rollback: acme")
+	eventually(t, "the trial is rolled back", func() error {
+		for range 100 {
+			if _, err := a.statusWithKey("/api", "k4"); err != nil {
+				return err
+			}
+		}
+		if shown := a.routesCommand("trial", "show"); !strings.Contains(shown, "more requests are refused; "+named) {
+			return fmt.Errorf("got %s", shown)
+		}
+		return nil
+	})
+	wantIn(t, "undo", a.routesCommand("undo", "4"), named)
+	wantIn(t, "rollback", a.routesCommand("rollback", "1"), named)
+	a.applyText(tenantWithKeys())
+	a.awaitKey("/api", "k4", 401)
+}
+
+func TestAWatchedFileChangesKeysAtOnceDuringItsTrial(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	write := func(body string, keys ...string) string {
+		return w.save("routes.yaml", []byte("trial: {share: 25%, for: 1h}\n"+routeWithKeys("api", body)+tenantWithKeys(keys...)))
+	}
+	a := w.start("a", "--routes", write("one", "good", "leaked"))
+	write("one", "good")
+	a.awaitKey("/api", "leaked", 401)
+	write("two", "good")
+	eventually(t, "the trial begins", func() error {
+		if a.runningTrial() == nil {
+			return fmt.Errorf("none is running: %s", a.routesCommand("trial", "show"))
+		}
+		return nil
+	})
+	write("two", "good", "added")
+	a.awaitKey("/api", "added", 200)
+	write("two", "good")
+	a.awaitKey("/api", "added", 401)
+}
+
+func TestABackupRestoresTheOwners(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	old := w.start("old")
+	team := routeWithKeys("shop", "shop") + tenantWithKeys("key")
+	old.applyText("trial: {share: 5%}\n" + routeWithKeys("staff", "staff"))
+	old.applyText(team, "--source", "shop")
+	backup := old.routesCommand("get", "--owners")
+
+	applied := w.start("applied")
+	applied.applyText("routes: [{name: first, match: {path: /first}, respond: {status: 200}}]")
+	if out, err := w.try("meshgw", "routes", "apply", w.save("backup.yaml", []byte(backup)), "--trial", "5%", "--admin", applied.listen.Admin); err == nil {
+		t.Errorf("a trial, which loses the owners, has begun: %s", out)
+	}
+	applied.applyText(backup)
+	watching := w.start("watching", "--routes", w.save("backup.yaml", []byte(backup)))
+	adopting := w.start("adopting")
+	adopting.applyText(old.routesCommand("get"))
+	wantIn(t, "apply", adopting.applyText(team, "--source", "shop"), "the controller shop adopts route shop and 1 more")
+
+	for _, p := range []*process{applied, watching, adopting} {
+		p.awaitKey("/shop", "key", 200)
+		p.awaitKey("/staff", "key", 401)
+		p.routesCommand("diff", w.save("team.yaml", []byte(team)), "--source", "shop")
+	}
+	out, err := w.try("meshgw", "routes", "diff", w.save("team.yaml", []byte(tenantWithKeys("key"))), "--source", "shop", "--admin", applied.listen.Admin)
+	if exitCode(err) != 1 || !strings.Contains(out, "delete route shop") {
+		t.Errorf("diff --source: %v: %s", err, out)
+	}
+}
