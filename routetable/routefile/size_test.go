@@ -16,7 +16,7 @@ func TestTheExportOfAFullTableCanBeRead(t *testing.T) {
 	spec := &routetable.Spec{Owners: []routetable.Owner{{Source: "shop"}}}
 	for size := 0; size < 20<<20; {
 		route := &routetable.Route{
-			Name: fmt.Sprint("r", len(spec.Routes)), Hosts: []string{"a.test", "b.test"}, Upstream: "app",
+			Name: fmt.Sprint("route-", len(spec.Routes)), Hosts: []string{"a.test", "b.test"}, Upstream: "app",
 			Match: []routetable.Match{{PathPrefix: "/a", Methods: []string{"GET", "PUT"}}, {Path: "/b", Methods: []string{"POST"}}},
 			Auth:  []routetable.Auth{{APIKey: new(routetable.APIKey)}}, Limits: []string{"slow"}, Priority: "low",
 		}
