@@ -202,6 +202,9 @@ type RegionShare struct {
 	Region string  `json:"region"`         // The region that receives the requests.
 	Share  float64 `json:"share"`          // The share of the requests, from 0 to 1.
 	Room   float64 `json:"room,omitempty"` // The requests per second that the region's nodes accept from other regions. It is absent for the node's own region.
+
+	Failing bool   `json:"failing,omitempty"` // Whether the region fails its requests, whatever its health checks say.
+	Reason  string `json:"reason,omitempty"`  // Why the region gets fewer requests than the health of its endpoints would allow.
 }
 
 // Endpoint is an endpoint of an upstream, as this node sees it.

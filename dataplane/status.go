@@ -126,6 +126,9 @@ type RegionShare struct {
 	Region string
 	Share  float64
 	Room   float64
+
+	Failing bool   // by the results of real requests
+	Reason  string // why the region gets fewer requests than the state of its endpoints suggests; usually empty
 }
 
 // RegionSplits returns the current split of each upstream.
@@ -135,7 +138,10 @@ func (s *Server) RegionSplits() []RegionSplit {
 		plan := u.RegionPlan.Load()
 		split := RegionSplit{Upstream: u.Name, Refused: plan.Split.Refused}
 		for i, r := range plan.Regions {
-			split.Regions = append(split.Regions, RegionShare{Region: r.Region, Share: plan.Share(i), Room: r.FreeCapacity})
+			split.Regions = append(split.Regions, RegionShare{
+				Region: r.Region, Share: plan.Share(i), Room: r.FreeCapacity,
+				Failing: r.Judgement.Fault != failover.NoFault, Reason: r.Reason(),
+			})
 		}
 		all = append(all, split)
 	}

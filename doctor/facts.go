@@ -79,6 +79,8 @@ type Upstream struct {
 	Refused float64        `json:"refused"`
 	Alone   string         `json:"alone,omitempty"` // reason why it cannot fail over
 
+	Failing []api.RegionShare `json:"failing,omitempty"` // the regions that fail their requests
+
 	Unchecked bool `json:"unchecked,omitempty"` // it has several endpoints and no health check
 	TCP       bool `json:"tcp,omitempty"`       // it gets connections instead of requests
 }

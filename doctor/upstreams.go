@@ -19,7 +19,7 @@ func (r Survey) upstreams() api.Check {
 	u := r.collectUpstreams()
 	return api.Check{
 		Name: api.CheckUpstreams, Summary: u.summary(),
-		Findings: slices.Concat(u.overloaded(), r.hangingEndpoints(), u.down(), u.outOfService(), r.closedRegions()),
+		Findings: slices.Concat(u.overloaded(), r.failingRegions(), r.hangingEndpoints(), u.down(), u.outOfService(), r.closedRegions()),
 		Notes:    append(u.withoutFailover(), r.withoutChecks()...),
 	}
 }

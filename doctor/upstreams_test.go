@@ -22,3 +22,19 @@ func TestAnEndpointIsTestedFromItsOwnRegion(t *testing.T) {
 		t.Errorf("got %q, want one command for us-1", commands)
 	}
 }
+
+func TestAFailingRegionIsReportedWithItsReason(t *testing.T) {
+	t.Parallel()
+	r := well()
+	r.Answers[0].Upstreams[0].Failing = []api.RegionShare{{Region: "eu", Failing: true, Reason: "too many requests get server errors"}}
+	var found []string
+	for _, c := range doctor.Diagnose(r).Checks {
+		for _, f := range c.Findings {
+			found = append(found, f.What)
+		}
+	}
+	const want = "is failing in eu: too many requests get server errors; its requests go to other regions"
+	if len(found) != 1 || !strings.HasSuffix(found[0], want) {
+		t.Errorf("got %q, want one finding with %q", found, want)
+	}
+}

@@ -13,8 +13,8 @@ const (
 )
 
 // Abandonments counts requests whose clients gave up after waiting much longer than
-// usual (TypicalLatency.FarExceeded). It is a plain value, like Breaker. The count is only
-// reported to people; it never takes an endpoint out of service.
+// usual (TypicalLatency.FarExceeded). It is a plain value, like Breaker. The count of an
+// endpoint is only reported to people. The count of a region can move its requests: see RegionJudge.
 type Abandonments struct {
 	Count           int       // requests
 	Since, Last     time.Time // time of the first and of the last
@@ -51,6 +51,9 @@ func (u Abandonments) Conclusive(failures int, responses, clients uint64) bool {
 	return u.Count >= failures && abandonedPerResponse*increase(responses, u.responsesBefore) <= uint64(u.Count) &&
 		bits.OnesCount64(u.clients) >= min(minClients, bits.OnesCount64(clients))
 }
+
+// Outlasts reports whether requests have been abandoned for longer than d.
+func (u Abandonments) Outlasts(d time.Duration) bool { return u.Last.Sub(u.Since) > d }
 
 // clientBit returns the bit for a client, given the hash of its address.
 func clientBit(client uint64) uint64 { return 1 << (scramble(client) >> 58) }

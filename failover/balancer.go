@@ -162,13 +162,22 @@ func (b *Balancer) Pick(now time.Time, key uint64, tried []*Endpoint) (*Endpoint
 // Failed health checks and the errors of single requests must not take the whole upstream away. Endpoints that fail
 // their health check come last, and are never used if the check is strict.
 func (b *Balancer) PickLastResort(now time.Time, key uint64, tried []*Endpoint) (*Endpoint, error) {
-	const mild = gateEjected | gateNew | gateSlow
-	for _, ignored := range [...]uint32{mild, mild | gateChecks} {
+	for _, ignored := range [...]uint32{gateMild, gateMild | gateChecks} {
 		if e := b.pick(&choice{now: now, key: key, tried: tried, ignored: ignored}); e != nil {
 			return e, nil
 		}
 	}
 	return nil, ErrNoEndpoint
+}
+
+// gateMild has the reasons against an endpoint that a last resort ignores first.
+const gateMild = gateEjected | gateNew | gateSlow
+
+// IsLastResort reports whether PickLastResort could choose the endpoint.
+func (e *Endpoint) IsLastResort() bool {
+	ch := choice{ignored: gateMild | gateChecks}
+	share, _ := ch.share(e)
+	return share > 0
 }
 
 // choice is the state of one Pick.

@@ -29,7 +29,12 @@ func (v *Verdict) fields() protofields.Message {
 }
 
 func (l *Load) fields() protofields.Message {
-	return protofields.Message{1: &l.Upstream, 2: &l.Headroom, 3: &l.Foreign, 4: &l.Demand, 5: &l.Wanted}
+	return protofields.Message{
+		1: &l.Upstream, 2: &l.Headroom, 3: &l.Foreign, 4: &l.Demand, 5: &l.Wanted,
+		6: (*uint8)(&l.Level.Basis), 7: (*uint8)(&l.Level.Fault),
+		8: &l.Level.Unhealthy, 9: &l.Level.Unusable, 10: &l.Level.Delayed, 11: &l.Level.Withheld,
+		12: &l.Questioned,
+	}
 }
 
 // AppendVerdicts appends the encoding of v to b. Verdicts beyond MaxEncoded are left

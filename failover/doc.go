@@ -8,13 +8,16 @@
 // Checkers assigns the health checks to nodes. Nodes exchange their Verdicts and Loads, and a View
 // holds the reports of all nodes. Decide combines the reports about an endpoint into one decision.
 //
+// A RegionJudge decides by the results of real requests whether a whole region is failing. Each node
+// publishes the health of its own region as a Level in its Loads, and other regions apply that level.
+//
 // An endpoint is judged only by its health check and by the outcomes of requests. A slow request counts
 // against the endpoint only when it exceeds a configured timeout.
 //
 // The caller has to do the following:
 //
-//   - Every 100 ms, call SplitByRegion for each upstream, and EndPause, ProbeDue and Check.Due for each
-//     endpoint.
+//   - Every 100 ms, call RegionJudge.Judge and SplitByRegion for each upstream, and EndPause, ProbeDue
+//     and Check.Due for each endpoint.
 //   - When a report has changed, call Decide and ApplyDecision.
 //   - Every second, send Loads.
 //   - Every OutlierInterval, call EjectOutliers.

@@ -134,8 +134,10 @@ func (s *LoadSum) Of(now time.Time, v *View, own []Load) []Load {
 	}
 	sum, complete := slices.Clone(own), true
 	places := make(map[string]int, len(own))
+	levels := make([][]Level, len(own))
 	for i, load := range own {
 		places[load.Upstream] = i
+		levels[i] = []Level{load.Level}
 	}
 	for _, p := range v.nodesOf(v.self.Region).peers {
 		if p.ID == v.self.ID {
@@ -152,11 +154,16 @@ func (s *LoadSum) Of(now time.Time, v *View, own []Load) []Load {
 		for upstream, load := range told.byUpstream {
 			if i, known := places[upstream]; known { // else the nodes have different tables at the moment
 				sum[i].add(load.Load)
+				levels[i] = append(levels[i], load.Level)
 			}
 		}
 	}
 	if !complete && now.Sub(s.since) < maxWait {
 		return nil
+	}
+	for i := range sum {
+		sum[i].Questioned = slices.ContainsFunc(levels[i], Level.IsImpaired)
+		sum[i].Level = combineLevels(levels[i])
 	}
 	return sum
 }
@@ -180,10 +187,10 @@ func (s *LoadSum) dropOutdated(now time.Time) {
 
 // SplitLoads returns loads in parts of at most size bytes when encoded, whatever the rates are.
 func SplitLoads(loads []Load, size int) (parts [][]Load) {
-	const head, rates = 8, 4 * 5
+	const head, rates, level = 8, 4 * 5, 7 * 2
 	first, used := 0, 0
 	for i, load := range loads {
-		next := head + len(load.Upstream) + rates
+		next := head + len(load.Upstream) + rates + level
 		used += next
 		if used > size && i > first {
 			parts, first, used = append(parts, loads[first:i]), i, next

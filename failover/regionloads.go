@@ -104,9 +104,15 @@ func (v *View) UsableGateways(upstream, region string, assumed float64, usable f
 		p := &nodes.peers[i]
 		load, ok := p.Loads.on(upstream)
 		told = told || ok
-		if usable(p.ID) {
-			names, gateways = append(names, p.ID), append(gateways, Gateway{Weight: p.Weight, Room: load.Headroom + load.Foreign, Ready: p.Ready})
+		if !usable(p.ID) {
+			continue
 		}
+		gateway := Gateway{Weight: p.Weight, Room: load.Headroom + load.Foreign, Ready: p.Ready}
+		if load.Level.IsOutOfService() && !v.Level(upstream, region).IsOutOfService() {
+			gateway.Room = 0 // the other nodes of its region do better
+		}
+		names = append(names, p.ID)
+		gateways = append(gateways, gateway)
 	}
 	for i := range gateways {
 		if !told {

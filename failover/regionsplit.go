@@ -43,6 +43,13 @@ type Region struct {
 	// Intact is set if every endpoint that has ever served is in service. A lower Health then
 	// means that endpoints are still starting, which is no outage.
 	Intact bool
+	// Answers is set if endpoints accept requests, even if only to answer them with errors. Such a
+	// region gets the requests if no region is healthy.
+	Answers bool
+	// Delayed is the share of requests that the region's own nodes keep from it after a recovery.
+	Delayed float64
+	// Judgement is what the results of real requests say about the region.
+	Judgement
 }
 
 // Demand is the rate of client requests for an upstream in a node's region, in
@@ -69,6 +76,8 @@ type RegionSplit struct {
 	Wanted  float64   // rate that this node wants other regions to take, in requests/s, including what is rejected
 	Dark    bool      // no region can serve requests: probe all endpoints often, see ProbeUrgent
 	Held    []bool    // for each region, whether it is recovering: probe its endpoints, see ProbeRecovering
+	Levels  []float64 // for each region, its effective health less the delay after a recovery
+	Moves   []Move    // for each region, what the results of real requests have changed
 }
 
 // SplitByRegion splits the node's requests for an upstream between regions, which are
@@ -79,7 +88,7 @@ type RegionSplit struct {
 // of the requests, its effective health; what remains spills over to the next region.
 // If all together cannot take everything, each gets its proportional part.
 //
-// Two rules are added:
+// Three rules are added:
 //
 //   - Capacity: a node sends no more to another region than its share of the free
 //     capacity there, in proportion to what all nodes want to send. The rest is
@@ -88,26 +97,53 @@ type RegionSplit struct {
 //     stays the same for 30 s, then grows for 30 s. This applies only while another
 //     region serves the requests; no request is rejected because of it. A region whose
 //     service has just appeared gets its share at once.
+//   - Results: a region whose requests fail loses them to the other regions, as far as
+//     these can take them. No request is rejected because of it: see Judgement.
 func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries map[string]RegionRecovery) (RegionSplit, map[string]RegionRecovery) {
 	effective := effectiveHealth(regions)
 	next := make(map[string]RegionRecovery, len(regions))
-	trusted := make([]float64, len(regions))
-	s := RegionSplit{Shares: make([]float64, len(regions)), Held: make([]bool, len(regions)), Dark: true}
+	s := RegionSplit{
+		Shares: make([]float64, len(regions)),
+		Held:   make([]bool, len(regions)),
+		Levels: make([]float64, len(regions)),
+		Moves:  make([]Move, len(regions)),
+		Dark:   true,
+	}
 	for i, r := range regions {
 		h := recoveries[r.Name]
+		othersServe := otherRegionServes(regions, effective, recoveries, i)
 		if r.New || (h.New && (r.Intact || effective[i] >= h.Level)) {
 			h = RegionRecovery{Seen: true, Level: effective[i], New: true}
 		} else {
-			h = h.next(now, effective[i], otherRegionServes(regions, effective, recoveries, i))
+			h = h.next(now, effective[i], othersServe)
 		}
-		next[r.Name], trusted[i] = h, h.Level
-		s.Held[i] = h.Level < effective[i]
+		next[r.Name] = h
+		s.Levels[i] = h.Level
+		if othersServe { // the region's own delay runs at the same time as this node's, so they don't add up
+			s.Levels[i] = min(h.Level, 1-r.Delayed)
+		}
+		s.Held[i] = s.Levels[i] < effective[i]
 		s.Dark = s.Dark && effective[i] == 0
 	}
-	left := s.splitByHealth(regions, trusted, demand)
-	left = s.spillOver(regions, effective, demand, left)
-	s.Refused = max(0, left)
+	if s.Dark {
+		s.Refused = max(0, s.splitByHealth(regions, lastResorts(regions), demand))
+		return s, next
+	}
+	left := s.splitByHealth(regions, s.Levels, demand)
+	s.Refused = max(0, s.spillOver(regions, effective, demand, left))
+	s.moveFromFailing(regions, effective, demand)
 	return s, next
+}
+
+// lastResorts returns the levels for the case that no region is healthy.
+func lastResorts(regions []Region) []float64 {
+	levels := make([]float64, len(regions))
+	for i, r := range regions {
+		if r.Answers && r.Access != NoAccess {
+			levels[i] = 1
+		}
+	}
+	return levels
 }
 
 // effectiveHealth returns min(1, 1.4 * health) of each region. Regions with limited
@@ -139,7 +175,10 @@ func effectiveHealth(regions []Region) []float64 {
 // requests.
 func otherRegionServes(regions []Region, effective []float64, recoveries map[string]RegionRecovery, i int) bool {
 	for j, r := range regions {
-		if h, level := recoveries[r.Name], effective[j]; j != i && level > 0 && (j == 0 || r.Room > 0) && (!h.Seen || h.Level > 0) {
+		h := recoveries[r.Name]
+		isUsable := effective[j] > 0 && (j == 0 || r.Room > 0) && r.Fault == NoFault
+		isHeld := (h.Seen && h.Level == 0) || r.Delayed >= 1
+		if j != i && isUsable && !isHeld {
 			return true
 		}
 	}
@@ -169,7 +208,7 @@ func (h RegionRecovery) next(now time.Time, effective float64, othersServe bool)
 func (s *RegionSplit) splitByHealth(regions []Region, levels []float64, demand Demand) (left float64) {
 	norm := 0.0
 	for i, level := range levels {
-		if i == 0 || regions[i].Room > 0 { // the nodes of a region offer nothing if they have given up on its endpoints
+		if i == 0 || regions[i].Room > 0 { // a region without capacity relieves no other region
 			norm += level
 		}
 	}

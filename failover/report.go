@@ -101,6 +101,10 @@ type Load struct {
 	Foreign  float64 // rate served for nodes of other regions
 	Demand   float64 // rate of requests from the node's own clients
 	Wanted   float64 // rate that the node wants to send to other regions: see RegionSplit
+	Level    Level   // the health of the node's region
+
+	// Questioned is set in the sum of a region if any of its nodes reports an impaired level.
+	Questioned bool
 }
 
 // Loads has all load reports of a node. They change all the time, and are sent again
@@ -141,10 +145,11 @@ func (l Loads) on(upstream string) (Load, bool) {
 // WorthSending reports whether loads differ enough from those last sent. Demand and
 // headroom must have changed by 20 requests/s and by a fifth, so that an idle mesh
 // stays quiet. Traffic between regions is always sent, since the sending region
-// regulates itself by it.
+// regulates itself by it. So is every change of the level.
 func WorthSending(told, now []Load) bool {
 	return !slices.EqualFunc(told, now, func(a, b Load) bool {
-		return a.Upstream == b.Upstream && similarRate(a.Demand, b.Demand) && similarRate(a.Headroom, b.Headroom) &&
+		return a.Upstream == b.Upstream && a.Level == b.Level && a.Questioned == b.Questioned &&
+			similarRate(a.Demand, b.Demand) && similarRate(a.Headroom, b.Headroom) &&
 			sameOrIdle(a.Foreign, b.Foreign) && sameOrIdle(a.Wanted, b.Wanted)
 	})
 }

@@ -140,6 +140,11 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 			// The usual check of a TCP upstream only connects, so it would not find a hung endpoint.
 			sick.Unchecked = service.Check == nil && len(u.Endpoints) > 1 && !sick.TCP
 		}
+		for _, r := range u.Regions {
+			if r.Failing {
+				sick.Failing = append(sick.Failing, r)
+			}
+		}
 		for _, e := range u.Endpoints {
 			sick.Total[e.Region]++
 			if !e.Healthy && e.State != dataplane.Asleep && e.State != dataplane.Starting && e.State != stateStandby {
@@ -149,7 +154,9 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 		}
 		out = append(out, sick)
 	}
-	slices.SortStableFunc(out, func(a, b doctor.Upstream) int { return len(b.Bad) - len(a.Bad) })
+	slices.SortStableFunc(out, func(a, b doctor.Upstream) int {
+		return len(b.Bad) + len(b.Failing) - len(a.Bad) - len(a.Failing)
+	})
 	return out[:min(len(out), maxUpstreams)]
 }
 

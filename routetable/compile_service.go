@@ -18,6 +18,7 @@ const (
 	defaultFailures       = 5
 	defaultOpenFor        = 30 * time.Second
 	defaultMaxEjected     = 50
+	defaultErrorPercent   = 80
 	defaultAttempts       = 2
 	defaultRetryBudget    = 20
 	defaultMaxConnections = 512
@@ -75,6 +76,12 @@ func compileUpstream(u *Upstream) *Service {
 		s.Failover, s.Regions, s.Direct = valueOr(f.Enabled, true), f.Regions, f.Via == "direct"
 	}
 	s.Failover = s.Failover && (s.OnDemand == nil || s.Direct) // gateways of other regions find nothing that runs, either
+	if s.Failover && s.Balance != ConsistentHash && protocol != TCP {
+		s.ErrorPercent = defaultErrorPercent
+		if u.Failover != nil {
+			s.ErrorPercent = valueOr(u.Failover.ErrorPercent, defaultErrorPercent)
+		}
+	}
 	if u.TLS != nil {
 		s.TLS = *u.TLS
 	}

@@ -323,6 +323,13 @@ type Failover struct {
 	// (`direct`).
 	// Default: `mesh`.
 	Via string `json:"via,omitempty"`
+
+	// The percentage of server errors at which a region loses its requests to other regions, whatever its health
+	// checks say. A region that has stopped answering loses them too. `0` turns both rules off. They do not apply to
+	// TCP upstreams, or with the policy `consistent_hash`.
+	// Allowed: `0` to `100`.
+	// Default: `80`.
+	ErrorPercent *int `json:"error_percent,omitempty"`
 }
 
 // HealthCheck configures active health checks of each endpoint. Set either `path` for an HTTP check or `grpc` for the

@@ -25,6 +25,10 @@ type Service struct {
 	Regions  []string // in order of preference; empty = the nearest by round-trip time
 	Direct   bool     // connect to the endpoints of other regions, not to a gateway there
 
+	// ErrorPercent is the percentage of server errors at which a region is failing. Zero means that the results of
+	// requests move no traffic.
+	ErrorPercent int
+
 	Check *HealthCheck // all fields are set; nil = no active checks
 	TLS   UpstreamTLS
 

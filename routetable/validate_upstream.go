@@ -20,6 +20,7 @@ func (v *validator) upstream(u *Upstream) {
 	v.backups(u)
 	v.balance(u.Balance)
 	v.failover(u.Failover)
+	v.errorPercent(u)
 	v.healthCheck(u)
 	v.onDemand(u)
 	v.upstreamTLS(u)
@@ -229,6 +230,26 @@ func (v *validator) failover(f *Failover) {
 		if slices.Contains(f.Regions[:i], region) {
 			v.errorf(field, "duplicate region %s", region)
 		}
+	}
+}
+
+// errorPercent checks failover.error_percent, and rejects it where it could not apply.
+func (v *validator) errorPercent(u *Upstream) {
+	const field = "failover.error_percent"
+	if u.Failover == nil || valueOr(u.Failover.ErrorPercent, 0) == 0 {
+		return
+	}
+	v.Range(field, int64(*u.Failover.ErrorPercent), 0, 100)
+	policy, _ := balancePolicy(valueOr(u.Balance, Balance{}).Policy)
+	switch {
+	case !valueOr(u.Failover.Enabled, true):
+		v.errorf(field, "cannot be combined with enabled: false, because no request leaves its region")
+	case u.OnDemand != nil && u.Failover.Via != "direct":
+		v.errorf(field, "needs via: direct, because an upstream with on_demand has no other failover")
+	case u.Protocol == protocolTCP:
+		v.errorf(field, "only HTTP upstreams can have this key, and this upstream has protocol: tcp")
+	case policy == ConsistentHash:
+		v.errorf(field, "cannot be combined with the policy consistent_hash, whose keys stay on their endpoints")
 	}
 }
 

@@ -64,11 +64,12 @@ function changeUpstream(cells, item) {
   put(cells[8], count(u.endpoints.reduce((sum, e) => sum + e.inflight, 0)));
   const notes = [
     detourOf(u),
+    ...u.regions.filter((r) => r.reason).map((r) => `${r.region}${r.failing ? " is failing" : ""}: ${r.reason}`),
     u.pending > 0 ? `${several(u.pending, "request")} waiting for a connection` : "",
     u.refused > 0 ? `${percent(u.refused)} rejected` : "",
     u.alone ? `cannot fail over: ${u.alone}` : "",
   ];
-  put(cells[9], notes.filter(Boolean).join(" · "), u.pending > 0 || u.refused > 0 ? "fold bad" : "fold soft");
+  put(cells[9], notes.filter(Boolean).join(" · "), u.pending > 0 || u.refused > 0 || u.regions.some((r) => r.failing) ? "fold bad" : "fold soft");
 }
 
 const regionOf = (e) => e.region || "all";

@@ -79,11 +79,21 @@ func shares(regions []api.RegionShare) string {
 	return orDash(strings.Join(parts, ", "))
 }
 
+// failover says why the upstream cannot fail over, and why regions have lost their requests.
 func failover(u api.Upstream) string {
-	if u.Alone == "" {
-		return "-"
+	var notes []string
+	if u.Alone != "" {
+		notes = append(notes, "not possible: "+u.Alone)
 	}
-	return "not possible: " + u.Alone
+	for _, r := range u.Regions {
+		switch {
+		case r.Failing:
+			notes = append(notes, r.Region+" is failing: "+r.Reason)
+		case r.Reason != "":
+			notes = append(notes, r.Region+": "+r.Reason)
+		}
+	}
+	return orDash(strings.Join(notes, "; "))
 }
 
 // state returns the state of e in the words of the status page and the doctor, with its age and reason. A healthy

@@ -65,6 +65,7 @@ type Endpoint struct {
 	connectTimeout *atomic.Int64   // in ns
 	certs          *certificates
 	health         *health
+	link           *Link // has the connections of a gateway; nil for other endpoints
 }
 
 // New returns the endpoint of a service at p. pending counts the waiting requests of the
@@ -215,10 +216,10 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 	e.State.Configure(settings)
 }
 
-// Retire closes idle connections, and the others as soon as they are idle.
+// Retire closes idle connections, and the others as soon as they are idle. The connections of a Link stay.
 func (e *Endpoint) Retire() {
 	e.Pool.Retire()
-	if e.HTTP2 != nil {
+	if e.HTTP2 != nil && e.link == nil {
 		e.HTTP2.Retire()
 	}
 }
@@ -226,7 +227,9 @@ func (e *Endpoint) Retire() {
 // Sweep closes connections that have been idle too long.
 func (e *Endpoint) Sweep(now time.Time) {
 	e.Pool.Sweep(now)
-	if e.HTTP2 != nil {
+	if e.link != nil {
+		e.link.Sweep(now)
+	} else if e.HTTP2 != nil {
 		e.HTTP2.Sweep(now)
 	}
 }

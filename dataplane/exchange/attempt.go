@@ -34,6 +34,9 @@ type Attempt struct {
 	Outcome  failover.Outcome
 	Relayed  time.Duration // how long a TCP connection was open, which is no latency
 
+	TestsRegion  bool // the attempt tests whether a failing region has recovered
+	AwaitsStatus bool // the response counts as served for its region, unless its trailers have a gRPC server error
+
 	// Deprecated: Wait is no longer used.
 	Wait failover.Wait //nolint:staticcheck // a released name
 }

@@ -14,7 +14,12 @@ import (
 // Three kinds of requests do not count: those with a streamed body, which may have been slow itself; gRPC calls
 // without a deadline, which may be silent for long; and those sent to a gateway, which watches its own endpoints.
 func isAbandoned(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
-	if !f.sent || x.Attempt.Endpoint.Gateway != "" || (x.GRPCDeadline.IsZero() && (x.Body != nil || x.GRPC)) {
+	return x.Attempt.Endpoint.Gateway == "" && hasGivenUp(x, f, begun)
+}
+
+// hasGivenUp is like isAbandoned, but includes the requests that were sent to a gateway.
+func hasGivenUp(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
+	if !f.sent || (x.GRPCDeadline.IsZero() && (x.Body != nil || x.GRPC)) {
 		return false
 	}
 	gaveUp, at := x.Disconnect.CloseTime()

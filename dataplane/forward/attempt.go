@@ -49,6 +49,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		fw.recordAttempt(x, e, begun, x.Attempt.Duration, kind.String())
 	}
 	if f != nil {
+		f.result = failureResult(x, f, fw.Endpoints.AdjustForPause(kind, begun), begun)
 		fw.endFailed(x, kind, begun, now, answered)
 		fw.excusePauses(x)
 		return f
@@ -150,6 +151,9 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 		outcome.Kind = cut
 	} else if err != nil {
 		outcome.Kind = failover.Canceled
+	}
+	if err == nil {
+		recordLateError(x, now)
 	}
 	x.Attempt.Endpoint.State.End(now, outcome)
 	x.Attempt.End(now)

@@ -30,6 +30,7 @@ type attemptError struct {
 	exhausted         string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
 	unreachableRegion string             // its remote gateway cannot reach the endpoints: try no other one there; empty = none
 	otherAddress      *endpoint.Endpoint // another address of the same name, which can be reached; nil = none
+	result            failover.Result    // what the attempt says about the endpoint's region
 }
 
 // failure is a way in which an attempt can fail.
@@ -39,6 +40,7 @@ const (
 	noLocalPort failure = iota
 	noDescriptor
 	connectTimedOut
+	dialOutlasted
 	unreachable
 	unprocessed
 	otherProtocol
@@ -60,6 +62,7 @@ var failures = [...]struct {
 	noLocalPort:       {problem.Overloaded, "The gateway has no free local port for a connection to the upstream.", routetable.RetryConnectFailure, false, failover.Canceled},
 	noDescriptor:      {problem.Overloaded, "The gateway is out of file descriptors or memory for upstream connections.", 0, false, failover.Canceled},
 	connectTimedOut:   {problem.UpstreamTimeout, "No connection to the upstream was established in time.", 0, false, failover.TimedOut},
+	dialOutlasted:     {problem.UpstreamTimeout, "No connection to the upstream was established in time.", routetable.RetryConnectFailure, false, failover.ConnectFailed},
 	unreachable:       {problem.ConnectFailure, "The upstream could not be reached.", routetable.RetryConnectFailure, false, failover.ConnectFailed},
 	unprocessed:       {problem.UpstreamReset, "The upstream refused to process the request.", 0, false, failover.Reset},
 	otherProtocol:     {problem.UpstreamReset, "The upstream's response is in another protocol.", routetable.RetryReset, true, failover.Reset},
@@ -77,9 +80,12 @@ func (f failure) error(note string) *attemptError {
 }
 
 // connectError returns the error, and the outcome for the endpoint, if no connection could be
-// opened.
-func (fw *Forwarder) connectError(x *exchange.Exchange, e *endpoint.Endpoint, err error) (*attemptError, failover.Kind) {
+// opened. The attempt began at begun, and had the given timeout, or none if that is zero.
+func (fw *Forwarder) connectError(
+	x *exchange.Exchange, e *endpoint.Endpoint, err error, begun time.Time, timeout time.Duration,
+) (*attemptError, failover.Kind) {
 	f := unreachable
+	isOutOfTime := timeout > 0 && time.Since(begun) >= timeout
 	switch {
 	case x.Disconnect.HasClosed():
 		return &attemptError{Error: exchange.ClientClosed()}, failover.Canceled
@@ -91,6 +97,8 @@ func (fw *Forwarder) connectError(x *exchange.Exchange, e *endpoint.Endpoint, er
 		f = noLocalPort
 	case dial.IsLocalFailure(err):
 		f = noDescriptor
+	case isOutOfTime && (x.Forwarded == nil || !hasTimeFor(x, 0)): // else the forwarding node should try another region
+		f = dialOutlasted
 	}
 	fw.Log.Debug().Err(err).Str("endpoint", e.Address.URL).Msg("connect failed")
 	note := ""
@@ -104,7 +112,19 @@ func (fw *Forwarder) connectError(x *exchange.Exchange, e *endpoint.Endpoint, er
 	case noDescriptor:
 		failed.exhausted = "descriptors"
 	}
+	if isOutOfTime && 2*timeout <= connectTimeout(x) {
+		return failed, failover.Canceled // the request had too little time left to say anything about the endpoint
+	}
 	return failed, failures[f].outcome
+}
+
+// connectTimeout returns how long the route lets a dial take, if the request has all its time left.
+func connectTimeout(x *exchange.Exchange) time.Duration {
+	t := &x.Target.Timeouts
+	if x.MayStaySilent() {
+		return exchange.Shorter(t.Connect, t.Idle)
+	}
+	return exchange.Shorter(t.Connect, exchange.Shorter(t.Response, t.Request))
 }
 
 // otherAddressOf returns the error that sends a request on to another address of the same

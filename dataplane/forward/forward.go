@@ -103,7 +103,9 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	for ; ; now = time.Now() {
 		f := fw.attempt(x, e, now)
 		if f == nil {
+			answeredAt := now.Add(x.Attempt.Duration)
 			next := fw.nextAttempt(x, responseError(x))
+			recordResult(x, answeredAt, x.Attempt.Endpoint, next, responseResult(x, answeredAt))
 			if next == nil {
 				fw.takeRemoteCookie(x)
 				return !fw.replaceWithErrorPage(x)
@@ -116,6 +118,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		if next == nil {
 			next = fw.awaitStart(x, f)
 		}
+		recordResult(x, time.Now(), e, next, f.result)
 		if next == nil {
 			if f.exhausted != "" {
 				fw.Metrics.Shed.WithLabelValues(x.Priority.String(), f.exhausted).Inc()

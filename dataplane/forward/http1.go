@@ -53,7 +53,13 @@ func (fw *Forwarder) dial(e *endpoint.Endpoint, deadline time.Time, left <-chan 
 		if c == nil {
 			begun := time.Now()
 			raw, err := e.Dial(ctx, others)
-			e.Pool.ReleaseDial(time.Since(begun), err, !e.State.Usable() || otherAddressOf(err) != nil)
+			isOut := !e.State.Usable() || otherAddressOf(err) != nil
+			isOutOfTime := !deadline.IsZero() && !time.Now().Before(deadline)
+			if err != nil && isOutOfTime && !isOut {
+				e.Pool.CancelDial()
+			} else {
+				e.Pool.ReleaseDial(time.Since(begun), err, isOut)
+			}
 			if err != nil {
 				return nil, err
 			}

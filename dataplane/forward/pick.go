@@ -34,13 +34,23 @@ func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoi
 	if e := pickForProbe(x, now); e != nil {
 		return e, nil
 	}
-	e := plan.Pick(now, key, tried)
+	var e *endpoint.Endpoint
+	if len(x.Scratch.Tried) == 0 {
+		e = plan.PickToTestRegion(now, key, clientHash(x.Client))
+	}
+	x.Attempt.TestsRegion = e != nil
+	if e == nil {
+		e = plan.Pick(now, key, tried)
+	}
 	if e == nil && now.Sub(plan.MadeAt) >= live.StaleAfter {
 		plan = fw.Regions.UpdatePlan(now, u)
 		e = plan.Pick(now, key, tried)
 	}
 	if e == nil {
 		e = plan.PickOtherRegion(now, key, tried)
+	}
+	if e == nil {
+		e = plan.PickIfMovedAway(now, key, tried)
 	}
 	if e == nil {
 		return nil, failover.ErrNoEndpoint

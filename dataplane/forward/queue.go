@@ -50,7 +50,11 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) (*end
 		e.State.CancelPick(time.Now(), pickedAt)
 	}
 	if err != nil {
-		return nil, fw.queueError(x, e, began, err)
+		f := fw.queueError(x, e, began, err)
+		if !errors.Is(err, upstream.ErrCanceled) {
+			f.result = failover.ResultRefused
+		}
+		return nil, f
 	}
 	fw.excuseWait(x, began)
 	return at, nil

@@ -69,7 +69,7 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 			if fw.mayRedial(x, err, &begun, &timeout) {
 				continue
 			}
-			return fw.connectError(x, e, err)
+			return fw.connectError(x, e, err, begun, timeout)
 		}
 		err := fw.exchangeHeads(x, c, begun, timeout)
 		switch {

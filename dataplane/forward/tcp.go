@@ -47,7 +47,7 @@ func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*at
 		x.Attempt.Conn, err = upstream.NewConn(raw, time.Time{}, fw.Conns)
 	}
 	if err != nil {
-		return fw.connectError(x, e, err)
+		return fw.connectError(x, e, err, time.Time{}, 0)
 	}
 	x.Attempt.Response = upstream.Response{Status: http.StatusSwitchingProtocols}
 	return nil, failover.OK
@@ -67,7 +67,7 @@ func (fw *Forwarder) connectThroughGateway(x *exchange.Exchange, e *endpoint.End
 	fw.Headers.BuildTCPRequest(x, e)
 	for {
 		if err := c.connect(fw, begun, timeout); err != nil {
-			return fw.connectError(x, e, err)
+			return fw.connectError(x, e, err, begun, timeout)
 		}
 		err := fw.exchangeHeads(x, c, begun, timeout)
 		switch {

@@ -28,6 +28,8 @@ func appendClientField(b []byte, x *exchange.Exchange, e *endpoint.Endpoint, f *
 // region, the gateway there has already done so.
 func (h *Writer) markSession(fields []message.Field, x *exchange.Exchange) []message.Field {
 	switch sticky := x.Target.Upstream.Sticky; {
+	case x.Attempt.TestsRegion && x.Attempt.Response.Status >= 500:
+		x.Result.StickyCookies = nil // a session would keep the client in the failing region
 	case sticky == nil || x.Attempt.Endpoint.Gateway != "":
 	case sticky.Header == "":
 		x.Result.StickyCookies = h.appendCookie(nil, x)

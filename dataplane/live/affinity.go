@@ -28,7 +28,7 @@ func (u *Upstream) newKeyAffinity(split failover.RegionSplit, regions []failover
 	}
 	recovery := u.Shared.recoveries[regions[first].Name]
 	isReturning := split.Held[first] && recovery.From == 0
-	if ring == nil || isReturning || split.Shares[first] < min(regions[first].Health, recovery.Level) {
+	if ring == nil || isReturning || split.Shares[first] < min(regions[first].Health, split.Levels[first]) {
 		return nil
 	}
 	shares := slices.Clone(split.Shares)

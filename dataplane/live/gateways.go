@@ -16,8 +16,9 @@ import (
 
 // regionGateways are the remote gateways of one region: its nodes, which forward requests of
 // this node to an upstream there. To the balancer each is an endpoint. It has breaker,
-// latency and connections for this upstream alone, so that one slow upstream does not affect
-// the others. Whether the gateway can be reached at all is the same for every upstream: see package reach.
+// latency and slots for this upstream alone, so that one slow upstream does not affect the others.
+// All upstreams share the connections (see endpoint.Link), and know whether the gateway can be reached
+// at all (see package reach).
 //
 // The fields are guarded by UpstreamState.regionMu. Balancer and map are replaced, never
 // modified.
@@ -164,7 +165,7 @@ func (g *regionGateways) outdated(mesh *Mesh, u *Upstream) bool {
 
 // isCurrentGateway reports whether e has the remote gateway's current address and u's protocol.
 func isCurrentGateway(e *endpoint.Endpoint, mesh *Mesh, u *Upstream) bool {
-	return e.Address.HostPort == mesh.Links[e.Gateway] && e.Fits(u.Service)
+	return e.Address.HostPort == mesh.Links[e.Gateway] && e.Fits(u.Service) && !e.HasRetiredLink()
 }
 
 // replace sets the remote gateways. Those that have not changed keep their state.
@@ -203,10 +204,13 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 // hostPort.
 func (p *Planner) newGateway(u *Upstream, name, hostPort, region string) *endpoint.Endpoint {
 	g := reach.Gateway{Name: name, Address: hostPort}
-	return p.node.NewGateway(u.Service, name, hostPort, region, u.Shared.Pending, func(protocol routetable.Protocol) upstream.Dialer {
+	dial := func(protocol routetable.Protocol) upstream.Dialer {
 		connect := func(ctx context.Context) (net.Conn, error) { return p.dialLink(ctx, g, protocol) }
 		return func(ctx context.Context) (net.Conn, error) { return p.links.Connect(ctx, g, connect) }
-	})
+	}
+	e := p.node.NewGateway(u.Service, name, hostPort, region, u.Shared.Pending, dial)
+	e.UseLink(p.pools.get(g, func() *endpoint.Link { return p.node.NewLink(dial) }))
+	return e
 }
 
 // allGateways returns the known remote gateways to u, of all regions.
@@ -234,8 +238,7 @@ func (p *Planner) formerGateways(now time.Time, u *Upstream) (all []*endpoint.En
 	return all
 }
 
-// RetireGateways closes idle connections to remote gateways, and the others as soon as they
-// are idle.
+// RetireGateways releases what u alone holds for its remote gateways. The shared connections stay.
 func (u *Upstream) RetireGateways() {
 	for _, e := range u.allGateways() {
 		e.Retire()

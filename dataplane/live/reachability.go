@@ -27,6 +27,7 @@ func (p *Planner) newMonitor() *reach.Monitor {
 func (p *Planner) SetMesh(m *Mesh) {
 	p.links.SetGateways(time.Now(), m.Links)
 	p.Mesh.Store(m)
+	p.pools.keepOnly(time.Now(), m.Links)
 }
 
 // CheckLink returns why the link of the named gateway is unreachable, or nil.
@@ -34,8 +35,11 @@ func (p *Planner) CheckLink(ctx context.Context, name, address string) error {
 	return p.links.Check(ctx, reach.Gateway{Name: name, Address: address})
 }
 
-// Close stops watching the links to remote gateways.
-func (p *Planner) Close() { p.links.Close() }
+// Close stops watching the links to remote gateways, and closes their idle connections.
+func (p *Planner) Close() {
+	p.links.Close()
+	p.pools.keepOnly(time.Now(), nil)
+}
 
 // revision returns a number that changes when the mesh or the reachability of a remote gateway changes.
 func (p *Planner) revision() uint64 { return p.Mesh.Load().Words + p.links.Revision() }

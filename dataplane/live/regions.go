@@ -35,6 +35,7 @@ type Planner struct {
 	log       zerolog.Logger
 	standby   standby
 	links     *reach.Monitor
+	pools     linkPools
 }
 
 // NewPlanner returns the planner of a node that knows no other.
@@ -57,12 +58,12 @@ type RegionPlan struct {
 	revision      uint64          // Planner.revision when it was made
 	direct        bool            // other regions are reached without their gateways
 	steady        bool            // this region is healthy and serves everything
-	offersNothing bool            // this region is out of service, and leaves all requests to regions that have capacity
+	level         failover.Level  // what this node publishes about its region
 	Regions       []PlannedRegion // in failover order, this node's region first
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
 	affinity      *keyAffinity // nil if the shares alone decide
-	MaxConcurrent int          // requests at this region's usable endpoints, or at one endpoint if the region has none yet
+	MaxConcurrent int          // requests at the endpoints that this region would use, or at one if it has none
 }
 
 // PlannedRegion is a region as seen by a RegionPlan.
@@ -73,6 +74,10 @@ type PlannedRegion struct {
 	FreeCapacity float64            // of its remote gateways, in requests/s; 0 if it is reached directly
 	balancer     *failover.Balancer // over its endpoints, or over its remote gateways
 	endpointOf   map[*failover.Endpoint]*endpoint.Endpoint
+
+	Judgement      failover.Judgement // by this node's requests, or as the region's nodes publish it
+	results        *regionResults     // nil if the results of requests move no traffic
+	isReportedDown bool               // its nodes use none of its endpoints, which seem healthy from here
 }
 
 // steadyFor is how long a plan is kept while this region is healthy.
@@ -93,7 +98,7 @@ func (p *Planner) refreshPlan(now time.Time, u *Upstream) *RegionPlan {
 	if plan == nil || !plan.steady || !plan.isRecent(now, p.revision()) {
 		return p.UpdatePlan(now, u)
 	}
-	if health, _ := u.LocalBalancer.Health(); health < 1 {
+	if health, _ := u.LocalBalancer.Health(); health < 1 || u.hasNewFault(now, plan) {
 		return p.UpdatePlan(now, u)
 	}
 	u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
@@ -114,27 +119,24 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	regions := make([]failover.Region, 0, len(order))
 	plan.Regions = make([]PlannedRegion, 0, len(order))
 	for _, name := range order {
-		planned, state := p.updateRegion(now, u, mesh, name)
-		plan.Regions, regions = append(plan.Regions, planned), append(regions, state)
+		planned, state := p.updateRegion(now, u, mesh, name, regions)
+		plan.Regions = append(plan.Regions, planned)
+		regions = append(regions, state)
 	}
 	plan.Split, u.Shared.recoveries = failover.SplitByRegion(now, mesh.View.Demand(u.Name, rates.demand()), regions, u.Shared.recoveries)
-	// A region whose endpoints answer with errors looks healthy from outside, but it offers no capacity.
-	hasCapacity := slices.ContainsFunc(plan.Regions, func(r PlannedRegion) bool { return r.Available || r.isLastResort })
-	if plan.Split.Refused > 0 && !hasCapacity && u.hasLocal((*failover.Endpoint).NeedsRequestProbe) {
-		plan.Split.Dark = true // so that the last resort gets the requests
-	}
 	// If no region is usable, reject nothing: requests then test whether endpoints have recovered.
 	if !plan.Split.Dark {
 		plan.rejectShares = failover.Refuse(plan.Split.Refused, rates.fromClients)
 	}
-	isOutOfService := regions[0].Health == 0
-	withLastResort := isOutOfService && (!hasCapacity || u.hasLocal((*failover.Endpoint).SeemsRecovered))
+	home := regions[0]
+	withLastResort := home.Health == 0 && !plan.hidesCapacity(u, mesh, home)
 	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, withLastResort), p.capacityInAdvance(u, mesh))
-	plan.offersNothing = isOutOfService && hasCapacity && plan.MaxConcurrent == 0
-	plan.steady = regions[0].Health == 1 && plan.Share(0) == 1
+	plan.level = u.withBasis(now, mesh, failover.OwnLevel(home, plan.Split))
+	plan.steady = home.Health == 1 && plan.Share(0) == 1
 	plan.affinity = u.newKeyAffinity(plan.Split, regions)
 	u.RegionPlan.Store(plan)
-	p.logFailover(u, plan.failoverRegion())
+	p.settleResults(u, plan)
+	p.logFailover(u, plan)
 	return plan
 }
 
@@ -151,14 +153,22 @@ func (u *Upstream) failoverOrder(home string, mesh *Mesh) []string {
 }
 
 // updateRegion returns a region's balancer for u, and the region's state. For a region that
-// is reached through gateways, it first updates these.
-func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name string) (PlannedRegion, failover.Region) {
-	planned, state := PlannedRegion{Region: name, endpointOf: u.EndpointOf}, mesh.View.Region(u.Name, name, u.Direct)
+// is reached through gateways, it first updates these. earlier has the states of the regions before it.
+func (p *Planner) updateRegion(
+	now time.Time, u *Upstream, mesh *Mesh, name string, earlier []failover.Region,
+) (PlannedRegion, failover.Region) {
+	planned := PlannedRegion{Region: name, endpointOf: u.EndpointOf}
+	state := mesh.View.Region(u.Name, name, u.Direct)
+	planned.results, state.Judgement = u.judgeRegion(now, name)
 	switch {
 	case name == p.region:
 		planned.balancer = u.LocalBalancer
 		state.Health, state.Unchecked = planned.balancer.Health()
 		state.New, state.Intact = !planned.balancer.HasServed(), !planned.balancer.HasLostEndpoint()
+		state.Answers = u.hasLocal((*failover.Endpoint).NeedsRequestProbe)
+		if u.hasLocal((*failover.Endpoint).SeemsRecovered) {
+			state.Unchecked = 1 // like an endpoint that only fails its check, it is better than one that fails requests
+		}
 	case u.Direct:
 		planned.balancer = u.remoteBalancers[name]
 		if planned.balancer != nil {
@@ -181,7 +191,10 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 		planned.balancer, planned.endpointOf, planned.FreeCapacity = g.balancer, g.endpointOf, g.freeCapacity
 		state.Access, state.Room, state.Health, state.Unchecked = g.access, g.freeCapacity, g.health, g.unchecked
 		state.New = !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return hasAddressIn(e, name) })
+		state = u.withLevel(state, earlier[0], mesh)
+		planned.isReportedDown = g.health > 0 && state.Health == 0
 	}
+	planned.Judgement = state.Judgement
 	if u.IsStrict() {
 		// Replicas fail a strict check by design, so one healthy endpoint makes a healthy region. Connections
 		// follow the check at once, because the other regions may have no endpoint that can serve them.
@@ -192,16 +205,37 @@ func (p *Planner) updateRegion(now time.Time, u *Upstream, mesh *Mesh, name stri
 	return planned, state
 }
 
+// withLevel returns the state of a region that is reached through gateways, with the level that its nodes publish.
+func (u *Upstream) withLevel(r, home failover.Region, mesh *Mesh) failover.Region {
+	if u.IsStrict() {
+		return r // connections follow the reports on the checks, which arrive sooner
+	}
+	r.Answers = r.Unchecked > 0
+	level := mesh.viewFor(u).Level(u.Name, r.Name)
+	if level.Basis == failover.NoLevel {
+		return withoutLevel(r, home)
+	}
+	if !u.judgesResults() {
+		level.Fault = failover.NoFault
+		level.Withheld = 0
+	}
+	return level.Apply(r)
+}
+
 // logFailover logs when requests for an upstream begin to leave the region, when the first
-// region that they go to changes, and when they no longer leave. after is that first region
-// now, or "".
-func (p *Planner) logFailover(u *Upstream, after string) {
+// region that they go to changes, and when they no longer leave.
+func (p *Planner) logFailover(u *Upstream, plan *RegionPlan) {
 	before := u.Shared.failoverRegion
+	after := plan.failoverRegion()
 	u.Shared.failoverRegion = after
 	switch {
 	case before == after:
 	case after != "":
-		p.log.Warn().Str("upstream", u.label()).Str("from", p.region).Str("to", after).Msg("failover began")
+		line := p.log.Warn().Str("upstream", u.label()).Str("from", p.region).Str("to", after)
+		if reason := plan.Regions[0].Reason(); reason != "" {
+			line.Str("reason", reason)
+		}
+		line.Msg("failover began")
 	default:
 		p.log.Info().Str("upstream", u.label()).Str("from", p.region).Str("to", before).Msg("failover ended")
 	}
@@ -280,17 +314,29 @@ func (p *RegionPlan) PickOtherRegion(now time.Time, key uint64, tried []*failove
 	return p.PickOutside(p.Regions[0].Region, now, key, tried)
 }
 
-// PickOutside chooses in the first available region except the given one.
+// PickOutside chooses in the first available region except the given one. Failing regions come last.
 func (p *RegionPlan) PickOutside(region string, now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
-	for i := range p.Regions {
-		if !p.Regions[i].Available || p.Regions[i].Region == region {
-			continue
-		}
-		if e := p.Regions[i].Pick(now, key, tried); e != nil {
-			return e
+	for _, isFailing := range [...]bool{false, true} {
+		for i := range p.Regions {
+			r := &p.Regions[i]
+			if !r.Available || r.Region == region || (r.Judgement.Fault != failover.NoFault) != isFailing {
+				continue
+			}
+			if e := r.Pick(now, key, tried); e != nil {
+				return e
+			}
 		}
 	}
 	return nil
+}
+
+// PickIfMovedAway chooses in this node's region, if the results of requests have moved its traffic away. It is for a
+// request that no other region has taken.
+func (p *RegionPlan) PickIfMovedAway(now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
+	if p.Split.Moves[0].Out == 0 {
+		return nil
+	}
+	return p.Regions[0].Pick(now, key, tried)
 }
 
 // PickLastResort chooses in a region whose nodes are draining, overloaded or lost. It is for a request that has found

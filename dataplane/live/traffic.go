@@ -114,18 +114,18 @@ func (t *Traffic) latestRates() TrafficRates {
 	return t.rates
 }
 
-// Load returns what this node reports on u: its traffic and free capacity. rate is what the
+// Load returns what this node reports on u: its traffic, free capacity and level. rate is what the
 // node serves in all, in requests/s, and cpu the share of its CPU that this takes.
 func (u *Upstream) Load(rate, cpu float64) failover.Load {
 	r, plan := u.Shared.Traffic.latestRates(), u.RegionPlan.Load()
 	local := r.demand()*plan.Share(0) + r.forwardedServed
 	mean := slotTime(plan.MaxConcurrent, r.inflight, local, r.pending)
 	foreign := r.served()
-	if plan.offersNothing {
+	if plan.MaxConcurrent == 0 {
 		foreign = 0 // other regions count it as capacity, and would keep sending the requests that fail here
 	}
 	return failover.Load{
-		Upstream: u.Name, Foreign: foreign, Demand: r.demand(), Wanted: plan.Split.Wanted,
+		Upstream: u.Name, Foreign: foreign, Demand: r.demand(), Wanted: plan.Split.Wanted, Level: plan.level,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
 }
@@ -160,7 +160,7 @@ func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
 	for _, e := range u.Endpoints {
 		switch {
 		case !e.Local || e.Unusable != "" || e.Sharing <= 0 || e.Address.Weight <= 0 || u.IsIdleBackup(e):
-		case e.State.State(now).Status == failover.Closed || e.State.OnlyNew() || (withLastResort && e.State.NeedsRequestProbe()):
+		case e.State.State(now).Status == failover.Closed, e.State.OnlyNew(), withLastResort && e.State.IsLastResort():
 			sum += e.Connections(u.MaxConnections)
 		case u.IsStrict() && e.State.FailsChecks():
 			standby = e.Connections(u.MaxConnections)

@@ -55,6 +55,7 @@ type UpstreamState struct {
 	// 30 s and regains the rest over the next 30 s: see failover.SplitByRegion.
 	recoveries     map[string]failover.RegionRecovery
 	gateways       map[string]*regionGateways // by region
+	results        map[string]*regionResults  // by region
 	failoverRegion string                     // the other region that gets requests; empty = none
 }
 
@@ -87,7 +88,13 @@ func (u *Upstream) fits(service *routetable.Service) bool {
 
 // newUpstreamState returns the state of a new upstream, whose waiting requests pending counts.
 func newUpstreamState(pending *atomic.Int64) *UpstreamState {
-	return &UpstreamState{Pending: pending, Gate: newGate(pending), Budget: failover.NewRetryBudget(time.Now()), gateways: map[string]*regionGateways{}}
+	return &UpstreamState{
+		Pending:  pending,
+		Gate:     newGate(pending),
+		Budget:   failover.NewRetryBudget(time.Now()),
+		gateways: map[string]*regionGateways{},
+		results:  map[string]*regionResults{},
+	}
 }
 
 // addEndpoints creates the endpoints of u and their balancers. Endpoints of previous that

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -51,6 +52,9 @@ type dialGrant struct {
 // connection and error, the caller may dial and calls ReleaseDial afterwards. The
 // connection, if any, has become idle meanwhile, and the endpoint may have closed it.
 func (p *Pool) AcquireDial(ctx context.Context, left <-chan struct{}) (*Conn, error) {
+	if p.Shared != nil {
+		return p.Shared.AcquireDial(ctx, left)
+	}
 	p.mu.Lock()
 	if c := p.popIdle(); c != nil {
 		p.mu.Unlock()
@@ -95,8 +99,12 @@ func (p *Pool) AcquireDial(ctx context.Context, left <-chan struct{}) (*Conn, er
 
 // ReleaseDial is called after a dial. If it failed and no connection is open, or the
 // endpoint is out of service, all requests that wait for AcquireDial fail with the same
-// error.
+// error. With a shared pool they dial themselves, because they may belong to other upstreams.
 func (p *Pool) ReleaseDial(took time.Duration, err error, out bool) {
+	if p.Shared != nil {
+		p.Shared.endDial(took, err != nil)
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dialing--
@@ -111,6 +119,24 @@ func (p *Pool) ReleaseDial(took time.Duration, err error, out bool) {
 		}
 		p.waitingDials = nil
 	}
+	p.continueBurst()
+}
+
+// CancelDial is called instead of ReleaseDial if the caller has run out of time. That says nothing about the requests
+// that wait for AcquireDial.
+func (p *Pool) CancelDial() { cmp.Or(p.Shared, p).endDial(0, true) }
+
+// endDial ends a dial without failing the requests that wait.
+func (p *Pool) endDial(took time.Duration, failed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dialing--
+	p.dialLimit.observe(took, failed)
+	p.continueBurst()
+}
+
+// continueBurst lets waiting requests dial, and resets the limit if no dial is left. The caller holds p.mu.
+func (p *Pool) continueBurst() {
 	p.grantDials()
 	if p.dialing == 0 {
 		p.dialLimit = dialLimit{}

@@ -23,6 +23,9 @@ func (p *Pool) LeaseNow(now time.Time) (l Lease, free bool) {
 	p.slots++
 	c := p.popIdle()
 	p.mu.Unlock()
+	if p.Shared != nil {
+		return Lease{Conn: p.Shared.TakeIdle(now), pool: p}, true
+	}
 	return Lease{Conn: p.unexpired(c, now), pool: p}, true
 }
 
@@ -82,6 +85,10 @@ func (l *Lease) End(now time.Time) {
 	if c != nil {
 		c.End()
 		c.MarkIdle(now)
+	}
+	if c != nil && p.Shared != nil {
+		p.Shared.Put(c, now)
+		c = nil
 	}
 	p.mu.Lock()
 	kept := c == nil || p.putIdle(c, now)

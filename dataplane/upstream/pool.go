@@ -27,6 +27,10 @@ type Dialer func(ctx context.Context) (net.Conn, error)
 // Pool has the connections to one endpoint. It limits concurrent requests by slots;
 // requests wait in a queue for a free slot.
 type Pool struct {
+	// Shared, if not nil, keeps the idle connections and limits the dials for this pool and for others with the same
+	// destination. The slots and the queue stay with each pool.
+	Shared *Pool
+
 	Dial    Dialer
 	Pending *atomic.Int64 // waiting requests of the whole upstream
 	Queued  *atomic.Int64 // requests that wait for this endpoint, and canceled ones that it may still work on
@@ -183,6 +187,9 @@ func (p *Pool) Resize(limit int) {
 
 // TakeIdle returns the most recently used idle connection, or nil.
 func (p *Pool) TakeIdle(now time.Time) *Conn {
+	if p.Shared != nil {
+		return p.Shared.TakeIdle(now)
+	}
 	p.mu.Lock()
 	c := p.popIdle()
 	p.mu.Unlock()
@@ -214,6 +221,10 @@ func (p *Pool) unexpired(c *Conn, now time.Time) *Conn {
 
 // Put keeps c for another exchange. It closes c if it is too old, or not needed.
 func (p *Pool) Put(c *Conn, now time.Time) {
+	if p.Shared != nil {
+		p.Shared.Put(c, now)
+		return
+	}
 	c.MarkIdle(now)
 	p.mu.Lock()
 	kept := p.putIdle(c, now)

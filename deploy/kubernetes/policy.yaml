@@ -956,6 +956,14 @@ spec:
                         description: 'Whether requests may go to other regions. Default:
                           `true`.'
                         type: boolean
+                      error_percent:
+                        description: 'The percentage of server errors at which a region
+                          loses its requests to other regions, whatever its health
+                          checks say. A region that has stopped answering loses them
+                          too. `0` turns both rules off. They do not apply to TCP
+                          upstreams, or with the policy `consistent_hash`. Allowed:
+                          `0` to `100`. Default: `80`.'
+                        type: integer
                       regions:
                         description: 'The regions to fail over to, in order of preference.
                           Default: all regions, the nearest first by round-trip time.'

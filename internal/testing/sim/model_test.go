@@ -31,7 +31,22 @@ const (
 	serverRefusing             // its process has ended
 	serverFailing              // it answers 503, also to health checks
 	serverHung                 // it accepts connections and answers nothing
+
+	// In the remaining states, the health check says the opposite of the truth.
+	serverErroring     // it answers 500
+	serverUnavailable  // it answers 503
+	serverFlaky        // it answers one in twenty requests with 500
+	serverStuck        // it answers only health checks
+	serverMisreporting // it works, but answers health checks with 404
 )
+
+func (s serverState) String() string {
+	return [...]string{
+		"is healthy", "refuses connections", "answers 503", "hangs",
+		"answers 500 and passes its check", "answers 503 and passes its check", "has a few errors",
+		"hangs and passes its check", "works and fails its check",
+	}[s]
+}
 
 // A place is where a node or a server runs.
 type place struct {

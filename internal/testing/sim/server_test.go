@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/meshtest"
@@ -20,6 +21,8 @@ type server struct {
 	traffic *traffic
 	index   int
 	host    *meshtest.Host // nil while the server refuses connections
+
+	requests atomic.Int64 // counted while the server is flaky
 }
 
 func (tr *traffic) startServers() {
@@ -47,7 +50,7 @@ func (s *server) become(state serverState) {
 	if before == state {
 		return
 	}
-	s.traffic.log.logf("server %s %s", s.ip, []string{"is healthy", "refuses connections", "answers 503", "hangs"}[state])
+	s.traffic.log.logf("server %s %s", s.ip, state)
 	s.traffic.change(func(t *truth) { t.servers[s.index] = state })
 	if state == serverRefusing || before == serverHung {
 		s.kill()
@@ -82,6 +85,25 @@ func (s *server) listen() {
 	})
 }
 
+// statusFor returns the status of the response to a request, or zero if the server does not respond.
+func (s *server) statusFor(req *http.Request) int {
+	state := s.traffic.model.now().servers[s.index]
+	isCheck := req.URL.Path == "/healthz"
+	switch {
+	case state == serverHung, state == serverStuck && !isCheck:
+		return 0
+	case state == serverFailing, state == serverUnavailable && !isCheck:
+		return http.StatusServiceUnavailable
+	case state == serverMisreporting && isCheck:
+		return http.StatusNotFound
+	case isCheck:
+		return http.StatusOK
+	case state == serverErroring, state == serverFlaky && s.requests.Add(1)%20 == 0:
+		return http.StatusInternalServerError
+	}
+	return http.StatusOK
+}
+
 func (s *server) serve(c net.Conn) {
 	defer func() { _ = c.Close() }()
 	in := bufio.NewReaderSize(c, 512)
@@ -90,15 +112,12 @@ func (s *server) serve(c net.Conn) {
 		if err != nil {
 			return
 		}
-		status := "200 OK"
-		switch s.traffic.model.now().servers[s.index] {
-		case serverHung:
+		code := s.statusFor(req)
+		if code == 0 {
 			_, _ = io.Copy(io.Discard, in)
 			return
-		case serverFailing:
-			status = "503 Service Unavailable"
-		case serverHealthy, serverRefusing:
 		}
+		status := fmt.Sprint(code, " ", http.StatusText(code))
 		if hold, err := time.ParseDuration(req.Header.Get("X-Hold")); err == nil {
 			time.Sleep(hold)
 		}

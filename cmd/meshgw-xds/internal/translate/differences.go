@@ -70,6 +70,9 @@ func Differences(s *routetable.Service) []Difference {
 	if s.Spec.Failover != nil && s.Spec.Failover.Via == "mesh" {
 		d.add("failover.via", "clients connect directly to the endpoints of other regions")
 	}
+	if f := s.Spec.Failover; f != nil && f.ErrorPercent != nil && *f.ErrorPercent > 0 {
+		d.add("failover.error_percent", ignored)
+	}
 	d.addBalance(s)
 	d.addRetries(s, s.Spec.Retries, nil)
 	return d.all

@@ -1,0 +1,175 @@
+package live
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// regionResults is what the results of real requests say about an upstream in one region.
+type regionResults struct {
+	judge failover.RegionJudge
+
+	// What the log has said last. UpstreamState.regionMu guards these fields.
+	fault    failover.Fault
+	isBarred bool
+}
+
+// activeFor is how long a node's level counts as based on requests after the last response.
+const activeFor = 10 * time.Second
+
+// judgesResults reports whether the results of requests can move the traffic of u. They must not move the traffic of a
+// table on trial, which would hide its errors from the comparison.
+func (u *Upstream) judgesResults() bool {
+	return u.ErrorPercent > 0 && len(u.otherRegions) > 0 && u.Trial == ""
+}
+
+// RecordResult counts what the region of e has done with a request. client is the hash of the client's address.
+// isMovable says that this node was free to choose the region.
+func (u *Upstream) RecordResult(now time.Time, e *endpoint.Endpoint, client uint64, r failover.Result, isMovable bool) {
+	plan := u.RegionPlan.Load()
+	if plan.Regions[0].results == nil {
+		return
+	}
+	i := 0
+	if !e.Local {
+		i = slices.IndexFunc(plan.Regions, func(r PlannedRegion) bool { return r.Region == e.Address.Region })
+	}
+	if i < 0 {
+		return
+	}
+	judge := &plan.Regions[i].results.judge
+	if e.Gateway == "" && e.Address.Backup == 0 {
+		judge.Record(now, client, r)
+	}
+	if isMovable && plan.Split.Moves[i].In > 0 {
+		judge.RecordMoved(client, r)
+	}
+}
+
+// PickToTestRegion returns an endpoint or a gateway of a failing region, if this request should test that region. The
+// result is nil for nearly all requests. client is the hash of the client's address.
+func (p *RegionPlan) PickToTestRegion(now time.Time, key, client uint64) *endpoint.Endpoint {
+	if p.steady {
+		return nil
+	}
+	for i, move := range p.Split.Moves {
+		r := &p.Regions[i]
+		if move.Probe && r.results != nil && !p.isHopeless(client) && r.results.judge.ClaimProbe(now) {
+			return r.Pick(now, key, nil)
+		}
+	}
+	return nil
+}
+
+func (p *RegionPlan) isHopeless(client uint64) bool {
+	for i := range p.Regions {
+		if p.Regions[i].Judgement.IsHopeless(client) {
+			return true
+		}
+	}
+	return false
+}
+
+// judgeRegion returns the results of u in a region, and what this node concludes from them. The results are nil if they
+// don't count for u. The caller holds regionMu.
+func (u *Upstream) judgeRegion(now time.Time, region string) (*regionResults, failover.Judgement) {
+	if !u.judgesResults() {
+		return nil, failover.Judgement{}
+	}
+	results := u.Shared.results[region]
+	if results == nil {
+		results = new(regionResults)
+		u.Shared.results[region] = results
+	}
+	if u.isServedByBackup(region) {
+		results.judge.Acquit()
+	}
+	settings := failover.JudgeSettings{ErrorPercent: u.ErrorPercent, ResponseTimeout: u.Timeouts.Response}
+	return results, results.judge.Judge(now, settings)
+}
+
+// hasNewFault takes the latest results into account, and reports whether they have changed the verdict on this node's
+// region since plan was made.
+func (u *Upstream) hasNewFault(now time.Time, plan *RegionPlan) bool {
+	home := &plan.Regions[0]
+	if home.results == nil {
+		return false
+	}
+	u.Shared.regionMu.Lock()
+	defer u.Shared.regionMu.Unlock()
+	_, judgement := u.judgeRegion(now, home.Region)
+	return judgement.Fault != home.Judgement.Fault
+}
+
+// settleResults ends the delays that keep no request away, forgets the regions that plan does not judge, and logs new
+// verdicts. The caller holds regionMu.
+func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
+	for name := range u.Shared.results {
+		isJudged := func(r PlannedRegion) bool { return r.Region == name && r.results != nil }
+		if !slices.ContainsFunc(plan.Regions, isJudged) {
+			delete(u.Shared.results, name)
+		}
+	}
+	for i := range plan.Regions {
+		r := &plan.Regions[i]
+		if r.results == nil {
+			continue
+		}
+		if plan.Split.Moves[i].Stuck {
+			r.results.judge.EndDelay()
+		}
+		p.logJudgement(u, r)
+	}
+}
+
+func (p *Planner) logJudgement(u *Upstream, r *PlannedRegion) {
+	j := r.Judgement
+	line := func(level zerolog.Level) *zerolog.Event {
+		return p.log.WithLevel(level).Str("upstream", u.label()).Str("endpoint_region", r.Region)
+	}
+	switch j.Fault {
+	case r.results.fault:
+	case failover.NoFault:
+		line(zerolog.InfoLevel).Msg("region serves requests again")
+	default:
+		line(zerolog.WarnLevel).Stringer("reason", j.Fault).Msg("region is failing")
+	}
+	if j.Barred && !r.results.isBarred {
+		line(zerolog.WarnLevel).Msg("requests that were moved to a region fail there too")
+	}
+	r.results.fault = j.Fault
+	r.results.isBarred = j.Barred
+}
+
+// Reason says why the region gets fewer requests than the state of its endpoints suggests. It is usually empty.
+func (r *PlannedRegion) Reason() string {
+	switch {
+	case r.Judgement.Fault != failover.NoFault:
+		return r.Judgement.Fault.String()
+	case r.isReportedDown:
+		return "its nodes have taken the endpoints out of service"
+	case r.Judgement.Barred:
+		return "requests that were moved there have failed too"
+	case r.Judgement.Withheld > 0:
+		return "its requests succeed again, and return gradually"
+	}
+	return ""
+}
+
+// withBasis completes the level that this node publishes for its region. A healthy node says that it is idle only
+// while another node disagrees, so that the reports of a healthy mesh don't change with its traffic.
+func (u *Upstream) withBasis(now time.Time, mesh *Mesh, level failover.Level) failover.Level {
+	if len(u.otherRegions) == 0 {
+		return level // other regions have no choice, so the nodes need not agree
+	}
+	isActive := u.hasLocal(func(e *failover.Endpoint) bool { return e.AnsweredSince(now.Add(-activeFor)) })
+	if !isActive && (level.IsImpaired() || mesh.View.IsQuestioned(u.Name)) {
+		level.Basis = failover.BasisIdle
+	}
+	return level
+}
