@@ -226,6 +226,8 @@ func (t *tally) add(o outcome, took time.Duration, reason string) {
 		one.limited = 1
 	case cut:
 		one.cut = 1
+	case errored:
+		one.errored = 1
 	case failed:
 		one.failed, one.reason = 1, fmt.Sprintf("%s, after %s", reason, millis(took))
 	}

@@ -7,12 +7,14 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
 // What the route file says of the demo.
 const (
 	upstreamName = "hello"
+	healthPath   = "/healthz"
 	tenantHeader = "x-tenant"
 	floodTenant  = "acme"
 	floodLimit   = 50  // requests/s
@@ -30,6 +32,7 @@ const workTime = 5 * time.Millisecond
 type endpoint struct {
 	name, region, address string
 	server                *http.Server // nil while it is dead
+	isBroken              atomic.Bool  // it answers 500, except to health checks
 }
 
 // startEndpoints starts two endpoints for each region.
@@ -74,6 +77,10 @@ func (e *endpoint) start() error {
 // ServeHTTP implements http.Handler.
 func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	time.Sleep(workTime)
+	if e.isBroken.Load() && r.URL.Path != healthPath {
+		http.Error(w, e.name+" has lost its database", http.StatusInternalServerError)
+		return
+	}
 	_, _ = fmt.Fprintf(w, "%s answers %s %q\n", e.name, r.Method, r.URL.Path)
 }
 
@@ -88,6 +95,12 @@ func (e *endpoint) kill() {
 func killAll(endpoints []*endpoint) {
 	for _, e := range endpoints {
 		e.kill()
+	}
+}
+
+func setBroken(endpoints []*endpoint, isBroken bool) {
+	for _, e := range endpoints {
+		e.isBroken.Store(isBroken)
 	}
 }
 
@@ -111,6 +124,7 @@ upstreams:
   - name: %s
     retries: {attempts: 3} # both endpoints of a region, then another region
     circuit_breaker: {open_for: %s}
+    health_check: {path: %s}
     endpoints:%s
 routes:
   - {name: hello, upstream: %s}
@@ -118,5 +132,5 @@ tenants:
   - name: %s
     identify: {header: %s, value: %s}
     limits: {rate: %d/s}
-`, upstreamName, triedAgain, &all, upstreamName, floodTenant, tenantHeader, floodTenant, floodLimit)
+`, upstreamName, triedAgain, healthPath, &all, upstreamName, floodTenant, tenantHeader, floodTenant, floodLimit)
 }

@@ -15,6 +15,7 @@ const (
 	answered outcome = iota
 	limited          // refused, because the tenant has used up its limit
 	cut              // under way at a process when it was killed
+	errored          // status 500 from a service that the demo has broken
 	failed           // for any other reason
 )
 
@@ -26,6 +27,8 @@ func judge(status int, killed bool) outcome {
 		return answered
 	case status == http.StatusTooManyRequests:
 		return limited
+	case status == http.StatusInternalServerError:
+		return errored
 	case status == 0 && killed:
 		return cut
 	default:
@@ -35,7 +38,7 @@ func judge(status int, killed bool) outcome {
 
 // noticed is what clients noticed in some time.
 type noticed struct {
-	requests, limited, cut, failed int
+	requests, limited, cut, errored, failed int
 
 	slowest time.Duration // response
 	late    time.Duration // at most, of this process: how busy the machine is
@@ -46,9 +49,13 @@ type noticed struct {
 func (n noticed) plus(o noticed) noticed {
 	return noticed{
 		requests: n.requests + o.requests, limited: n.limited + o.limited, cut: n.cut + o.cut, failed: n.failed + o.failed,
+		errored: n.errored + o.errored,
 		slowest: max(n.slowest, o.slowest), late: max(n.late, o.late), reason: cmp.Or(o.reason, n.reason),
 	}
 }
+
+// lost returns the number of requests that have failed for any reason.
+func (n noticed) lost() int { return n.cut + n.errored + n.failed }
 
 // busy is how late a process is on a machine that has too little CPU for the demo.
 const busy = 50 * time.Millisecond
@@ -63,14 +70,17 @@ func (n noticed) String() string {
 }
 
 func (n noticed) failures() string {
-	text := fmt.Sprintf("%d requests, %d failed", n.requests, n.cut+n.failed)
+	text := fmt.Sprintf("%d requests, %d failed", n.requests, n.lost())
 	if n.cut > 0 {
 		text += fmt.Sprintf(" (%d under way at the killed node)", n.cut)
+	}
+	if n.errored > 0 {
+		text += fmt.Sprintf(" (%d with status 500 from the broken service)", n.errored)
 	}
 	return text
 }
 
-// err returns an error if requests failed for which no killed node is the reason.
+// err returns an error if requests failed for which neither a killed node nor a broken service is the reason.
 func (n noticed) err() error {
 	switch {
 	case n.failed == 0:
@@ -94,7 +104,7 @@ func table(rows []row) string {
 	fmt.Fprintf(&b, "%-24s %9s %7s %9s\n", "FAULT", "REQUESTS", "FAILED", "SLOWEST")
 	for _, r := range rows {
 		n := r.read()
-		fmt.Fprintf(&b, "%-24s %9d %7d %9s\n", r.fault, n.requests, n.cut+n.failed, millis(n.slowest))
+		fmt.Fprintf(&b, "%-24s %9d %7d %9s\n", r.fault, n.requests, n.lost(), millis(n.slowest))
 	}
 	return b.String()
 }

@@ -19,6 +19,7 @@ func TestWhatClientsNotice(t *testing.T) {
 		{503, true, failed}, // the node could still respond
 		{0, false, failed},
 		{0, true, cut},
+		{500, false, errored},
 	} {
 		if got := judge(c.status, c.killed); got != c.want {
 			t.Errorf("status %d, killed %t: got %d, want %d", c.status, c.killed, got, c.want)

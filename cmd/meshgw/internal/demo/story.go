@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 )
 
@@ -23,6 +24,7 @@ type scene struct {
 	fault   string        // its name in the table
 	command string        // shows the fault
 	takes   time.Duration // with the repair, on an idle machine
+	longer  time.Duration // how much longer than usual the clients are watched
 
 	strike func(context.Context) error
 	repair func(context.Context) error
@@ -98,7 +100,7 @@ func (d *demo) play(ctx context.Context, s scene, t *tally) error {
 	if err := s.strike(ctx); err != nil {
 		return err
 	}
-	d.countdown(ctx, watching, "watching the clients; the result comes")
+	d.countdown(ctx, watching+s.longer, "watching the clients; the result comes")
 	if ctx.Err() == nil {
 		d.report(t, s.extra)
 		d.screen.printf("  to see it: %s\n", s.command)
@@ -111,7 +113,7 @@ func (d *demo) play(ctx context.Context, s scene, t *tally) error {
 func (d *demo) report(t *tally, extra func() string) {
 	n := t.read()
 	color := green
-	if n.cut+n.failed > 0 {
+	if n.lost() > 0 {
 		color = red
 	}
 	d.screen.printf("  clients noticed: %s\n", d.screen.styled(color, n.String()))
@@ -136,7 +138,7 @@ func (d *demo) command(args string, n *node) string {
 }
 
 func (d *demo) scenes() []scene {
-	return []scene{d.endpointDies(), d.nodeIsKilled(), d.regionGoesDark(), d.tenantFloods()}
+	return []scene{d.endpointDies(), d.nodeIsKilled(), d.regionGoesDark(), d.tenantFloods(), d.serviceBreaks()}
 }
 
 func (d *demo) endpointDies() scene {
@@ -221,9 +223,41 @@ func (d *demo) tenantFloods() scene {
 	}
 }
 
+// serviceBreaks comes last, so that the story does not have to wait for the return of the traffic again.
+func (d *demo) serviceBreaks() scene {
+	const region = "apac"
+	const verdictTakes = 5 * time.Second
+	n := d.mesh.node(region + "-1")
+	var status func() (api.Status, error)
+	return scene{
+		happens: "The service in " + region + " loses its database: it answers 500, but its health check passes.",
+		fault:   "region answers 500",
+		command: d.command("status --upstream "+upstreamName, n),
+		takes:   watching + verdictTakes + lingers + time.Second,
+		longer:  verdictTakes,
+		strike: func(ctx context.Context) error {
+			status = func() (api.Status, error) { return n.target.admin.Status(ctx) }
+			setBroken(d.endpointsIn(region), true)
+			return nil
+		},
+		repair: func(context.Context) error {
+			setBroken(d.endpointsIn(region), false)
+			return nil
+		},
+		extra: func() string {
+			s, err := status()
+			if err != nil {
+				return n.name + " does not respond"
+			}
+			return fmt.Sprintf("%s now sends %.0f %% of its requests to other regions, and tests %s with a few of them",
+				n.name, 100*(1-shareAtHome(s)), region)
+		},
+	}
+}
+
 // describeFlood reports the rates that the flood has achieved. A slow machine sends fewer requests than it tries to.
 func describeFlood(n noticed, took time.Duration) string {
-	admitted := n.requests - n.limited - n.cut - n.failed
+	admitted := n.requests - n.limited - n.lost()
 	return fmt.Sprintf("%s itself: sent %.0f requests/s, of which %.0f/s were admitted; %d of %d requests were rejected with status 429",
 		floodTenant, float64(n.requests)/took.Seconds(), float64(admitted)/took.Seconds(), n.limited, n.requests)
 }
