@@ -10,10 +10,16 @@ const (
 )
 
 // PutDated writes a value that any node may create, such as a random key. If several nodes do so, the oldest value
-// wins. A later Put of the key replaces the value as usual. The Map must not be tracked.
+// wins. PutDated does nothing if the key has a value, which a concurrent Merge may just have added. A later Put of the
+// key replaces the value as usual. The Map must not be tracked.
 func (m *Map) PutDated(key string, created time.Time, value []byte) {
-	age := uint64(min(max(created.UnixMilli(), 0), oldestVersion-leastDatedVersion))
-	m.Put(key, oldestVersion-age-1, value)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if old, ok := m.entries[key]; ok && !old.deleted {
+		return
+	}
+	millis := uint64(min(max(created.UnixMilli(), 0), oldestVersion-leastDatedVersion))
+	m.write(key, newEntry(m.nextVersion(key, oldestVersion-millis-1), value))
 }
 
 // DateAsOldest makes the value of key win over all values of PutDated, if that value has no date. Undated values keep

@@ -13,13 +13,10 @@ func (s *Store) Account() string {
 func (s *Store) CreateAccount(now time.Time, key string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if known := s.Account(); known != "" {
-		return known
-	}
 	record := s.key(accountKind, "")
 	s.records.PutDated(record, now, []byte(key))
 	s.load(record)
-	return key
+	return s.Account()
 }
 
 // SetAccount is like CreateAccount, but gives the account no date, as releases up to 0.6.0 did.

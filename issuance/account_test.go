@@ -53,3 +53,12 @@ func TestAnAccountWithoutADateStaysReplaced(t *testing.T) {
 		t.Errorf("got %q and %q, want the new account", mesh.Account(), away.Account())
 	}
 }
+
+func TestCreateAccountKeepsAnExistingAccount(t *testing.T) {
+	t.Parallel()
+	s := newStore()
+	s.CreateAccount(noon, "first")
+	if got := s.CreateAccount(noon.Add(-time.Hour), "second"); got != "first" || s.Account() != "first" {
+		t.Errorf("got %q and the account %q, want the first account", got, s.Account())
+	}
+}

@@ -67,6 +67,20 @@ func TestASecretWithoutADateCountsAsTheOldest(t *testing.T) {
 	}
 }
 
+func TestANodeCreatesNoSecretOverOneThatIsStillBeingMerged(t *testing.T) {
+	want := quota.Secret{1}
+	mesh, _ := loneState(want, noon)
+	newcomer := newState(func() time.Time { return noon.Add(time.Hour) })
+	if _, err := newcomer.Map.Merge(mesh.Snapshot()); err != nil { // the first half of State.Merge
+		t.Fatal(err)
+	}
+	newcomer.createSecret()
+	meet(t, newcomer, mesh)
+	if *mesh.secret.Load() != want || *newcomer.secret.Load() != want {
+		t.Errorf("got %v and %v, want %v", mesh.secret.Load(), newcomer.secret.Load(), want)
+	}
+}
+
 func TestALoneNodeCreatesNoSecretBeforeItHasRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := new(network).add(t, "a", openTestDir(t))
