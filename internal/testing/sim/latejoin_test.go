@@ -102,8 +102,8 @@ func TestANodeThatStartsAloneResetsNoQuotaWhenItJoins(t *testing.T) {
 				m.clock.Store(int64(c.clock))
 				tr.startAlone(m, c.withRoute)
 				tr.pass(30 * time.Second)
-				m.clock.Store(0)
 				tr.join(m)
+				m.clock.Store(0)
 				if got := tr.admittedDaily(member) + tr.admittedDaily(c.newcomer); got > 0 {
 					tr.log.fail("%d more requests are admitted after the join", got)
 				}
