@@ -6,20 +6,23 @@ import (
 	"time"
 )
 
-// Quota returns the limit as clients are told it: a number of requests per window. If the burst is more than Window
-// allows, the window is the time in which the burst refills, so that no more requests remain than the quota has. The
+// Quota returns the limit as clients are told it: a number of requests per window. The
 // window of a concurrency limit is 0.
 func (l *Limit) Quota() (requests int64, window time.Duration) {
 	if l.Slots > 0 {
 		return l.Slots, 0
 	}
 	window = max(l.Window, time.Second)
-	fitsWindow := l.Window > 0 && l.Burst <= math.Round(l.Rate*window.Seconds())
-	if !fitsWindow && l.Rate > 0 {
-		const roundingError = 1e-12 // relative; it must not add a second
-		window = max(time.Second, fromSeconds(math.Ceil(l.Burst/l.Rate*(1-roundingError))))
+	if l.Window <= 0 && l.Rate > 0 {
+		window = max(time.Second, fromSeconds(math.Ceil(l.Burst/l.Rate)))
 	}
-	return int64(max(1, l.Burst, math.Round(l.Rate*window.Seconds()))), window
+	requests = max(1, int64(math.Round(l.Rate*window.Seconds())))
+	// A route table stores 9000/30d as 300/d with a burst of 9000. Limits per second or per minute often have a burst
+	// of several periods too, but their quota is still the rate.
+	if burst := int64(l.Burst); l.Window >= time.Hour && burst > requests && burst%requests == 0 {
+		return burst, fromSeconds(float64(burst/requests) * window.Seconds())
+	}
+	return requests, window
 }
 
 // AppendPolicy appends the limit's item of the RateLimit-Policy field, as in
