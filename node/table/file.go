@@ -52,7 +52,7 @@ type routeFile struct {
 	err        error
 	awaitsMesh bool           // the file is applied only if the mesh has no table
 	hidden     []sourceObject // objects of the file that were not applied, because the mesh already had a table
-	kept       []sourceObject // objects that are gone from the file but not deleted, because the file has no empty list
+	kept       []sourceObject // objects that are gone from the file but not deleted; see whyKept
 	deleted    []deletedElsewhere
 }
 
@@ -126,9 +126,21 @@ func (f *routeFile) problems() (all []error) {
 		all = append(all, fmt.Errorf("the mesh already had routes, and the file differs in: %s. `meshgw routes diff %s` shows the difference, `meshgw routes apply %s` applies the file", summaryOfNames(hidden), f.path, f.path))
 	}
 	if len(f.kept) > 0 {
-		all = append(all, fmt.Errorf("%s: removed from the file but not deleted, because the file has no empty list. To delete all of a kind, write for example `routes: []`", summaryOfNames(f.kept)))
+		all = append(all, fmt.Errorf("%s: removed from the file but not deleted, because %s",
+			summaryOfNames(f.kept), whyKept(f.kept)))
 	}
 	return append(all, f.deletedProblems(f.routes.cfg.Now())...)
+}
+
+// whyKept says why objects that are no longer in the files were not deleted, and what to do about it.
+func whyKept(kept []sourceObject) string {
+	for _, o := range kept {
+		if len(o.Awaits) > 0 {
+			return fmt.Sprintf("the include pattern %s matches no file. "+
+				"Correct the pattern, or remove it to delete the objects", o.Awaits[0])
+		}
+	}
+	return "the file has no empty list. To delete all of a kind, write for example `routes: []`"
 }
 
 // summaryOfNames lists the first names and counts the rest.
@@ -283,6 +295,7 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	}
 	f.logEarlier(c.earlier, earlier)
 	next := appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: now.objects, Alone: f.applied.Alone, Earlier: earlier}
+	next.Unmatched = read.nothing
 	if !p.NoChange() && f.applied.Path != "" && !f.routes.hooks.Synced() {
 		next.Alone = p.Stamp().String()
 	}
@@ -291,7 +304,8 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	f.mu.Lock()
 	f.kept = c.kept
 	if len(c.kept) > 0 {
-		f.log.Warn().Str("file", f.path).Str("objects", summaryOfNames(c.kept)).Msg("removed from the route file but not deleted, because it has no empty list such as routes: []")
+		f.log.Warn().Str("file", f.path).Str("objects", summaryOfNames(c.kept)).Str("reason", whyKept(c.kept)).
+			Msg("removed from the route file but not deleted")
 	}
 	f.mu.Unlock()
 	return f.saveApplied(next)

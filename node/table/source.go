@@ -3,7 +3,6 @@ package table
 import (
 	"bytes"
 	"encoding/json"
-	"path/filepath"
 	"slices"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -23,6 +22,9 @@ type appliedSource struct {
 	Files   []string       `json:"files,omitempty"`
 	Objects []sourceObject `json:"objects,omitempty"`
 
+	// Unmatched has the include patterns that matched no file.
+	Unmatched []string `json:"unmatched,omitempty"`
+
 	// Alone is the changeset, as VERSION@NODE, that was made from the file without contact to
 	// other nodes. An older edit of the mesh may have a higher version and win.
 	Alone string `json:"alone,omitempty"`
@@ -37,6 +39,10 @@ type sourceObject struct {
 	File   string          `json:"file,omitempty"` // the file that contained it
 	Data   json.RawMessage `json:"data"`
 	Hidden bool            `json:"hidden,omitempty"` // not applied, because the mesh already had a table
+
+	// Awaits has the include patterns that matched no file when File disappeared. The object is kept until they
+	// match a file or are removed.
+	Awaits []string `json:"awaits,omitempty"`
 }
 
 func (o *sourceObject) id() routetable.ID { return routetable.ParseID(o.ID) }
@@ -56,7 +62,7 @@ func sameObject(kind string, a, b []byte) bool {
 type sourceChange struct {
 	write  map[routetable.ID]bool
 	remove []string       // kind/name
-	kept   []sourceObject // gone from the file but not deleted, because the file has no empty list
+	kept   []sourceObject // gone from the files but not deleted, because that may be a mistake
 	hidden map[string]bool
 
 	earlier []sourceObject // those of remove that only an earlier file of this node had
@@ -95,11 +101,13 @@ func diffSource(before appliedSource, now fileState, trace func(routetable.ID, [
 			}
 		}
 	}
-	away := now.includesMissing(before.Files)
 	for _, o := range before.Objects {
+		if !gone[o.ID] {
+			continue
+		}
+		o.Awaits = now.awaitedPatterns(o, before.Unmatched)
 		switch {
-		case !gone[o.ID]:
-		case !now.isRemoved(o, away):
+		case !now.isRemoved(o):
 			c.kept = append(c.kept, o)
 		case !o.Hidden:
 			c.remove = append(c.remove, o.ID)
@@ -108,21 +116,25 @@ func diffSource(before appliedSource, now fileState, trace func(routetable.ID, [
 	return c
 }
 
-// includesMissing reports whether included files have disappeared together with all other
-// matches of their pattern. Their directory may not be mounted for a moment.
-func (now fileState) includesMissing(before []string) bool {
-	return slices.ContainsFunc(before, func(file string) bool {
-		return !slices.Contains(now.read, file) && slices.ContainsFunc(now.nothing, func(pattern string) bool {
-			matches, err := filepath.Match(pattern, file)
-			return err == nil && matches
-		})
-	})
+// awaitedPatterns returns the include patterns that may explain why the file of an object is no longer read. Such a
+// pattern may be mistyped, or its directory may not be mounted. A pattern that already matched nothing while the file
+// was read explains nothing.
+func (now fileState) awaitedPatterns(o sourceObject, unmatchedBefore []string) (patterns []string) {
+	if slices.Contains(now.read, o.File) {
+		return nil
+	}
+	for _, pattern := range now.nothing {
+		if !slices.Contains(unmatchedBefore, pattern) || slices.Contains(o.Awaits, pattern) {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return patterns
 }
 
 // isRemoved reports whether a missing object was removed from the files on purpose.
-func (now fileState) isRemoved(o sourceObject, away bool) bool {
+func (now fileState) isRemoved(o sourceObject) bool {
 	if !slices.Contains(now.read, o.File) {
-		return !away
+		return len(o.Awaits) == 0
 	}
 	return now.omits(o.File, o.id().Kind)
 }

@@ -26,7 +26,8 @@ func TestOnlyWhatChangedInAFileIsAnEdit(t *testing.T) {
 	hidden := one("h", "1")
 	hidden.Hidden = true
 	before := appliedSource{
-		Path: "/one", Files: []string{"/one", "/parts/a"},
+		Unmatched: []string{"/more/*"},
+		Path:      "/one", Files: []string{"/one", "/parts/a"},
 		Objects: []sourceObject{one("same", "1"), one("other", "1"), one("gone", "1"), part("part")},
 	}
 	all := []sourceObject{one("same", "1"), one("other", "1"), one("gone", "1"), part("part")}
@@ -44,6 +45,7 @@ func TestOnlyWhatChangedInAFileIsAnEdit(t *testing.T) {
 		"an emptied file":                      {now: fileState{read: []string{"/one"}, omits: func(string, string) bool { return false }}, remove: []string{"part"}, kept: 3},
 		"a file gone from its directory":       {now: fileState{objects: all[:3], read: []string{"/one", "/parts/b"}}, remove: []string{"part"}},
 		"a directory that is away":             {now: fileState{objects: all[:3], read: []string{"/one"}, nothing: []string{"/parts/*"}}, kept: 1},
+		"a mistyped pattern":                   {now: fileState{objects: all[:3], read: []string{"/one"}, nothing: []string{"/prats/*"}}, kept: 1},
 		"another directory was always empty":   {now: fileState{objects: all[:3], read: []string{"/one"}, nothing: []string{"/more/*"}}, remove: []string{"part"}},
 		"hidden, the file is the same":         {before: []sourceObject{hidden}, now: fileState{objects: append(all, one("h", "1")), read: before.Files}},
 		"hidden, the file has changed":         {before: []sourceObject{hidden}, now: fileState{objects: append(all, one("h", "1")), read: before.Files, changed: true}, write: []string{"h"}},

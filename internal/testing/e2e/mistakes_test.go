@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -96,6 +97,43 @@ func TestEmptyInputDeletesNothing(t *testing.T) {
 	if applied, err := a.client().Apply(t.Context(), []byte("{}"), api.ApplyOptions{Source: "shop"}); err != nil || len(applied.Changes) != 1 {
 		t.Errorf("a controller cannot delete its last object: %+v, %v", applied, err)
 	}
+}
+
+func TestAWatchedIncludeThatMatchesNothingDeletesNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.save("team-a.yaml", []byte(routeWithKeys("a", "a")))
+	teamB := w.save("team-b.yaml", []byte(routeWithKeys("b", "b")))
+	var a *process
+	write := func(pattern, key string) string {
+		return w.save("main.yaml", []byte("include: [unused/*.yaml, "+pattern+"]\n"+routeWithKeys("main", "main")+tenantWithKeys(key)))
+	}
+	change := func(pattern, key string) {
+		write(pattern, key)
+		a.awaitKey("/main", key, 200)
+	}
+	a = w.start("a", "--routes", write("team-*.yaml", "k0"))
+	for i, pattern := range []string{"team-*.yml", "team-*.yml", "teams/*.yaml"} {
+		key := fmt.Sprint("k", i+1)
+		change(pattern, key)
+		a.awaitKey("/b", key, 200)
+	}
+	eventually(t, "the doctor names the pattern", func() error {
+		if out, _ := w.try("meshgw", "doctor", "--admin", a.listen.Admin); !strings.Contains(out, "teams/*.yaml matches no file") {
+			return fmt.Errorf("got %s", out)
+		}
+		return nil
+	})
+
+	change("team-*.yaml", "k4")
+	if err := os.Remove(teamB); err != nil {
+		t.Fatal(err)
+	}
+	a.awaitKey("/b", "k4", 404) // a pattern that never matched does not keep the route
+	change("team-*.yml", "k5")
+	a.awaitKey("/a", "k5", 200)
+	change("", "k6")
+	a.awaitKey("/a", "k6", 404)
 }
 
 func TestARevokedKeyStaysRevoked(t *testing.T) {
