@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -88,10 +89,11 @@ type RouteReviewer interface {
 }
 
 func (s *Server) validate(w http.ResponseWriter, r *http.Request) (any, error) {
-	doc, err := readBody(w, r, routefile.MaxSize)
+	doc, done, err := s.readRouteFile(w, r)
 	if err != nil {
 		return nil, err
 	}
+	defer done()
 	reviewer, ok := s.routes.(RouteReviewer)
 	if !ok {
 		return api.Validation{Valid: true}, s.viewFor(r).Validate(doc)
@@ -101,16 +103,17 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) (any, error) {
 }
 
 // checkMesh asks the nodes about a change. Its query is that of apply.
-func checkMesh(routes RouteChecker) handler {
+func (s *Server) checkMesh(routes RouteChecker) handler {
 	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		o, err := applyOptions(r)
 		if err != nil {
 			return nil, err
 		}
-		doc, err := readBody(w, r, routefile.MaxSize)
+		doc, done, err := s.readRouteFile(w, r)
 		if err != nil {
 			return nil, err
 		}
+		defer done()
 		return routes.CheckMesh(r.Context(), doc, o)
 	}
 }
@@ -172,11 +175,13 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, do func(doc []by
 	if err != nil {
 		return nil, err
 	}
-	doc, err := readBody(w, r, routefile.MaxSize)
+	doc, done, err := s.readRouteFile(w, r)
 	if err != nil {
 		return nil, err
 	}
+	defer done()
 	applied, err := do(doc, o)
+	done() // the next file need not wait for the other nodes
 	if err != nil {
 		return nil, err
 	}
@@ -229,6 +234,21 @@ func schema(w http.ResponseWriter, _ *http.Request) {
 }
 
 func body(w http.ResponseWriter, r *http.Request) ([]byte, error) { return readBody(w, r, maxBody) }
+
+// readRouteFile reads the route file of a request. The caller calls done, at least once, when it has processed the
+// file. Large files take turns, because processing one can take more than a gigabyte of memory.
+func (s *Server) readRouteFile(w http.ResponseWriter, r *http.Request) (doc []byte, done func(), err error) {
+	doc, err = readBody(w, r, routefile.MaxSize)
+	if err != nil || len(doc) <= maxBody {
+		return doc, func() {}, err
+	}
+	select {
+	case s.largeFile <- struct{}{}:
+		return doc, sync.OnceFunc(func() { <-s.largeFile }), nil
+	case <-r.Context().Done():
+		return nil, nil, api.NewProblem(http.StatusServiceUnavailable, "the node is busy with another large route file")
+	}
+}
 
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))

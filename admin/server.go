@@ -122,6 +122,7 @@ type Server struct {
 	access     access
 	handler    http.Handler
 	patterns   []string
+	largeFile  chan struct{} // holds a value while a route file above maxBody is processed
 	log        zerolog.Logger
 }
 
@@ -129,6 +130,7 @@ type Server struct {
 // unless open is set.
 func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.Gatherer, log zerolog.Logger) *Server {
 	s := &Server{node: node, routes: routes, liveEvents: newBroadcaster(allTopics(node)), pageEvents: newBroadcaster(pageTopics(node)), log: log}
+	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
 	m := s.mux(metrics)
@@ -289,7 +291,7 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 		post("/v1/routes/undo", s.takeBack("undo", routes.Undo))
 	}
 	if routes, ok := s.routes.(RouteChecker); ok {
-		post("/v1/routes/check", checkMesh(routes))
+		post("/v1/routes/check", s.checkMesh(routes))
 	}
 	if routes, ok := s.routes.(RouteRetrier); ok {
 		post("/v1/routes/retry", func(http.ResponseWriter, *http.Request) (any, error) {
