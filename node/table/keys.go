@@ -20,12 +20,15 @@ func onlyChangesKeys(c replica.Change) bool {
 	if c.Kind != routetable.KindTenant {
 		return false
 	}
+	if c.Before == nil || c.After == nil {
+		return true
+	}
 	withoutKeys := func(o routetable.Object) {
 		if t, ok := o.(*routetable.Tenant); ok && t.Identify != nil {
 			t.Identify.APIKeySHA256 = nil
 		}
 	}
-	return c.Before == nil || c.After == nil || bytes.Equal(edited(c.Kind, c.Before, withoutKeys), edited(c.Kind, c.After, withoutKeys))
+	return bytes.Equal(edited(c.Kind, c.Before, withoutKeys), edited(c.Kind, c.After, withoutKeys))
 }
 
 // tenantKeys has the hashes of API keys in lower case, by tenant.

@@ -95,7 +95,8 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		want = list
 	}
 	if n.shape != want {
-		d.report(n, at, "expected %s, got %s%s", expected(v.Type()), n.shape, d.bareKeyHint(n, v.Type()))
+		hint := cmp.Or(d.bareKeyHint(n, v.Type()), noKeysHint(n, at))
+		d.report(n, at, "expected %s, got %s%s", expected(v.Type()), n.shape, hint)
 		return
 	}
 	switch v.Kind() {
@@ -128,7 +129,8 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		f := indexOfField(fields, k.text)
 		if f < 0 {
 			if len(d.problems) <= maxProblems {
-				d.report(k, under, "unknown key %q%s", k.text, cmp.Or(d.misplacedKeyHint(n, i, v.Type()), suggestion(k.text, fields)))
+				hint := cmp.Or(d.misplacedKeyHint(n, i, v.Type()), suggestion(k.text, fields))
+				d.report(k, under, "unknown key %q%s", k.text, hint)
 			}
 			continue
 		}

@@ -19,6 +19,14 @@ func (d *decoder) emptyBlockHint(at *path, t reflect.Type) string {
 	return fmt.Sprintf(": write %s: {} to use the defaults", at.key)
 }
 
+// noKeysHint is for api_key_sha256: without a value, which remains when the line of the last key is deleted.
+func noKeysHint(n *node, at *path) string {
+	if n.shape != null || at == nil || at.key != "api_key_sha256" {
+		return ""
+	}
+	return ": write api_key_sha256: [] for a tenant without keys"
+}
+
 // mayBeEmpty reports whether t is a block without required keys.
 func (d *decoder) mayBeEmpty(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && !slices.ContainsFunc(d.fieldsOf(t), func(f field) bool { return f.required })
@@ -47,7 +55,8 @@ func (d *decoder) bareKeyHint(n *node, t reflect.Type) string {
 // the second value in {hosts: a, b}.
 func (d *decoder) misplacedKeyHint(block *node, i int, t reflect.Type) string {
 	key := block.keys[i].text
-	if t == reflect.TypeFor[routetable.Route]() && indexOfField(d.fieldsOf(reflect.TypeFor[routetable.Match]()), key) >= 0 {
+	isRoute := t == reflect.TypeFor[routetable.Route]()
+	if isRoute && indexOfField(d.fieldsOf(reflect.TypeFor[routetable.Match]()), key) >= 0 {
 		return fmt.Sprintf(": it belongs in match, as in match: {%s: ...}", key)
 	}
 	if i == 0 || block.items[i].shape != null || block.keys[i-1].line != block.keys[i].line {

@@ -24,6 +24,7 @@ func TestTheErrorAboutACommonMistakeNamesTheCure(t *testing.T) {
 		route + "    hosts: [a.test\n  - name: b\n":                "close its [ with ]",
 		route + "    hosts: [a.test\n    limits: [x]\n":            "close its [ with ]",
 		route + "owners: {source: s, objects: route/b}":            `expected an object of this file, such as route/shop, got "route/b"`,
+		"tenants: [{name: t, identify: {api_key_sha256: }}]":       "write api_key_sha256: []",
 		route + "owners: {source: '', objects: route/a}":           "expected the name of a controller",
 		route + "owners: {source: s, objects: [route/a, route/a]}": "listed twice",
 	} {
