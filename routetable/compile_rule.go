@@ -35,6 +35,8 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 
 		ResponseCookies:      route.ResponseCookies,
 		UnderscoresInHeaders: route.UnderscoresInHeaders,
+		KeepsDestination:     route.WebDAVDestination == "client",
+		AccessLog:            compileAccessLog(route),
 	}
 	r.access = AccessRule{allow: networkSet(r.Allow), deny: networkSet(r.Deny)}
 	if r.ResponseHeaders.names("content-encoding") {

@@ -15,6 +15,7 @@ const (
 	defaultResponse       = time.Minute     // long polls take half a minute: those of Socket.IO 25 s
 	defaultRequest        = time.Minute
 	defaultIdle           = 5 * time.Minute
+	defaultKeepAlive      = 20 * time.Second // the data plane keeps no connection idle for longer
 	defaultFailures       = 5
 	defaultOpenFor        = 30 * time.Second
 	defaultMaxEjected     = 50
@@ -43,6 +44,7 @@ func compileUpstream(u *Upstream) *Service {
 		MaxPending:          valueOr(u.MaxPending, defaultMaxPending),
 		Check:               compileHealthCheck(u.HealthCheck),
 		OnDemand:            compileOnDemand(u.OnDemand),
+		KeepAlive:           compileKeepAlive(valueOr(u.KeepAlive, KeepAlive{})),
 	}
 	s.ProxyProtocol, _ = strconv.Atoi(strings.TrimPrefix(u.ProxyProtocol, "v")) // zero without one
 	backups := 0
@@ -95,6 +97,13 @@ func compileUpstream(u *Upstream) *Service {
 	}
 	s.Attempts, s.RetryOn, s.RetryBudget = compileRetries(u.Retries)
 	return s
+}
+
+func compileKeepAlive(k KeepAlive) time.Duration {
+	if !valueOr(k.Enabled, true) {
+		return 0
+	}
+	return time.Duration(valueOr(k.IdleTimeout, Duration(defaultKeepAlive)))
 }
 
 func compileSticky(s *Sticky) *Sticky {

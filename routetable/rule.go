@@ -55,6 +55,9 @@ type Rule struct {
 	ResponseCookies      []CookieRule
 	UnderscoresInHeaders bool
 
+	KeepsDestination bool           // WebDAV's Destination header keeps its scheme and host
+	AccessLog        *AccessLogRule // nil if the node's settings alone decide
+
 	Allow    []netip.Prefix // empty = all clients
 	Deny     []netip.Prefix // checked before Allow
 	Auth     []Auth         // one of them must accept the request; empty = no authentication. LoginURL ends with LoginParameter and "="

@@ -144,6 +144,26 @@ type Upstream struct {
 
 	// Sends a credential from a secret with every request, such as the API key of an outside service.
 	Credentials *UpstreamCredentials `json:"credentials,omitempty"`
+
+	// Whether and for how long connections to the endpoints are kept open for further requests. It requires the
+	// protocol `http1`.
+	// Default: on.
+	KeepAlive *KeepAlive `json:"keepalive,omitempty"`
+}
+
+// KeepAlive configures the reuse of HTTP/1.1 connections to endpoints. Use it for a server that closes connections
+// without announcing it. A POST request that is sent at that moment gets 502.
+type KeepAlive struct {
+	// Whether connections are reused. With `false`, each request gets a new connection and the header
+	// `Connection: close`. NTLM logins need reused connections.
+	// Default: `true`.
+	Enabled *bool `json:"enabled,omitempty"`
+
+	// How long a connection may be idle and still be reused. Choose less than the server's own timeout. A shorter
+	// timeout in the server's Keep-Alive header still applies.
+	// Allowed: `1ms` to `20s`.
+	// Default: `20s`.
+	IdleTimeout *Duration `json:"idle_timeout,omitempty"`
 }
 
 // UpstreamCredentials sends a credential from a secret in a request header. The upstream does not get the client's
@@ -691,6 +711,27 @@ type Route struct {
 	// Passes on request headers with an underscore in their name, such as `api_key`. A header is still dropped if it
 	// imitates a header that the gateway or the route sets or removes, as `x_forwarded_for` does.
 	UnderscoresInHeaders bool `json:"underscores_in_headers,omitempty"`
+
+	// The scheme and host in the Destination header of WebDAV's COPY and MOVE. `endpoint` changes them to the scheme
+	// and host by which the endpoint is called. `client` keeps them, for a service that believes X-Forwarded-Proto.
+	// In both cases, `rewrite` applies to the header's path.
+	// Default: `endpoint`.
+	WebDAVDestination string `json:"webdav_destination,omitempty"`
+
+	// Leaves the route's successful requests out of the access log, or adds request headers to its lines.
+	AccessLog *AccessLog `json:"access_log,omitempty"`
+}
+
+// AccessLog changes what the access log shows of a route's requests. It does not affect metrics, traces or
+// `meshgw trace`.
+type AccessLog struct {
+	// Writes no line for a request that was answered completely with a status below 400, such as a passed health check.
+	SkipSuccessful bool `json:"skip_successful,omitempty"`
+
+	// The request headers that a JSON line shows in its field `request_headers`. Authorization, Proxy-Authorization and
+	// Cookie are not allowed. The value of the route's API key header is hidden.
+	// Allowed: up to 16 names.
+	RequestHeaders []string `json:"request_headers,omitempty"`
 }
 
 // CookieRule changes attributes in the Set-Cookie headers of a response. If several rules would change the same attribute
@@ -980,6 +1021,11 @@ type JWT struct {
 	// The shared secret with which the issuer signs tokens, as a file or `secret:NAME`. A secret of the mesh must have
 	// been stored with `meshgw secret put --jwt`.
 	Secret string `json:"secret,omitempty"`
+
+	// Further values that are accepted in the token's header `typ`, such as `access`. Case and the prefix
+	// `application/` do not matter.
+	// Default: only `JWT`, `at+jwt` and tokens without `typ` are accepted.
+	AdditionalTypes []string `json:"additional_types,omitempty"`
 }
 
 // APIKey accepts requests with an API key that a tenant lists in `identify.api_key_sha256`.

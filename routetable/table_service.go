@@ -44,6 +44,8 @@ type Service struct {
 	MaxConnections int // per endpoint
 	MaxPending     int // requests that wait for a connection; 0 = none may wait
 
+	KeepAlive time.Duration // how long an idle HTTP/1.1 connection may be reused; zero means that none is reused
+
 	OnDemand *OnDemandRule // nil = the endpoints run all the time
 
 	ProxyProtocol int // version of the PROXY header that begins each connection; zero means none

@@ -120,6 +120,11 @@ func (v *validator) jwt(at string, j *JWT) {
 		v.errorf(at+".secret", "expected secret:NAME or the path of a file, which begins with / or ./: store the secret itself with meshgw secret put NAME FILE --jwt")
 	}
 	v.jwtAlgorithms(at+".algorithms", j)
+	for field, name := range v.Each(at+".additional_types", j.AdditionalTypes) {
+		if name == "" || strings.ContainsAny(name, "*, ") {
+			v.errorf(field, "expected one value of the token's header typ, such as access, got %q", name)
+		}
+	}
 }
 
 // isSecretLocation reports whether text names a secret of the mesh or a file. It rejects other relative paths, so that

@@ -36,6 +36,8 @@ func (v *validator) route(r *Route) {
 	v.keyword("leading_slashes", r.LeadingSlashes, "reject", "merge")
 	v.OptionalRange("buffer_body", int64(r.BufferBody), 1<<30)
 	v.keyword("upgrade", r.Upgrade, "any", "websocket", "off")
+	v.keyword("webdav_destination", r.WebDAVDestination, "endpoint", "client")
+	v.accessLog(r.AccessLog)
 	v.action(r)
 	v.rewrite(r)
 	v.foreignTargets(r)

@@ -25,6 +25,7 @@ func (v *validator) upstream(u *Upstream) {
 	v.onDemand(u)
 	v.upstreamTLS(u)
 	v.outsideUpstream(u)
+	v.keepAlive(u)
 	if b := u.CircuitBreaker; b != nil {
 		v.OptionalRange("circuit_breaker.consecutive_failures", int64(b.ConsecutiveFailures), 1_000_000)
 		v.maxDuration("circuit_breaker.open_for", time.Duration(b.OpenFor), time.Hour)
@@ -40,6 +41,25 @@ func (v *validator) upstream(u *Upstream) {
 	v.OptionalRange("max_connections", int64(u.MaxConnections), 1_000_000)
 	if u.MaxPending != nil {
 		v.Range("max_pending", int64(*u.MaxPending), 0, 1_000_000)
+	}
+}
+
+// keepAlive checks the reuse of connections. tcpUpstream rejects the key for the protocol tcp.
+func (v *validator) keepAlive(u *Upstream) {
+	k := u.KeepAlive
+	if k == nil {
+		return
+	}
+	if protocol, _ := upstreamProtocol(u.Protocol); protocol.IsHTTP2() {
+		v.errorf("keepalive", "needs an upstream with protocol: http1, because requests over HTTP/2 always share connections")
+	}
+	switch {
+	case k.IdleTimeout == nil:
+	case !valueOr(k.Enabled, true):
+		v.errorf("keepalive.idle_timeout", "cannot be combined with enabled: false, because no connection is kept")
+	case *k.IdleTimeout < Duration(time.Millisecond) || *k.IdleTimeout > Duration(defaultKeepAlive):
+		v.errorf("keepalive.idle_timeout", "expected 1ms to %s, got %s: to turn the reuse off, set keepalive.enabled to false",
+			Duration(defaultKeepAlive), *k.IdleTimeout)
 	}
 }
 

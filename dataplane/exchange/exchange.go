@@ -115,6 +115,7 @@ type Decision struct {
 	StickyEndpoint     *endpoint.Endpoint     // from the client's cookie or session id; nil = none
 	SessionHeader      string                 // the request header that has a wrapped session id, if any
 	ReplacedHeaders    live.GatewayHeaders    // gateway headers that the route's request_headers replace
+	ForwarderRule      *routetable.Rule       // the route that the forwarding gateway has matched; nil if this table lacks it
 	ForwarderEdits     *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
 	Claims             Claims                 // verified by authentication; nil if no method has supplied claims
 	User               []byte                 // who has authenticated, for the access log; the request may still be denied

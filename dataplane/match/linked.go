@@ -37,6 +37,7 @@ func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
 	x.Rule, x.Target = u.ForwardedRule, u.ForwardedRule.Targets[0]
 	if rule := p.Compiled.Rule(string(l.Route)); rule != nil && (x.Trial == nil || p.HasUpstreams(rule)) {
 		live := m.Rules.Rule(rule, p)
+		x.ForwarderRule = rule
 		x.ForwarderEdits, x.ReplacedHeaders = rule.RequestHeaders, live.ReplacedHeaders
 		for _, target := range live.Targets {
 			if target.Upstream == u {

@@ -249,6 +249,15 @@ spec:
                             in the header `Authorization: Bearer TOKEN`. The token
                             must have the claim `exp`.'
                           properties:
+                            additional_types:
+                              description: 'Further values that are accepted in the
+                                token''s header `typ`, such as `access`. Case and
+                                the prefix `application/` do not matter. Default:
+                                only `JWT`, `at+jwt` and tokens without `typ` are
+                                accepted.'
+                              items:
+                                type: string
+                              type: array
                             algorithms:
                               description: The signature algorithms that are accepted.
                               items:

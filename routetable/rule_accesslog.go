@@ -1,0 +1,34 @@
+package routetable
+
+import (
+	"slices"
+	"strings"
+)
+
+// AccessLogRule is a compiled AccessLog.
+type AccessLogRule struct {
+	SkipSuccessful bool
+	Headers        []LoggedHeader
+}
+
+// LoggedHeader is a request header that the access log shows.
+type LoggedHeader struct {
+	Name     string // in lower case
+	IsHidden bool   // the header carries an API key, so the log shows only that it is present
+}
+
+func compileAccessLog(route *Route) *AccessLogRule {
+	if route.AccessLog == nil {
+		return nil
+	}
+	rule := &AccessLogRule{SkipSuccessful: route.AccessLog.SkipSuccessful}
+	methods := compileAuth(route.Auth)
+	for _, name := range lowerCased(route.AccessLog.RequestHeaders) {
+		carriesKey := func(a Auth) bool { return a.APIKey != nil && plainHeaderName(a.APIKey.Header) == plainHeaderName(name) }
+		rule.Headers = append(rule.Headers, LoggedHeader{Name: name, IsHidden: slices.ContainsFunc(methods, carriesKey)})
+	}
+	return rule
+}
+
+// plainHeaderName returns the same text for all spellings of a header name that servers may confuse.
+func plainHeaderName(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "-") }
