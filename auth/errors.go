@@ -20,6 +20,9 @@ var (
 	// ErrTooLarge means that a token is longer than MaxTokenSize. It wraps ErrMalformed.
 	ErrTooLarge = fmt.Errorf("%w: the token is too large", ErrMalformed)
 
+	// ErrNoExpiry means that a token lacks the claim exp. It wraps ErrMalformed.
+	ErrNoExpiry = fmt.Errorf("%w: the token has no expiration time", ErrMalformed)
+
 	// ErrNoKeys means that the signing keys or the password file are not loaded yet, so
 	// that no client can be authenticated.
 	ErrNoKeys = errors.New("keys not loaded yet")

@@ -100,6 +100,9 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 	if !p.Algorithms.Has(s.algorithm) {
 		return nil, ErrAlgorithm
 	}
+	if !p.acceptsType(s.otherType) {
+		return nil, ErrTokenType
+	}
 	tries, named := 0, false
 	for i := range g.set.keys {
 		key := &g.set.keys[i]
@@ -107,7 +110,7 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 			continue
 		}
 		if s.algorithm.verify(key.public, s.message, s.signature) {
-			return parseClaims(s.algorithm, s.claims)
+			return s.parseClaims()
 		}
 		named = named || (key.id != "" && key.id == s.keyID)
 		tries++
@@ -119,7 +122,7 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 		return nil, ErrSignature
 	}
 	// A new key cannot help a token that is refused anyway.
-	t, err := parseClaims(s.algorithm, s.claims)
+	t, err := s.parseClaims()
 	if err == nil {
 		err = p.check(now, t)
 	}

@@ -25,6 +25,7 @@ const (
 // Token holds the claims of a verified token. It is safe for concurrent use.
 type Token struct {
 	algorithm Algorithm
+	otherType string // see unverifiedToken
 	issuer    string
 	audience  []string
 	expires   int64 // seconds since 1970
@@ -68,6 +69,7 @@ func (t *Token) Claim(name string) []string {
 type unverifiedToken struct {
 	algorithm Algorithm
 	keyID     string
+	otherType string // the header typ; empty if every route accepts the type
 	message   []byte // header and claims as signed
 	signature []byte
 	claims    []byte // JSON
@@ -117,23 +119,23 @@ func (s *unverifiedToken) parseHeader(header []byte) error {
 	if err != nil {
 		return err
 	}
-	// Tokens with another purpose, such as logout tokens, must not grant access (RFC 8725,
-	// section 3.11).
-	switch strings.TrimPrefix(strings.ToLower(kind), "application/") {
-	case "", "jwt", "at+jwt":
-		return nil
+	if kind = plainType(kind); kind != "jwt" && kind != "at+jwt" {
+		s.otherType = kind
 	}
-	return ErrTokenType
+	return nil
 }
+
+// plainType returns the form in which values of the header typ are compared (RFC 7515, section 4.1.9).
+func plainType(typ string) string { return strings.TrimPrefix(strings.ToLower(typ), "application/") }
 
 // parseClaims parses the claims of a token (RFC 7519, section 4.1). A token without an
 // expiration time is rejected.
-func parseClaims(a Algorithm, data []byte) (*Token, error) {
-	all, err := parseObject(data)
+func (s *unverifiedToken) parseClaims() (*Token, error) {
+	all, err := parseObject(s.claims)
 	if err != nil {
 		return nil, err
 	}
-	t := &Token{algorithm: a, claims: data}
+	t := &Token{algorithm: s.algorithm, otherType: s.otherType, claims: s.claims}
 	if value, ok := all["sub"]; ok { // every request needs it for its user
 		t.subject = claimValues(value)
 	}
@@ -142,6 +144,9 @@ func parseClaims(a Algorithm, data []byte) (*Token, error) {
 	}
 	if t.audience, err = parseAudience(all["aud"]); err != nil {
 		return nil, err
+	}
+	if _, ok := all["exp"]; !ok {
+		return nil, ErrNoExpiry
 	}
 	if t.expires, err = parseNumericDate(all["exp"]); err != nil {
 		return nil, err
@@ -225,6 +230,20 @@ type Policy struct {
 	Issuer     string     // required issuer; empty = any
 	Audience   string     // must be one of the token's audiences; empty = any
 	Algorithms Algorithms // accepted algorithms
+
+	// AdditionalTypes lists the values of the header typ that are accepted besides JWT and at+jwt. It may be nil. It is
+	// a pointer so that two policies can be compared with ==.
+	AdditionalTypes *[]string
+}
+
+// acceptsType reports whether p accepts a token's otherType. Tokens with another purpose, such as logout tokens, must
+// not grant access (RFC 8725, section 3.11).
+func (p *Policy) acceptsType(otherType string) bool {
+	if otherType == "" {
+		return true
+	}
+	isListed := func(listed string) bool { return plainType(listed) == otherType }
+	return p.AdditionalTypes != nil && slices.ContainsFunc(*p.AdditionalTypes, isListed)
 }
 
 // check returns nil if p accepts t at now, else the reason.
@@ -234,6 +253,8 @@ func (p *Policy) check(now time.Time, t *Token) error {
 	switch {
 	case !p.Algorithms.Has(t.algorithm):
 		return ErrAlgorithm
+	case !p.acceptsType(t.otherType):
+		return ErrTokenType
 	case at >= t.expires+leeway:
 		return ErrExpired
 	case at < t.notBefore-leeway:

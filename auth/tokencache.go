@@ -38,4 +38,4 @@ func (g *generation) cacheKey(token []byte) [32]byte {
 }
 
 // size estimates the bytes that t refers to, including a few decoded claims.
-func (t *Token) size() int { return len(t.claims) + len(t.claims)/4 }
+func (t *Token) size() int { return len(t.claims) + len(t.claims)/4 + len(t.otherType) }

@@ -74,8 +74,12 @@ func newCredentials(tb testing.TB) *credentials {
 func (c *credentials) token(claims map[string]any) string {
 	all := map[string]any{"exp": time.Now().Add(time.Hour).Unix(), "iss": "me"}
 	maps.Copy(all, claims)
-	body, _ := json.Marshal(all)
-	message := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"EdDSA","kid":"k"}`)) + "." + base64.RawURLEncoding.EncodeToString(body)
+	return c.sign(`{"alg":"EdDSA","kid":"k"}`, all)
+}
+
+func (c *credentials) sign(header string, claims map[string]any) string {
+	body, _ := json.Marshal(claims)
+	message := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." + base64.RawURLEncoding.EncodeToString(body)
 	return message + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(c.signer, []byte(message)))
 }
 
@@ -148,6 +152,34 @@ func TestTheErrorForALargeTokenNamesTheLimit(t *testing.T) {
 	token := creds.token(map[string]any{"groups": strings.Repeat("g", auth.MaxTokenSize)})
 	if a, body := g.ask(t, "Authorization: Bearer "+token+"\r\n"); a.StatusCode != 401 || !strings.Contains(body, "limit of 16 KiB") {
 		t.Errorf("got %d %s", a.StatusCode, body)
+	}
+}
+
+func TestOnlyARouteThatListsATokenTypeAcceptsIt(t *testing.T) {
+	creds := newCredentials(t)
+	lenient := jwt("keys")
+	lenient.JWT.AdditionalTypes = []string{"Access"}
+	spec := behind(startRecorder(t, nil).addr, jwt("keys"))
+	spec.Routes = append(spec.Routes, routetable.Route{Name: "lenient", Hosts: []string{"lenient"}, Upstream: "up", Auth: []routetable.Auth{lenient}})
+	g := startGateway(t, dataplane.Config{Credentials: creds}, spec)
+	valid := map[string]any{"iss": "me", "exp": time.Now().Add(time.Hour).Unix()}
+	for _, c := range []struct {
+		host, typ string
+		claims    map[string]any
+		want      string
+	}{
+		{"lenient", "access", valid, "200 ok"},
+		{"strict", "access", valid, "additional_types"}, // the token is in the cache by now
+		{"lenient", "application/ACCESS", valid, "200 ok"},
+		{"lenient", "JWT", valid, "200 ok"},
+		{"lenient", "refresh", valid, "additional_types"},
+		{"lenient", "access", map[string]any{"iss": "me"}, "The claim exp is required."},
+	} {
+		token := creds.sign(`{"alg":"EdDSA","kid":"k","typ":"`+c.typ+`"}`, c.claims)
+		a, body, _ := g.dial(t).send("GET / HTTP/1.1\r\nHost: " + c.host + "\r\nAuthorization: Bearer " + token + "\r\n\r\n").answer("GET")
+		if got := fmt.Sprint(a.StatusCode, " ", body); !strings.Contains(got, c.want) {
+			t.Errorf("%s at the %s route: got %s, want %q", c.typ, c.host, got, c.want)
+		}
 	}
 }
 

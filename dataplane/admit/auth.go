@@ -203,8 +203,12 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 		return invalidCredentials(x, "The token has expired.")
 	case errors.Is(err, auth.ErrNotBefore):
 		return invalidCredentials(x, "The token is not valid yet.")
-	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience), errors.Is(err, auth.ErrTokenType):
-		return invalidCredentials(x, "The issuer, audience or type of the token does not match this route.")
+	case errors.Is(err, auth.ErrNoExpiry):
+		return invalidCredentials(x, "The token has no expiration time. The claim exp is required.")
+	case errors.Is(err, auth.ErrTokenType):
+		return invalidCredentials(x, "The type of the token (typ) is not JWT or at+jwt, and the route does not list it in additional_types.")
+	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience):
+		return invalidCredentials(x, "The issuer or audience of the token does not match this route.")
 	}
 	return invalidCredentials(x, "The token is malformed, or its signature cannot be verified.")
 }

@@ -84,7 +84,8 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 	m := AuthMethod{Auth: a}
 	switch {
 	case a.JWT != nil:
-		m.Keys, m.Policy = new(auth.Keys), auth.Policy{Issuer: a.JWT.Issuer, Audience: a.JWT.Audience}
+		m.Keys = new(auth.Keys)
+		m.Policy = auth.Policy{Issuer: a.JWT.Issuer, Audience: a.JWT.Audience, AdditionalTypes: &a.JWT.AdditionalTypes}
 		var err error
 		if m.Policy.Algorithms, err = auth.ParseAlgorithms(a.JWT.Algorithms); err != nil {
 			m.Policy.Algorithms = 0 // from a newer version: accept no token
