@@ -67,3 +67,26 @@ func TestEveryOriginMaySendCredentialsIfTheRouteSaysSo(t *testing.T) {
 		}
 	}
 }
+
+// A cache gives a stored response to every request that its Vary does not tell apart.
+func TestACachedResponseWithoutOriginDoesNotBreakCORS(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	for _, origins := range []string{"*", "https://app.test", "https://*.test"} {
+		for _, credentials := range []bool{false, true} {
+			spec := toUpstream(up.addr)
+			spec.Routes[0].CORS = &routetable.CORS{Origins: []string{origins}, Credentials: credentials, ExposeHeaders: []string{"x-b"}}
+			g := startGateway(t, dataplane.Config{}, spec)
+			plain, _ := g.ask(t, "")
+			fetched, _ := g.ask(t, "Origin: https://app.test\r\n")
+			if plain.Header.Get("Vary") == "origin" && fetched.Header.Get("Vary") == "origin" {
+				continue
+			}
+			for _, name := range []string{"Access-Control-Allow-Origin", "Access-Control-Expose-Headers"} {
+				if got, want := plain.Header.Get(name), fetched.Header.Get(name); got != want || got == "" {
+					t.Errorf("%s, credentials %t: %s is %q without Origin and %q with it", origins, credentials, name, got, want)
+				}
+			}
+		}
+	}
+}

@@ -37,18 +37,16 @@ func AppendResponse(fields []message.Field, c *routetable.CORSRule, request []me
 }
 
 // appendOrigin appends the headers that preflights and other requests get, and reports whether the rule
-// allows the origin.
+// allows the origin. A cache may use the response for a request with another Origin, or with none. The response
+// therefore either has Vary, or is the same for all requests (Fetch, "CORS protocol and HTTP caches").
 func appendOrigin(fields []message.Field, c *routetable.CORSRule, request []message.Field) (all []message.Field, allowed bool) {
-	anyone := c.AnyOrigin && !c.Credentials
-	if !anyone {
-		fields = message.Append(fields, "vary", []byte("origin"))
+	if c.AnyOrigin && !c.Credentials {
+		return message.Append(fields, "access-control-allow-origin", message.UnsafeBytes("*")), true
 	}
+	fields = message.Append(fields, "vary", []byte("origin"))
 	origin, n := message.Named(request, "origin")
 	if n == 0 || !allowsOrigin(c, origin) {
 		return fields, false
-	}
-	if anyone {
-		origin = []byte("*")
 	}
 	fields = message.Append(fields, "access-control-allow-origin", origin)
 	if c.Credentials {
@@ -61,7 +59,7 @@ func appendOrigin(fields []message.Field, c *routetable.CORSRule, request []mess
 // a wildcard for browsers, so all headers of the response are listed.
 func exposedFields(c *routetable.CORSRule, fields []message.Field) []byte {
 	if c.ExposeHeaders != "*" || !c.Credentials {
-		return []byte(c.ExposeHeaders)
+		return message.UnsafeBytes(c.ExposeHeaders)
 	}
 	var names []byte
 	for i := range fields {
