@@ -92,3 +92,21 @@ func TestTheForwardedPortAgreesWithAWebDAVDestination(t *testing.T) {
 		}
 	}
 }
+
+func TestARouteCanKeepTheSchemeAndHostOfAWebDAVDestination(t *testing.T) {
+	t.Parallel()
+	up := startRecorder(t, nil)
+	spec := inUS(up.addr + "/base")
+	spec.Routes[0].WebDAVDestination = "client"
+	spec.Routes[0].Match = []routetable.Match{{PathPrefix: "/dav"}}
+	spec.Routes[0].Rewrite = &routetable.Rewrite{PathPrefix: new("/"), Host: "inner.test"}
+	eu, us := pair(t, spec, nil)
+	for region, g := range map[string]*linked{"the same region": us, "another region": eu} {
+		g.dial(t).send("MOVE /dav/a HTTP/1.1\r\nHost: a.test\r\nDestination: https://a.test/dav/b\r\n\r\n").answer("MOVE")
+		heads := up.seen()
+		head := heads[len(heads)-1]
+		if !strings.Contains(head, "\r\nDestination: https://a.test/base/b\r\n") || strings.Contains(head, "x-forwarded-port") {
+			t.Errorf("an endpoint in %s got\n%s", region, head)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 
 // clientFields returns the fields of the client as e can use them. WebDAV servers refuse to copy or
 // move to another server, and compare Destination with their own scheme and host. So it gets those
-// by which e is reached.
+// by which e is reached, unless the route keeps the client's scheme and host.
 //
 // Some servers, such as Radicale, compare the port of Destination with the X-Forwarded headers instead. If those headers
 // would contradict it, port is the value that X-Forwarded-Port must have. Otherwise port is empty.
@@ -28,14 +28,22 @@ func (h *Writer) clientFields(x *exchange.Exchange, e *endpoint.Endpoint) (field
 		return x.Fields, ""
 	}
 	to, err := canonical.ParseTarget(nil, x.Fields[i].Value)
+	route := x.Route()
+	keepsOrigin := route != nil && route.KeepsDestination
 	switch {
-	case err != nil, to.HasQuery, to.Scheme != "" && !exchange.SameAuthority(to.Authority, x.Authority, to.Scheme):
+	case err != nil, to.HasQuery:
+		return x.Fields, ""
+	case to.Scheme != "" && !namesOwnHost(x, to.Authority, to.Scheme, keepsOrigin):
 		return x.Fields, ""
 	case x.Rule.RewritesPath() && !inMatchedPrefix(x, to.Path):
 		return x.Fields, ""
 	}
 	var value []byte
-	if to.Scheme != "" {
+	switch {
+	case to.Scheme == "":
+	case keepsOrigin:
+		value = slices.Concat([]byte(to.Scheme+"://"), to.Authority)
+	default:
 		value = h.appendHost(append(value, e.Scheme()+"://"...), x, e)
 		port = h.impliedPort(x, e, to.Scheme)
 	}
@@ -53,6 +61,16 @@ func (h *Writer) clientFields(x *exchange.Exchange, e *endpoint.Endpoint) (field
 		fields = slices.DeleteFunc(fields, func(f message.Field) bool { return message.EqualFold(f.Name, "x-forwarded-port") })
 	}
 	return fields, port
+}
+
+// namesOwnHost reports whether the authority of a Destination is the host of the request. If the forwarding gateway has
+// kept the client's host in Destination, it may have rewritten Host, so X-Forwarded-Host counts too.
+func namesOwnHost(x *exchange.Exchange, authority []byte, scheme string, keepsOrigin bool) bool {
+	if exchange.SameAuthority(authority, x.Authority, scheme) {
+		return true
+	}
+	public, _ := x.Find(message.XForwardedHost)
+	return keepsOrigin && x.Forwarded != nil && exchange.SameAuthority(authority, public, scheme)
 }
 
 // setsScriptName reports whether the route tells the server its public prefix in X-Script-Name. Such a server removes
