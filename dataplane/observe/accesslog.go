@@ -43,8 +43,8 @@ func (a *AccessLog) selects(failed, slow bool) bool {
 	return a.Ratio == 0 || slow || rand.Float64() < a.Ratio
 }
 
-// writeAccessLine writes the line of a request to the access log. A JSON line contains neither query nor
-// headers, since they may hold secrets. zerolog gets all fields as the value of the first: to add
+// writeAccessLine writes the line of a request to the access log. A JSON line contains no query, and only the headers
+// that the route lists, since they may hold secrets. zerolog gets all fields as the value of the first: to add
 // them one by one takes three times as long.
 func (rec *Recorder) writeAccessLine(x *exchange.Exchange, err error, took time.Duration) {
 	if out := rec.Selection.Combined; out != nil {
@@ -106,7 +106,7 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	b = strconv.AppendInt(append(b, `,"bytes_in":`...), x.Result.BytesIn, 10)
 	b = strconv.AppendInt(append(b, `,"bytes_out":`...), x.Result.BytesOut, 10)
 	b = x.Client.AppendTo(append(b, `,"client_ip":"`...))
-	return append(b, '"')
+	return appendRequestHeaders(append(b, '"'), x)
 }
 
 // appendUsage appends what the limits with a cost have counted.

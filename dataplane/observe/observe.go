@@ -39,7 +39,7 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	took, serverError := now.Sub(x.Start), x.Result.IsServerError()
 	latency := took - x.Attempt.Relayed
 	failed, slow := err != nil || x.Result.Problem != nil || serverError, latency >= rec.Selection.Slow
-	if rec.Selection.selects(failed, slow) {
+	if rec.Selection.selects(failed, slow) && (failed || !isSkipped(x)) {
 		rec.writeAccessLine(x, err, took)
 	}
 	traced := rec.Traced != nil && (x.Trace.Sampled || err != nil || serverError)
