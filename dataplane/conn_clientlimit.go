@@ -16,23 +16,63 @@ const (
 	maxProbing   = 256 // new connections that wait for a probe; further connections are refused at once
 )
 
+// The goroutine of a TCP connection may notice only a second later that its client has reset it. A client that has
+// reached its limit therefore has the kernel asked about its connections first, which takes about 1 µs for each.
+const (
+	cheapCheck  = 64                    // connections that are checked for each refusal
+	restPerConn = 20 * time.Microsecond // between two checks of a client with more connections
+)
+
 // clientCounts counts the connections of each client, if they have a limit. The mutex of clientConns guards it.
 type clientCounts struct {
-	networkOf map[trackedConn]netip.Addr // see exchange.ClientNetwork
-	total     map[netip.Addr]int
-	quic      map[netip.Addr][]*h3Conn
-	probing   int
+	places  map[trackedConn]countedAt
+	clients map[netip.Addr]*countedClient // by exchange.ClientNetwork
+	probing int
+}
+
+// countedClient has the connections that count for one client.
+type countedClient struct {
+	conns     []trackedConn
+	quic      []*h3Conn // they are in conns too
+	nextCheck int64     // the moment from which suspectsOf returns its connections again
+}
+
+// countedAt is the place of a connection in clientCounts.
+type countedAt struct {
+	network netip.Addr
+	index   int // in countedClient.conns
 }
 
 func (c *clientCounts) init() {
-	c.networkOf = map[trackedConn]netip.Addr{}
-	c.total = map[netip.Addr]int{}
-	c.quic = map[netip.Addr][]*h3Conn{}
+	c.places = map[trackedConn]countedAt{}
+	c.clients = map[netip.Addr]*countedClient{}
 }
 
 // isFull reports whether the client at from has reached the limit. An invalid address or a limit of zero means no limit.
 func (c *clientCounts) isFull(from netip.Addr, limit int) bool {
-	return limit > 0 && from.IsValid() && c.total[exchange.ClientNetwork(from)] >= limit
+	if limit == 0 || !from.IsValid() {
+		return false
+	}
+	client := c.clients[exchange.ClientNetwork(from)]
+	return client != nil && len(client.conns) >= limit
+}
+
+// quicOf returns the QUIC connections of the client at from. The caller must not modify the result.
+func (c *clientCounts) quicOf(from netip.Addr) []*h3Conn {
+	if client := c.clients[exchange.ClientNetwork(from)]; client != nil {
+		return client.quic
+	}
+	return nil
+}
+
+// suspectsOf returns the connections of the client at from, unless they are many and were returned a moment ago.
+func (c *clientCounts) suspectsOf(from netip.Addr, now time.Time) []trackedConn {
+	client := c.clients[exchange.ClientNetwork(from)]
+	if client == nil || (len(client.conns) > cheapCheck && moment(now) < client.nextCheck) {
+		return nil
+	}
+	client.nextCheck = moment(now.Add(time.Duration(len(client.conns)) * restPerConn))
+	return slices.Clone(client.conns)
 }
 
 // add counts a connection, and returns false if its client has reached the limit.
@@ -44,32 +84,59 @@ func (c *clientCounts) add(conn trackedConn, from netip.Addr, limit int) bool {
 		return false
 	}
 	network := exchange.ClientNetwork(from)
-	c.networkOf[conn] = network
-	c.total[network]++
+	client := c.clients[network]
+	if client == nil {
+		client = &countedClient{}
+		c.clients[network] = client
+	}
+	c.places[conn] = countedAt{network, len(client.conns)}
+	client.conns = append(client.conns, conn)
 	if h, isQUIC := conn.(*h3Conn); isQUIC {
-		c.quic[network] = append(c.quic[network], h)
+		client.quic = append(client.quic, h)
 	}
 	return true
 }
 
 // remove undoes add, and reports whether the connection was still counted.
 func (c *clientCounts) remove(conn trackedConn) bool {
-	network, isCounted := c.networkOf[conn]
+	at, isCounted := c.places[conn]
 	if !isCounted {
 		return false
 	}
-	delete(c.networkOf, conn)
-	c.total[network]--
-	if c.total[network] == 0 {
-		delete(c.total, network)
-	}
+	client := c.clients[at.network]
+	last := len(client.conns) - 1
+	moved := client.conns[last]
+	client.conns[at.index] = moved
+	client.conns = slices.Delete(client.conns, last, last+1)
+	c.places[moved] = at
+	delete(c.places, conn)
 	if h, isQUIC := conn.(*h3Conn); isQUIC {
-		c.quic[network] = slices.DeleteFunc(c.quic[network], func(other *h3Conn) bool { return other == h })
-		if len(c.quic[network]) == 0 {
-			delete(c.quic, network)
-		}
+		client.quic = slices.DeleteFunc(client.quic, func(other *h3Conn) bool { return other == h })
+	}
+	if len(client.conns) == 0 {
+		delete(c.clients, at.network)
 	}
 	return true
+}
+
+// uncountReset stops counting the TCP connections that the client at from has reset. They end by themselves.
+func (c *clientConns) uncountReset(from netip.Addr) {
+	c.mu.Lock()
+	suspects := c.perClient.suspectsOf(from, time.Now())
+	c.mu.Unlock()
+	reset := slices.DeleteFunc(suspects, func(conn trackedConn) bool {
+		tcp, isTCP := conn.(*clientConn)
+		if !isTCP {
+			return true
+		}
+		_, isBroken := tcp.peerState()
+		return !isBroken
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, conn := range reset {
+		c.perClient.remove(conn)
+	}
 }
 
 // limitedAs returns peer, or an invalid address if peer is exempt from the limit for each client.
@@ -89,7 +156,7 @@ func (c *clientConns) refusesHandshake(from netip.Addr) (refused string) {
 	switch {
 	case !c.hasRoomLocked(true):
 		return refusedFull
-	case c.perClient.isFull(from, c.maxPerIP) && !slices.ContainsFunc(c.perClient.quic[exchange.ClientNetwork(from)], mayBeDead):
+	case c.perClient.isFull(from, c.maxPerIP) && !slices.ContainsFunc(c.perClient.quicOf(from), mayBeDead):
 		return refusedPerClient
 	}
 	return ""
@@ -100,7 +167,7 @@ func (c *clientConns) refusesHandshake(from netip.Addr) (refused string) {
 func (c *clientConns) beginProbe(from netip.Addr) []*h3Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	suspects := c.perClient.quic[exchange.ClientNetwork(from)]
+	suspects := c.perClient.quicOf(from)
 	if len(suspects) == 0 || c.perClient.probing >= maxProbing {
 		return nil
 	}

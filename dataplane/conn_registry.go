@@ -101,10 +101,13 @@ const (
 // add registers a connection, or returns why it is refused. The connection counts against the limit of the client at
 // the address from, unless that address is invalid.
 func (c *clientConns) add(conn trackedConn, from netip.Addr) (refused string) {
-	if c.tryAdd(conn, from) == "" {
+	if refused = c.tryAdd(conn, from); refused == "" {
 		return ""
 	}
 	c.finished.closeAll()
+	if refused == refusedPerClient {
+		c.uncountReset(from)
+	}
 	return c.tryAdd(conn, from)
 }
 
@@ -141,6 +144,7 @@ func (c *clientConns) setPeer(conn *clientConn, peer, from netip.Addr) (refused 
 		return ""
 	}
 	c.finished.closeAll()
+	c.uncountReset(from)
 	return c.trySetPeer(conn, peer, from)
 }
 

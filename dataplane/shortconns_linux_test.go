@@ -1,6 +1,7 @@
 package dataplane_test
 
 import (
+	"bufio"
 	"io"
 	"net"
 	"net/http"
@@ -90,4 +91,42 @@ func TestOnlyListenersForPlainHTTPWaitForTheClientToSpeak(t *testing.T) {
 		}
 		return err != nil
 	})
+}
+
+func TestConnectionsThatTheClientHasResetMakeRoomAtOnce(t *testing.T) {
+	t.Parallel()
+	const header = "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n"
+	up := startRecorder(t, func(_ string, _ net.Conn, r *bufio.Reader) bool {
+		_, _ = r.Peek(1) // never responds
+		return false
+	})
+	for prefix, cfg := range map[string]dataplane.Config{
+		"":     {MaxConnsPerIP: 2},
+		header: {MaxConnsPerIP: 2, ProxyProtocol: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}},
+	} {
+		g := startGateway(t, cfg, toUpstream(up.addr))
+		refused := func() float64 { return g.tally(t, "meshgw_connections_closed_total", "per_client") }
+		open := func() *client {
+			before := g.Load().Requests
+			c := g.dial(t).send(prefix + get)
+			poll.Until(t, "the node has the request", func() bool { return g.Load().Requests > before || refused() > 0 })
+			return c
+		}
+		reset := func(c *client) {
+			c.Conn.(*net.TCPConn).SetLinger(0)
+			c.Close()
+		}
+		kept := open()
+		for range 10 {
+			reset(open())
+		}
+		last := open()
+		if refused() != 0 {
+			t.Errorf("%q: %v connections were refused", prefix, refused())
+		}
+		g.dial(t).send(prefix + get)
+		poll.Until(t, "a third open connection is refused", func() bool { return refused() > 0 })
+		reset(kept)
+		reset(last)
+	}
 }
