@@ -13,11 +13,10 @@ import (
 type advice map[string]string
 
 func serviceAdvice() advice {
-	const verify = "certificates are always verified; for your own CA use tls: {ca: FILE} of the upstream"
 	return advice{
 		"client_certificate": "tls: {cert: FILE, key: FILE} of the upstream",
 		"ca_certificates":    "tls: {ca: FILE} of the upstream",
-		"tls_verify_depth":   verify,
+		"tls_verify_depth":   "the length of a certificate chain cannot be limited",
 		"tls_sans":           "tls: {server_name: NAME} of the upstream",
 	}
 }

@@ -54,8 +54,9 @@ func (i *importer) locate(s *service) (*endpoint, string) {
 	name := i.names.upstreams.Take(title)
 	object := "upstream/" + name
 	u := routetable.Upstream{Name: name, Protocol: protocol, Timeouts: i.timeouts(object, s), Retries: i.retries(object, s)}
-	if disabled(s.TLSVerify) {
-		i.note(object, "tls_verify: false is not supported: certificates are always verified; for your own CA use tls: {ca: FILE}")
+	if disabled(s.TLSVerify) && scheme == "https" {
+		u.TLS = &routetable.UpstreamTLS{InsecureSkipVerify: true}
+		i.note(object, "tls_verify: false became tls.insecure_skip_verify, which accepts every certificate; to verify with your own CA, use tls: {ca: FILE} instead")
 	}
 	e := &endpoint{path: s.Path, host: hostOf(s.Host, s.Port, scheme), made: map[string]string{}}
 	if from := i.balancers[s.Host]; from != nil {
