@@ -193,6 +193,19 @@ func (s *Server) Unanswered() []UnansweredStatus {
 	return all
 }
 
+// ReuseFailures returns the upstreams whose endpoints close reused connections without notice, and since when requests
+// have failed for that reason.
+func (s *Server) ReuseFailures() map[string]time.Time {
+	now := time.Now()
+	all := map[string]time.Time{}
+	for _, u := range s.table.Load().Upstreams {
+		if since := u.Shared.ReuseFailures.Since(now); !since.IsZero() && u.KeepAlive > 0 {
+			all[u.Name] = since
+		}
+	}
+	return all
+}
+
 // UpstreamCertificates has the certificates of TLS connections to the endpoints of one
 // upstream, without duplicates.
 type UpstreamCertificates struct {

@@ -761,3 +761,12 @@ func TestALagCountsFromItsEarliestReport(t *testing.T) {
 		}
 	}
 }
+
+func TestFailuresOfReusedConnectionsNameTheKey(t *testing.T) {
+	r := well()
+	r.Answers[1].Upstreams[0].ReuseFailsSince = r.Now.Add(-time.Minute)
+	found := doctor.Diagnose(r).Checks[1].Findings
+	if len(found) != 1 || !strings.HasPrefix(found[0].What, "orders: ") || !strings.Contains(found[0].What, "keepalive.enabled") {
+		t.Errorf("got %+v", found)
+	}
+}

@@ -83,6 +83,8 @@ type Upstream struct {
 
 	Unchecked bool `json:"unchecked,omitempty"` // it has several endpoints and no health check
 	TCP       bool `json:"tcp,omitempty"`       // it gets connections instead of requests
+
+	ReuseFailsSince time.Time `json:"reuse_fails_since,omitzero"` // zero unless its endpoints close reused connections without notice
 }
 
 // Member is another node, as the reporting node sees it.

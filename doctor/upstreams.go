@@ -19,8 +19,10 @@ func (r Survey) upstreams() api.Check {
 	u := r.collectUpstreams()
 	return api.Check{
 		Name: api.CheckUpstreams, Summary: u.summary(),
-		Findings: slices.Concat(u.overloaded(), r.failingRegions(), r.hangingEndpoints(), u.down(), u.outOfService(), r.closedRegions()),
-		Notes:    append(u.withoutFailover(), r.withoutChecks()...),
+		Findings: slices.Concat(
+			u.overloaded(), r.failingRegions(), r.hangingEndpoints(), u.down(), u.outOfService(), r.reuseFailures(), r.closedRegions(),
+		),
+		Notes: append(u.withoutFailover(), r.withoutChecks()...),
 	}
 }
 
@@ -247,6 +249,22 @@ func (all *upstreamReports) withoutFailover() []api.Finding {
 			reason = strings.NewReplacer("it has ", "each has ", "all its ", "all their ").Replace(reason)
 		}
 		return fmt.Sprintf("%s cannot fail over: %s", joinSome(names), reason), showUpstream(names[0])
+	})
+}
+
+// reuseFailures reports upstreams whose requests fail because the endpoints close reused connections.
+func (r Survey) reuseFailures() []api.Finding {
+	var failing groups[string]
+	for _, a := range r.Answers {
+		for _, u := range a.Upstreams {
+			if !u.ReuseFailsSince.IsZero() {
+				failing.add(u.Name, a.Node, u.ReuseFailsSince)
+			}
+		}
+	}
+	return failing.findings(func(name string, _ []string) (what, next string) {
+		return name + ": requests fail because its endpoints close reused connections without notice: " +
+			"set keepalive.enabled to false, or keepalive.idle_timeout below the server's timeout", showUpstream(name)
 	})
 }
 

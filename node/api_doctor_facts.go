@@ -97,6 +97,10 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
 	}
+	reuseFailures := n.plane.ReuseFailures()
+	for i := range f.Upstreams {
+		f.Upstreams[i].ReuseFailsSince = reuseFailures[f.Upstreams[i].Name].UTC()
+	}
 	if status.Certificates != nil {
 		f.OnDemandNames = status.Certificates.OnDemand
 		f.CAUnreachable = status.Certificates.Unreachable

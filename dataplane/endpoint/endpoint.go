@@ -205,6 +205,7 @@ func MaxStreams(service *routetable.Service) int {
 func (e *Endpoint) Configure(service *routetable.Service) {
 	e.Pool.Resize(e.Connections(service.MaxConnections))
 	e.Pool.AllowStreams(MaxStreams(service))
+	e.Pool.SetKeepAlive(service.KeepAlive)
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
 	settings := failover.Settings{Checked: service.Check != nil && !e.Address.SkipCheck, Strict: service.IsStrict(), Breaker: failover.BreakerConfig{
 		Off: !service.Breaker, Failures: service.ConsecutiveFailures, OpenFor: service.OpenFor,

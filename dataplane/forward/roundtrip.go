@@ -90,6 +90,7 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 			resent++
 			fw.closeUpstream(x)
 		default:
+			fw.noteReuseFailure(x, err, begun)
 			return fw.responseAttemptError(x, err)
 		}
 	}

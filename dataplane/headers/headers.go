@@ -117,7 +117,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	if e.Credential != nil {
 		b = setCredential(b, firstField, e.Credential)
 	}
-	b = appendFraming(b, x)
+	b = appendFraming(b, x, e)
 	b = append(b, "\r\n"...)
 	if len(x.Buffered) > 0 {
 		b = append(b, x.Buffered...)
@@ -262,7 +262,7 @@ func (h *Writer) appendHops(b []byte, x *exchange.Exchange, except live.GatewayH
 }
 
 // appendFraming appends the headers for the framing of the body, and Connection.
-func appendFraming(b []byte, x *exchange.Exchange) []byte {
+func appendFraming(b []byte, x *exchange.Exchange, e *endpoint.Endpoint) []byte {
 	switch {
 	case x.Length == message.Chunked:
 		b = append(b, "transfer-encoding: chunked\r\n"...)
@@ -276,8 +276,12 @@ func appendFraming(b []byte, x *exchange.Exchange) []byte {
 	case x.Upgrade != nil:
 		b = append(b, "connection: upgrade\r\nupgrade: "...)
 		b = append(append(b, x.Upgrade...), "\r\n"...)
+	case acceptsTrailers(te) && e.Pool.IsSingleUse():
+		b = append(b, "connection: close, te\r\n"...)
 	case acceptsTrailers(te):
 		b = append(b, "connection: te\r\n"...)
+	case e.Pool.IsSingleUse():
+		b = append(b, "connection: close\r\n"...)
 	}
 	return b
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -40,6 +41,7 @@ type UpstreamState struct {
 	rejectSamplers [failover.Priorities]failover.Sampler
 	Budget         *failover.RetryBudget
 	Traffic        Traffic
+	ReuseFailures  upstream.ReuseFailures
 	latencies      routeLatencies
 	Gate           *Gate // where requests wait for the start; used if the upstream is started on demand
 

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -35,9 +36,12 @@ type Pool struct {
 	Pending *atomic.Int64 // waiting requests of the whole upstream
 	Queued  *atomic.Int64 // requests that wait for this endpoint, and canceled ones that it may still work on
 
+	isSingleUse atomic.Bool // no connection is reused; changed only under mu
+
 	mu           sync.Mutex // guards the rest
 	idle         []*Conn
-	slots        int // in use
+	maxIdle      time.Duration // zero means MaxIdle
+	slots        int           // in use
 	limit        int
 	streams      int // exchanges that have no slot any more: see Lease.MakeStream
 	maxStreams   int
@@ -185,6 +189,27 @@ func (p *Pool) Resize(limit int) {
 	p.admit()
 }
 
+// SetKeepAlive sets how long a connection may be idle and still be reused, up to MaxIdle. Zero turns the reuse off. A
+// shorter time than before closes the idle connections.
+func (p *Pool) SetKeepAlive(maxIdle time.Duration) {
+	var old []*Conn
+	p.mu.Lock()
+	if maxIdle < p.idleLimit() {
+		old = p.idle
+		p.idle = nil
+	}
+	p.maxIdle = maxIdle
+	p.isSingleUse.Store(maxIdle == 0)
+	p.mu.Unlock()
+	closeAll(old)
+}
+
+// IsSingleUse reports whether each connection serves only one exchange.
+func (p *Pool) IsSingleUse() bool { return p.isSingleUse.Load() }
+
+// idleLimit returns how long a connection may be idle. The caller holds p.mu.
+func (p *Pool) idleLimit() time.Duration { return cmp.Or(p.maxIdle, MaxIdle) }
+
 // TakeIdle returns the most recently used idle connection, or nil.
 func (p *Pool) TakeIdle(now time.Time) *Conn {
 	if p.Shared != nil {
@@ -236,8 +261,9 @@ func (p *Pool) Put(c *Conn, now time.Time) {
 
 // putIdle keeps c for another exchange, and reports whether it did. The caller holds p.mu.
 func (p *Pool) putIdle(c *Conn, now time.Time) bool {
+	c.maxIdle = min(c.maxIdle, p.idleLimit())
 	switch {
-	case p.retired, len(p.idle) >= p.limit, !now.Before(c.expires), !p.isAllowed(c):
+	case p.retired, p.IsSingleUse(), len(p.idle) >= p.limit, !now.Before(c.expires), !p.isAllowed(c):
 		return false
 	case len(p.waitingDials) > 0:
 		p.nextDialer() <- dialGrant{conn: c}
@@ -252,7 +278,7 @@ func (p *Pool) Sweep(now time.Time) {
 	p.SweepAbandoned(now)
 	p.mu.Lock()
 	n := 0
-	for n < len(p.idle) && now.Sub(p.idle[n].idleSince) > MaxIdle {
+	for n < len(p.idle) && now.Sub(p.idle[n].idleSince) > p.idleLimit() {
 		n++ // sorted: the longest idle come first
 	}
 	old := append([]*Conn(nil), p.idle[:n]...)
