@@ -6,6 +6,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/grpc"
+	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/telemetry"
@@ -84,13 +85,10 @@ func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.Kind, begun, 
 	x.Attempt.End(now)
 }
 
-// largeBody is the size of a response, in bytes, that makes it a download.
-const largeBody = 1 << 20
-
 // isStream reports whether the exchange may go on for long after the response head: a tunnel, a
 // download, or a body of unknown length.
 func isStream(r *upstream.Response) bool {
-	return r.Status == 101 || r.Length < 0 || r.Length > largeBody
+	return r.Status == 101 || r.Length < 0 || r.Length > budget.DownloadSize
 }
 
 // recordAttempt adds an attempt to the record of the request.

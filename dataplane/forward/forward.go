@@ -107,6 +107,9 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 			next := fw.nextAttempt(x, responseError(x))
 			recordResult(x, answeredAt, x.Attempt.Endpoint, next, responseResult(x, answeredAt))
 			if next == nil {
+				if !reserveForResponse(x) {
+					return fw.rejectResponse(x)
+				}
 				fw.takeRemoteCookie(x)
 				return !fw.replaceWithErrorPage(x)
 			}

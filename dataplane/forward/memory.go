@@ -25,33 +25,44 @@ func reserveForUpload(x *exchange.Exchange) bool {
 }
 
 // reserveForResponse counts the memory for a response that is still arriving, which a slow client may
-// hold for long. If it does not fit, a request that has changed nothing at the endpoint is rejected.
-func reserveForResponse(x *exchange.Exchange, c upstreamExchange) bool {
+// hold for long. It returns false if the request has changed nothing at the endpoint, and there is no room even after a
+// wait. It is called after the attempt, so that the wait does not count as the endpoint's latency.
+func reserveForResponse(x *exchange.Exchange) bool {
 	r := &x.Attempt.Response
+	stream, isHTTP2 := x.Attempt.HTTP2.(*http2Exchange)
 	cost, perPiece := int64(0), int64(streamCost) // perPiece is held only while a piece is sent to the client
 	switch {
 	case r.Status == 101:
 		cost, perPiece = tunnelCost, 0
 	case r.Length >= 0 && r.Length < upstream.SmallBufferSize, x.GRPC:
 		return true
-	case x.Attempt.HTTP2 == nil && r.HasArrived(), x.Attempt.HTTP2 != nil && c.hasEnded():
+	case !isHTTP2 && r.HasArrived(), isHTTP2 && stream.hasEnded():
 		return true
 	}
 	if x.Secure { // the piece is copied into a record, and once more when that is encrypted
 		perPiece *= 3
 	}
 	cost += perPiece
-	if x.Attempt.HTTP2 == nil {
+	if !isHTTP2 {
 		x.Attempt.Conn.RefundWhileWaiting(perPiece)
 		if perPiece > 0 {
 			cost += x.Attempt.Conn.ExpectStream()
 		}
 	}
 	if string(x.Method) == "GET" && x.Body == nil {
-		return x.Memory.Take(cost, x.Priority)
+		return x.ReserveResponse(cost, r.Length)
 	}
 	x.Memory.Add(cost)
 	return true
+}
+
+// rejectResponse drops a response for which there is no room. It returns false.
+func (fw *Forwarder) rejectResponse(x *exchange.Exchange) bool {
+	fw.discardResponse(x)
+	if x.Disconnect.HasClosed() {
+		return x.Result.Reject(exchange.ClientClosed())
+	}
+	return x.Result.Reject(exchange.OutOfMemory())
 }
 
 // costOfCopy returns the memory that a copy of x for a mirror holds. Its body is copied once more when it is sent.

@@ -76,8 +76,6 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 		case err == nil && x.Attempt.UploadError() != nil:
 			// The endpoint has responded to a body that this node broke off, so the client gets the reason for that.
 			return &attemptError{Error: *x.Attempt.UploadError(), sent: true}, failover.Canceled
-		case err == nil && !reserveForResponse(x, c):
-			return &attemptError{Error: exchange.OutOfMemory(), sent: true}, failover.Canceled
 		case err == nil:
 			return nil, fw.responseOutcome(x)
 		case errors.Is(err, errBodyWithheld):

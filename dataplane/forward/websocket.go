@@ -40,9 +40,6 @@ func (fw *Forwarder) roundTripWebSocket(x *exchange.Exchange, e *endpoint.Endpoi
 		f, kind := fw.responseAttemptError(x, err)
 		return f, kind, true
 	}
-	if !reserveForResponse(x, c) {
-		return &attemptError{Error: exchange.OutOfMemory(), sent: true}, failover.Canceled, true
-	}
 	return nil, fw.responseOutcome(x), true
 }
 

@@ -286,6 +286,9 @@ func (c *Conn) DropUnsent() {
 	}
 }
 
+// SocketMemory returns how many bytes the kernel holds for the connection.
+func (c *Conn) SocketMemory() int64 { return socket.Memory(socket.Raw(socket.Unwrap(c.Conn))) }
+
 // Wrote reports whether the endpoint may have received a part of the request.
 func (c *Conn) Wrote() bool { return c.wrote }
 

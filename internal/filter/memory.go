@@ -15,6 +15,12 @@ func Reserve(x *exchange.Exchange, n int) bool {
 	return x.Memory.Take(garbageFactor*int64(n), x.Priority)
 }
 
+// ReserveResponse is like Reserve for a response whose body has the given length. If the bytes do not fit, it waits for
+// up to three seconds while the node disconnects slow clients. Only the request's own goroutine may call it.
+func ReserveResponse(x *exchange.Exchange, n int, length int64) bool {
+	return x.ReserveResponse(garbageFactor*int64(n), length)
+}
+
 // Release gives n reserved bytes back before the request ends.
 func Release(x *exchange.Exchange, n int) { x.Memory.Add(-garbageFactor * int64(n)) }
 

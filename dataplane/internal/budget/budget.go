@@ -5,7 +5,8 @@
 //
 //  1. It does without optional memory, such as compressors, large buffers and idle connections to endpoints.
 //  2. It disconnects slow clients.
-//  3. It rejects requests that need more than the basic cost, lowest priority first.
+//  3. It rejects requests that need more than the basic cost, lowest priority first. A response first waits for
+//     slow clients to give way.
 //  4. It delays new connections and HTTP/2 streams, so that they do not take the room of the clients that it serves.
 //  5. It rejects all requests, lowest priority first, unless slow clients give way while a request waits.
 //  6. It accepts no connections and no HTTP/2 streams.
@@ -46,6 +47,7 @@ type Budget struct {
 	inflight    *atomic.Int64
 	requestCost int64
 	held        atomic.Int64
+	responses   responseWaits
 	waits
 }
 

@@ -42,6 +42,7 @@ func (b *Budget) Tick(elapsed time.Duration) {
 	if !b.exceeds(crowdedFrom) {
 		b.socketRoomAt.Store(now)
 	}
+	b.noteRoomForResponses(now)
 }
 
 // Now returns the time on the budget's clock.

@@ -147,7 +147,7 @@ func (l *lookup) find(x *exchange.Exchange) {
 // serve answers the request from l.entry, without an upstream.
 func (l *lookup) serve(x *exchange.Exchange, as result) (*filter.Response, filter.Hook) {
 	r := l.adapt(x, l.entry.hit(l.now))
-	if len(r.Body) > downloadBody && !x.IsHead() && !filter.Reserve(x, 0) {
+	if len(r.Body) > downloadBody && !x.IsHead() && !filter.ReserveResponse(x, 0, int64(len(r.Body))) {
 		filter.RejectOutOfMemory(x)
 		return nil, nil
 	}

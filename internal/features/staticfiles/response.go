@@ -42,7 +42,7 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 		return nil, nil, nil
 	}
 	// A slow client holds either a buffer, or the content even after it has left the cache.
-	if held := min(f.size, bufferSize); held > freeBody && !x.IsHead() && !filter.Reserve(x, int(held)) {
+	if held := min(f.size, bufferSize); held > freeBody && !x.IsHead() && !filter.ReserveResponse(x, int(held), f.size) {
 		filter.RejectOutOfMemory(x)
 		return nil, nil, nil
 	}
