@@ -2,6 +2,7 @@ package issuance
 
 import (
 	"maps"
+	"sort"
 	"time"
 )
 
@@ -23,6 +24,7 @@ type recentOrders struct {
 	orders   map[string]Order
 	limits   limits
 	computed time.Time // when limits were computed; zero if an order has changed since
+	freeAt   time.Time // the result of budgetFreeAt; zero if it was not asked for since limits were computed
 }
 
 func (r *recentOrders) update(name string, o Order) {
@@ -68,6 +70,24 @@ func (r *recentOrders) compute(now time.Time) limits {
 	return l
 }
 
+// budgetFreeAt returns when so many orders have left BudgetWindow that newNames allows another order. The caller has
+// called Store.limits.
+func (r *recentOrders) budgetFreeAt(now time.Time, newNames int) time.Time {
+	if !r.freeAt.IsZero() {
+		return r.freeAt
+	}
+	seconds := sort.Search(int(BudgetWindow/time.Second), func(seconds int) bool {
+		then := now.Add(time.Duration(seconds) * time.Second)
+		used := 0
+		for _, o := range r.orders {
+			used += o.budgetUsed(then)
+		}
+		return used < newNames
+	})
+	r.freeAt = now.Add(time.Duration(seconds) * time.Second)
+	return r.freeAt
+}
+
 // limits returns the limits that are in force. The caller holds s.mu.
 func (s *Store) limits(now time.Time) limits {
 	r := &s.recent
@@ -75,6 +95,7 @@ func (s *Store) limits(now time.Time) limits {
 		r.prune(now)
 		r.limits = r.compute(now)
 		r.computed = now
+		r.freeAt = time.Time{}
 	}
 	r.limits.full = s.IsFull()
 	return r.limits

@@ -54,7 +54,7 @@ func (s *Store) Demand(now time.Time, name string) Demand {
 
 func (s *Store) demand(now time.Time, name string) Demand {
 	c, has := s.certificates[name]
-	o := s.orders[name]
+	o := s.order(now, name)
 	return Demand{Name: name, Life: c, Order: o, Pending: !has && o.isRequested(now) && !o.Parked}
 }
 

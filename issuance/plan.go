@@ -115,13 +115,17 @@ func (s *Store) NextOrder(now time.Time, view View, name string) (at time.Time, 
 	at = later(at, now)
 	limits := s.limits(now)
 	held := s.heldUntil(now, view, limits, name)
+	isOverBudget := limits.isBudgetSpent(view.NewNames) && s.isNew(name)
+	if isOverBudget {
+		held = later(held, s.recent.budgetFreeAt(now, view.NewNames))
+	}
 	_, known := s.certificates[name]
 	switch {
 	case !held.After(at):
 		return at, ""
 	case limits.full && !known:
 		return held, noRoom
-	case limits.isBudgetSpent(view.NewNames) && s.isNew(name):
+	case isOverBudget:
 		return held, "the mesh has reached --acme-new-names"
 	}
 	return held, "the CA's rate limit is reached"
@@ -180,10 +184,21 @@ func (o Order) retry(view View) time.Time {
 // lastOrder returns the last order for name. One that begins in the future does not count: the
 // clock of its node was wrong, and others would wait until then.
 func (s *Store) lastOrder(now time.Time, name string) Order {
-	if o := s.orders[name]; !o.Begun.After(now.Add(maxSkew)) {
+	if o := s.order(now, name); !o.Begun.After(now.Add(maxSkew)) {
 		return o
 	}
 	return Order{}
+}
+
+// order returns the record of the last order for name, unless that order has failed and a certificate has made it
+// unnecessary. An import, or the order of another node, can bring that certificate before or after the failure is known.
+// The caller holds s.mu.
+func (s *Store) order(now time.Time, name string) Order {
+	o := s.orders[name]
+	if c, ok := s.valid(now, name); ok && o.Problem != "" && o.Begun.Before(c.Renew) {
+		return Order{}
+	}
+	return o
 }
 
 // heldUntil returns until when limits hold back an order for name. A renewal waits only if the

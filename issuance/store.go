@@ -259,7 +259,7 @@ func (s *Store) begin(now time.Time, view View, name string) (begun time.Time, o
 		return time.Time{}, false
 	}
 	begun = now.UTC().Round(0)
-	last := s.orders[name]
+	last := s.order(now, name)
 	o := Order{Node: view.Self, Begun: begun, Running: true, Failures: last.Failures, Unreached: last.Unreached}
 	if s.isNew(name) {
 		o.Requested = last.Requested
