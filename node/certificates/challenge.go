@@ -5,10 +5,12 @@ import (
 	"crypto/tls"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
+	"golang.org/x/sync/singleflight"
 )
 
 // challenges has the answers to the challenges of this node's orders. The authority may send
@@ -17,14 +19,21 @@ type challenges struct {
 	ask    func(ctx context.Context, question string) (answer string) // asks the other nodes; empty = none knows
 	asking chan struct{}                                              // limits questions, because anybody can cause them
 
+	questions singleflight.Group
+	waiting   atomic.Int64 // requests that wait for an answer of another node
+
 	mu      sync.Mutex        // guards the field below
 	answers map[string]string // key authorizations by question
 }
 
 const (
-	maxQuestions = 16 // to other nodes at once
-	askTimeout   = 4 * time.Second
-	maxToken     = 256
+	maxQuestions   = 32          // to other nodes at once; a node accepts 128 gossip streams from one address
+	maxValidations = 8 * maxOpen // requests that wait; Let's Encrypt sends about five for each name
+	maxToken       = 256
+
+	// Together, these stay below the ten seconds for which Let's Encrypt waits.
+	turnTimeout = 5 * time.Second
+	askTimeout  = 4 * time.Second
 )
 
 func newChallenges(ask func(ctx context.Context, question string) string) *challenges {
@@ -38,15 +47,28 @@ func (c *challenges) own(question string) string {
 	return c.answers[question]
 }
 
-// find returns the answer that this node or another one has; empty if none has it.
+// find returns the answer that this node or another one has; empty if none has it. The CA validates from several
+// places at once, and these requests share one question.
 func (c *challenges) find(ctx context.Context, question string) string {
 	if answer := c.own(question); answer != "" {
 		return answer
 	}
+	defer c.waiting.Add(-1)
+	if c.waiting.Add(1) > maxValidations {
+		return ""
+	}
+	answer, _, _ := c.questions.Do(question, func() (any, error) {
+		return c.askInTurn(context.WithoutCancel(ctx), question), nil
+	})
+	return answer.(string)
+}
+
+// askInTurn asks the other nodes as soon as fewer than maxQuestions questions are open.
+func (c *challenges) askInTurn(ctx context.Context, question string) string {
 	select {
 	case c.asking <- struct{}{}:
 		defer func() { <-c.asking }()
-	default:
+	case <-time.After(turnTimeout):
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
