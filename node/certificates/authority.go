@@ -251,9 +251,28 @@ func (a *authority) forgetAccount(err error) {
 // renewalWindow returns when the authority wants a certificate to be renewed (RFC 9773); ok is
 // false if it does not say.
 func (a *authority) renewalWindow(ctx context.Context, leaf *x509.Certificate) (from, until time.Time, ok bool) {
-	client, _ := a.client()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	client, _ := a.clientThrough(newValidations(cancelOnRefusal{a.transport, cancel}))
 	info, err := client.GetRenewalInfo(ctx, leaf)
 	return info.SuggestedWindow.Start, info.SuggestedWindow.End, err == nil && info.HasWindow()
+}
+
+// cancelOnRefusal calls cancel after a response with a 4xx status. A CA refuses questions about the certificates of
+// other CAs, and acmez would repeat each question for seven seconds.
+type cancelOnRefusal struct {
+	http.RoundTripper
+
+	cancel func()
+}
+
+// RoundTrip implements http.RoundTripper.
+func (c cancelOnRefusal) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := c.RoundTripper.RoundTrip(request)
+	if err == nil && response.StatusCode/100 == 4 {
+		c.cancel()
+	}
+	return response, err
 }
 
 // certificateOf returns the record of a new certificate. It is renewed when the authority wants

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -291,6 +292,7 @@ func (u *dnsUpdate) zoneOf(ctx context.Context, name string) (string, error) {
 	return "", fmt.Errorf("ask %s for %s: %w", u.server, name, errNoZone)
 }
 
+// exchange sends a message to the server. The error is a providerOutageError if the server cannot answer for now.
 func (u *dnsUpdate) exchange(ctx context.Context, m *dns.Msg) (*dns.Msg, error) {
 	client := dns.Client{Net: "tcp", Timeout: 10 * time.Second}
 	if u.key.name != "" {
@@ -298,5 +300,11 @@ func (u *dnsUpdate) exchange(ctx context.Context, m *dns.Msg) (*dns.Msg, error) 
 		m.SetTsig(u.key.name, u.key.algorithm, 300, time.Now().Unix())
 	}
 	answer, _, err := client.ExchangeContext(ctx, m, u.server)
+	if _, isNetwork := errors.AsType[net.Error](err); isNetwork || errors.Is(err, io.EOF) {
+		return nil, providerOutageError{error: err}
+	}
+	if err == nil && answer.Rcode == dns.RcodeServerFailure { // as while the server loads its zones
+		return nil, providerOutageError{error: errors.New(dns.RcodeToString[answer.Rcode])}
+	}
 	return answer, err
 }

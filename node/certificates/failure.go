@@ -48,6 +48,23 @@ type providerOutageError struct {
 	retry time.Time // when the provider accepts requests again; zero if it has not said so
 }
 
+// isTemporary reports whether err looks like a refusal by the CA, but usually passes within seconds. Let's Encrypt reads
+// from replicas, so it can respond with 404 for an object that it has just created. It can also end a validation or an
+// order with serverInternal.
+func isTemporary(err error) bool {
+	if concernsAccount(err) {
+		return false
+	}
+	problem, ok := errors.AsType[acme.Problem](err)
+	if ofOrder, isOfOrder := errors.AsType[*acme.Problem](err); isOfOrder && ofOrder != nil {
+		problem = *ofOrder
+	} else if !ok {
+		return strings.Contains(err.Error(), "HTTP 404: ") // acmez has no type for a response that is not a problem document
+	}
+	_, validated := problem.Resource.(acme.Authorization)
+	return problem.Type == acme.ProblemTypeServerInternal || (problem.Status == http.StatusNotFound && !validated)
+}
+
 func concernsAccount(err error) bool {
 	if _, ok := errors.AsType[accountError](err); ok {
 		return true

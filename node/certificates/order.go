@@ -14,8 +14,8 @@ import (
 	"github.com/meshgw/meshgw/issuance"
 )
 
-// maxQuickRetries is how often an order is repeated soon while the DNS provider is unavailable. Each repetition counts
-// against the CA's limit on orders, so the longer waits apply after that.
+// maxQuickRetries is how often an order is repeated soon after a temporary error of the CA or the DNS provider. Each
+// repetition may count against the CA's limit on orders, so the longer waits apply after that.
 const maxQuickRetries = 3
 
 // An order is what this node needs to order the certificate of one name.
@@ -105,7 +105,7 @@ func (a *Automatic) attempt(ctx context.Context, o order, byDNS bool) (c issuanc
 	if byDNS && a.settings.DNS == meshDNS {
 		f.Problem = cmp.Or(explainMeshDNS(err, o.name, a.zone), f.Problem)
 	}
-	if _, ok := errors.AsType[providerOutageError](err); ok {
+	if _, ok := errors.AsType[providerOutageError](err); ok || (f.Refused && isTemporary(err)) {
 		f.Refused = o.before.Order.Unreached >= maxQuickRetries
 	}
 	if _, ok := errors.AsType[unreachedError](err); ok {
