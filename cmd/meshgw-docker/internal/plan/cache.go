@@ -38,6 +38,7 @@ func (c *Cache) decode(name string, hosts []string, labels map[string]string) de
 		shared := d.route // without the names, which differ between hosts
 		shared.Name = ""
 		shared.Upstream = ""
+		shared.ResponseHeaders = nil // they do not decide which requests reach the container
 		shared.Hosts = slices.Sorted(slices.Values(hosts))
 		d.digest = Digest(shared, scheme(&d.upstream), d.upstream.Protocol)
 	}

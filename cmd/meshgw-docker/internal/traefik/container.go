@@ -155,7 +155,7 @@ func defaultName(c *engine.Container) string {
 }
 
 // digest covers everything that decides which requests reach a container: its routers, the middlewares that they resolve
-// to on this host, and their listeners.
+// to on this host, and their listeners. It leaves out response headers, so that editing them renames no set.
 func (t *translator) digest(c *container) string {
 	var parts []any
 	for _, name := range slices.Sorted(maps.Keys(c.routers)) {
@@ -167,7 +167,9 @@ func (t *translator) digest(c *container) string {
 		slices.Sort(listeners)
 		middlewares, err := t.resolve(c, o.takeList("middlewares"))
 		for _, d := range middlewares {
-			parts = append(parts, d.options)
+			if rest := withoutResponseHeaders(d.options); len(rest) > 0 || len(d.options) == 0 {
+				parts = append(parts, rest)
+			}
 		}
 		parts = append(parts, name, c.ruleOf(name), o, listeners, err == nil, t.checkTLSOptions(o["tls.options"]) == nil)
 	}

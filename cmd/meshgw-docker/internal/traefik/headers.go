@@ -15,8 +15,7 @@ import (
 // headers applies the middleware of that name.
 func (c *chain) headers(d definition, o options) error {
 	request := o.takeBelow("customrequestheaders")
-	response := o.takeBelow("customresponseheaders")
-	maps.Copy(response, c.securityHeaders(o))
+	response := takeResponseHeaders(o, c.scheme())
 	for _, headers := range []options{request, response} {
 		for _, name := range headers.keys() {
 			if strings.Contains(headers[name], "${") { // the gateway would read it as a placeholder
@@ -43,8 +42,21 @@ func (c *chain) headers(d definition, o options) error {
 	return nil
 }
 
-func (c *chain) securityHeaders(o options) options {
-	headers := options{}
+// withoutResponseHeaders returns the options of a middleware, except for those that only set headers of responses.
+func withoutResponseHeaders(middleware options) options {
+	rest := maps.Clone(middleware)
+	headers := rest.takeBelow("headers")
+	takeResponseHeaders(headers, "")
+	for key, value := range headers {
+		rest["headers."+key] = value
+	}
+	return rest
+}
+
+// takeResponseHeaders takes the options for custom headers and security headers of responses. It returns the headers for
+// a request with the given scheme.
+func takeResponseHeaders(o options, scheme string) options {
+	headers := o.takeBelow("customresponseheaders")
 	for _, known := range []struct{ option, header, value string }{ // without a value, the option is the value
 		{"framedeny", "x-frame-options", "DENY"},
 		{"customframeoptionsvalue", "x-frame-options", ""},
@@ -69,7 +81,7 @@ func (c *chain) securityHeaders(o options) options {
 	if o.takeBool("stspreload") {
 		policy += "; preload"
 	}
-	if isForced := o.takeBool("forcestsheader"); seconds != "0" && (isForced || c.scheme() != "http") {
+	if isForced := o.takeBool("forcestsheader"); seconds != "0" && (isForced || scheme != "http") {
 		headers["strict-transport-security"] = policy
 	}
 	return headers
