@@ -1,12 +1,14 @@
 package traefik
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/check"
@@ -25,7 +27,7 @@ func (t *translator) addRoutes(r *router, all []*router) {
 		for _, scope := range scopesOf(r, &alternative, all) {
 			routes, err := t.routes(r, &alternative, scope)
 			if err != nil {
-				t.reportClosed(r, err)
+				t.reportClosed(r, err, t.alsoClosed(r, &alternative, all))
 				routes = []routetable.Route{standIn(r, &alternative, scope, all)}
 			}
 			for _, route := range withoutDeepNames(routes, alternative.host) {
@@ -54,8 +56,15 @@ func scopesOf(r *router, alternative *term, all []*router) (scopes []routetable.
 	return scopes
 }
 
-func (t *translator) reportClosed(r *router, err error) {
+// reportClosed reports why a router responds with 503. others are the further containers whose requests it closes.
+func (t *translator) reportClosed(r *router, err error, others []string) {
 	switch {
+	case len(others) > 0 && !r.isProxied:
+		if errors.Is(err, errClosed) {
+			err = errors.New("the rule is not supported")
+		}
+		t.plan.Fault(r.owner.Container, r.label, "%v; the router responds with 503, also to requests for these containers: %s",
+			err, strings.Join(others, ", "))
 	case errors.Is(err, errClosed):
 	case r.isProxied:
 		t.plan.Remark(r.owner.Container, r.label, "%v; behind a load balancer that ends TLS, the router responds with 503", err)
@@ -64,11 +73,46 @@ func (t *translator) reportClosed(r *router, err error) {
 	}
 }
 
+// alsoClosed returns the sorted names of the other containers that lose requests because an alternative is not supported.
+// The stand-in ignores the unsupported condition, so it matches more than the rule.
+func (t *translator) alsoClosed(r *router, alternative *term, all []*router) (names []string) {
+	if alternative.unsupported == "" {
+		return nil
+	}
+	hosts := hostsOf(r, alternative, all)
+	if yields(r, alternative, hosts, all) {
+		return nil
+	}
+	isOwnListener := func(listener string) bool { return slices.Contains(r.listeners, listener) }
+	for _, other := range all {
+		isOutranked := other.owner != r.owner && other.owner.IsReady && other.precedence <= r.precedence
+		if isOutranked && slices.ContainsFunc(other.listeners, isOwnListener) && other.mayMatch(alternative) {
+			names = append(names, other.owner.Name)
+		}
+	}
+	isOwnHost := func(host string) bool { return slices.Contains(hosts, host) }
+	for _, route := range t.ownRoutes {
+		isOutranked := *cmp.Or(route.Precedence, new(0)) <= r.precedence
+		sharesListener := len(route.Listeners) == 0 || slices.ContainsFunc(route.Listeners, isOwnListener)
+		if isOutranked && sharesListener && slices.ContainsFunc(route.Hosts, isOwnHost) {
+			names = append(names, t.plan.Origins[route.ID().String()].Container)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// yields reports whether the stand-in for an alternative matches far too much, and therefore yields to other routes
+// without hosts.
+func yields(r *router, alternative *term, hosts []string, all []*router) bool {
+	return alternative.unsupported != "" && slices.Equal(hosts, []string{"*"}) && len(fallbacks(r, alternative, all)) == 0
+}
+
 // standIn returns the route that responds to the requests of an alternative with 503.
 func standIn(r *router, alternative *term, scope routetable.Route, all []*router) routetable.Route {
 	scope.Match = alternative.match()
-	if alternative.unsupported != "" && slices.Equal(scope.Hosts, []string{"*"}) && len(fallbacks(r, alternative, all)) == 0 {
-		scope.Precedence = new(lowestPrecedence) // it matches far too much, so it yields to other routes without hosts
+	if yields(r, alternative, scope.Hosts, all) {
+		scope.Precedence = new(lowestPrecedence)
 	}
 	route := plan.StandIn(&scope)
 	if plan.Explain(routetable.ValidateObject(&route)) != nil {

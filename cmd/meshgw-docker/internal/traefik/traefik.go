@@ -3,8 +3,8 @@
 // Nothing that Traefik guards may open: a router that cannot be translated completely responds with 503. If it is unclear
 // which requests a label was meant to guard, all routers of its container respond with 503.
 //
-// container.go reads the labels, and file.go reads the dynamic configuration file. router.go parses routers, order.go
-// decides how they compete, route.go builds the routes, and service.go builds the upstreams. rule.go parses rules, and
+// container.go reads the labels, and file.go and decode.go read the dynamic configuration. router.go parses routers,
+// order.go decides how they compete, route.go builds the routes, and service.go builds the upstreams. rule.go parses rules, and
 // paths.go and pattern.go convert path conditions. chain.go resolves the middlewares, which middleware.go, auth.go,
 // headers.go and redirect.go translate. proxied.go adds the routes for a load balancer that ends TLS.
 package traefik
@@ -53,12 +53,14 @@ type translator struct {
 	services    map[string][]definition
 	middlewares map[string][]definition
 
-	upstreams map[string]bool // the names of those that are in the plan
+	upstreams map[string]bool    // the names of those that are in the plan
+	ownRoutes []routetable.Route // the routes of the containers with the label meshgw.hosts
 }
 
 // Add adds the routers of the plan's services. A service with the label meshgw.hosts keeps only its middlewares.
 func Add(p *plan.Plan, settings Settings) {
 	t := &translator{plan: p, settings: settings, services: map[string][]definition{}, middlewares: map[string][]definition{}, upstreams: map[string]bool{}}
+	t.ownRoutes = slices.Clone(p.Table.Routes)
 	newest := map[*plan.Service]*container{}
 	for _, s := range p.Services {
 		if c := t.read(s, s.Newest); c != nil {
