@@ -66,6 +66,15 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 		faults++
 		report.WriteString(printable.Line("error: "+listErr.Error()) + "\n")
 	}
+	if file := s.traefik.File; file != nil {
+		for _, err := range file.BrokenFiles() {
+			faults++
+			report.WriteString(printable.Line("error: --traefik-file: "+err.Error()) + "\n")
+		}
+		for _, err := range file.FaultyObjects() { // a router that uses the object has an error of its own
+			report.WriteString(printable.Line("note: --traefik-file: "+err.Error()) + "\n")
+		}
+	}
 	for _, n := range p.Notes {
 		kind := "note"
 		if n.IsFault {

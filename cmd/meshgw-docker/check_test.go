@@ -98,3 +98,18 @@ func TestCheckContinuesAfterAContainerThatCannotBeInspected(t *testing.T) {
 		t.Errorf("got the error %v and:\n%s", err, out)
 	}
 }
+
+func TestTheErrorForAnUnsupportedRuleNamesTheContainersThatItCloses(t *testing.T) {
+	t.Parallel()
+	withRule := func(name, rule string) []string { return []string{enable, router + name + ".rule=" + rule} }
+	out, _ := checkWith(t, nil, map[string][]string{
+		"office-1": withRule("office", "Host(`shop.test`) && ClientIP(`192.0.2.0/24`)"),
+		"shop-1":   withRule("shop", "Host(`shop.test`)"),
+		"own-1":    {shopHosts},
+		"wiki-1":   withRule("wiki", "Host(`wiki.test`)"),
+		"first-1":  append(withRule("first", "Host(`shop.test`) && Path(`/a`)"), router+"first.priority=1000"),
+	})
+	if !hasLine(out, "error: container office-1", "for these containers: own-1, shop-1\n") {
+		t.Errorf("got\n%s", out)
+	}
+}

@@ -33,13 +33,14 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	all.Go(func() error { return watcher.Run(ctx) })
 	all.Go(func() error { publisher.Run(ctx); return nil })
 	all.Go(func() error {
-		for failure := ""; ; {
+		var faults map[string]bool
+		for {
 			select {
 			case <-watcher.Changed:
 			case <-ctx.Done():
 				return nil
 			}
-			failure = s.reloadTraefikFile(log, failure)
+			faults = s.reloadTraefikFile(log, faults)
 			next, err := s.translate(host, watcher.Containers())
 			if err != nil {
 				return err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +11,7 @@ import (
 )
 
 // readTraefikFile reads Traefik's dynamic configuration from a file, or from all files below a directory. It returns nil
-// if path is empty.
+// if path is empty. It fails only if a file cannot be read; the result has the faults of the content.
 func readTraefikFile(path string) (*traefik.File, error) {
 	if path == "" {
 		return nil, nil //nolint:nilnil // the flag is optional
@@ -30,24 +29,33 @@ func readTraefikFile(path string) (*traefik.File, error) {
 		if err != nil {
 			return err
 		}
-		if err := file.Add(name, data); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+		file.Add(name, data)
 		return nil
 	})
 	return file, err
 }
 
-// reloadTraefikFile reads the file again, and keeps the previous content if that fails. It returns the failure, which it
-// logs unless it equals the previous failure.
-func (s *settings) reloadTraefikFile(log zerolog.Logger, previous string) (failure string) {
+// reloadTraefikFile reads the file again, and keeps the previous content of whatever has become faulty. It logs the
+// faults that are not among the known ones, and returns all current faults.
+func (s *settings) reloadTraefikFile(log zerolog.Logger, known map[string]bool) map[string]bool {
+	faults := map[string]bool{}
+	report := func(level zerolog.Level, message string, errs ...error) {
+		for _, err := range errs {
+			if !known[err.Error()] {
+				log.WithLevel(level).Err(err).Msg(message)
+			}
+			faults[err.Error()] = true
+		}
+	}
 	file, err := readTraefikFile(s.traefikFile)
-	if err == nil {
+	switch {
+	case err != nil:
+		report(zerolog.ErrorLevel, "could not read --traefik-file; its previous content stays in use", err)
+	case file != nil:
+		file.KeepFrom(s.traefik.File)
 		s.traefik.File = file
-		return ""
+		report(zerolog.ErrorLevel, "could not read --traefik-file; its previous content, if any, stays in use", file.BrokenFiles()...)
+		report(zerolog.WarnLevel, "an object in --traefik-file is faulty; its previous content, if any, stays in use", file.FaultyObjects()...)
 	}
-	if err.Error() != previous {
-		log.Error().Err(err).Msg("could not read --traefik-file; its previous content stays in use")
-	}
-	return err.Error()
+	return faults
 }

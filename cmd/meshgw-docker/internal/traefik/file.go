@@ -1,17 +1,11 @@
 package traefik
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/BurntSushi/toml"
-	"go.yaml.in/yaml/v4"
-
-	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 
 // fileSuffix ends the references to objects of Traefik's file provider.
@@ -26,14 +20,37 @@ const (
 	tlsSection        section = "tls.options"
 )
 
-// File has the objects of Traefik's dynamic configuration that labels can refer to, in the form of labels.
+var sections = []section{middlewareSection, transportSection, tlsSection}
+
+// defaultTLS names the TLS options that apply to all routers which name no others.
+var defaultTLS = objectID{tlsSection, "default" + fileSuffix}
+
+// File has the objects of Traefik's dynamic configuration that labels can refer to, in the form of labels. A fault
+// affects only the routers that use the faulty object, or an object of the broken file.
 type File struct {
-	objects map[section]map[string]options
+	objects map[objectID]object
+	broken  map[string]error // why each of these files cannot be decoded
+	stale   []error          // the faults of the objects that keep their previous content
+
+	hidesClientAuth map[string]bool // the broken files that mention client certificates, and have no previous content
+}
+
+type objectID struct {
+	section   section
+	reference string // in lower case, with fileSuffix
+}
+
+type object struct {
+	options options
+	file    string
+	err     error // why it cannot be used
+
+	mayAskForCertificates bool // it is faulty, and may be TLS options with clientAuth
 }
 
 // NewFile returns an empty File.
 func NewFile() *File {
-	return &File{objects: map[section]map[string]options{middlewareSection: {}, transportSection: {}, tlsSection: {}}}
+	return &File{objects: map[objectID]object{}, broken: map[string]error{}, hidesClientAuth: map[string]bool{}}
 }
 
 // IsConfiguration reports whether Traefik reads a file of this name in its directory.
@@ -42,63 +59,95 @@ func IsConfiguration(name string) bool {
 }
 
 // Add adds the objects of a file. The file is in TOML if its name ends in .toml, and otherwise in YAML.
-func (f *File) Add(name string, data []byte) error {
-	document, err := decodeFile(name, data)
+func (f *File) Add(name string, data []byte) {
+	d, err := decodeFile(name, data)
 	if err != nil {
-		return err
+		f.broken[name] = fmt.Errorf("%s: %w", name, err)
+		f.hidesClientAuth[name] = mentionsClientAuth(strings.ReplaceAll(string(data), "\x00", "")) // also in UTF-16
+		return
 	}
-	keys := slices.Sorted(maps.Keys(document))
-	isDynamic := slices.ContainsFunc(keys, func(key string) bool {
-		return slices.Contains([]string{"http", "tcp", "udp", "tls"}, strings.ToLower(key))
-	})
-	for _, key := range keys {
-		if !isDynamic && !strings.HasPrefix(key, "x-") { // Traefik lets one file have both kinds of configuration
-			return fmt.Errorf("the key %q is not part of Traefik's dynamic configuration, which has http, tcp, udp and tls", key)
+	for _, s := range sections {
+		objects := asMapping(d.section(s))
+		for _, key := range slices.Sorted(maps.Keys(objects)) {
+			value := objects[key]
+			o := object{options: options{}, file: name, err: d.flawIn(value)}
+			o.options.addTree("", value)
+			o.mayAskForCertificates = mentionsClientAuth(fmt.Sprint(value)) || (o.err != nil && asMapping(value) == nil)
+			f.addObject(objectID{s, strings.ToLower(key) + fileSuffix}, o)
 		}
 	}
-	for s, known := range f.objects {
-		parent, key, _ := strings.Cut(string(s), ".")
-		for name, value := range child(child(document, parent), key) {
-			reference := strings.ToLower(name) + fileSuffix
-			if known[reference] != nil {
-				return fmt.Errorf("%s.%s is defined twice", s, name)
-			}
-			known[reference] = options{}
-			known[reference].addTree("", value)
-		}
-	}
-	return nil
 }
 
-func decodeFile(name string, data []byte) (document map[string]any, err error) {
-	isTOML := strings.EqualFold(filepath.Ext(name), ".toml")
-	decode := textfile.DecodeYAML
-	if isTOML {
-		decode = textfile.Decode
-	}
-	if data, err = decode(data); err != nil {
-		return nil, err
-	}
-	for i, line := range bytes.Split(data, []byte("\n")) {
-		if bytes.Contains(line, []byte("{{")) && !bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")) {
-			return nil, fmt.Errorf("line %d: Go templates are not supported: replace {{ ... }} by its value", i+1)
+func (f *File) addObject(id objectID, o object) {
+	if other, ok := f.objects[id]; ok {
+		o.mayAskForCertificates = o.mayAskForCertificates || other.mayAskForCertificates
+		if other.err != nil || !maps.Equal(other.options, o.options) {
+			o.err = fmt.Errorf("it is defined differently in %s", other.file)
 		}
 	}
-	if isTOML {
-		err = toml.Unmarshal(data, &document)
-		return document, err
+	if o.err != nil {
+		o.err = fmt.Errorf("%s: %s.%s: %w", o.file, id.section, strings.TrimSuffix(id.reference, fileSuffix), o.err)
 	}
-	if err := yaml.Unmarshal(data, &document); err != nil {
-		return nil, textfile.SyntaxError(data, err)
-	}
-	return document, nil
+	f.objects[id] = o
 }
 
-// child returns the mapping under a key, whose case does not matter.
-func child(parent map[string]any, key string) map[string]any {
+func mentionsClientAuth(text string) bool {
+	return strings.Contains(strings.ToLower(text), "clientauth")
+}
+
+// KeepFrom keeps the previous content of the objects that have become faulty, and of the files that have become broken.
+func (f *File) KeepFrom(previous *File) {
+	for id, old := range previous.objects {
+		o, ok := f.objects[id]
+		switch {
+		case ok && o.err != nil && old.err == nil:
+			f.stale = append(f.stale, o.err)
+			f.objects[id] = old
+		case !ok && f.broken[old.file] != nil:
+			f.objects[id] = old
+		}
+	}
+	for name := range f.broken {
+		f.hidesClientAuth[name] = f.hidesClientAuth[name] && previous.hidesClientAuth[name]
+	}
+}
+
+// BrokenFiles returns why files cannot be decoded, in the order of their names.
+func (f *File) BrokenFiles() (faults []error) {
+	for _, name := range slices.Sorted(maps.Keys(f.broken)) {
+		faults = append(faults, f.broken[name])
+	}
+	return faults
+}
+
+// FaultyObjects returns the sorted faults of single objects, whether or not a router uses them.
+func (f *File) FaultyObjects() []error {
+	faults := slices.Clone(f.stale)
+	for _, o := range f.objects {
+		if o.err != nil {
+			faults = append(faults, o.err)
+		}
+	}
+	slices.SortFunc(faults, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	return faults
+}
+
+// mayHideClientAuth reports whether a fault may hide default TLS options that ask for client certificates. f may be nil.
+func (f *File) mayHideClientAuth() bool {
+	if f == nil {
+		return false
+	}
+	if o, ok := f.objects[defaultTLS]; ok {
+		return o.err != nil && o.mayAskForCertificates
+	}
+	return slices.Contains(slices.Collect(maps.Values(f.hidesClientAuth)), true)
+}
+
+// child returns the value under a key, whose case does not matter.
+func child(parent map[string]any, key string) any {
 	for name, value := range parent {
 		if strings.EqualFold(name, key) {
-			return asMapping(value)
+			return value
 		}
 	}
 	return nil
@@ -142,9 +191,14 @@ func (f *File) find(s section, reference string) (options, error) {
 	if f == nil {
 		return nil, fmt.Errorf("%s is defined in a file: name Traefik's dynamic configuration with --traefik-file", reference)
 	}
-	o, ok := f.objects[s][strings.ToLower(reference)]
-	if !ok {
+	o, ok := f.objects[objectID{s, strings.ToLower(reference)}]
+	switch {
+	case !ok && len(f.broken) > 0:
+		return nil, fmt.Errorf("%s may be defined in a file that is broken: %w", reference, f.BrokenFiles()[0])
+	case !ok:
 		return nil, fmt.Errorf("--traefik-file does not define %s in %s", reference, s)
+	case o.err != nil:
+		return nil, fmt.Errorf("%s is faulty: %w", reference, o.err)
 	}
-	return o, nil
+	return o.options, nil
 }

@@ -25,6 +25,9 @@ func TestTheDynamicConfigurationIsRead(t *testing.T) {
 		"versions.yml":  {compress + "tls: {options: {default: {minVersion: VersionTLS13}}}", "upstream: a.default.web"},
 		"template.yml":  {"http:\n  middlewares: {{ env \"M\" }}", "line 2: Go templates"},
 		"static.yml":    {"entryPoints: {}", `"entryPoints" is not part of`},
+		"comments.yml":  {"# nothing yet\n", "does not define m@file"},
+		"merged.yml":    {"x-m: &m {retry: {attempts: 3}}\nhttp: {middlewares: {m: {<<: *m}}}", "attempts: 3"},
+		"sequence.yml":  {"- http", "sequence.yml"},
 		"both.yml":      {"entryPoints: {}\n" + compress, "compress:"},
 		"malformed.yml": {"http: {", "line"},
 	} {
@@ -37,9 +40,7 @@ func TestTheDynamicConfigurationIsRead(t *testing.T) {
 // translateWithFile returns the routes and notes for a router with the middleware m@file, or else the error.
 func translateWithFile(name, text string) string {
 	file := traefik.NewFile()
-	if err := file.Add(name, []byte(text)); err != nil {
-		return err.Error()
-	}
+	file.Add(name, []byte(text))
 	c := engine.Container{ID: "1", Name: "web", Ports: []int{80}, Labels: map[string]string{
 		"traefik.enable": "true", "traefik.http.routers.r.tls": "true", "traefik.http.routers.r.middlewares": "m@file",
 	}}

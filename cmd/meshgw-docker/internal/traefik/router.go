@@ -119,7 +119,7 @@ func (t *translator) checkTLSOptions(name string) error {
 		name = "default" + fileSuffix
 	}
 	o, err := t.settings.File.find(tlsSection, name)
-	if err != nil && !isDefault {
+	if err != nil && (!isDefault || t.settings.File.mayHideClientAuth()) {
 		return fmt.Errorf("the router may require client certificates, because %w", err)
 	}
 	if auth := maps.Clone(o).takeBelow("clientauth"); len(auth) > 0 && !strings.EqualFold(auth["clientauthtype"], "NoClientCert") {
