@@ -15,6 +15,8 @@ type logLine struct {
 	Path      string `json:"path"`
 	Via       string `json:"via"` // the node of another region that has forwarded the request
 
+	RequestHeaders map[string]string `json:"request_headers"`
+
 	OutputTokens int `json:"output_tokens"`
 	Charged      int `json:"charged"`
 	Cost         int `json:"cost"`

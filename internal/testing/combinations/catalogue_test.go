@@ -424,6 +424,26 @@ func requestChanges() []*entry {
 			}
 		},
 	}, {
+		Name:  "webdav-destination",
+		Route: `webdav_destination: client`,
+		Effect: func(p *probe) {
+			if !p.isProxied() {
+				return
+			}
+			r := p.request("private").with("destination", "https://"+p.host()+guardedPath+"/moved")
+			r.method = "MOVE"
+			x := p.send(r)
+			got := p.call(x).Header.Get("destination")
+			p.expect(strings.HasPrefix(got, "https://"+p.host()+"/"), "the application got the destination %q", got)
+		},
+	}, {
+		Name:  "logged-headers",
+		Route: `access_log: {request_headers: [x-version]}`,
+		Effect: func(p *probe) {
+			x := p.send(p.request("private").with("x-version", "7"))
+			p.logged(x, "the header x-version", func(l logLine) bool { return l.RequestHeaders["x-version"] == "7" })
+		},
+	}, {
 		Name:    "remove-request-headers",
 		Route:   `request_headers: {remove: [x-api-key, x-affinity, x-internal]}`,
 		Removes: []string{"x-api-key", "x-affinity", "x-internal"},
@@ -618,6 +638,10 @@ func upstreams() []*entry {
 		Effect: func(p *probe) {
 			p.eventually("no endpoint was checked", func() bool { return p.mesh.services.wasChecked(p.host()) })
 		},
+	}, {
+		Name:     "no-keepalive",
+		Upstream: `keepalive: {enabled: false}`,
+		Effect:   func(p *probe) { p.received(p.get("private"), "connection", "close") },
 	}, {
 		Name:     "endpoint-host",
 		Upstream: `host_header: endpoint`,
