@@ -122,7 +122,7 @@ func describeUse(u Use) string {
 			"clients within their limits can wait or get 429; add nodes, or give routes fewer limits",
 			mebibytes(u.Limit))
 	case LimitKeys:
-		return fmt.Sprintf("limits have recently had more than %.0f keys: "+
+		return fmt.Sprintf("limits have recently run out of their room for %.0f keys: "+
 			"the counts of idle keys are dropped, and new keys can share one count", u.Limit)
 	}
 	return fmt.Sprintf("%s of %s", percent, u.What)

@@ -81,7 +81,7 @@ func TestTheMemoryBudgetIsShownAndReportedFromHalf(t *testing.T) {
 func TestShortagesOfTheLimiterAreReported(t *testing.T) {
 	for use, want := range map[doctor.Use]string{
 		{What: doctor.LimitTraffic, Used: 8 << 20, Limit: 8 << 20}: "used up their budget of 8 MiB/s",
-		{What: doctor.LimitKeys, Used: 200_000, Limit: 200_000}:    "had more than 200000 keys",
+		{What: doctor.LimitKeys, Used: 200_000, Limit: 200_000}:    "run out of their room for 200000 keys",
 	} {
 		r := well()
 		r.Answers[0].Uses = []doctor.Use{use}
