@@ -2,7 +2,8 @@
 # Compares a TCP route with HAProxy in TCP mode: the CPU time for small Redis commands, for short connections
 # and for a bulk transfer, and the memory of an idle connection. Both proxies run with one thread and without an
 # access log, and take turns.
-# It needs Linux, bin/meshgw, haproxy and redis-server. PORT is the first of three free ports.
+# It needs Linux, haproxy, redis-server, and bin/meshgw from make build-gateway PGO=auto. PORT is the first of three
+# free ports.
 set -euo pipefail
 redis=${PORT:-26379}
 haproxy=$((redis + 1)) meshgw=$((redis + 2))
