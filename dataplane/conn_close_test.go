@@ -18,6 +18,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/edgetls"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -120,6 +121,7 @@ func TestFramesOfRequestsAfterAGoAwayEndNoOthers(t *testing.T) {
 
 func TestAResponseThatDoesNotArriveIsLogged(t *testing.T) {
 	t.Parallel()
+	needs.Linux(t)                                                      // only Linux reports what a client has acknowledged
 	for _, after := range []time.Duration{0, 1500 * time.Millisecond} { // an idle connection is parked after a second
 		t.Run(fmt.Sprint("reset after ", after), func(t *testing.T) {
 			t.Parallel()

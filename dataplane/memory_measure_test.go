@@ -19,6 +19,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -102,9 +103,7 @@ func TestASlowDownloadKeepsTheKernelsBuffersSmallAndTheBudgetCountsThem(t *testi
 // testSlowDownloads checks the memory of downloads whose clients stop reading after the given number of bytes.
 func testSlowDownloads(t *testing.T, read int64) {
 	t.Helper()
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux reports the memory of a socket")
-	}
+	needs.Linux(t) // only Linux reports the memory of a socket
 	const clients = 8
 	limitMemory(t, 48<<20)
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -206,6 +207,7 @@ func TestNewConnectionsWaitWhileTheBudgetIsCrowded(t *testing.T) {
 
 func TestSlowClientsGoFirstWhenMemoryIsShort(t *testing.T) {
 	t.Parallel()
+	needs.Linux(t) // only Linux reports what a client has acknowledged
 	up := startRecorder(t, func(head string, c net.Conn, r *bufio.Reader) bool {
 		if !strings.HasPrefix(head, "GET /endless") {
 			return okay(head, c, r)

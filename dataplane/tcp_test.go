@@ -20,6 +20,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/internal/testing/tabletest"
@@ -175,9 +176,7 @@ func TestAnIdleTCPConnectionIsClosedAfterItsTimeout(t *testing.T) {
 }
 
 func TestIdleTCPConnectionsHoldNoGoroutinesAndSurviveTableChanges(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("connections are parked only on Linux")
-	}
+	needs.Linux(t) // connections are parked only on Linux
 	endpoint := tcpURL(startTCPEndpoint(t, greeter("hello")))
 	g := startGateway(t, dataplane.Config{DrainFinish: 100 * time.Millisecond}, oneTCPRoute(t, endpoint, "", "")).listenTCP(t, nil)
 	var all []*client
@@ -217,6 +216,7 @@ func TestAnOpenTCPConnectionDoesNotKeepItsRouteTableInMemory(t *testing.T) {
 
 func TestTheLastWordsOfATCPEndpointReachAClientThatIsStillSending(t *testing.T) {
 	t.Parallel()
+	needs.Linux(t) // only Linux reports what a client has acknowledged
 	endpoint := startTCPEndpoint(t, func(c net.Conn) {
 		io.CopyN(io.Discard, c, 1<<20)
 		fmt.Fprintln(c, "too large") // closing with unread input then resets the connection

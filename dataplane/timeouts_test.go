@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -229,9 +229,7 @@ func (g *gateway) dialNarrow(t *testing.T) net.Conn {
 
 func TestAClientThatNeverReadsIsDisconnectedAlthoughTheResponseFitsTheSocket(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux reports what a client has acknowledged")
-	}
+	needs.Linux(t) // only Linux reports what a client has acknowledged
 	up := startRecorder(t, always("HTTP/1.1 200 OK\r\nContent-Length: 30000\r\n\r\n"+strings.Repeat("x", 30000)))
 	for name, ask := range map[string]func(*testing.T, net.Conn){
 		"HTTP/1.1": func(_ *testing.T, c net.Conn) { io.WriteString(c, get) },

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // rabbitDir is where a RabbitMQ is, as scripts/test-events installs it. Without one, the tests do without RabbitMQ.
@@ -94,7 +95,8 @@ func startProcess(tb testing.TB, port int, command func() *exec.Cmd) *process {
 func (p *process) start() {
 	p.t.Helper()
 	p.running = p.command()
-	p.running.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	p.running.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	rig.DieWithParent(p.running)
 	if err := p.running.Start(); err != nil {
 		p.t.Fatal(err)
 	}

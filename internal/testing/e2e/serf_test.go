@@ -12,11 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 // serf runs the stock CLI against the node's RPC.
@@ -245,7 +245,7 @@ func TestAStockSerfAgentIsAPlainMemberAndHarmsNothing(t *testing.T) {
 	stock := exec.CommandContext(ctx, filepath.Join(bin, "serf"), "agent", "-node=stock", "-bind="+freePort(t), "-rpc-addr="+freePort(t), "-encrypt="+keys[0], "-join="+a.listen.Gossip)
 	var log nodetest.Buffer
 	stock.Stdout, stock.Stderr = &log, &log
-	stock.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	rig.DieWithParent(stock)
 	if err := stock.Start(); err != nil {
 		t.Fatal(err)
 	}

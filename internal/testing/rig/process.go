@@ -17,7 +17,7 @@ type Process struct {
 
 // Start starts cmd. On Linux, the process dies with this one, even if this one is killed.
 func Start(cmd *exec.Cmd) (*Process, error) {
-	dieWithParent(cmd)
+	DieWithParent(cmd)
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-func dieWithParent(cmd *exec.Cmd) {
+// DieWithParent makes the kernel kill the process of cmd when this process ends. Call it before cmd is started.
+func DieWithParent(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = new(syscall.SysProcAttr)
 	}

@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// dieWithParent does nothing, because only Linux can signal a process when its parent ends.
-func dieWithParent(*exec.Cmd) {}
+// DieWithParent does nothing, because only Linux can signal a process when its parent ends.
+func DieWithParent(*exec.Cmd) {}
 
 // lockPort locks a file, which the kernel unlocks even if the process is killed.
 func lockPort(port int) (io.Closer, error) {
