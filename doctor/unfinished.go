@@ -150,8 +150,9 @@ func (r Survey) incompleteStarts() (all []api.Finding) {
 		if paths := a.Unfinished.Locked; len(paths) > 0 {
 			all = append(all, api.Finding{
 				What: fmt.Sprintf("%s cannot decrypt %s, because the gossip key is no longer in the keyring. "+
-					"To load the entries, add the old key to the end of the keyring file and run meshgw reload", a.Node, firstOfFiles(paths)),
-				Nodes: []string{a.Node}, Next: removeFiles(a.Node, paths),
+					"If no entry is missing, delete the .locked files", a.Node, firstOfFiles(paths)),
+				Nodes: []string{a.Node}, // the files may be the only copy, so the next step must not delete them
+				Next:  onNode(a.Node, reloadFiles) + ", after you add the old key to the end of the keyring file",
 			})
 		}
 		if paths := a.Unfinished.Damaged; len(paths) > 0 {

@@ -68,7 +68,8 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 		"a rotation under way": {func(r *doctor.Survey) { r.Answers[0].Unfinished.ManyKeys = ago(time.Minute) }, "", "", ""},
 		"files whose gossip key is missing": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Locked = []string{"/d/a.locked", "/d/b.locked"} },
-			"load", "us-1 cannot decrypt /d/a.locked and other files", "rm /d/a.locked /d/b.locked # on us-1, if no entry is missing",
+			"load", "us-1 cannot decrypt /d/a.locked and other files",
+			"meshgw reload # on us-1, after you add the old key to the end of the keyring file",
 		},
 		"a damaged file": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Damaged = []string{"/d/a.damaged"} },
