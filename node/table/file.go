@@ -234,6 +234,7 @@ func (f *routeFile) applyIfChanged() error {
 	read, err := f.read()
 	if err == nil && f.compared && f.applied.Path == f.path && f.applied.SHA256 == read.sum && !f.replacesEarlier() {
 		f.setError(nil)
+		f.withdrawTrial()
 		return nil
 	}
 	if err == nil && f.rejected.err != nil && f.rejected.sum == read.sum && f.rejected.version == f.routes.Table().Version() {
@@ -255,6 +256,9 @@ func (f *routeFile) applyIfChanged() error {
 	if errors.Is(err, ErrOnTrial) {
 		f.setError(nil)
 		return nil // the next look at the file finds out what came of it
+	}
+	if err == nil {
+		f.withdrawTrial()
 	}
 	if !errors.Is(err, replica.ErrStale) {
 		f.setError(err)

@@ -103,6 +103,13 @@ func (f *routeFile) try(proposal *Proposal, question []byte) error {
 	return err
 }
 
+// withdrawTrial ends a trial of changes that the file no longer has. Otherwise they would reach all clients, and stay.
+func (f *routeFile) withdrawTrial() {
+	if withdraw := f.routes.hooks.Withdraw; withdraw != nil {
+		withdraw(author(f.path))
+	}
+}
+
 // recordTenants records the changes of tenants that were applied beside a running trial, while the rest of the file is
 // not applied yet. If the file then takes such a change back, that must count as a change again.
 func (f *routeFile) recordTenants(now []sourceObject, c sourceChange) error {

@@ -104,6 +104,29 @@ func unrevokedKeys(p *replica.PreparedEdit) []api.Mistake {
 	return nil
 }
 
+// KeysOnlyOnTrial warns if a running trial gives keys to a tenant that the route file has without them. The proposal
+// cannot remove these keys, because the route table does not have them yet.
+func (p *Proposal) KeysOnlyOnTrial(running *trial.Known) []api.Mistake {
+	tried := tenantKeys{}
+	for _, c := range running.Changes {
+		if p.file[routetable.ID{Kind: c.Kind, Name: c.Name}] {
+			tried.add(tenantOf(c.Kind, c.After))
+		}
+	}
+	for _, c := range p.Changes {
+		if c.Kind == routetable.KindTenant {
+			delete(tried, c.Name) // this change ends the trial
+		}
+	}
+	names := tried.notIn(p.keys)
+	if len(names) == 0 {
+		return nil
+	}
+	detail := "trial " + running.ID() + " gives these tenants API keys that this file does not have: " +
+		someNames(names) + ". To revoke those keys, run: meshgw routes trial stop"
+	return []api.Mistake{{Detail: detail}}
+}
+
 // RestoredKeys returns a sentence that names the tenants whose keys work again if a trial with these changes ends
 // without being applied. It returns "" if there are none.
 func (r *Routes) RestoredKeys(changes []trial.Change) string {

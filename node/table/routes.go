@@ -95,6 +95,10 @@ type Hooks struct {
 	// no trials.
 	Try func(p *Proposal, question []byte, author string) error
 
+	// Withdraw is called when the watched route file has no change left to try. It ends a trial of an earlier
+	// content of the file. It may be nil.
+	Withdraw func(author string)
+
 	// IsSetAside reports whether a node says that it has set this version aside.
 	IsSetAside func(version string) bool
 

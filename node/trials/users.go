@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/trial"
 )
@@ -220,6 +222,28 @@ func (t *Trials) Stop(reason string) (api.Trial, error) {
 		}
 	}
 	return t.ShowTrial(running), nil
+}
+
+// BeganHere reports whether the author began a trial at this node.
+func (t *Trials) BeganHere(k *trial.Known, author string) bool {
+	return k.Node == t.cfg.Node && k.Author == author
+}
+
+// Withdraw ends the running trial if the route file with this author began it at this node. Unlike after Stop, a
+// file may try the same changes again.
+func (t *Trials) Withdraw(author string) {
+	t.begin.Lock()
+	defer t.begin.Unlock()
+	running := t.current()
+	if running == nil || !t.BeganHere(running, author) {
+		return
+	}
+	if _, err := t.cfg.Routes.Candidate(running.Changes); errors.Is(err, table.ErrApplied) {
+		return // the trial is about to end as applied
+	}
+	if e := t.newEnd(running.Ref(), trial.Overtaken, "the route file no longer has this change"); e != nil {
+		t.end(running.Ref(), e)
+	}
 }
 
 // Show returns all trials that this node knows of.

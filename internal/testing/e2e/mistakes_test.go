@@ -195,6 +195,70 @@ func TestAWatchedFileChangesKeysAtOnceDuringItsTrial(t *testing.T) {
 	a.awaitKey("/api", "added", 401)
 }
 
+func TestATrialEndsWhenItsWatchedFileTakesTheChangeBack(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	write := func(body string, keys ...string) string {
+		text := "trial: {share: 25%, for: 1h}\n" + routeWithKeys("api", body) + tenantWithKeys(keys...)
+		return w.save("routes.yaml", []byte(text))
+	}
+	a := w.start("a", "--routes", write("one", "good", "old"))
+	awaitChanges := func(want int) {
+		t.Helper()
+		eventually(t, fmt.Sprintf("%d changes are on trial", want), func() error {
+			got := 0
+			if running := a.runningTrial(); running != nil {
+				got = len(running.Changes)
+			}
+			if got != want {
+				return fmt.Errorf("got %d", got)
+			}
+			return nil
+		})
+	}
+	write("two", "good", "old", "leaked")
+	awaitChanges(2)
+	write("two", "good", "old")
+	awaitChanges(1)
+	write("one", "good", "old")
+	awaitChanges(0)
+
+	write("two", "good", "old") // a change that was taken back can be tried again
+	awaitChanges(1)
+	write("one", "good")
+	awaitChanges(0)
+	a.awaitKey("/api", "old", 401)
+
+	write("two", "good")
+	awaitChanges(1)
+	a.routesCommand("trial", "promote")
+	a.awaitKey("/api", "leaked", 401)
+}
+
+func TestChangesOfKeysDuringATrial(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.applyText("trial: {share: 25%, for: 1h}\n" + routeWithKeys("api", "one") + tenantWithKeys("k1"))
+	changed := routeWithKeys("api", "two")
+
+	a.applyText(changed)
+	wantIn(t, "keys beside the trial", a.applyText(changed+tenantWithKeys("k1", "")), "the hash of an empty key")
+	a.applyText(tenantWithKeys("k1"))
+
+	a.routesCommand("trial", "stop")
+	a.applyText(changed + tenantWithKeys("k2"))
+	out := a.applyText(tenantWithKeys("k1"))
+	wantIn(t, "a key that only the trial has", out, "API keys that this file does not have: acme")
+
+	// The new tenant cannot have its key before the trial has taken it from acme.
+	heir := fmt.Sprintf(`tenants: [{name: heir, identify: {api_key_sha256: ["%x"]}}, `, sha256.Sum256([]byte("k1")))
+	a.applyText(changed + strings.Replace(tenantWithKeys("k2"), "tenants: [", heir, 1))
+	if running := a.runningTrial(); running == nil || len(running.Changes) != 3 {
+		t.Errorf("the file has not replaced the trial: %+v", running)
+	}
+}
+
 func TestABackupRestoresTheOwners(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

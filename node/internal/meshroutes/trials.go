@@ -25,6 +25,7 @@ func New(routes *table.Routes, running *trials.Trials, callAll calls.Caller) Rou
 func (m Routes) FillHooks(hooks *table.Hooks) {
 	hooks.Obstacle = func(question []byte) error { return obstacle(m.callAll, question) }
 	hooks.Try = m.tryFile
+	hooks.Withdraw = m.trials.Withdraw
 	hooks.ExplainTrial = m.trials.Explain
 }
 

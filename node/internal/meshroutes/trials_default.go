@@ -3,11 +3,14 @@ package meshroutes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/table"
+	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/trial"
 )
 
@@ -22,7 +25,7 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 	isImmediate := o.Now || proposal.IsImmediate
 	var keyChanges []trial.Change
 	if running != nil && !isImmediate {
-		keyChanges = proposal.KeyChangesBeside(running.Changes)
+		keyChanges = m.keyChangesBeside(proposal, running)
 	}
 	if o.DryRun {
 		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
@@ -38,6 +41,8 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
 		if err == nil && replaces {
 			err = m.endReplaced(&applied, running, o.By)
+		} else if running != nil {
+			applied.Warnings = append(applied.Warnings, proposal.KeysOnlyOnTrial(running)...)
 		}
 		return applied, err
 	case keyChanges != nil:
@@ -57,12 +62,33 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 	return m.begin(ctx, doc, o, plan)
 }
 
+// keyChangesBeside returns the changes of keys that a proposal has in addition to those of the running trial.
+// It returns nil if the proposal has other changes, or if the changes of keys are not valid without the trial.
+func (m Routes) keyChangesBeside(p *table.Proposal, running *trial.Known) []trial.Change {
+	changes := p.KeyChangesBeside(running.Changes)
+	if changes == nil {
+		return nil
+	}
+	_, err := m.Candidate(changes)
+	if _, isInvalid := errors.AsType[routetable.Problems](err); isInvalid {
+		return nil
+	}
+	return changes
+}
+
 // applyBeside applies the changes of keys that a file has in addition to the changes of the running trial. The trial
 // continues.
 func (m Routes) applyBeside(
 	ctx context.Context, doc []byte, o api.ApplyOptions, running *trial.Known, changes []trial.Change,
 ) (api.Applied, error) {
-	if _, err := m.check(ctx, doc, o); err != nil {
+	dry := o
+	dry.DryRun = true
+	whole, err := m.Routes.Apply(ctx, doc, dry)
+	if err != nil {
+		return api.Applied{}, err
+	}
+	check, err := m.check(ctx, doc, o)
+	if err != nil {
 		return api.Applied{}, err
 	}
 	applied, err := m.ApplyTrial(changes, o.By, o.Message)
@@ -70,6 +96,7 @@ func (m Routes) applyBeside(
 		return api.Applied{}, err
 	}
 	applied.Trial = new(m.trials.ShowTrial(running))
+	applied.Warnings = slices.Concat(whole.Warnings, check.Warnings())
 	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf(
 		"the changes of tenants were applied for all clients as version %s, and trial %s continues with the other changes", applied.ID, running.ID())})
 	return applied, nil
@@ -94,7 +121,7 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 	switch {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
 		return table.ErrOnTrial
-	case running != nil && !p.Covers(running.Changes):
+	case running != nil && !p.Covers(running.Changes) && !m.trials.BeganHere(running, author):
 		return fmt.Errorf("the change waits for the end of trial %s", running.ID())
 	case running == nil && ended != nil && ended.End.Kind != trial.Applied && ended.End.Kind != trial.Overtaken:
 		return fmt.Errorf("%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE", table.ErrTakenBack, ended.ID(), ended.End.Reason)
@@ -106,7 +133,7 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 	}
 	plan := m.trials.UsualPlan(p.Trial)
 	if running != nil {
-		if changes := p.KeyChangesBeside(running.Changes); changes != nil {
+		if changes := m.keyChangesBeside(p, running); changes != nil {
 			_, err := m.ApplyTrial(changes, author, "route file changed")
 			return cmp.Or(err, table.ErrOnTrial)
 		}
