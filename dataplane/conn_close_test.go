@@ -49,6 +49,7 @@ func dialSlowLine(addr string, perSecond int) (*slowLine, error) {
 // What a client has yet to receive is in the buffers of the kernel when the node has sent all.
 func TestANodeThatStopsLetsClientsReceiveAll(t *testing.T) {
 	t.Parallel()
+	needs.Linux(t) // only Linux reports what a client has acknowledged
 	const size = 2 << 20
 	up := startRecorder(t, always(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("a", size))))
 	certs, err := edgetls.Load([]edgetls.File{certificateFile(t, "a.test")}, "")
@@ -121,7 +122,8 @@ func TestFramesOfRequestsAfterAGoAwayEndNoOthers(t *testing.T) {
 
 func TestAResponseThatDoesNotArriveIsLogged(t *testing.T) {
 	t.Parallel()
-	needs.Linux(t)                                                      // only Linux reports what a client has acknowledged
+	needs.Linux(t) // only Linux reports what a client has acknowledged
+
 	for _, after := range []time.Duration{0, 1500 * time.Millisecond} { // an idle connection is parked after a second
 		t.Run(fmt.Sprint("reset after ", after), func(t *testing.T) {
 			t.Parallel()

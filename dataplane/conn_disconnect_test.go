@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 )
 
@@ -50,6 +51,9 @@ func TestAClientThatLeavesReleasesWhatItHeld(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if name == "close behind a pipeline" {
+				needs.Linux(t) // only Linux reports a close while earlier input is unread
+			}
 			up, _, left := silentUpstream(t)
 			spec := toUpstream(up.addr)
 			spec.Upstreams[0].MaxConnections = 1

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
@@ -83,6 +84,9 @@ func TestWhyAnEndpointCannotBeReachedIsSaidInTheWordsOfTheCause(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
+			if tt.url == unknown {
+				needs.Linux(t) // macOS verifies the certificate itself, and its errors have other words
+			}
 			spec := toUpstream("")
 			spec.Upstreams[0].Endpoints[0].URL = tt.url
 			connect := routetable.Duration(patience / 2) // a timeout would replace the reason

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -73,7 +74,11 @@ func TestARouteCanNameADiscoveryURLAndItsCA(t *testing.T) {
 	discovery := fmt.Sprintf("discovery_url: %q", internal.URL+"/.well-known/openid-configuration")
 	s.apply(wikiWith(discovery))
 	s.open("/", 503, "discovery document")
-	if got := s.missing(); !strings.Contains(got, "unknown authority") {
+	want := "unknown authority"
+	if runtime.GOOS == "darwin" {
+		want = "x509: " // macOS verifies the certificate itself, and its errors have other words
+	}
+	if got := s.missing(); !strings.Contains(got, want) {
 		t.Errorf("the status says %q", got)
 	}
 
