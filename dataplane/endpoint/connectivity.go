@@ -37,7 +37,12 @@ func (c *connectivity) neverReached() bool { return !c.reached.Load() && c.fault
 
 // usualTime returns how long a probe over a new connection needs on its way: more for an endpoint
 // that is far away.
-func (c *connectivity) usualTime() time.Duration { return 2 * time.Duration(c.took.Load()) }
+func (e *Endpoint) usualTime() time.Duration {
+	if e.link != nil {
+		return 2 * time.Duration(e.link.dialTook.Load())
+	}
+	return 2 * time.Duration(e.health.connectivity.took.Load())
+}
 
 // ok reports whether the last connection could be opened.
 func (c *connectivity) ok() bool { return c.reached.Load() && c.fault.Load() == nil }

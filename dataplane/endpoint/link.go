@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"context"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -18,16 +20,31 @@ type Link struct {
 	http1     upstream.Pool
 	http2     *upstream.HTTP2Pool
 	isRetired atomic.Bool
+	dialTook  atomic.Int64 // how long the last connection needed, in ns
 }
 
 // NewLink returns a link without connections. dial connects to the gateway by the given protocol.
 func (n *Node) NewLink(dial func(routetable.Protocol) upstream.Dialer) *Link {
 	timeout := new(atomic.Int64)
 	timeout.Store(int64(linkConnectTimeout))
-	connect := n.Dialer.Bounded(dial(routetable.H2), timeout)
-	l := &Link{http2: upstream.NewHTTP2Pool(connect, timeout, n.Conns, n.Spawn, nil)}
+	l := new(Link)
+	connect := l.timed(n.Dialer.Bounded(dial(routetable.H2), timeout))
+	l.http2 = upstream.NewHTTP2Pool(connect, timeout, n.Conns, n.Spawn, nil)
 	l.http1.Resize(maxIdleOnLink)
 	return l
+}
+
+// timed returns a dialer that records how long connect needs. An upstream that has only used the connections of others
+// has no measurement of its own.
+func (l *Link) timed(connect upstream.Dialer) upstream.Dialer {
+	return func(ctx context.Context) (net.Conn, error) {
+		begun := time.Now()
+		c, err := connect(ctx)
+		if err == nil {
+			l.dialTook.Store(int64(time.Since(begun)))
+		}
+		return c, err
+	}
 }
 
 // Sweep closes connections that have been idle too long.
@@ -50,6 +67,7 @@ func (e *Endpoint) UseLink(l *Link) {
 		e.HTTP2 = l.http2
 	} else {
 		e.Pool.Shared = &l.http1
+		e.Pool.Dial = l.timed(e.Pool.Dial)
 	}
 }
 

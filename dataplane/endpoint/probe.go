@@ -77,7 +77,7 @@ func withTLSVerdict(connect upstream.Dialer) upstream.Dialer {
 // probeGateway sends "OPTIONS *" over the link to a gateway of another region. The gateway answers it itself, so any
 // response shows that its process runs.
 func (e *Endpoint) probeGateway() failover.Kind {
-	ctx, cancel := context.WithTimeout(context.Background(), e.State.ProbeTimeout()+e.health.connectivity.usualTime())
+	ctx, cancel := context.WithTimeout(context.Background(), e.State.ProbeTimeout()+e.usualTime())
 	defer cancel()
 	_, err := e.exchange(ctx, nil, "OPTIONS", "*")
 	if err == nil {

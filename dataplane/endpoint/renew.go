@@ -50,7 +50,7 @@ func (e *Endpoint) keepsConn() bool {
 		return false
 	}
 	defer func() { _ = c.Close() }()
-	if err = c.SetReadDeadline(time.Now().Add(forwarderCloses + e.health.connectivity.usualTime())); err == nil {
+	if err = c.SetReadDeadline(time.Now().Add(forwarderCloses + e.usualTime())); err == nil {
 		_, err = c.Read(make([]byte, 1)) // a server of HTTP/2 speaks first
 	}
 	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
