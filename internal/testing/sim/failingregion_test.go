@@ -129,6 +129,7 @@ func TestARegionThatAnswers500LosesItsTrafficAndGetsItBack(t *testing.T) {
 	}{
 		{"its own clients and those of a third region", incidentSettings{}, []int{regionAP, regionEU}, false},
 		{"three nodes in each region", incidentSettings{nodesPerRegion: 3}, []int{regionAP, regionEU, regionUS}, true},
+		{"eight nodes with clients", incidentSettings{nodesPerRegion: 4}, []int{regionAP, regionEU}, true},
 		{"only a third region has clients", incidentSettings{nodesPerRegion: 3}, []int{regionAP}, true},
 		{"a large mesh", incidentSettings{nodesPerRegion: 3, isLarge: true}, []int{regionAP, regionEU}, true},
 		{"via direct", incidentSettings{edit: direct}, []int{regionAP, regionEU}, true},
@@ -155,7 +156,7 @@ func TestABusyRegionThatAnswers500LosesItsTrafficWithinFiveSeconds(t *testing.T)
 	skipIfShort(t)
 	for size, isLarge := range map[string]bool{"small": false, "large": true} {
 		t.Run("in a "+size+" mesh", func(t *testing.T) {
-			withIncident(t, incidentSettings{nodesPerRegion: 2, isLarge: isLarge}, func(o *incident) {
+			withIncident(t, incidentSettings{nodesPerRegion: 4, isLarge: isLarge}, func(o *incident) {
 				o.load(1000, time.Second, regionAP, regionEU)
 				failed := o.set(regionEU, serverErroring)
 				o.load(1000, 9*time.Second, regionAP, regionEU)
