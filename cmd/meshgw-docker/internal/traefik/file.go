@@ -32,7 +32,7 @@ type File struct {
 	broken  map[string]error // why each of these files cannot be decoded
 	stale   []error          // the faults of the objects that keep their previous content
 
-	hidesClientAuth map[string]bool // the broken files that mention client certificates, and have no previous content
+	hidesClientAuth map[string]bool // the broken files whose default TLS options may require client certificates
 }
 
 type objectID struct {
@@ -95,6 +95,12 @@ func mentionsClientAuth(text string) bool {
 	return strings.Contains(strings.ToLower(text), "clientauth")
 }
 
+// asksForCertificates reports whether TLS options ask for client certificates.
+func asksForCertificates(tls options) bool {
+	auth := maps.Clone(tls).takeBelow("clientauth")
+	return len(auth) > 0 && !strings.EqualFold(auth["clientauthtype"], "NoClientCert")
+}
+
 // KeepFrom keeps the previous content of the objects that have become faulty, and of the files that have become broken.
 func (f *File) KeepFrom(previous *File) {
 	for id, old := range previous.objects {
@@ -106,6 +112,9 @@ func (f *File) KeepFrom(previous *File) {
 		case !ok && f.broken[old.file] != nil:
 			f.objects[id] = old
 		}
+	}
+	if previous.mayHideClientAuth() || asksForCertificates(previous.objects[defaultTLS].options) {
+		return // the options may have moved into a broken file
 	}
 	for name := range f.broken {
 		f.hidesClientAuth[name] = f.hidesClientAuth[name] && previous.hidesClientAuth[name]

@@ -37,10 +37,49 @@ func TestTheDynamicConfigurationIsRead(t *testing.T) {
 	}
 }
 
+func TestClientAuthThatMovesIntoABrokenFileKeepsRoutersClosed(t *testing.T) {
+	const compress = "http: {middlewares: {m: {compress: {}}}}\n"
+	const mutual = "tls: {options: {default: {clientAuth: {caFiles: [ca.pem]}}}}\n"
+	const broken = "tls: {options: {default: {clientAuth: ["
+	for name, test := range map[string]struct {
+		steps    []map[string]string
+		isClosed bool
+	}{
+		"moved to a new file": {[]map[string]string{{"a.yml": compress + mutual}, {"a.yml": compress, "b.yml": broken}}, true},
+		"moved to an old file": {
+			[]map[string]string{{"a.yml": compress + mutual, "b.yml": ""}, {"a.yml": compress, "b.yml": broken}}, true,
+		},
+		"broken file renamed": {
+			[]map[string]string{{"a.yml": compress, "b.yml": broken}, {"a.yml": compress, "c.yml": broken}}, true,
+		},
+		"removed":        {[]map[string]string{{"a.yml": compress + mutual}, {"a.yml": compress, "b.yml": "http: ["}}, false},
+		"never required": {[]map[string]string{{"a.yml": compress}, {"a.yml": compress, "b.yml": broken}}, false},
+	} {
+		var previous *traefik.File
+		for _, files := range append(test.steps, test.steps[1]) { // the last state is read twice
+			file := traefik.NewFile()
+			for path, text := range files {
+				file.Add(path, []byte(text))
+			}
+			if previous != nil {
+				file.KeepFrom(previous)
+			}
+			previous = file
+		}
+		if got := translateWith(previous); strings.Contains(got, "client certificates") != test.isClosed {
+			t.Errorf("%s: want closed: %t, got:\n%s", name, test.isClosed, got)
+		}
+	}
+}
+
 // translateWithFile returns the routes and notes for a router with the middleware m@file, or else the error.
 func translateWithFile(name, text string) string {
 	file := traefik.NewFile()
 	file.Add(name, []byte(text))
+	return translateWith(file)
+}
+
+func translateWith(file *traefik.File) string {
 	c := engine.Container{ID: "1", Name: "web", Ports: []int{80}, Labels: map[string]string{
 		"traefik.enable": "true", "traefik.http.routers.r.tls": "true", "traefik.http.routers.r.middlewares": "m@file",
 	}}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
 
@@ -122,7 +121,7 @@ func (t *translator) checkTLSOptions(name string) error {
 	if err != nil && (!isDefault || t.settings.File.mayHideClientAuth()) {
 		return fmt.Errorf("the router may require client certificates, because %w", err)
 	}
-	if auth := maps.Clone(o).takeBelow("clientauth"); len(auth) > 0 && !strings.EqualFold(auth["clientauthtype"], "NoClientCert") {
+	if asksForCertificates(o) {
 		return fmt.Errorf("the TLS options %s ask for client certificates, which is not supported", name)
 	}
 	return nil
