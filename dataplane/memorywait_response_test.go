@@ -20,11 +20,11 @@ func startShortOfMemory(t *testing.T) *virtualGateway {
 	t.Helper()
 	ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
 		if string(x.Path) == "/ballast" {
-			time.AfterFunc(time.Millisecond, func() { x.Memory.Add(81 << 20) })
+			time.AfterFunc(time.Millisecond, func() { x.Memory.Add(810 << 20) })
 		}
 		return nil
 	}}
-	cfg := dataplane.Config{MemoryBudget: 100 << 20, Features: []filter.Feature{ballast}}
+	cfg := dataplane.Config{MemoryBudget: 1000 << 20, Features: []filter.Feature{ballast}}
 	return startVirtual(t, cfg, toUpstream(nobodyListens), func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ballast" {
 			io.Copy(io.Discard, r.Body)
@@ -82,6 +82,26 @@ func TestResponsesStopWaitingOnANodeThatStaysFull(t *testing.T) {
 			if status, took := statusOf(t, c, "/page?size=20000"), time.Since(began); status != 503 || took.Round(time.Second) != want {
 				t.Errorf("got %d after %s, want 503 after %s", status, took, want)
 			}
+		}
+	})
+}
+
+func TestWaitingPagesLeaveTheEndpointsConnectionsToSmallRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startShortOfMemory(t)
+		defer g.send("GET /ballast HTTP/1.1\r\nHost: a\r\n\r\n").Close()
+		for range 520 { // more than the default of max_connections
+			c := g.ln.connect()
+			t.Cleanup(func() { c.Close() })
+			go io.Copy(io.Discard, c)
+			io.WriteString(c, "GET /page?size=20000&length=true HTTP/1.1\r\nHost: a\r\n\r\n")
+		}
+		time.Sleep(10 * time.Millisecond)
+		began := time.Now()
+		status := statusOf(t, g.client("HTTP/1.1"), "/page?size=2&length=true")
+		if took := time.Since(began); status != 200 || took > 100*time.Millisecond {
+			t.Errorf("got %d after %s, want 200 at once", status, took)
 		}
 	})
 }

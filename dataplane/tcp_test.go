@@ -514,3 +514,20 @@ func TestARegionWithOnlyAStandbyEndpointOffersItsCapacityInAdvance(t *testing.T)
 		t.Errorf("the region offers no capacity: %+v", load)
 	}
 }
+
+func TestASilentTCPConnectionCostsWhatTheReferenceSays(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux relays a silent connection without a goroutine")
+	}
+	const idleConnection, relay = 1536, 8 << 10
+	endpoint := tcpURL(startTCPEndpoint(t, greeter("hello")))
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, endpoint, "", "")).listenTCP(t, nil)
+	g.dial(t).wantLine("hello")
+	poll.NoError(t, "the connection is counted as silent", func() error {
+		if used, _ := g.Memory(); used != idleConnection+relay {
+			return fmt.Errorf("%d bytes are in use, want %d", used, idleConnection+relay)
+		}
+		return nil
+	})
+}

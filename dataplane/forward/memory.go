@@ -3,6 +3,7 @@ package forward
 import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // What the parts of an exchange hold beyond the basic cost of a request, in bytes.
@@ -32,6 +33,8 @@ func reserveForResponse(x *exchange.Exchange) bool {
 	stream, isHTTP2 := x.Attempt.HTTP2.(*http2Exchange)
 	cost, perPiece := int64(0), int64(streamCost) // perPiece is held only while a piece is sent to the client
 	switch {
+	case r.Status == 101 && x.Target.Upstream.Protocol == routetable.TCP: // its relay is counted separately
+		return true
 	case r.Status == 101:
 		cost, perPiece = tunnelCost, 0
 	case r.Length >= 0 && r.Length < upstream.SmallBufferSize, x.GRPC:
@@ -49,11 +52,15 @@ func reserveForResponse(x *exchange.Exchange) bool {
 			cost += x.Attempt.Conn.ExpectStream()
 		}
 	}
-	if string(x.Method) == "GET" && x.Body == nil {
-		return x.ReserveResponse(cost, r.Length)
+	if string(x.Method) != "GET" || x.Body != nil {
+		x.Memory.Add(cost)
+		return true
 	}
-	x.Memory.Add(cost)
-	return true
+	if x.Memory.Take(cost, x.Priority) {
+		return true
+	}
+	x.Attempt.MakeStream() // otherwise small requests would queue for the slots of the waiting responses
+	return x.ReserveResponse(cost, r.Length)
 }
 
 // rejectResponse drops a response for which there is no room. It returns false.
