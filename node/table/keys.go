@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/trial"
 )
 
@@ -104,27 +105,35 @@ func unrevokedKeys(p *replica.PreparedEdit) []api.Mistake {
 	return nil
 }
 
-// KeysOnlyOnTrial warns if a running trial gives keys to a tenant that the route file has without them. The proposal
-// cannot remove these keys, because the route table does not have them yet.
-func (p *Proposal) KeysOnlyOnTrial(running *trial.Known) []api.Mistake {
+// KeysOnlyOnTrial names the tenants that get API keys from the changes of a trial, although the route file doc has just
+// been applied without these keys. If isWhole is set, a tenant that the file leaves out counts too. It returns "" if
+// there are no such tenants.
+func (r *Routes) KeysOnlyOnTrial(changes []trial.Change, doc []byte, isWhole bool) (string, error) {
 	tried := tenantKeys{}
-	for _, c := range running.Changes {
-		if p.file[routetable.ID{Kind: c.Kind, Name: c.Name}] {
-			tried.add(tenantOf(c.Kind, c.After))
-		}
+	for _, c := range changes {
+		tried.add(tenantOf(c.Kind, c.After))
 	}
-	for _, c := range p.Changes {
-		if c.Kind == routetable.KindTenant {
-			delete(tried, c.Name) // this change ends the trial
-		}
+	if len(tried) == 0 {
+		return "", nil
 	}
-	names := tried.notIn(p.keys)
+	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
+	if err != nil {
+		return "", err
+	}
+	isInFile := map[string]bool{}
+	for i := range file.Spec.Tenants {
+		isInFile[file.Spec.Tenants[i].Name] = true
+	}
+	current := tenantKeys{}
+	stored := r.store.Spec().Tenants
+	for i := range stored {
+		current.add(&stored[i])
+	}
+	names := slices.DeleteFunc(tried.notIn(current), func(name string) bool { return !isWhole && !isInFile[name] })
 	if len(names) == 0 {
-		return nil
+		return "", nil
 	}
-	detail := "trial " + running.ID() + " gives these tenants API keys that this file does not have: " +
-		someNames(names) + ". To revoke those keys, run: meshgw routes trial stop"
-	return []api.Mistake{{Detail: detail}}
+	return someNames(names), nil
 }
 
 // RestoredKeys returns a sentence that names the tenants whose keys work again if a trial with these changes ends

@@ -65,7 +65,6 @@ type Proposal struct {
 	file    map[routetable.ID]bool // the objects that the route file has
 	isWhole bool                   // other objects are deleted
 	ofKeys  map[routetable.ID]bool // the tenants that are added or removed, or only get other keys
-	keys    tenantKeys             // of the tenants in the route file
 }
 
 // KeyChangesBeside returns what the proposal adds to the changes of a running trial. It returns nil unless the proposal
@@ -130,10 +129,6 @@ func (r *Routes) propose(p *replica.PreparedEdit, file *routefile.File, isWhole 
 	objects := file.Spec.Objects()
 	for o := range objects.All {
 		all.file[o.ID()] = true
-	}
-	all.keys = tenantKeys{}
-	for i := range file.Spec.Tenants {
-		all.keys.add(&file.Spec.Tenants[i])
 	}
 	all.ofKeys = map[routetable.ID]bool{}
 	for _, c := range p.Diff() {

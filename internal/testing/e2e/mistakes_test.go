@@ -248,14 +248,41 @@ func TestChangesOfKeysDuringATrial(t *testing.T) {
 
 	a.routesCommand("trial", "stop")
 	a.applyText(changed + tenantWithKeys("k2"))
-	out := a.applyText(tenantWithKeys("k1"))
-	wantIn(t, "a key that only the trial has", out, "API keys that this file does not have: acme")
 
 	// The new tenant cannot have its key before the trial has taken it from acme.
 	heir := fmt.Sprintf(`tenants: [{name: heir, identify: {api_key_sha256: ["%x"]}}, `, sha256.Sum256([]byte("k1")))
 	a.applyText(changed + strings.Replace(tenantWithKeys("k2"), "tenants: [", heir, 1))
 	if running := a.runningTrial(); running == nil || len(running.Changes) != 3 {
 		t.Errorf("the file has not replaced the trial: %+v", running)
+	}
+}
+
+func TestAFileRevokesAKeyThatOnlyATrialAdds(t *testing.T) {
+	t.Parallel()
+	for name, block := range map[string]string{"by hand": "", "trial block": "trial: {share: 25%, for: 1h}\n"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := newWorld(t).start("a")
+			routes := block + routeWithKeys("api", "one")
+			a.applyText(routes + tenantWithKeys("good"))
+			revoke := func(text string, flags ...string) {
+				t.Helper()
+				a.applyText(routeWithKeys("api", "two")+tenantWithKeys("good", "leaked"), "--trial", "50%", "--by", "request")
+				a.applyText(text, append(flags, "--dry-run")...)
+				a.applyText("tenants: [{name: other, identify: {api_key_sha256: []}}]")
+				if a.runningTrial() == nil {
+					t.Fatal("a dry run or a change of another tenant has ended the trial")
+				}
+				wantIn(t, "apply", a.applyText(text, flags...), "API keys that this file does not have: acme")
+				if a.runningTrial() != nil {
+					t.Fatal("the trial continues")
+				}
+				a.awaitKey("/api", "leaked", 401)
+			}
+			revoke(tenantWithKeys("good"))
+			a.awaitKey("/api", "good", 200)
+			revoke(routes+"tenants: []", "--prune")
+		})
 	}
 }
 

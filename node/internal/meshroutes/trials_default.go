@@ -19,7 +19,7 @@ import (
 func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	proposal, err := m.Propose(doc, o)
 	if err != nil || proposal == nil {
-		return m.checkedRoutes.Apply(ctx, doc, o)
+		return m.applyForAll(ctx, doc, o)
 	}
 	running, _ := m.trials.Find("")
 	isImmediate := o.Now || proposal.IsImmediate
@@ -38,11 +38,9 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 	replaces := running != nil && !isSame && proposal.Covers(running.Changes)
 	switch {
 	case isImmediate:
-		applied, err := m.checkedRoutes.Apply(ctx, doc, o)
+		applied, err := m.applyForAll(ctx, doc, o)
 		if err == nil && replaces {
-			err = m.endReplaced(&applied, running, o.By)
-		} else if running != nil {
-			applied.Warnings = append(applied.Warnings, proposal.KeysOnlyOnTrial(running)...)
+			err = m.endReplaced(&applied, running, o.By, "this file has other content for what it changed")
 		}
 		return applied, err
 	case keyChanges != nil:
@@ -60,6 +58,21 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 		plan.Replaces = running.Ref()
 	}
 	return m.begin(ctx, doc, o, plan)
+}
+
+// applyForAll applies a route file for all clients at once. It stops a trial that adds API keys which the file does not
+// have, because that is the only way to revoke them.
+func (m Routes) applyForAll(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
+	applied, err := m.checkedRoutes.Apply(ctx, doc, o)
+	running, _ := m.trials.Find("")
+	if err != nil || o.DryRun || running == nil {
+		return applied, err
+	}
+	tenants, err := m.KeysOnlyOnTrial(running.Changes, doc, o.Prune)
+	if tenants != "" {
+		err = m.endReplaced(&applied, running, o.By, "it gave these tenants API keys that this file does not have: "+tenants)
+	}
+	return applied, err
 }
 
 // keyChangesBeside returns the changes of keys that a proposal has in addition to those of the running trial.
@@ -103,14 +116,15 @@ func (m Routes) applyBeside(
 }
 
 // endReplaced ends a trial after a change for all clients has decided what becomes of its objects.
-func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by string) error {
+func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by, why string) error {
 	if now, _ := m.trials.Find(""); now == nil || now.Ref() != running.Ref() {
 		return nil // the change itself has ended it
 	}
 	if _, err := m.trials.Stop("by a change of " + by + " for all clients"); err != nil {
 		return err
 	}
-	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf("trial %s was stopped, because this file has other content for what it changed", running.ID())})
+	detail := fmt.Sprintf("trial %s was stopped, because %s", running.ID(), why)
+	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: detail})
 	m.warnOfRestoredKeys(applied, running)
 	return nil
 }
