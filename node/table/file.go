@@ -232,10 +232,12 @@ func (f *routeFile) hasShrunk() bool {
 // applyIfChanged applies the changes since the file was last applied.
 func (f *routeFile) applyIfChanged() error {
 	read, err := f.read()
+	if err == nil {
+		err = f.recordPromoted()
+	}
 	if err == nil && f.compared && f.applied.Path == f.path && f.applied.SHA256 == read.sum && !f.replacesEarlier() {
 		f.setError(nil)
-		f.withdrawTrial()
-		return nil
+		return f.withdrawTrial()
 	}
 	if err == nil && f.rejected.err != nil && f.rejected.sum == read.sum && f.rejected.version == f.routes.Table().Version() {
 		return f.rejected.err // parsing a large file again would be expensive
@@ -258,7 +260,7 @@ func (f *routeFile) applyIfChanged() error {
 		return nil // the next look at the file finds out what came of it
 	}
 	if err == nil {
-		f.withdrawTrial()
+		err = f.withdrawTrial()
 	}
 	if !errors.Is(err, replica.ErrStale) {
 		f.setError(err)
@@ -292,7 +294,7 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 		p, err = f.edit(file, c)
 	}
 	if errors.Is(err, ErrOnTrial) {
-		return cmp.Or(f.recordTenants(now.objects, c), err)
+		return cmp.Or(f.recordTried(now.objects, c), err)
 	}
 	if err != nil {
 		return err
@@ -300,6 +302,7 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	f.logEarlier(c.earlier, earlier)
 	next := appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: now.objects, Alone: f.applied.Alone, Earlier: earlier}
 	next.Unmatched = read.nothing
+	next.Tried = f.applied.Tried
 	if !p.NoChange() && f.applied.Path != "" && !f.routes.hooks.Synced() {
 		next.Alone = p.Stamp().String()
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
@@ -101,37 +100,4 @@ func (f *routeFile) try(proposal *Proposal, question []byte) error {
 		f.takenBack = rejectedFile{sum: f.sum, err: err}
 	}
 	return err
-}
-
-// withdrawTrial ends a trial of changes that the file no longer has. Otherwise they would reach all clients, and stay.
-func (f *routeFile) withdrawTrial() {
-	if withdraw := f.routes.hooks.Withdraw; withdraw != nil {
-		withdraw(author(f.path))
-	}
-}
-
-// recordTenants records the changes of tenants that were applied beside a running trial, while the rest of the file is
-// not applied yet. If the file then takes such a change back, that must count as a change again.
-func (f *routeFile) recordTenants(now []sourceObject, c sourceChange) error {
-	var written []sourceObject
-	isApplied := map[string]bool{}
-	for _, o := range now {
-		if id := o.id(); id.Kind == routetable.KindTenant && c.write[id] && f.routes.store.Trace(id, o.Data).Holds {
-			written = append(written, o)
-			isApplied[o.ID] = true
-		}
-	}
-	for _, object := range c.remove {
-		if id := routetable.ParseID(object); id.Kind == routetable.KindTenant && !f.routes.store.Trace(id, nil).There {
-			isApplied[object] = true
-		}
-	}
-	if len(isApplied) == 0 || f.applied.Path != f.path {
-		return nil
-	}
-	next := f.applied
-	next.Objects = slices.DeleteFunc(slices.Clone(next.Objects), func(o sourceObject) bool { return isApplied[o.ID] })
-	next.Objects = append(next.Objects, written...)
-	next.SHA256 = "" // no text of the file has exactly these objects
-	return f.saveApplied(next)
 }

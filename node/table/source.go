@@ -25,6 +25,8 @@ type appliedSource struct {
 	// Unmatched has the include patterns that matched no file.
 	Unmatched []string `json:"unmatched,omitempty"`
 
+	Tried *triedChange `json:"tried,omitempty"` // the change that is on trial, if any
+
 	// Alone is the changeset, as VERSION@NODE, that was made from the file without contact to
 	// other nodes. An older edit of the mesh may have a higher version and win.
 	Alone string `json:"alone,omitempty"`

@@ -74,6 +74,7 @@ type Trials struct {
 
 	mu      sync.Mutex             // guards the rest
 	running *running               // nil = none
+	adopted string                 // the Trial.Ref of the last call of Adopt
 	ended   map[string]time.Time   // by Trial.Ref: when this node heard of the end
 	strays  map[string]time.Time   // the same of trials that only others know
 	ends    map[trial.EndKind]int  // since the start

@@ -224,18 +224,28 @@ func (t *Trials) Stop(reason string) (api.Trial, error) {
 	return t.ShowTrial(running), nil
 }
 
-// BeganHere reports whether the author began a trial at this node.
-func (t *Trials) BeganHere(k *trial.Known, author string) bool {
-	return k.Node == t.cfg.Node && k.Author == author
+// Adopt records that this node's route file has the same changes as a trial. Several nodes may watch copies of one
+// file, and each of them must be able to take the trial back.
+func (t *Trials) Adopt(k *trial.Known) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.adopted = k.Ref()
 }
 
-// Withdraw ends the running trial if the route file with this author began it at this node. Unlike after Stop, a
-// file may try the same changes again.
+// IsOfFile reports whether this node's route file, which has this author, began or adopted a trial.
+func (t *Trials) IsOfFile(k *trial.Known, author string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return k.Ref() == t.adopted || (k.Node == t.cfg.Node && k.Author == author)
+}
+
+// Withdraw ends the running trial if it belongs to this node's route file. Unlike after Stop, a file may try the
+// same changes again.
 func (t *Trials) Withdraw(author string) {
 	t.begin.Lock()
 	defer t.begin.Unlock()
 	running := t.current()
-	if running == nil || !t.BeganHere(running, author) {
+	if running == nil || !t.IsOfFile(running, author) {
 		return
 	}
 	if _, err := t.cfg.Routes.Candidate(running.Changes); errors.Is(err, table.ErrApplied) {

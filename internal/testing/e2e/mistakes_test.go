@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -233,6 +234,70 @@ func TestATrialEndsWhenItsWatchedFileTakesTheChangeBack(t *testing.T) {
 	awaitChanges(1)
 	a.routesCommand("trial", "promote")
 	a.awaitKey("/api", "leaked", 401)
+
+	write("three", "good")
+	awaitChanges(1)
+	write("two", "good")
+	awaitChanges(0)
+	w.run("meshgw", "reload", "--admin", a.listen.Admin)
+	a.applyText(routeWithKeys("api", "three"), "--now")
+	w.run("meshgw", "reload", "--admin", a.listen.Admin)
+	if running := a.runningTrial(); running != nil {
+		t.Errorf("the file takes back another author's change: %+v", running)
+	}
+}
+
+func TestAWatchedFileTakesAKeyBackWhileItsNodeIsDown(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	write := func(node, body string, keys ...string) string {
+		text := "trial: {share: 50%, for: 1h, by: request}\n" + routeWithKeys("api", body) + tenantWithKeys(keys...)
+		return w.save(node+".yaml", []byte(text))
+	}
+	b := w.start("b", "--routes", write("b", "one", "good"))
+	a := w.start("a", "--routes", write("a", "one", "good"), "--join", b.listen.Gossip)
+	allSee(t, a, b)
+	awaitTrial := func(want bool) {
+		t.Helper()
+		eventually(t, fmt.Sprintf("a trial is running: %t", want), func() error {
+			if (b.runningTrial() != nil) != want {
+				return errors.New(b.routesCommand("trial", "show"))
+			}
+			return nil
+		})
+	}
+	crashDuringTrial := func() {
+		t.Helper()
+		write("a", "two", "good", "leaked")
+		w.run("meshgw", "reload", "--admin", a.listen.Admin)
+		awaitTrial(true)
+		a.kill()
+		a.end()
+		write("a", "one", "good")
+	}
+	restart := func() {
+		t.Helper()
+		a = w.start("a", "--routes", write("a", "one", "good"), "--join", b.listen.Gossip)
+		allSee(t, a, b)
+	}
+
+	// Another node with the same file ends the trial.
+	crashDuringTrial()
+	write("b", "two", "good", "leaked")
+	w.run("meshgw", "reload", "--admin", b.listen.Admin)
+	write("b", "one", "good")
+	awaitTrial(false)
+	b.awaitKey("/api", "leaked", 401)
+	restart()
+
+	// The trial is promoted, and the node takes the change back when it returns.
+	crashDuringTrial()
+	b.routesCommand("trial", "promote")
+	b.awaitKey("/api", "leaked", 200)
+	restart()
+	awaitTrial(true)
+	b.routesCommand("trial", "promote")
+	b.awaitKey("/api", "leaked", 401)
 }
 
 func TestChangesOfKeysDuringATrial(t *testing.T) {

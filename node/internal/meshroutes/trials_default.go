@@ -134,8 +134,9 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 	running, ended := m.trials.Find(trial.HashChanges(p.Changes))
 	switch {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
+		m.trials.Adopt(running)
 		return table.ErrOnTrial
-	case running != nil && !p.Covers(running.Changes) && !m.trials.BeganHere(running, author):
+	case running != nil && !p.Covers(running.Changes) && !m.trials.IsOfFile(running, author):
 		return fmt.Errorf("the change waits for the end of trial %s", running.ID())
 	case running == nil && ended != nil && ended.End.Kind != trial.Applied && ended.End.Kind != trial.Overtaken:
 		return fmt.Errorf("%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE", table.ErrTakenBack, ended.ID(), ended.End.Reason)
