@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -146,19 +147,33 @@ func takeBackCommand(cmd *cobra.Command, do func(client *api.Client, ctx context
 type change func(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error)
 
 // warnFirst makes a dry run if nodes watch route files, because such a file could undo
-// the change later. The user should see this warning before the change. It reports
-// whether warnings were printed.
-func warnFirst(cmd *cobra.Command, client *api.Client, apply change, o api.ApplyOptions) (shown bool, err error) {
+// the change later. The user should see this warning before the change. It returns
+// the warnings that it has printed.
+func warnFirst(cmd *cobra.Command, client *api.Client, apply change, o api.ApplyOptions) (shown string, err error) {
 	if o.DryRun {
-		return false, nil
+		return "", nil
 	}
 	status, err := client.Status(cmd.Context())
 	if err != nil || len(status.Routes.Files) == 0 {
-		return false, nil // the change itself will show the error
+		return "", nil // the change itself will show the error
 	}
 	o.DryRun = true
-	_, err = apply(cmd.Context(), client, o, cmd.ErrOrStderr())
-	return true, err
+	var warnings strings.Builder
+	_, err = apply(cmd.Context(), client, o, io.MultiWriter(cmd.ErrOrStderr(), &warnings))
+	return warnings.String(), err
+}
+
+// printNewLines prints the lines of text that shown does not have.
+func printNewLines(w io.Writer, text, shown string) {
+	isShown := map[string]bool{}
+	for line := range strings.Lines(shown) {
+		isShown[line] = true
+	}
+	for line := range strings.Lines(text) {
+		if !isShown[line] {
+			_, _ = io.WriteString(w, line) // printf has already escaped it
+		}
+	}
 }
 
 // connect returns a client for the node that the flags name, unless a flag is wrong.
@@ -176,12 +191,10 @@ func (c *applyFlags) run(cmd *cobra.Command, client *api.Client, apply change) e
 	if err != nil {
 		return err
 	}
-	warn := cmd.ErrOrStderr()
-	if shown {
-		warn = io.Discard
-	}
+	var warnings strings.Builder
 	began := time.Now()
-	applied, err := apply(cmd.Context(), client, o, warn)
+	applied, err := apply(cmd.Context(), client, o, &warnings)
+	printNewLines(cmd.ErrOrStderr(), warnings.String(), shown) // a dry run does not say what became of a trial
 	if err != nil {
 		return err
 	}

@@ -235,6 +235,10 @@ func TestATrialEndsWhenItsWatchedFileTakesTheChangeBack(t *testing.T) {
 	a.routesCommand("trial", "promote")
 	a.awaitKey("/api", "leaked", 401)
 
+	write("three", "good", "leaked")
+	awaitChanges(2)
+	wantIn(t, "apply", a.applyText(tenantWithKeys("good")), "was stopped, because it gave these tenants API keys")
+
 	write("three", "good")
 	awaitChanges(1)
 	write("two", "good")
