@@ -119,7 +119,8 @@ func (s *unverifiedToken) parseHeader(header []byte) error {
 	if err != nil {
 		return err
 	}
-	if kind = plainType(kind); kind != "jwt" && kind != "at+jwt" {
+	kind = plainType(kind)
+	if kind != "jwt" && kind != "at+jwt" {
 		s.otherType = kind
 	}
 	return nil

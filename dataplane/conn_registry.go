@@ -101,7 +101,8 @@ const (
 // add registers a connection, or returns why it is refused. The connection counts against the limit of the client at
 // the address from, unless that address is invalid.
 func (c *clientConns) add(conn trackedConn, from netip.Addr) (refused string) {
-	if refused = c.tryAdd(conn, from); refused == "" {
+	refused = c.tryAdd(conn, from)
+	if refused == "" {
 		return ""
 	}
 	c.finished.closeAll()

@@ -138,7 +138,8 @@ func TestARegionHangsOnlyAfterTheResponseTimeout(t *testing.T) {
 	half := func(n int) {
 		h.Record(h.now, 1, []failover.Result{failover.ResultServed, failover.ResultUnanswered}[n%2])
 	}
-	if took = h.run(10, 5*time.Minute, half, isFailing); took >= 0 {
+	took = h.run(10, 5*time.Minute, half, isFailing)
+	if took >= 0 {
 		t.Errorf("failing after %v, although half of the requests are answered", took)
 	}
 }

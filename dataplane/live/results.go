@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/failover"
 )
@@ -129,18 +127,18 @@ func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 
 func (p *Planner) logJudgement(u *Upstream, r *PlannedRegion) {
 	j := r.Judgement
-	line := func(level zerolog.Level) *zerolog.Event {
-		return p.log.WithLevel(level).Str("upstream", u.label()).Str("endpoint_region", r.Region)
-	}
 	switch j.Fault {
 	case r.results.fault:
 	case failover.NoFault:
-		line(zerolog.InfoLevel).Msg("region serves requests again")
+		p.log.Info().Str("upstream", u.label()).Str("endpoint_region", r.Region).
+			Msg("region serves requests again")
 	default:
-		line(zerolog.WarnLevel).Stringer("reason", j.Fault).Msg("region is failing")
+		p.log.Warn().Str("upstream", u.label()).Str("endpoint_region", r.Region).
+			Stringer("reason", j.Fault).Msg("region is failing")
 	}
 	if j.Barred && !r.results.isBarred {
-		line(zerolog.WarnLevel).Msg("requests that were moved to a region fail there too")
+		p.log.Warn().Str("upstream", u.label()).Str("endpoint_region", r.Region).
+			Msg("requests that were moved to a region fail there too")
 	}
 	r.results.fault = j.Fault
 	r.results.isBarred = j.Barred

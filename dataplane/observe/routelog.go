@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"slices"
+
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/internal/downstream"
@@ -58,7 +60,7 @@ func joinedValue(fields []message.Field, name string) (value []byte, found bool)
 		case found:
 			value = append(append(value, ", "...), f.Value...)
 		default:
-			value = f.Value[:len(f.Value):len(f.Value)] // so that append leaves the request's buffer alone
+			value = slices.Clip(f.Value) // so that append leaves the request's buffer alone
 			found = true
 		}
 	}
