@@ -154,7 +154,7 @@ func (g *gateway) createParts() (err error) {
 	g.limiter = limits.Config{
 		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
 		Reach:        g.reach,
-		HasRoutes:    func() bool { return g.routes.Store().Table().Version() > 0 },
+		Routes:       g.routes,
 	}.New(self.Identity, g.limitMesh, g.limitState, self.Log)
 	g.members.OnArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{

@@ -29,7 +29,7 @@ type Limiter struct {
 	log    zerolog.Logger
 
 	reach     *reach.Monitor // if nil, Run starts a monitor of its own
-	hasRoutes func() bool    // as in Config
+	hasRoutes func() bool    // whether the node has a route table
 
 	members []Member     // that the engine knows; only Run uses it
 	peers   []reach.Peer // a buffer for reviewMembers
@@ -92,19 +92,20 @@ type Config struct {
 	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
 	Reach *reach.Monitor
 
-	// HasRoutes reports whether the node has a route table. If nil, the node is assumed to have a table.
-	HasRoutes func() bool
+	// Routes reports whether the node has a route table. If nil, the node is assumed to have a table.
+	Routes interface{ HasTable() bool }
 }
 
 // New returns the Limiter of the node id, with these settings.
 func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
-	if c.HasRoutes == nil {
-		c.HasRoutes = func() bool { return true }
+	hasRoutes := func() bool { return true }
+	if c.Routes != nil {
+		hasRoutes = c.Routes.HasTable
 	}
 	l := &Limiter{
 		self:   NodeID(id.ID),
 		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
-		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, hasRoutes: c.HasRoutes, log: log,
+		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, hasRoutes: hasRoutes, log: log,
 		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
 		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1), configured: make(chan struct{}, 1),
 		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},

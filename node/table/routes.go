@@ -200,6 +200,9 @@ func (r *Routes) Run(ctx context.Context) {
 // Store returns the replicated table, which gossip keeps in sync.
 func (r *Routes) Store() *Store { return &r.store }
 
+// HasTable reports whether a route table was ever applied or received.
+func (r *Routes) HasTable() bool { return r.store.Table().Version() > 0 }
+
 // Table returns the table in service.
 func (r *Routes) Table() *routetable.Table { return r.active.Load().table }
 
