@@ -138,6 +138,8 @@ spec:
                                 remove:
                                   description: The names of the headers to remove.
                                     They are removed before `set` and `add` apply.
+                                    If the file's `defaults` set or add such a header,
+                                    the route does not inherit it.
                                   items:
                                     type: string
                                   type: array
