@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -17,6 +18,9 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/engine"
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/publish"
 )
+
+// rereadEvery is the longest time between two readings of --traefik-file.
+const rereadEvery = 2 * time.Second
 
 // run keeps the mesh in line with the containers until ctx ends.
 func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
@@ -32,23 +36,39 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.Go(func() error { return watcher.Run(ctx) })
 	all.Go(func() error { publisher.Run(ctx); return nil })
-	all.Go(func() error {
-		var faults map[string]bool
-		for {
-			select {
-			case <-watcher.Changed:
-			case <-ctx.Done():
-				return nil
-			}
-			faults = s.reloadTraefikFile(log, faults)
-			next, err := s.translate(host, watcher.Containers())
-			if err != nil {
-				return err
-			}
-			publisher.Set(next)
-		}
-	})
+	all.Go(func() error { return s.keepPlanning(ctx, log, host, watcher, publisher) })
 	return all.Wait()
+}
+
+// keepPlanning gives the publisher a new plan whenever the containers or --traefik-file change, until ctx ends.
+func (s *settings) keepPlanning(
+	ctx context.Context, log zerolog.Logger, host string, watcher *engine.Watcher, publisher *publish.Publisher,
+) error {
+	var faults map[string]bool
+	var reread <-chan time.Time // nil until the first listing, because a plan without containers would remove their routes
+	for {
+		containersChanged := false
+		select {
+		case <-watcher.Changed:
+			containersChanged = true
+		case <-reread:
+		case <-ctx.Done():
+			return nil
+		}
+		if s.traefikFile != "" {
+			reread = time.After(rereadEvery)
+		}
+		previous := s.traefik.File
+		faults = s.reloadTraefikFile(log, faults)
+		if !containersChanged && reflect.DeepEqual(previous, s.traefik.File) {
+			continue
+		}
+		next, err := s.translate(host, watcher.Containers())
+		if err != nil {
+			return err
+		}
+		publisher.Set(next)
+	}
 }
 
 // awaitNode waits until the node responds, and returns the name of the token. It fails if the token is not suitable.

@@ -198,7 +198,7 @@ func TestMiddlewaresBehaveAsInTraefikOrCloseTheirRouter(t *testing.T) {
 	h.awaitLog("guess-1", "put ratelimit after it")
 
 	writeFile("127.0.0.0/8")
-	h.up("event-1") // otherwise the file is read again after ten seconds
+	h.up("event-1") // has the file read again at once
 	h.await("http://file.test/", "file-1")
 }
 

@@ -133,8 +133,20 @@ func TestTheProgramStartsWithABrokenFileAndKeepsWhatBreaksLater(t *testing.T) {
 		{"broken", "http: {"},
 	} {
 		writeTraefikFile(t, file, step.content)
-		h.up(step.name+"-1", site(step.name, "office@file")...) // otherwise the file is read again after ten seconds
+		h.up(step.name+"-1", site(step.name, "office@file")...) // shows that the file was read again
 		h.await("http://"+step.name+".test/", step.name+"-1")
 		h.await("http://file.test/", "file-1")
 	}
+}
+
+func TestAnEditOfTraefiksFileAppliesWithoutAnEventOfDocker(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, "a", nil)
+	file := filepath.Join(t.TempDir(), "dynamic.yml")
+	writeTraefikFile(t, file, "http: {middlewares: {office: {ipAllowList: {sourceRange: [127.0.0.0/8]}}}}")
+	h.up("file-1", site("file", "office@file")...)
+	h.follow("--traefik", "--traefik-file", file)
+	h.await("http://file.test/", "file-1")
+	writeTraefikFile(t, file, "http: {middlewares: {office: {ipAllowList: {sourceRange: [192.0.2.0/24]}}}}")
+	h.await("http://file.test/", "403")
 }
