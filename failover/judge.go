@@ -249,12 +249,13 @@ func (j *RegionJudge) hangs(now time.Time, own *evidence, s JudgeSettings) bool 
 
 // hasRecovered adds a batch to the requests since the failing region last did badly, and reports whether they end the
 // verdict. The region does badly if the given percentage of these requests fails, unless most clients are served well.
+// These are the clients since the errors began, because a retry loop is often the only client of the latest requests.
 func (j *RegionJudge) hasRecovered(now time.Time, own *evidence, batch tally, percent float64) bool {
 	if !batch.isEmpty() {
 		j.recovery = j.recovery.plus(now, batch)
 	}
 	if j.recovery.reaches(percent) {
-		failing, served := own.groups(now, j.recovery.since, percent)
+		failing, served := own.groups(now, own.streak.since, percent)
 		if j.fault == FaultHang || bits.OnesCount64(served) <= bits.OnesCount64(failing) {
 			j.recovery = tally{}
 		}

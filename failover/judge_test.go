@@ -127,6 +127,45 @@ func TestARetryLoopDoesNotMakeARegionFail(t *testing.T) {
 	}
 }
 
+func TestARetryLoopDoesNotProlongAVerdict(t *testing.T) {
+	const loop, rate, others = 1 << 40, 100, 8
+	for _, every := range []int{rate / 2, 2 * rate} { // two requests a second, or only the probes of another region
+		h := newHearing(80)
+		fail := func(int) { h.Record(h.now, loop, failover.ResultError) }
+		if h.run(rate, time.Minute, fail, isFailing) < 0 {
+			t.Fatal("the requests of the only client have not made the region fail")
+		}
+		send := func(n int) {
+			fail(n)
+			if n%every == 0 {
+				h.Record(h.now, uint64(n/every%others), failover.ResultServed)
+			}
+		}
+		if h.run(rate, 15*time.Second, send, isNotFailing) < 0 {
+			t.Errorf("the verdict stays although another client is served after every %d errors", every)
+		}
+		if took := h.run(rate, 3*time.Minute, send, isFailing); took >= 0 {
+			t.Errorf("failing again after %v", took)
+		}
+	}
+}
+
+func TestAFewSuccessfulProbesDoNotOutweighTheClientsThatFail(t *testing.T) {
+	h := newHearing(80)
+	h.run(100, time.Minute, h.all(failover.ResultServed, 1000), notYet)
+	h.run(100, time.Minute, h.all(failover.ResultError, 1000), isFailing)
+	send := func(n int) {
+		r := failover.ResultError
+		if n%5 == 0 {
+			r = failover.ResultServed
+		}
+		h.Record(h.now, uint64(n), r)
+	}
+	if took := h.run(0.5, 10*time.Minute, send, isNotFailing); took >= 0 {
+		t.Errorf("the verdict ended after %v, although four of five probes fail", took)
+	}
+}
+
 func TestARegionHangsOnlyAfterTheResponseTimeout(t *testing.T) {
 	h := newHearing(80)
 	took := h.run(2, time.Minute, h.all(failover.ResultUnanswered, 1), isFailing)
