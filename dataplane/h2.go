@@ -6,6 +6,8 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/link"
+	"github.com/meshgw/meshgw/dataplane/message"
 )
 
 const (
@@ -100,7 +102,18 @@ func (f *downstreamH2) serve() {
 	s.chargeHead(x, headSize(&f.stream.Head))
 	x.Memory.Surplus = f.stream.Surplus
 	f.stream.ReleaseStartCost()
+	if x.Link && x.Body != nil {
+		f.groupByUpstream()
+	}
 	s.handle(x)
+}
+
+// groupByUpstream lets the window of an upload on the link grow independently of those of other upstreams.
+func (f *downstreamH2) groupByUpstream() {
+	value, _ := message.Named(f.x.Fields, link.Name)
+	if l, err := link.Parse(value); err == nil { // Server.handle rejects a malformed header
+		f.stream.SetGroup(string(l.Upstream))
+	}
 }
 
 func (f *downstreamH2) initExchange() {

@@ -72,10 +72,13 @@ func (c *http2Exchange) send(_ *Forwarder, begun time.Time, timeout time.Duratio
 	}
 	c.readsBefore = c.conn.Reads()
 	stream, err := c.conn.Open(block, x.Body == nil && len(x.Buffered) == 0 && protocol == "", x.IsHead(), limits)
-	if err == nil {
-		err = c.setStream(stream)
+	if err != nil {
+		return err
 	}
-	if err != nil || len(x.Buffered) == 0 {
+	if x.Attempt.Endpoint.Gateway != "" {
+		stream.SetGroup(x.Target.Upstream.Name)
+	}
+	if err = c.setStream(stream); err != nil || len(x.Buffered) == 0 {
 		return err
 	}
 	if err = stream.WriteLast(x.Buffered); errors.Is(err, os.ErrDeadlineExceeded) {

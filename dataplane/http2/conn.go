@@ -59,7 +59,7 @@ type Handler interface {
 
 const (
 	connWindow         = 1 << 30  // of a connection; the limits are those of its streams
-	maxExtraWindow     = 16 << 20 // sum by which the windows of a connection's streams may grow
+	maxExtraWindow     = 16 << 20 // sum by which the windows of a group of streams may grow: see Stream.SetGroup
 	maxStreamWindow    = 1 << 20  // largest window of one stream
 	maxOutput          = 69 << 10 // queued output above which streams wait; the frames of one read from an endpoint fit
 	tightOutput        = 8 << 10  // maxOutput while memory is tight; one more frame may exceed it
@@ -92,20 +92,20 @@ type Conn struct {
 	delayed         []delayedStream // oldest first
 	pollsMemory     bool            // a timer will run startDelayed
 	idle            idleHandlers
-	handlerRoutines int       // goroutines of handlers, idle ones included
-	noHandlers      *waiter   // waits until handlerRoutines is 0
-	err             error     // why the connection has ended; nil = it is open
-	draining        bool      // no new streams are allowed
-	gotGoAway       bool      // the endpoint has sent GOAWAY
-	acceptedSome    bool      // its GOAWAY includes at least one stream
-	lastStream      uint32    // id of the last stream that was opened
-	goAwaySent      bool      // the first of two GOAWAY frames was sent
-	window          int64     // bytes that may be sent on all streams
-	windowEmptyAt   time.Time // since when window is 0; zero = it is not
-	received        int64     // since the last WINDOW_UPDATE
-	extraWindow     int       // sum by which the windows of streams have grown
-	skipsIDs        bool      // the client skips stream ids
-	wasUsed         bool      // a stream or a PING of the peer since the last read timeout
+	handlerRoutines int            // goroutines of handlers, idle ones included
+	noHandlers      *waiter        // waits until handlerRoutines is 0
+	err             error          // why the connection has ended; nil = it is open
+	draining        bool           // no new streams are allowed
+	gotGoAway       bool           // the endpoint has sent GOAWAY
+	acceptedSome    bool           // its GOAWAY includes at least one stream
+	lastStream      uint32         // id of the last stream that was opened
+	goAwaySent      bool           // the first of two GOAWAY frames was sent
+	window          int64          // bytes that may be sent on all streams
+	windowEmptyAt   time.Time      // since when window is 0; zero = it is not
+	received        int64          // since the last WINDOW_UPDATE
+	extraWindow     map[string]int // sum by which the windows of each group of streams have grown
+	skipsIDs        bool           // the client skips stream ids
+	wasUsed         bool           // a stream or a PING of the peer since the last read timeout
 	recent          [32]closedStream
 	recentAt        int
 
@@ -584,7 +584,7 @@ func (c *Conn) removeStream(s *Stream) {
 		return
 	}
 	delete(c.streams, s.id)
-	c.extraWindow -= s.windowSize - defaultWindow
+	c.addGrowth(s.group, defaultWindow-s.windowSize)
 	c.recent[c.recentAt%len(c.recent)] = closedStream{s.id, s.peerDone || s.peerReset}
 	c.recentAt++
 	if len(c.streams) == 0 && c.draining {

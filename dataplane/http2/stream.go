@@ -86,6 +86,7 @@ type Stream struct {
 	readingStopped bool   // StopReading was called
 	readWhole      bool   // see Config.ReadsWhole
 	body           pieces // received, not read yet
+	group          string // see SetGroup
 	windowSize     int    // receive window
 	windowLeft     int    // of the receive window, as the peer knows it
 	windowOwed     int    // read bytes that were not returned to the receive window yet
@@ -114,6 +115,7 @@ type sendState struct {
 func (c *Conn) newStream(id uint32) *Stream {
 	s := c.idle.takeStream()
 	s.conn, s.id, s.length, s.watching = c, id, -1, true
+	s.group = ""
 	s.windowSize, s.windowLeft, s.sendWindow = defaultWindow, defaultWindow, c.peerWindow
 	return s
 }
@@ -295,13 +297,42 @@ func (s *Stream) returnWindow(n int) {
 // doubleWindow doubles the size of the receive window if the bounds allow it, and returns the
 // increase. conn.mu is held.
 func (s *Stream) doubleWindow() (more int) {
-	if 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow+s.windowSize <= maxExtraWindow && s.conn.cfg.Memory.TakeOptional(int64(s.windowSize)) {
+	mayGrow := 2*s.windowSize <= maxStreamWindow && s.conn.extraWindow[s.group]+s.windowSize <= maxExtraWindow
+	if mayGrow && s.conn.cfg.Memory.TakeOptional(int64(s.windowSize)) {
 		s.charged += s.windowSize
 		more = s.windowSize
-		s.conn.extraWindow += more
+		s.conn.addGrowth(s.group, more)
 		s.windowSize += more
 	}
 	return more
+}
+
+// SetGroup makes the stream share the bound on the growth of windows only with the streams of the same group. On a
+// connection that several upstreams use, the long streams of one upstream then cannot keep the other windows small.
+func (s *Stream) SetGroup(group string) {
+	c := s.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.streams[s.id] != s {
+		return
+	}
+	c.addGrowth(s.group, defaultWindow-s.windowSize)
+	c.addGrowth(group, s.windowSize-defaultWindow)
+	s.group = group
+}
+
+// addGrowth changes the sum by which the windows of a group have grown. c.mu is held.
+func (c *Conn) addGrowth(group string, more int) {
+	if more == 0 {
+		return
+	}
+	if c.extraWindow == nil {
+		c.extraWindow = map[string]int{}
+	}
+	c.extraWindow[group] += more
+	if c.extraWindow[group] == 0 {
+		delete(c.extraWindow, group)
+	}
 }
 
 // grantWindow queues the frame that allows the peer to send more bytes. conn.mu is held.
