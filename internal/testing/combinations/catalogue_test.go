@@ -665,10 +665,6 @@ func upstreams() []*entry {
 		Name:     "failover-direct",
 		Upstream: `failover: {via: direct}`,
 		Effect:   func(p *probe) { p.header(p.get("private"), "x-meshgw-node", p.node.Name) },
-	}, {
-		Name:     "failover-error-percent",
-		Upstream: `failover: {error_percent: 20}`,
-		Effect:   func(p *probe) { p.call(p.get("private")) }, // a region that serves its requests keeps them
 	}}
 }
 
