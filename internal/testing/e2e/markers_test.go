@@ -116,6 +116,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/requests/{id}":  {{target: "/v1/requests/marked"}, {target: "/v1/requests/marked?mesh=1"}},
 		"GET /v1/live":           {{}, {target: "?page=1"}},
 		"GET /v1/routes":         {{}, {target: "?version=1"}, {target: "?hide_secrets=1"}},
+		"GET /v1/routes/backup":  plain,
 		"GET /v1/routes/schema":  plain,
 		"GET /v1/routes/list":    plain,
 		"GET /v1/certificates":   plain,
