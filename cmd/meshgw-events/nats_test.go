@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"testing"
 	"time"
 
@@ -17,7 +16,8 @@ type natsServer struct {
 
 func startNATS(t *testing.T, options server.Options) *natsServer {
 	t.Helper()
-	options.Host, options.Port = "127.0.0.1", server.RANDOM_PORT
+	options.Host = "127.0.0.1"
+	options.Port = freePort(t) // a port that the system chooses could be taken while the server is stopped
 	options.JetStream, options.StoreDir, options.NoSigs, options.NoLog = true, t.TempDir(), true, true
 	s := &natsServer{t: t, options: options}
 	s.start()
@@ -37,7 +37,6 @@ func (s *natsServer) start() {
 		s.t.Fatal("NATS is not ready")
 	}
 	s.running = running
-	s.options.Port = running.Addr().(*net.TCPAddr).Port // the same one after a restart
 }
 
 func (s *natsServer) stop() {
