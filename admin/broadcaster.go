@@ -212,7 +212,8 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request) {
 	out := http.NewResponseController(w)
 	beat := time.NewTicker(heartbeatInterval)
 	defer beat.Stop()
-	events, ended := []byte(": hello\n\n"), false
+	events := []byte(": hello\n\n")
+	ended := false
 	for !ended {
 		if out.SetWriteDeadline(time.Now().Add(streamWriteTimeout)) != nil {
 			return

@@ -134,7 +134,8 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.access.open = open
 	s.SetTokens(tokens)
 	m := s.mux(metrics)
-	s.handler, s.patterns = harden(requireAuth(&s.access, log, audit(log, holdBackSources(node, m)))), m.patterns
+	s.handler = harden(requireAuth(&s.access, log, audit(log, holdBackSources(node, m))))
+	s.patterns = m.patterns
 	return s
 }
 

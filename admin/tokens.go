@@ -123,7 +123,8 @@ func newToken(name, role, text string, getenv func(string) string) (Token, error
 			return t, errors.New("must be ${VARIABLE}, and the variable must be set in the environment")
 		}
 	}
-	t.sum, t.weak = sha256.Sum256([]byte(text)), len(text) < minTokenLength
+	t.sum = sha256.Sum256([]byte(text))
+	t.weak = len(text) < minTokenLength
 	return t, nil
 }
 

@@ -113,7 +113,8 @@ func (p *TrafficPoint) Merge(o TrafficPoint) {
 	p.Status.Add(o.Status)
 	p.BytesIn += o.BytesIn
 	p.BytesOut += o.BytesOut
-	p.P99, p.CPU = max(p.P99, o.P99), max(p.CPU, o.CPU)
+	p.P99 = max(p.P99, o.P99)
+	p.CPU = max(p.CPU, o.CPU)
 }
 
 // TrafficHistoryOptions selects the requests of a TrafficHistory.

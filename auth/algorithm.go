@@ -144,7 +144,8 @@ func (a Algorithm) verify(key crypto.PublicKey, message, signature []byte) bool 
 		if len(signature) != 2*size {
 			return false
 		}
-		r, s := new(big.Int).SetBytes(signature[:size]), new(big.Int).SetBytes(signature[size:])
+		r := new(big.Int).SetBytes(signature[:size])
+		s := new(big.Int).SetBytes(signature[size:])
 		return ecdsa.Verify(k, sum, r, s)
 	}
 	return false

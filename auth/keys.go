@@ -103,7 +103,8 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 	if !p.acceptsType(s.otherType) {
 		return nil, ErrTokenType
 	}
-	tries, named := 0, false
+	tries := 0
+	named := false
 	for i := range g.set.keys {
 		key := &g.set.keys[i]
 		if !key.mayHaveSigned(&s) {

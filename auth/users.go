@@ -82,7 +82,8 @@ func (p *Passwords) add(line string) error {
 	if err != nil {
 		return err
 	}
-	p.hashes[name], p.decoy = h, h
+	p.hashes[name] = h
+	p.decoy = h
 	return nil
 }
 

@@ -25,7 +25,9 @@ func (e *ended) add(now time.Time, key string, version uint64) {
 // forget drops what ended long ago.
 func (e *ended) forget(now time.Time) {
 	if now.Sub(e.since) >= keepEnded || len(e.recent) >= maxEnded {
-		e.earlier, e.recent, e.since = e.recent, nil, now
+		e.earlier = e.recent
+		e.recent = nil
+		e.since = now
 	}
 }
 

@@ -324,7 +324,8 @@ func (m *Map) set(key string, e entry) {
 	m.entries[key] = e
 	m.notify(key)
 	m.most = max(m.most, len(m.entries))
-	m.digest, m.shortDigest = nil, nil
+	m.digest = nil
+	m.shortDigest = nil
 	m.newest = max(m.newest, e.version)
 	if _, ok := m.isUnsent[key]; !ok {
 		m.isUnsent[key] = struct{}{}
@@ -337,7 +338,8 @@ func (m *Map) remove(key string, e entry) {
 	m.discount(key, e)
 	delete(m.entries, key)
 	m.notify(key)
-	m.digest, m.shortDigest = nil, nil
+	m.digest = nil
+	m.shortDigest = nil
 	if len(m.entries) < m.most/8 { // a Go map never shrinks
 		m.most = 0
 		m.entries = maps.Collect(maps.All(m.entries))

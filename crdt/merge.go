@@ -99,7 +99,8 @@ func (in *incoming) skipAbove(limit uint64) {
 
 // checkBounds returns an error if the map would be too large with incoming merged.
 func (m *Map) checkBounds(incoming map[string]entry) error {
-	grown, bytes := 0, 0
+	grown := 0
+	bytes := 0
 	for key, e := range incoming {
 		old, ok := m.entries[key]
 		if !ok && !e.deleted {

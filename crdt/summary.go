@@ -254,7 +254,8 @@ func (m *Map) SkipChanges(most int) (skipped bool) {
 	if len(m.unsent) <= most {
 		return false
 	}
-	m.unsent, m.isUnsent = nil, map[string]struct{}{}
+	m.unsent = nil
+	m.isUnsent = map[string]struct{}{}
 	return true
 }
 

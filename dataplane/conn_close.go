@@ -69,16 +69,19 @@ func (c *servedConn) finishEnding(waits bool) {
 // if it has everything and is silent, or sends too much or for too long.
 func (c *clientConn) linger() {
 	conn := socket.Unwrap(c.Conn)
-	raw, start := socket.Raw(conn), time.Now()
+	raw := socket.Raw(conn)
+	start := time.Now()
 	c.waitingSince.Store(moment(start)) // the evictor may close it
 	unacked, accepted := 0, start       // as of the last look, and when that was less than before
 	for now, budget := start, int64(lingerBytes); conn.SetReadDeadline(now.Add(c.server.lingerSilence())) == nil; {
 		n, err := io.CopyN(io.Discard, conn, budget)
-		ended, silent := errors.Is(err, io.EOF), n == 0
+		ended := errors.Is(err, io.EOF)
+		silent := n == 0
 		if !ended && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return // it has reset the connection, or sends too much
 		}
-		budget, now = budget-n, time.Now()
+		budget -= n
+		now = time.Now()
 		left, lost := socket.Unacked(raw)
 		if left < unacked {
 			accepted = now

@@ -113,12 +113,14 @@ func dialReserve(limit int) int { return clientReserve(limit) / 2 }
 func (e *evictor) evictConns(limit int, candidates func() []trackedConn) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	now, want := time.Now(), min(max(1, limit/reserveShare), maxEvictions)
+	now := time.Now()
+	want := min(max(1, limit/reserveShare), maxEvictions)
 	if now.Sub(e.sweptAt) >= slowAfter {
 		e.sweptAt = now
 		e.sweepUpstreams(now.Add(upstream.MaxIdle - slowAfter)) // connections to endpoints that have been idle as long
 	}
-	idle, slow := closeIdle(candidates, want, now, now.Add(-slowAfter)), 0
+	idle := closeIdle(candidates, want, now, now.Add(-slowAfter))
+	slow := 0
 	if now.Sub(e.scannedAt) >= slowScanEvery {
 		e.scannedAt = now
 		slow = e.closeSlow(candidates(), max(want, clientReserve(limit))-idle, now) // more than needed, since the next clients may be slow too
@@ -203,7 +205,8 @@ func (c *clientConn) idleSince() int64 {
 // slowSince returns since when the node has waited for the client: for a head, for a body, or to
 // accept a response. As a moment; 0 if it does not wait.
 func (c *clientConn) slowSince(now time.Time) int64 {
-	state, since := c.state.Load(), c.waitingSince.Load()
+	state := c.state.Load()
+	since := c.waitingSince.Load()
 	switch {
 	case state == connClosed:
 		return 0

@@ -53,7 +53,8 @@ func (c *servedConn) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	if c.readingHead { // the head arrives in pieces
-		c.readingHead, c.readDeadline = false, time.Time{}
+		c.readingHead = false
+		c.readDeadline = time.Time{}
 		c.chargedHead = true
 		c.server.load.Memory.Add(c.server.partialHeadCost())
 		now := time.Now()
@@ -146,7 +147,8 @@ func (c *servedConn) sendParts(head, piece, tail []byte) ([]byte, error) {
 		if err := c.send(piece[first:last]); err != nil {
 			return head, err
 		}
-		head, piece = head[:0], piece[last:]
+		head = head[:0]
+		piece = piece[last:]
 	}
 	if !ok || len(piece) < minVectoredWrite {
 		head = append(append(head, piece...), tail...)

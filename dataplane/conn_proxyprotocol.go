@@ -24,14 +24,16 @@ func (c *servedConn) readProxyHeader() bool {
 	}
 	if err != nil {
 		s.metrics.connsClosed.WithLabelValues("proxy_header").Inc()
-		now, warned := moment(time.Now()), s.clients.proxyWarnedAt.Load()
+		now := moment(time.Now())
+		warned := s.clients.proxyWarnedAt.Load()
 		if errors.Is(err, proxyproto.ErrHeader) && now-warned >= int64(warnEvery) && s.clients.proxyWarnedAt.CompareAndSwap(warned, now) {
 			s.log.Warn().Stringer("from", c.peer).Str("listener", c.listener.Name).Err(err).
 				Msg("connection closed: no PROXY protocol header. Turn it on at the load balancer, or remove its network from proxy_protocol")
 		}
 		return false
 	}
-	c.secureAtBalancer, c.proxied = from.TLS, &from
+	c.secureAtBalancer = from.TLS
+	c.proxied = &from
 	if encrypted, ok := c.Conn.(*tls.Conn); ok && from.To.IsValid() {
 		encrypted.NetConn().(*tlsSocket).to = netip.AddrPortFrom(from.To, 0)
 	}

@@ -82,14 +82,16 @@ func (c *clientConns) init() {
 	c.served = map[*servedConn]struct{}{}
 	c.certified = map[trackedConn]struct{}{}
 	c.perClient.init()
-	c.drainStarted, c.drained = make(chan struct{}), make(chan struct{})
+	c.drainStarted = make(chan struct{})
+	c.drained = make(chan struct{})
 }
 
 // limit sets how many connections there may be, in all and from one address; perIP 0 = as many as in all.
 func (c *clientConns) limit(all, perIP int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.max, c.maxPerIP = all, perIP
+	c.max = all
+	c.maxPerIP = perIP
 }
 
 // The reasons for which a connection is refused, as meshgw_connections_closed_total has them.
@@ -264,7 +266,8 @@ func (c *clientConns) openedSince(earlier []trackedConn) []trackedConn {
 // finishAll is finish for some connections. It modifies left.
 func finishAll(left []trackedConn, by time.Time, unused bool) bool {
 	for ; ; time.Sleep(drainPoll) {
-		now, busy := time.Now(), false
+		now := time.Now()
+		busy := false
 		left = slices.DeleteFunc(left, func(conn trackedConn) bool {
 			ended, waits := conn.leave(now, unused)
 			busy = busy || waits

@@ -98,13 +98,15 @@ func (c *servedConn) serve() {
 		c.serveHTTP2(already)
 		return
 	}
-	c.isHTTP1, c.isNew = true, true
+	c.isHTTP1 = true
+	c.isNew = true
 	c.serveHTTP1(f)
 }
 
 // serveResumed is serve for a connection that was parked.
 func (c *servedConn) serveResumed() {
-	c.forwarded, c.isHTTP1 = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer), true
+	c.forwarded = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer)
+	c.isHTTP1 = true
 	c.prepareRead()
 	c.serveHTTP1(c.awaitRequest(c.idleTimeout))
 }
@@ -129,7 +131,8 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	below := conn.NetConn().(*tlsSocket)
 	below.retryRead = c.retryAfterPause // crypto/tls would give up after the first error
 	defer func() { below.retryRead = nil }()
-	now, caChanges := time.Now(), c.server.clients.caChanges.Load()
+	now := time.Now()
+	caChanges := c.server.clients.caChanges.Load()
 	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause))) != nil {
 		return "", false
 	}
@@ -146,7 +149,8 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	if c.isLink {
 		c.linkCert = linkCertificate(conn)
 	} else {
-		c.clientCert, c.serverName = clientCertificate(state), state.ServerName
+		c.clientCert = clientCertificate(state)
+		c.serverName = state.ServerName
 	}
 	if c.clientCert != nil || (c.isLink && c.server.cfg.LinkRevoked != nil) {
 		c.server.clients.addCertified(c.clientConn)
@@ -160,7 +164,8 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 
 // prepareRead makes readCallback, which the runtime's poller calls while a socket is readable.
 func (c *servedConn) prepareRead() {
-	c.rawConn, c.fd = socket.Raw(c.Conn), -1
+	c.rawConn = socket.Raw(c.Conn)
+	c.fd = -1
 	if c.server.clients.idle != nil {
 		c.parkable = socket.Raw(socket.Unwrap(c.Conn))
 	}
@@ -273,7 +278,9 @@ func (c *servedConn) acquireH1() (*downstreamH1, error) {
 	c.refundAdvance()
 	c.restartWaiting()
 	f := c.server.h1Pool.Get().(*downstreamH1) // the pool holds nothing else
-	f.conn, f.closeAfter, f.headRead = c, false, false
+	f.conn = c
+	f.closeAfter = false
+	f.headRead = false
 	f.takeBuffer()
 	if _, err := f.in.Peek(1); err != nil {
 		c.server.h1Pool.Put(f)

@@ -117,7 +117,8 @@ func (f *downstreamH1) checkLineEnds() error {
 
 // serveParsed serves the request whose head has been read.
 func (f *downstreamH1) serveParsed() {
-	s, x := f.server, &f.x
+	s := f.server
+	x := &f.x
 	f.headRead = false
 	r := x.Result.Problem
 	if r == nil && f.conn.closedDuringPause(x.Start) {
@@ -142,7 +143,8 @@ func (f *downstreamH1) serveParsed() {
 // handle serves a valid request. The buffer has room for the largest head, which is more than all else that
 // a request holds. It is therefore given back before the request waits, unless more is to be read from it.
 func (f *downstreamH1) handle() {
-	s, x := f.server, &f.x
+	s := f.server
+	x := &f.x
 	s.chargeHead(x, len(f.header.RequestURI())+len(f.header.RawHeaders()))
 	if x.Body == nil && f.in.Buffered() == 0 {
 		s.headBuffers.Put(f.in)
@@ -163,7 +165,8 @@ func (f *downstreamH1) takeBuffer() {
 
 // reset prepares for another exchange.
 func (f *downstreamH1) reset() {
-	f.pace, f.closeAfter = bodyPace{}, false
+	f.pace = bodyPace{}
+	f.closeAfter = false
 	f.x.Reset()
 }
 
@@ -205,9 +208,13 @@ func (s *Server) sendParseError(x *exchange.Exchange) {
 func (f *downstreamH1) initExchange() {
 	x := &f.x
 	x.Private = &f.conn.private
-	x.Listener, x.Peer, x.Secure = f.conn.listener.Name, f.conn.peer, f.conn.secure || f.conn.secureAtBalancer
+	x.Listener = f.conn.listener.Name
+	x.Peer = f.conn.peer
+	x.Secure = f.conn.secure || f.conn.secureAtBalancer
 	x.PeerHeaders = f.conn.forwarded
-	x.Link, x.Certificate, x.ClientCert = f.conn.isLink, f.conn.linkCert, f.conn.clientCert
+	x.Link = f.conn.isLink
+	x.Certificate = f.conn.linkCert
+	x.ClientCert = f.conn.clientCert
 	f.server.metrics.http1.begin(x, f, &f.conn.disconnect)
 }
 

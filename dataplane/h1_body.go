@@ -52,7 +52,8 @@ func (f *downstreamH1) readSmallBody() (whole bool, r *problem.Error) {
 // begun to respond, there is no time limit.
 func (b *h1Body) Read(p []byte) (int, error) {
 	f := b.h1
-	now, answering := time.Now(), f.x.Attempt.ResponseBegan()
+	now := time.Now()
+	answering := f.x.Attempt.ResponseBegan()
 	if !answering && !f.awaitBody(now) {
 		return 0, os.ErrDeadlineExceeded
 	}

@@ -17,7 +17,8 @@ type chunkReader struct {
 // reset prepares for another body, from in.
 func (c *chunkReader) reset(in *bufio.Reader) {
 	c.Reset(false)
-	c.in, c.remaining = in, 0
+	c.in = in
+	c.remaining = 0
 }
 
 // Read returns io.EOF once the last chunk and the trailers have been read.

@@ -15,7 +15,8 @@ import (
 // head: everything that two parsers could read differently is rejected here.
 func (f *downstreamH1) parseRequest() *problem.Error {
 	f.initExchange()
-	x, h := &f.x, &f.header
+	x := &f.x
+	h := &f.header
 	x.Method = h.Method()
 	switch string(h.Protocol()) {
 	case "HTTP/1.1":

@@ -135,7 +135,8 @@ func (f *downstreamH1) sendStream(head []byte, r *exchange.Response) ([]byte, er
 		f.x.Result.BytesOut += int64(len(piece))
 		var tail []byte
 		if chunks {
-			b, tail = append(strconv.AppendInt(b, int64(len(piece)), 16), "\r\n"...), []byte("\r\n")
+			b = append(strconv.AppendInt(b, int64(len(piece)), 16), "\r\n"...)
+			tail = []byte("\r\n")
 		}
 		if len(piece) < minVectoredWrite && len(b) < forward.ReadBuffer && r.Stream.Ready() {
 			b = append(append(b, piece...), tail...) // more is ready: write it together

@@ -11,7 +11,8 @@ import (
 
 // tunnel sends the response 101, and hands the connection over to a relay. The relay keeps f until it ends.
 func (f *downstreamH1) tunnel(r *exchange.Response) {
-	s, x := f.server, &f.x
+	s := f.server
+	x := &f.x
 	f.closeAfter = true
 	head := f.appendFields(message.AppendStatusLine(nil, r.Status), r)
 	if isTCP(x) {
@@ -61,7 +62,8 @@ func (f *downstreamH1) logAsTCP() {
 	x := &f.x
 	x.Protocol = protocolTCP
 	x.Method = []byte(http.MethodConnect)
-	x.Host, x.Path = nil, nil
+	x.Host = nil
+	x.Path = nil
 }
 
 // tunnelConn returns the client's side of the tunnel.

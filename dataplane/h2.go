@@ -54,7 +54,8 @@ type downstreamH2 struct {
 
 func newDownstreamH2(s *Server) *downstreamH2 {
 	f := &downstreamH2{server: s}
-	f.body.h2, f.setClosed = f, f.disconnect.SetClosed
+	f.body.h2 = f
+	f.setClosed = f.disconnect.SetClosed
 	f.disconnect.Reset()
 	f.x.Reset()
 	return f
@@ -69,7 +70,11 @@ func (h *h2Conn) Serve(stream *http2.Stream) {
 		return
 	}
 	f := s.h2Pool.Get().(*downstreamH2) // the pool holds nothing else
-	f.conn, f.stream, f.pace, f.expectsContinue, f.grpcMessages = h, stream, bodyPace{}, false, grpc.MessageBuffer{}
+	f.conn = h
+	f.stream = stream
+	f.pace = bodyPace{}
+	f.expectsContinue = false
+	f.grpcMessages = grpc.MessageBuffer{}
 	stream.Watch(f.setClosed, http2.Limits{Read: exchange.DefaultClientPause, Write: exchange.DefaultClientPause})
 	f.serve()
 	if f.x.Body != nil && !f.x.GRPC && !f.expectsContinue && !s.load.Memory.IsExhausted() { // the service did not read all, and some clients read the response only once they have sent all
@@ -77,7 +82,8 @@ func (h *h2Conn) Serve(stream *http2.Stream) {
 		stream.Drain(lingerBytes, lingerSilence, time.Now().Add(s.lingerLimit()))
 		s.load.Memory.Add(-lingerCost)
 	}
-	f.conn, f.stream = nil, nil
+	f.conn = nil
+	f.stream = nil
 	f.disconnect.Reset()
 	f.x.Reset()
 	s.h2Pool.Put(f)
@@ -85,7 +91,8 @@ func (h *h2Conn) Serve(stream *http2.Stream) {
 
 // serve serves the request.
 func (f *downstreamH2) serve() {
-	s, x := f.server, &f.x
+	s := f.server
+	x := &f.x
 	r := f.parseRequest()
 	switch {
 	case r != nil:
@@ -117,10 +124,15 @@ func (f *downstreamH2) groupByUpstream() {
 }
 
 func (f *downstreamH2) initExchange() {
-	x, client := &f.x, f.conn.client
-	x.Listener, x.Peer, x.Secure = client.listener.Name, client.peer, client.secure || client.secureAtBalancer
+	x := &f.x
+	client := f.conn.client
+	x.Listener = client.listener.Name
+	x.Peer = client.peer
+	x.Secure = client.secure || client.secureAtBalancer
 	x.PeerHeaders = client.forwarded
-	x.Link, x.Certificate, x.ClientCert = client.isLink, client.linkCert, client.clientCert
+	x.Link = client.isLink
+	x.Certificate = client.linkCert
+	x.ClientCert = client.clientCert
 	x.SNI = client.serverName
 	f.server.metrics.http2.begin(x, f, &f.disconnect)
 }

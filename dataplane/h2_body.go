@@ -27,7 +27,8 @@ type h2Body struct{ h2 *downstreamH2 }
 
 // prepareBody reads a small body, and sets Exchange.Body for others.
 func (f *downstreamH2) prepareBody() *problem.Error {
-	x, s := &f.x, f.stream
+	x := &f.x
+	s := f.stream
 	if x.Length == 0 {
 		return nil
 	}

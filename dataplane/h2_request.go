@@ -13,7 +13,8 @@ import (
 // HTTP/2.
 func (f *downstreamH2) parseRequest() (r *problem.Error) {
 	f.initExchange()
-	x, head := &f.x, &f.stream.Head
+	x := &f.x
+	head := &f.stream.Head
 	if r := f.server.useFields(x, head); r != nil {
 		return r
 	}

@@ -39,7 +39,8 @@ func (r *resets) add(more float64, now time.Time) float64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.count = max(0, r.count-forgivenPerSecond*now.Sub(r.at).Seconds()) + more
-	r.count, r.at = max(0, r.count), now
+	r.count = max(0, r.count)
+	r.at = now
 	r.nonZero.Store(r.count > 0)
 	return r.count
 }
@@ -53,7 +54,8 @@ func (h *h2Conn) Ended(stream *http2.Stream, reset bool) {
 	if h.client.isLink || (!reset && !h.resets.nonZero.Load()) {
 		return
 	}
-	now, more := time.Now(), -1.0
+	now := time.Now()
+	more := -1.0
 	switch {
 	case reset && !stream.Served:
 		more = unservedCost
@@ -100,7 +102,8 @@ func (c *cooldown) add(addr netip.Addr, now time.Time) {
 	if len(c.next) >= maxCooldowns {
 		maps.DeleteFunc(c.next, func(_ netip.Addr, next time.Time) bool { return next.Before(now) }) // their cooldown is over
 	}
-	from, next := exchange.ClientNetwork(addr), now.Add(cooldownInterval)
+	from := exchange.ClientNetwork(addr)
+	next := now.Add(cooldownInterval)
 	if len(c.next) < maxCooldowns && next.After(c.next[from]) {
 		c.next[from] = next
 	}

@@ -57,7 +57,8 @@ func (f *downstreamH3) serve(conn *h3Conn, stream *http3.Stream, peer netip.Addr
 	stream.Watch(f.setClosed)
 	stream.LimitWrites(exchange.DefaultClientPause)
 	f.initExchange(peer)
-	s, x := f.server, &f.x
+	s := f.server
+	x := &f.x
 	if r := f.parseRequest(); r != nil {
 		x.Result.Problem = r
 		s.sendParseError(x)
@@ -80,7 +81,9 @@ func (f *downstreamH3) initExchange(peer netip.Addr) {
 
 // parseRequest checks the head as for HTTP/2, and prepares the body.
 func (f *downstreamH3) parseRequest() *problem.Error {
-	s, x, head := f.server, &f.x, &f.stream.Head
+	s := f.server
+	x := &f.x
+	head := &f.stream.Head
 	if r := s.useFields(x, head); r != nil {
 		return r
 	}
@@ -107,7 +110,8 @@ func (f *downstreamH3) parseRequest() *problem.Error {
 
 // prepareBody reads a small body, and sets Exchange.Body for others. It waits as long as for HTTP/2.
 func (f *downstreamH3) prepareBody() *problem.Error {
-	x, stream := &f.x, f.stream
+	x := &f.x
+	stream := f.stream
 	if x.Length == 0 {
 		stream.Prefetch(0, arrivalTimeout)
 		return f.bodyProblem()

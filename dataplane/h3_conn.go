@@ -48,7 +48,8 @@ func (s *Server) hidesClients(peer netip.Addr) bool {
 // Open implements http3.Acceptor.
 func (p *h3Port) Open(conn *http3.Conn) http3.Handler {
 	s := p.server
-	state, settings := conn.TLS(), s.settings.Load()
+	state := conn.TLS()
+	settings := s.settings.Load()
 	h := &h3Conn{port: p, conn: conn, serverName: state.ServerName, clientCert: clientCertificate(state), idleTimeout: settings.IdleTimeout}
 	peer := conn.Peer()
 	if settings.identity.IsTrustedProxy(peer) {

@@ -40,7 +40,9 @@ const (
 func (s *Server) initMemory() {
 	if size := cmp.Or(s.cfg.MemoryBudget, budget.DefaultSize()); size > 0 {
 		b := budget.New(size, &s.load.Inflight, requestCost)
-		s.load.Memory, s.clients.memory, s.upstreamConns.Memory = b, b, b
+		s.load.Memory = b
+		s.clients.memory = b
+		s.upstreamConns.Memory = b
 	}
 	if limit := budget.NodeLimit(); limit > 0 && s.cfg.MemoryBudget == 0 {
 		s.meter = budget.NewMeter(s.load.Memory, limit)
@@ -113,8 +115,10 @@ func (e *evictor) freeMemory(excess int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
-	then, all := e.slowIfSince(now), e.clients.all()
-	idle, slow := 0, 0
+	then := e.slowIfSince(now)
+	all := e.clients.all()
+	idle := 0
+	slow := 0
 	for _, conn := range longestIn(len(all), all, then, func(c trackedConn) int64 { return c.holdsMemorySince(now) }) {
 		if excess <= 0 {
 			break
@@ -141,7 +145,8 @@ func (e *evictor) freeMemory(excess int64) {
 // holdsMemorySince is like slowSince, but also notices a client that stalls single HTTP/2 streams, or that
 // does not read a response which the kernel has accepted whole.
 func (c *clientConn) holdsMemorySince(now time.Time) int64 {
-	since, h := c.slowSince(now), c.h2.Load()
+	since := c.slowSince(now)
+	h := c.h2.Load()
 	switch {
 	case since != 0:
 	case h != nil:

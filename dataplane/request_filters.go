@@ -127,7 +127,8 @@ func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *filter.Re
 // runResponseHooks shows the hooks the upstream's response, or the error of forwarding. Its results are
 // those of filterAndForward.
 func runResponseHooks(x *exchange.Exchange, hooks []filter.Hook) (ok bool, own *filter.Response) {
-	failure, body := x.Result.Problem, x.Attempt.Body
+	failure := x.Result.Problem
+	body := x.Attempt.Body
 	for _, h := range slices.Backward(hooks) {
 		own := h.Response(x)
 		if rejection := x.Result.Problem; rejection != nil && rejection != failure {

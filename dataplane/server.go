@@ -132,11 +132,14 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 // initSteps makes the parts that have a step of a request each.
 func (s *Server) initSteps() {
 	s.via = []byte("meshgw-" + headers.SanitizeToken(s.cfg.Node))
-	s.load.Metrics, s.load.Pauses = s.requestMetrics, &s.pauses
+	s.load.Metrics = s.requestMetrics
+	s.load.Pauses = &s.pauses
 	s.use(s.cfg)
 	s.matcher = match.Matcher{Table: &s.table, Rules: &s.tables, Forwarded: s.requestMetrics.Forwarded}
 	s.access = admit.Access{Banned: s.cfg.Banned, Load: &s.load, Authn: &s.authn, Denied: &s.requestMetrics.Denied}
-	s.limits.Limiter, s.limits.Pending, s.sticky.Secret = s.cfg.Limiter, &s.background, s.cfg.Secret
+	s.limits.Limiter = s.cfg.Limiter
+	s.limits.Pending = &s.background
+	s.sticky.Secret = s.cfg.Secret
 	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, s.cfg.Traced != nil, &s.sticky, &s.table, &s.pauses)
 	s.tokens = newTokenCache(s.Proxy())
 	s.authn = admit.Authentication{
@@ -154,12 +157,15 @@ func (s *Server) initSteps() {
 		Auth: live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table, Feature: s.features.buildAuth},
 	}
 	if c := s.cfg.Credentials; c != nil {
-		s.tables.Auth.Keys, s.tables.Auth.Users = c.Keys, c.Users
+		s.tables.Auth.Keys = c.Keys
+		s.tables.Auth.Users = c.Users
 	}
 	if c, ok := s.cfg.Credentials.(SharedSecrets); ok {
 		s.tables.Auth.SharedSecret = c.SharedSecret
 	}
-	s.responder.Log, s.responder.Headers, s.responder.Draining = s.log, s.headers, &s.draining
+	s.responder.Log = s.log
+	s.responder.Headers = s.headers
+	s.responder.Draining = &s.draining
 }
 
 // SetDraining makes the server close each connection after its next response, so that clients

@@ -169,7 +169,8 @@ type AccessLog observe.AccessLog
 func (cfg Config) withDefaults() Config {
 	cfg.DrainFinish = cmp.Or(cfg.DrainFinish, 30*time.Second)
 	cfg.MaxConns = cmp.Or(cfg.MaxConns, 50_000)
-	cfg.IdleTimeout, cfg.ProxyIdleTimeout = cmp.Or(cfg.IdleTimeout, 60*time.Second), cmp.Or(cfg.ProxyIdleTimeout, 620*time.Second)
+	cfg.IdleTimeout = cmp.Or(cfg.IdleTimeout, 60*time.Second)
+	cfg.ProxyIdleTimeout = cmp.Or(cfg.ProxyIdleTimeout, 620*time.Second)
 	cfg.MaxRequestLine = cmp.Or(cfg.MaxRequestLine, 8<<10)
 	cfg.MaxHeader = max(cmp.Or(cfg.MaxHeader, 32<<10), cfg.MaxRequestLine)
 	cfg.AccessLog.Slow = cmp.Or(cfg.AccessLog.Slow, time.Second)

@@ -82,7 +82,8 @@ func (s *Server) Rest(upstream string, idle time.Duration) (used time.Duration, 
 	used, rests = math.MaxInt64, true // unless the upstream is known here
 	s.eachOnDemand(upstream, func(u *live.Upstream) {
 		usedHere, restsHere := u.Rest(now, idle)
-		used, rests = min(used, usedHere), rests && restsHere
+		used = min(used, usedHere)
+		rests = rests && restsHere
 	})
 	return used, rests
 }
@@ -141,9 +142,11 @@ func onDemandStatus(now time.Time, g live.GateStatus, late time.Duration) OnDema
 	case !g.Wanted:
 		status.State = Asleep
 	case g.Cause != "":
-		status.State, status.Reason = Failing, "the call that starts it failed: "+g.Cause
+		status.State = Failing
+		status.Reason = "the call that starts it failed: " + g.Cause
 	case now.Sub(g.Since) > late:
-		status.State, status.Reason = Failing, "it was started, but takes no requests"
+		status.State = Failing
+		status.Reason = "it was started, but takes no requests"
 	}
 	return status
 }

@@ -13,7 +13,8 @@ func (s *Server) watch(stop <-chan struct{}) {
 	tick := time.NewTicker(pause.Interval)
 	defer tick.Stop()
 	defer s.regions.Close()
-	sweptAt, outliersAt := time.Now(), time.Now()
+	sweptAt := time.Now()
+	outliersAt := time.Now()
 	tokensSweptAt := time.Now()
 	for {
 		select {

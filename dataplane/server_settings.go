@@ -20,12 +20,20 @@ type settings struct {
 func (s *Server) Reconfigure(cfg Config) {
 	cfg = cfg.withDefaults()
 	next := s.cfg
-	next.TrustedProxies, next.ProxyProtocol = cfg.TrustedProxies, cfg.ProxyProtocol
-	next.ForwardedHost, next.ForwardedPrefix, next.ForwardedCert = cfg.ForwardedHost, cfg.ForwardedPrefix, cfg.ForwardedCert
+	next.TrustedProxies = cfg.TrustedProxies
+	next.ProxyProtocol = cfg.ProxyProtocol
+	next.ForwardedHost = cfg.ForwardedHost
+	next.ForwardedPrefix = cfg.ForwardedPrefix
+	next.ForwardedCert = cfg.ForwardedCert
 	next.ForwardedHeaders = cfg.ForwardedHeaders
-	next.MaxInflight, next.MaxConns, next.MaxConnsPerIP = cfg.MaxInflight, cfg.MaxConns, cfg.MaxConnsPerIP
-	next.IdleTimeout, next.ProxyIdleTimeout, next.DrainFinish = cfg.IdleTimeout, cfg.ProxyIdleTimeout, cfg.DrainFinish
-	next.AccessLog, next.TraceRatio = cfg.AccessLog, cfg.TraceRatio
+	next.MaxInflight = cfg.MaxInflight
+	next.MaxConns = cfg.MaxConns
+	next.MaxConnsPerIP = cfg.MaxConnsPerIP
+	next.IdleTimeout = cfg.IdleTimeout
+	next.ProxyIdleTimeout = cfg.ProxyIdleTimeout
+	next.DrainFinish = cfg.DrainFinish
+	next.AccessLog = cfg.AccessLog
+	next.TraceRatio = cfg.TraceRatio
 	s.use(next)
 }
 

@@ -85,7 +85,8 @@ func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Fiel
 // setTarget sets the path of the request. A query in target replaces the inherited query. The caller has checked target.
 func (p *subrequest) setTarget(target string) {
 	x := &p.x
-	query, hasQuery := x.Query, x.HasQuery
+	query := x.Query
+	hasQuery := x.HasQuery
 	_, _, _ = x.SetTarget([]byte(target))
 	if !x.HasQuery {
 		x.Query = query
@@ -95,7 +96,8 @@ func (p *subrequest) setTarget(target string) {
 
 // forward sends a request that skips Server.handle to its upstream, and lets receive read the response or the error.
 func (p *subrequest) forward(receive func(*exchange.Exchange) error) {
-	x, forwarder := &p.x, &p.server.forwarder
+	x := &p.x
+	forwarder := &p.server.forwarder
 	forwarder.Forward(x)
 	err := receive(x)
 	if x.Attempt.Conn != nil || x.Attempt.HTTP2 != nil {

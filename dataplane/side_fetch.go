@@ -44,9 +44,11 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	sub := p.server.derive(from, stageIdentified, fields)
 	sub.setTarget("/")
 	x := &sub.x
-	rule, target := *u.ForwardedRule, *u.ForwardedRule.Targets[0]
+	rule := *u.ForwardedRule
+	target := *u.ForwardedRule.Targets[0]
 	rule.Rule = &routetable.Rule{Name: from.Rule.Name, RequestHeaders: p.expand(from, edit)}
-	target.Timeouts.Request, target.Timeouts.Idle = exchange.Shorter(target.Timeouts.Request, fetchTimeout), fetchTimeout
+	target.Timeouts.Request = exchange.Shorter(target.Timeouts.Request, fetchTimeout)
+	target.Timeouts.Idle = fetchTimeout
 	x.Rule, x.Target, x.ReplacedHeaders = &rule, &target, live.ReplacedGatewayHeaders(rule.RequestHeaders)
 
 	var response *filter.Response
@@ -76,7 +78,8 @@ func (p proxy) expand(x *exchange.Exchange, edit *routetable.HeaderEdit) *routet
 	for _, fields := range [][]routetable.Field{out.Set, out.Add} {
 		for i := range fields {
 			if f := &fields[i]; f.Parts != nil {
-				f.Value, f.Parts = string(p.AppendText(nil, x, f.Parts)), nil
+				f.Value = string(p.AppendText(nil, x, f.Parts))
+				f.Parts = nil
 			}
 		}
 	}

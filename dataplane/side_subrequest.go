@@ -22,7 +22,8 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) b
 		return filter.RejectOutOfMemory(x)
 	}
 	subs := make([]*subrequest, len(requests))
-	done, loan := make(chan struct{}), admit.NewLoan(x)
+	done := make(chan struct{})
+	loan := admit.NewLoan(x)
 	var all sync.WaitGroup
 	for i, request := range requests {
 		fields, span := p.server.inheritedFields(x)

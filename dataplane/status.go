@@ -84,13 +84,15 @@ func appendStatuses(
 			State: state.Status.String(), Since: state.Since, Reason: state.Reason,
 			Inflight: e.State.Inflight(), Pending: int(u.Shared.Pending.Load()), Latency: e.State.Latency(now),
 		}
-		status.Unreached, status.KeepsSessions = neverReached(u, e), e.Address.KeepSessions && u.Sticky != nil
+		status.Unreached = neverReached(u, e)
+		status.KeepsSessions = e.Address.KeepSessions && u.Sticky != nil
 		if !u.Direct && lostRegions[e.Address.Region] {
 			status.State = "unhealthy"
 			status.Reason = "no node of its region can be reached"
 		}
 		if e.Unusable != "" {
-			status.State, status.Reason = "unhealthy", e.Unusable
+			status.State = "unhealthy"
+			status.Reason = e.Unusable
 		}
 		all = append(all, status)
 	}
@@ -223,7 +225,8 @@ type UpstreamCertificates struct {
 // UpstreamCertificates returns the certificates of all upstreams that have any.
 func (s *Server) UpstreamCertificates() (all []UpstreamCertificates) {
 	for _, u := range s.table.Load().Upstreams {
-		certs, seen := UpstreamCertificates{Upstream: u.Name}, map[string]bool{}
+		certs := UpstreamCertificates{Upstream: u.Name}
+		seen := map[string]bool{}
 		for _, e := range u.Endpoints {
 			server, client := e.Certificates()
 			if client != nil {

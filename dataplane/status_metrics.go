@@ -71,7 +71,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	type key struct{ upstream, region, state string }
 	type circuit struct{ upstream, endpoint string } // several regions may have the same URL
-	counts, circuits := map[key]int{}, map[circuit]float64{}
+	counts := map[key]int{}
+	circuits := map[circuit]float64{}
 	for _, e := range c.server.Upstreams() {
 		counts[key{e.Upstream, e.Region, e.State}]++
 		value := 0.0

@@ -36,7 +36,8 @@ const (
 // routeTCP serves a new connection if it belongs to a TCP route, and reports whether it did. Otherwise the connection
 // is one of an HTTPS listener, whose handshake can begin.
 func (c *servedConn) routeTCP() (served bool) {
-	s, ln := c.server, c.listener
+	s := c.server
+	ln := c.listener
 	table := s.table.Load()
 	var hello []byte
 	if table.Compiled.NeedsServerName(ln.Name) {
@@ -51,7 +52,8 @@ func (c *servedConn) routeTCP() (served bool) {
 		}
 	}
 	if secure, ok := c.Conn.(*tls.Conn); ok {
-		secure.NetConn().(*tlsSocket).unread, hello = hello, nil
+		secure.NetConn().(*tlsSocket).unread = hello
+		hello = nil
 	}
 	if !ln.TCP {
 		return false
@@ -73,7 +75,8 @@ func (c *servedConn) routeTCP() (served bool) {
 // readHello sets the server name from the client's ClientHello, and returns what it has read. It reports whether the
 // connection can be served.
 func (c *servedConn) readHello() (read []byte, ok bool) {
-	conn, memory := socket.Unwrap(c.Conn), c.server.load.Memory
+	conn := socket.Unwrap(c.Conn)
+	memory := c.server.load.Memory
 	c.refundAdvance()
 	memory.Add(handshakeCost)
 	defer memory.Add(-handshakeCost)
@@ -135,7 +138,8 @@ func (s *Server) connectTCP(x *exchange.Exchange, rule *routetable.Rule) bool {
 	if rule == nil {
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the connection."})
 	}
-	x.Rule, x.Priority = s.tables.Rule(rule, x.Table), failover.Priority(rule.Priority)
+	x.Rule = s.tables.Rule(rule, x.Table)
+	x.Priority = failover.Priority(rule.Priority)
 	s.load.Received[x.Priority].Add(1)
 	switch {
 	case !s.access.Admit(x):
@@ -171,9 +175,16 @@ func newDownstreamTCP(c *servedConn) *downstreamTCP {
 	d := &downstreamTCP{conn: c}
 	x := &d.x
 	x.Reset()
-	x.Downstream, x.Start, x.Disconnect, x.Priority = d, time.Now(), &c.disconnect, failover.Normal
-	x.Listener, x.Peer, x.Secure = c.listener.Name, c.peer, c.secure || c.secureAtBalancer
-	x.Protocol, x.Method, x.Upgrade = protocolTCP, []byte(http.MethodConnect), []byte(link.TCPUpgrade)
+	x.Downstream = d
+	x.Start = time.Now()
+	x.Disconnect = &c.disconnect
+	x.Priority = failover.Normal
+	x.Listener = c.listener.Name
+	x.Peer = c.peer
+	x.Secure = c.secure || c.secureAtBalancer
+	x.Protocol = protocolTCP
+	x.Method = []byte(http.MethodConnect)
+	x.Upgrade = []byte(link.TCPUpgrade)
 	if len(c.serverName) <= maxServerName {
 		x.Host = bytes.ToLower([]byte(c.serverName))
 	}

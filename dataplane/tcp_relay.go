@@ -184,7 +184,9 @@ func (c *clientConn) stopRelay(relay *tcpproxy.Relay, cause error) {
 func forgetTable(x *exchange.Exchange) {
 	rule := *x.Rule
 	rule.Table = nil
-	x.Rule, x.Table, x.Trial = &rule, nil, nil
+	x.Rule = &rule
+	x.Table = nil
+	x.Trial = nil
 }
 
 // relayError records in x why this node has ended a TCP connection, or returns the error of the side that has failed.

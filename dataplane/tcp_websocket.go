@@ -75,13 +75,15 @@ func (f *frameEnds) skip(p []byte) {
 	for len(p) > 0 {
 		if f.left == 0 {
 			f.head[f.headLen] = p[0]
-			f.headLen, p = f.headLen+1, p[1:]
+			f.headLen++
+			p = p[1:]
 			if !f.parseHead() {
 				continue
 			}
 		}
 		n := min(f.left, uint64(len(p)))
-		f.left, p = f.left-n, p[n:]
+		f.left -= n
+		p = p[n:]
 		if f.left == 0 {
 			f.headLen = 0
 		}

@@ -47,7 +47,8 @@ func (s *Server) warnOfRevocationList(err error) {
 	if !errors.Is(err, revocation.ErrNoCurrentList) {
 		return
 	}
-	now, last := s.cfg.Now().Unix(), s.clients.crlWarnedAt.Load()
+	now := s.cfg.Now().Unix()
+	last := s.clients.crlWarnedAt.Load()
 	if now-last >= 60 && s.clients.crlWarnedAt.CompareAndSwap(last, now) {
 		s.log.Warn().Err(err).Msg("refused a client certificate; update the revocation lists of the listener")
 	}

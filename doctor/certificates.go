@@ -211,7 +211,8 @@ func (r Survey) differingCAs() (all []api.Finding) {
 
 // differingKeys returns a finding if nodes have different gossip keys.
 func (r Survey) differingKeys() (all []api.Finding) {
-	rings, primaries := map[string][]string{}, map[string][]string{}
+	rings := map[string][]string{}
+	primaries := map[string][]string{}
 	for _, a := range r.Answers {
 		primary := "none"
 		if len(a.Keys) > 0 {

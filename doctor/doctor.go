@@ -115,7 +115,8 @@ func grouped[K comparable](r Survey, keysOf func(NodeReport) []K) (g groups[K]) 
 
 func (g *groups[K]) add(key K, node string, since time.Time) {
 	if g.nodes == nil {
-		g.nodes, g.since = map[K][]string{}, map[K]time.Time{}
+		g.nodes = map[K][]string{}
+		g.since = map[K]time.Time{}
 	}
 	if _, known := g.nodes[key]; !known {
 		g.keys = append(g.keys, key)

@@ -264,10 +264,12 @@ func (r Survey) areShedding(nodes []string) bool {
 // errorPeriod describes the period that the reports cover. It is shorter than Recent after a
 // restart, since nodes keep errors in memory.
 func (r Survey) errorPeriod() string {
-	age, last := Recent, ""
+	age := Recent
+	last := ""
 	for _, a := range r.Answers {
 		if up := max(0, a.Clock.Sub(a.Started)); !a.Started.IsZero() && up < age {
-			age, last = up, a.Node
+			age = up
+			last = a.Node
 		}
 	}
 	if last == "" {

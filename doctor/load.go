@@ -56,7 +56,8 @@ func (r Survey) load() api.Check {
 	c.Findings = slices.Concat(r.sheddingNodes(), r.unsavedRoutes(), r.frozenDisks(), r.incompleteStarts(), r.closedUDPPorts())
 	c.Notes = r.smallUDPBuffers()
 	for _, of := range full.keys {
-		nodes, upTo := full.nodes[of], ""
+		nodes := full.nodes[of]
+		upTo := ""
 		if len(nodes) > 1 && !slices.Contains([]string{UpstreamBusy, LimitUsers, LimitTraffic, LimitKeys}, of.what) {
 			upTo = "up to "
 		}

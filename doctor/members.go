@@ -202,7 +202,9 @@ func (r Survey) aliveFor(name string) []string {
 func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map[string]bool) {
 	explained = map[string]bool{}
 	isolated := r.nodesWhere(func(a NodeReport) bool { return a.Isolated })
-	regions, gone, in := map[string]int{}, map[string]int{}, map[string]string{}
+	regions := map[string]int{}
+	gone := map[string]int{}
+	in := map[string]string{}
 	for _, a := range r.Answers {
 		for _, m := range append(a.Members, Member{Name: a.Node, Region: a.Region}) {
 			if _, seen := in[m.Name]; seen {
@@ -333,7 +335,8 @@ func (r Survey) links(lost groups[string], strays groups[Stray]) (all []api.Find
 				continue
 			}
 			reported[pair] = true
-			there, back := hears[[2]string{m.Name, a.Node}], hears[[2]string{a.Node, m.Name}]
+			there := hears[[2]string{m.Name, a.Node}]
+			back := hears[[2]string{a.Node, m.Name}]
 			what := fmt.Sprintf("%s and %s cannot reach each other by UDP", pair[0], pair[1])
 			switch {
 			case there.silent && back.known && !back.silent:

@@ -146,7 +146,8 @@ func (r Survey) recall(checks []api.Check) {
 			case c.Name == api.CheckErrors && age < Recent && upstreams.isGone(upstreamOf(p.What)):
 				continue // another finding explains it
 			case p.ByShare && age < Recent && r.hasRestarted(p.Nodes, age):
-				f.What, f.Next = f.What+lastOne+since(r.Now, p.Last)+" ago", showErrors
+				f.What = f.What + lastOne + since(r.Now, p.Last) + " ago"
+				f.Next = showErrors
 				c.Findings = append(c.Findings, f)
 				c.Summary = "requests failed in the last 5 minutes"
 				continue
@@ -186,7 +187,8 @@ func (r Survey) past(check string) (all []Past) {
 				continue
 			}
 			ahead := a.Clock.Sub(r.Now)
-			p.Since, p.Last = p.Since.Add(-ahead), p.Last.Add(-ahead)
+			p.Since = p.Since.Add(-ahead)
+			p.Last = p.Last.Add(-ahead)
 			i := slices.IndexFunc(all, func(other Past) bool { return other.cause() == p.cause() })
 			if i < 0 {
 				all = append(all, p)

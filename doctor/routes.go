@@ -93,7 +93,8 @@ func commandFor(p api.Pending, node string) string {
 func (r Survey) newest() (version uint64, digest string, holders int) {
 	for _, a := range r.Answers {
 		if a.Routes.Version > version || (a.Routes.Version == version && a.Routes.Digest > digest) {
-			version, digest = a.Routes.Version, a.Routes.Digest
+			version = a.Routes.Version
+			digest = a.Routes.Digest
 		}
 	}
 	for _, a := range r.Answers {

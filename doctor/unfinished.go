@@ -280,20 +280,25 @@ func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
 	}
 	var strangers groups[sides] // for a node that missed a rotation, all others are
 	for _, s := range met.keys {
-		who, name := s.IP, names[s.IP]
+		who := s.IP
+		name := names[s.IP]
 		if name != "" {
-			who, members[name] = name+" at "+s.IP, true
+			who = name + " at " + s.IP
+			members[name] = true
 		}
 		strangers.add(sides{strings.Join(met.nodes[s], ","), s.Certificate}, who, met.since[s])
 	}
 	for _, key := range strangers.keys {
 		by := strings.Split(key.by, ",")
-		why, next := "they have no gossip key in common: copy the keyring file of the mesh to the node that lacks it, and run meshgw reload there", showKeys
+		why := "they have no gossip key in common: copy the keyring file of the mesh to the node that lacks it, and run meshgw reload there"
+		next := showKeys
 		if key.certificate {
-			why, next = "only one side has a mesh certificate, their CAs differ, a certificate has expired, or a clock is wrong: start every node with --mesh-ca, --mesh-cert and --mesh-key, with valid certificates of one CA", helpMeshCert
+			why = "only one side has a mesh certificate, their CAs differ, a certificate has expired, or a clock is wrong: start every node with --mesh-ca, --mesh-cert and --mesh-key, with valid certificates of one CA"
+			next = helpMeshCert
 		}
 		if r.areEnrolled(by) { // copying the keyring would let a revoked node back in
-			why, next = "one side was revoked or has missed a change of the gossip key", helpJoin
+			why = "one side was revoked or has missed a change of the gossip key"
+			next = helpJoin
 			if key.certificate {
 				why = "only one side has a mesh certificate, their CAs differ, or a clock is wrong"
 			}
@@ -311,7 +316,8 @@ func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
 // while a node is away, since it may come back with them.
 func (r Survey) unfinishedRotation(lost groups[string]) []api.Finding {
 	var holders []string
-	since, long := time.Time{}, false
+	since := time.Time{}
+	long := false
 	for _, a := range r.Answers {
 		began := a.Unfinished.ManyKeys
 		if began.IsZero() {

@@ -108,7 +108,8 @@ func addCause(causes []string, why string) []string {
 }
 
 func (all *upstreamReports) summary() string {
-	endpoints, bad := 0, 0
+	endpoints := 0
+	bad := 0
 	for _, n := range all.total {
 		endpoints += n
 	}
@@ -253,7 +254,8 @@ func (all *upstreamReports) withoutFailover() []api.Finding {
 	var reasons groups[string]
 	upstreams := map[string][]string{}
 	for _, key := range all.alone.keys {
-		upstream, reason := key[0], key[1]
+		upstream := key[0]
+		reason := key[1]
 		upstreams[reason] = append(upstreams[reason], upstream)
 		for _, node := range all.alone.nodes[key] {
 			reasons.add(reason, node, time.Time{})
@@ -298,7 +300,8 @@ func (r Survey) withoutChecks() []api.Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	sorted, verb := slices.Sorted(maps.Keys(names)), "has"
+	sorted := slices.Sorted(maps.Keys(names))
+	verb := "has"
 	if len(sorted) > 1 {
 		verb = "have"
 	}
@@ -323,7 +326,8 @@ func inRegion(region string) string {
 // causeOf returns why a node does not use an endpoint. It leaves out which node has found
 // that: two nodes name each other, and the finding lists all.
 func causeOf(e api.Endpoint) string {
-	text, reason := e.State, e.Reason
+	text := e.State
+	reason := e.Reason
 	if found, ok := strings.CutPrefix(reason, "health check fails at "); ok {
 		if _, why, _ := strings.Cut(found, ": "); why != "" {
 			return why

@@ -325,7 +325,9 @@ func (b *Balancer) comparesAll() bool {
 
 // leastLoaded returns the drawn candidate, unless others have a lower cost. It chooses by weight among the cheapest.
 func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
-	best, least, tied := drawn, b.cost(ch.now, drawn), 0.0
+	best := drawn
+	least := b.cost(ch.now, drawn)
+	tied := 0.0
 	if least == 0 {
 		return drawn
 	}
@@ -339,7 +341,8 @@ func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
 			continue
 		}
 		if cost < least {
-			least, tied = cost, 0
+			least = cost
+			tied = 0
 		}
 		tied += c.weight
 		if fraction(ch.random())*tied < c.weight {
@@ -381,7 +384,8 @@ func (b *Balancer) scan(ch *choice) (found *candidate, isProbe bool) {
 		weight := c.weight * share
 		sum += weight
 		if fraction(ch.random())*sum < weight {
-			found, isProbe = c, probe
+			found = c
+			isProbe = probe
 		}
 	}
 	return found, isProbe
@@ -394,7 +398,8 @@ func buildAliasTable(candidates []candidate, sum float64) {
 	rest := make([]float64, len(candidates))
 	for i, c := range candidates {
 		rest[i] = c.weight * float64(len(candidates)) / sum
-		candidates[i].threshold, candidates[i].alias = 1<<32-1, uint32(i)
+		candidates[i].threshold = 1<<32 - 1
+		candidates[i].alias = uint32(i)
 		if rest[i] < 1 {
 			small = append(small, i)
 		} else {
@@ -402,9 +407,11 @@ func buildAliasTable(candidates []candidate, sum float64) {
 		}
 	}
 	for len(small) > 0 && len(large) > 0 {
-		s, l := small[len(small)-1], large[len(large)-1]
+		s := small[len(small)-1]
+		l := large[len(large)-1]
 		small = small[:len(small)-1]
-		candidates[s].threshold, candidates[s].alias = uint32(rest[s]*(1<<32-1)), uint32(l)
+		candidates[s].threshold = uint32(rest[s] * (1<<32 - 1))
+		candidates[s].alias = uint32(l)
 		rest[l] -= 1 - rest[s]
 		if rest[l] < 1 {
 			large = large[:len(large)-1]

@@ -138,7 +138,8 @@ func (b Breaker) Open(now time.Time, c BreakerConfig, jitter float64) Breaker {
 	if b.OpenedAt.IsZero() && now.Sub(b.ClosedAt) > b.Rest {
 		b.Openings = 0
 	}
-	rest, limit := c.OpenFor, max(maxOpenFor, c.OpenFor)
+	rest := c.OpenFor
+	limit := max(maxOpenFor, c.OpenFor)
 	for range b.Openings {
 		rest = 2 * rest
 		if rest >= limit {

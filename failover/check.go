@@ -58,7 +58,8 @@ func (c Check) Due(now time.Time) bool { return !now.Before(c.Next) }
 func (c Check) Observe(now time.Time, failure string, cfg CheckConfig, jitter float64) Check {
 	finding := CheckUp
 	if failure != "" {
-		finding, c.Failure = CheckDown, failure
+		finding = CheckDown
+		c.Failure = failure
 	}
 	switch finding {
 	case c.Verdict:
@@ -69,7 +70,9 @@ func (c Check) Observe(now time.Time, failure string, cfg CheckConfig, jitter fl
 		c.Run = min(c.Run, 0) - 1
 	}
 	if c.Run >= cfg.Rise || -c.Run >= cfg.Fall {
-		c.Verdict, c.Since, c.Run = finding, now, 0
+		c.Verdict = finding
+		c.Since = now
+		c.Run = 0
 	}
 	wait := cfg.Interval
 	if c.Run != 0 {
@@ -110,9 +113,11 @@ func hashesOf(nodes []string) []uint64 {
 // firstByHash returns the indexes of the first three nodes in the order of their random weights for key. hashes are those
 // of the nodes.
 func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
-	top, weights := make([]int, 0, MaxCheckers), [MaxCheckers]uint64{}
+	top := make([]int, 0, MaxCheckers)
+	weights := [MaxCheckers]uint64{}
 	for i, hash := range hashes {
-		weight, place := scramble(key^hash), len(top)
+		weight := scramble(key ^ hash)
+		place := len(top)
 		for place > 0 && (weight > weights[place-1] || (weight == weights[place-1] && nodes[i] < nodes[top[place-1]])) {
 			place--
 		}

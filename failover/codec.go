@@ -44,7 +44,8 @@ func AppendVerdicts(b []byte, v Verdicts) []byte {
 	fields := x.fields()
 	return appendReport(b, v.Incarnation, v.Region, len(v.Verdicts), func(i int, item []byte) []byte {
 		x = v.Verdicts[i]
-		x.Check, x.Reason = min(x.Check, CheckDown), x.Reason[:min(len(x.Reason), maxReason)]
+		x.Check = min(x.Check, CheckDown)
+		x.Reason = x.Reason[:min(len(x.Reason), maxReason)]
 		return fields.Append(item, maxText)
 	})
 }

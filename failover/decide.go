@@ -59,13 +59,15 @@ func Decide(self string, neverAnswered bool, reports []NodeReport, checkers []st
 		d.Reached = !cannotConnect || !isCertain
 	}
 	if reason, out := checksFailed(reports, checkers); out {
-		d.Checks, d.Reason = true, reason
+		d.Checks = true
+		d.Reason = reason
 	}
 	return d
 }
 
 func breakersOpen(self string, neverAnswered bool, reports []NodeReport) (reason string, out bool) {
-	open, voters := 0, 0
+	open := 0
+	voters := 0
 	for _, w := range reports {
 		switch {
 		case w.ID == self && w.Open:
@@ -82,7 +84,8 @@ func breakersOpen(self string, neverAnswered bool, reports []NodeReport) (reason
 }
 
 func checksFailed(reports []NodeReport, checkers []string) (reason string, out bool) {
-	down, reporting := 0, 0
+	down := 0
+	reporting := 0
 	for _, w := range reports {
 		if w.Silent || !slices.Contains(checkers, w.ID) {
 			continue

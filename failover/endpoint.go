@@ -272,7 +272,8 @@ func (e *Endpoint) noteRefusal() {
 
 // setBreaker stores the breaker's next state. reason is the outcome that led to it. The caller holds e.mu.
 func (e *Endpoint) setBreaker(now time.Time, next Breaker, reason Kind) {
-	opened, closed := next.OpenedAt.After(e.breaker.OpenedAt), next.ClosedAt.After(e.breaker.ClosedAt)
+	opened := next.OpenedAt.After(e.breaker.OpenedAt)
+	closed := next.ClosedAt.After(e.breaker.ClosedAt)
 	e.breaker = next
 	e.setGate(gateFailing, next.Failures > 0)
 	switch {
@@ -373,7 +374,8 @@ func (p *peakEWMA) at(now int64) float64 {
 
 // observe adds a latency. If two come at the same moment, one may be lost.
 func (p *peakEWMA) observe(now int64, latency time.Duration) {
-	old, sample := math.Float64frombits(p.bits.Load()), float64(latency)
+	old := math.Float64frombits(p.bits.Load())
+	sample := float64(latency)
 	age := max(0, now-p.seen.Swap(now))
 	if sample < old {
 		sample += (old - sample) / (1 + float64(age)/float64(ewmaDecay)) // about exp(-age/ewmaDecay), in less time

@@ -104,7 +104,8 @@ func indexReports(peers []Peer) (x reportIndex) {
 	for i := range peers {
 		size += len(peers[i].Verdicts.Verdicts)
 	}
-	x.first, x.nodes = make(map[uint64]int32, size/MaxCheckers), make([]reportingNode, 0, size)
+	x.first = make(map[uint64]int32, size/MaxCheckers)
+	x.nodes = make([]reportingNode, 0, size)
 	for i := range peers {
 		for _, verdict := range peers[i].Verdicts.Verdicts {
 			key := endpointHash(verdict.Upstream, verdict.URL)

@@ -54,7 +54,8 @@ func (b *Balancer) errorOutliers() (found []outlier) {
 	var peers errorCounts
 	for i, c := range all {
 		if i < half || c.rate() <= all[half-1].rate() {
-			peers.responses, peers.errors = peers.responses+c.responses, peers.errors+c.errors
+			peers.responses += c.responses
+			peers.errors += c.errors
 			continue
 		}
 		if deviation, far := c.exceeds(peers); far {

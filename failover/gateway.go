@@ -36,7 +36,8 @@ func GatewayWeights(gateways []Gateway) []int {
 			room += max(0, g.Room)
 		}
 	}
-	raw, best := make([]float64, len(gateways)), 0.0
+	raw := make([]float64, len(gateways))
+	best := 0.0
 	for i, g := range gateways {
 		if !g.Ready && access == FullAccess {
 			continue

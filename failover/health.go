@@ -25,10 +25,12 @@ func (b *Balancer) Health() (health, unchecked float64) {
 			unchecked += c.weight
 		}
 	}
-	health, unchecked = health/max(1, established), unchecked/max(1, b.weights)
+	health = health / max(1, established)
+	unchecked = unchecked / max(1, b.weights)
 	if b.nextPriority != nil {
 		h, u := b.nextPriority.Health()
-		health, unchecked = max(health, h), max(unchecked, u)
+		health = max(health, h)
+		unchecked = max(unchecked, u)
 	}
 	return min(1, health), min(1, unchecked)
 }

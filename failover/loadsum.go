@@ -68,7 +68,8 @@ type toldLoad struct {
 // Due returns those of a node's loads that have to be told to the reporters now.
 func (s *LoadSender) Due(now time.Time, reporters []string, loads []Load) (due []Load) {
 	if !slices.Equal(s.to, reporters) { // a new one knows nothing
-		s.to, s.sent = reporters, nil
+		s.to = reporters
+		s.sent = nil
 	}
 	next := make(map[string]toldLoad, len(loads))
 	for _, load := range loads {
@@ -132,7 +133,8 @@ func (s *LoadSum) Of(now time.Time, v *View, own []Load) []Load {
 	if s.since.IsZero() {
 		s.since = now
 	}
-	sum, complete := slices.Clone(own), true
+	sum := slices.Clone(own)
+	complete := true
 	places := make(map[string]int, len(own))
 	levels := make([][]Level, len(own))
 	for i, load := range own {
@@ -188,12 +190,15 @@ func (s *LoadSum) dropOutdated(now time.Time) {
 // SplitLoads returns loads in parts of at most size bytes when encoded, whatever the rates are.
 func SplitLoads(loads []Load, size int) (parts [][]Load) {
 	const head, rates, level = 8, 4 * 5, 7 * 2
-	first, used := 0, 0
+	first := 0
+	used := 0
 	for i, load := range loads {
 		next := head + len(load.Upstream) + rates + level
 		used += next
 		if used > size && i > first {
-			parts, first, used = append(parts, loads[first:i]), i, next
+			parts = append(parts, loads[first:i])
+			first = i
+			used = next
 		}
 	}
 	if first < len(loads) {

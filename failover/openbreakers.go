@@ -25,7 +25,8 @@ const (
 
 // Filter returns the verdicts that have to be reported now. random returns a duration below most.
 func (o *OpenBreakers) Filter(now time.Time, v *View, verdicts []Verdict, random func(most time.Duration) time.Duration) (reported []Verdict) {
-	next, spread := map[breakerKey]openBreaker{}, time.Duration(len(v.nodesOf(v.self.Region).ids))*reportSpread
+	next := map[breakerKey]openBreaker{}
+	spread := time.Duration(len(v.nodesOf(v.self.Region).ids)) * reportSpread
 	for _, verdict := range verdicts {
 		if !verdict.Open || verdict.Check != CheckUnknown { // results of health checks come from three nodes at most
 			reported = append(reported, verdict)

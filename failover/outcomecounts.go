@@ -63,7 +63,8 @@ func (c *outcomeCounts) countOutcome(o Outcome) {
 
 // ResponseCount returns how many requests the endpoint has ever served successfully.
 func (c *outcomeCounts) ResponseCount() uint64 {
-	answers, failures := c.answers.Load(), c.failures.Load()
+	answers := c.answers.Load()
+	failures := c.failures.Load()
 	return answers - min(failures, answers)
 }
 

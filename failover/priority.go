@@ -65,7 +65,8 @@ func refuseFrom(share float64, mix Mix, highest Priority) Mix {
 		total += max(0, mix[p])
 	}
 	if total <= 0 {
-		mix, total = Mix{1, 1, 1, 1}, float64(Priorities-highest)
+		mix = Mix{1, 1, 1, 1}
+		total = float64(Priorities - highest)
 	}
 	left := min(1, max(0, share)) * total
 	var refused Mix

@@ -34,7 +34,8 @@ func (e *Endpoint) ProbeDue(now time.Time, need ProbeReason) bool {
 	if interval == 0 {
 		return false
 	}
-	due, at := e.backgroundProbeAt.Load(), e.offset(now)
+	due := e.backgroundProbeAt.Load()
+	at := e.offset(now)
 	spread := time.Duration(float64(interval) * (0.9 + 0.2*e.jitter(now)))
 	isEarly := at < due && due-at <= int64(interval)*11/10 // due later still: set when there was less need
 	if isEarly || !e.backgroundProbeAt.CompareAndSwap(due, at+int64(spread)) {
@@ -47,7 +48,8 @@ func (e *Endpoint) ProbeDue(now time.Time, need ProbeReason) bool {
 
 // probeInterval returns how often the endpoint has to be probed now, and why. Zero means that it needs no probes.
 func (e *Endpoint) probeInterval(now time.Time, need ProbeReason) (time.Duration, ProbeReason) {
-	gate, settings := e.gate.Load(), e.settings.Load()
+	gate := e.gate.Load()
+	settings := e.settings.Load()
 	switch {
 	case gate&gateBreaker == 0 && need == ProbeRecovering:
 		return probeInterval, need

@@ -56,7 +56,8 @@ func (r *regionNodes) sumOf(upstream string) (Load, bool) {
 
 // drawn returns the indexes of nodes in an order that differs for each node self, and changes little with the nodes.
 func drawn(self string, nodes []string) []int {
-	key, all := xxhash.Sum64String(self), make([]int, len(nodes))
+	key := xxhash.Sum64String(self)
+	all := make([]int, len(nodes))
 	scores := make([]uint64, len(nodes))
 	for i, id := range nodes {
 		all[i], scores[i] = i, scramble(key^xxhash.Sum64String(id))
@@ -150,7 +151,8 @@ func (r *regionNodes) drawGateways(sum Load, usable func(node string) bool) (nam
 func (v *View) Region(upstream, region string, direct bool) Region {
 	r := Region{Name: region}
 	if direct || region == v.self.Region {
-		r.Access, r.Room = FullAccess, unlimitedCapacity
+		r.Access = FullAccess
+		r.Room = unlimitedCapacity
 	}
 	for name, wanted := range v.wanted[upstream] {
 		if name != region && name != v.self.Region {

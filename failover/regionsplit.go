@@ -152,7 +152,8 @@ func lastResorts(regions []Region) []float64 {
 func effectiveHealth(regions []Region) []float64 {
 	for _, useChecks := range []bool{true, false} {
 		for _, access := range []Access{FullAccess, LastResort} {
-			levels, some := make([]float64, len(regions)), false
+			levels := make([]float64, len(regions))
+			some := false
 			for i, r := range regions {
 				health := r.Health
 				if !useChecks {
@@ -191,7 +192,8 @@ func (h RegionRecovery) next(now time.Time, effective float64, othersServe bool)
 		return RegionRecovery{Seen: true, Level: effective}
 	}
 	if h.Since.IsZero() {
-		h.Since, h.From = now, h.Level
+		h.Since = now
+		h.From = h.Level
 	}
 	if elapsed := now.Sub(h.Since) - holdDown; elapsed > 0 {
 		h.Level = h.From + (effective-h.From)*min(1, elapsed.Seconds()/rampUp.Seconds())
@@ -255,7 +257,8 @@ func (s *RegionSplit) capacityShare(r Region, demand Demand) float64 {
 // Choose returns the index of the region for a request, by a random number, or -1 if no
 // region can take any.
 func (s RegionSplit) Choose(word uint64) int {
-	sum, chosen := 0.0, -1
+	sum := 0.0
+	chosen := -1
 	for i, share := range s.Shares {
 		if share <= 0 {
 			continue

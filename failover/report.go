@@ -39,7 +39,8 @@ func (v Verdicts) Sorted() Verdicts {
 	if v.sorted {
 		return v
 	}
-	v.Verdicts, v.sorted = slices.Clone(v.Verdicts), true
+	v.Verdicts = slices.Clone(v.Verdicts)
+	v.sorted = true
 	slices.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
 	return v
 }
@@ -88,7 +89,9 @@ func (e *Endpoint) Verdict(upstream string, check Check) (Verdict, bool) {
 	}
 	for _, kind := range []int{causeStalled, causeBreaker} {
 		if gate := e.gate.Load(); gate&gateOf(kind) != 0 && (kind == causeStalled || gate&gateAnswers == 0) {
-			v.Open, v.Reason, v.Since = true, e.causes[kind].reason, e.causes[kind].since.UnixMilli()
+			v.Open = true
+			v.Reason = e.causes[kind].reason
+			v.Since = e.causes[kind].since.UnixMilli()
 		}
 	}
 	return v, v.Open || v.Check != CheckUnknown
@@ -123,7 +126,8 @@ func (l Loads) Sorted() Loads {
 	if l.sorted {
 		return l
 	}
-	l.Loads, l.sorted = slices.Clone(l.Loads), true
+	l.Loads = slices.Clone(l.Loads)
+	l.sorted = true
 	slices.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
 	for _, load := range l.Loads {
 		if load.Wanted > 0 {

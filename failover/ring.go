@@ -63,17 +63,20 @@ func groupByURL(candidates []candidate) (groups []group) {
 			groups = append(groups, group{first: i})
 		}
 		g := &groups[len(groups)-1]
-		g.end, g.weight = i+1, g.weight+c.weight
+		g.end = i + 1
+		g.weight += c.weight
 	}
 	return groups
 }
 
 // owner returns the candidate that a point belongs to, by rendezvous hashing.
 func (g group) owner(candidates []candidate, point uint64) int {
-	owner, highest := g.first, uint64(0)
+	owner := g.first
+	highest := uint64(0)
 	for i := g.first; i < g.end; i++ {
 		if score := scramble(point ^ candidates[i].endpoint.addressHash); score > highest {
-			owner, highest = i, score
+			owner = i
+			highest = score
 		}
 	}
 	return owner
@@ -106,7 +109,8 @@ func (b *Balancer) IsOwnerUsable(key uint64) bool {
 // if the Balancer has a load bound, below it. It stops after 8 points per candidate, by
 // when it has very probably seen them all.
 func (b *Balancer) pickByHash(ch *choice) *Endpoint {
-	i, bounded := b.ring.firstPoint(ch.key), b.loadBound > 0 && ch.ignored == 0
+	i := b.ring.firstPoint(ch.key)
+	bounded := b.loadBound > 0 && ch.ignored == 0
 	for range min(len(b.ring.points), 8*len(b.candidates)) {
 		if i >= len(b.ring.points) {
 			i = 0

@@ -35,16 +35,19 @@ func buildSchedule(candidates []candidate) []int32 {
 // reducedWeights returns the weights divided by their greatest common divisor. Their
 // sum is at most maxSchedule, unless there are more candidates than that.
 func reducedWeights(candidates []candidate) (weights []int, total int) {
-	divisor, sum := 0, 0
+	divisor := 0
+	sum := 0
 	for _, c := range candidates {
-		divisor, sum = gcd(divisor, int(c.weight)), sum+int(c.weight)
+		divisor = gcd(divisor, int(c.weight))
+		sum += int(c.weight)
 	}
 	for _, c := range candidates {
 		w := int(c.weight) / divisor
 		if sum/divisor > maxSchedule {
 			w = max(1, int(math.Round(c.weight*maxSchedule/float64(sum))))
 		}
-		weights, total = append(weights, w), total+w
+		weights = append(weights, w)
+		total += w
 	}
 	return weights, total
 }

@@ -35,8 +35,10 @@ func (s Shedding) Observe(now time.Time, cpu, threshold float64) Shedding {
 	if threshold <= 0 {
 		return next
 	}
-	full, end := threshold+shedFull*(1-threshold), shedEnd*threshold
-	rise, fall := ramp(next.CPU, threshold, full), ramp(next.CPU, end, full)
+	full := threshold + shedFull*(1-threshold)
+	end := shedEnd * threshold
+	rise := ramp(next.CPU, threshold, full)
+	fall := ramp(next.CPU, end, full)
 	next.Severity = max(rise, min(fall, s.Severity))
 	return next
 }

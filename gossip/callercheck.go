@@ -57,7 +57,9 @@ func (c *callerChecks) record(caller wire.IdentityRequest, from string, now time
 	if !ok || check.caller.Advertised != caller.Advertised || check.caller.RunID != caller.RunID {
 		check = callerCheck{}
 	}
-	check.caller, check.from, check.calledAt = caller, from, now
+	check.caller = caller
+	check.from = from
+	check.calledAt = now
 	pause := callerExpiry
 	if check.reached == wire.ReachedNo {
 		pause = recheckInterval

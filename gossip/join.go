@@ -95,7 +95,8 @@ func (j *joiner) retryLoop(ctx context.Context, search func() (missing bool, err
 	soon := firstRetry
 	for {
 		peerMissing := j.members.peerMissing.next() // before the search, so that no signal is lost
-		missing, err := true, error(nil)
+		missing := true
+		err := error(nil)
 		if j.members.serf.Load() != nil {
 			missing, err = search()
 		}
@@ -104,7 +105,8 @@ func (j *joiner) retryLoop(ctx context.Context, search func() (missing bool, err
 		}
 		pause := j.timing.seedInterval
 		if missing {
-			pause, soon = soon, min(2*soon, j.timing.rejoinInterval)
+			pause = soon
+			soon = min(2*soon, j.timing.rejoinInterval)
 		} else {
 			soon = firstRetry
 		}
@@ -148,7 +150,8 @@ func (j *joiner) joinSeed(ctx context.Context, seed string) (missing bool, err e
 // this node is alone. It also asks one live peer for this node's address. That finds a peer
 // that missed our return or our new address sooner than Serf's exchanges do.
 func (j *joiner) joinMissing(ctx context.Context) (missing bool, err error) {
-	alone, early := len(j.members.peers()) == 0, time.Since(j.startedAt) < missingWindow
+	alone := len(j.members.peers()) == 0
+	early := time.Since(j.startedAt) < missingWindow
 	var addrs []string
 	for _, p := range j.members.knownPeers.all() {
 		// Peers that left are tried only in the first minutes after a start: the whole

@@ -47,14 +47,16 @@ func (p *joinProblems) recordKeyError(addr string, err error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now, k := time.Now(), p.keyMismatches[host]
+	now := time.Now()
+	k := p.keyMismatches[host]
 	if p.keyMismatches == nil || (len(p.keyMismatches) >= maxMismatches && k.IP == "") {
 		p.keyMismatches = map[string]KeyMismatch{}
 	}
 	if now.Sub(k.Last) > mismatchExpiry {
 		k = KeyMismatch{IP: host, Since: now}
 	}
-	k.Last, k.Certificate = now, certificate
+	k.Last = now
+	k.Certificate = certificate
 	p.keyMismatches[host] = k
 }
 
@@ -135,7 +137,8 @@ func (w *warningLimiter) joinFailed(log zerolog.Logger, addr string, err error) 
 func (w *warningLimiter) limit(addr, reason string, log func() bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now, last := time.Now(), w.last[addr]
+	now := time.Now()
+	last := w.last[addr]
 	if last.reason == reason && now.Sub(last.at) < time.Minute {
 		return
 	}

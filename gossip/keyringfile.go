@@ -52,7 +52,8 @@ func (f *keyringFile) read(ring *memberlist.Keyring, change func() error) error 
 	defer f.mu.Unlock()
 	err := change()
 	if err == nil {
-		f.saved, f.err = &ring.GetKeys()[0], nil
+		f.saved = &ring.GetKeys()[0]
+		f.err = nil
 	}
 	return err
 }

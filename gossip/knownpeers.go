@@ -41,7 +41,8 @@ type knownPeers struct {
 func (k *knownPeers) load(peers []Peer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.draw, k.peers = maphash.MakeSeed(), map[string]Peer{}
+	k.draw = maphash.MakeSeed()
+	k.peers = map[string]Peer{}
 	for _, p := range peers {
 		k.peers[p.Name] = p
 	}

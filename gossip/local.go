@@ -43,7 +43,8 @@ func newLocalNode(cfg Config, log zerolog.Logger) (*localNode, error) {
 		n.network = Sockets{}
 	}
 	n.keyUsage.load(cfg.Sealed)
-	n.keyringFile.replace, n.keyringFile.log = n.cfg.replaceKeyring, log
+	n.keyringFile.replace = n.cfg.replaceKeyring
+	n.keyringFile.log = log
 	return n, nil
 }
 

@@ -118,7 +118,8 @@ func hashAlive(members []Member) uint64 {
 }
 
 func (l *memberList) isolated(now time.Time) bool {
-	alive, failed := 0, 0
+	alive := 0
+	failed := 0
 	for _, member := range l.members {
 		switch {
 		case !member.Node:
@@ -175,7 +176,8 @@ func newMembership(local *localNode) *membership {
 func (m *membership) refresh(s *serfInstance) {
 	m.refreshMu.Lock()
 	defer m.refreshMu.Unlock()
-	now, old := time.Now(), m.list.Load()
+	now := time.Now()
+	old := m.list.Load()
 	next := newMemberList(old, m.cfg.Name, m.withoutStaleFailures(s.serf().Members(), now), now)
 	for _, member := range next.members {
 		if !member.Self && member.Node {

@@ -70,7 +70,8 @@ func (h *hintStore) recordCheck(reached bool, from netip.Addr, now time.Time) (w
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if reached {
-		h.lastReached, h.failedChecks = now, 0
+		h.lastReached = now
+		h.failedChecks = 0
 		return false
 	}
 	h.failedChecks++
@@ -229,7 +230,8 @@ func (a *ownAddress) watch(ctx context.Context) {
 			continue
 		}
 		if found != next {
-			next, since = found, now
+			next = found
+			since = now
 		}
 		if at.Addr().IsLoopback() || now.Sub(since) >= addrSettleTime {
 			a.change(netip.AddrPortFrom(found, at.Port()).String())

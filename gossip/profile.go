@@ -46,11 +46,13 @@ func (p Profile) timing() (timing, error) {
 	case LAN, "":
 	case Local:
 		lan.gossipInterval = 50 * time.Millisecond
-		lan.probeInterval, lan.probeTimeout = 500*time.Millisecond, 200*time.Millisecond
+		lan.probeInterval = 500 * time.Millisecond
+		lan.probeTimeout = 200 * time.Millisecond
 		lan.leavePropagateDelay = 300 * time.Millisecond
 	case WAN:
 		lan.gossipInterval = 200 * time.Millisecond
-		lan.probeInterval, lan.probeTimeout = 2*time.Second, time.Second
+		lan.probeInterval = 2 * time.Second
+		lan.probeTimeout = time.Second
 		lan.suspicionMult = 5
 		lan.pushPullInterval = 30 * time.Second
 		lan.leavePropagateDelay = 3 * time.Second
@@ -64,8 +66,10 @@ func (p Profile) timing() (timing, error) {
 // apply sets the intervals and timeouts in Serf's configuration.
 func (t timing) apply(sc *serf.Config) {
 	mc := memberlist.DefaultLANConfig()
-	mc.GossipInterval, mc.GossipNodes = t.gossipInterval, 4
-	mc.ProbeInterval, mc.ProbeTimeout = t.probeInterval, t.probeTimeout
+	mc.GossipInterval = t.gossipInterval
+	mc.GossipNodes = 4
+	mc.ProbeInterval = t.probeInterval
+	mc.ProbeTimeout = t.probeTimeout
 	mc.SuspicionMult = t.suspicionMult
 	mc.PushPullInterval = t.pushPullInterval
 	mc.TCPTimeout = t.handshakeTimeout + t.probeTimeout

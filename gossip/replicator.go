@@ -271,7 +271,8 @@ func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	for _, q := range waiting {
 		background.Yield()
 		for _, msg := range q.GetBroadcasts(overhead, limit) {
-			all, limit = append(all, msg), limit-len(msg)-overhead
+			all = append(all, msg)
+			limit = limit - len(msg) - overhead
 		}
 	}
 	return all

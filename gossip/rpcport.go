@@ -93,7 +93,8 @@ var success = []byte("\x82\xa5Error\xa0")
 // Write implements net.Conn.
 func (c *rpcConn) Write(b []byte) (int, error) {
 	if !c.known && bytes.HasPrefix(b, success) {
-		c.known, c.greeted = c.greeted, true
+		c.known = c.greeted
+		c.greeted = true
 		if c.known {
 			c.listener.forget(c)
 			_ = c.SetReadDeadline(time.Time{})

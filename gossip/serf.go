@@ -77,7 +77,8 @@ func (m *Mesh) runSerf(ctx, inner context.Context) error {
 			return nil
 		case <-s.agent.ShutdownCh():
 		}
-		addrChanged, left := m.address.changing.Swap(false), s.hasLeft()
+		addrChanged := m.address.changing.Swap(false)
+		left := s.hasLeft()
 		m.stopSerf(s)
 		pause := 10 * time.Millisecond
 		if !addrChanged {

@@ -52,7 +52,8 @@ type Stats struct {
 
 // Stats returns the counters.
 func (m *Mesh) Stats() Stats {
-	s, traffic := &m.stats, &m.stats.traffic
+	s := &m.stats
+	traffic := &m.stats.traffic
 	out := Stats{
 		PacketsIn: traffic.PacketsIn.Load(), PacketsOut: traffic.PacketsOut.Load(),
 		PacketBytesIn: traffic.PacketBytesIn.Load(), PacketBytesOut: traffic.PacketBytesOut.Load(),

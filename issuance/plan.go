@@ -64,7 +64,8 @@ func (v View) first(name string, isEligible func(node string) bool) (owner strin
 		weight := xxhash.Sum64String(node + "\x00" + name)
 		first := owner == "" || weight > best || (weight == best && node < owner)
 		if first && isEligible(node) && (v.Orders == nil || v.Orders(node, name)) {
-			owner, best = node, weight
+			owner = node
+			best = weight
 		}
 	}
 	return owner
@@ -240,11 +241,14 @@ func (s *Store) Status(now time.Time, view View, names []string) []Status {
 		o := s.lastOrder(now, name)
 		one := Status{Name: name, Node: view.Owner(name), Problem: o.Problem, Retry: o.retry(view)}
 		if has {
-			one.Until, one.Renew = c.Until, c.Renew
+			one.Until = c.Until
+			one.Renew = c.Renew
 		} else if until := s.heldUntil(now, view, limits, name); o.Problem == "" && until.After(now) {
-			one.Problem, one.Retry = "the CA's rate limit is reached", until
+			one.Problem = "the CA's rate limit is reached"
+			one.Retry = until
 			if _, known := s.certificates[name]; limits.full && !known {
-				one.Problem, one.Retry = noRoom, time.Time{}
+				one.Problem = noRoom
+				one.Retry = time.Time{}
 			}
 		}
 		all = append(all, one)

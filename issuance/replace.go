@@ -103,7 +103,9 @@ func (s *Store) ReplacedCertificates() map[string]Replaced {
 func (s *Store) SetRevoked(now time.Time, name string, r Replaced, problem string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.Leaf, r.Key, r.Problem = nil, "", problem
+	r.Leaf = nil
+	r.Key = ""
+	r.Problem = problem
 	if problem == "" {
 		r.Revoked = now.UTC().Round(time.Second)
 	}

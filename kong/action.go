@@ -69,7 +69,8 @@ func (i *importer) toService(a *action, s *service) {
 		i.closeRoute(a, why)
 		return
 	}
-	a.endpoint, a.servicePath = up, up.path
+	a.endpoint = up
+	a.servicePath = up.path
 	a.to.Upstream = up.upstream.Name
 	a.to.MaxBody = new(routetable.Bytes(0)) // Kong limits the size of bodies only with a plugin
 	a.to.EncodedSlashes = "keep"

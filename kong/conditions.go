@@ -34,7 +34,8 @@ func (i *importer) rules(a *action) (all []*rule) {
 	}
 	if len(paths)*len(headers) > maxRules {
 		i.note(a.object, "not imported: its paths and headers make more than %d matches", maxRules)
-		first.approximate, headers = true, headers[:1]
+		first.approximate = true
+		headers = headers[:1]
 	}
 	for _, path := range paths {
 		with := first
@@ -46,12 +47,14 @@ func (i *importer) rules(a *action) (all []*rule) {
 			all = append(all, &one)
 			if one.asksForRoot() {
 				root := one
-				root.path, root.nameSuffix = exactPath("/"), "-root"
+				root.path = exactPath("/")
+				root.nameSuffix = "-root"
 				all = append(all, &root)
 			}
 			if unsaid {
 				other := one
-				other.hosts, other.approximate = nil, true
+				other.hosts = nil
+				other.approximate = true
 				all = append(all, &other)
 			}
 		}
@@ -111,7 +114,8 @@ func isHost(name string) bool {
 
 // isValidMatch reports whether the match conditions of r are valid in meshgw.
 func isValidMatch(r *routetable.Route) bool {
-	r.Name, r.Respond = "r", &routetable.Respond{Status: 200}
+	r.Name = "r"
+	r.Respond = &routetable.Respond{Status: 200}
 	return routetable.ValidateObject(r).Err() == nil
 }
 
@@ -164,10 +168,12 @@ func (i *importer) path(r *rule, path string) {
 	clean, err := canonical.AppendPath(nil, []byte(path))
 	if err != nil || path[0] != '/' || strings.ContainsAny(path, `\|{}[]^`) || !isPath(string(clean)) {
 		i.note(r.object, "path %s is not imported: expected a path that begins with /, or a pattern that begins with ~", path)
-		r.path, r.approximate = prefixPath(literalStart(path)), true
+		r.path = prefixPath(literalStart(path))
+		r.approximate = true
 		return
 	}
-	r.path, r.stripped = prefixPath(string(clean)), string(clean)
+	r.path = prefixPath(string(clean))
+	r.stripped = string(clean)
 }
 
 // isOld reports whether the file is for Kong 1 or 2.
@@ -186,7 +192,8 @@ func (i *importer) pattern(r *rule, pattern string) {
 	ends = ends && !strings.HasSuffix(whole, `\`)
 	switch {
 	case hasAlternatives(pattern):
-		ends, pattern = false, "(?:"+pattern+").*"
+		ends = false
+		pattern = "(?:" + pattern + ").*"
 	case ends:
 		pattern = whole
 	default:
@@ -194,15 +201,19 @@ func (i *importer) pattern(r *rule, pattern string) {
 	}
 	if !isValidMatch(&routetable.Route{Match: []routetable.Match{{PathRegex: pattern}}}) {
 		i.note(r.object, "not imported: path ~%s is too long or not valid in RE2, which has no lookaround", pattern)
-		r.path, r.approximate = prefixPath(literalStart(pattern)), true
+		r.path = prefixPath(literalStart(pattern))
+		r.approximate = true
 		return
 	}
-	r.path, r.stripped, r.matchesWholePath = patternPath(pattern), pattern, ends
+	r.path = patternPath(pattern)
+	r.stripped = pattern
+	r.matchesWholePath = ends
 }
 
 // hasAlternatives reports whether a pattern has a | outside of groups.
 func hasAlternatives(pattern string) bool {
-	depth, class := 0, false
+	depth := 0
+	class := false
 	for n := 0; n < len(pattern); n++ {
 		switch c := pattern[n]; {
 		case c == '\\':

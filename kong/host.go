@@ -56,7 +56,8 @@ func widerHosts(host string) []string {
 		if !found {
 			return append(all, "*")
 		}
-		all, rest = append(all, "*."+parent), parent
+		all = append(all, "*."+parent)
+		rest = parent
 	}
 }
 

@@ -71,7 +71,10 @@ func newImporter(d *document) *importer {
 	for _, u := range d.Upstreams {
 		put(i.balancers, u, "", u.Name)
 	}
-	i.names.routes, i.names.upstreams, i.names.limits, i.names.tenants = objectname.Names{}, objectname.Names{}, objectname.Names{}, objectname.Names{}
+	i.names.routes = objectname.Names{}
+	i.names.upstreams = objectname.Names{}
+	i.names.limits = objectname.Names{}
+	i.names.tenants = objectname.Names{}
 	return i
 }
 

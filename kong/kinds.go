@@ -13,8 +13,10 @@ func kinds() map[string]kind {
 	converted := func(by func(*importer, *action, *plugin) error) kind { return kind{convert: by} }
 	harmless := func(instead string) kind { return kind{harmless: true, instead: instead} }
 	login := func(instead string) kind { return kind{login: true, instead: instead} }
-	log, metrics := harmless("the log of the gateway has a line for each request"), harmless("GET /metrics of the admin port")
-	traces, cache := harmless("meshgw agent --otlp URL"), harmless("add cache to the route, after checking which responses may be shared")
+	log := harmless("the log of the gateway has a line for each request")
+	metrics := harmless("GET /metrics of the admin port")
+	traces := harmless("meshgw agent --otlp URL")
+	cache := harmless("add cache to the route, after checking which responses may be shared")
 	return map[string]kind{
 		"acl":                    converted((*importer).acl),
 		"cors":                   converted((*importer).cors),

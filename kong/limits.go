@@ -141,7 +141,8 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 	if len(l.windows) == 0 {
 		return errors.New("it has no limit")
 	}
-	scope, key := i.limitScope(a, p), ""
+	scope := i.limitScope(a, p)
+	key := ""
 	switch l.by {
 	case "consumer", "credential", "consumer-group":
 		key = "client_ip"

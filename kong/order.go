@@ -46,7 +46,8 @@ func (o *order) activeRules() (all []*rule) {
 	answers := map[*action]bool{}
 	for _, r := range o.queue {
 		if !r.superseded && !r.approximate {
-			all, answers[r.action] = append(all, r), true
+			all = append(all, r)
+			answers[r.action] = true
 		}
 	}
 	for _, r := range o.queue {
@@ -112,7 +113,8 @@ func (o *order) resolve(a, b *rule) {
 	x := a.and(b, hosts)
 	switch {
 	case undecided:
-		x.closed, x.ambiguous = true, true
+		x.closed = true
+		x.ambiguous = true
 		o.noteClosed(b.object, " to some requests", "they also match route "+a.title+", Kong does not define which of the two gets them, and these accept different clients")
 	case a.path.partialSegment != "" && !x.cannotStrip(): // the same as in Kong
 	case a.path.partialSegment != "":
@@ -175,7 +177,8 @@ func (o *order) replace(b, x *rule) {
 	methods := slices.DeleteFunc(slices.Clone(b.methods), func(m string) bool { return slices.Contains(x.methods, m) })
 	if len(methods) > 0 {
 		rest := *b
-		rest.hosts, rest.methods = x.hosts, methods
+		rest.hosts = x.hosts
+		rest.methods = methods
 		o.queue = append(o.queue, &rest)
 	}
 	hosts := slices.DeleteFunc(slices.Clone(hostsOrAny(b.hosts)), func(h string) bool { return slices.Contains(hostsOrAny(x.hosts), h) })

@@ -34,7 +34,8 @@ func originsOf(origin string) (all []string) {
 	plain := strings.TrimSuffix(strings.TrimPrefix(origin, "^"), "$")
 	schemes := []string{""}
 	if rest, either := strings.CutPrefix(plain, "https?://"); either {
-		plain, schemes = rest, []string{"http://", "https://"}
+		plain = rest
+		schemes = []string{"http://", "https://"}
 	} else if at := strings.Index(plain, "://"); at >= 0 {
 		plain, schemes = plain[at+3:], []string{plain[:at+3]}
 	}

@@ -8,7 +8,8 @@ func orderPatterns(rules []*rule) {
 	patterns := slices.DeleteFunc(slices.Clone(rules), func(r *rule) bool { return r.path.kind != byPattern })
 	slices.SortStableFunc(patterns, func(a, b *rule) int { return a.rank.compare(b.rank) }) // lowest priority first
 	later := make([][]*rule, len(patterns))                                                 // for each pattern, those that it must precede
-	x, inOrder := newIndex(), true
+	x := newIndex()
+	inOrder := true
 	for n, r := range patterns {
 		for _, other := range x.overlapping(r, true) {
 			if r.rank.compare(other.rank) > 0 && r.route != other.route {

@@ -120,7 +120,8 @@ func (o *order) addWithoutSlash(r *rule) {
 			if x.path.kind == byPattern {
 				x.stripped = text // strip_path removes the whole path
 			}
-			x.path, x.nameSuffix = at.path, "-at-"+strings.ReplaceAll(text[1:], "/", "-")
+			x.path = at.path
+			x.nameSuffix = "-at-" + strings.ReplaceAll(text[1:], "/", "-")
 			o.add(owner, x)
 		}
 	}

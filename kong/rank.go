@@ -16,12 +16,18 @@ func (r rank) compare(o rank) int { return slices.Compare(r[:], o[:]) }
 // compares which kinds of conditions two routes have, Kong 3 only how many.
 func (i *importer) rank(r *route, path string) rank {
 	pattern := strings.HasPrefix(path, "~") || (i.doc.isOld() && strings.ContainsFunc(path, isSpecial))
-	hosts, headers, paths, methods, snis := len(r.Hosts) > 0, len(r.Headers) > 0, path != "", len(r.Methods) > 0, len(r.SNIs) > 0
+	hosts := len(r.Hosts) > 0
+	headers := len(r.Headers) > 0
+	paths := path != ""
+	methods := len(r.Methods) > 0
+	snis := len(r.SNIs) > 0
 	kinds := oneIf(hosts) + oneIf(headers) + oneIf(paths) + oneIf(methods) + oneIf(snis)
 	plain := oneIf(hosts && !slices.ContainsFunc(r.Hosts, func(h string) bool { return strings.Contains(h, "*") }))
-	length, priority := float64(len(path)), 0.0
+	length := float64(len(path))
+	priority := 0.0
 	if pattern {
-		length, priority = 0, float64(r.RegexPriority)
+		length = 0
+		priority = float64(r.RegexPriority)
 	}
 	age := cmp.Or(-r.CreatedAt, 0)
 	if i.doc.isOld() {

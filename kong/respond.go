@@ -35,7 +35,10 @@ func (i *importer) termination(a *action, p *plugin) error {
 		i.note(a.object, "request-termination: the status is 503 instead of %d", status)
 		status = 503
 	}
-	a.to.Upstream, a.to.Rewrite, a.to.RequestHeaders, a.to.MaxBody = "", nil, nil, nil
+	a.to.Upstream = ""
+	a.to.Rewrite = nil
+	a.to.RequestHeaders = nil
+	a.to.MaxBody = nil
 	switch {
 	case status == 204 || status == 304:
 		a.to.Respond = fixedResponse(status, "", "")
@@ -78,7 +81,11 @@ func (i *importer) redirect(a *action, p *plugin) error {
 	if !c.KeepPath {
 		to.Path = cmp.Or(u.EscapedPath(), "/")
 	}
-	a.to.Upstream, a.to.Rewrite, a.to.RequestHeaders, a.to.MaxBody, a.to.Redirect = "", nil, nil, nil, to
+	a.to.Upstream = ""
+	a.to.Rewrite = nil
+	a.to.RequestHeaders = nil
+	a.to.MaxBody = nil
+	a.to.Redirect = to
 	return i.rejectUnknown(c.Rest, nil)
 }
 

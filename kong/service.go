@@ -113,7 +113,8 @@ func (s *service) readURL() (why string) {
 			s.Port = 443
 		}
 	}
-	s.Protocol, s.Port = cmp.Or(s.Protocol, "http"), cmp.Or(s.Port, 80)
+	s.Protocol = cmp.Or(s.Protocol, "http")
+	s.Port = cmp.Or(s.Port, 80)
 	s.Host = strings.Trim(s.Host, "[]")
 	if s.Host == "" {
 		return "it has no host"

@@ -116,7 +116,8 @@ func (i *importer) convert(r *rule) *routetable.Route {
 	}
 	w := *cmp.Or(to.Rewrite, &routetable.Rewrite{})
 	if w.Path == "" { // otherwise a plugin has set the path
-		w.Path, w.PathPrefix = path, prefix
+		w.Path = path
+		w.PathPrefix = prefix
 	}
 	to.Rewrite = &w
 	return &to

@@ -21,7 +21,8 @@ const closedOffset = 1 << 62
 // line has made it half full.
 func (p *appendBuffer) append(line []byte) (fits, first, half bool) {
 	end := p.end.Add(int64(len(line)))
-	begin, size := end-int64(len(line)), int64(len(p.data))
+	begin := end - int64(len(line))
+	size := int64(len(p.data))
 	if end > size {
 		if begin <= size { // this is the first line that did not fit
 			p.fullAt.Store(begin + 1)

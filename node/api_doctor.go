@@ -18,7 +18,8 @@ const factsService = "facts"
 func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 	now := n.self.Now().UTC()
 	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
-	round.Node, round.Now = n.self.Config.Node.Name, now
+	round.Node = n.self.Config.Node.Name
+	round.Now = now
 	return doctor.Diagnose(round)
 }
 

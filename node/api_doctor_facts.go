@@ -60,11 +60,13 @@ func (n *Node) routeTrends() routetrends.Reporter {
 
 // emptyRegions returns the regions without nodes that the route table or endpoint sets refer to.
 func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
-	known, place := n.knownRegions(), map[[2]string]int{}
+	known := n.knownRegions()
+	place := map[[2]string]int{}
 	add := func(region, effect, kind, name string) {
 		i, ok := place[[2]string{region, effect}]
 		if !ok {
-			i, place[[2]string{region, effect}] = len(all), len(all)
+			i = len(all)
+			place[[2]string{region, effect}] = len(all)
 			all = append(all, doctor.EmptyRegion{Region: region, Kind: kind, Name: name, Reason: known.Explain(region, effect)})
 		}
 		all[i].Objects++
@@ -171,7 +173,8 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 }
 
 func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
-	all, members := []doctor.Member{}, n.mesh.Members()
+	all := []doctor.Member{}
+	members := n.mesh.Members()
 	ports := n.reach.States(time.Now())
 	alive := map[string]string{} // names by address
 	for _, m := range members {

@@ -41,7 +41,9 @@ func (n *Node) limitStatus() []api.Limit {
 	}
 	for i := range all {
 		c := counts[all[i].Name]
-		all[i].Allowed, all[i].Refused, all[i].WouldRefuse = c.Allowed, c.Refused, c.WouldRefuse
+		all[i].Allowed = c.Allowed
+		all[i].Refused = c.Refused
+		all[i].WouldRefuse = c.WouldRefuse
 	}
 	return all
 }

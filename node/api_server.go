@@ -82,6 +82,7 @@ func (p *adminPort) newLocalAccess(node *localNode, addr string) admin.Local {
 		node.Log.Warn().Err(err).Msg("no token for the commands on this machine: they need one of --admin-tokens")
 		return local
 	}
-	local.Token, local.TokenFile = token, path
+	local.Token = token
+	local.TokenFile = path
 	return local
 }

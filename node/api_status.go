@@ -74,7 +74,8 @@ func (n *Node) Mesh() api.Mesh {
 	m := api.Mesh{Node: n.self.Config.Node.Name, Isolated: n.mesh.Isolated(), Members: []api.MeshNode{}}
 	for _, v := range n.members.All() {
 		node := apiNode(*v.Report)
-		node.Name, node.Region = v.Member.Name, cmp.Or(node.Region, v.Member.Region)
+		node.Name = v.Member.Name
+		node.Region = cmp.Or(node.Region, v.Member.Region)
 		m.Members = append(m.Members, api.MeshNode{
 			Node: node, Address: v.Member.Addr, Status: v.Member.Status, RTTMillis: millis(v.Member.RTT),
 			Listen: apiListen(v.Report.Listen), Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }), Load: apiLoad(v.Report.Load),

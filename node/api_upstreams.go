@@ -24,7 +24,8 @@ func (n *Node) EndpointTraffic(ctx context.Context, mesh bool, upstreams []strin
 // upstreams returns the upstreams of the data plane with their endpoints, and what the live
 // nodes report about each.
 func (n *Node) upstreams() []api.Upstream {
-	table, places := n.routes.Table(), map[string]int{}
+	table := n.routes.Table()
+	places := map[string]int{}
 	routed := map[*routetable.Service]bool{}
 	for _, rule := range table.Rules() {
 		for _, target := range rule.Targets {
@@ -63,7 +64,9 @@ func (n *Node) upstreams() []api.Upstream {
 			continue // the table has changed meanwhile
 		}
 		if s, ok := standby[e.Upstream]; ok && s.State != dataplane.Running {
-			e.State, e.Since, e.Reason = s.State, s.Since, s.Reason
+			e.State = s.State
+			e.Since = s.Since
+			e.Reason = s.Reason
 		}
 		endpoint := api.Endpoint{
 			URL: e.Endpoint, Region: e.Region, Weight: e.Weight, Backup: e.Backup, Healthy: e.State == "closed",
@@ -74,7 +77,8 @@ func (n *Node) upstreams() []api.Upstream {
 			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)
 		}
 		if e.Unreached && endpoint.Healthy { // it gets requests, and none has worked yet
-			endpoint.Healthy, endpoint.State = false, "unhealthy"
+			endpoint.Healthy = false
+			endpoint.State = "unhealthy"
 		}
 		if e.State == "open" || e.State == "half_open" {
 			endpoint.Breaker = e.State
@@ -119,7 +123,8 @@ func otherRegions(d dataplane.RegionSplit) (regions []string) {
 // node. If a URL has several addresses, only the verdict for all of them is kept, which comes
 // last. The health checks of the single addresses are returned separately.
 func (n *Node) verdicts() (map[[2]string][]api.Verdict, addressChecks) {
-	all, checks := map[[2]string][]api.Verdict{}, addressChecks{}
+	all := map[[2]string][]api.Verdict{}
+	checks := addressChecks{}
 	for _, v := range n.members.All() {
 		health := n.health.Of(v.Report.ID).Verdicts
 		if !v.Alive() || v.Report.ID == "" || health.Incarnation != v.Report.Incarnation {

@@ -97,7 +97,8 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 // loadStates creates the replicated states that depend on no other part, and loads those that open their own files.
 // The callbacks that it passes run only after open has returned or, for Lacks and Secret, when open applies the route file.
 func (g *gateway) loadStates() (err error) {
-	self, cfg := g.self, &g.self.Config
+	self := g.self
+	cfg := &g.self.Config
 	g.tenants = newTenants(g)
 	g.routes, err = table.Open(table.Config{
 		Node: cfg.Node.Name, File: cfg.RoutesFile, Upstream: cfg.Upstream, Alone: self.isAlone(), Now: self.Now, Unsupported: dataplane.Unsupported,

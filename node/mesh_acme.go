@@ -58,7 +58,9 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	}
 	others := certificates.Mesh{Nodes: t.orderingNodes, Absent: t.failedNodes, Ask: t.askChallenge, Ready: serves, AddTXT: txt.Add, RemoveTXT: txt.Remove}
 	if t.isShared() {
-		records, nodes, alone := mesh.Synced(certificatesState), mesh.Synced(nodesState), t.self.isAlone()
+		records := mesh.Synced(certificatesState)
+		nodes := mesh.Synced(nodesState)
+		alone := t.self.isAlone()
 		others.Ready = func() bool {
 			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.Now().Sub(t.self.Started) >= issuance.Takeover)
 		}

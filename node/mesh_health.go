@@ -100,7 +100,8 @@ const idleAfter = 10 * time.Second
 // Then it is enough to look at all of them once a second; there may be thousands.
 func (x *healthExchange) isIdle(now time.Time) bool {
 	if load := x.plane.Load(); load.Inflight > 0 || load.Requests != x.requests {
-		x.requests, x.usedAt = load.Requests, now
+		x.requests = load.Requests
+		x.usedAt = now
 	}
 	return now.Sub(x.usedAt) >= idleAfter && !x.plane.Checks()
 }
@@ -125,14 +126,17 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 	of := [...]uint64{revisions[0], revisions[1], x.health.Revision()}
 	if x.revoked != nil {
 		if name := x.revoked(); name != x.shunned {
-			x.shunned, x.known = name, nil
+			x.shunned = name
+			x.known = nil
 		}
 	}
 	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, members.RTTAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
 		!x.hasRefutationTimeEnded(now) {
 		return false
 	}
-	x.known, x.knownAt, x.knownOf = x.meshSnapshot(now), now, of
+	x.known = x.meshSnapshot(now)
+	x.knownAt = now
+	x.knownOf = of
 	return true
 }
 
@@ -153,7 +157,8 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		} else if !info.Alive() || info.Member.Self || info.Report.ID == "" {
 			continue
 		}
-		report, rtt := info.Report, info.Member.RTT
+		report := info.Report
+		rtt := info.Member.RTT
 		peers = append(peers, x.failoverPeer(*report))
 		if x.states[report.Name] != reach.Reachable {
 			unreached = append(unreached, report.Name)

@@ -44,7 +44,8 @@ func (e *Engine) sendAnswer(to *peers.Peer, answer wire.Answer) {
 // serveCall decides on a call as the home of its key. It declines the call if this node is not the
 // home, does not know the limit yet, or has no room for the key. It also declines a call that has to wait for a move.
 func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
-	hs, key := &e.homes, Key(call.Key)
+	hs := &e.homes
+	key := Key(call.Key)
 	pool, mesh := hs.poolOfCall(now, call)
 	if hs.awaitsCount(now, key, limitID(call.Limit), true) {
 		return moveNotice(call.Key, call.ID)
@@ -65,7 +66,8 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 			}
 		}
 	}
-	answer.Key, answer.ID = call.Key, call.ID
+	answer.Key = call.Key
+	answer.ID = call.ID
 	return answer
 }
 
@@ -122,7 +124,8 @@ func (pool *keyPool) movingOverdraft(now time.Duration) float64 {
 // adoptOverdraft turns what a former home had recorded beyond the burst into an overdraft. A record does not tell an
 // overdraft from the use beyond a lowered burst, but only a key that gets calls can have an overdraft.
 func (pool *keyPool) adoptOverdraft(now time.Duration) {
-	rec, l := pool.recovering, pool.limit
+	rec := pool.recovering
+	l := pool.limit
 	if rec == nil || !rec.hasMovedExcess {
 		return
 	}

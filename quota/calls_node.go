@@ -26,7 +26,8 @@ type callState struct {
 // this second or in the previous second.
 func (c *callState) countPlainCall(now time.Duration) (isHot bool) {
 	if now >= c.countedUntil {
-		c.plainCalls, c.countedUntil = 0, now+time.Second
+		c.plainCalls = 0
+		c.countedUntil = now + time.Second
 	}
 	c.plainCalls++
 	if c.plainCalls > MaxCallRate {
@@ -100,7 +101,8 @@ func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *ove
 func decisionOf(l *Limit, a *wire.Answer) Decision {
 	d := Decision{Limit: l, Remaining: a.Remaining, Reset: l.refillTime(l.Burst - float64(a.Remaining))}
 	if !a.Allowed {
-		d.Verdict, d.RetryAfter = Deny, a.RetryAfter
+		d.Verdict = Deny
+		d.RetryAfter = a.RetryAfter
 	}
 	return d
 }
@@ -252,14 +254,17 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peers.Peer, answe
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
 	c := en.calls()
-	en.lastRequest, en.poolLevel = now, float32(float64(answer.Remaining)/en.limit.Burst)
+	en.lastRequest = now
+	en.poolLevel = float32(float64(answer.Remaining) / en.limit.Burst)
 	if !en.isLeased {
-		en.homeNode, en.rate = home, 0
+		en.homeNode = home
+		en.rate = 0
 	}
 	c.demand.add(now, max(0, ask.Cost), members.period)
 	c.demand.estimate(now)
 	// A rejection is remembered only briefly, because a refund may arrive at another node.
-	c.nextToken, c.rejectUntil = now+answer.NextToken, now+min(answer.NextToken, members.period)
+	c.nextToken = now + answer.NextToken
+	c.rejectUntil = now + min(answer.NextToken, members.period)
 	if answer.Allowed {
 		c.admitted += max(0, ask.Cost)
 	}

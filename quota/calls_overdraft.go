@@ -33,7 +33,8 @@ func (o *overdraft) at(now time.Duration) float64 {
 
 // pay ends the overdraft, and returns the tokens that the caller must take out of the bucket for it.
 func (o *overdraft) pay(now time.Duration) (tokens float64) {
-	tokens, o.tokens = o.at(now), 0
+	tokens = o.at(now)
+	o.tokens = 0
 	return tokens
 }
 
@@ -45,13 +46,15 @@ func (o *overdraft) matters(now time.Duration) bool { return o.at(now) > 0 || no
 // isPlain is as Ask.isFreeIfDenied reports it.
 func (o *overdraft) decide(now time.Duration, l *Limit, tokens float64, cost int64, isPlain bool) (allowed bool, taken float64) {
 	o.tokens = o.at(now)
-	left, amount := tokens-o.tokens+epsilon, float64(cost)
+	left := tokens - o.tokens + epsilon
+	amount := float64(cost)
 	switch {
 	case cost == 0 && left < 1:
 		return left >= 0 && now >= o.exceededUntil, 0
 	case cost < 0:
 		repaid := min(-amount, o.tokens)
-		o.tokens, o.exceededUntil = o.tokens-repaid, 0
+		o.tokens -= repaid
+		o.exceededUntil = 0
 		return true, amount + repaid
 	case left >= amount:
 		return true, amount + o.pay(now)
@@ -62,7 +65,8 @@ func (o *overdraft) decide(now time.Duration, l *Limit, tokens float64, cost int
 	case isPlain: // as in any token bucket, an ordinary request that is rejected is free
 		return false, 0
 	case o.tokens == 0: // only the first rejected call empties the bucket, so that it refills meanwhile
-		taken, o.until = math.Floor(max(0, left)), refilled
+		taken = math.Floor(max(0, left))
+		o.until = refilled
 	}
 	o.tokens += amount - taken
 	return false, taken

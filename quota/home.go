@@ -120,7 +120,8 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 	if len(hs.byKey) < hs.most/8 { // a Go map never shrinks
 		hs.most, hs.byKey, hs.records = 0, maps.Collect(maps.All(hs.byKey)), maps.Collect(maps.All(hs.records))
 	}
-	n, before := hs.poolSearch.size(most), len(hs.byKey)
+	n := hs.poolSearch.size(most)
+	before := len(hs.byKey)
 	defer func() { hs.poolSearch.ended(len(hs.byKey) < before) }()
 	for k, pool := range hs.byKey {
 		n--

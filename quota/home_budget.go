@@ -8,7 +8,8 @@ import (
 // budget is the rate that this home may lease in total.
 func (pool *keyPool) budget(mesh *meshState) float64 {
 	l := pool.limit
-	whole, isolated := l.whole(), l.Isolated
+	whole := l.whole()
+	isolated := l.Isolated
 	rec := pool.recovery()
 	r := whole
 	if !l.Open {
@@ -35,7 +36,8 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 // standInBudget is the budget while another node may also be serving the key: only what
 // nodes reported as leased by it.
 func (pool *keyPool) standInBudget(whole float64, mesh *meshState) float64 {
-	isolated, here := pool.limit.Isolated, float64(pool.liveHolders)/float64(mesh.known)
+	isolated := pool.limit.Isolated
+	here := float64(pool.liveHolders) / float64(mesh.known)
 	switch {
 	case here > 0.5: // most nodes report here; another home, if there is one, serves the others
 		return whole * usableShare(here, isolated)
@@ -84,7 +86,8 @@ func (pool *keyPool) divideBurst(mesh *meshState) {
 // may use; otherwise each side would grant the whole burst. The reserve returns to the
 // pool when the partition ends. What the others used arrives with their records.
 func (pool *keyPool) reserveForOthers(mesh *meshState) {
-	part, rec := 1.0, pool.recovery()
+	part := 1.0
+	rec := pool.recovery()
 	if !pool.limit.Open {
 		part = max(usableShare(mesh.liveFraction, pool.limit.Isolated), epsilon)
 	}

@@ -56,7 +56,8 @@ func (pool *keyPool) grantLease(holder *leaseholder, r *wire.Report, alloc *allo
 		tokens = pool.waitersFirst(holder, tokens, alloc.perRequest)
 	}
 	pool.bucket.tokens -= tokens
-	holder.tokens, holder.rate = tokens, alloc.rate
+	holder.tokens = tokens
+	holder.rate = alloc.rate
 	pool.leasedRate += alloc.rate
 
 	g := wire.Grant{

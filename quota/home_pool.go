@@ -130,7 +130,8 @@ func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *ke
 		}
 	}
 	if l.durable() {
-		pool.startRecovery().needsRecords, pool.bucket.tokens = true, 0
+		pool.startRecovery().needsRecords = true
+		pool.bucket.tokens = 0
 	} else if mesh.standIn && mesh.liveFraction == 1 {
 		pool.startRecovery().assumedUsed = l.Burst - pool.bucket.tokens
 	}
@@ -183,7 +184,9 @@ func (pool *keyPool) expireLeases(now time.Duration, mesh *meshState) {
 			pool.leasedRate -= holder.rate
 			pool.demand -= float64(holder.demand)
 			holder.tokens += holder.rate * (leaseTTL + leaseGrace).Seconds()
-			holder.demand, holder.leased, holder.silent = 0, false, true
+			holder.demand = 0
+			holder.leased = false
+			holder.silent = true
 			mesh.peers.MarkSilent(holder.node)
 		}
 	}
@@ -229,7 +232,10 @@ func (holder *leaseholder) forgetSilence() {
 // updateSums computes the sums over all holders from scratch, so that rounding errors do
 // not add up.
 func (pool *keyPool) updateSums() {
-	pool.liveHolders, pool.silentHolders, pool.leasedRate, pool.demand = 0, 0, 0, 0
+	pool.liveHolders = 0
+	pool.silentHolders = 0
+	pool.leasedRate = 0
+	pool.demand = 0
 	var silentRate, silentUse float64
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {

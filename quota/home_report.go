@@ -62,7 +62,10 @@ func (pool *keyPool) applyReport(now time.Duration, from peers.Process, r *wire.
 	}
 	returned := pool.chargeUsage(now, holder, r, mesh.audit, budget)
 	if r.Release {
-		holder.leased, holder.demand, holder.rate, holder.tokens = false, 0, 0, 0
+		holder.leased = false
+		holder.demand = 0
+		holder.rate = 0
+		holder.tokens = 0
 		pool.updateSums()
 		pool.usedUp = pool.usedUp && pool.demand > budget
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Released: true}, 0, true
@@ -150,7 +153,11 @@ func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.
 		pool.recovering.assumedUsed -= float64(max(0, r.Count-max(holder.charged, r.Base)))
 	}
 	holder.charged = max(holder.charged, r.Count)
-	holder.tokens, holder.rate, holder.reportedAt, holder.leased, holder.silent = 0, r.Claim, now, true, false
+	holder.tokens = 0
+	holder.rate = r.Claim
+	holder.reportedAt = now
+	holder.leased = true
+	holder.silent = false
 	pool.updateSums()
 }
 
@@ -174,8 +181,15 @@ func (pool *keyPool) chargeUsage(now time.Duration, holder *leaseholder, r *wire
 	} else {
 		holder.steadyReports = min(holder.steadyReports+1, 100)
 	}
-	holder.seq, holder.charged, holder.demand, holder.reportedAt = r.Seq, r.Count, float32(r.Demand), now
-	holder.tokens, holder.rate, holder.leased, holder.silent, holder.recalled = 0, 0, true, false, false
+	holder.seq = r.Seq
+	holder.charged = r.Count
+	holder.demand = float32(r.Demand)
+	holder.reportedAt = now
+	holder.tokens = 0
+	holder.rate = 0
+	holder.leased = true
+	holder.silent = false
+	holder.recalled = false
 	holder.waiting = 0
 	pool.updateSums()
 	return max(0, back)
@@ -193,7 +207,8 @@ func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, b
 		holder := &pool.holders[i]
 		excess := holder.rate - budget*float64(holder.demand)/pool.demand
 		if holder.leased && holder != starving && !holder.recalled && now-holder.reportedAt > 5*time.Millisecond && excess > maxExcess {
-			candidate, maxExcess = holder, excess
+			candidate = holder
+			maxExcess = excess
 		}
 	}
 	if candidate == nil {

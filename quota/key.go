@@ -25,7 +25,8 @@ func (s *Secret) Key(l *Limit, subject []byte) Key {
 type sipHash struct{ v0, v1, v2, v3 uint64 }
 
 func newHash(s *Secret) sipHash {
-	k0, k1 := binary.LittleEndian.Uint64(s[:8]), binary.LittleEndian.Uint64(s[8:])
+	k0 := binary.LittleEndian.Uint64(s[:8])
+	k1 := binary.LittleEndian.Uint64(s[8:])
 	return sipHash{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573}
 }
 

@@ -141,7 +141,8 @@ func (l *Limit) longestWait() time.Duration {
 // shrinkFactors returns by which factors leased tokens and rates are reduced when l is
 // replaced by to. They are at most 1.
 func (l *Limit) shrinkFactors(to *Limit) (tokens, rate float64) {
-	tokens, rate = min(1, to.Burst/l.Burst), 1
+	tokens = min(1, to.Burst/l.Burst)
+	rate = 1
 	if l.Rate > 0 {
 		rate = min(1, to.Rate/l.Rate)
 	}

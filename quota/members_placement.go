@@ -39,7 +39,8 @@ func (members *membership) highestRanked(k Key, eligible func(*peers.Peer) bool)
 	var top uint64
 	for i, p := range members.Live {
 		if w := mix(uint64(k) ^ members.salts[i]); (best == nil || w > top) && eligible(p) {
-			best, top = p, w
+			best = p
+			top = w
 		}
 	}
 	return best

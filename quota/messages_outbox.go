@@ -119,7 +119,8 @@ func (o *outbox) queueAnswer(to peers.ID, a wire.Answer) {
 
 // writeCalls writes the queued answers and calls, as far as the byte budget allows.
 func (o *outbox) writeCalls(out *Output, h wire.Header) {
-	answers, calls := 0, 0
+	answers := 0
+	calls := 0
 	for ; answers < len(o.answers) && o.mayWrite(); answers++ {
 		o.write(out, h, o.answers[answers].to, o.answers[answers].Append)
 	}
@@ -279,7 +280,8 @@ type Output struct {
 }
 
 func (o *Output) reset() {
-	o.Datagrams, o.Resolved = o.Datagrams[:0], o.Resolved[:0]
+	o.Datagrams = o.Datagrams[:0]
+	o.Resolved = o.Resolved[:0]
 }
 
 func (d *Datagram) isFull() bool { return len(d.Data)+wire.MaxMessage > MaxDatagram }

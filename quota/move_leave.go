@@ -29,7 +29,8 @@ func (e *Engine) Leave(now time.Duration) {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
 			if en.isLeased && !en.slots.isInUse() {
-				en.reportDue, en.releaseDue = true, true
+				en.reportDue = true
+				en.releaseDue = true
 				e.outbox.queueReport(en)
 			}
 			en.mu.Unlock()

@@ -73,7 +73,8 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 // over starts with a full burst.
 func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pendingHandover) {
 	for _, k := range keys {
-		to, pool := hs.members.homeOf(k), hs.byKey[k]
+		to := hs.members.homeOf(k)
+		pool := hs.byKey[k]
 		var more []pendingHandover
 		switch slots, hasSlots := pool.slots(); {
 		case pool == nil:

@@ -28,7 +28,8 @@ func (d *demand) estimate(now time.Duration) {
 		return
 	}
 	el := elapsed.Seconds()
-	arrived, rate := float64(d.arrived), float64(d.rate)
+	arrived := float64(d.arrived)
+	rate := float64(d.rate)
 	gain := 1 - math.Exp(-el/demandTau.Seconds())
 	if want := rate * el; rate == 0 || math.Abs(arrived-want) > 4*math.Sqrt(max(arrived, want))+1 {
 		gain = 1
@@ -37,7 +38,8 @@ func (d *demand) estimate(now time.Duration) {
 	if d.rate < 0.01 {
 		d.rate = 0
 	}
-	d.arrived, d.since = 0, now
+	d.arrived = 0
+	d.since = now
 }
 
 // jumped reports whether demand is more than twice the estimate.

@@ -83,7 +83,8 @@ func newEntry(now time.Duration, k Key, l *Limit, members *membership) *entry {
 	case l.Local:
 		e.bucket.tokens = l.Burst
 	default:
-		e.bucket.tokens, e.poolLevel = initialTokens(l, members.Known), 1
+		e.bucket.tokens = initialTokens(l, members.Known)
+		e.poolLevel = 1
 	}
 	return e
 }

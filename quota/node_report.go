@@ -139,13 +139,18 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 			e.ackSeq = e.seq - 1 // a late answer to an earlier report must not renew the lease
 			e.bucket = bucket{float64(e.fallbackTokens), now}
 		}
-		e.isLeased, e.rate, e.maxCost = false, 0, 0
-		e.demand.rate, r.Demand = 0, 0
+		e.isLeased = false
+		e.rate = 0
+		e.maxCost = 0
+		e.demand.rate = 0
+		r.Demand = 0
 	} else {
 		e.released = false // a repeated release would give back the lease that this report asks for
 	}
 	e.reportedWaiting = clamp32(waiting)
-	e.starving, e.reportDue, e.releaseDue = false, false, false
+	e.starving = false
+	e.reportDue = false
+	e.releaseDue = false
 	return r
 }
 
@@ -198,9 +203,12 @@ func (e *entry) acceptGrant(now time.Duration, homeNode *peers.Peer, g *wire.Gra
 	if g.Released || now > e.leaseEnd() {
 		return false
 	}
-	e.isLeased, e.homeNode = true, homeNode
-	e.saturated, e.poolLevel = g.Saturated, float32(g.Level)
-	e.rate, e.denyUntil = float32(g.Rate), 0
+	e.isLeased = true
+	e.homeNode = homeNode
+	e.saturated = g.Saturated
+	e.poolLevel = float32(g.Level)
+	e.rate = float32(g.Rate)
+	e.denyUntil = 0
 	return true
 }
 
@@ -254,9 +262,11 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 	noRequests := e.demand.arrived == 0
 	switch {
 	case noRequests && e.isReleasing(now) && !e.slots.hasCededShare():
-		e.reportDue, e.releaseDue = true, true
+		e.reportDue = true
+		e.releaseDue = true
 	case e.rarelyUsed(now, members):
-		e.reportDue, e.releaseDue = true, true
+		e.reportDue = true
+		e.releaseDue = true
 		return 0
 	case !noRequests || e.admitted > e.charged || e.slots.isInUse() || (e.seq > e.ackSeq && !e.released):
 		e.reportDue = now >= e.denyUntil
@@ -281,7 +291,8 @@ func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) 
 	expiresSoon := age > renewAfter
 	switch {
 	case idle && !e.hasWaiters() && !e.slots.hasCededShare():
-		e.reportDue, e.releaseDue = true, true
+		e.reportDue = true
+		e.releaseDue = true
 	case e.demand.arrived == 0 && !expiresSoon && e.littleToReport(period) && !e.hasWaiters():
 		// No report now: the release after idlePeriods reports this usage.
 	case expiresSoon:
@@ -303,7 +314,8 @@ func (e *entry) littleToReport(period time.Duration) bool {
 	if e.slots != nil {
 		return e.slots.littleToReport(e)
 	}
-	seconds, poolHalfFull := float32(period.Seconds()), e.poolLevel > 0.5
+	seconds := float32(period.Seconds())
+	poolHalfFull := e.poolLevel > 0.5
 	return (e.rate*seconds < 1 && e.bucket.tokens < 2) || (poolHalfFull && e.demand.rate*seconds <= 1)
 }
 

@@ -96,7 +96,9 @@ func (s *shard) evict(now time.Duration, members *membership) bool {
 // a cost are in use and do not count.
 func cheapest[T any](all iter.Seq[T], costOf func(T) (cost float64, idle bool)) (victim T, found bool) {
 	const sample, most = 8, 64
-	least, looked, counted := 0.0, 0, 0
+	least := 0.0
+	looked := 0
+	counted := 0
 	for x := range all {
 		looked++
 		if looked > most || counted == sample {
@@ -105,7 +107,8 @@ func cheapest[T any](all iter.Seq[T], costOf func(T) (cost float64, idle bool)) 
 		if cost, idle := costOf(x); idle {
 			counted++
 			if counted == 1 || cost < least {
-				victim, least = x, cost
+				victim = x
+				least = cost
 			}
 		}
 	}

@@ -251,7 +251,8 @@ func (e *entry) describe(d *Decision, now time.Duration, cost int64, members *me
 
 // timeUntil estimates how long it takes until cost is available.
 func (e *entry) timeUntil(now time.Duration, cost int64, members *membership) time.Duration {
-	l, left := e.limit, e.bucket.tokens
+	l := e.limit
+	left := e.bucket.tokens
 	rate := l.Rate // tokens/s that the next node to report can get
 	switch {
 	case e.isLeased && !e.isPerRequest():

@@ -98,7 +98,8 @@ func (q *waitQueue) resolve(w *waiter, d Decision) {
 	if w.done {
 		return
 	}
-	w.done, w.answer = true, d
+	w.done = true
+	w.answer = d
 	delete(q.waiting, w.ticket)
 	if w.inQueue > 0 {
 		q.queued--
@@ -145,7 +146,8 @@ func (q *waitQueue) timeOut(w *waiter) {
 // After a long pause, the engine also ignores the reports and calls that have piled up meanwhile. Gossip may have
 // marked this node as failed, and another home has then charged them already. Otherwise their senders report again.
 func (e *Engine) ExcusePause(from, now time.Duration) {
-	from, now = from-e.epoch, now-e.epoch
+	from -= e.epoch
+	now -= e.epoch
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	if now-from >= settleTime {
@@ -383,7 +385,8 @@ func (e *Engine) refundAll(w *waiter) {
 // enqueue lets the request wait at every limit that has to ask its home. If too many
 // requests wait already, it denies the request.
 func (e *Engine) enqueue(now time.Duration, asks []Ask, locked []lockedAsk, d *Decision) {
-	until, inQueue := time.Duration(math.MaxInt64), time.Duration(0)
+	until := time.Duration(math.MaxInt64)
+	inQueue := time.Duration(0)
 	latest := until
 	for i := range locked {
 		a := &locked[i]
@@ -422,7 +425,8 @@ func (e *Engine) enqueue(now time.Duration, asks []Ask, locked []lockedAsk, d *D
 			w.take(a.key)
 		}
 	}
-	d.Ticket, d.Until = w.ticket, max(w.latest, w.inQueue)+e.epoch
+	d.Ticket = w.ticket
+	d.Until = max(w.latest, w.inQueue) + e.epoch
 	d.Flush = !e.pollsBy(now + coalesceFor)
 }
 

@@ -333,7 +333,8 @@ func (hs *homes) mostUnused(now time.Duration, k Key, l *Limit) float64 {
 // pruneRecords checks the records of up to most keys and deletes those that have ended.
 // The order of the map varies, so each call checks other keys.
 func (hs *homes) pruneRecords(now time.Duration, most int) {
-	n, before := hs.recordSearch.size(most), len(hs.records)
+	n := hs.recordSearch.size(most)
+	before := len(hs.records)
 	defer func() { hs.recordSearch.ended(len(hs.records) < before) }()
 	wallTime := hs.wallClock.at(now)
 	for k, rs := range hs.records {

@@ -16,7 +16,9 @@ func (e *Engine) LocalRecords(now time.Duration, wallTime time.Time, dst []Recor
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			if r, ok := en.localRecord(now-e.epoch, members); ok {
-				r.Home, r.Incarnation, r.At = NodeID(e.self.ID), e.self.Incarnation, wallTime.Truncate(time.Second)
+				r.Home = NodeID(e.self.ID)
+				r.Incarnation = e.self.Incarnation
+				r.At = wallTime.Truncate(time.Second)
 				dst = append(dst, r)
 			}
 		}

@@ -136,7 +136,10 @@ func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, que
 		holder.demand = float32(max(r.Demand, float64(r.Count)))
 	}
 	holder.setWaiting(r.Demand - float64(r.Count))
-	holder.leased, holder.silent, holder.recalled, holder.rate = true, false, false, 0
+	holder.leased = true
+	holder.silent = false
+	holder.recalled = false
+	holder.rate = 0
 }
 
 // need returns how many slots the requests at a holder need, without spare slots.

@@ -169,7 +169,9 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 		s.owed -= s.leased - kept
 		want = kept
 	}
-	r.Count, r.Base, r.Want = s.used, 0, max(want, s.used)
+	r.Count = s.used
+	r.Base = 0
+	r.Want = max(want, s.used)
 	s.leased = min(s.leased, r.Want)
 	if r.Release { // the home reserves the standing share again
 		s.unanswered.add(r.Seq, s.usable())
@@ -179,7 +181,8 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	s.confirmed = min(s.confirmed, s.used)
 	s.reportShare(r, e.isLeased)
 	e.rate = float32(s.leased)
-	s.peak, s.denied = s.used, 0
+	s.peak = s.used
+	s.denied = 0
 }
 
 // noteRecipient records which home gets r. A new home sets aside only the slots that r claims, so an answer of the

@@ -70,8 +70,10 @@ func (pool slotPool) missing(holder *leaseholder, budget float64) float64 {
 // divideQueue returns how many slots a holder gets that wants some and keeps others. Of these it owes some to other
 // nodes: it gives them back as soon as its requests end. crowded is set if others have too few.
 func (pool slotPool) divideQueue(holder *leaseholder, want, kept, budget float64) (slots, owed float64, crowded bool) {
-	part, free := pool.partOf(holder, budget), math.Floor(budget-pool.leasedRate)-kept
-	late, ahead := false, 0.0
+	part := pool.partOf(holder, budget)
+	free := math.Floor(budget-pool.leasedRate) - kept
+	late := false
+	ahead := 0.0
 	for i := range pool.holders {
 		other := &pool.holders[i]
 		missing := pool.missing(other, budget)

@@ -41,7 +41,8 @@ func (e *Engine) afterRequest(now time.Duration, en *entry) {
 		s.keepUntil = now + linger
 		e.lingering = append(e.lingering, lingering{s.keepUntil, en})
 	}
-	s.hasEnded, s.endedAt = false, now
+	s.hasEnded = false
+	s.endedAt = now
 	en.giveSpareBack(now)
 }
 

@@ -49,7 +49,8 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	if c := e.calls(); c != nil {
 		recent := c.demand
 		recent.estimate(now)
-		s.Admitted, s.Demand = s.Admitted+c.admitted, s.Demand+float64(recent.rate)
+		s.Admitted += c.admitted
+		s.Demand += float64(recent.rate)
 	}
 	if e.slots != nil {
 		s.Admitted = e.slots.used
@@ -105,7 +106,8 @@ func (e *Engine) Homes(now time.Duration) iter.Seq[HomeStatus] {
 func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	all, steps := make([]HomeStatus, 0, len(e.homes.byKey)), 0
+	all := make([]HomeStatus, 0, len(e.homes.byKey))
+	steps := 0
 	for k, pool := range e.homes.byKey {
 		e.letOthersIn(&steps)
 		if pool.limit.Slots > 0 && e.homes.members.homeOf(k) != e.self {
@@ -181,8 +183,10 @@ func (e *Engine) Stats() Stats {
 	s := e.stats
 	s.TrafficShortage = e.outbox.shortages.status(e.epoch)
 	s.KeyShortage = e.table.shortages.status(e.epoch)
-	s.UnknownLimit, s.Homes = e.homes.unknownLimits, len(e.homes.byKey)
-	s.Ages, s.Beyond = e.homes.audit.ages, map[string]float64{}
+	s.UnknownLimit = e.homes.unknownLimits
+	s.Homes = len(e.homes.byKey)
+	s.Ages = e.homes.audit.ages
+	s.Beyond = map[string]float64{}
 	for id, l := range e.homes.limits {
 		if l.Slots == 0 && !l.Local {
 			s.Beyond[l.Name] += e.homes.audit.overshoot[id] // a trial may have another limit of this name

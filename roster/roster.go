@@ -50,7 +50,8 @@ func New(self string, incarnation uint32) *Roster {
 // name and another ID are deleted, now and whenever they arrive: they are from before this
 // node lost its disk.
 func (r *Roster) SetSelf(n Node) (changed bool) {
-	n.ID, n.Incarnation = r.self, r.incarnation
+	n.ID = r.self
+	n.Incarnation = r.incarnation
 	if old := r.name.Swap(&n.Name); old == nil || *old != n.Name {
 		for id := range r.reports.All() {
 			r.dropFormer(id)
@@ -141,7 +142,8 @@ func (r *Roster) SetServed(changed ...Served) {
 	defer r.mu.Unlock()
 	for _, s := range changed {
 		if n, ok := r.byID[s.ID]; ok && n.Incarnation == s.Incarnation {
-			n.Routes.Version, n.Routes.Digest = s.Table.Version, s.Table.Digest
+			n.Routes.Version = s.Table.Version
+			n.Routes.Digest = s.Table.Digest
 			r.byID[s.ID] = n
 		}
 	}

@@ -74,7 +74,11 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 		return
 	}
 	if table := nodes[t.self].Table; table != t.table {
-		t.table, t.news, t.moved, t.since, t.next = table, true, true, now, now
+		t.table = table
+		t.news = true
+		t.moved = true
+		t.since = now
+		t.next = now
 		if len(nodes)-1 > directTallies {
 			t.next = now.Add(tallyRound) // until then many others have the edit, too
 		}
@@ -107,7 +111,8 @@ func (t *Tally) Next(now time.Time, random func(n int) int) (message []byte, to 
 	if !t.news {
 		t.next = now.Add(askInterval)
 	}
-	t.news, t.moved = false, false
+	t.news = false
+	t.moved = false
 	for first, i := random(others), 0; i < fanout; i++ {
 		to = append(to, t.nodes[(t.self+1+(first+i)%others)%len(t.nodes)].Name)
 	}
@@ -130,7 +135,8 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 	if m.serving, ok = unpackBitset(m.serving, len(t.nodes)); !ok {
 		return nil, nil, ""
 	}
-	sender, t.asks = t.nodes[m.self].Name, true
+	sender = t.nodes[m.self].Name
+	t.asks = true
 	switch {
 	case m.table.Version < t.table.Version && m.asks:
 		return nil, t.encode(), sender
@@ -147,7 +153,9 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 		t.news, t.next = true, now.Add(t.round(now))
 	}
 	if m.asks && !m.serving.has(t.self) && !t.news { // then others may not have heard this node either
-		t.news, t.moved, t.next = true, true, now.Add(tallyRound)
+		t.news = true
+		t.moved = true
+		t.next = now.Add(tallyRound)
 	}
 	if m.asks && !bytes.Equal(m.serving, t.serving) {
 		return changed, t.encode(), sender
@@ -206,7 +214,8 @@ func (b bitset) pack(n int) bitset {
 		if b.has(i) != in {
 			continue
 		}
-		packed, next = binary.AppendUvarint(packed, uint64(i-next)), i+1
+		packed = binary.AppendUvarint(packed, uint64(i-next))
+		next = i + 1
 		if len(packed) > len(b) {
 			return append(bitset{packedBits}, b...)
 		}
@@ -220,7 +229,8 @@ func unpackBitset(packed []byte, n int) (b bitset, ok bool) {
 	if len(packed) == 0 {
 		return nil, false
 	}
-	kind, rest := packed[0], packed[1:]
+	kind := packed[0]
+	rest := packed[1:]
 	if kind == packedBits {
 		return rest, len(rest) == len(b)
 	}

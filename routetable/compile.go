@@ -76,10 +76,12 @@ func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
 	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits) && maps.Equal(c.tcpListeners, c.old.tcpListeners)
 	for i, route := range o.Routes {
 		for len(old) > 0 && old[0].Spec != route && old[0].Name < route.Name {
-			changed, old = append(changed, old[0]), old[1:]
+			changed = append(changed, old[0])
+			old = old[1:]
 		}
 		if len(old) > 0 && old[0].Spec == route && (onlyRoutesChanged || c.sameReferences(route)) {
-			c.rules, old = append(c.rules, old[0]), old[1:]
+			c.rules = append(c.rules, old[0])
+			old = old[1:]
 			continue
 		}
 		r := c.compileRoute(route)

@@ -50,7 +50,8 @@ func compileTenant(t *Tenant) *TenantRule {
 	r.Priority, _ = priority(t.Priority)
 	if t.Limits != nil {
 		r.N, r.Per, r.Burst = compileRate(t.Limits.Rate, t.Limits.Burst)
-		r.Concurrency, r.Shadow = t.Limits.Concurrency, t.Limits.Shadow
+		r.Concurrency = t.Limits.Concurrency
+		r.Shadow = t.Limits.Shadow
 	}
 	return r
 }

@@ -133,7 +133,8 @@ func (c *compiler) resolve(r *Rule) {
 		}
 	}
 	if alone := c.singleTargets[r.Spec.Upstream]; alone != nil && r.Spec.Timeouts == nil && r.Spec.Retries == nil {
-		r.Targets, r.Weight = alone, defaultWeight
+		r.Targets = alone
+		r.Weight = defaultWeight
 	} else if r.Spec.Upstream != "" {
 		target(r.Spec.Upstream, defaultWeight, false)
 	}

@@ -67,7 +67,8 @@ func compileUpstream(u *Upstream) *Service {
 	slices.Sort(s.urls)
 	if b := u.Balance; b != nil {
 		s.Balance, _ = balancePolicy(b.Policy)
-		s.Sticky, s.HashBalanceFactor = compileSticky(b.Sticky), b.HashBalanceFactor
+		s.Sticky = compileSticky(b.Sticky)
+		s.HashBalanceFactor = b.HashBalanceFactor
 		s.Hash.ClientIP = b.Hash == nil && s.Balance == ConsistentHash
 		if b.Hash != nil {
 			s.Hash = *b.Hash
@@ -75,7 +76,9 @@ func compileUpstream(u *Upstream) *Service {
 		}
 	}
 	if f := u.Failover; f != nil {
-		s.Failover, s.Regions, s.Direct = valueOr(f.Enabled, true), f.Regions, f.Via == "direct"
+		s.Failover = valueOr(f.Enabled, true)
+		s.Regions = f.Regions
+		s.Direct = f.Via == "direct"
 	}
 	s.Failover = s.Failover && (s.OnDemand == nil || s.Direct) // gateways of other regions find nothing that runs, either
 	if s.Failover && s.Balance != ConsistentHash && protocol != TCP {

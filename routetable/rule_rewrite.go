@@ -123,7 +123,8 @@ func (d *Redirect) asRewrite() *Rewrite {
 
 // destination returns scheme and port of the Location header.
 func (d *Redirect) destination(from *Origin) (scheme string, port int) {
-	scheme, port = from.Scheme, from.Port
+	scheme = from.Scheme
+	port = from.Port
 	if d.Scheme != "" {
 		scheme, port = d.Scheme, schemePort(d.Scheme)
 	}

@@ -82,7 +82,8 @@ func parseAddress(text string) (Address, error) {
 			return Address{}, errAddress
 		}
 	}
-	host, isTCP := u.Hostname(), u.Scheme == "tcp" || u.Scheme == "tls"
+	host := u.Hostname()
+	isTCP := u.Scheme == "tcp" || u.Scheme == "tls"
 	if isTCP && ((u.Port() == "" && !srv && !set) || strings.Trim(u.Path, "/") != "") {
 		return Address{}, errTCPAddress
 	}

@@ -41,7 +41,8 @@ func StoredJSON(o Object) ([]byte, error) {
 		wrapped.EncodedSlashes = r.EncodedSlashes
 	}
 	if hasRegex {
-		wrapped.Match, wrapped.Created = withoutValueRegexes(r.Match), beforeAllRoutes
+		wrapped.Match = withoutValueRegexes(r.Match)
+		wrapped.Created = beforeAllRoutes
 	}
 	if isNarrowed {
 		wrapped.Match = widened(wrapped.Match)

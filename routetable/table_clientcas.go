@@ -18,7 +18,8 @@ const NoClientCA = "none"
 
 // CAs returns client_ca and host_client_cas together, with their revocation lists.
 func (l *ListenerTLS) CAs() ClientCAs {
-	files, crls := map[string]string{}, map[string]string{}
+	files := map[string]string{}
+	crls := map[string]string{}
 	if l.ClientCA != "" {
 		files[""], crls[""] = l.ClientCA, l.ClientCRL
 	}

@@ -63,7 +63,8 @@ func (s *Service) IsStrict() bool { return s.Check != nil && s.Check.Strict }
 // Equal reports whether two settings say the same.
 func (t UpstreamTLS) Equal(o UpstreamTLS) bool {
 	same := slices.Equal(valueOr(t.SubjectAltNames, nil), valueOr(o.SubjectAltNames, nil))
-	t.SubjectAltNames, o.SubjectAltNames = nil, nil
+	t.SubjectAltNames = nil
+	o.SubjectAltNames = nil
 	return same && t == o
 }
 

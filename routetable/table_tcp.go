@@ -141,7 +141,8 @@ func (t *Table) firstAt(listener string, rules []*Rule) *Rule {
 // Two nodes can each accept a valid edit whose combination is invalid. The rule is broken then, so that it
 // neither sends HTTP to a TCP endpoint nor skips a check that only HTTP can make.
 func (c *compiler) markTCP(r *Rule) {
-	r.TCP, r.Passthrough = r.Spec.isTCP(c.tcpListeners), r.Spec.TLS == tlsPassthrough
+	r.TCP = r.Spec.isTCP(c.tcpListeners)
+	r.Passthrough = r.Spec.TLS == tlsPassthrough
 	for _, name := range r.Spec.allUpstreams() {
 		if s := c.serviceByName[name]; s != nil && (s.Protocol == TCP) != r.TCP {
 			r.Broken = cmp.Or(r.Broken, protocolMismatch(name, r.TCP))

@@ -95,7 +95,9 @@ func appendQueryValue(dst, value []byte) []byte {
 // $1 to $9 replaced by the groups of path_regex. That function returns false if a group would make a path that is not
 // canonical. Its result must not be modified.
 func (r *Rule) GatherTargets() func(path []byte) ([]string, bool) {
-	fixed, templates, has := make([]string, len(r.Gather)), map[int]partTemplate{}, r.Spec.sharedGroups()
+	fixed := make([]string, len(r.Gather))
+	templates := map[int]partTemplate{}
+	has := r.Spec.sharedGroups()
 	for i, part := range r.Gather {
 		fixed[i] = part.Path
 		if t := parsePartTemplate(part.Path); len(t.groups()) > 0 && slices.Max(t.groups()) <= has {
@@ -106,7 +108,8 @@ func (r *Rule) GatherTargets() func(path []byte) ([]string, bool) {
 		if len(templates) == 0 {
 			return fixed, true
 		}
-		found, targets := r.groupsOf(path), slices.Clone(fixed)
+		found := r.groupsOf(path)
+		targets := slices.Clone(fixed)
 		group := func(n int) []byte {
 			if found == nil {
 				return nil

@@ -22,7 +22,8 @@ func parsePathTemplate(text string) *pathTemplate {
 
 // splitAtGroups splits a text at $1 to $9.
 func splitAtGroups(text string) *pathTemplate {
-	t, start := &pathTemplate{}, 0
+	t := &pathTemplate{}
+	start := 0
 	for i := 0; i+1 < len(text); i++ {
 		if text[i] == '$' && '1' <= text[i+1] && text[i+1] <= '9' {
 			t.texts, t.groups = append(t.texts, text[start:i]), append(t.groups, int(text[i+1]-'0'))

@@ -136,9 +136,11 @@ func isSecretLocation(text string) bool {
 func (v *validator) jwtAlgorithms(at string, j *JWT) {
 	shared := []string{"HS256", "HS384", "HS512"}
 	public := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"}
-	known, example := public, "ES256"
+	known := public
+	example := "ES256"
 	if j.Secret != "" {
-		known, example = shared, "HS256"
+		known = shared
+		example = "HS256"
 	}
 	if len(j.Algorithms) == 0 {
 		v.errorf(at, "expected the algorithms that are accepted, such as [%s]", example)

@@ -28,7 +28,8 @@ func (v *validator) errorPages(r *Route) {
 	if !v.Bounded("error_pages", len(pages)) {
 		return
 	}
-	gatewayCovered, upstreamCovered := false, false
+	gatewayCovered := false
+	upstreamCovered := false
 	for i := range pages {
 		p, at := &pages[i], check.Element("error_pages", i)
 		v.keyword(at+".source", p.Source, fromGateway, fromUpstream, fromAny)

@@ -47,7 +47,10 @@ type Problem struct {
 
 // Quote sets the source line to show. skipped is the number of characters that are cut off
 // its start.
-func (p *Problem) Quote(source string, skipped int) { p.Source, p.skipped = source, skipped }
+func (p *Problem) Quote(source string, skipped int) {
+	p.Source = source
+	p.skipped = skipped
+}
 
 // CrossObject reports whether the error is in the relation of several objects, such as a
 // reference to a missing one. Each object alone may be valid.
@@ -181,9 +184,11 @@ func (ps Problems) Error() string {
 		case isWarning:
 			shown = append(shown, p.Show())
 			if len(objects) > 1 {
-				named, more := objects[1:], ""
+				named := objects[1:]
+				more := ""
 				if len(named) > maxObjects {
-					named, more = named[:maxObjects], ", ..."
+					named = named[:maxObjects]
+					more = ", ..."
 				}
 				shown = append(shown, printable.Line(fmt.Sprintf("  the same for %d more: %s%s", len(objects)-1, strings.Join(named, ", "), more)))
 			}

@@ -64,7 +64,8 @@ func (v *validator) descriptor(l *Limit) {
 // descriptors reports limits with the same descriptor, and replaced limits that do not exist. It
 // returns the names of the limits that have a descriptor.
 func (v *validator) descriptors(limits []*Limit) map[string]bool {
-	described, owner := map[string]bool{}, map[string]string{}
+	described := map[string]bool{}
+	owner := map[string]string{}
 	for i, l := range limits {
 		if l.Descriptor == nil {
 			continue

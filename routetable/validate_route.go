@@ -358,7 +358,8 @@ func (v *validator) headerValues(at string, values map[string]string, check func
 	}
 	seen := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		field, lower := at+"."+name, strings.ToLower(name)
+		field := at + "." + name
+		lower := strings.ToLower(name)
 		check(field, name, values[name])
 		v.HeaderValue(field, values[name])
 		if seen[lower] {

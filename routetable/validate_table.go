@@ -12,7 +12,9 @@ import (
 func (v *validator) references(all Objects) {
 	v.tcpRoutes(all)
 	v.tlsAskConflicts(all.Routes)
-	upstreams, limits, tenants := newNameSet(all.Upstreams), newNameSet(all.Limits), newNameSet(all.Tenants)
+	upstreams := newNameSet(all.Upstreams)
+	limits := newNameSet(all.Limits)
+	tenants := newNameSet(all.Tenants)
 	described := v.descriptors(all.Limits)
 	for i, r := range all.Routes {
 		upstream := func(field, name string) {

@@ -67,7 +67,10 @@ func protocolMismatch(upstream string, isTCPRoute bool) string {
 
 // tcpRoutes checks that the listeners, upstreams and limits of each route have the route's protocol.
 func (v *validator) tcpRoutes(all Objects) {
-	tcpListeners, listeners, upstreams, limits := tcpListenersOf(all.Listeners), indexByName(all.Listeners), indexByName(all.Upstreams), indexByName(all.Limits)
+	tcpListeners := tcpListenersOf(all.Listeners)
+	listeners := indexByName(all.Listeners)
+	upstreams := indexByName(all.Upstreams)
+	limits := indexByName(all.Limits)
 	for i, r := range all.Routes {
 		isTCP := r.isTCP(tcpListeners)
 		for field, name := range r.allUpstreams() {

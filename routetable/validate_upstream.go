@@ -80,7 +80,8 @@ func (v *validator) endpoints(u *Upstream) {
 		return
 	}
 	type place struct{ url, region string }
-	seen, weight := map[place]bool{}, 0
+	seen := map[place]bool{}
+	weight := 0
 	for i, e := range u.Endpoints {
 		field := func(name string) string { return fmt.Sprintf("endpoints[%d].%s", i, name) }
 		a, err := parseAddress(e.URL)
@@ -296,9 +297,11 @@ func (v *validator) upstreamTLS(u *Upstream) {
 	} else if u.TLS.InsecureSkipVerify {
 		v.warnf(warnInsecureTLS, "tls.insecure_skip_verify", "accepts every certificate: an attacker on the network can read and change the requests")
 	}
-	article, secure := "an", "https://"
+	article := "an"
+	secure := "https://"
 	if u.Protocol == protocolTCP {
-		article, secure = "a", "tls://"
+		article = "a"
+		secure = "tls://"
 	}
 	isForCheck := u.HealthCheck != nil && u.HealthCheck.TLS
 	if !isForCheck && !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return strings.Contains("+"+e.URL, "+"+secure) }) {

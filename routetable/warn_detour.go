@@ -50,9 +50,11 @@ func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
 	if !hadSlash {
 		other += "/"
 	}
-	name, reason := warnTrailingSlash, "which many servers treat as the same path"
+	name := warnTrailingSlash
+	reason := "which many servers treat as the same path"
 	if strings.HasSuffix(path, ".php") {
-		name, reason = warnBypassed, "for which PHP runs the same script"
+		name = warnBypassed
+		reason = "for which PHP runs the same script"
 	}
 	for _, r := range requestsFor(protected, path) {
 		source := a.sourceOf(protected.Of, r)
@@ -84,9 +86,11 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
 			if isSibling || !a.exposes(warnUnprotectedHost, b.Open.Of, protected.Of, source) {
 				continue
 			}
-			hosts, advice := b.Host, "add that host to"
+			hosts := b.Host
+			advice := "add that host to"
 			if b.Host == "*" {
-				hosts, advice = "every other host", `give it hosts, or add "*" to the hosts of`
+				hosts = "every other host"
+				advice = `give it hosts, or add "*" to the hosts of`
 			}
 			if _, isChanged := a.changed[protected.Of]; isChanged {
 				a.warn(warnUnprotectedHost, protected, "%s serves %s for %s: %s this route", describeWinner(b.Open.Of, protected.Of), b.Path, hosts, advice)

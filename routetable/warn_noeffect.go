@@ -80,7 +80,8 @@ func (v *validator) sharedAuthorization(r *Route) {
 		}
 		if a.Forward != nil && slices.Contains(lowerCased(a.Forward.CopyHeaders), "authorization") {
 			needsBasic, needsBearer = false, false // the later methods read the header of the auth service
-			needsSecret, needsKeys = false, false
+			needsSecret = false
+			needsKeys = false
 		}
 	}
 }

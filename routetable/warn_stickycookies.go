@@ -28,7 +28,8 @@ func (t *Table) cookieRivals() map[string]string {
 		host string
 		cookieID
 	}
-	first, rivals := map[scope][]string{}, map[string]string{}
+	first := map[scope][]string{}
+	rivals := map[string]string{}
 	for _, r := range t.rules {
 		for cookie, names := range r.upstreamsByCookie() {
 			hosts := r.conditions.Hosts

@@ -72,7 +72,9 @@ func (t *Table) coveredText(r *Rule, at int) string {
 	isTie := false
 	for _, host := range r.conditions.Hosts {
 		if w, tie := t.index.CoveredBy(host, m); w != nil {
-			by, isTie, hosts = w, tie, append(hosts, host)
+			by = w
+			isTie = tie
+			hosts = append(hosts, host)
 		}
 	}
 	if by == nil {

@@ -76,7 +76,8 @@ func (p *baseline) history() History {
 	var h History
 	var requests, errors float64
 	for _, slot := range p.last {
-		requests, errors = requests+slot[0], errors+slot[1]
+		requests += slot[0]
+		errors += slot[1]
 	}
 	h.Rate = requests / (recentSlots * SlotLength.Seconds())
 	if requests > 0 {

@@ -173,7 +173,8 @@ func (r *reader) number() int64 {
 
 func (r *reader) take(size uint64) []byte {
 	if size > uint64(len(r.rest)) {
-		r.bad, r.rest = true, nil
+		r.bad = true
+		r.rest = nil
 		return nil
 	}
 	part := r.rest[:size]
@@ -187,7 +188,8 @@ func (r *reader) bytes() []byte { return append([]byte(nil), r.part()...) }
 func (r *reader) part() []byte {
 	size, n := binary.Uvarint(r.rest)
 	if n <= 0 {
-		r.bad, r.rest = true, nil
+		r.bad = true
+		r.rest = nil
 		return nil
 	}
 	r.rest = r.rest[n:]

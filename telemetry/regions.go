@@ -20,7 +20,8 @@ func (r *regionCounts) add(region string, slot uint32) {
 // the same time may not be counted.
 func (r *regionCounts) clear(slot uint32) {
 	for region, counts := range r.all.Range {
-		all, sum := counts.(*[slots + 1]atomic.Uint32), uint32(0)
+		all := counts.(*[slots + 1]atomic.Uint32)
+		sum := uint32(0)
 		all[slot].Store(0)
 		for i := range all {
 			sum += all[i].Load()
@@ -36,7 +37,8 @@ func (t *Traffic) AddElsewhere(region string) { t.elsewhere.add(region, t.slot.L
 
 // Elsewhere returns the requests of the last Window that were sent to other regions, by region.
 func (t *Traffic) Elsewhere() map[string]uint64 {
-	sums, filling := map[string]uint64{}, t.slot.Load()
+	sums := map[string]uint64{}
+	filling := t.slot.Load()
 	for region, counts := range t.elsewhere.all.Range {
 		for i := range counts.(*[slots + 1]atomic.Uint32) {
 			if uint32(i) != filling {

@@ -40,7 +40,8 @@ func bucketOf(d time.Duration) int {
 
 // middle returns the duration in the middle of a bucket.
 func middle(bucket int) time.Duration {
-	o, i := bucket/perOctave, time.Duration(bucket%perOctave)
+	o := bucket / perOctave
+	i := time.Duration(bucket % perOctave)
 	if o == 0 {
 		return i*unit + unit/2
 	}
@@ -119,7 +120,8 @@ func (b Buckets) Quantiles(shares ...float64) []time.Duration {
 
 // pack encodes b as pairs of varints: the distance to the bucket before, and the count.
 func (b Buckets) pack() []byte {
-	packed, last := []byte{}, 0
+	packed := []byte{}
+	last := 0
 	for _, bucket := range slices.Sorted(maps.Keys(b)) {
 		packed = binary.AppendUvarint(packed, uint64(bucket-last))
 		packed = binary.AppendUvarint(packed, b[bucket])

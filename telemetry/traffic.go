@@ -202,7 +202,10 @@ type Count struct {
 }
 
 // Pack moves Latency to Packed, which takes less time to encode and to decode as JSON.
-func (c *Count) Pack() { c.Packed, c.Latency = c.Latency.pack(), nil }
+func (c *Count) Pack() {
+	c.Packed = c.Latency.pack()
+	c.Latency = nil
+}
 
 // Unpack undoes Pack. It does nothing if c is not packed.
 func (c *Count) Unpack() {

@@ -60,7 +60,8 @@ func newClient(u *url.URL, s settings, version string) (*client, error) {
 		transport.Protocols.SetHTTP2(true)
 		transport.Protocols.SetUnencryptedHTTP2(true)
 		if u.Scheme == "grpc" {
-			transport.Proxy, transport.DialContext = nil, tunnel{proxy}.dial
+			transport.Proxy = nil
+			transport.DialContext = tunnel{proxy}.dial
 		}
 		c.url = strings.Replace(u.Scheme, "grpc", "http", 1) + "://" + u.Host + grpcMethod
 		c.header.Set("Content-Type", "application/grpc")
@@ -108,7 +109,8 @@ func (c *client) export(ctx context.Context, spans message) error {
 	if !loop.Pause(ctx, time.Until(c.resume)) {
 		return ctx.Err()
 	}
-	end, waited := time.Now().Add(c.timeout), false
+	end := time.Now().Add(c.timeout)
+	waited := false
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := c.try(ctx, end, body)
 		again, ok := errors.AsType[temporary](err)

@@ -94,7 +94,8 @@ func readStatus(encoded []byte) (s status) {
 			if kind, value := subfield(f.Bytes, 1), subfield(f.Bytes, 2); strings.HasSuffix(string(kind.Bytes), "/google.rpc.RetryInfo") {
 				delay := subfield(value.Bytes, 1).Bytes
 				seconds, nanos := int64(subfield(delay, 1).Number), int32(subfield(delay, 2).Number)
-				s.mayRetry, s.pause = true, time.Duration(min(seconds, int64(maxAsked/time.Second)))*time.Second+time.Duration(nanos)
+				s.mayRetry = true
+				s.pause = time.Duration(min(seconds, int64(maxAsked/time.Second)))*time.Second + time.Duration(nanos)
 			}
 		}
 	}

@@ -145,7 +145,8 @@ func failsLess(b *[Buckets]Bucket) bool {
 // candidate failed and no others, that would have been noticed.
 func (j *Judge) CanTell() bool {
 	sum := j.Sum()
-	chosen, all := 0, 0
+	chosen := 0
+	all := 0
 	for i, b := range sum.Buckets {
 		if b.Requests > 0 {
 			all++

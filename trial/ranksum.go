@@ -28,7 +28,8 @@ func scores(buckets *[Buckets]Bucket, score func(*Bucket) float64) []scored {
 // candidate, so it does not matter that requests of a client depend on each other: one client that
 // fails all its requests moves one bucket, whatever it sends.
 func ranksHigher(all []scored, alpha float64) bool {
-	n, chosen := len(all), 0
+	n := len(all)
+	chosen := 0
 	for _, b := range all {
 		if b.candidate {
 			chosen++
@@ -53,7 +54,8 @@ func ranksHigher(all []scored, alpha float64) bool {
 		}
 		i = end
 	}
-	k, m := float64(chosen), float64(n)
+	k := float64(chosen)
+	m := float64(n)
 	z := (float64(sum) - k*(m+1)) / math.Sqrt(k*(m-k)/(m*(m-1))*spread+1e-12)
 	return z > 3 && chanceOfSum(ranks, chosen, sum) <= alpha // most often z tells, which saves the exact count
 }
@@ -61,7 +63,8 @@ func ranksHigher(all []scored, alpha float64) bool {
 // chanceOfSum returns the share of all choices of so many ranks, which are sorted, whose sum is at
 // least sum. It counts the choices by how much they lack to the highest possible sum.
 func chanceOfSum(ranks []int, chosen, sum int) float64 {
-	n, spare := len(ranks), -sum
+	n := len(ranks)
+	spare := -sum
 	for _, r := range ranks[n-chosen:] {
 		spare += r
 	}

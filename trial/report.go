@@ -91,7 +91,8 @@ type reader struct {
 func (r *reader) number() uint64 {
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 {
-		r.bad, r.rest = true, nil
+		r.bad = true
+		r.rest = nil
 		return 0
 	}
 	r.rest = r.rest[size:]
@@ -101,7 +102,8 @@ func (r *reader) number() uint64 {
 func (r *reader) text() string {
 	size := r.number()
 	if size > uint64(len(r.rest)) {
-		r.bad, r.rest = true, nil
+		r.bad = true
+		r.rest = nil
 		return ""
 	}
 	text := string(r.rest[:size])

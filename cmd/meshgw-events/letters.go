@@ -131,7 +131,8 @@ func (l *letterbox) publish(ctx context.Context, letter *event.Event) error {
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 	e := *letter
-	e.Reason, e.Again = "", true
+	e.Reason = ""
+	e.Again = true
 	return l.broker.Publish(ctx, l.topic, &e)
 }
 

@@ -93,7 +93,8 @@ func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error 
 	}
 	forAll := r.section("All Ingresses", general)
 	r.section("TCP services", slices.Concat(result.TCPNotes, unusedPorts))
-	all, same := result.Notes(refused), 0
+	all := result.Notes(refused)
+	same := 0
 	for _, of := range all {
 		if max(forAll, r.section(of.Ingress.Namespace+"/"+of.Ingress.Name, of.Notes)) < ingress.Different {
 			same++

@@ -114,7 +114,8 @@ func (in *checkInput) addDocument(document []byte, implied metav1.TypeMeta) erro
 	if err := json.Unmarshal(converted, &head); err != nil {
 		return errors.New("expected a Kubernetes object with apiVersion and kind")
 	}
-	kind, version := cmp.Or(head.Kind, implied.Kind), cmp.Or(head.APIVersion, implied.APIVersion)
+	kind := cmp.Or(head.Kind, implied.Kind)
+	version := cmp.Or(head.APIVersion, implied.APIVersion)
 	if itemKind, isList := strings.CutSuffix(kind, "List"); isList && head.Items != nil {
 		return in.addItems(head.Items, metav1.TypeMeta{APIVersion: version, Kind: itemKind})
 	}

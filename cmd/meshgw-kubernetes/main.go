@@ -137,7 +137,8 @@ func (s *settings) runController(ctx context.Context) error {
 	slog.SetDefault(slog.New(handler))
 	log.SetLogger(logr.FromSlogHandler(handler))
 	klog.SetSlogLogger(slog.Default())
-	c.Cluster, c.Mesh = cluster, client
+	c.Cluster = cluster
+	c.Mesh = client
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return controller.Lead(ctx, cluster, c.Settings, c.Run) })
 	if s.metrics != "" {

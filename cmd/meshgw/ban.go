@@ -31,7 +31,8 @@ permanently, use access.deny in the route file.`,
 	lasts := cmd.Flags().Duration("for", time.Hour, "duration of the ban, up to 720h")
 	cmd.Flags().StringVarP(&ask.Reason, "message", "m", "", "reason for the ban, which 'ban list' shows")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		ask.CIDR, ask.For = args[0], lasts.String()
+		ask.CIDR = args[0]
+		ask.For = lasts.String()
 		b, err := client.Ban(cmd.Context(), ask)
 		if err != nil {
 			return asUsageError(err)

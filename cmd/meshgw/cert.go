@@ -125,10 +125,13 @@ func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifeti
 		return fmt.Errorf("make key: %w", err)
 	}
 	now := time.Now()
-	template.NotBefore, template.NotAfter = now.Add(-clockSlack), now.Add(lifetime)
-	parent, signer := template, any(key)
+	template.NotBefore = now.Add(-clockSlack)
+	template.NotAfter = now.Add(lifetime)
+	parent := template
+	signer := any(key)
 	if issuer != nil {
-		parent, signer = issuer.Leaf, issuer.PrivateKey
+		parent = issuer.Leaf
+		signer = issuer.PrivateKey
 		if !parent.IsCA {
 			return errors.New("sign: the certificate given by --ca is not a CA certificate")
 		}

@@ -67,7 +67,9 @@ func viaLoopback(address string) string {
 
 // tls returns the certificates of the flags, or nil if there are none.
 func (t *clientFlags) tls() (*tls.Config, error) {
-	ca, cert, key := cmp.Or(t.ca, os.Getenv("MESHGW_CA")), cmp.Or(t.cert, os.Getenv("MESHGW_CERT")), cmp.Or(t.key, os.Getenv("MESHGW_KEY"))
+	ca := cmp.Or(t.ca, os.Getenv("MESHGW_CA"))
+	cert := cmp.Or(t.cert, os.Getenv("MESHGW_CERT"))
+	key := cmp.Or(t.key, os.Getenv("MESHGW_KEY"))
 	if ca == "" && cert == "" && key == "" {
 		return nil, nil // the system's CAs, and no certificate
 	}

@@ -17,7 +17,8 @@ type waitingNote struct {
 // RoundTrip implements http.RoundTripper.
 func (n waitingNote) RoundTrip(r *http.Request) (*http.Response, error) {
 	var mu sync.Mutex
-	ended, shown := false, false
+	ended := false
+	shown := false
 	timer := time.AfterFunc(time.Second, func() {
 		mu.Lock()
 		defer mu.Unlock()

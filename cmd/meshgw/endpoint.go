@@ -49,9 +49,11 @@ The output then lists the nodes that still send requests or do not respond.`,
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		if all, err := client.Upstreams(cmd.Context()); err == nil {
 			for _, upstream := range servedOnlyBy(all, args[0]) {
-				effect, unit := "answers 503", "requests"
+				effect := "answers 503"
+				unit := "requests"
 				if slices.ContainsFunc(all, func(u api.Upstream) bool { return u.Name == upstream && u.TCP }) {
-					effect, unit = "closes new connections", "connections"
+					effect = "closes new connections"
+					unit = "connections"
 				}
 				printf(cmd.ErrOrStderr(), "WARNING: %s is the last healthy endpoint of upstream %s, which %s from now on.\nTo send %s to it again: meshgw endpoint undrain %s\n",
 					args[0], upstream, effect, unit, shellQuote(args[0]))
@@ -212,16 +214,20 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, change 
 	var others []string
 	anyKept := false
 	for _, u := range file.Spec.Upstreams {
-		found, keep := false, change.keepSessions && u.Balance != nil && u.Balance.Sticky != nil
+		found := false
+		keep := change.keepSessions && u.Balance != nil && u.Balance.Sticky != nil
 		for i := range u.Endpoints {
 			if e := &u.Endpoints[i]; isSameEndpoint(e.URL, endpoint) {
-				e.Weight, e.KeepSessions, found = change.weightIn(u.Name), keep, true
+				e.Weight = change.weightIn(u.Name)
+				e.KeepSessions = keep
+				found = true
 			} else if !slices.Contains(others, e.URL) {
 				others = append(others, e.URL)
 			}
 		}
 		if found {
-			changed.Upstreams, anyKept = append(changed.Upstreams, u), anyKept || keep
+			changed.Upstreams = append(changed.Upstreams, u)
+			anyKept = anyKept || keep
 		}
 	}
 	if len(changed.Upstreams) == 0 {
@@ -255,7 +261,8 @@ const (
 // waitDrained waits until no node uses the endpoint, and prints the nodes that still do. version
 // is the table that drains the endpoint. With keepSessions, the requests of sticky clients don't count.
 func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint string, version uint64, keepSessions bool, timeout time.Duration) error {
-	printed, deadline := "", time.Now().Add(timeout)
+	printed := ""
+	deadline := time.Now().Add(timeout)
 	var idleSince time.Time
 	for {
 		use, err := client.EndpointUse(ctx, endpoint)
@@ -266,10 +273,12 @@ func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint 
 		if keepSessions {
 			failure = "may still get new clients"
 			for i := range use.Nodes {
-				use.Nodes[i].KeepsSessions, use.Nodes[i].Inflight = false, 0
+				use.Nodes[i].KeepsSessions = false
+				use.Nodes[i].Inflight = 0
 			}
 		}
-		now, busy := time.Now(), use.Blockers(version)
+		now := time.Now()
+		busy := use.Blockers(version)
 		switch text := strings.Join(busy, "\n  "); {
 		case text != "" && now.After(deadline):
 			return fmt.Errorf("%s %s:\n  %s", endpoint, failure, text)
@@ -277,7 +286,8 @@ func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint 
 			if text != printed {
 				printf(w, "  %s\n", text)
 			}
-			printed, idleSince = text, time.Time{}
+			printed = text
+			idleSince = time.Time{}
 		case keepSessions:
 			printf(w, "%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
 				endpoint, count(len(use.Nodes), "node"), shellQuote(endpoint))

@@ -116,7 +116,8 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 	var offered []config.Setting
 	for _, s := range config.Settings() {
 		if absent := defaults[s.Flag]; absent != "" {
-			s.Default, s.Absent = "", absent
+			s.Default = ""
+			s.Absent = absent
 		}
 		if slices.Contains(flags, s.Flag) {
 			addSetting(cmd, s, given)

@@ -92,7 +92,8 @@ func (t *localToken) addTo(r *http.Request) *http.Request {
 // host returns the host and port at which only the node of t can respond to a request for u. ok is false
 // if u is for another one.
 func (t *localToken) host(u *url.URL) (host string, ok bool) {
-	ip, everywhere := t.node.Addr(), t.node.Addr().IsUnspecified()
+	ip := t.node.Addr()
+	everywhere := t.node.Addr().IsUnspecified()
 	if u.Port() != strconv.Itoa(int(t.node.Port())) {
 		return "", false
 	}

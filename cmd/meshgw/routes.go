@@ -153,7 +153,8 @@ func waitForNodes(ctx context.Context, w io.Writer, client *api.Client, what str
 	for {
 		status, err := client.Status(ctx)
 		if err == nil {
-			last, latest = status.Held(what, version), status
+			last = status.Held(what, version)
+			latest = status
 			printNodesWith(w, status, version, printed)
 		}
 		if err == nil && last.Done() {

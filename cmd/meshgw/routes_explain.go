@@ -56,7 +56,8 @@ func explainEverywhere(ctx context.Context, w io.Writer, client *api.Client, q a
 func printExplanations(w io.Writer, all api.MeshExplanation) error {
 	rest := all.Answers
 	for len(rest) > 0 {
-		first, others := rest[0], []api.Explanation(nil)
+		first := rest[0]
+		others := []api.Explanation(nil)
 		var nodes []string
 		for _, e := range rest {
 			if e.SameAs(first) {

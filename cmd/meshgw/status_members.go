@@ -68,7 +68,8 @@ func printRegions(w io.Writer, members []api.MeshNode) {
 		alive    int
 		cpu, rps float64
 	}
-	regions, troubled := map[string]*region{}, []api.MeshNode{}
+	regions := map[string]*region{}
+	troubled := []api.MeshNode{}
 	for _, n := range members {
 		r := regions[n.Node.Region]
 		if r == nil {
@@ -78,7 +79,9 @@ func printRegions(w io.Writer, members []api.MeshNode) {
 		state := cmp.Or(lastingState(n), n.Status)
 		r.members[state]++
 		if n.Status == api.MemberAlive {
-			r.alive, r.cpu, r.rps = r.alive+1, r.cpu+n.Load.CPU, r.rps+n.Load.RPS
+			r.alive++
+			r.cpu += n.Load.CPU
+			r.rps += n.Load.RPS
 		}
 		if state != api.StateServing && state != api.MemberAlive && state != api.MemberLeft {
 			troubled = append(troubled, n)

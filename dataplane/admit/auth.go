@@ -102,7 +102,8 @@ func (an *Authentication) check(x *exchange.Exchange, m *live.AuthMethod, load *
 
 // checkWithFeature asks a method that is a feature. The methods after it read the headers that it has set.
 func checkWithFeature(x *exchange.Exchange, m filter.AuthMethod) *authError {
-	earlier, tenant := x.Claims, x.Tenant
+	earlier := x.Claims
+	tenant := x.Tenant
 	if e := m.Authenticate(x); e != nil {
 		x.Claims = earlier // another method may accept the request
 		return &authError{e.Error, e.Rank}

@@ -71,7 +71,8 @@ func (checker *Limits) take(x *exchange.Exchange, asks []quota.Ask) (quota.Decis
 func (checker *Limits) takeOwn(x *exchange.Exchange, asks []quota.Ask) quota.Decision {
 	d := checker.Limiter.Take(asks)
 	if d.Verdict == quota.Wait {
-		d, x.WaitedForLimit = checker.wait(x, d.Ticket), true
+		d = checker.wait(x, d.Ticket)
+		x.WaitedForLimit = true
 	}
 	return d
 }

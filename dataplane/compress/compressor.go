@@ -88,7 +88,10 @@ func (c *Compressor) CompressAll(body []byte) ([]byte, error) {
 
 // Stream sets the body to compress. With flushEarly no output is delayed while more input is
 // awaited. A body of known length does not need it, since more is sure to follow.
-func (c *Compressor) Stream(from message.Stream, flushes bool) { c.from, c.flushEarly = from, flushes }
+func (c *Compressor) Stream(from message.Stream, flushes bool) {
+	c.from = from
+	c.flushEarly = flushes
+}
 
 // Next implements message.Stream.
 func (c *Compressor) Next() ([]byte, error) {

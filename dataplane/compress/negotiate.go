@@ -102,7 +102,8 @@ func ForbidsTransform(fields []message.Field) bool {
 // 12.5.3). encodings are in order of preference. The result is empty if none is acceptable or
 // identity is preferred.
 func ChooseEncoding(fields []message.Field, encodings []string) string {
-	best, most := "", 0
+	best := ""
+	most := 0
 	identity, _ := weightOf(fields, "identity")
 	for _, encoding := range encodings {
 		weight, named := weightOf(fields, encoding)
@@ -110,7 +111,8 @@ func ChooseEncoding(fields []message.Field, encodings []string) string {
 			weight, _ = weightOf(fields, "*")
 		}
 		if weight > most && weight >= identity {
-			best, most = encoding, weight
+			best = encoding
+			most = weight
 		}
 	}
 	return best
@@ -142,7 +144,8 @@ func parseWeight(parameter []byte) int {
 	if len(parameter) < 3 || len(parameter) > 7 || !message.EqualFold(parameter[:2], "q=") {
 		return 0
 	}
-	weight, scale := 0, 1000
+	weight := 0
+	scale := 1000
 	for i, c := range parameter[2:] {
 		switch {
 		case i == 1 && c == '.':

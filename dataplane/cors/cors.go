@@ -82,7 +82,8 @@ func AppendPreflight(fields []message.Field, c *routetable.CORSRule, request []m
 	if !allowed {
 		return fields
 	}
-	methods, headers := []byte(c.Methods), []byte(c.Headers)
+	methods := []byte(c.Methods)
+	headers := []byte(c.Headers)
 	if c.Methods == "*" && c.Credentials {
 		methods = method
 	}

@@ -31,7 +31,9 @@ func Race[Conn any](
 		conn  Conn
 		err   error
 	}
-	results, begun, ended := make(chan result, n), 0, 0
+	results := make(chan result, n)
+	begun := 0
+	ended := 0
 	begin := func() {
 		i := begun
 		begun++

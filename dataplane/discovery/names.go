@@ -106,7 +106,8 @@ func (n *names[T]) of(name string) result[T] {
 
 // start starts a lookup. The caller holds n.mu.
 func (n *names[T]) start(name string) <-chan struct{} {
-	r, done := n.known[name], make(chan struct{})
+	r := n.known[name]
+	done := make(chan struct{})
 	r.pending = done
 	n.spawn(func() {
 		select {
@@ -127,14 +128,16 @@ func (n *names[T]) start(name string) <-chan struct{} {
 func (n *names[T]) store(name string, r *result[T], found []T, validFor time.Duration, err error) (changed bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	before, wasGone := r.err, r.gone
+	before := r.err
+	wasGone := r.gone
 	r.gone = r.absence.add(time.Now(), err)
 	switch r.err = err; {
 	case err == nil:
 		changed = !slices.Equal(found, r.found)
 		r.found = found
 	case r.gone:
-		r.found, changed = nil, !wasGone
+		r.found = nil
+		changed = !wasGone
 		fallthrough
 	default:
 		validFor = retryWait

@@ -95,7 +95,8 @@ func (c *Certificates) Reload() error {
 	if len(c.files)+len(c.hostFiles) == 0 && c.automatic == nil {
 		return errors.New("no certificate given")
 	}
-	pairs, errs := make([]tls.Certificate, len(c.files)), make([]error, len(c.files))
+	pairs := make([]tls.Certificate, len(c.files))
+	errs := make([]error, len(c.files))
 	for i, f := range c.files {
 		pair, err := files.LastValidPair(f.Cert, f.Key, c.read)
 		if err != nil {

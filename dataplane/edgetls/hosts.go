@@ -18,7 +18,8 @@ func LoadForHosts(read func(path string) ([]byte, error), pairs []File, hostFile
 }
 
 func (c *Certificates) readHostPairs() (map[string][]*tls.Certificate, error) {
-	byHost, byFile := map[string][]*tls.Certificate{}, map[File]*tls.Certificate{}
+	byHost := map[string][]*tls.Certificate{}
+	byFile := map[File]*tls.Certificate{}
 	for _, host := range slices.Sorted(maps.Keys(c.hostFiles)) {
 		for _, f := range c.hostFiles[host] {
 			if byFile[f] == nil {

@@ -106,12 +106,15 @@ func (e *Endpoint) LogConnectivity(now time.Time, upstream string) {
 	if !changed {
 		return
 	}
-	level, event := zerolog.WarnLevel, "endpoint cannot be reached"
+	level := zerolog.WarnLevel
+	event := "endpoint cannot be reached"
 	switch {
 	case f == nil:
-		level, event = zerolog.InfoLevel, "endpoint reached again"
+		level = zerolog.InfoLevel
+		event = "endpoint reached again"
 	case h.connectivity.neverReached() && e.State.OnlyUnreachable():
-		level, event = zerolog.InfoLevel, "address left out, since others of the name can be reached"
+		level = zerolog.InfoLevel
+		event = "address left out, since others of the name can be reached"
 	}
 	e.node.Log.WithLevel(level).Str("upstream", upstream).Str("endpoint", e.Address.URL).Func(e.logAddress).Func(func(line *zerolog.Event) {
 		if f != nil {

@@ -249,7 +249,8 @@ func (e *Endpoint) Protocol() routetable.Protocol { return e.protocol }
 // Fork returns an endpoint that uses the connections of e. Its load, breaker and health checks are
 // its own.
 func (e *Endpoint) Fork() *Endpoint {
-	f, now := *e, time.Now()
+	f := *e
+	now := time.Now()
 	f.Created, f.health, f.State = now, &health{}, e.newState(now, e.State.Region())
 	if e.State.IsNew() {
 		f.State.AwaitFirstCheck(now)

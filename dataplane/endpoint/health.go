@@ -78,13 +78,15 @@ func (e *Endpoint) IsHealthDue(now time.Time) bool {
 // health check if one is due and this node has to do it. view has the reports; revision
 // changes with them.
 func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view *failover.View, revision uint64) {
-	h, spec := e.health, service.Check
+	h := e.health
+	spec := service.Check
 	if !e.isUsedDirectly(service) || e.Address.SkipCheck {
 		spec = nil
 	}
 	h.mu.Lock()
 	if h.evaluation.IsDue(now, revision, h.check.Verdict) {
-		reports, checked := e.reports(now, service, view, h.check), h.assigned
+		reports := e.reports(now, service, view, h.check)
+		checked := h.assigned
 		h.partners = nil
 		if spec != nil {
 			h.partners = reports.Partners()
@@ -136,7 +138,8 @@ func (e *Endpoint) isUsedDirectly(service *routetable.Service) bool {
 
 // claimCheck reports whether this node should start a health check now. health.mu is held.
 func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool {
-	h, interval := e.health, time.Duration(spec.Interval)
+	h := e.health
+	interval := time.Duration(spec.Interval)
 	switch {
 	case !h.assigned:
 		if now.Sub(h.ownCheckAt) < interval || !e.needsOwnCheck(now, spec) {
@@ -211,7 +214,8 @@ func CheckInterval(service *routetable.Service) time.Duration {
 // runCheck does one health check and records the result.
 func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	stack.Grow()
-	failure, begun := "", time.Now()
+	failure := ""
+	begun := time.Now()
 	status, err := e.sendCheck(spec)
 	switch {
 	case errors.Is(err, errUnexpected), err != nil && e.checksApart(spec):
@@ -285,7 +289,8 @@ func (e *Endpoint) LogState(now time.Time, upstream string) {
 	if state.Status == last {
 		return
 	}
-	level, event := zerolog.InfoLevel, "endpoint changed state"
+	level := zerolog.InfoLevel
+	event := "endpoint changed state"
 	if state.Status != failover.Closed {
 		level = zerolog.WarnLevel
 	} else {

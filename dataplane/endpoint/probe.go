@@ -20,7 +20,8 @@ func (e *Endpoint) StartProbe() {
 	}
 	e.node.Spawn(func() {
 		defer e.health.probing.Store(false)
-		begun, probe := time.Now(), e.probeConnection
+		begun := time.Now()
+		probe := e.probeConnection
 		if e.Gateway != "" {
 			probe = e.probeGateway
 		}

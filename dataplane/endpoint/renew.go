@@ -16,7 +16,8 @@ import (
 func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 	h := e.health
 	h.mu.Lock()
-	h.check, h.evaluation = failover.Check{}, Evaluation{}
+	h.check = failover.Check{}
+	h.evaluation = Evaluation{}
 	h.mu.Unlock()
 	if spec != nil && !e.Address.SkipCheck {
 		e.State.AwaitFirstCheck(time.Now()) // another endpoint may open the gate before this probe has failed

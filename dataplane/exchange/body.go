@@ -28,7 +28,8 @@ func (x *Exchange) ReadSmallBody(in io.Reader) *problem.Error {
 	case err != nil:
 		return IncompleteBody()
 	}
-	x.Buffered, x.Result.BytesIn = x.Scratch.body, x.Length
+	x.Buffered = x.Scratch.body
+	x.Result.BytesIn = x.Length
 	return nil
 }
 

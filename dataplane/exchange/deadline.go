@@ -29,9 +29,11 @@ const Forever = 100 * 365 * 24 * time.Hour
 func (x *Exchange) IdleTimeout() (idle time.Duration, isSet bool) {
 	switch {
 	case x.Target != nil:
-		idle, isSet = x.Target.Timeouts.Idle, x.Target.Timeouts.HasIdle
+		idle = x.Target.Timeouts.Idle
+		isSet = x.Target.Timeouts.HasIdle
 	case x.Rule != nil && x.Rule.Spec != nil && x.Rule.Spec.Timeouts != nil && x.Rule.Spec.Timeouts.Idle != nil:
-		idle, isSet = time.Duration(*x.Rule.Spec.Timeouts.Idle), true
+		idle = time.Duration(*x.Rule.Spec.Timeouts.Idle)
+		isSet = true
 	}
 	if isSet && idle <= 0 {
 		idle = Forever

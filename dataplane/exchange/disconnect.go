@@ -52,7 +52,10 @@ func (p *DisconnectWatcher) Reset() {
 // Start is called when the client begins to wait for an endpoint.
 func (p *DisconnectWatcher) Start(now time.Time) {
 	p.mu.Lock()
-	p.waitingSince, p.conn, p.upload, p.isStreaming = now, nil, nil, false
+	p.waitingSince = now
+	p.conn = nil
+	p.upload = nil
+	p.isStreaming = false
 	p.mu.Unlock()
 }
 
@@ -87,7 +90,8 @@ func (p *DisconnectWatcher) WatchAfter(u *Upload) {
 // disconnected.
 func (p *DisconnectWatcher) Stop() {
 	p.mu.Lock()
-	p.waitingSince, p.upload = time.Time{}, nil
+	p.waitingSince = time.Time{}
+	p.upload = nil
 	p.mu.Unlock()
 }
 
@@ -95,7 +99,8 @@ func (p *DisconnectWatcher) Stop() {
 // connection counts as disconnected: few clients half-close, and streams may be silent for hours. Stop must follow.
 func (p *DisconnectWatcher) WatchStream(now time.Time) {
 	p.mu.Lock()
-	p.waitingSince, p.isStreaming = now, true
+	p.waitingSince = now
+	p.isStreaming = true
 	p.mu.Unlock()
 }
 

@@ -328,7 +328,9 @@ func (x *Exchange) Reset() {
 	if kept == nil {
 		kept = &Scratch{Small: make([]byte, 0, 64)}
 	}
-	kept.Tried, kept.Attempts, kept.EditValues = kept.Tried[:0], kept.Attempts[:0], kept.EditValues[:0]
+	kept.Tried = kept.Tried[:0]
+	kept.Attempts = kept.Attempts[:0]
+	kept.EditValues = kept.EditValues[:0]
 	*x = Exchange{} // in place: a copy would be the largest thing on every connection's stack
 	x.Scratch = kept
 	kept.View.x = x

@@ -30,7 +30,8 @@ func (m *MirrorCopy) Add(piece []byte) {
 	switch {
 	case m == nil || m.TooLarge:
 	case len(m.Body)+len(piece) > MaxMirrorBody:
-		m.TooLarge, m.Body = true, nil
+		m.TooLarge = true
+		m.Body = nil
 	default:
 		m.Body = append(m.Body, piece...)
 	}

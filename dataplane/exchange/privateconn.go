@@ -33,7 +33,8 @@ func (p *PrivateConn) take(e *endpoint.Endpoint, now time.Time) *upstream.Conn {
 func (p *PrivateConn) keep(c *upstream.Conn, e *endpoint.Endpoint, now time.Time) {
 	p.Close()
 	c.MarkIdle(now)
-	p.conn, p.endpoint = c, e
+	p.conn = c
+	p.endpoint = e
 }
 
 // Close closes the connection, if there is one.
@@ -73,7 +74,8 @@ func (a *Attempt) ClaimConn(e *endpoint.Endpoint, own *PrivateConn, now time.Tim
 		if a.Conn != nil {
 			e.Pool.Put(a.Conn, now)
 		}
-		a.Conn, a.Private = c, true
+		a.Conn = c
+		a.Private = true
 	}
 }
 

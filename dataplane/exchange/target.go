@@ -11,7 +11,8 @@ import (
 // authority are those in the target, if it has them.
 func (x *Exchange) SetTarget(raw []byte) (scheme string, authority []byte, r *problem.Error) {
 	if canonical.IsPlainPath(raw) { // by far the most common
-		x.Path, x.UpstreamPath = raw, raw
+		x.Path = raw
+		x.UpstreamPath = raw
 		return "", nil, nil
 	}
 	target, err := canonical.ParseTarget(x.Scratch.path[:0], raw)
@@ -19,7 +20,10 @@ func (x *Exchange) SetTarget(raw []byte) (scheme string, authority []byte, r *pr
 		return "", nil, problem.Invalid(400, "The request target is malformed.")
 	}
 	x.Scratch.path = target.Path
-	x.Path, x.UpstreamPath, x.Query, x.HasQuery = target.Path, target.Sent, target.Query, target.HasQuery
+	x.Path = target.Path
+	x.UpstreamPath = target.Sent
+	x.Query = target.Query
+	x.HasQuery = target.HasQuery
 	return target.Scheme, target.Authority, nil
 }
 
@@ -35,7 +39,8 @@ func (x *Exchange) SetHost(authority []byte) bool {
 		}
 		previous.host, previous.authority = host, append(previous.authority[:0], authority...)
 	}
-	x.Host, x.Authority = previous.host, authority
+	x.Host = previous.host
+	x.Authority = authority
 	return true
 }
 

@@ -24,7 +24,8 @@ func hasGivenUp(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
 	}
 	gaveUp, at := x.Disconnect.CloseTime()
 	if x.IsPastGRPCDeadline(time.Now()) {
-		gaveUp, at = true, x.GRPCDeadline
+		gaveUp = true
+		at = x.GRPCDeadline
 	}
 	return gaveUp && x.Target.Latency.FarExceeded(at.Sub(begun))
 }

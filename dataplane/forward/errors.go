@@ -147,7 +147,8 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 	}
 	note := x.Attempt.Endpoint.NoteError(err)
 	f := responseFailure(x, err, note != "")
-	failed, outcome := f.error(note), failures[f].outcome
+	failed := f.error(note)
+	outcome := failures[f].outcome
 	switch f {
 	case unprocessed:
 		if x.Attempt.Upload != nil {

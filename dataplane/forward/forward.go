@@ -61,7 +61,8 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	}
 	u := x.Target.Upstream
 	if u == nil { // this share of the split has a response of its own
-		x.Rule, x.Target = x.Target.Rule, nil
+		x.Rule = x.Target.Rule
+		x.Target = nil
 		return true
 	}
 	if err := translateGRPCWeb(x); err != nil {

@@ -49,6 +49,9 @@ func decodeGRPCWeb(x *exchange.Exchange) *problem.Error {
 	if err != nil {
 		return problem.Invalid(400, "The request body is not valid base64.")
 	}
-	x.Body, x.Buffered, x.Length, x.Result.BytesIn = nil, messages, int64(len(messages)), int64(len(text))
+	x.Body = nil
+	x.Buffered = messages
+	x.Length = int64(len(messages))
+	x.Result.BytesIn = int64(len(text))
 	return nil
 }

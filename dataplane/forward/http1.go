@@ -15,7 +15,8 @@ import (
 type http1Exchange struct{ x *exchange.Exchange }
 
 func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Duration) error {
-	x, a := c.x, &c.x.Attempt
+	x := c.x
+	a := &c.x.Attempt
 	a.Private = x.AuthenticatesConn()
 	if a.Private || !x.Trusted {
 		a.ClaimConn(a.Endpoint, x.Private, begun)
@@ -40,7 +41,8 @@ func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Dura
 // dial opens a connection to e until deadline, or takes one that becomes idle first. It stops when
 // left is closed. If e cannot be reached but one of others can, the error is an endpoint.OtherReachedError.
 func (fw *Forwarder) dial(e *endpoint.Endpoint, deadline time.Time, left <-chan struct{}, others []*endpoint.Endpoint) (*upstream.Conn, error) {
-	ctx, cancel := context.Background(), func() {}
+	ctx := context.Background()
+	cancel := func() {}
 	if !deadline.IsZero() {
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 	}
@@ -73,7 +75,8 @@ func (fw *Forwarder) dial(e *endpoint.Endpoint, deadline time.Time, left <-chan 
 }
 
 func (c http1Exchange) send(fw *Forwarder, begun time.Time, timeout time.Duration) error {
-	x, conn := c.x, c.x.Attempt.Conn
+	x := c.x
+	conn := c.x.Attempt.Conn
 	x.Attempt.Response = upstream.NewResponse(conn, x.Target.Timeouts.Idle, &x.Scratch.ResponseMemory)
 	x.Attempt.Body = &x.Attempt.Response
 	if err := conn.SetWriteTimeout(begun, timeout); err != nil {

@@ -35,7 +35,8 @@ type http2Exchange struct {
 
 // connect reserves a stream on a connection, and opens one if there is none.
 func (c *http2Exchange) connect(_ *Forwarder, begun time.Time, timeout time.Duration) error {
-	x, e := c.x, c.x.Attempt.Endpoint
+	x := c.x
+	e := c.x.Attempt.Endpoint
 	x.Attempt.HTTP2 = c
 	x.Disconnect.CloseOnDisconnect(c)
 	c.conn = e.HTTP2.Available(time.Now())
@@ -61,7 +62,8 @@ func (c *http2Exchange) connect(_ *Forwarder, begun time.Time, timeout time.Dura
 }
 
 func (c *http2Exchange) send(_ *Forwarder, begun time.Time, timeout time.Duration) error {
-	x, protocol := c.x, ""
+	x := c.x
+	protocol := ""
 	if x.Upgrade != nil {
 		protocol = "websocket"
 	}
@@ -133,7 +135,8 @@ func (c *http2Exchange) readHead() error {
 	digits, count := message.Find(h.Fields, message.ContentLength)
 	length, err := message.ParseLength(digits)
 	if count == 0 {
-		length, err = message.Chunked, nil
+		length = message.Chunked
+		err = nil
 	}
 	if count > 1 || err != nil || h.Status > 999 {
 		return message.ErrResponse
@@ -142,9 +145,11 @@ func (c *http2Exchange) readHead() error {
 	whole = whole && len(c.stream.Trailers()) == 0
 	switch {
 	case c.x.IsHead() || !message.HasBody(h.Status):
-		length, c.done = 0, true
+		length = 0
+		c.done = true
 	case whole:
-		length, c.done = int64(arrived), arrived == 0
+		length = int64(arrived)
+		c.done = arrived == 0
 	}
 	c.length = length
 	c.x.Attempt.Response, c.x.Attempt.Body = upstream.Response{Status: h.Status, Fields: h.Fields, Length: length}, c

@@ -110,7 +110,9 @@ func (b *http2Upload) send(piece []byte, final bool) error {
 	case b.cannotResend:
 	case b.ResponseBegan(), !b.makeRoom(len(b.resend) + len(piece)):
 		b.x.Memory.Add(-b.charged)
-		b.resend, b.cannotResend, b.charged = nil, true, 0
+		b.resend = nil
+		b.cannotResend = true
+		b.charged = 0
 	default:
 		b.resend = append(b.resend, piece...)
 	}
@@ -146,7 +148,8 @@ func (b *http2Upload) write(piece []byte) (err error) {
 	}
 	switch {
 	case isUnprocessed(err) && !b.cannotResend:
-		b.stream, err = nil, nil
+		b.stream = nil
+		err = nil
 	case errors.Is(err, os.ErrDeadlineExceeded): // the endpoint accepts nothing
 		b.cannotResend = true
 		b.upstream.abort(err)
@@ -160,7 +163,8 @@ func (b *http2Upload) write(piece []byte) (err error) {
 func (b *http2Upload) resumeOn(c *http2Exchange) {
 	b.sendMu.Lock()
 	defer b.sendMu.Unlock()
-	b.upstream, b.stream = c, c.stream
+	b.upstream = c
+	b.stream = c.stream
 	if b.cannotResend { // the upload failed or outgrew the buffer after the retry was decided
 		c.abort(http2.ErrNotBegun)
 		return

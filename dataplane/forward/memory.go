@@ -36,7 +36,8 @@ func reserveForResponse(x *exchange.Exchange) bool {
 	case r.Status == 101 && x.Target.Upstream.Protocol == routetable.TCP: // its relay is counted separately
 		return true
 	case r.Status == 101:
-		cost, perPiece = tunnelCost, 0
+		cost = tunnelCost
+		perPiece = 0
 	case r.Length >= 0 && r.Length < upstream.SmallBufferSize, x.GRPC:
 		return true
 	case !isHTTP2 && r.HasArrived(), isHTTP2 && stream.hasEnded():

@@ -53,7 +53,9 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 			return nil
 		}
 		failed = time.Now()
-		x.Scratch.Tried, x.Attempt.Count, x.Attempt.Unsent = x.Scratch.Tried[:0], 0, 0
+		x.Scratch.Tried = x.Scratch.Tried[:0]
+		x.Attempt.Count = 0
+		x.Attempt.Unsent = 0
 		if e, err := fw.pick(x, failed); err == nil {
 			if x.Attempt.Timeout > 0 {
 				x.Attempt.Timeout += failed.Sub(began) // the timeouts are for running services
@@ -70,8 +72,10 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 // awaitGate waits at the gate of the request's upstream, where the request found no endpoint at failed. It returns the
 // zero Error once the gate is open.
 func (fw *Forwarder) awaitGate(x *exchange.Exchange, failed time.Time) problem.Error {
-	u, now := x.Target.Upstream, time.Now()
-	gate, by := u.Shared.Gate, x.Attempt.StartBy
+	u := x.Target.Upstream
+	now := time.Now()
+	gate := u.Shared.Gate
+	by := x.Attempt.StartBy
 	if gate.Close(now, failed) {
 		if current := fw.Table.Load().Successor(u); current != nil {
 			fw.Regions.ProbeStart(now, current, false)

@@ -86,7 +86,8 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 
 // pickForUnsent chooses the next endpoint for a request that has reached none. It returns nil if all were tried.
 func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
-	u, now := x.Target.Upstream, time.Now()
+	u := x.Target.Upstream
+	now := time.Now()
 	if f.unreachableRegion != "" {
 		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), excluded(x)); e != nil {
 			return e
@@ -116,7 +117,8 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 	if staysInSession(x, f) {
 		return fw.retryInSession(x, f)
 	}
-	u, now := x.Target.Upstream, time.Now()
+	u := x.Target.Upstream
+	now := time.Now()
 	if f.outcome == failover.TimedOut && f.unreachableRegion != "" {
 		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), excluded(x)); e != nil {
 			return e, nil
@@ -156,7 +158,8 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 // mayHaveDied reports whether an endpoint has reset the connection, and only a backup could replace it in its region. The
 // retry goes to the same endpoint then. If that endpoint has died, the retry cannot connect and moves on to the backup.
 func mayHaveDied(x *exchange.Exchange, f *attemptError) bool {
-	u, e := x.Target.Upstream, x.Attempt.Endpoint
+	u := x.Target.Upstream
+	e := x.Attempt.Endpoint
 	return f.retryReason == routetable.RetryReset && e.Local &&
 		u.LocalBalancer.AnyUsable(x.Scratch.Tried) && !u.LocalBalancer.AnyUsable(excluded(x))
 }

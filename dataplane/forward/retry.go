@@ -52,7 +52,9 @@ func hasTimeFor(x *exchange.Exchange, d time.Duration) bool {
 // if there must be no retry: attempts or retry budget are used up, the request must not be
 // repeated, its deadline is too close, or no endpoint is available.
 func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
-	u, retries, used := x.Target.Upstream, &x.Target.Retries, x.Attempt.Count-x.Attempt.Unsent
+	u := x.Target.Upstream
+	retries := &x.Target.Retries
+	used := x.Attempt.Count - x.Attempt.Unsent
 	switch {
 	case f.unprocessed && used < retries.Attempts+maxUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
 		// Allowed even if the request is not idempotent, since nothing was processed.

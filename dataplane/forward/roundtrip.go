@@ -138,7 +138,9 @@ func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, beg
 				return err
 			}
 			// It may have arrived while this process was paused.
-			late, begun, timeout = true, time.Now(), stallCheckInterval
+			late = true
+			begun = time.Now()
+			timeout = stallCheckInterval
 			if err := c.setReadTimeout(begun, timeout); err != nil {
 				return err
 			}
@@ -152,7 +154,8 @@ func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, beg
 		case r.Status == 102:
 			x.Downstream.Inform(r.Status, r.Fields)
 			fw.excusePauses(x)
-			begun, late = time.Now(), false
+			begun = time.Now()
+			late = false
 			if timeout, err = restartTimeout(x, c, begun); err != nil {
 				return err
 			}
@@ -193,6 +196,7 @@ func restartTimeout(x *exchange.Exchange, c upstreamExchange, now time.Time) (ti
 func (fw *Forwarder) excusePauses(x *exchange.Exchange) {
 	if a := &x.Attempt; a.Timeout > 0 && !x.MayStaySilent() {
 		paused := fw.Pauses.Excused(x.Start)
-		a.Timeout, a.Paused = a.Timeout+max(0, paused-a.Paused), max(paused, a.Paused)
+		a.Timeout += max(0, paused-a.Paused)
+		a.Paused = max(paused, a.Paused)
 	}
 }

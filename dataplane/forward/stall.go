@@ -32,9 +32,11 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 	// Most gRPC calls skip the checks, since thousands of them may be silent for hours.
 	checks := !x.MayStaySilent() || mayRetryStall(x)
 	for from := begun; ; {
-		next, last := timeout, true
+		next := timeout
+		last := true
 		if checks && (timeout <= 0 || timeout > stallCheckInterval) {
-			next, last = stallCheckInterval, false
+			next = stallCheckInterval
+			last = false
 		}
 		if err := c.setReadTimeout(from, next); err != nil {
 			return err
@@ -69,7 +71,8 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 // isOverdueAtLostGateway reports whether timeouts.response has passed, and the gateway that should enforce it cannot be
 // reached.
 func isOverdueAtLostGateway(x *exchange.Exchange, waited time.Duration) bool {
-	e, timeout := x.Attempt.Endpoint, x.Target.Timeouts.Response
+	e := x.Attempt.Endpoint
+	timeout := x.Target.Timeouts.Response
 	return e.Gateway != "" && !x.MayStaySilent() && timeout > 0 && waited >= timeout && e.State.IsStalled()
 }
 

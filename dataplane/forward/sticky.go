@@ -24,7 +24,8 @@ func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
 	}
 	for _, t := range x.Rule.Targets {
 		if e := fw.sessionEndpoint(x, t.Upstream); e != nil {
-			x.Target, x.StickyEndpoint = t, e
+			x.Target = t
+			x.StickyEndpoint = e
 			return
 		}
 	}
@@ -64,7 +65,8 @@ func endpointOfCookies(x *exchange.Exchange, u *live.Upstream, cookies *live.Sti
 // pickSticky returns the endpoint of the client's session or private connection, or a gateway of its
 // region. It returns nil if the client has no such endpoint, or has to move.
 func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
-	u, e := x.Target.Upstream, x.StickyEndpoint
+	u := x.Target.Upstream
+	e := x.StickyEndpoint
 	if e == nil {
 		e = x.Private.EndpointOf(u)
 	}
@@ -95,7 +97,8 @@ func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 // staysInSession reports whether the attempt that failed with f was meant for the endpoint of the client's session, and
 // the failure is no reason to move the session.
 func staysInSession(x *exchange.Exchange, f *attemptError) bool {
-	e, at := x.StickyEndpoint, x.Attempt.Endpoint
+	e := x.StickyEndpoint
+	at := x.Attempt.Endpoint
 	if e == nil || (!f.sent && !f.unprocessed && !f.overloaded) || f.outcome == failover.Stalled {
 		return false
 	}

@@ -61,7 +61,8 @@ func (fw *Forwarder) pickAfterEdit(x *exchange.Exchange, f *attemptError) *endpo
 	}
 	fw.awaitFirstCheck(x)
 	x.Scratch.Tried = x.Scratch.Tried[:0]
-	x.Attempt.Count, x.Attempt.Unsent = 0, 0
+	x.Attempt.Count = 0
+	x.Attempt.Unsent = 0
 	e, _ := fw.pick(x, time.Now()) // nil after an error
 	return e
 }

@@ -46,11 +46,13 @@ func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
 	conn.End() // the tunnel has buffers of its own
 	timeouts := tunnel.Timeouts{Pauses: fw.Pauses, WatchesClient: true, Memory: &x.Memory, SecureClient: x.Secure}
 	if idle, isSet := x.IdleTimeout(); isSet {
-		timeouts.Idle, timeouts.Write = idle, idle
+		timeouts.Idle = idle
+		timeouts.Write = idle
 	} else if x.Attempt.Endpoint.Gateway != "" {
 		timeouts.Write = x.Target.Timeouts.Idle // the other gateway judges the endpoint
 	}
 	up, down, err := timeouts.Join(client, conn.Conn, received, shut, fw.Spawn)
-	x.Result.BytesIn, x.Result.BytesOut = x.Result.BytesIn+up, down
+	x.Result.BytesIn += up
+	x.Result.BytesOut = down
 	return err
 }

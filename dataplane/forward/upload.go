@@ -38,7 +38,8 @@ var errBodyTooLarge = errors.New("body larger than the route allows")
 // startUpload begins to send x.Body over x.conn. After that the request cannot be retried.
 // responded says that the endpoint has begun to respond.
 func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
-	u, to := &exchange.Upload{Done: make(chan struct{})}, x.Attempt.Conn
+	u := &exchange.Upload{Done: make(chan struct{})}
+	to := x.Attempt.Conn
 	if responded {
 		u.SetResponseBegan()
 	}
@@ -172,7 +173,8 @@ func (fw *Forwarder) sendPiece(x *exchange.Exchange, to *upstream.Conn, b []byte
 				return err
 			}
 			copy(large.Bytes, b[:chunkHead+n])
-			b, n = large.Bytes, n+len(more)
+			b = large.Bytes
+			n += len(more)
 		}
 	}
 	return writePiece(to, b, n, x.Length == message.Chunked, x.Target.Timeouts.Idle)

@@ -56,6 +56,7 @@ func (fw *Forwarder) switchToWebSocket(x *exchange.Exchange, stream *http2.Strea
 	const accept = "sec-websocket-accept"
 	fields := slices.DeleteFunc(x.Attempt.Response.Fields, func(f message.Field) bool { return message.EqualFold(f.Name, accept) })
 	fields = message.Append(fields, accept, []byte(base64.StdEncoding.EncodeToString(sum[:])))
-	x.Attempt.Conn, x.Attempt.Response = conn, upstream.Response{Status: 101, Fields: fields}
+	x.Attempt.Conn = conn
+	x.Attempt.Response = upstream.Response{Status: 101, Fields: fields}
 	return nil
 }

@@ -14,7 +14,8 @@ func ParseTimeout(value []byte, limit time.Duration) (time.Duration, bool) {
 	if len(value) < 2 || len(value) > 9 {
 		return 0, false
 	}
-	digits, letter := value[:len(value)-1], value[len(value)-1]
+	digits := value[:len(value)-1]
+	letter := value[len(value)-1]
 	n, err := strconv.ParseUint(string(digits), 10, 32)
 	at := strings.IndexByte(letters, letter)
 	switch {

@@ -32,12 +32,14 @@ func (w *MessageBuffer) Add(piece []byte) (held, more []byte) {
 		} else if left > 0 {
 			w.passing = left
 		}
-		held, w.held = w.held, w.held[:0]
+		held = w.held
+		w.held = w.held[:0]
 	}
 	end := 0
 	for {
 		n := min(w.passing, len(piece)-end)
-		end, w.passing = end+n, w.passing-n
+		end += n
+		w.passing -= n
 		rest := piece[end:]
 		switch {
 		case len(rest) == 0:

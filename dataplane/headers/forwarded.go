@@ -30,7 +30,8 @@ func ForwardedPeer(peer netip.Addr, secure bool) []byte {
 func (h *Writer) AppendForwarded(b []byte, x *exchange.Exchange, except live.GatewayHeaders) []byte {
 	switch {
 	case !x.Trusted && except&(live.HeaderForwardedFor|live.HeaderForwardedProto) == 0:
-		b, except = append(b, x.PeerHeaders...), except|live.HeaderForwardedProto
+		b = append(b, x.PeerHeaders...)
+		except = except | live.HeaderForwardedProto
 	case except&live.HeaderForwardedFor == 0:
 		b = append(b, "x-forwarded-for: "...)
 		if x.Trusted {

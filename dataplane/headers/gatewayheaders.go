@@ -33,7 +33,8 @@ type dateStamp struct {
 func (n *gatewayHeaders) init(node, region string) {
 	n.requestID = []byte("x-request-id")
 	n.via = newField("x-meshgw-via", SanitizeToken(node))
-	n.limitPolicy, n.limitRemaining = []byte("ratelimit-policy"), []byte("ratelimit")
+	n.limitPolicy = []byte("ratelimit-policy")
+	n.limitRemaining = []byte("ratelimit")
 	n.xRateLimit = [3][]byte{[]byte("x-ratelimit-limit"), []byte("x-ratelimit-remaining"), []byte("x-ratelimit-reset")}
 	n.node = []message.Field{newField("x-meshgw-node", SanitizeToken(node)), newField("x-meshgw-region", SanitizeToken(region))}
 	n.undated = n.prepare()

@@ -41,7 +41,8 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 	l.TCP = x.Rule.TCP
 	if l.TCP {
 		from, to := x.TCPAddresses()
-		l.ClientPort, l.Destination = from.Port(), to
+		l.ClientPort = from.Port()
+		l.Destination = to
 	}
 	if !h.tracing || l.TCP { // so that the logs of both gateways have the same trace id
 		l.Trace = x.Trace.ID[:]

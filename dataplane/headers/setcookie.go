@@ -69,7 +69,8 @@ func (c *cookieChanges) replaces(attribute []byte) bool {
 
 // changesOf returns for each attribute the change of the first rule that has one for the cookie.
 func changesOf(name string, attributes []byte, rules []routetable.CookieRule) (all cookieChanges) {
-	path, domain := attributeValue(attributes, "path"), attributeValue(attributes, "domain")
+	path := attributeValue(attributes, "path")
+	domain := attributeValue(attributes, "domain")
 	for i := range rules {
 		r := &rules[i]
 		prefix, isPrefix := strings.CutSuffix(cmp.Or(r.Name, "*"), "*")

@@ -22,7 +22,8 @@ func (h *Writer) appendValue(b []byte, x *exchange.Exchange, f *routetable.Field
 
 // editedField returns a header that a rule sets in a response.
 func (h *Writer) editedField(x *exchange.Exchange, f *routetable.Field) message.Field {
-	name, value := message.UnsafeBytes(f.Name), message.UnsafeBytes(f.Value)
+	name := message.UnsafeBytes(f.Name)
+	value := message.UnsafeBytes(f.Value)
 	if f.Parts != nil {
 		begin := len(x.Scratch.EditValues)
 		x.Scratch.EditValues = h.AppendParts(x.Scratch.EditValues, x, f.Parts)

@@ -75,7 +75,8 @@ func (c *Conn) Request(block []byte, end, bodyless bool, limits Limits) (*Stream
 		c.lastStream += 2
 	}
 	s := c.newStream(c.lastStream)
-	s.noBody, s.limits = bodyless, limits
+	s.noBody = bodyless
+	s.limits = limits
 	c.streams[s.id] = s
 	s.headSent = true
 	s.headOffset = c.out.queueHeaders(s.id, block, end)
@@ -145,7 +146,8 @@ func (c *Conn) handleGoAway(last uint32) {
 	if c.server {
 		return // the client will close the connection
 	}
-	c.draining, c.gotGoAway = true, true
+	c.draining = true
+	c.gotGoAway = true
 	c.acceptedSome = min(last, c.lastStream) > 0
 	for id, s := range c.streams {
 		if id > last {

@@ -243,8 +243,10 @@ func (c *Conn) handleSilence() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next := c.cfg.Silence
-	heard, unused := c.takesData() || c.hasRead, len(c.streams) == 0 && !c.wasUsed
-	c.hasRead, c.wasUsed = false, false
+	heard := c.takesData() || c.hasRead
+	unused := len(c.streams) == 0 && !c.wasUsed
+	c.hasRead = false
+	c.wasUsed = false
 	c.unusedFor += c.interval
 	if !unused {
 		c.unusedFor = 0
@@ -265,18 +267,22 @@ func (c *Conn) handleSilence() error {
 		next = lastWriteTimeout
 	case c.server && c.unusedFor >= cmp.Or(c.cfg.Idle, 2*c.cfg.Silence):
 		c.out.buf = appendGoAway(c.out.buf, c.lastStream, NoError)
-		c.draining, next = true, closeTimeout
+		c.draining = true
+		next = closeTimeout
 	case heard || unused:
-		c.pingSent, c.pingWaitExtended = false, false
+		c.pingSent = false
+		c.pingWaitExtended = false
 	case c.pingSent && c.silentFor < c.patience():
 		next = min(next, c.patience()-c.silentFor)
 	case c.pingSent && c.pingWaitExtended:
 		return errSilent
 	case c.pingSent: // the reply may have arrived while this process was paused
-		c.pingWaitExtended, next = true, lastPingTimeout
+		c.pingWaitExtended = true
+		next = lastPingTimeout
 	default:
 		c.out.buf = appendPing(c.out.buf, false, []byte("meshgw??"))
-		c.pingSent, next = true, c.cfg.Reply
+		c.pingSent = true
+		next = c.cfg.Reply
 	}
 	c.interval = next
 	c.out.flushSoon()
@@ -409,7 +415,8 @@ func (c *Conn) handle(f frame, p []byte) error {
 
 // checkFrame checks the length of a frame, and whether it must or must not have a stream.
 func checkFrame(f frame) error {
-	onStream, length := true, -1
+	onStream := true
+	length := -1
 	switch f.kind {
 	case frameData, frameHeaders, framePushPromise, frameContinuation:
 	case framePriority:
@@ -425,14 +432,16 @@ func checkFrame(f frame) error {
 			return connError{FrameSizeError, "frame_size"}
 		}
 	case framePing:
-		onStream, length = false, 8
+		onStream = false
+		length = 8
 	case frameGoAway:
 		onStream = false
 		if f.length < 8 {
 			return connError{FrameSizeError, "frame_size"}
 		}
 	case frameWindowUpdate:
-		onStream, length = f.stream != 0, 4
+		onStream = f.stream != 0
+		length = 4
 	default:
 		return nil // extension frames are ignored
 	}

@@ -50,7 +50,11 @@ func newHeadDecoder(limit int) *headDecoder {
 // copied. An error ends the connection, since the state of the HPACK table is lost.
 func (d *headDecoder) decode(block []byte) (*Head, error) {
 	d.head = Head{Fields: d.head.Fields[:0]}
-	d.size, d.malformed, d.cookieAt, d.cookieCopied, d.pseudoFields = 0, "", 0, false, 0
+	d.size = 0
+	d.malformed = ""
+	d.cookieAt = 0
+	d.cookieCopied = false
+	d.pseudoFields = 0
 	if _, err := d.hpack.Write(block); err != nil {
 		return nil, connError{CompressionError, "compression"}
 	}
@@ -76,7 +80,8 @@ func (d *headDecoder) add(f hpack.HeaderField) {
 	if d.head.TooLarge || d.malformed != "" {
 		return
 	}
-	name, value := unsafeBytes(f.Name), message.TrimBlanks(unsafeBytes(f.Value))
+	name := unsafeBytes(f.Name)
+	value := message.TrimBlanks(unsafeBytes(f.Value))
 	if !isFieldName(name) || !message.IsFieldValue(value) {
 		d.malformed = "field"
 		return
@@ -117,18 +122,24 @@ func (d *headDecoder) joinCookie(value []byte) bool {
 }
 
 func (d *headDecoder) addPseudo(name, value string) {
-	h, bit := &d.head, uint8(0)
+	h := &d.head
+	bit := uint8(0)
 	switch name {
 	case ":method":
-		h.Method, bit = unsafeBytes(value), seenMethod
+		h.Method = unsafeBytes(value)
+		bit = seenMethod
 	case ":scheme":
-		h.Scheme, bit = unsafeBytes(value), seenScheme
+		h.Scheme = unsafeBytes(value)
+		bit = seenScheme
 	case ":authority":
-		h.Authority, bit = unsafeBytes(value), seenAuthority
+		h.Authority = unsafeBytes(value)
+		bit = seenAuthority
 	case ":path":
-		h.Path, bit = unsafeBytes(value), seenPath
+		h.Path = unsafeBytes(value)
+		bit = seenPath
 	case ":protocol":
-		h.Protocol, bit = unsafeBytes(value), seenProtocol
+		h.Protocol = unsafeBytes(value)
+		bit = seenProtocol
 	case ":status":
 		bit = seenStatus
 		for _, c := range unsafeBytes(value) {

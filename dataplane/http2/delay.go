@@ -82,7 +82,8 @@ func (c *Conn) hasBlockedWriter() bool {
 
 // takeDelayed removes and returns the stream that has waited longest. c.mu is held.
 func (c *Conn) takeDelayed() *Stream {
-	d, memory := c.delayed[0], c.cfg.Memory
+	d := c.delayed[0]
+	memory := c.cfg.Memory
 	c.delayed[0] = delayedStream{}
 	c.delayed = c.delayed[1:]
 	if len(c.delayed) == 0 {

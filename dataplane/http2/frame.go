@@ -137,7 +137,8 @@ func appendSettings(b []byte, settings ...setting) []byte {
 
 // appendHeaders appends a header block, in as many frames as needed.
 func appendHeaders(b []byte, stream uint32, block []byte, end bool) []byte {
-	kind, flags := byte(frameHeaders), byte(0)
+	kind := byte(frameHeaders)
+	flags := byte(0)
 	if end {
 		flags = flagEndStream
 	}
@@ -151,7 +152,8 @@ func appendHeaders(b []byte, stream uint32, block []byte, end bool) []byte {
 		if len(block) == 0 {
 			return b
 		}
-		kind, flags = frameContinuation, 0
+		kind = frameContinuation
+		flags = 0
 	}
 }
 

@@ -55,7 +55,8 @@ type idleHandler struct {
 func (c *Conn) startHandler(s *Stream) {
 	if n := len(c.idle.waiting) - 1; n >= 0 {
 		h := c.idle.waiting[n]
-		c.idle.waiting, c.idle.unused = c.idle.waiting[:n], min(c.idle.unused, n)
+		c.idle.waiting = c.idle.waiting[:n]
+		c.idle.unused = min(c.idle.unused, n)
 		h.next = s
 		wake(&h.woken)
 		return
@@ -122,7 +123,9 @@ func (c *Conn) endUnusedHandlers() {
 func (c *Conn) releaseMemory() {
 	c.idle.streams = nil
 	if len(c.streams) == 0 && !c.out.writing && len(c.out.buf) == 0 {
-		c.out.buf, c.out.spare, c.waiters = nil, nil, nil
+		c.out.buf = nil
+		c.out.spare = nil
+		c.waiters = nil
 	}
 }
 
@@ -131,7 +134,8 @@ func (c *Conn) endIdleHandlers(n int) {
 	for _, h := range c.idle.waiting[:n] {
 		wake(&h.woken)
 	}
-	c.idle.waiting, c.idle.unused = slices.Delete(c.idle.waiting, 0, n), max(0, c.idle.unused-n)
+	c.idle.waiting = slices.Delete(c.idle.waiting, 0, n)
+	c.idle.unused = max(0, c.idle.unused-n)
 }
 
 // Wait waits until all handlers have returned, after Run.

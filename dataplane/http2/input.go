@@ -55,7 +55,8 @@ func (in *input) release() {
 		buffers.Put(in.buf)
 		in.buf = nil
 	}
-	in.r, in.w = 0, 0
+	in.r = 0
+	in.w = 0
 }
 
 func (in *input) releaseIfEmpty() {
@@ -109,7 +110,8 @@ func (in *input) fill() error {
 // refill waits without holding a buffer.
 func (in *input) refill() error {
 	if in.raw != nil {
-		in.n, in.err = 0, nil
+		in.n = 0
+		in.err = nil
 		if err := in.raw.Read(in.readCallback); err != nil {
 			return err
 		}
@@ -121,6 +123,7 @@ func (in *input) refill() error {
 		return err
 	}
 	in.buf = takeBuffer()
-	(*in.buf)[0], in.w = in.firstByte[0], 1
+	(*in.buf)[0] = in.firstByte[0]
+	in.w = 1
 	return nil // the next read gets the rest of what TLS has decrypted
 }

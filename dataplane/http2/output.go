@@ -72,7 +72,8 @@ func (o *output) takeQueued() []byte {
 	b := o.buf
 	o.queuedBefore += int64(len(b))
 	o.sent = o.queuedBefore // from now on some of it may be sent
-	o.buf, o.spare = o.spare[:0], nil
+	o.buf = o.spare[:0]
+	o.spare = nil
 	return b
 }
 
@@ -111,7 +112,8 @@ func (o *output) flush() {
 			o.conn.wakeNextWriter()
 			return
 		}
-		b, n = nil, 0
+		b = nil
+		n = 0
 	}
 	go o.drain(b, n)
 }
@@ -121,7 +123,9 @@ func (o *output) writeNow(b []byte) (n int, err error) {
 	if o.raw == nil {
 		return o.write(b, 0)
 	}
-	o.parts[0], o.n, o.err = b, 0, nil
+	o.parts[0] = b
+	o.n = 0
+	o.err = nil
 	err = o.raw.Write(o.writeCallback)
 	o.parts[0] = nil
 	if plain, ok := o.conn.conn.(*socket.Conn); ok {
@@ -170,7 +174,8 @@ func (o *output) drain(b []byte, n int) {
 // write writes b from its n-th byte on, as long as the peer accepts some bytes in time. It returns
 // how many were written.
 func (o *output) write(b []byte, n int) (taken int, err error) {
-	conn, cfg := o.conn.conn, o.conn.cfg
+	conn := o.conn.conn
+	cfg := o.conn.cfg
 	if len(b) > maxKeptBuffer { // streams fill a second buffer while the peer holds this write up
 		held := 2 * int64(cap(b))
 		cfg.Memory.Add(held)

@@ -45,7 +45,9 @@ func (q *pieces) grow(n int) {
 		pool = &smallPieces
 	}
 	p := pool.Get().(*piece)
-	p.next, p.r, p.w = nil, 0, 0
+	p.next = nil
+	p.r = 0
+	p.w = 0
 	if q.last == nil {
 		q.first = p
 	} else {
@@ -59,7 +61,8 @@ func (q *pieces) next(n int) []byte {
 	q.done()
 	p := q.first
 	b := p.mem[p.r:min(p.w, p.r+n)]
-	q.taken, q.size = len(b), q.size-len(b)
+	q.taken = len(b)
+	q.size -= len(b)
 	return b
 }
 

@@ -83,7 +83,8 @@ func (c *Conn) handleHeaders(f frame, p []byte) error {
 		p = p[5:]
 	}
 	if !f.has(flagEndHeaders) {
-		c.splitHead, c.splitCost = f, max(len(p), minFrameCost)
+		c.splitHead = f
+		c.splitCost = max(len(p), minFrameCost)
 		c.splitBlock = append(c.splitBlock[:0], p...)
 		return nil
 	}
@@ -107,7 +108,8 @@ func (c *Conn) handleContinuation(f frame, p []byte) error {
 	if !f.has(flagEndHeaders) {
 		return nil
 	}
-	first, block := c.splitHead, c.splitBlock
+	first := c.splitHead
+	block := c.splitBlock
 	c.splitHead = frame{}
 	c.splitBlock = block[:0]
 	if cap(block) > maxFrame {

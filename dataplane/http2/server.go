@@ -30,7 +30,8 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 		return nil // the client knows from GOAWAY that it is not processed
 	}
 	c.skipsIDs = c.skipsIDs || f.stream > c.lastStream+2
-	c.lastStream, c.wasUsed = f.stream, true
+	c.lastStream = f.stream
+	c.wasUsed = true
 	if why := c.decoder.checkRequest(); why != "" {
 		return streamError{ProtocolError, why}
 	}
@@ -83,7 +84,8 @@ func (c *Conn) startHandlers() {
 		return
 	}
 	c.pace(len(c.starting))
-	reset, now := c.starting[:0], time.Now()
+	reset := c.starting[:0]
+	now := time.Now()
 	c.mu.Lock()
 	for _, s := range c.starting {
 		s.Opened = now
@@ -147,7 +149,8 @@ func (c *Conn) Leave() {
 
 // sendLastGoAway sends the second GOAWAY, with the last stream that is served. c.mu is held.
 func (c *Conn) sendLastGoAway() {
-	c.goAwaySent, c.draining = false, true
+	c.goAwaySent = false
+	c.draining = true
 	c.out.buf = appendGoAway(c.out.buf, c.lastStream, NoError)
 	c.out.flushSoon()
 	if len(c.streams) == 0 {

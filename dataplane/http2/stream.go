@@ -114,9 +114,14 @@ type sendState struct {
 
 func (c *Conn) newStream(id uint32) *Stream {
 	s := c.idle.takeStream()
-	s.conn, s.id, s.length, s.watching = c, id, -1, true
+	s.conn = c
+	s.id = id
+	s.length = -1
+	s.watching = true
 	s.group = ""
-	s.windowSize, s.windowLeft, s.sendWindow = defaultWindow, defaultWindow, c.peerWindow
+	s.windowSize = defaultWindow
+	s.windowLeft = defaultWindow
+	s.sendWindow = c.peerWindow
 	return s
 }
 
@@ -383,7 +388,9 @@ func (s *Stream) StopReading() {
 func (s *Stream) Drain(most int, idle time.Duration, by time.Time) {
 	s.conn.mu.Lock()
 	answered := s.sendDone
-	s.readingStopped, s.limits.Read, s.limits.ReadBy = false, idle, by
+	s.readingStopped = false
+	s.limits.Read = idle
+	s.limits.ReadBy = by
 	s.conn.mu.Unlock()
 	for dropped := 0; answered && dropped < most; {
 		piece, err := s.Next()
@@ -500,7 +507,8 @@ func (s *Stream) send(p []byte, last bool) (left int, err error) {
 		if room := c.sendCapacity(); len(p) == 0 || (s.sendWindow > 0 && room > 0 && (turn || len(c.waiting) == 0)) {
 			n := min(len(p), maxFrame, int(min(s.sendWindow, maxFrame)), max(room, 0))
 			c.sendData(s, p[:n], last && n == len(p))
-			p, turn = p[n:], false
+			p = p[n:]
+			turn = false
 			c.wakeNextWriter()
 			continue
 		}
@@ -516,7 +524,8 @@ func (s *Stream) send(p []byte, last bool) (left int, err error) {
 			c.waiting = append(c.waiting, s)
 		}
 		err = s.waitFor(&s.writer, s.limits.Write, s.limits.WriteBy)
-		turn, s.hasTurn = s.hasTurn, false
+		turn = s.hasTurn
+		s.hasTurn = false
 	}
 	c.dequeue(s)
 	if turn {
@@ -563,7 +572,8 @@ func (c *Conn) wakeNextWriter() {
 	s := c.waiting[0]
 	c.waiting[0] = nil // the array outlives the stream
 	c.waiting = c.waiting[1:]
-	s.queued, s.hasTurn = false, true
+	s.queued = false
+	s.hasTurn = true
 	wake(&s.writer)
 }
 

@@ -13,7 +13,8 @@ type waiter struct {
 func (c *Conn) wait(at **waiter, by time.Time) (woken bool) {
 	var w *waiter
 	if n := len(c.waiters); n > 0 {
-		w, c.waiters = c.waiters[n-1], c.waiters[:n-1]
+		w = c.waiters[n-1]
+		c.waiters = c.waiters[:n-1]
 	} else {
 		w = &waiter{woken: make(chan struct{}, 1)}
 	}

@@ -9,7 +9,8 @@ import (
 // and then by 1/4096 of them (section 6.2, method 3).
 func AppendRequestID(dst []byte, now time.Time) []byte {
 	ns, b := uint64(now.UnixNano()), rand.Uint64()
-	ms, a := ns/1e6, ns%1e6<<12/1e6
+	ms := ns / 1e6
+	a := ns % 1e6 << 12 / 1e6
 	const version, variant = 0x7000, 0x80000000
 	var id [36]byte
 	putHex(id[:], uint32(ms>>16))

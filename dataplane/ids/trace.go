@@ -49,7 +49,9 @@ func (t *Trace) Read(traceparent []byte, below uint64) {
 		copy(t.ID[:], p[3:35])
 		t.Parent = p[36:52]
 		flags := canonical.Unhex(p[54])
-		t.Sampled, t.Random, t.Continued = flags&sampledFlag != 0, flags&randomFlag != 0, true
+		t.Sampled = flags&sampledFlag != 0
+		t.Random = flags&randomFlag != 0
+		t.Continued = true
 		return
 	}
 	high, low := rand.Uint64(), rand.Uint64()|1 // never all zero

@@ -212,7 +212,8 @@ func (a *AddressBook) places(
 			places = append(places, endpoint.Place{Address: address, Sharing: 1, Gone: a.hosts.IsGone(address.Host)})
 			continue
 		}
-		first, existing := len(places), make([]*endpoint.Endpoint, len(found))
+		first := len(places)
+		existing := make([]*endpoint.Endpoint, len(found))
 		for i, ip := range found {
 			places = append(places, endpoint.Place{Address: address, IP: ip})
 			existing[i] = previous.endpointAt(places[first+i])

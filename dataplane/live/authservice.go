@@ -78,7 +78,8 @@ func (b *AuthBuilder) newService(address string) *AuthService {
 		return a
 	}
 	a.Host, a.Target = []byte(u.Host), []byte(u.RequestURI())
-	port, secure := uint64(80), (*tls.Config)(nil)
+	port := uint64(80)
+	secure := (*tls.Config)(nil)
 	if u.Scheme == "https" {
 		port = 443
 		if secure, err = endpoint.TLSConfig(routetable.UpstreamTLS{}, u.Hostname(), routetable.HTTP1); err != nil {

@@ -52,7 +52,8 @@ func (g *Gate) configure(now time.Time, onDemand bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	isNew := onDemand && !g.inUse
-	g.inUse, g.probeOnce = onDemand, onDemand
+	g.inUse = onDemand
+	g.probeOnce = onDemand
 	if isNew {
 		g.close(now)
 	} else if !onDemand {
@@ -83,7 +84,8 @@ func (g *Gate) Close(now, failed time.Time) (watch bool) {
 func (g *Gate) close(now time.Time) {
 	if g.inUse && !g.IsClosed() {
 		g.closed.Store(true)
-		g.since, g.cause = now, ""
+		g.since = now
+		g.cause = ""
 		g.queue.Resize(0)
 	}
 }
@@ -126,7 +128,8 @@ func (g *Gate) GraceUntil() time.Time {
 func (g *Gate) endGrace() (ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	ended, g.graceUntil = !g.graceUntil.IsZero(), time.Time{}
+	ended = !g.graceUntil.IsZero()
+	g.graceUntil = time.Time{}
 	return ended
 }
 
@@ -159,7 +162,8 @@ func (g *Gate) claimProbe(now time.Time, isStopping bool) bool {
 	if !g.needsProbe(now, isStopping) || now.Sub(g.probedAt) < probePause {
 		return false
 	}
-	g.probedAt, g.probeOnce = now, false
+	g.probedAt = now
+	g.probeOnce = false
 	return true
 }
 
@@ -173,7 +177,10 @@ func (g *Gate) Open(now time.Time) {
 func (g *Gate) open(now time.Time) {
 	if g.IsClosed() {
 		g.closed.Store(false)
-		g.since, g.cause, g.wantedUntil, g.probeUntil = now, "", time.Time{}, time.Time{}
+		g.since = now
+		g.cause = ""
+		g.wantedUntil = time.Time{}
+		g.probeUntil = time.Time{}
 		g.queue.Resize(unlimited)
 	}
 }

@@ -88,7 +88,8 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 		g.planner.applyReachability(now, e)
 	}
 	g.configuredFor = wanted
-	g.access, g.freeCapacity = failover.AccessOf(offers), 0
+	g.access = failover.AccessOf(offers)
+	g.freeCapacity = 0
 	for _, offer := range offers {
 		g.freeCapacity += offer.Room
 	}
@@ -128,7 +129,8 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		decisions[level] = append(decisions[level], reports.Decide(true))
 	}
 	g.healthOf = u
-	g.health, g.unchecked = 0, 0
+	g.health = 0
+	g.unchecked = 0
 	for level := range weights { // the healthiest level counts, as it does for the region's own nodes
 		health, unchecked := failover.HealthOf(weights[level], decisions[level])
 		g.health = max(g.health, health)

@@ -86,7 +86,8 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 			p.node.SharingChanged()
 		}
 	}
-	plan, mesh := p.refreshPlan(now, u), p.Mesh.Load()
+	plan := p.refreshPlan(now, u)
+	mesh := p.Mesh.Load()
 	if u.isAsleep() {
 		return
 	}

@@ -154,7 +154,9 @@ func newLimit(old *Limit, key []routetable.KeyPart, base quota.Limit, r *routeta
 	}
 	if r.N > 0 {
 		q := base
-		q.Rate, q.Burst, q.Window = float64(r.N)/r.Per.Seconds(), float64(r.Burst), r.Per
+		q.Rate = float64(r.N) / r.Per.Seconds()
+		q.Burst = float64(r.Burst)
+		q.Window = r.Per
 		if r.Per == routetable.Month {
 			q.Rate = 0
 			q.Monthly = true

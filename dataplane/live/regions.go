@@ -113,7 +113,8 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 		return plan // made by another goroutine meanwhile
 	}
 	revision := p.revision() // read first, so that no change is missed
-	mesh, rates := p.Mesh.Load(), u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
+	mesh := p.Mesh.Load()
+	rates := u.Shared.Traffic.measure(now, u.inflight(), u.Shared.Pending.Load())
 	plan := &RegionPlan{MadeAt: now, revision: revision, direct: u.Direct}
 	order := u.failoverOrder(p.region, mesh)
 	regions := make([]failover.Region, 0, len(order))
@@ -188,8 +189,13 @@ func (p *Planner) updateRegion(
 			u.Shared.gateways[name] = g
 		}
 		g.update(now, u, mesh)
-		planned.balancer, planned.endpointOf, planned.FreeCapacity = g.balancer, g.endpointOf, g.freeCapacity
-		state.Access, state.Room, state.Health, state.Unchecked = g.access, g.freeCapacity, g.health, g.unchecked
+		planned.balancer = g.balancer
+		planned.endpointOf = g.endpointOf
+		planned.FreeCapacity = g.freeCapacity
+		state.Access = g.access
+		state.Room = g.freeCapacity
+		state.Health = g.health
+		state.Unchecked = g.unchecked
 		state.New = !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return hasAddressIn(e, name) })
 		state = u.withLevel(state, earlier[0], mesh)
 		planned.isReportedDown = g.health > 0 && state.Health == 0
@@ -198,7 +204,9 @@ func (p *Planner) updateRegion(
 	if u.IsStrict() {
 		// Replicas fail a strict check by design, so one healthy endpoint makes a healthy region. Connections
 		// follow the check at once, because the other regions may have no endpoint that can serve them.
-		state.Health, state.Unchecked, state.New = math.Ceil(state.Health), 0, true
+		state.Health = math.Ceil(state.Health)
+		state.Unchecked = 0
+		state.New = true
 	}
 	planned.isLastResort = state.Access == failover.LastResort && state.Health > 0 && state.Room > 0
 	planned.Available = state.Access == failover.FullAccess && state.Health > 0 && state.Room > 0

@@ -63,7 +63,8 @@ func (p *Planner) ProbeStart(now time.Time, u *Upstream, isStopping bool) {
 
 func (p *Planner) endProbe(u *Upstream, e *endpoint.Endpoint, passed bool) {
 	passed = passed && slices.Contains(p.startCandidates(u), e) // the endpoint's record may have been removed meanwhile
-	s, now := &p.standby, time.Now()
+	s := &p.standby
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.probing, e.State)

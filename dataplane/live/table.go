@@ -71,7 +71,8 @@ type Target struct {
 // Retire closes what p has and the next table has not.
 func (p *Table) Retire(next *Table) {
 	close(p.retired)
-	kept, states := map[*upstream.Pool]bool{}, map[*UpstreamState]bool{}
+	kept := map[*upstream.Pool]bool{}
+	states := map[*UpstreamState]bool{}
 	if !p.NamesStayIn(next) {
 		for _, u := range next.Maintained() {
 			u.Shared.latencies.prune(func(route string) bool { return route == "" || next.Rule(route) != nil })
@@ -159,7 +160,8 @@ func (b *Builder) table(t *routetable.Table, old *Table) *Table {
 	}
 	for _, service := range t.Services() {
 		u := b.upstream(service, old)
-		p.Upstreams, p.UpstreamByName[u.Name] = append(p.Upstreams, u), u
+		p.Upstreams = append(p.Upstreams, u)
+		p.UpstreamByName[u.Name] = u
 	}
 	p.addLimits(old, "")
 	for _, r := range t.Rules() {

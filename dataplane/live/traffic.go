@@ -75,7 +75,8 @@ func (r TrafficRates) served() float64 {
 func (t *Traffic) measure(now time.Time, inflight int, pending int64) TrafficRates {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	next, passed := t.counts(), now.Sub(t.at)
+	next := t.counts()
+	passed := now.Sub(t.at)
 	if !t.at.IsZero() && passed > 0 {
 		weight := 1 - math.Exp(-passed.Seconds()/rateWindow.Seconds())
 		update := func(rate *float64, n uint64) { *rate += weight * (float64(n)/passed.Seconds() - *rate) }
@@ -88,7 +89,8 @@ func (t *Traffic) measure(now time.Time, inflight int, pending int64) TrafficRat
 		t.rates.pending += weight * (float64(pending) - t.rates.pending)
 		t.rates.backlog = min(t.rates.pending, float64(pending))
 	}
-	t.at, t.previous = now, next
+	t.at = now
+	t.previous = next
 	return t.rates
 }
 
@@ -117,7 +119,8 @@ func (t *Traffic) latestRates() TrafficRates {
 // Load returns what this node reports on u: its traffic, free capacity and level. rate is what the
 // node serves in all, in requests/s, and cpu the share of its CPU that this takes.
 func (u *Upstream) Load(rate, cpu float64) failover.Load {
-	r, plan := u.Shared.Traffic.latestRates(), u.RegionPlan.Load()
+	r := u.Shared.Traffic.latestRates()
+	plan := u.RegionPlan.Load()
 	local := r.demand()*plan.Share(0) + r.forwardedServed
 	mean := slotTime(plan.MaxConcurrent, r.inflight, local, r.pending)
 	foreign := r.served()
@@ -156,7 +159,8 @@ func slotTime(slots int, used, rate, pending float64) time.Duration {
 // A region with only standby endpoints offers the capacity of one endpoint. Other regions send nothing until that
 // endpoint passes its strict check, and then they don't have to wait for the next load report.
 func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
-	sum, standby := 0, 0
+	sum := 0
+	standby := 0
 	for _, e := range u.Endpoints {
 		switch {
 		case !e.Local || e.Unusable != "" || e.Sharing <= 0 || e.Address.Weight <= 0 || u.IsIdleBackup(e):

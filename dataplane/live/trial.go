@@ -54,7 +54,8 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 	live := &Trial{TrialTable: t, Live: next}
 	for _, service := range live.services(p) {
 		u := b.trialUpstream(t.Ref, service, p, before)
-		next.Upstreams, next.UpstreamByName[u.Name] = append(next.Upstreams, u), u
+		next.Upstreams = append(next.Upstreams, u)
+		next.UpstreamByName[u.Name] = u
 	}
 	next.addLimits(p, t.Ref)
 	for _, r := range t.Table.Rules() {
@@ -74,7 +75,8 @@ func (t *Trial) differs(r *routetable.Rule, p *Table) bool {
 
 // services returns the services that rules use which differ from p, sorted by name.
 func (t *Trial) services(p *Table) (all []*routetable.Service) {
-	used, hasPages := map[*routetable.Service]bool{}, map[string]bool{}
+	used := map[*routetable.Service]bool{}
+	hasPages := map[string]bool{}
 	for _, r := range t.Table.Rules() {
 		if !t.differs(r, p) {
 			continue
@@ -110,7 +112,8 @@ func (b *Builder) trialUpstream(ref string, service *routetable.Service, p, befo
 	}
 	u := b.Regions.newUpstream(service, previous)
 	if u != previous {
-		u.Trial, u.checkedAlone = ref, u.checkedAlone || present == nil || present.Service != service
+		u.Trial = ref
+		u.checkedAlone = u.checkedAlone || present == nil || present.Service != service
 		b.completeUpstream(u)
 	}
 	return u
@@ -188,7 +191,8 @@ func (p *Table) NamesStayIn(next *Table) bool {
 	if p.Trial != nil && (next.Trial == nil || next.Trial.Table != p.Trial.Table) {
 		return false
 	}
-	was, is := p.Compiled, next.Compiled
+	was := p.Compiled
+	is := next.Compiled
 	return was == is || (isSubsequence(was.Rules(), is.Rules(), func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }) &&
 		isSubsequence(was.Services(), is.Services(), func(a, b *routetable.Service) bool { return a.Name == b.Name }))
 }

@@ -11,7 +11,8 @@ type usage struct {
 // look notes how many requests there were in all, and whether some are in progress.
 func (u *usage) look(now time.Time, requests uint64, busy bool) {
 	if u.usedAt.IsZero() || busy || requests != u.requests {
-		u.usedAt, u.requests = now, requests
+		u.usedAt = now
+		u.requests = requests
 	}
 }
 

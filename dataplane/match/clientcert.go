@@ -29,7 +29,8 @@ func (m *Matcher) CheckCertificate(x *exchange.Exchange) bool {
 		}
 	}
 	if x.ClientCert != nil && !table.TrustsCertificate(x.Listener, x.ClientCert.ServerName(), x.Host) {
-		x.ClientCert, x.ForeignCert = nil, true
+		x.ClientCert = nil
+		x.ForeignCert = true
 	}
 	return true
 }

@@ -16,7 +16,8 @@ import (
 // applyForwardedCert uses the certificate that the client has presented to a trusted proxy, which
 // has verified it. The certificate of the connection is that of the proxy.
 func (id *Identifier) applyForwardedCert(x *exchange.Exchange) {
-	x.ClientCert, x.SNI = nil, ""
+	x.ClientCert = nil
+	x.SNI = ""
 	value, count := message.Named(x.Fields, id.ForwardedCert)
 	if count != 1 || len(value) == 0 {
 		return

@@ -28,7 +28,8 @@ type Identifier struct {
 // Identify determines the client's address and the ids of the request.
 func (id *Identifier) Identify(x *exchange.Exchange) bool {
 	x.Trusted = id.IsTrustedProxy(x.Peer)
-	x.Client, x.HTTPS = x.Peer, x.Secure
+	x.Client = x.Peer
+	x.HTTPS = x.Secure
 	if x.Trusted {
 		id.applyProxyHeaders(x)
 	}
@@ -99,7 +100,8 @@ func (id *Identifier) IdentifyLinked(x *exchange.Exchange) bool {
 		return false
 	}
 	x.Scratch.Link = l
-	x.Forwarded, x.Priority = &x.Scratch.Link, l.Priority
+	x.Forwarded = &x.Scratch.Link
+	x.Priority = l.Priority
 	if l.Client.IsValid() {
 		x.Client = l.Client
 	}

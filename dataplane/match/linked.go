@@ -27,23 +27,27 @@ func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
 		p, u = m.awaitTable(l, p, u)
 	}
 	if p.HasTrial(l.Trial) {
-		x.Trial, x.TrialBucket = p.Trial, -1
+		x.Trial = p.Trial
+		x.TrialBucket = -1
 		p = p.Trial.Live
 	}
 	x.Table = p
 	if u == nil || (l.TCP && x.Upgrade == nil) {
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The route table of this gateway does not have the upstream with these endpoints."})
 	}
-	x.Rule, x.Target = u.ForwardedRule, u.ForwardedRule.Targets[0]
+	x.Rule = u.ForwardedRule
+	x.Target = u.ForwardedRule.Targets[0]
 	if rule := p.Compiled.Rule(string(l.Route)); rule != nil && (x.Trial == nil || p.HasUpstreams(rule)) {
 		live := m.Rules.Rule(rule, p)
 		x.ForwarderRule = rule
-		x.ForwarderEdits, x.ReplacedHeaders = rule.RequestHeaders, live.ReplacedHeaders
+		x.ForwarderEdits = rule.RequestHeaders
+		x.ReplacedHeaders = live.ReplacedHeaders
 		for _, target := range live.Targets {
 			if target.Upstream == u {
 				x.Target = target
 				if own := target.Rule; own != nil {
-					x.ForwarderEdits, x.ReplacedHeaders = own.RequestHeaders, own.ReplacedHeaders
+					x.ForwarderEdits = own.RequestHeaders
+					x.ReplacedHeaders = own.ReplacedHeaders
 				}
 			}
 		}

@@ -47,7 +47,8 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 	default:
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the request."})
 	}
-	x.Rule, x.MatchedPrefix = m.Rules.Rule(hit.Rule, p), hit.Prefix
+	x.Rule = m.Rules.Rule(hit.Rule, p)
+	x.MatchedPrefix = hit.Prefix
 	m.limitCertificateToOwner(x)
 	if hit.Rule.Redirect != nil {
 		if loop := redirectLoop(x, hit); loop != nil {
@@ -73,7 +74,8 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 		}
 		x.UpstreamPath = x.UpstreamPath[len(x.UpstreamPath)-len(bytes.TrimLeft(x.UpstreamPath, "/"))-1:]
 	}
-	x.Priority, x.ReplacedHeaders = failover.Priority(x.Rule.Priority), x.Rule.ReplacedHeaders
+	x.Priority = failover.Priority(x.Rule.Priority)
+	x.ReplacedHeaders = x.Rule.ReplacedHeaders
 	return true
 }
 

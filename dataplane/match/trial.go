@@ -30,11 +30,13 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	p := x.Table
 	t := p.Trial
 	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
-	bucket, previewed := t.Split.Bucket(m.trialKey(x, p)), isPreview(t, x)
+	bucket := t.Split.Bucket(m.trialKey(x, p))
+	previewed := isPreview(t, x)
 	if (bucket < 0 && !previewed) || (!t.All && m.routingIn(x, t.Live) == m.routingIn(x, p)) {
 		return
 	}
-	x.Trial, x.TrialBucket = t, bucket
+	x.Trial = t
+	x.TrialBucket = bucket
 	if previewed {
 		x.TrialBucket = -1
 	}

@@ -60,7 +60,8 @@ func cutFields(fields []Field, b []byte, most int) (all []Field, rest []byte, er
 		case len(fields) == most:
 			return fields, nil, ErrTooManyFields
 		}
-		fields, b = fields[:len(fields)+1], b[size:]
+		fields = fields[:len(fields)+1]
+		b = b[size:]
 	}
 	return fields, b[2:], nil
 }
@@ -84,9 +85,11 @@ func (f *Field) parse(b []byte) (size int) {
 		return 0
 	}
 	if text := b[colon+1 : end]; len(text) > 1 && text[0] == ' ' && text[1] > ' ' && text[len(text)-1] > ' ' {
-		f.Value, f.line = text[1:], uint32(end+2)
+		f.Value = text[1:]
+		f.line = uint32(end + 2)
 	} else {
-		f.Value, f.line = TrimBlanks(text), 0
+		f.Value = TrimBlanks(text)
+		f.line = 0
 	}
 	return end + 2
 }

@@ -21,13 +21,16 @@ var (
 // length is 0 and declared is false.
 func Framing(fields []Field, http10 bool) (length int64, declared bool, err error) {
 	var coding, digits []byte
-	codings, lengths := 0, 0
+	codings := 0
+	lengths := 0
 	for i := range fields {
 		switch fields[i].ID {
 		case TransferEncoding:
-			coding, codings = fields[i].Value, codings+1
+			coding = fields[i].Value
+			codings++
 		case ContentLength:
-			digits, lengths = fields[i].Value, lengths+1
+			digits = fields[i].Value
+			lengths++
 		}
 	}
 	switch {

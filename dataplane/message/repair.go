@@ -28,7 +28,8 @@ func RepairHead(head []byte) []byte {
 		if colon < 0 {
 			return head
 		}
-		name, value := bytes.TrimRight(line[:colon], " \t"), withoutControls(line[colon+1:])
+		name := bytes.TrimRight(line[:colon], " \t")
+		value := withoutControls(line[colon+1:])
 		if !framing.add(Identify(name), value) {
 			fields = AppendField(fields, name, TrimBlanks(value))
 		}

@@ -34,7 +34,8 @@ func (h *Histogram) Observe(took time.Duration) (bucket int) {
 
 // metric returns the histogram as Prometheus reads it.
 func (h *Histogram) metric(desc *prometheus.Desc, label string) prometheus.Metric {
-	below, total := map[float64]uint64{}, uint64(0)
+	below := map[float64]uint64{}
+	total := uint64(0)
 	var exemplars []prometheus.Exemplar
 	for i := range h.counts {
 		total += h.counts[i].Load()

@@ -142,7 +142,8 @@ func appendNames(b []byte, x *exchange.Exchange) []byte {
 		tenant = message.UnsafeBytes(x.Tenant.Name)
 	}
 	if x.Attempt.Endpoint != nil {
-		endpoint, region = message.UnsafeBytes(x.Attempt.Endpoint.Address.URL), message.UnsafeBytes(x.Attempt.Endpoint.State.Region())
+		endpoint = message.UnsafeBytes(x.Attempt.Endpoint.Address.URL)
+		region = message.UnsafeBytes(x.Attempt.Endpoint.State.Region())
 	}
 	b = appendText(append(b, `,"route":`...), route)
 	b = appendText(append(b, `,"upstream":`...), upstream)

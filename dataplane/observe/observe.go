@@ -36,9 +36,11 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if isGatewayProbe(x) {
 		return
 	}
-	took, serverError := now.Sub(x.Start), x.Result.IsServerError()
+	took := now.Sub(x.Start)
+	serverError := x.Result.IsServerError()
 	latency := took - x.Attempt.Relayed
-	failed, slow := err != nil || x.Result.Problem != nil || serverError, latency >= rec.Selection.Slow
+	failed := err != nil || x.Result.Problem != nil || serverError
+	slow := latency >= rec.Selection.Slow
 	if rec.Selection.selects(failed, slow) && (failed || !isSkipped(x)) {
 		rec.writeAccessLine(x, err, took)
 	}
@@ -63,9 +65,11 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if x.Link {
 		return // the gateway that received it from the client counts it
 	}
-	series, traffic := rec.Metrics.Unrouted, rec.UnroutedTraffic
+	series := rec.Metrics.Unrouted
+	traffic := rec.UnroutedTraffic
 	if x.Rule != nil {
-		series, traffic = x.Rule.NoUpstreamSeries, x.Rule.Traffic
+		series = x.Rule.NoUpstreamSeries
+		traffic = x.Rule.Traffic
 	}
 	if x.Trial != nil {
 		countTrial(x, err, took)
@@ -132,18 +136,31 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 	// A composite literal would be built on the stack first, and the stack of every connection's
 	// goroutine would stay twice as large.
 	*r = telemetry.Record{}
-	r.Start, r.RequestID, r.TraceID, r.ParentID = x.Start, x.RequestID, x.Trace.ID[:], x.Trace.Parent
-	r.Protocol, r.Listener, r.Secure = x.Protocol, x.Listener, x.HTTPS
-	r.Method, r.Host, r.Path, r.Client = x.Method, x.Host, x.Path, x.Client
+	r.Start = x.Start
+	r.RequestID = x.RequestID
+	r.TraceID = x.Trace.ID[:]
+	r.ParentID = x.Trace.Parent
+	r.Protocol = x.Protocol
+	r.Listener = x.Listener
+	r.Secure = x.HTTPS
+	r.Method = x.Method
+	r.Host = x.Host
+	r.Path = x.Path
+	r.Client = x.Client
 	r.Version, r.Priority, r.Attempts = rec.Table.Load().Compiled.Version(), x.Priority.String(), x.Scratch.Attempts
 	if x.Trial != nil {
 		r.OnTrial = x.Table == x.Trial.Live
 	}
 	r.Status, r.GRPCStatus, r.Error = x.Result.Status, x.Result.GRPCStatus.String(), errorName(x, err)
-	r.In, r.Out, r.Took, r.Cache = x.Result.BytesIn, x.Result.BytesOut, took, x.Result.Cache
+	r.In = x.Result.BytesIn
+	r.Out = x.Result.BytesOut
+	r.Took = took
+	r.Cache = x.Result.Cache
 	switch {
 	case x.Forwarded != nil:
-		r.FromNode, r.FromRegion, r.Route = x.Forwarded.Node, x.Forwarded.Region, x.Forwarded.Route
+		r.FromNode = x.Forwarded.Node
+		r.FromRegion = x.Forwarded.Region
+		r.Route = x.Forwarded.Route
 	case x.Rule != nil:
 		r.Route = message.UnsafeBytes(x.Rule.Name)
 	}
@@ -163,7 +180,8 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 
 // addTargets adds what only spans have: the span's ID, the client's target, and that of the last attempt.
 func addTargets(r *telemetry.Record, x *exchange.Exchange) {
-	r.Authority, r.Query = x.Authority, x.Query
+	r.Authority = x.Authority
+	r.Query = x.Query
 	r.SpanID = x.Trace.ServerSpan
 	if len(r.Attempts) > 0 {
 		line, _, _ := bytes.Cut(x.Scratch.Request, []byte(" HTTP/1.1\r\n"))

@@ -9,17 +9,21 @@ import (
 // AppendHeader appends a header of version 1 or 2 for a client that has connected from one address to another. If an
 // address is invalid, the header describes a connection of the proxy itself, such as a health check.
 func AppendHeader(b []byte, version int, from, to netip.AddrPort) []byte {
-	source, destination := from.Addr().Unmap().WithZone(""), to.Addr().Unmap().WithZone("")
+	source := from.Addr().Unmap().WithZone("")
+	destination := to.Addr().Unmap().WithZone("")
 	switch {
 	case (!from.IsValid() || !to.IsValid()) && version == 1:
 		return append(b, "PROXY UNKNOWN\r\n"...)
 	case !from.IsValid() || !to.IsValid():
 		return append(b, signature+"\x20\x00\x00\x00"...)
 	}
-	word, family := "TCP4", byte(0x11)
+	word := "TCP4"
+	family := byte(0x11)
 	if !source.Is4() || !destination.Is4() {
-		word, family = "TCP6", 0x21
-		source, destination = netip.AddrFrom16(source.As16()), netip.AddrFrom16(destination.As16())
+		word = "TCP6"
+		family = 0x21
+		source = netip.AddrFrom16(source.As16())
+		destination = netip.AddrFrom16(destination.As16())
 	}
 	if version == 1 {
 		return fmt.Appendf(b, "PROXY %s %s %s %d %d\r\n", word, source, destination, from.Port(), to.Port())

@@ -66,7 +66,8 @@ func (rs *Responder) encode(x *exchange.Exchange, r *exchange.Response, encoding
 	x.Result.Compressor = c
 	if r.Stream != nil {
 		c.Stream(r.Stream, r.Length < 0)
-		r.Stream, r.Length = c, message.Chunked
+		r.Stream = c
+		r.Length = message.Chunked
 		return true
 	}
 	body, err := c.CompressAll(r.Body)
@@ -74,7 +75,8 @@ func (rs *Responder) encode(x *exchange.Exchange, r *exchange.Response, encoding
 		rs.Log.Error().Err(err).Str("encoding", encoding).Msg("response not compressed")
 		return false
 	}
-	r.Body, r.Length = body, int64(len(body))
+	r.Body = body
+	r.Length = int64(len(body))
 	x.Result.BytesOut = r.Length
 	return true
 }

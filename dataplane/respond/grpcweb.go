@@ -40,7 +40,8 @@ func (b *grpcWebBody) Next() ([]byte, error) {
 	piece, err := b.Stream.Next()
 	if errors.Is(err, io.EOF) {
 		b.ended = true
-		piece, err = grpc.WebTrailers(message.AppendTrailers(nil, b.Stream.Trailers())), nil
+		piece = grpc.WebTrailers(message.AppendTrailers(nil, b.Stream.Trailers()))
+		err = nil
 	}
 	return b.format.Encode(piece), err
 }

@@ -79,7 +79,9 @@ func (rs *Responder) relay(x *exchange.Exchange) {
 	a := &x.Attempt.Response
 	x.Result.Status = a.Status
 	r := &x.Result.Response
-	r.Status, r.Reason, r.Length = a.Status, a.Reason, a.Length
+	r.Status = a.Status
+	r.Reason = a.Reason
+	r.Length = a.Length
 	web := nameGRPCWeb(x)
 	r.Fields, r.Prepared = rs.Headers.RelayedFields(x)
 	if a.Status == 101 {
@@ -105,7 +107,8 @@ func (rs *Responder) relay(x *exchange.Exchange) {
 		r.Stream = x.Attempt.Body
 	}
 	if web && r.Stream != nil {
-		r.Stream, r.Length = &grpcWebBody{Stream: r.Stream, format: x.GrpcWeb}, message.Chunked
+		r.Stream = &grpcWebBody{Stream: r.Stream, format: x.GrpcWeb}
+		r.Length = message.Chunked
 	}
 	r.Close = rs.Draining.Load() || x.Attempt.IsUploading() || x.IsBodyUnsent()
 	rs.send(x, r, x.IsErrorOfGateway())
@@ -136,7 +139,8 @@ func (rs *Responder) SendError(x *exchange.Exchange) {
 	}
 	if x.GRPC && x.Result.Status != exchange.StatusClientClosed {
 		fields = x.Result.GRPCErrorFields(r)
-		x.Result.Status, body = 200, nil
+		x.Result.Status = 200
+		body = nil
 	}
 	fields = message.Append(fields, "x-meshgw-error", []byte(r.Code.String()))
 	if r.Code.HasRetryAfter() {

@@ -41,7 +41,8 @@ func SentBytes(raw syscall.RawConn) (acked uint64, unacked bool) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			acked, unacked = info.Bytes_acked, info.Unacked > 0 || info.Notsent_bytes > 0
+			acked = info.Bytes_acked
+			unacked = info.Unacked > 0 || info.Notsent_bytes > 0
 		}
 	})
 	return acked, unacked

@@ -17,7 +17,8 @@ type transfer struct {
 
 var transfers = sync.Pool{New: func() any {
 	t := &transfer{}
-	t.readReady, t.writeReady = t.read, t.writeRest
+	t.readReady = t.read
+	t.writeReady = t.writeRest
 	return t
 }}
 
@@ -29,8 +30,11 @@ func beginTransfer(parts [3][]byte) *transfer {
 
 // end returns the result. waitErr is that of the poller.
 func (t *transfer) end(waitErr error) (int, error) {
-	n, err := t.n, t.err
-	t.parts, t.n, t.err = [3][]byte{}, 0, nil
+	n := t.n
+	err := t.err
+	t.parts = [3][]byte{}
+	t.n = 0
+	t.err = nil
 	transfers.Put(t)
 	if waitErr != nil {
 		return n, waitErr

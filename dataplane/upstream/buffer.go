@@ -51,7 +51,8 @@ func (c *Conn) chargeTLSInput() {
 	paid := &c.tlsInput
 	if grown := tlsconn.InputSize(c.tls) - paid.covered; grown > 0 && c.account != nil {
 		c.account.Add(max(0, grown-paid.advance))
-		paid.covered, paid.advance = paid.covered+grown, max(0, paid.advance-grown)
+		paid.covered += grown
+		paid.advance = max(0, paid.advance-grown)
 	}
 }
 
@@ -90,7 +91,9 @@ func (c *Conn) giveBuffer() {
 	default:
 		c.buffers.Put(c.buf)
 	}
-	c.buf, c.r, c.w = nil, 0, 0
+	c.buf = nil
+	c.r = 0
+	c.w = 0
 }
 
 // payForBulk is called after a read that has filled a small buffer, or would have.

@@ -261,7 +261,8 @@ func (c *Conn) Expired(now time.Time) bool {
 // MarkIdle says that the connection is idle from now on.
 func (c *Conn) MarkIdle(now time.Time) {
 	c.idleSince = now
-	c.wasIdle, c.unchecked = true, true
+	c.wasIdle = true
+	c.unchecked = true
 	c.endBulk()
 	c.account, c.outgoing = nil, nil // they would keep the last exchange and its buffers in memory
 }
@@ -294,9 +295,15 @@ func (c *Conn) Wrote() bool { return c.wrote }
 
 // Begin prepares the connection for an exchange.
 func (c *Conn) Begin(buffers *sync.Pool) {
-	c.buffers, c.outgoing, c.wrote = buffers, nil, false
-	c.r, c.w, c.received = 0, 0, false
-	c.account, c.isBulk, c.refund = nil, false, 0
+	c.buffers = buffers
+	c.outgoing = nil
+	c.wrote = false
+	c.r = 0
+	c.w = 0
+	c.received = false
+	c.account = nil
+	c.isBulk = false
+	c.refund = 0
 }
 
 // End gives the buffer back after an exchange.

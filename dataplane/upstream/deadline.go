@@ -27,7 +27,8 @@ type deadline struct {
 // move moves the deadline to some time after from. set sets it on the connection.
 func (d *deadline) move(from time.Time, after time.Duration, set func(time.Time) error) (err error) {
 	d.mu.Lock()
-	d.from, d.after = from, after
+	d.from = from
+	d.after = after
 	if !from.IsZero() && (d.set.IsZero() || d.set.Sub(from) > after) {
 		d.set = from.Add(after)
 		err = set(d.set)
@@ -50,7 +51,8 @@ func (d *deadline) extend(now time.Time, pauses *pause.Detector, set func(time.T
 		}
 		if late >= pausedAfter {
 			by = now.Add(pauseGrace)
-			d.from, d.after = by, 0
+			d.from = by
+			d.after = 0
 		}
 	}
 	d.set = by

@@ -144,7 +144,9 @@ func (p *HTTP2Pool) add(o *opening) {
 		open := append(slices.Clone(*p.open.Load()), c)
 		p.open.Store(&open)
 	}
-	o.conn, o.err, p.opening = c, err, nil
+	o.conn = c
+	o.err = err
+	p.opening = nil
 	p.mu.Unlock()
 	close(o.done)
 	if err == nil && c.conn.Err() != nil {

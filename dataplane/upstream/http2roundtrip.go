@@ -14,7 +14,8 @@ import (
 // RoundTrip performs the reserved exchange for callers that use net/http: health checks
 // and mirrored requests. The caller must close the response body.
 func (c *HTTP2Conn) RoundTrip(req *http.Request) (*http.Response, error) {
-	host, path := cmp.Or(req.Host, req.URL.Host), cmp.Or(req.URL.Opaque, req.URL.RequestURI())
+	host := cmp.Or(req.Host, req.URL.Host)
+	path := cmp.Or(req.URL.Opaque, req.URL.RequestURI())
 	block := http2.AppendRequest(nil, req.Method, req.URL.Scheme, []byte(host), []byte(path), "")
 	for name, values := range req.Header {
 		for _, value := range values {

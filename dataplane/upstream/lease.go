@@ -80,7 +80,9 @@ func (l *Lease) Drop() {
 // End returns the slot. The connection is kept for other exchanges: Drop one that must not be used
 // again.
 func (l *Lease) End(now time.Time) {
-	c, p, isStream := l.Conn, l.pool, l.isStream
+	c := l.Conn
+	p := l.pool
+	isStream := l.isStream
 	*l = (Lease{})
 	if c != nil {
 		c.End()

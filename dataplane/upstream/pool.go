@@ -185,7 +185,8 @@ func (p *Pool) Requests() int {
 func (p *Pool) Resize(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.limit, p.retired = limit, false
+	p.limit = limit
+	p.retired = false
 	p.admit()
 }
 

@@ -58,7 +58,8 @@ func (r *Response) ReadHead(head bool) error {
 	if err != nil {
 		return err
 	}
-	r.remaining, r.complete = max(r.Length, 0), r.Length == 0
+	r.remaining = max(r.Length, 0)
+	r.complete = r.Length == 0
 	if r.Length == message.Chunked {
 		r.memory.chunks.Reset(true)
 	}
@@ -109,7 +110,8 @@ func (r *Response) parseHead(b []byte, head bool) (size int, err error) {
 func (r *Response) Whole() ([]byte, bool) {
 	if r.Length >= 0 && int64(r.conn.buffered()) >= r.remaining {
 		body := r.conn.take(int(r.remaining))
-		r.remaining, r.complete = 0, true
+		r.remaining = 0
+		r.complete = true
 		return body, true
 	}
 	return nil, false
@@ -268,9 +270,11 @@ const MaxInterimResponses = 100
 // RoundTrip writes a request and reads the head of the final response. Both must be
 // done by deadline.
 func (r *Response) RoundTrip(request []byte, head bool, deadline time.Time) error {
-	from, after := deadline, time.Duration(0)
+	from := deadline
+	after := time.Duration(0)
 	if now := time.Now(); deadline.After(now) { // as a timeout from now, pauses of the process extend it
-		from, after = now, deadline.Sub(now)
+		from = now
+		after = deadline.Sub(now)
 	}
 	if err := errors.Join(r.conn.reading.move(from, after, r.conn.Conn.SetReadDeadline), r.conn.setWriteDeadline(from, after)); err != nil {
 		return err

@@ -21,7 +21,8 @@ func (r *Response) SpliceTo(to net.Conn) (sent int64, err error) {
 		}
 		err = pipe.Flush()
 		pipe.Release()
-		sent, r.remaining = sent+int64(pipe.Sent), r.remaining-int64(pipe.Len)
+		sent += int64(pipe.Sent)
+		r.remaining -= int64(pipe.Len)
 		r.complete = r.remaining == 0
 	}
 	return sent, err

@@ -60,11 +60,13 @@ func Choose(nics []Interface, hints Hints, only4 bool) netip.Addr {
 			break // nodes are in several networks: the default route decides
 		}
 	}
-	best, most := netip.Addr{}, 0
+	best := netip.Addr{}
+	most := 0
 	for _, n := range nics {
 		for _, ip := range n.Addrs {
 			if rank := n.rank(ip); usable(ip) && rank > most {
-				best, most = ip, rank
+				best = ip
+				most = rank
 			}
 		}
 	}

@@ -23,7 +23,8 @@ func Interfaces() ([]Interface, error) {
 	unwanted := addrFlags(system)
 	for i := range all {
 		n := &all[i]
-		n.Default4, n.Default6 = n.Name == default4, n.Name == default6
+		n.Default4 = n.Name == default4
+		n.Default6 = n.Name == default6
 		n.Bridge = isContainerBridge(system, n.Name)
 		slices.SortStableFunc(n.Addrs, func(a, b netip.Addr) int { return cmp.Compare(unwanted[a], unwanted[b]) })
 		n.Addrs = slices.DeleteFunc(n.Addrs, func(ip netip.Addr) bool { return unwanted[ip] == unusable })
@@ -48,14 +49,16 @@ func isContainerBridge(system fs.FS, name string) bool {
 // defaultRoutes returns the interfaces of the default routes for IPv4 and IPv6; "" if
 // there is none.
 func defaultRoutes(system fs.FS) (four, six string) {
-	best4, best6 := uint64(math.MaxUint64), uint64(math.MaxUint64)
+	best4 := uint64(math.MaxUint64)
+	best6 := uint64(math.MaxUint64)
 	eachLine(system, "proc/net/route", func(f []string) {
 		// Iface Destination Gateway Flags RefCnt Use Metric Mask ...
 		if len(f) < 8 || f[1] != "00000000" || f[7] != "00000000" {
 			return
 		}
 		if metric, err := strconv.ParseUint(f[6], 10, 32); err == nil && metric < best4 {
-			four, best4 = f[0], metric
+			four = f[0]
+			best4 = metric
 		}
 	})
 	eachLine(system, "proc/net/ipv6_route", func(f []string) {
@@ -64,7 +67,8 @@ func defaultRoutes(system fs.FS) (four, six string) {
 			return
 		}
 		if metric, err := strconv.ParseUint(f[5], 16, 32); err == nil && metric < best6 {
-			six, best6 = f[9], metric
+			six = f[9]
+			best6 = metric
 		}
 	})
 	return four, six

@@ -52,7 +52,8 @@ func Main(run func(ctx context.Context, args []string, stdout, stderr io.Writer)
 // Program completes the root command of a program, after its own subcommands were added. The
 // version command also prints the given protocols.
 func Program(root *cobra.Command, protocols ...Protocol) *cobra.Command {
-	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SilenceErrors = true
+	root.SilenceUsage = true
 	root.Args = noUnknownCommand
 	root.SetFlagErrorFunc(unknownFlag)
 	addVersion(root, protocols)

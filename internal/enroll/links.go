@@ -42,7 +42,8 @@ func (n *Node) IsRevokedLink(chain []*x509.Certificate) bool {
 // Shunned returns the name of a node that must get no requests although gossip may list it as alive, or "". That
 // node is being revoked, or has just been revoked and has not joined again.
 func (n *Node) Shunned() string {
-	s, r := n.state.Load(), n.replaced.Load()
+	s := n.state.Load()
+	r := n.replaced.Load()
 	if !s.Rotating && (r == nil || n.now().Sub(r.at) > shunFor) {
 		return ""
 	}

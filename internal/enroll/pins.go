@@ -95,7 +95,8 @@ func (all pins) add(signer *Identity, p pin) (pins, error) {
 // merge adds the pins that a pinned node has signed in this generation. The gossip key and the CA key are
 // therefore not enough to pin a key, and a revoked node's pin cannot be replayed.
 func (all pins) merge(others pins, generation uint64) pins {
-	next, bySigner := maps.Clone(all), map[string][]string{}
+	next := maps.Clone(all)
+	bySigner := map[string][]string{}
 	for key, p := range others {
 		if _, known := all[key]; !known && p.Generation == generation {
 			bySigner[p.proof.Signer] = append(bySigner[p.proof.Signer], key)

@@ -133,7 +133,8 @@ func (s *state) readOrder(message []byte, self string) (o order, coordinator str
 // remaining returns the pins of the nodes that an order keeps. Every node checks the list against its own pins,
 // so a key that any node has revoked does not receive new keys.
 func (s *state) remaining(o order) (pins, error) {
-	kept, current := pins{}, s.Pins.current()
+	kept := pins{}
+	current := s.Pins.current()
 	for _, key := range o.Remaining {
 		p, pinned := s.Pins[key]
 		if !pinned || current[p.Name] != key {
@@ -154,7 +155,9 @@ func (s *state) prepare(o order) (err error) {
 	}
 	revoked := append(slices.DeleteFunc(slices.Clone(s.Revoked), func(name string) bool { return name == o.Revoked }), o.Revoked)
 	s.Revoked = revoked[max(0, len(revoked)-maxRevoked):]
-	s.Generation, s.Rotating, s.Invitations = o.Generation, true, nil
+	s.Generation = o.Generation
+	s.Rotating = true
+	s.Invitations = nil
 	return nil
 }
 

@@ -84,7 +84,8 @@ func (n *Node) replaceKeys(ctx context.Context, p plan, o order) error {
 	}
 	for o.Step = stepPrepare; o.Step <= stepFinish; o.Step++ {
 		if o.Step > stepPrepare {
-			o.Revoked, o.Remaining = "", nil
+			o.Revoked = ""
+			o.Remaining = nil
 			loop.Pause(ctx, settleTime)
 		}
 		if _, failures := n.sendAll(ctx, p, o, keys); len(failures) > 0 {

@@ -31,7 +31,9 @@ type Token struct {
 }
 
 func newToken(addresses []string, issuerKey []byte) Token {
-	joined, issuer, secret := strings.Join(addresses, ","), sha256.Sum256(issuerKey), make([]byte, secretSize)
+	joined := strings.Join(addresses, ",")
+	issuer := sha256.Sum256(issuerKey)
+	secret := make([]byte, secretSize)
 	_, _ = rand.Read(secret) // never fails
 	data := append(binary.BigEndian.AppendUint16(nil, uint16(len(joined))), joined...)
 	data = append(append(data, issuer[:]...), secret...)

@@ -59,7 +59,8 @@ func (t *Table) Forget() { t.applied = nil }
 // records the reasons in refused.
 func (t *Table) Apply(ctx context.Context, spec *routetable.Spec, refused map[string]string) (err error) {
 	if !reflect.DeepEqual(spec, t.applied) {
-		before, inMesh := t.refused, t.applied
+		before := t.refused
+		inMesh := t.applied
 		if t.OlderNode != "" || len(t.refused) > 0 {
 			inMesh = nil
 		}
@@ -138,7 +139,8 @@ func changesSince(before, now *routetable.Spec) (changed *routetable.Spec, delet
 	if before == nil {
 		return nil, ""
 	}
-	was, is := before.Objects(), now.Objects()
+	was := before.Objects()
+	is := now.Objects()
 	left := map[routetable.ID]routetable.Object{}
 	changed = new(routetable.Spec)
 	for o := range was.All {
@@ -172,7 +174,8 @@ func (t *Table) send(ctx context.Context, spec *routetable.Spec, o api.ApplyOpti
 	applied, err := t.Client.Apply(ctx, file, o)
 	problem, _ = errors.AsType[*api.Problem](err)
 	if problem == nil {
-		t.version, t.digest = applied.Version, applied.Digest
+		t.version = applied.Version
+		t.digest = applied.Digest
 	}
 	return problem, err
 }

@@ -125,7 +125,8 @@ func throughRelay(ctx context.Context, relay string, nodes []string, now func() 
 	if err := json.Unmarshal(data, &relayed); err != nil || len(relayed) != len(nodes) {
 		return nil, fmt.Errorf("answer of the relay %s: %w", relay, errors.Join(err, errors.New("malformed")))
 	}
-	received, results := now(), make([]Result, len(nodes))
+	received := now()
+	results := make([]Result, len(nodes))
 	for i, r := range relayed {
 		results[i] = Result{Node: nodes[i], Data: r.Data, Sent: received.Add(-r.Sent), Received: received.Add(-r.Received)}
 		switch {
@@ -148,7 +149,8 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 		return nil, errors.New("a relay calls other services of a few nodes")
 	}
 	results := All(context.Background(), q.Nodes, now, func(ctx context.Context, node string) ([]byte, error) { return call(ctx, node, q.Service, q.Request) })
-	answered, relayed := now(), make([]relayedResult, len(results))
+	answered := now()
+	relayed := make([]relayedResult, len(results))
 	for i, r := range results {
 		relayed[i] = relayedResult{Data: r.Data, Sent: answered.Sub(r.Sent), Received: answered.Sub(r.Received)}
 		if r.Err != nil {

@@ -208,14 +208,16 @@ func (a *authority) register(ctx context.Context, client *acme.Client, key strin
 	if _, refused := errors.AsType[acme.Problem](err); refused {
 		if account, err = a.create(ctx, client, signer); err != nil {
 			if opened, missing := client.GetAccount(ctx, known); missing == nil { // another node may have used the binding meanwhile
-				account, err = opened, nil
+				account = opened
+				err = nil
 			}
 		}
 	}
 	if err != nil {
 		return acme.Account{}, accountError{fmt.Errorf("register the account: %w", err)}
 	}
-	a.account, a.accountKey = account, key
+	a.account = account
+	a.accountKey = key
 	return account, nil
 }
 

@@ -271,7 +271,8 @@ func (a *Automatic) publish() (damaged []string) {
 
 // look returns what this node knows about the others, and reports to them what it orders itself.
 func (a *Automatic) look(now time.Time) issuance.View {
-	nodes, absent := []string{a.self}, 0
+	nodes := []string{a.self}
+	absent := 0
 	if a.mesh.Push != nil {
 		nodes, absent = a.mesh.Nodes()
 	}
@@ -297,7 +298,10 @@ func (a *Automatic) look(now time.Time) issuance.View {
 	case absent == 0 && a.absent > 0:
 		a.view.Returned = now
 	}
-	a.view.Self, a.view.Nodes, a.scopes, a.absent = a.self, nodes, scopes, absent
+	a.view.Self = a.self
+	a.view.Nodes = nodes
+	a.scopes = scopes
+	a.absent = absent
 	a.away = away
 	a.view.Scopes = scopes
 	a.view.NewNames = a.settings.NewNames

@@ -86,7 +86,8 @@ func (r *Replacer) Replace(ctx context.Context) error {
 
 // Status returns how far the last Replace is.
 func (r *Replacer) Status() api.Replacement {
-	a, all := r.automatic, api.Replacement{Certificates: []api.ReplacedCertificate{}}
+	a := r.automatic
+	all := api.Replacement{Certificates: []api.ReplacedCertificate{}}
 	account, ok := a.store.ReplacedAccount()
 	if !ok {
 		return all
@@ -100,7 +101,8 @@ func (r *Replacer) Status() api.Replacement {
 	default:
 		all.Account = api.AccountClosed
 	}
-	replaced, lives := a.store.ReplacedCertificates(), a.store.Certificates()
+	replaced := a.store.ReplacedCertificates()
+	lives := a.store.Certificates()
 	for _, s := range a.store.Status(a.now(), a.lastView(), slices.Sorted(maps.Keys(replaced))) {
 		all.Certificates = append(all.Certificates, apiReplaced(s, replaced[s.Name], lives))
 	}
@@ -110,10 +112,15 @@ func (r *Replacer) Status() api.Replacement {
 func apiReplaced(s issuance.Status, old issuance.Replaced, lives map[string]issuance.Life) api.ReplacedCertificate {
 	c := api.ReplacedCertificate{Name: s.Name, Node: s.Node, State: api.CertificateWaiting, Problem: s.Problem, Retry: s.Retry}
 	if hasNew(lives, s.Name, old) {
-		c.State, c.Until, c.Problem, c.Retry = api.CertificateReplaced, s.Until, "", time.Time{}
+		c.State = api.CertificateReplaced
+		c.Until = s.Until
+		c.Problem = ""
+		c.Retry = time.Time{}
 	}
 	if old.IsDone() {
-		c.State, c.Problem, c.Retry = api.CertificateRevoked, old.Problem, time.Time{}
+		c.State = api.CertificateRevoked
+		c.Problem = old.Problem
+		c.Retry = time.Time{}
 		if old.Problem != "" {
 			c.State = api.CertificateLeft
 		}

@@ -107,7 +107,8 @@ func (s *serving) find(serverName string, now time.Time) *tls.Certificate {
 	}
 	name := strings.ToLower(strings.TrimSuffix(serverName, "."))
 	_, parent, _ := strings.Cut(name, ".")
-	own, wildcard := s.get(name), s.get("*."+parent)
+	own := s.get(name)
+	wildcard := s.get("*." + parent)
 	if own == nil || (wildcard != nil && now.After(own.Leaf.NotAfter)) { // the wildcard has replaced it
 		return wildcard
 	}

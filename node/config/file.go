@@ -105,7 +105,8 @@ func listOf(n *yaml.Node) *yaml.Node {
 
 // entry sets one key of a section. Keys and values alternate in pairs.
 func (f *settingsFile) entry(section string, pairs []*yaml.Node, i int) {
-	at, value := pairs[i], pairs[i+1]
+	at := pairs[i]
+	value := pairs[i+1]
 	key := at.Value
 	for j := 0; j < i; j += 2 {
 		if pairs[j].Value == key {

@@ -148,8 +148,11 @@ func (d *draft) resolveAutomaticMesh() {
 		d.refuse(d.place("mesh-auto"), "automatic certificates need --keyring, because the gossip key encrypts the CA key")
 	}
 	if t.Auto {
-		t.ExternalCA, t.Lifetime = t.CA, cmp.Or(t.Lifetime, defaultCertificateLifetime)
-		t.CA, t.Cert, t.Key = filepath.Join(d.DataDir, "mesh-ca.pem"), filepath.Join(d.DataDir, "mesh-cert.pem"), filepath.Join(d.DataDir, "mesh-key.pem")
+		t.ExternalCA = t.CA
+		t.Lifetime = cmp.Or(t.Lifetime, defaultCertificateLifetime)
+		t.CA = filepath.Join(d.DataDir, "mesh-ca.pem")
+		t.Cert = filepath.Join(d.DataDir, "mesh-cert.pem")
+		t.Key = filepath.Join(d.DataDir, "mesh-key.pem")
 	}
 }
 

@@ -502,7 +502,8 @@ func networks(field *[]netip.Prefix) func([]string) error {
 		for _, v := range values {
 			prefix, err := netip.ParsePrefix(v)
 			if addr, addrErr := netip.ParseAddr(v); addrErr == nil {
-				prefix, err = netip.PrefixFrom(addr, addr.BitLen()), nil
+				prefix = netip.PrefixFrom(addr, addr.BitLen())
+				err = nil
 			}
 			if err != nil {
 				errs = append(errs, fmt.Errorf("%q: want a network such as 10.0.0.0/8", v))

@@ -48,7 +48,8 @@ func newFetcher(blocked func(netip.AddrPort) bool) *fetcher {
 	proxied := direct.Clone()
 	proxied.DialContext = nil // the proxy itself may have any address
 	proxied.Proxy = func(r *http.Request) (*url.URL, error) { return f.proxy(r.URL) }
-	f.direct, f.proxied = direct, proxied
+	f.direct = direct
+	f.proxied = proxied
 	return f
 }
 

@@ -31,7 +31,9 @@ func NewTransportWithCAs(blocked func(netip.AddrPort) bool, roots *x509.CertPool
 	for _, way := range []http.RoundTripper{f.direct, f.proxied} {
 		t := way.(*http.Transport)
 		// Some servers close an idle connection after five seconds, and a POST that meets the close is not repeated.
-		t.DisableKeepAlives, t.IdleConnTimeout, t.MaxIdleConnsPerHost = false, 3*time.Second, 64
+		t.DisableKeepAlives = false
+		t.IdleConnTimeout = 3 * time.Second
+		t.MaxIdleConnsPerHost = 64
 		if roots != nil {
 			t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 		}

@@ -163,7 +163,8 @@ func (s *source) begin(now time.Time) (waiting chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fetched = now
-	waiting, s.waiting = s.waiting, nil
+	waiting = s.waiting
+	s.waiting = nil
 	return waiting
 }
 
@@ -203,5 +204,6 @@ func (s *source) schedule(now time.Time, err error) {
 func (s *source) expire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.due, s.seen = time.Time{}, nil
+	s.due = time.Time{}
+	s.seen = nil
 }

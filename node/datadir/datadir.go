@@ -43,7 +43,8 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	if errors.Is(err, syscall.EROFS) {
 		// Linux mounts a failing disk again as read-only. The node can serve what is on it.
 		if existing, missing := os.Open(filepath.Join(path, lockFile)); missing == nil {
-			lock, err = existing, nil
+			lock = existing
+			err = nil
 		}
 	}
 	if err != nil {

@@ -76,7 +76,8 @@ func (d *Watch) Update(now time.Time, tables []ServedTable) {
 	tables = slices.Clone(tables)
 	for i := range tables {
 		if tables[i].knowsNoSetting() {
-			tables[i].Unserved, tables[i].Problem = 0, ""
+			tables[i].Unserved = 0
+			tables[i].Problem = ""
 		}
 	}
 	top := Newest(tables)
@@ -109,7 +110,8 @@ func (d *Watch) Update(now time.Time, tables []ServedTable) {
 		next.Nodes = append(next.Nodes, lag)
 		next.MaxVersionsBehind = max(next.MaxVersionsBehind, lag.VersionsBehind)
 	}
-	d.drift, d.since = next, first
+	d.drift = next
+	d.since = first
 }
 
 // Duration is how long a live node has been behind; 0 if none is.

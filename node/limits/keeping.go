@@ -90,13 +90,15 @@ func isAhead(now time.Time, r *quota.Record) bool { return r.At.Sub(now) > maxRe
 // Sweep drops usage that has ended and, if there is too much, the least used. It returns what
 // of that other parts of this node may still have.
 func (s *State) Sweep() (dropped []quota.Record) {
-	now, quotas := s.now(), s.quotas.Load()
+	now := s.now()
+	quotas := s.quotas.Load()
 	due := now.Truncate(endInterval)
 	entries, _ := s.Size()
 	if due.Equal(s.keeping.checked) && quotas == s.keeping.quotas && !s.keeping.kept.mayExceedBounds(entries) {
 		return nil
 	}
-	s.keeping.checked, s.keeping.quotas = due, quotas
+	s.keeping.checked = due
+	s.keeping.quotas = quotas
 	s.findLargest()
 	dropped = s.dropEnded(now)
 	kept := &s.keeping.kept
@@ -149,7 +151,8 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 		part float64
 		quota.Record
 	}
-	quotas, uses := *s.quotas.Load(), make([]use, len(records))
+	quotas := *s.quotas.Load()
+	uses := make([]use, len(records))
 	for i, r := range records {
 		uses[i].Record = r
 		if r.IsReset() {

@@ -83,7 +83,8 @@ func (l *Limiter) poll(out *quota.Output) (next time.Duration) {
 	now := l.now()
 	l.excusePause(now)
 	next = l.engine.Poll(now, out)
-	l.polledAt, l.pollDue = now, min(next, now+membersInterval)
+	l.polledAt = now
+	l.pollDue = min(next, now+membersInterval)
 	for _, d := range out.Datagrams {
 		if name := l.nameOf(d.To); name != "" {
 			l.mesh.Send(name, d.Data)
@@ -151,7 +152,8 @@ func (l *Limiter) refreshMembers() {
 	}
 	hasNewcomer := hasJoined(l.members, all)
 	l.members = all
-	members, nodes := make([]quota.Member, len(all)), make(map[quota.NodeID]string, len(all))
+	members := make([]quota.Member, len(all))
+	nodes := make(map[quota.NodeID]string, len(all))
 	for i, m := range all {
 		members[i], nodes[m.ID] = m.Member, m.Name
 	}
@@ -224,7 +226,8 @@ func (l *Limiter) recordsLoop(ctx context.Context) {
 // mergeRecords passes new records to the engine: usage that other nodes charged, or this
 // one before its last restart.
 func (l *Limiter) mergeRecords() {
-	now, wall := l.now(), l.state.now()
+	now := l.now()
+	wall := l.state.now()
 	for _, r := range l.state.takeFresh() {
 		l.engine.MergeRecord(now, wall, r)
 	}

@@ -158,8 +158,10 @@ func (s *State) SetQuotas(all []*quota.Limit) {
 // takeFresh returns the records that arrived since the last call.
 func (s *State) takeFresh() (records []quota.Record) {
 	s.mu.Lock()
-	all, keys := s.allFresh, s.freshKeys
-	s.allFresh, s.freshKeys = false, nil
+	all := s.allFresh
+	keys := s.freshKeys
+	s.allFresh = false
+	s.freshKeys = nil
 	s.mu.Unlock()
 	if all {
 		return s.records()

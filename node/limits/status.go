@@ -86,7 +86,8 @@ func (l *Limiter) describe(s quota.KeyStatus) api.LimitKey {
 func (l *Limiter) describeHome(k *api.LimitKey, h quota.HomeStatus) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k.Home, k.Pool = l.nodes[l.self], &h.Pool
+	k.Home = l.nodes[l.self]
+	k.Pool = &h.Pool
 	k.Used = int64(math.Round(h.Used))
 	for _, u := range h.Users {
 		k.Users = append(k.Users, api.LimitUser{

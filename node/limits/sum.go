@@ -17,7 +17,8 @@ type Sum struct {
 // Add adds the usage at a node.
 func (s *Sum) Add(node string, limits []api.LimitUse) {
 	if s.at == nil {
-		s.at, s.all = map[string]int{}, []api.LimitUse{}
+		s.at = map[string]int{}
+		s.all = []api.LimitUse{}
 	}
 	for _, l := range limits {
 		i, known := s.at[l.Name]
@@ -25,7 +26,9 @@ func (s *Sum) Add(node string, limits []api.LimitUse) {
 			i = len(s.all)
 			s.at[l.Name] = i
 			s.all = append(s.all, api.LimitUse{Limit: l.Limit, Keys: []api.LimitKey{}})
-			s.all[i].Allowed, s.all[i].Refused, s.all[i].WouldRefuse = 0, 0, 0
+			s.all[i].Allowed = 0
+			s.all[i].Refused = 0
+			s.all[i].WouldRefuse = 0
 		}
 		sum := &s.all[i]
 		sum.Allowed += l.Allowed
@@ -48,17 +51,22 @@ func (s *Sum) Add(node string, limits []api.LimitUse) {
 // that report use which the home does not know yet.
 func addKey(sum *api.LimitKey, node string, k api.LimitKey) {
 	sum.Of = cmp.Or(sum.Of, k.Of)
-	sum.Lease, sum.Demand, sum.Admitted, sum.Waiting = sum.Lease+k.Lease, sum.Demand+k.Demand, sum.Admitted+k.Admitted, sum.Waiting+k.Waiting
+	sum.Lease += k.Lease
+	sum.Demand += k.Demand
+	sum.Admitted += k.Admitted
+	sum.Waiting += k.Waiting
 	sum.Rate += k.Rate
 	sum.Leased = sum.Leased || k.Leased
 	if severity(k.Mode) > severity(sum.Mode) {
-		sum.Mode, sum.Why = k.Mode, k.Why+", at "+node
+		sum.Mode = k.Mode
+		sum.Why = k.Why + ", at " + node
 	}
 	if sum.Pool == nil {
 		sum.Used = max(sum.Used, k.Used) // other nodes know the use only from the home's records
 	}
 	if k.Pool != nil {
-		sum.Home, sum.Pool = k.Home, k.Pool
+		sum.Home = k.Home
+		sum.Pool = k.Pool
 		sum.Used = k.Used
 		for _, u := range k.Users {
 			user := findUser(sum, u.Node)
@@ -73,7 +81,8 @@ func addKey(sum *api.LimitKey, node string, k api.LimitKey) {
 	u := findUser(sum, node)
 	u.Rate = k.Rate
 	if u.Demand == 0 && u.Lease == 0 {
-		u.Demand, u.Lease = k.Demand, k.Lease
+		u.Demand = k.Demand
+		u.Lease = k.Lease
 	}
 }
 

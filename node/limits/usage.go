@@ -20,7 +20,8 @@ const tenantPrefix = "tenant/"
 func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 	byLimit := l.keysByLimit()
 	l.completeCosts(all, byLimit)
-	used, forms := []api.LimitUse{}, hiddenForms(l.Secret(), asked)
+	used := []api.LimitUse{}
+	forms := hiddenForms(l.Secret(), asked)
 	for _, limit := range all {
 		keys := byLimit[limit.Name]
 		use := api.LimitUse{Limit: limit, Tracked: len(keys)}

@@ -31,7 +31,8 @@ func cgroupQuota(root fs.FS, controllers, group string) (cpus float64, ok bool) 
 		quota, period, _ = strings.Cut(readText(root, path.Join("sys/fs/cgroup", group, "cpu.max")), " ")
 	case hasController(controllers, "cpu"):
 		dir := path.Join("sys/fs/cgroup/cpu", group)
-		quota, period = readText(root, path.Join(dir, "cpu.cfs_quota_us")), readText(root, path.Join(dir, "cpu.cfs_period_us"))
+		quota = readText(root, path.Join(dir, "cpu.cfs_quota_us"))
+		period = readText(root, path.Join(dir, "cpu.cfs_period_us"))
 	}
 	most, err := strconv.ParseUint(quota, 10, 64) // "max" and -1 mean no quota
 	each, eachErr := strconv.ParseUint(period, 10, 64)

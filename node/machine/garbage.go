@@ -24,7 +24,8 @@ func ReleaseGarbage(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		now, used := time.Now(), CPUTime()
+		now := time.Now()
+		used := CPUTime()
 		if quiet := (used - cpu).Seconds() < quietCPU*now.Sub(at).Seconds(); quiet && hasGarbage() {
 			debug.FreeOSMemory()
 		}

@@ -135,7 +135,8 @@ func (l *Listeners) Store() (kept bool, err error) {
 		}
 		err = errors.Join(err, NotifySystemd("FDSTOREREMOVE=1\nFDNAME="+name))
 	}
-	l.names, l.passed = nil, nil
+	l.names = nil
+	l.passed = nil
 	if os.Getenv(notifySocket) == "" || err != nil {
 		return false, err
 	}

@@ -20,10 +20,14 @@ func CgroupMemory(root fs.FS) (used, limit float64) {
 		var bounds []string
 		switch {
 		case controllers == "":
-			dir, usage, idle = path.Join("sys/fs/cgroup", group), "memory.current", "inactive_file"
+			dir = path.Join("sys/fs/cgroup", group)
+			usage = "memory.current"
+			idle = "inactive_file"
 			bounds = []string{"memory.max", "memory.high"} // beyond memory.high, the kernel all but stops the process
 		case hasController(controllers, "memory"):
-			dir, usage, idle = path.Join("sys/fs/cgroup/memory", group), "memory.usage_in_bytes", "total_inactive_file"
+			dir = path.Join("sys/fs/cgroup/memory", group)
+			usage = "memory.usage_in_bytes"
+			idle = "total_inactive_file"
 			bounds = []string{"memory.limit_in_bytes"}
 		default:
 			continue
@@ -36,7 +40,8 @@ func CgroupMemory(root fs.FS) (used, limit float64) {
 		if err != nil {
 			continue
 		}
-		used, limit = max(0, now-cgroupStat(readText(root, path.Join(dir, "memory.stat")), idle)), most
+		used = max(0, now-cgroupStat(readText(root, path.Join(dir, "memory.stat")), idle))
+		limit = most
 	}
 	return used, limit
 }

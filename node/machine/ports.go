@@ -27,7 +27,8 @@ func ListeningOn(port int) (all []netip.Addr) {
 // very many, are not read.
 func listeningIn(table io.Reader, port int) (all []netip.Addr) {
 	const listening = "0A"
-	lines, suffix := bufio.NewScanner(table), fmt.Sprintf(":%04X", port)
+	lines := bufio.NewScanner(table)
+	suffix := fmt.Sprintf(":%04X", port)
 	for lines.Scan(); lines.Scan(); { // the first line has the headings
 		fields := strings.Fields(lines.Text())
 		if len(fields) < 4 || fields[3] != listening {

@@ -219,7 +219,9 @@ func (r *Routes) checkEmptied(file *routefile.File) error {
 // fileWarnings warns about changes to objects of route files that nodes watch, once for each file.
 // The next change of an object in the file undoes them.
 func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) {
-	watched, owners, changed := r.hooks.WatchedFiles(), p.Sources(), map[string][]sourceObject{}
+	watched := r.hooks.WatchedFiles()
+	owners := p.Sources()
+	changed := map[string][]sourceObject{}
 	for _, id := range slices.SortedFunc(maps.Keys(owners), routetable.ID.Compare) {
 		changed[owners[id]] = append(changed[owners[id]], sourceObject{ID: id.String()})
 	}
@@ -312,7 +314,8 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	e := replica.Edit{Prune: o.Prune, Author: o.By, Message: o.Message, At: r.cfg.Now()}
 	if o.Source != "" {
 		e.Source = replica.SourceOfProgram(o.Source)
-		e.Author, e.Part = e.Source, o.Partial
+		e.Author = e.Source
+		e.Part = o.Partial
 	}
 	var err error
 	if e.Delete, err = deletionsOf(o); err != nil {
@@ -327,7 +330,8 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	tag := strings.Trim(strings.TrimPrefix(o.IfMatch, "W/"), `"`)
 	version, digest, _ := strings.Cut(tag, "-")
 	if strings.Contains(version, "@") { // VERSION@NODE; the node may contain a dash
-		version, digest = tag, ""
+		version = tag
+		digest = ""
 	}
 	stamp, err := stampOf(version)
 	if err != nil && tag != o.IfMatch { // an ETag of something else
@@ -339,7 +343,8 @@ func (r *Routes) editOf(o api.ApplyOptions) (replica.Edit, error) {
 	if stamp.IsZero() { // version 0 is the empty table, which has no stamp
 		digest = replica.NewStore("").Table().Digest()
 	}
-	e.IfVersion, e.IfDigest = stamp, digest
+	e.IfVersion = stamp
+	e.IfDigest = digest
 	return e, nil
 }
 

@@ -79,7 +79,8 @@ func (r *Routes) ServeCheck(question []byte) ([]byte, error) {
 
 // readCheck parses a question. Objects that this version does not know are problems.
 func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, err error) {
-	spec, problems = new(routetable.Spec), []api.Mistake{}
+	spec = new(routetable.Spec)
+	problems = []api.Mistake{}
 	plain, err := gzip.NewReader(bytes.NewReader(question))
 	if err != nil {
 		return nil, nil, err

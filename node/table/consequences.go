@@ -15,7 +15,8 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 	var deleted []string
 	for _, c := range p.Diff() {
 		if c.Kind == routetable.KindListener && c.After == nil {
-			deleted, listedBy[c.Name] = append(deleted, c.Name), nil
+			deleted = append(deleted, c.Name)
+			listedBy[c.Name] = nil
 		}
 	}
 	if len(deleted) == 0 || p.Table() == nil {

@@ -44,7 +44,8 @@ func (t *routeFailures) culprit(history []replica.Revision, served map[string]ui
 		if rev.Stamp.Version > t.newest || !affects(rev, t, served) {
 			continue
 		}
-		until, found := uint64(math.MaxUint64), failures{}
+		until := uint64(math.MaxUint64)
+		found := failures{}
 		if at >= 0 {
 			until = history[at].Stamp.Version
 		}
@@ -78,7 +79,8 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 		if r.OnTrial {
 			continue // a trial ends by itself
 		}
-		route, path := string(r.Route), string(r.Host)+string(r.Path)
+		route := string(r.Route)
+		path := string(r.Host) + string(r.Path)
 		if !isFailure(&r) {
 			if r.Status > 0 && r.Status < http.StatusBadRequest {
 				served[path] = max(served[path], r.Version)

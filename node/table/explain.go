@@ -156,7 +156,8 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 	if err != nil {
 		return nil, bad(err)
 	}
-	request.Path, request.SentPath = target.Path, target.Sent
+	request.Path = target.Path
+	request.SentPath = target.Sent
 	return request, nil
 }
 

@@ -197,7 +197,8 @@ func (f *routeFile) read() (r readFiles, err error) {
 	}
 	background.Yield()
 	r.sources, err = disk.Include(files.Lookup, file)
-	sum, size := sha256.New(), int64(0)
+	sum := sha256.New()
+	size := int64(0)
 	for i, s := range r.sources {
 		size += int64(len(s.Data))
 		r.paths = append(r.paths, s.Name)
@@ -214,7 +215,8 @@ func (f *routeFile) read() (r readFiles, err error) {
 		f.paths = append(f.paths, path)
 		sum.Write(fmt.Appendf(nil, "\x00%s\x00%d\x00%s", path, len(value), value))
 	}
-	r.sum, f.size = hex.EncodeToString(sum.Sum(nil)), size
+	r.sum = hex.EncodeToString(sum.Sum(nil))
+	f.size = size
 	return r, err
 }
 
@@ -320,7 +322,8 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 
 // sourceObjects returns the objects of a file in the form that is compared.
 func sourceObjects(file *routefile.File) []sourceObject {
-	from, all := file.Origins(), []sourceObject{}
+	from := file.Origins()
+	all := []sourceObject{}
 	objects := file.Spec.Objects()
 	for o := range objects.All {
 		if data, err := json.Marshal(o); err == nil { // the edit reports the error
@@ -343,7 +346,8 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 		was.Objects = f.markUnapplied(now.objects)
 		return was
 	}
-	store, owned := f.routes.store.Store, map[string]bool{}
+	store := f.routes.store.Store
+	owned := map[string]bool{}
 	for _, o := range store.Owned(f.path, author(f.path)) {
 		owned[o.String()] = true
 		object := sourceObject{ID: o.String(), File: f.path, Data: o.Content}
@@ -411,7 +415,9 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 			return c.write[id] || (id.Kind != routetable.KindRoute && !f.routes.store.Trace(id, nil).There)
 		}
 		if again, more, failed := apply(needed); failed == nil {
-			p, warnings, err = again, more, nil
+			p = again
+			warnings = more
+			err = nil
 		}
 	}
 	if err != nil || p.NoChange() {

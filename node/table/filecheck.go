@@ -57,7 +57,8 @@ func (f *routeFile) checkClashes(file *routefile.File, c sourceChange) error {
 	for _, object := range c.remove {
 		isRemoved[routetable.ParseID(object)] = true
 	}
-	stored, remaining := f.routes.storedRoutes(), new(routetable.Spec)
+	stored := f.routes.storedRoutes()
+	remaining := new(routetable.Spec)
 	for i := range stored.Routes {
 		if route := &stored.Routes[i]; !isRemoved[route.ID()] {
 			remaining.Add(route)

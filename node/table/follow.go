@@ -87,7 +87,8 @@ func (f *routeFile) endWait() {
 // several nodes start together, the first by name applies its file, so that the same file on
 // all nodes makes one version. It returns false if ctx ended first.
 func (f *routeFile) waitForMeshTable(ctx context.Context) bool {
-	deadline, synced := time.After(StartTimeout), f.routes.hooks.MemberSynced
+	deadline := time.After(StartTimeout)
+	synced := f.routes.hooks.MemberSynced
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
 	for f.routes.store.Table().Version() == 0 {
@@ -123,7 +124,8 @@ func (f *routeFile) acceptMeshTable() {
 	if err != nil {
 		return // applyIfChanged reports the error
 	}
-	objects, hidden := f.markUnapplied(sourceObjects(file)), map[string]bool{}
+	objects := f.markUnapplied(sourceObjects(file))
+	hidden := map[string]bool{}
 	var new []sourceObject
 	for _, o := range objects {
 		hidden[o.ID] = o.Hidden
@@ -155,7 +157,8 @@ func (f *routeFile) reapplyLost() {
 		}
 	}
 	next := f.applied
-	next.Alone, next.Objects = "", nil
+	next.Alone = ""
+	next.Objects = nil
 	for _, o := range f.applied.Objects {
 		if !lost[o.ID] {
 			next.Objects = append(next.Objects, o)
@@ -165,7 +168,8 @@ func (f *routeFile) reapplyLost() {
 	for id := range lost { // deleted from the file
 		next.Objects = append(next.Objects, sourceObject{ID: id, File: f.path})
 	}
-	f.applied, f.compared = next, false
+	f.applied = next
+	f.compared = false
 }
 
 // recheckTimeout is how long RecheckFile waits for a slow disk, or for the mesh at the start of the node.

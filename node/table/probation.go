@@ -140,7 +140,8 @@ func (p *probation) observe(now time.Time, inService replica.Checkpoint) (proven
 		if p.observed != p.proven {
 			p.replaced++
 		}
-		p.observed, p.since = inService, now
+		p.observed = inService
+		p.since = now
 	}
 	return p.observed, p.observed != p.proven && now.Sub(p.since) >= provenAfter
 }
@@ -152,7 +153,8 @@ func (p *probation) setProven(proven, inService replica.Checkpoint) {
 	p.proven, p.record.Proven, p.replaced = proven, proven.Changesets(), 0
 	p.record.New = inService.WritesSince(p.record.Proven).String()
 	if proven == inService {
-		p.record.Deaths, p.record.Phase = 0, phaseServed
+		p.record.Deaths = 0
+		p.record.Phase = phaseServed
 	}
 	p.save()
 }

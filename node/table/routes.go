@@ -172,7 +172,8 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 // Start connects the other parts of the node. It has to be called before gossip can change
 // the table.
 func (r *Routes) Start(hooks Hooks) {
-	r.hooks, r.started = hooks, true
+	r.hooks = hooks
+	r.started = true
 	r.store.onErrorChange = hooks.ReportChanged
 	r.probation.isSetAside = hooks.IsSetAside
 	r.probation.serving(r.Table().Digest())
@@ -222,7 +223,8 @@ func (r *Routes) Settled() <-chan struct{} { return r.file.settled }
 func (r *Routes) serve() {
 	r.serveMu.Lock()
 	defer r.serveMu.Unlock()
-	table, old := r.store.Table(), r.active.Load()
+	table := r.store.Table()
+	old := r.active.Load()
 	if old != nil && old.table == table {
 		return
 	}

@@ -71,12 +71,14 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 	if !tookUp || (crash == "" && !isKilled) {
 		return next
 	}
-	next.Deaths, next.Suspect = last.Deaths, last.Suspect
+	next.Deaths = last.Deaths
+	next.Suspect = last.Suspect
 	if last.New == "" {
 		return next // it died before it had the new table again
 	}
 	if last.New != last.Suspect {
-		next.Deaths, next.Suspect = 0, last.New
+		next.Deaths = 0
+		next.Suspect = last.New
 	}
 	next.Deaths++
 	var reason string
@@ -87,7 +89,8 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 		reason = fmt.Sprintf("this node died %d times within a minute of loading it: %s", next.Deaths, cmp.Or(crash, "killed from outside"))
 	}
 	if reason != "" {
-		next.Aside, next.Deaths = &asideTable{New: last.New, Since: now.UTC(), Reason: reason}, 0
+		next.Aside = &asideTable{New: last.New, Since: now.UTC(), Reason: reason}
+		next.Deaths = 0
 	}
 	return next
 }

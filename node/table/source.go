@@ -89,7 +89,8 @@ func diffSource(before appliedSource, now fileState, trace func(routetable.ID, [
 		was[o.ID], gone[o.ID] = &before.Objects[i], true
 	}
 	for _, o := range now.objects {
-		id, old := o.id(), was[o.ID]
+		id := o.id()
+		old := was[o.ID]
 		delete(gone, o.ID)
 		switch {
 		case old == nil || !sameObject(id.Kind, old.Data, o.Data):

@@ -87,9 +87,11 @@ func unservedReason(unserved []replica.Unserved) string {
 	if len(unserved) == 0 {
 		return ""
 	}
-	first, why := unserved[0], "held back"
+	first := unserved[0]
+	why := "held back"
 	if i := slices.IndexFunc(unserved, func(u replica.Unserved) bool { return u.Foreign }); i >= 0 {
-		first, why = unserved[i], "older binary"
+		first = unserved[i]
+		why = "older binary"
 	}
 	text := why + ": "
 	if first.Object != "" {

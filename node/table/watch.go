@@ -48,9 +48,11 @@ func (w *fileWatch) isDue() bool {
 // be deleted from the mesh.
 func (w *fileWatch) waitQuiet(ctx context.Context, shrunk func() bool) {
 	for begun := time.Now(); ctx.Err() == nil; {
-		quiet, most := quietTime, readInterval
+		quiet := quietTime
+		most := readInterval
 		if shrunk() {
-			quiet, most = shrunkQuietTime, maxShrunkWait
+			quiet = shrunkQuietTime
+			most = maxShrunkWait
 		}
 		before := files.Look(w.paths...)
 		if time.Since(begun) >= most {

@@ -114,7 +114,8 @@ func (c *nodeCounts) keepBusiest(n int) {
 	if len(c.Routes) <= n {
 		return
 	}
-	names, kept := slices.Collect(maps.Keys(c.Routes)), map[string]telemetry.Count{}
+	names := slices.Collect(maps.Keys(c.Routes))
+	kept := map[string]telemetry.Count{}
 	for _, of := range []func(telemetry.Count) uint64{
 		func(c telemetry.Count) uint64 { return c.Requests },
 		func(c telemetry.Count) uint64 { return c.Errors },
@@ -128,7 +129,8 @@ func (c *nodeCounts) keepBusiest(n int) {
 			}
 		}
 	}
-	c.Omitted, c.Routes = len(c.Routes)-len(kept), kept
+	c.Omitted = len(c.Routes) - len(kept)
+	c.Routes = kept
 }
 
 func (c *nodeCounts) pack() {
@@ -183,7 +185,8 @@ func trafficOf(counts []nodeCounts, silent []api.Unanswered) api.Traffic {
 func sumOf(counts []nodeCounts, silent []api.Unanswered) api.Traffic {
 	t := api.Traffic{Nodes: []api.NodeTraffic{}, Unanswered: append([]api.Unanswered{}, silent...)}
 	var total telemetry.Count
-	routes, regions := map[string]telemetry.Count{}, map[string]*regionCounts{}
+	routes := map[string]telemetry.Count{}
+	regions := map[string]*regionCounts{}
 	for _, c := range counts {
 		sum := c.total()
 		for route, count := range c.Routes {
@@ -251,7 +254,8 @@ func ratesOf(c telemetry.Count) api.TrafficRates {
 	if !isMeasured(c) {
 		return api.TrafficRates{}
 	}
-	q, rate := c.Latency.Quantiles(.5, .9, .99), func(n uint64) float64 { return float64(n) / c.Seconds }
+	q := c.Latency.Quantiles(.5, .9, .99)
+	rate := func(n uint64) float64 { return float64(n) / c.Seconds }
 	return api.TrafficRates{
 		RPS: rate(c.Requests), Errors: rate(c.Errors),
 		P50: inMilliseconds(q[0]), P90: inMilliseconds(q[1]), P99: inMilliseconds(q[2]),

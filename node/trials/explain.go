@@ -31,14 +31,16 @@ func (t *Trials) Explain(q api.ExplainRequest, current api.Explanation) (api.Exp
 		t.mu.Unlock()
 		return current, nil
 	}
-	known, candidate := r.Known, r.candidate
+	known := r.Known
+	candidate := r.candidate
 	t.mu.Unlock()
 	on := &api.ExplainedTrial{ID: known.ID(), Share: known.Share.Percent() / 100, Key: string(known.Key)}
 	on.Candidate = headerOf(q, previewHeader) == known.PreviewSecret()
 	if !on.Candidate && known.Share > 0 {
 		hash, ok := hashOf(q, client, known.Key)
 		bucket := known.Split(known.Share).Bucket(hash)
-		on.Unknown, on.Candidate = !ok, ok && bucket >= 0 && bucket < trial.CandidateBuckets
+		on.Unknown = !ok
+		on.Candidate = ok && bucket >= 0 && bucket < trial.CandidateBuckets
 	}
 	if !on.Candidate {
 		current.Trial = on
@@ -48,7 +50,9 @@ func (t *Trials) Explain(q api.ExplainRequest, current api.Explanation) (api.Exp
 	if err != nil {
 		return current, err
 	}
-	e.Version, e.Digest, e.Trial = current.Version, current.Digest, on
+	e.Version = current.Version
+	e.Digest = current.Digest
+	e.Trial = on
 	return e, nil
 }
 

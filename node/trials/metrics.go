@@ -11,7 +11,8 @@ func (t *Trials) countPast(c *trial.Counter) {
 
 // requestsOf returns the requests of a step by table and outcome.
 func requestsOf(c *trial.Counter) map[requestKind]uint64 {
-	counts, all := c.Counts(), map[requestKind]uint64{}
+	counts := c.Counts()
+	all := map[requestKind]uint64{}
 	for name, f := range map[string]trial.Figures{"candidate": counts.Candidate(), "current": counts.Current()} {
 		all[requestKind{name, "failed"}] = f.Failed
 		all[requestKind{name, "refused"}] = f.Refused

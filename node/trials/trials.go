@@ -167,19 +167,22 @@ func (t *Trials) update(now time.Time) (changed bool) {
 	switch r := t.running; {
 	case r != nil && (next == nil || next.Ref() != r.Ref()):
 		t.countPast(r.counter)
-		t.running, changed = nil, true
+		t.running = nil
+		changed = true
 	case r != nil:
 		grown := next.Share > r.Share
 		r.Known = *next
 		if grown {
 			t.countPast(r.counter)
 			r.home.SetShare(now, r.Share)
-			r.counter, changed = new(trial.Counter), true
+			r.counter = new(trial.Counter)
+			changed = true
 			t.cfg.Log.Info().Str("trial", r.ID()).Float64("percent", r.Share.Percent()).Msg("trial grew")
 		}
 	}
 	if next != nil && t.running == nil {
-		t.running, changed = &running{Known: *next, home: trial.NewHome(now, next.Trial, next.Share), counter: new(trial.Counter)}, true
+		t.running = &running{Known: *next, home: trial.NewHome(now, next.Trial, next.Share), counter: new(trial.Counter)}
+		changed = true
 		t.cfg.Log.Info().Str("trial", next.ID()).Str("by", next.Author).Int("changes", len(next.Changes)).Float64("percent", next.Share.Percent()).Msg("trial began")
 	}
 	return changed
@@ -230,7 +233,8 @@ func (t *Trials) stateOf(k *trial.Known) trial.NodeState {
 	if r.problem != nil {
 		state.Problem = truncate(r.problem.Error())
 	}
-	state.Candidate, state.Current = r.figures[0], r.figures[1]
+	state.Candidate = r.figures[0]
+	state.Current = r.figures[1]
 	return state
 }
 
@@ -358,13 +362,15 @@ func (t *Trials) decide(now time.Time) {
 		return
 	}
 	if name := r.refusedBy(now, t.cfg.Mesh.Members()); name != "" {
-		end, ref := r.home.NewEnd(now, trial.Unservable, name+" does not take the trial; its log says why"), r.Ref()
+		end := r.home.NewEnd(now, trial.Unservable, name+" does not take the trial; its log says why")
+		ref := r.Ref()
 		t.mu.Unlock()
 		t.end(ref, end)
 		return
 	}
 	if r.problem != nil {
-		end, lasting := r.home.NewEnd(now, kindOf(r.problem), r.problem.Error()), now.Sub(r.since) >= problemGrace
+		end := r.home.NewEnd(now, kindOf(r.problem), r.problem.Error())
+		lasting := now.Sub(r.since) >= problemGrace
 		ref := r.Ref()
 		t.mu.Unlock()
 		if lasting {

@@ -69,7 +69,9 @@ func isNumber(label []byte) bool {
 // isDottedQuad reports whether name is four decimal numbers up to 255, without
 // leading zeros.
 func isDottedQuad(name []byte) bool {
-	dots, digits, n := 0, 0, 0
+	dots := 0
+	digits := 0
+	n := 0
 	for _, c := range name {
 		switch {
 		case '0' <= c && c <= '9' && (digits == 0 || n > 0):
@@ -80,7 +82,8 @@ func isDottedQuad(name []byte) bool {
 			}
 		case c == '.' && digits > 0:
 			dots++
-			digits, n = 0, 0
+			digits = 0
+			n = 0
 		default:
 			return false
 		}

@@ -48,7 +48,8 @@ func ParseTarget(dst, raw []byte) (Target, error) {
 		return Target{}, err
 	}
 	if q := bytes.IndexByte(rest, '?'); q >= 0 {
-		t.Query, t.HasQuery = rest[q+1:], true
+		t.Query = rest[q+1:]
+		t.HasQuery = true
 		rest = rest[:q]
 	}
 	outsideASCII := false
@@ -65,7 +66,8 @@ func ParseTarget(dst, raw []byte) (Target, error) {
 	if err != nil {
 		return Target{}, err
 	}
-	t.Path, t.Sent = path, rest
+	t.Path = path
+	t.Sent = rest
 	switch {
 	case found.dotSegments && found.delimiters:
 		t.Sent, _ = AppendNormalized(nil, rest) // it accepts every path that has a canonical form
@@ -109,7 +111,8 @@ func (t *Target) cutAuthority(raw []byte) ([]byte, error) {
 	if end < 0 {
 		end = len(rest)
 	}
-	t.Authority, rest = rest[:end], rest[end:]
+	t.Authority = rest[:end]
+	rest = rest[end:]
 	if len(t.Authority) == 0 {
 		return nil, fmt.Errorf("%w: no authority", ErrTarget)
 	}

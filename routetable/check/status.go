@@ -9,7 +9,9 @@ import (
 func Statuses(text string) (low, high int, ok bool) {
 	first, last, ranged := strings.Cut(text, "-")
 	if class, isClass := strings.CutSuffix(text, "xx"); isClass {
-		first, last, ranged = class+"00", class+"99", true
+		first = class + "00"
+		last = class + "99"
+		ranged = true
 	}
 	if !ranged {
 		last = first

@@ -81,7 +81,8 @@ func (m *Match[R]) ExactPath(path string) { m.path = canonicalPath(path) }
 // PathPrefix makes m match paths that begin with the segments of prefix. The empty prefix matches
 // every path.
 func (m *Match[R]) PathPrefix(prefix string) {
-	m.path, m.byPrefix = strings.TrimRight(canonicalPath(prefix), "/"), true
+	m.path = strings.TrimRight(canonicalPath(prefix), "/")
+	m.byPrefix = true
 }
 
 // PathRegex makes m match paths by a pattern without errors; see CheckRegex.

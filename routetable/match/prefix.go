@@ -27,7 +27,8 @@ func (n *prefix[R]) deepest(path []byte) *prefix[R] {
 		if child == nil {
 			break
 		}
-		n, path = child, path[len(segment):]
+		n = child
+		path = path[len(segment):]
 	}
 	return n
 }

@@ -19,7 +19,8 @@ type Program struct {
 func (s *Store) Programs() []Program { return s.currentState().programs() }
 
 func (s *state) findPrograms() (all []Program) {
-	objects, last := map[string]int{}, map[string]time.Time{}
+	objects := map[string]int{}
+	last := map[string]time.Time{}
 	wrote := func(source string, at time.Time) {
 		if at.After(last[source]) {
 			last[source] = at.UTC()

@@ -106,7 +106,8 @@ func (s *Store) prepareWrites(st *state, c *changeset) (*PreparedEdit, error) {
 	if len(c.writes) == 0 {
 		return p, nil
 	}
-	p.next, p.changeset = st.commit(s.node, c), c
+	p.next = st.commit(s.node, c)
+	p.changeset = c
 	if p.next.checkSize(1) != nil && (len(p.next.entries) > len(st.entries) || p.next.size() > st.size()) { // after a merge a table may exceed the limits; edits that make it smaller are allowed
 		return nil, fmt.Errorf("the table would exceed %d objects or %d MiB", maxObjects, maxTableBytes>>20)
 	}

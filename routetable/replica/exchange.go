@@ -69,7 +69,8 @@ func (s *Store) header() []byte {
 func (s *Store) Changes(limit int) (data []byte, oversized bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	oversized, s.needsDelta = s.needsDelta, false
+	oversized = s.needsDelta
+	s.needsDelta = false
 	if len(s.unsent) == 0 {
 		return nil, oversized
 	}
@@ -116,7 +117,8 @@ func (s *Store) Merge(data []byte) error {
 // merge merges m. It returns an error if the result exceeds the limits of a table
 // multiplied by times. The caller holds mu.
 func (s *Store) merge(m message, times int) error {
-	next, changed := s.state.clone(), false
+	next := s.state.clone()
+	changed := false
 	var added []*changeset
 	var dropped []*entry
 	needsDelta := false
@@ -135,11 +137,13 @@ func (s *Store) merge(m message, times int) error {
 		case next.blocked[c.stamp] != nil:
 		case next.includesAll(c.dependsOn):
 			if next.apply(c) {
-				added, changed = append(added, c), true
+				added = append(added, c)
+				changed = true
 			}
 		case next.canBuffer(c):
 			next.blocked[c.stamp] = c
-			added, changed = append(added, c), true
+			added = append(added, c)
+			changed = true
 		}
 	}
 	if !next.applyReady() && !changed {
@@ -162,6 +166,7 @@ func (s *Store) merge(m message, times int) error {
 func (s *Store) queueChanges(changes []*changeset) {
 	s.unsent = append(s.unsent, changes...)
 	if n := len(s.unsent) - maxUnsent; n > 0 {
-		s.unsent, s.needsDelta = slices.Clone(s.unsent[n:]), true
+		s.unsent = slices.Clone(s.unsent[n:])
+		s.needsDelta = true
 	}
 }

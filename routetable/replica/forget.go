@@ -39,7 +39,8 @@ func (s *state) setMilestone(c *changeset) {
 	case last.at.IsZero() || age < 0: // there was none, or a clock was wrong
 		c.next = milestone{c.stamp, c.at}
 	case age >= keepTombstones && last.stamp.Less(s.history[0].stamp):
-		c.floor, c.next = last.stamp, milestone{c.stamp, c.at}
+		c.floor = last.stamp
+		c.next = milestone{c.stamp, c.at}
 	default:
 		c.next = last
 	}

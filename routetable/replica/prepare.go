@@ -172,7 +172,8 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 		if same && (data == nil || !isTakenOver) {
 			return writes
 		}
-		w.replaced, w.before = old.stamp, old.data
+		w.replaced = old.stamp
+		w.before = old.data
 	} else if data == nil {
 		return writes
 	}

@@ -59,7 +59,8 @@ func (s *Store) Owned(source, author string) (all []Owned) {
 		for _, c := range slices.Backward(st.history) {
 			i, wrote := slices.BinarySearchFunc(c.writes, e.ID, func(w write, id routetable.ID) int { return w.Compare(id) })
 			if wrote && c.author == author && !c.writes[i].deleted() {
-				o.Content, o.Node = c.writes[i].data, c.stamp.Node
+				o.Content = c.writes[i].data
+				o.Node = c.stamp.Node
 				break
 			}
 		}

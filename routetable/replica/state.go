@@ -87,7 +87,8 @@ func (s *state) put(some entries) bool {
 func (s *state) join(o *state, whole bool) (changed bool, dropped []*entry) {
 	if whole {
 		gone := s.entries.filter(func(e *entry) bool { return o.forgot(e.stamp) && o.entries.get(e.ID) == nil })
-		s.entries, changed = s.entries.without(gone), len(gone) > 0
+		s.entries = s.entries.without(gone)
+		changed = len(gone) > 0
 		dropped = gone.filter(func(e *entry) bool { return !e.deleted() })
 	}
 	changed = s.put(o.entries) || changed
@@ -137,7 +138,8 @@ func (s *state) applyReady() (changed bool) {
 			if s.includesAll(c.dependsOn) {
 				delete(s.blocked, stamp)
 				s.apply(c)
-				again, changed = true, true
+				again = true
+				changed = true
 			}
 		}
 	}
@@ -223,7 +225,8 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 // servable returns the objects that this version can serve, and what stands in for the other routes.
 func (s *state) servable() (all routetable.Objects) {
 	all.ProgramOf = s.programOf
-	all.Routes, all.Stamps = make([]*routetable.Route, 0, len(s.entries)), make([]crdt.Stamp, 0, len(s.entries))
+	all.Routes = make([]*routetable.Route, 0, len(s.entries))
+	all.Stamps = make([]crdt.Stamp, 0, len(s.entries))
 	for _, e := range s.inSteps(s.entries) {
 		switch {
 		case e.fault == "":

@@ -28,7 +28,8 @@ func (s *state) appendFullState(b []byte) []byte {
 // appendState appends what a node with the version vector has lacks. whole means that it gets all.
 func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte {
 	wanted := func(stamp crdt.Stamp) bool { return whole || has[stamp.Node] < stamp.Version }
-	versions, base := maps.Clone(s.versions), s.recent()
+	versions := maps.Clone(s.versions)
+	base := s.recent()
 	maps.DeleteFunc(versions, func(node string, version uint64) bool { return !wanted(crdt.Stamp{Version: version, Node: node}) })
 	maps.DeleteFunc(base, func(node string, _ uint64) bool { return has[node] == 0 })
 	for node := range base {

@@ -37,7 +37,8 @@ func expand(text string, env func(string) (string, bool), convert func(string) s
 		reference, rest, closed := strings.Cut(text[i+2:], "}")
 		if closed && routetable.IsPlaceholder(reference) {
 			b.WriteString(text[:i+3+len(reference)])
-			text, placeholders = rest, true
+			text = rest
+			placeholders = true
 			continue
 		}
 		if closed && strings.HasPrefix(reference, filePrefix) {

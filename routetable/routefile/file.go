@@ -166,7 +166,8 @@ func (f *File) collect(root *node) routetable.Problems {
 	defaults := d.defaults(root.get("defaults"))
 	earlierRoutes := len(f.objects["routes"])
 	for i, k := range root.keys {
-		value, kind := root.items[i], lists[k.text]
+		value := root.items[i]
+		kind := lists[k.text]
 		switch {
 		case k.text == "defaults", k.text == "include":
 		case strings.HasPrefix(k.text, extension):
@@ -239,7 +240,8 @@ func (d *decoder) defaults(block *node) map[string]*node {
 	}
 	parts := map[string]*node{}
 	for i, k := range block.keys {
-		part, at := block.items[i], &path{&path{key: "defaults"}, k.text, 0}
+		part := block.items[i]
+		at := &path{&path{key: "defaults"}, k.text, 0}
 		into := routetable.NewObject(k.text)
 		if into == nil || k.text == routetable.KindSetting {
 			d.report(k, at, "unknown key %q: expected upstream, route, limit, tenant, access or listener", k.text)
@@ -324,7 +326,9 @@ func (f *File) duplicates() routetable.Problems {
 
 // duplicate returns the error for an object that has the same name as an earlier object.
 func duplicate(at *path, object, earlier *node) routetable.Problem {
-	name, other, reason := object.get("name"), earlier.get("name"), ""
+	name := object.get("name")
+	other := earlier.get("name")
+	reason := ""
 	if object.isImplied || earlier.isImplied {
 		reason = ". A URL in a route's upstream defines an upstream with the name of that route"
 	}
@@ -374,7 +378,9 @@ func (f *File) Locate(problems routetable.Problems) routetable.Problems {
 	out := make(routetable.Problems, len(problems))
 	for i, p := range problems {
 		if n := f.find(p.Path); n != nil && p.File == "" {
-			p.File, p.Line, p.Column = n.file.name, int(n.line), int(n.column)
+			p.File = n.file.name
+			p.Line = int(n.line)
+			p.Column = int(n.column)
 			p.Path = f.writtenPath(p.Path)
 			p.Quote(n.file.excerpt(p.Line, p.Column))
 		}
@@ -405,7 +411,8 @@ func (n *node) find(rest string) *node {
 		if rest[0] == '[' {
 			index, after, _ := strings.Cut(rest[1:], "]")
 			if i, err := strconv.Atoi(index); err == nil && i < len(n.items) {
-				next, rest = n.items[i], after
+				next = n.items[i]
+				rest = after
 			}
 		} else {
 			rest = strings.TrimPrefix(rest, ".")
@@ -426,7 +433,9 @@ func (n *node) longestKey(rest string) (value *node, after string) {
 	for i, k := range n.keys {
 		tail, ok := strings.CutPrefix(rest, k.text)
 		if ok && len(k.text) > best && (tail == "" || tail[0] == '.' || tail[0] == '[') {
-			value, after, best = n.items[i], tail, len(k.text)
+			value = n.items[i]
+			after = tail
+			best = len(k.text)
 		}
 	}
 	return value, after

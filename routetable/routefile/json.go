@@ -46,7 +46,9 @@ func (r *jsonReader) next() (c byte, column int) {
 	for {
 		switch c = r.text[r.at]; c {
 		case '\n':
-			r.line, r.lineBegin, r.continuationBytes = r.line+1, r.at+1, 0
+			r.line++
+			r.lineBegin = r.at + 1
+			r.continuationBytes = 0
 		case ' ', '\t', '\r':
 		default:
 			return c, r.at - r.lineBegin - r.continuationBytes + 1
@@ -66,10 +68,12 @@ func (r *jsonReader) value(depth int) *node {
 	n := r.nodeAt(line, column, scalar)
 	switch c {
 	case '{':
-		n.shape, n.children = mapping, new(children)
+		n.shape = mapping
+		n.children = new(children)
 		r.object(n, depth)
 	case '[':
-		n.shape, n.children = list, new(children)
+		n.shape = list
+		n.children = new(children)
 		begin := len(r.values)
 		for r.at++; r.more(']'); {
 			r.values = append(r.values, r.value(depth+1))
@@ -137,15 +141,18 @@ func (r *jsonReader) object(n *node, depth int) {
 		}
 	}
 	n.keys, n.items = slices.Clone(r.keys[keys:]), slices.Clone(r.values[values:])
-	r.keys, r.values = r.keys[:keys], r.values[:values]
+	r.keys = r.keys[:keys]
+	r.values = r.values[:values]
 	if len(n.keys) > 0 {
-		n.line, n.column = n.keys[0].line, n.keys[0].column
+		n.line = n.keys[0].line
+		n.column = n.keys[0].column
 	}
 }
 
 // string parses a string into n.
 func (r *jsonReader) string(n *node) {
-	begin, escaped := r.at, false
+	begin := r.at
+	escaped := false
 	for r.at++; r.text[r.at] != '"'; r.at++ {
 		switch c := r.text[r.at]; {
 		case c == '\\':

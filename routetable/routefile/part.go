@@ -35,7 +35,8 @@ func (f *File) Part(keep func(routetable.ID) bool) *File {
 
 // each calls do with every object and its index in the list.
 func each(f *File, do func(list string, at int, o routetable.Object)) {
-	all, count := f.Spec.Objects(), map[string]int{}
+	all := f.Spec.Objects()
+	count := map[string]int{}
 	for o := range all.All {
 		list := listKey(o.ID().Kind)
 		do(list, count[list], o)

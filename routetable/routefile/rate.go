@@ -99,7 +99,8 @@ func burstOf(n *node) *int64 {
 // addBursts gives each limit whose rate has a period of several units a burst of the whole amount, unless it has a burst.
 func (f *File) addBursts(d *decoder) {
 	for i := range f.Spec.Limits {
-		limit, written := &f.Spec.Limits[i], f.objects["limits"][i]
+		limit := &f.Spec.Limits[i]
+		written := f.objects["limits"][i]
 		if limit.Burst == nil {
 			limit.Burst = burstOf(written.get("rate"))
 		}

@@ -103,7 +103,8 @@ func isElement(n *node, t reflect.Type) bool {
 // splitOffUpstream replaces a URL in the key upstream of a route by the route's name. It returns the new route, and the
 // upstream that the URL defines. upstream is nil if the route has no such URL.
 func splitOffUpstream(route *node) (changed, upstream *node) {
-	name, url := route.get("name"), route.get("upstream")
+	name := route.get("name")
+	url := route.get("upstream")
 	if name == nil || name.shape != scalar || url == nil || !strings.Contains(url.text, ":") { // no name has a colon
 		return route, nil
 	}
@@ -140,9 +141,11 @@ func (f *File) writtenPath(field string) string {
 func (f *File) addSchemes(d *decoder) {
 	for i := range f.Spec.Upstreams {
 		u := &f.Spec.Upstreams[i]
-		plain, secure := "http://", "https://"
+		plain := "http://"
+		secure := "https://"
 		if u.Protocol == "tcp" {
-			plain, secure = "tcp://", "tls://"
+			plain = "tcp://"
+			secure = "tls://"
 		}
 		for j := range u.Endpoints {
 			address := u.Endpoints[j].URL

@@ -83,7 +83,8 @@ func (s *source) excerpt(line, column int) (text string, skipped int) {
 	skipped = at.column - 1 - utf8.RuneCountInString(s.text[from:at.offset])
 	if skipped > 0 {
 		const cut = "..."
-		text, skipped = cut+text, skipped-len(cut)
+		text = cut + text
+		skipped -= len(cut)
 	}
 	if to < len(s.text) && s.text[to] != '\n' {
 		text += "..."

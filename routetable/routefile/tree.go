@@ -308,7 +308,8 @@ func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 		n.indexLastKey()
 	}
 	if len(n.keys) > 0 {
-		n.line, n.column = n.keys[0].line, n.keys[0].column
+		n.line = n.keys[0].line
+		n.column = n.keys[0].column
 	}
 	for _, m := range merged {
 		g.merge(n, m)
@@ -345,7 +346,8 @@ func (g *treeBuilder) setText(n *node, text string) {
 	if err != nil {
 		g.reportNode(n, "%v", err)
 	}
-	n.text, n.placeholders = expanded, placeholders
+	n.text = expanded
+	n.placeholders = placeholders
 	if strings.Contains(text, "${"+filePrefix) && strings.Contains(expanded, "${") {
 		page, _, _ := expand(text, g.env, asPage) // the error is already reported
 		n.page = &page

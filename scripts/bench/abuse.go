@@ -100,7 +100,9 @@ func (b *bench) beside(run *process, a attackCase, got samples, rate float64, le
 // attack is the client that abuses HTTP/2. It finds how many of its connections were closed.
 func attack(p plan) error {
 	at := slices.IndexFunc(attackCases(), func(a attackCase) bool { return a.name == p.Attack })
-	does, addr, until := attackCases()[at], p.Addr, time.Now().Add(p.Length)
+	does := attackCases()[at]
+	addr := p.Addr
+	until := time.Now().Add(p.Length)
 	if does.alone {
 		var err error
 		if addr, err = discardServer(); err != nil {

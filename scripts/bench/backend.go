@@ -39,7 +39,8 @@ func backend(p plan) error {
 	if err := watch(u.epoll, unix.EPOLL_CTL_ADD, socket, unix.EPOLLIN); err != nil {
 		return err
 	}
-	events, buf := make([]unix.EpollEvent, 512), make([]byte, 16<<10)
+	events := make([]unix.EpollEvent, 512)
+	buf := make([]byte, 16<<10)
 	for {
 		n, err := unix.EpollWait(u.epoll, events, -1)
 		if err != nil && err != unix.EINTR {

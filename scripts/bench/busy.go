@@ -53,7 +53,9 @@ func (b *bench) busy(p *peer) error {
 	}
 	for _, run := range others {
 		load := run.plan("1k")
-		load.Rate, load.Conns, load.Length = busyRate, 2, time.Hour
+		load.Rate = busyRate
+		load.Conns = 2
+		load.Length = time.Hour
 		if _, err := b.start(loadCore, b.part("open", load)...); err != nil {
 			return err
 		}
@@ -87,6 +89,7 @@ func (b *bench) ofMeshgw(measure func(meshgw *peer) error) func() error {
 // variant is p as another subject.
 func (p *peer) variant(name string, vary func(*setup)) *peer {
 	other := *p
-	other.name, other.vary = name, vary
+	other.name = name
+	other.vary = vary
 	return &other
 }

@@ -77,13 +77,15 @@ func (l *closedLoad) connect(addr string) error {
 
 func (l *closedLoad) ask(fd int) error {
 	a := l.asked[fd]
-	a.at, a.left = time.Now(), -1
+	a.at = time.Now()
+	a.left = -1
 	_, err := unix.Write(fd, l.request)
 	return err
 }
 
 func (l *closedLoad) run(until time.Time) error {
-	events, buf := make([]unix.EpollEvent, 128), make([]byte, 128<<10)
+	events := make([]unix.EpollEvent, 128)
+	buf := make([]byte, 128<<10)
 	for time.Now().Before(until) {
 		n, err := unix.EpollWait(l.epoll, events, 1000)
 		if err != nil && err != unix.EINTR {
@@ -100,9 +102,11 @@ func (l *closedLoad) run(until time.Time) error {
 
 // read takes what has come, and asks again where that was the rest.
 func (l *closedLoad) read(fd int, buf []byte) error {
-	a, flags := l.asked[fd], unix.MSG_TRUNC
+	a := l.asked[fd]
+	flags := unix.MSG_TRUNC
 	if a.left < 0 {
-		buf, flags = buf[:1<<10], 0
+		buf = buf[:1<<10]
+		flags = 0
 	}
 	n, _, err := unix.Recvfrom(fd, buf, flags)
 	switch {

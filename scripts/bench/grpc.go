@@ -46,7 +46,8 @@ func (b *bench) grpcOver(certificate, pair string) error {
 	if err != nil {
 		return err
 	}
-	direct.host, direct.setup = "localhost", &setup{Listen: grpcSecure, HTTP2: grpcInClear, Certificate: certificate}
+	direct.host = "localhost"
+	direct.setup = &setup{Listen: grpcSecure, HTTP2: grpcInClear, Certificate: certificate}
 	var proxies []*peer
 	for _, p := range b.peers {
 		if p.grpc {
@@ -140,7 +141,8 @@ func calls(p plan) error {
 }
 
 func (p plan) calls() (run loadRun, err error) {
-	callers, ended := make([]*caller, p.Conns), make(chan error, p.Conns)
+	callers := make([]*caller, p.Conns)
+	ended := make(chan error, p.Conns)
 	for i := range callers {
 		c, err := newHTTP2Client(p.Addr, nil, p.TLS)
 		if err != nil {
@@ -162,7 +164,8 @@ func (p plan) calls() (run loadRun, err error) {
 	var took []time.Duration
 	bad := 0
 	for _, c := range callers {
-		took, bad = append(took, c.took...), bad+c.bad
+		took = append(took, c.took...)
+		bad += c.bad
 	}
 	run = newLoadRun(took, bad, time.Since(began))
 	if len(took) == 0 {
@@ -228,7 +231,9 @@ func (c *caller) begin() error {
 // send sends a message; the only one closes our side of the call.
 func (c *caller) send(stream uint32) error {
 	call := c.pending[stream]
-	call.at, call.received, call.closed = time.Now(), 0, !c.Stay
+	call.at = time.Now()
+	call.received = 0
+	call.closed = !c.Stay
 	return c.framer.WriteData(stream, call.closed, c.request)
 }
 

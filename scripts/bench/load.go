@@ -41,13 +41,15 @@ func (b *bench) callLoad(p *process, w way, seconds int) (loadRun, error) {
 	if !w.tls {
 		calls.Addr = p.setup.HTTP2
 	}
-	calls.Streams, calls.Stay = w.streams, w.calls == "streaming"
+	calls.Streams = w.streams
+	calls.Stay = w.calls == "streaming"
 	return b.clientLoad("calls", calls, w, seconds)
 }
 
 // clientLoad is the load of a client of this program.
 func (b *bench) clientLoad(client string, l plan, w way, seconds int) (run loadRun, err error) {
-	l.Conns, l.Length = w.conns, time.Duration(seconds)*time.Second
+	l.Conns = w.conns
+	l.Length = time.Duration(seconds) * time.Second
 	err = b.client(b.part(client, l), &run, nil)
 	return run, err
 }

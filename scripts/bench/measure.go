@@ -139,13 +139,15 @@ func (b *bench) loadRounds(subjects []*process, peers []*peer, way way) (samples
 			return nil, err
 		}
 	}
-	got, rounds := samples{}, b.inTurn
+	got := samples{}
+	rounds := b.inTurn
 	if b.together {
 		rounds = b.atOnce
 	}
 	var mu sync.Mutex // guards got
 	return got, rounds(subjects, func(i int) error {
-		before, core := subjects[i].cpu(), watchCore(loadCore)
+		before := subjects[i].cpu()
+		core := watchCore(loadCore)
 		done, err := b.load(subjects[i], way, peers[i].script, b.seconds)
 		idle, _ := core()
 		used := subjects[i].cpu() - before
@@ -181,7 +183,10 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 // openLoad is load at a fixed rate on p; act, which may be nil, happens a third into it.
 func (b *bench) openLoad(p *process, rate float64, length, warm time.Duration, act func() error) (found loaded, err error) {
 	load := p.plan("1k")
-	load.Rate, load.Conns, load.Length, load.Warm = rate, 64, length, warm
+	load.Rate = rate
+	load.Conns = 64
+	load.Length = length
+	load.Warm = warm
 	if p.setup != nil && p.setup.CheckedOften {
 		load.Patience = checkedPatience
 	}

@@ -75,7 +75,8 @@ func (b *bench) loadRows(peers []*peer, features bool, rows []loadRow) error {
 				return fmt.Errorf("%s: %w", r.title, err)
 			}
 		}
-		column, format := "rate", thousands
+		column := "rate"
+		format := thousands
 		if r.cpu {
 			column, format = "cpu", func(v float64) string { return fmt.Sprintf("%.0f µs", v) }
 		}
@@ -92,11 +93,13 @@ func (b *bench) loadRows(peers []*peer, features bool, rows []loadRow) error {
 
 // peerRow prints a row with a cell for each peer. Peers for which there is an error have none.
 func (b *bench) peerRow(title string, cell func(i int, p *peer) (string, error)) error {
-	cells, failed := []string{title}, []error(nil)
+	cells := []string{title}
+	failed := []error(nil)
 	for i, p := range b.peers {
 		text, err := cell(i, p)
 		if err != nil {
-			text, failed = "", append(failed, fmt.Errorf("%s, %s: %w", title, p.name, err))
+			text = ""
+			failed = append(failed, fmt.Errorf("%s, %s: %w", title, p.name, err))
 		}
 		cells = append(cells, text)
 	}

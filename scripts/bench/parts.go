@@ -73,7 +73,8 @@ func (b *bench) onCore(core string, command ...string) *exec.Cmd {
 func (b *bench) client(command []string, found any, meanwhile func() error) error {
 	cmd := b.onCore(loadCore, command...)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	cmd.Stdout = &out
+	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -60,7 +60,8 @@ func (s *setup) URL(path string) string {
 
 // routes gives s so many routes, ten prefixes to a host.
 func (s *setup) routes(n int) {
-	s.Hosts, s.Prefixes = nil, nil
+	s.Hosts = nil
+	s.Prefixes = nil
 	for i := range n / 10 {
 		s.Hosts = append(s.Hosts, fmt.Sprintf("api%d.example.com", i))
 	}
@@ -111,7 +112,8 @@ func peers(meshgw, against, nginxPath string) []*peer {
 	if against != "" {
 		at := slices.IndexFunc(all, func(p *peer) bool { return p.name == "meshgw" })
 		other := *all[at]
-		other.name, other.binary = "meshgw against", against
+		other.name = "meshgw against"
+		other.binary = against
 		all = slices.Insert(all, at, &other)
 	}
 	return all

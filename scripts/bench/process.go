@@ -73,7 +73,8 @@ func (b *bench) stopAll() {
 	for _, p := range b.running {
 		p.stop()
 	}
-	b.running, b.backends = nil, nil
+	b.running = nil
+	b.backends = nil
 }
 
 // upstreams returns the addresses of so many upstreams, each a process of its own. Those that
@@ -85,7 +86,8 @@ func (b *bench) upstreams(n int) (addrs []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		p.host, p.setup = "localhost", &setup{Listen: addr}
+		p.host = "localhost"
+		p.setup = &setup{Listen: addr}
 		b.backends = append(b.backends, p)
 		if err := reachable(addr); err != nil {
 			return nil, err
@@ -132,9 +134,12 @@ func (b *bench) serve(p *peer, s *setup, core string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	run.setup, run.host, run.path = s, "localhost", ""
+	run.setup = s
+	run.host = "localhost"
+	run.path = ""
 	if s.Features {
-		run.host, run.path = s.Hosts[len(s.Hosts)/2], s.Prefixes[7]
+		run.host = s.Hosts[len(s.Hosts)/2]
+		run.path = s.Prefixes[7]
 	}
 	return run, run.serves()
 }

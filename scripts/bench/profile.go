@@ -19,7 +19,8 @@ func (b *bench) profile() error {
 	if meshgw == nil {
 		return errors.New("meshgw is not among the peers")
 	}
-	small, other := filepath.Join(b.dir, "small.pprof"), filepath.Join(b.dir, "workloads.pprof")
+	small := filepath.Join(b.dir, "small.pprof")
+	other := filepath.Join(b.dir, "workloads.pprof")
 	if err := b.profileSmallRequests(meshgw, small); err != nil {
 		return err
 	}
@@ -49,7 +50,8 @@ func (b *bench) profileWorkloads(meshgw *peer, file string) error {
 	if err != nil {
 		return err
 	}
-	all, seconds := workloads(), max(1, b.seconds/8)
+	all := workloads()
+	seconds := max(1, b.seconds/8)
 	return b.record(nodes[0], file, seconds, len(all), func(i int) error {
 		_, err := b.carry(nodes[0], all[i], time.Duration(seconds)*time.Second)
 		return err

@@ -21,8 +21,12 @@ const directWithEdits = "direct, with edits"
 // tail measures the slowest thousandth of the requests. meshgw is one of ten nodes then, checks its endpoint and gets an
 // edit each second, but not in the turns of others, which have the same core.
 func (b *bench) tail(meshgw *peer) error {
-	peers, at := slices.Clone(b.peers), slices.Index(b.peers, meshgw)
-	peers[at] = meshgw.variant(meshgw.name, func(s *setup) { s.Checked, s.Bind = true, seedAddr })
+	peers := slices.Clone(b.peers)
+	at := slices.Index(b.peers, meshgw)
+	peers[at] = meshgw.variant(meshgw.name, func(s *setup) {
+		s.Checked = true
+		s.Bind = seedAddr
+	})
 	subjects, err := b.subjects(peers, true)
 	if err != nil {
 		return err
@@ -48,7 +52,8 @@ func (b *bench) tail(meshgw *peer) error {
 	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) { hasEdits.Store(name == meshgw.name || name == directWithEdits) })
 	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct", "% stolen by the host", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
-		above, direct := slices.Clone(got[name]["p999"]), got["direct"]["p999"]
+		above := slices.Clone(got[name]["p999"])
+		direct := got["direct"]["p999"]
 		if name == meshgw.name {
 			direct = got[directWithEdits]["p999"]
 		}

@@ -49,7 +49,8 @@ func traffic(p plan) error {
 
 // carry runs all clients of the workload at the same time, for p.Length.
 func (w workload) carry(p plan) (sum carried, err error) {
-	each, until := make([]carried, w.clients), time.Now().Add(p.Length)
+	each := make([]carried, w.clients)
+	until := time.Now().Add(p.Length)
 	client := w.client()
 	var clients errgroup.Group
 	for i := range each {
@@ -57,7 +58,8 @@ func (w workload) carry(p plan) (sum carried, err error) {
 	}
 	err = clients.Wait()
 	for _, c := range each {
-		sum.Units, sum.Bytes = sum.Units+c.Units, sum.Bytes+c.Bytes
+		sum.Units += c.Units
+		sum.Bytes += c.Bytes
 	}
 	return sum, err
 }
@@ -127,7 +129,8 @@ func (q requests) headers(p plan) (all []http.Header, err error) {
 
 // send sends one request, and returns the size of the response's body. A response of the wrong kind is an error.
 func (q requests) send(transport *http.Transport, p plan, header http.Header, body, buffer []byte) (int64, error) {
-	method, url := http.MethodGet, "http://"+p.Addr+q.path
+	method := http.MethodGet
+	url := "http://" + p.Addr + q.path
 	if q.upload > 0 {
 		method = http.MethodPost
 	}

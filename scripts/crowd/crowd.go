@@ -49,7 +49,8 @@ func newCrowd(o options) (*crowd, error) {
 	names := map[string][]string{realHome: {realName}}
 	for i := range o.nodes - 1 {
 		p := &played{name: fmt.Sprintf("p%05d", i), region: fmt.Sprintf("r%d", i%o.regions), ip: net.IPv4(127, 3, byte(i/250), byte(i%250+1)).To4()}
-		id, at := fmt.Sprintf("%032x", i+1), p.ip.String()
+		id := fmt.Sprintf("%032x", i+1)
+		at := p.ip.String()
 		own := roster.New(id, 1)
 		own.SetSelf(roster.Node{
 			Name: p.name, Region: p.region, Weight: 100, Build: "v1.0.0", StartedAt: 1, Phase: roster.Serving, Reports: roster.NewestReports, LimitMessages: roster.LimitPlans,
@@ -207,14 +208,16 @@ func split(b []byte) (all [][]byte) {
 	if len(b) < 2 || b[0] != compoundMessage {
 		return [][]byte{b}
 	}
-	count, rest := int(b[1]), b[2:]
+	count := int(b[1])
+	rest := b[2:]
 	body := rest[min(len(rest), 2*count):]
 	for i := range count {
 		size := int(rest[2*i])<<8 | int(rest[2*i+1])
 		if size > len(body) {
 			break
 		}
-		all, body = append(all, body[:size]), body[size:]
+		all = append(all, body[:size])
+		body = body[size:]
 	}
 	return all
 }

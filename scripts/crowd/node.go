@@ -67,7 +67,8 @@ func startNode(o options, dir, name, region, ip string, flags ...string) (*node,
 		"agent", "--node", name, "--region", region, "--data-dir", filepath.Join(dir, name), "--access-log", "off",
 		"--bind", ip + ":7946", "--admin", ip + ":9901", "--http", ip + ":8080", "--rpc", ip + ":7373",
 	}, flags...)...)
-	cmd.Stdout, cmd.Stderr = output, output
+	cmd.Stdout = output
+	cmd.Stderr = output
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -164,7 +165,8 @@ func (n *node) memory() float64 {
 func measure(nodes []*node, window time.Duration) (u use) {
 	for _, n := range nodes {
 		sent, streamed := n.sent()
-		u.sent, u.streamed = u.sent-sent, u.streamed-streamed
+		u.sent -= sent
+		u.streamed -= streamed
 	}
 	for _, n := range nodes { // without what the metrics cost
 		u.cpu -= n.cpu()
@@ -178,7 +180,8 @@ func measure(nodes []*node, window time.Duration) (u use) {
 	}
 	for _, n := range nodes {
 		sent, streamed := n.sent()
-		u.sent, u.streamed = u.sent+sent, u.streamed+streamed
+		u.sent += sent
+		u.streamed += streamed
 	}
 	of := float64(len(nodes))
 	return use{u.memory / of, u.cpu / took / of, u.sent / took / of, u.streamed / took / of}

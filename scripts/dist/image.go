@@ -120,7 +120,9 @@ func (r *release) imageFor(t target, p *program) (v1.Image, error) {
 		return nil, err
 	}
 	config = config.DeepCopy()
-	config.OS, config.Architecture, config.Created = t.system, t.arch, v1.Time{Time: r.time}
+	config.OS = t.system
+	config.Architecture = t.arch
+	config.Created = v1.Time{Time: r.time}
 	config.Config = *p.image
 	config.Config.User = fmt.Sprintf("%d:%[1]d", imageUser)
 	config.Config.Entrypoint = []string{"/usr/local/bin/" + p.name}

@@ -116,7 +116,8 @@ func (r *release) compileFor(ctx context.Context, t target, p *program) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-ldflags", "-s -w -X github.com/meshgw/meshgw/internal/version.commit=" + r.commit, "-o", to + "/"}, p.packages...)...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+t.system, "GOARCH="+t.arch), os.Stderr
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+t.system, "GOARCH="+t.arch)
+	cmd.Stderr = os.Stderr
 	return cmd.Run()
 }
 

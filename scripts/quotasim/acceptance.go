@@ -145,7 +145,8 @@ func printAcceptance(only string, first uint64, seeds int) {
 // clockSkewIgnored reports whether two runs that differ only in the nodes' clocks have
 // the same result.
 func clockSkewIgnored(seed uint64) bool {
-	plain, off := scenarioNamed("hop-2R-N50"), scenarioNamed("clock5s-hop-N50")
+	plain := scenarioNamed("hop-2R-N50")
+	off := scenarioNamed("clock5s-hop-N50")
 	plain.seed, off.seed = seed, seed
 	return run(plain, &quotaLimiter{}) == run(off, &quotaLimiter{})
 }

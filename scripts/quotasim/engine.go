@@ -35,7 +35,8 @@ func (m *quotaLimiter) start(s *sim) {
 		m.knownIncarnations[i] = make([]uint32, s.nodes)
 		m.startEngine(i, -time.Hour)
 	}
-	s.onMembership, s.onRestart = m.updateMembers, m.restart
+	s.onMembership = m.updateMembers
+	s.onRestart = m.restart
 }
 
 // restart starts a node again in its next incarnation. Each other node learns of that at
@@ -89,7 +90,8 @@ func (m *quotaLimiter) setMembers(i int, at time.Duration) {
 		}
 		member := quota.Member{ID: quota.NodeID(j + 1), Incarnation: m.knownIncarnations[i][j], State: state}
 		if m.sim.refuses[j] && (state == quota.Failed || slices.Contains(silent, member.ID)) {
-			member.State, member.Refused = quota.Failed, true
+			member.State = quota.Failed
+			member.Refused = true
 		}
 		ms = append(ms, member)
 	}

@@ -41,7 +41,8 @@ func sums(x []float64) []float64 {
 
 // measure computes the figures of a run.
 func (s *sim) measure() (r result) {
-	adm, ideal := sums(s.admitted), sums(s.ideal)
+	adm := sums(s.admitted)
+	ideal := sums(s.ideal)
 	n := len(s.admitted)
 	r.overShort = s.overshoot(adm, s.shortWindow, func(int) bool { return true })
 	r.overLong = s.overshoot(adm, s.longWindow, func(int) bool { return true })
@@ -102,7 +103,8 @@ func (s *sim) measureSplit(adm []float64, r *result) {
 		t := time.Duration(i) * slotLength
 		return t+s.shortWindow < cut || t > cut+4*time.Second
 	})
-	from, to := int((cut+8*time.Second)/slotLength), int(healed/slotLength)
+	from := int((cut + 8*time.Second) / slotLength)
+	to := int(healed / slotLength)
 	r.overSettled = max(0, ((adm[to]-adm[from])/(s.limit.rate*(time.Duration(to-from)*slotLength).Seconds())-1)*100)
 }
 
@@ -112,7 +114,9 @@ func (s *sim) fairness() float64 {
 	for i := range s.offeredAt {
 		if s.offeredAt[i] >= 20 {
 			x := s.admittedBy[i] / s.offeredAt[i]
-			sum, squares, n = sum+x, squares+x*x, n+1
+			sum += x
+			squares += x * x
+			n++
 		}
 	}
 	if squares == 0 {

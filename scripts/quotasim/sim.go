@@ -301,7 +301,8 @@ func poisson(r *rand.Rand, mean float64) int {
 	if mean > 30 {
 		return max(0, int(math.Round(mean+math.Sqrt(mean)*r.NormFloat64())))
 	}
-	l, p := math.Exp(-mean), 1.0
+	l := math.Exp(-mean)
+	p := 1.0
 	for k := 0; ; k++ {
 		p *= r.Float64()
 		if p <= l {
@@ -374,14 +375,17 @@ func (s *sim) advance(t time.Duration) {
 func newSim(sc scenario) *sim {
 	sc.sync = cmp.Or(sc.sync, 100*time.Millisecond)
 	if sc.net.maxDelay == 0 {
-		sc.net.minDelay, sc.net.maxDelay = time.Millisecond, 10*time.Millisecond
+		sc.net.minDelay = time.Millisecond
+		sc.net.maxDelay = 10 * time.Millisecond
 	}
 	sc.net.dup = cmp.Or(sc.net.dup, 0.01)
 	if sc.shortWindow == 0 {
-		sc.shortWindow, sc.longWindow = time.Second, 10*time.Second
+		sc.shortWindow = time.Second
+		sc.longWindow = 10 * time.Second
 	}
 	sc.limit = cmp.Or(sc.limit, limit{1000, 100})
-	sc.duration, sc.cost = cmp.Or(sc.duration, 30*time.Second), max(sc.cost, 1)
+	sc.duration = cmp.Or(sc.duration, 30*time.Second)
+	sc.cost = max(sc.cost, 1)
 	n := sc.nodes
 	s := &sim{
 		scenario: sc, rng: rand.New(rand.NewPCG(sc.seed, 0x7e7)),

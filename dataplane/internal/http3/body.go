@@ -67,7 +67,8 @@ func (s *Stream) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	defer s.reading.end()
-	n, err := 0, s.advance()
+	n := 0
+	err := s.advance()
 	if err == nil {
 		n, err = s.frames.read(p)
 	}

@@ -81,7 +81,8 @@ func readControl(r *frameReader) error {
 	if err := readSettings(r); err != nil {
 		return err
 	}
-	goAway, maxPushID := uint64(quicvarint.Max), uint64(0)
+	goAway := uint64(quicvarint.Max)
+	maxPushID := uint64(0)
 	for {
 		err := r.next()
 		switch {

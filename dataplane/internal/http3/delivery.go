@@ -36,7 +36,8 @@ type arrivalCheck struct {
 
 // responseEnds records that the end of a response with the given size is about to be sent.
 func (c *Conn) responseEnds(size int64) {
-	now, stats := time.Now(), c.quic.ConnectionStats()
+	now := time.Now()
+	stats := c.quic.ConnectionStats()
 	reading := time.Duration(min(closeAfter.Seconds(), float64(max(0, size-readAtOnce))/minReadRate) * float64(time.Second))
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -110,7 +110,8 @@ func (s *Stream) flushAllLocked() error {
 		s.out = appendFrameHeader(s.out, frameData, 0)
 	}
 	split := max(0, len(s.out)-maxTail)
-	head, tail := s.out[:split], s.out[split:]
+	head := s.out[:split]
+	tail := s.out[split:]
 	s.out = s.out[:0]
 	err := s.writeLocked(head, nil)
 	if err == nil {

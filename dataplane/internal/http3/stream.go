@@ -189,7 +189,8 @@ func withoutBase(block []byte) []byte {
 
 // stalledSince returns since when the request has been waiting for its client, or the zero time.
 func (s *Stream) stalledSince() time.Time {
-	reading, writing := s.reading.since.Load(), s.writing.since.Load()
+	reading := s.reading.since.Load()
+	writing := s.writing.since.Load()
 	if reading == 0 || (writing != 0 && writing < reading) {
 		reading = writing
 	}

@@ -40,7 +40,8 @@ type pattern[L any] struct {
 
 // Add adds the limit for the descriptors that d selects.
 func (t *Tree[L]) Add(d *routetable.Descriptor, limit *L) {
-	at, order := levelAt(&t.domains, d.Domain), cmp.Or(d.Order, math.MaxInt)
+	at := levelAt(&t.domains, d.Domain)
+	order := cmp.Or(d.Order, math.MaxInt)
 	var counted []int
 	for i, entry := range d.Entries {
 		key, value, hasValue := strings.Cut(entry, "=")
@@ -57,7 +58,8 @@ func (t *Tree[L]) Add(d *routetable.Descriptor, limit *L) {
 			counted = append(counted, i)
 		}
 	}
-	at.limit, at.counted = limit, counted
+	at.limit = limit
+	at.counted = counted
 }
 
 // addPattern returns the level that follows a pattern, and keeps the patterns sorted.

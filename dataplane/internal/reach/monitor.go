@@ -138,7 +138,8 @@ func (m *Monitor) Heard(now time.Time, g Gateway) {
 func (m *Monitor) Connect(ctx context.Context, g Gateway, connect func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	m.mu.Lock()
 	l := m.watch(time.Now(), g)
-	fault, lost := l.fault, l.lost
+	fault := l.fault
+	lost := l.lost
 	m.mu.Unlock()
 	if fault != nil {
 		return nil, fault

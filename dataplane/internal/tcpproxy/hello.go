@@ -57,7 +57,8 @@ func (r *recorder) readHello() cryptobyte.String {
 		if !r.fill(end) {
 			break
 		}
-		message, start = append(message, r.read[payload:end]...), end
+		message = append(message, r.read[payload:end]...)
+		start = end
 		var kind uint8
 		var body cryptobyte.String
 		if s := cryptobyte.String(message); s.ReadUint8(&kind) && (kind != clientHello || s.ReadUint24LengthPrefixed(&body)) {
@@ -78,7 +79,8 @@ func (r *recorder) fill(size int) bool {
 	for len(r.read) < size && size <= maxHello && r.err == nil {
 		r.read = slices.Grow(r.read, max(1, usualHello-len(r.read)))
 		n, err := r.src.Read(r.read[len(r.read):cap(r.read)])
-		r.read, r.err = r.read[:len(r.read)+n], err
+		r.read = r.read[:len(r.read)+n]
+		r.err = err
 		r.memory.Add(helloCopies * int64(n))
 	}
 	return len(r.read) >= size

@@ -25,12 +25,14 @@ func (d *direction) source() io.Reader {
 		return d.src.Conn
 	}
 	socket.ReportRemaining(p.src)
-	p.readable, p.send = p.forward, p.trySend
+	p.readable = p.forward
+	p.send = p.trySend
 	return p
 }
 
 func (p *inPlace) Read(into []byte) (int, error) {
-	p.into, p.unsent = into, nil
+	p.into = into
+	p.unsent = nil
 	if err := p.src.Read(p.readable); err != nil {
 		return 0, err
 	}
@@ -43,7 +45,8 @@ func (p *inPlace) Read(into []byte) (int, error) {
 // forward returns false to wait for more input. It must not block, because closing the socket waits for it.
 func (p *inPlace) forward(fd uintptr) (done bool) {
 	n, drained, err := socket.TryReadAll(int(fd), p.into)
-	p.unsent, p.err = p.into[:n], err
+	p.unsent = p.into[:n]
+	p.err = err
 	if err != nil {
 		return err != syscall.EAGAIN //nolint:errorlint // TryReadAll returns it bare
 	}

@@ -48,11 +48,14 @@ func blocksIn(data []byte) ([]block, error) {
 	}
 	text := textfile.Plain(string(decoded))
 	var all []block
-	line, counted := 1, 0
+	line := 1
+	counted := 0
 	open := -1 // end of the last BEGIN line without an END; -1 = none
 	for _, at := range boundary.FindAllStringSubmatchIndex(text, -1) {
-		line, counted = line+strings.Count(text[counted:at[0]], "\n"), at[0]
-		begins, kind := text[at[2]:at[3]] == "BEGIN", text[at[4]:at[5]]
+		line += strings.Count(text[counted:at[0]], "\n")
+		counted = at[0]
+		begins := text[at[2]:at[3]] == "BEGIN"
+		kind := text[at[4]:at[5]]
 		switch {
 		case begins:
 			all = append(all, block{kind: kind, line: line, err: errors.New("the block that begins here has no end")})

@@ -163,7 +163,8 @@ func (m *machine) setDataAside() error {
 		return err
 	}
 	ofNode := regexp.MustCompile(`\.snapshot($|\.)|^(identity|peers|taking|source|sealed|findings|keyring|membership)\.json$|^mesh-(ca|cert|key|hpke-key)\.pem$`)
-	aside, moved := "before-join-"+time.Now().UTC().Format("20060102-150405"), false
+	aside := "before-join-" + time.Now().UTC().Format("20060102-150405")
+	moved := false
 	for _, e := range entries {
 		if !ofNode.MatchString(e.Name()) {
 			continue

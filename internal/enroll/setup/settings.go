@@ -55,7 +55,8 @@ func keyOf(flag string) string {
 func (s *settings) find(key string, create bool) (mapping *yaml.Node, index int) {
 	next := s.document.Content[0]
 	for name := range strings.SplitSeq(key, ".") {
-		mapping, index = next, 1
+		mapping = next
+		index = 1
 		for index < len(mapping.Content) && mapping.Content[index-1].Value != name {
 			index += 2
 		}
@@ -146,7 +147,8 @@ func (s *settings) load(flags map[string][]string, dataDir string) (config.Confi
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	data, err := s.encode()
-	file, keyring := filepath.Join(dir, "meshgw.yaml"), filepath.Join(dir, keyringFile)
+	file := filepath.Join(dir, "meshgw.yaml")
+	keyring := filepath.Join(dir, keyringFile)
 	if err := errors.Join(err, os.WriteFile(file, data, 0o600), os.WriteFile(keyring, enroll.EncodeKeyring([][]byte{make([]byte, 32)}), 0o600)); err != nil {
 		return config.Config{}, fmt.Errorf("check the new settings: %w", err)
 	}

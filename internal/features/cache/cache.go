@@ -103,7 +103,8 @@ func (c *cache) build(rule *routetable.Rule) (filter.Filter, error) {
 
 // prepare frees the entries and metrics of routes that have changed or gone.
 func (c *cache) prepare(table, onTrial *routetable.Table) {
-	old, next := c.routes.Load(), &routeSet{map[*routetable.Rule]revision{}, rulesByName{}}
+	old := c.routes.Load()
+	next := &routeSet{map[*routetable.Rule]revision{}, rulesByName{}}
 	inUse := map[revision]bool{}
 	for _, t := range []*routetable.Table{table, onTrial} {
 		if t == nil {

@@ -153,7 +153,9 @@ func stored(is bool) string {
 
 // receive updates the cache with the result of forwarding. It returns a stored response if that replaces the result.
 func (t *fetch) receive(x *exchange.Exchange) (*filter.Response, result) {
-	requested, r, store := t.now, &x.Attempt.Response, t.route.cache.store
+	requested := t.now
+	r := &x.Attempt.Response
+	store := t.route.cache.store
 	t.now = t.route.cache.host.Now()
 	hasFailed := x.Result.Problem != nil || x.IsErrorOfGateway() || httpcache.IsError(r.Status)
 	if hasFailed || httpcache.IsTemporary(r.Status) {

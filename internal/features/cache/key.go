@@ -113,7 +113,9 @@ func parseSeparator(text string) separator {
 // A client can send any header or cookie, and such a value may be a language rather than a user. Unless
 // authentication vouches for one of the values, the key of an authenticated request therefore has its credentials too.
 func (r *route) appendPartition(b []byte, x *exchange.Exchange, privacy httpcache.Privacy) ([]byte, httpcache.Privacy) {
-	complete, verified, byCookie := true, false, false
+	complete := true
+	verified := false
+	byCookie := false
 	for _, s := range r.per {
 		begin := len(b)
 		b = r.appendValue(b, x, s)

@@ -71,7 +71,8 @@ func (c *cache) status() any {
 	if len(c.routes.Load().rules) == 0 {
 		return nil
 	}
-	u, totals := c.store.usage(), &c.metrics.totals
+	u := c.store.usage()
+	totals := &c.metrics.totals
 	return api.CacheStatus{
 		Hits: totals[hit].Load() + totals[stale].Load(), Revalidated: totals[revalidated].Load(), Misses: totals[miss].Load(),
 		Entries: u.entries, Bytes: u.bytes, Capacity: u.capacity,

@@ -126,7 +126,8 @@ func hasSessionID(x *exchange.Exchange, fields []message.Field) bool {
 
 // find looks for the newest variant that the request may use.
 func (l *lookup) find(x *exchange.Exchange) {
-	l.now, l.entry = l.route.cache.host.Now(), nil
+	l.now = l.route.cache.host.Now()
+	l.entry = nil
 	l.resource, l.since = l.route.cache.store.find(l.key)
 	if l.resource == nil {
 		return

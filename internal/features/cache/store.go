@@ -82,7 +82,8 @@ func (s *store) configure(capacity int64, inUse map[revision]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.revisions
-	s.current.capacity, s.revisions = capacity, inUse
+	s.current.capacity = capacity
+	s.revisions = inUse
 	for r := range old {
 		if !inUse[r] {
 			s.dropIf(func(res *resource, _ *entry) bool { return !s.revisions[res.revision] })
@@ -132,7 +133,8 @@ func (s *store) put(c change) {
 	if c.add != nil && s.removedSince(c.since, &c.place, c.add) {
 		c.add = nil
 	}
-	old, next := s.peek(c.key), resource{place: c.place}
+	old := s.peek(c.key)
+	next := resource{place: c.place}
 	if c.add != nil {
 		next.variants = append(next.variants, c.add)
 	}

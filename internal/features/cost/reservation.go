@@ -77,7 +77,8 @@ func (l *limits) await(d quota.Decision) quota.Decision {
 // describeTo makes the RateLimit headers describe r if it matters more to the client than the earlier decisions. That
 // is the denial with the longest wait, or else the limit of which the smallest part is left.
 func (r *reservation) describeTo(x *exchange.Exchange) {
-	d, shown := r.decision, x.LimitDecision
+	d := r.decision
+	shown := x.LimitDecision
 	d.Limit = r.ask.Limit // a node that is stopping denies without naming the limit
 	var mattersMore bool
 	switch {

@@ -104,7 +104,8 @@ func (p *policy) setLifetime(fields []message.Field, d *fieldvalue.Directives, n
 	}
 	stated, _ := fieldvalue.Age(fields)
 	age := seconds(stated)
-	p.fresh, p.sharedFresh = max(0, p.fresh-age), max(0, p.sharedFresh-age)
+	p.fresh = max(0, p.fresh-age)
+	p.sharedFresh = max(0, p.sharedFresh-age)
 }
 
 // restrict removes from p what other does not allow.
@@ -118,7 +119,8 @@ func (p *policy) restrict(other policy) {
 	p.ownerOnly = p.ownerOnly || other.ownerOnly
 	p.public = p.public && other.public
 	p.hasLifetime = p.hasLifetime || other.hasLifetime
-	p.fresh, p.sharedFresh = min(p.fresh, other.fresh), min(p.sharedFresh, other.sharedFresh)
+	p.fresh = min(p.fresh, other.fresh)
+	p.sharedFresh = min(p.sharedFresh, other.sharedFresh)
 }
 
 // String returns the policy as the value of Cache-Control.

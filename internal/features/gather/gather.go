@@ -59,7 +59,8 @@ func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 	if !ok {
 		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The path does not lead to valid paths for the parts of the response."})
 	}
-	responses, requests := make([]Response, len(g.parts)), make([]filter.Subrequest, len(g.parts))
+	responses := make([]Response, len(g.parts))
+	requests := make([]filter.Subrequest, len(g.parts))
 	for i, part := range g.parts {
 		responses[i].Name = part.Name
 		requests[i] = filter.Subrequest{Target: targets[i], Receive: func(sub *exchange.Exchange, r *exchange.Response) error {

@@ -17,7 +17,8 @@ func (r *Response) keep(x *exchange.Exchange, piece []byte, length int64) bool {
 		if !filter.Reserve(x, size-r.reserved) {
 			return false
 		}
-		r.Body, r.reserved = append(make([]byte, 0, size), r.Body...), size
+		r.Body = append(make([]byte, 0, size), r.Body...)
+		r.reserved = size
 	}
 	r.Body = append(r.Body, piece...)
 	return true
@@ -27,7 +28,8 @@ func (r *Response) keep(x *exchange.Exchange, piece []byte, length int64) bool {
 // rejected the request for lack of memory.
 func assemble(x *exchange.Exchange, responses []Response) ([]byte, bool) {
 	const framing = 64 // bytes around the name and the body of a part
-	size, largest := 0, 0
+	size := 0
+	largest := 0
 	for i := range responses {
 		size += framing + len(responses[i].Name) + len(responses[i].Body)
 		largest = max(largest, len(responses[i].Body))

@@ -14,7 +14,8 @@ const maxPart = 1 << 20
 
 // receive keeps the response to the subrequest x of the request parent, or an error in its place.
 func (r *Response) receive(parent, x *exchange.Exchange, from *exchange.Response) error {
-	r.Status, r.Header = from.Status, make(http.Header, len(from.Fields))
+	r.Status = from.Status
+	r.Header = make(http.Header, len(from.Fields))
 	for i := range from.Fields {
 		r.Header.Add(string(from.Fields[i].Name), string(from.Fields[i].Value))
 	}
@@ -24,7 +25,8 @@ func (r *Response) receive(parent, x *exchange.Exchange, from *exchange.Response
 	case x.Downstream.Gone():
 		err = exchange.ErrClientClosed
 	case r.outOfMemory:
-		r.Body, err = nil, errOutOfMemory
+		r.Body = nil
+		err = errOutOfMemory
 	case err != nil:
 		_ = r.fail(x, "The response is incomplete.")
 	case len(r.Body) > maxPart:
@@ -56,7 +58,8 @@ func (r *Response) read(parent, x *exchange.Exchange, from *exchange.Response) e
 func (r *Response) fail(x *exchange.Exchange, detail string) error {
 	e := problem.Error{Code: problem.UpstreamReset, Detail: detail}
 	x.Result.Problem, x.Result.Status = &e, e.StatusCode()
-	r.Status, r.ContentType = e.StatusCode(), []byte("application/problem+json")
+	r.Status = e.StatusCode()
+	r.ContentType = []byte("application/problem+json")
 	r.Header.Set("Cache-Control", "no-store")
 	r.Body = e.AppendBody(nil, x.RequestID)
 	return errors.New(detail)

@@ -17,12 +17,14 @@ func (f *feature) logOutUser(r *http.Request, caller string, decode func(any) er
 		return nil, err
 	}
 	ask.User = strings.TrimSpace(ask.User)
-	key, service := userKey(ask.User), logoutService
+	key := userKey(ask.User)
+	service := logoutService
 	switch {
 	case ask.All && ask.User != "":
 		return nil, api.NewProblem(http.StatusUnprocessableEntity, "all: cannot be combined with user")
 	case ask.All:
-		key, service = allLogins, logoutAllService
+		key = allLogins
+		service = logoutAllService
 		f.retireKeys()
 	case ask.User == "" || len(ask.User) > maxUser:
 		return nil, api.NewProblem(http.StatusUnprocessableEntity, "user: expected a user's sub, email or preferred_username, of up to %d bytes", maxUser)

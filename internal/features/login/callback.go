@@ -132,7 +132,8 @@ func checkAnswer(p *provider, query url.Values) error {
 	case query.Has("iss") && query.Get("iss") != p.IssuerURL: // RFC 9207
 		return answerError{status: http.StatusBadRequest, reason: "the answer comes from another issuer than the one that was asked"}
 	case query.Has("error"):
-		code, description := query.Get("error"), query.Get("error_description")
+		code := query.Get("error")
+		description := query.Get("error_description")
 		// Keycloak sends this error to a tab whose login page has expired, and expects the client to start again.
 		isExpired := code == "temporarily_unavailable" && description == "authentication_expired"
 		return answerError{http.StatusForbidden, "the provider answered " + quoteError(code, description), isExpired}

@@ -31,7 +31,8 @@ func (f *feature) logOut(x *exchange.Exchange, methods []*method) *filter.Respon
 		// The status is an error, so that a script does not take the page for a logout.
 		return page(http.StatusForbidden, fields, "Do you want to log out of this site?", `<form method="post"><button>Log out</button></form>`)
 	}
-	chosen, done := methods[0], map[string]bool{}
+	chosen := methods[0]
+	done := map[string]bool{}
 	for _, m := range withPlainLogins(methods) {
 		s := m.sessionOf(x, f.node.Now())
 		name := m.jar.names(x)[0]
@@ -124,7 +125,8 @@ const maxLogoutsPerHour = 100
 // limitKeys returns the keys of a logout. For a user who logs out too often, it returns the key of all the user's
 // logins instead. Otherwise one user could fill the list of logouts, which would end the logins of everybody.
 func (c client) limitKeys(subject string, keys ...string) []string {
-	user, now := c.claimKey("sub", subject), c.node.Now()
+	user := c.claimKey("sub", subject)
+	now := c.node.Now()
 	hour := now.Truncate(time.Hour)
 	counter := append([]byte(user), hour.String()...)
 	count, _ := c.logouts.Get(counter, now) // concurrent logouts may count as one

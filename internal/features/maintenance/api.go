@@ -34,7 +34,8 @@ type adminAPI struct {
 }
 
 func (a *adminAPI) list(*http.Request, string, func(any) error) (any, error) {
-	in, all := a.store.index.Load(), []api.Maintenance{}
+	in := a.store.index.Load()
+	all := []api.Maintenance{}
 	for _, host := range in.hosts {
 		all = append(all, in.entries[keyOf(host)].shown)
 	}

@@ -44,7 +44,8 @@ func (s *store) merge(data []byte) error {
 	_, err := s.values.Merge(data)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old, digest := s.index.Load(), s.values.Digest()
+	old := s.index.Load()
+	digest := s.values.Digest()
 	if bytes.Equal(old.digest, digest) {
 		return err
 	}

@@ -63,7 +63,8 @@ func (s *Starter) ask(ctx context.Context, upstream string) {
 // responsible returns the nodes in the order in which they are asked for a start. The node that has stopped the upstream
 // comes first, even if another has joined since, because only that node knows when the stop is over.
 func (s *Starter) responsible(upstream string) []string {
-	nodes, by := order(s.aliveNodes(), upstream), s.holds.of(upstream).by
+	nodes := order(s.aliveNodes(), upstream)
+	by := s.holds.of(upstream).by
 	if by == "" {
 		by = s.records.find(upstream).By
 	}
@@ -158,7 +159,8 @@ func (s *Starter) find(upstream string) *routetable.OnDemandRule {
 
 // start makes the call that starts an upstream.
 func (s *Starter) start(ctx context.Context, upstream string) {
-	d, stopped := s.find(upstream), s.records.find(upstream)
+	d := s.find(upstream)
+	stopped := s.records.find(upstream)
 	err := errors.New("it is not in the route table any more")
 	if d != nil {
 		s.cfg.Log.Info().Str("upstream", upstream).Msg("starting an upstream on demand")

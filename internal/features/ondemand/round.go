@@ -25,7 +25,8 @@ func (s *Starter) stop(ctx context.Context, upstream string, d *routetable.OnDem
 
 // stopIfIdle does the work of a round, and returns the time until the next round.
 func (s *Starter) stopIfIdle(ctx context.Context, upstream string, d *routetable.OnDemandRule) time.Duration {
-	retry, look := min(d.Idle, askUseAgain), min(d.Idle/2, lookAgain)
+	retry := min(d.Idle, askUseAgain)
+	look := min(d.Idle/2, lookAgain)
 	var runsAgain bool
 	s.updateStop(upstream, func(st *stop) { runsAgain = st.runsAgain })
 	if s.records.find(upstream).isStopped() && !runsAgain {
@@ -60,7 +61,8 @@ func (s *Starter) stopIfIdle(ctx context.Context, upstream string, d *routetable
 func (s *Starter) holdEverywhere(ctx context.Context, upstream string, idle time.Duration) (id uint64, ok bool) {
 	s.updateStop(upstream, func(st *stop) {
 		if last := s.starts[upstream]; last == nil || !last.isCalling {
-			st.isStopping, ok = true, true
+			st.isStopping = true
+			ok = true
 			delete(s.starts, upstream) // the next question calls the start URL, however recent the last call was
 		}
 	})

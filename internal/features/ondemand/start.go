@@ -34,9 +34,12 @@ func (s *start) want(now time.Time) (call bool) {
 func (s *start) called(now time.Time, err error) {
 	s.isCalling = false
 	if err == nil {
-		s.failures, s.cause, s.nextAt = 0, "", now.Add(startAgain)
+		s.failures = 0
+		s.cause = ""
+		s.nextAt = now.Add(startAgain)
 		return
 	}
-	s.cause, s.nextAt = err.Error(), now.Add(min(firstRetry<<min(s.failures, 5), maxRetry))
+	s.cause = err.Error()
+	s.nextAt = now.Add(min(firstRetry<<min(s.failures, 5), maxRetry))
 	s.failures++
 }

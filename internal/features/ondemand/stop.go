@@ -35,7 +35,10 @@ func (s *stop) isDue(now time.Time, idle time.Duration) bool {
 
 // endRound sets the time of the next round.
 func (s *stop) endRound(next time.Time) {
-	s.dueAt, s.inRound, s.isStopping, s.isWanted = next, false, false, false
+	s.dueAt = next
+	s.inRound = false
+	s.isStopping = false
+	s.isWanted = false
 }
 
 // use is what a node says about its use of an upstream.

@@ -106,7 +106,8 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 
 // findLimits returns the limit of each descriptor, without the limits that others in the call replace.
 func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) []descriptorLimit {
-	limits, replaced := make([]descriptorLimit, len(request.Descriptors)), map[string]bool{}
+	limits := make([]descriptorLimit, len(request.Descriptors))
+	replaced := map[string]bool{}
 	subject := x.Scratch.LimitSubject // not stored back, because a value can have megabytes
 	for i := range limits {
 		l := &limits[i]
@@ -140,7 +141,8 @@ func (l *descriptorLimit) status() Status {
 		if l.Quotas[0].Monthly {
 			s.Requests = int64(l.Quotas[0].Burst)
 		}
-		s.Remaining, s.Reset = l.decision.Remaining, l.decision.Reset
+		s.Remaining = l.decision.Remaining
+		s.Reset = l.decision.Reset
 	}
 	if l.decision.Verdict == quota.Deny {
 		s.Reset = l.decision.RetryAfter

@@ -74,10 +74,12 @@ func (f *file) modifiedAt() time.Time { return time.Unix(0, f.modified).Truncate
 // The ETag is a hash of the content, so it is the same on all nodes. A large file gets a local ETag, which
 // identifies its version on this machine. The hasher computes its hash.
 func (f *file) read(from *os.File) (n int64, err error) {
-	sum, prefix := sha256.New(), ""
+	sum := sha256.New()
+	prefix := ""
 	switch {
 	case f.isSmall():
-		f.content, n = make([]byte, f.size), f.size
+		f.content = make([]byte, f.size)
+		n = f.size
 		_, err = io.ReadFull(from, f.content)
 		sum.Write(f.content)
 	case f.isLarge():

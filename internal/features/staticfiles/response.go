@@ -62,7 +62,8 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 		return nil, nil, err
 	}
 	b := &body{file: opened, rest: part}
-	r.Stream, r.Length = b, part.length
+	r.Stream = b
+	r.Length = part.length
 	return r, b, nil
 }
 

@@ -57,7 +57,8 @@ func (w *watcher) run(ctx context.Context) {
 
 // check updates the problems and logs their changes. It reports whether any route serves files.
 func (w *watcher) check() (inUse bool) {
-	before, now := *w.problems.Load(), map[string]string{}
+	before := *w.problems.Load()
+	now := map[string]string{}
 	for _, rule := range w.table.Load().Rules() {
 		if rule.Spec.Files == nil {
 			continue

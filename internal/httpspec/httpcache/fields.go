@@ -13,10 +13,12 @@ import (
 // response lacks it. The copy shares no memory with fields.
 func StoredFields(fields []message.Field, received time.Time) []message.Field {
 	options := message.ConnectionOptions(nil, fields)
-	kept, size := make([]message.Field, 0, len(fields)+1), 0
+	kept := make([]message.Field, 0, len(fields)+1)
+	size := 0
 	for _, f := range fields {
 		if isEndToEnd(&f) && !message.ContainsToken(options, f.Name) {
-			kept, size = append(kept, f), size+len(f.Name)+len(f.Value)
+			kept = append(kept, f)
+			size = size + len(f.Name) + len(f.Value)
 		}
 	}
 	text := make([]byte, 0, size)

@@ -73,7 +73,8 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 	p.HasOwnLifetime = explicit && p.lifetime > 0
 	p.Audience = p.audience(&d)
 	if mayBeStale(&d) {
-		p.whileRevalidating, p.onError = d.StaleWhileRevalidate.Duration, d.StaleIfError.Duration
+		p.whileRevalidating = d.StaleWhileRevalidate.Duration
+		p.onError = d.StaleIfError.Duration
 		if !d.SharedMaxAge.Present && !d.StaleIfError.Present { // s-maxage implies proxy-revalidate
 			p.onError = s.StaleOnError
 		}

@@ -51,7 +51,8 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 		d := fieldvalue.ParseDirectives(fields, "cache-control")
 		r.Bypass = r.Bypass || d.NoStore
 		r.Reload = d.NoCache || (d.MaxAge.Present && d.MaxAge.Duration == 0) || forbidsByPragma(fields)
-		r.maxAge, r.minFresh = d.MaxAge, d.MinFresh.Duration
+		r.maxAge = d.MaxAge
+		r.minFresh = d.MinFresh.Duration
 	}
 	return r
 }

@@ -40,7 +40,8 @@ func NewWaiter() (*Waiter, error) {
 
 // Wait returns after the next poll, or at once if anything fails. The goroutines that the poll has woken may not have run yet.
 func (w *Waiter) Wait() {
-	signal, isSent := make([]byte, 1), false
+	signal := make([]byte, 1)
+	isSent := false
 	_ = w.raw.Read(func(fd uintptr) bool {
 		if isSent {
 			_, _ = syscall.Read(int(fd), signal)

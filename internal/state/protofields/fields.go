@@ -36,7 +36,8 @@ func All(message []byte) iter.Seq2[Field, error] {
 				yield(Field{}, fmt.Errorf("field %d: %w", num, ErrMalformed))
 				return
 			}
-			f, value := Field{Num: num, Type: typ, Raw: b[:n+size]}, b[n:n+size]
+			f := Field{Num: num, Type: typ, Raw: b[:n+size]}
+			value := b[n : n+size]
 			switch typ {
 			case protowire.VarintType:
 				f.Number, _ = protowire.ConsumeVarint(value)

@@ -79,7 +79,8 @@ func (m Message) Set(f Field, most int) error {
 	if int(f.Num) >= len(m) || m[f.Num] == nil {
 		return nil
 	}
-	typ, largest := protowire.VarintType, uint64(math.MaxUint64)
+	typ := protowire.VarintType
+	largest := uint64(math.MaxUint64)
 	switch v := m[f.Num].(type) {
 	case *string:
 		typ = protowire.BytesType
@@ -88,20 +89,25 @@ func (m Message) Set(f Field, most int) error {
 		}
 		*v = string(f.Bytes)
 	case *[]byte:
-		typ, *v = protowire.BytesType, f.Bytes
+		typ = protowire.BytesType
+		*v = f.Bytes
 	case *float64:
 		typ, largest = protowire.Fixed32Type, uint64(math.Float32bits(math.MaxFloat32)) // larger are negative, infinite or no number
 		*v = float64(math.Float32frombits(uint32(f.Number)))
 	case *bool:
-		*v, largest = f.Number == 1, 1
+		*v = f.Number == 1
+		largest = 1
 	case *int:
 		*v = int(min(f.Number, math.MaxInt32)) // a count so large is as good
 	case *int64:
-		*v, largest = int64(f.Number), math.MaxInt64
+		*v = int64(f.Number)
+		largest = math.MaxInt64
 	case *uint8:
-		*v, largest = uint8(f.Number), math.MaxUint8
+		*v = uint8(f.Number)
+		largest = math.MaxUint8
 	case *uint32:
-		*v, largest = uint32(f.Number), math.MaxUint32
+		*v = uint32(f.Number)
+		largest = math.MaxUint32
 	case *uint64:
 		*v = f.Number
 	}

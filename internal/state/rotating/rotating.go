@@ -237,7 +237,8 @@ func (s *keySet) current(now time.Time) (found key, ok bool) {
 		if age.Abs() >= sealFor { // a node with a wrong clock may have added a key far in the future
 			continue
 		}
-		found, ok = c, true
+		found = c
+		ok = true
 		if age >= settleTime {
 			break
 		}

@@ -67,7 +67,8 @@ func (f *File) Commit(key string, prepare func() (change []byte, err error)) (ch
 	for !c.done {
 		f.commitAll(f.takeBatch())
 	}
-	changed, err = c.change != nil && c.err == nil, c.err
+	changed = c.change != nil && c.err == nil
+	err = c.err
 	f.mu.Unlock()
 	if changed && f.mesh.Push != nil {
 		f.mesh.Push()
@@ -80,7 +81,8 @@ func (f *File) Commit(key string, prepare func() (change []byte, err error)) (ch
 func (f *File) takeBatch() (batch []*commit) {
 	f.queueMu.Lock()
 	defer f.queueMu.Unlock()
-	keys, waiting := map[string]bool{}, f.queue
+	keys := map[string]bool{}
+	waiting := f.queue
 	f.queue = nil
 	for _, c := range waiting {
 		if keys[c.key] {

@@ -139,7 +139,8 @@ func (f *File) Open(node Node) error {
 	default:
 		if data, err = f.decode(data); isMissingKey(err) {
 			f.setAside(f.content.Name, err)
-			f.key, err = f.primaryKey(), nil
+			f.key = f.primaryKey()
+			err = nil
 		}
 	}
 	if err == nil && data != nil {
@@ -172,7 +173,8 @@ func (f *File) Run(ctx context.Context) {
 			return
 		case <-f.unsaved:
 		}
-		began, rest := time.Now(), retryAfter
+		began := time.Now()
+		rest := retryAfter
 		if f.SaveOrRetry() {
 			rest = max(f.content.Interval, min(9*time.Since(began), maxRest))
 		}
@@ -213,10 +215,13 @@ func (f *File) Save() error {
 func (f *File) write(data, digest []byte) error {
 	key := f.primaryKey()
 	if err := f.node.Dir.Write(f.content.Name, f.encode(data)); err != nil {
-		f.saved, f.failed = nil, true
+		f.saved = nil
+		f.failed = true
 		return fmt.Errorf("save %s: %w", f.content.Name, err)
 	}
-	f.saved, f.key, f.failed = digest, key, false
+	f.saved = digest
+	f.key = key
+	f.failed = false
 	return nil
 }
 

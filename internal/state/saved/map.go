@@ -115,7 +115,8 @@ func (m *Map) isInDoubt(key string, behind time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !behind.Equal(m.behind) {
-		m.behind, m.written = behind, map[string]bool{}
+		m.behind = behind
+		m.written = map[string]bool{}
 	}
 	return !behind.IsZero() && !m.written[key]
 }

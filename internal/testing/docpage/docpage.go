@@ -21,7 +21,8 @@ import (
 // update is set, it writes content there instead. The part lies between two HTML comments
 // with its name.
 func Check(path, part, content string, update bool) error {
-	begin, end := "<!-- "+part+": written by go generate ./... -->\n", "<!-- end of "+part+" -->"
+	begin := "<!-- " + part + ": written by go generate ./... -->\n"
+	end := "<!-- end of " + part + " -->"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		return err

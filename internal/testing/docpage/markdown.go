@@ -47,9 +47,11 @@ func Read(path string) (Page, error) {
 	for i, line := range strings.Split(string(data), "\n") {
 		switch mark := fence.FindStringSubmatch(line); {
 		case mark != nil && open == nil:
-			open, indent = &Block{Line: i + 1, Section: section, Language: mark[2]}, mark[1]
+			open = &Block{Line: i + 1, Section: section, Language: mark[2]}
+			indent = mark[1]
 		case mark != nil:
-			page.Blocks, open = append(page.Blocks, *open), nil
+			page.Blocks = append(page.Blocks, *open)
+			open = nil
 		case open != nil:
 			open.Text += strings.TrimPrefix(line, indent) + "\n"
 		default:

@@ -68,14 +68,16 @@ func (n *Network) link(from, to string) *rand.Rand {
 func (n *Network) Delay(d, jitter time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.delay, n.jitter = d, jitter
+	n.delay = d
+	n.jitter = jitter
 }
 
 // Lose drops a share of the packets and duplicates another.
 func (n *Network) Lose(loss, duplicate float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.loss, n.duplicate = loss, duplicate
+	n.loss = loss
+	n.duplicate = duplicate
 }
 
 // Cut blocks packets from a to b and breaks the streams between them.

@@ -73,9 +73,11 @@ func (ca *Identity) Sign(template *x509.Certificate) *Identity {
 	if filled.NotAfter.IsZero() {
 		filled.NotAfter = time.Now().Add(24 * time.Hour)
 	}
-	parent, signer := ca.Cert, ca.Key
+	parent := ca.Cert
+	signer := ca.Key
 	if parent == nil {
-		parent, signer = &filled, key
+		parent = &filled
+		signer = key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &filled, parent, &key.PublicKey, signer)
 	ca.check(err)

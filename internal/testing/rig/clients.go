@@ -114,7 +114,8 @@ func (c *Clients) order(i int) []Target {
 func (c *Clients) ask(i int) {
 	c.asking.RLock()
 	defer c.asking.RUnlock()
-	a, began := Answer{}, time.Now()
+	a := Answer{}
+	began := time.Now()
 	for _, t := range c.order(i) {
 		a.Target = t.Name
 		req, err := http.NewRequest(c.Method, fmt.Sprintf("%s%s?n=%d", t.URL, c.Path, i), nil)
@@ -133,6 +134,7 @@ func (c *Clients) ask(i int) {
 			break
 		}
 	}
-	a.At, a.Took = time.Now(), time.Since(began)
+	a.At = time.Now()
+	a.Took = time.Since(began)
 	c.Each(a)
 }

@@ -111,7 +111,8 @@ func Short(s string) string {
 // Message does the same as fmt.Sprintf, but shortens strings that are formatted with %q and
 // appends a description of invisible characters in them. It hides user:password@ in these strings.
 func Message(format string, args ...any) string {
-	next, hidden := 0, ""
+	next := 0
+	hidden := ""
 	for i := 0; i < len(format) && next < len(args); i++ {
 		if format[i] != '%' {
 			continue

@@ -13,10 +13,12 @@ func DidYouMean(word string, known map[string]struct{}) string {
 		return ""
 	}
 	word = strings.ToLower(strings.Trim(word, "“”„‟‘’‚"))
-	best, bestDistance := "", min(max(1, len(word)/3), len(word)-1)+1
+	best := ""
+	bestDistance := min(max(1, len(word)/3), len(word)-1) + 1
 	for k := range known {
 		if d := editDistance(word, strings.ToLower(k)); d < bestDistance || (d == bestDistance && best != "" && k < best) {
-			best, bestDistance = k, d
+			best = k
+			bestDistance = d
 		}
 	}
 	if best == "" {
@@ -28,7 +30,9 @@ func DidYouMean(word string, known map[string]struct{}) string {
 // editDistance returns the Damerau-Levenshtein distance (optimal string alignment) of a and
 // b.
 func editDistance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

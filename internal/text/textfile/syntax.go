@@ -21,7 +21,8 @@ func SyntaxError(data []byte, err error) *Error {
 		s.at = e.ContextMark
 	}
 	for s.at.Line > 1 && s.isEmpty(s.at.Line) {
-		s.at.Line, s.at.Column = s.at.Line-1, 1
+		s.at.Line--
+		s.at.Column = 1
 	}
 	if at := s.usual(); at != nil {
 		return at
@@ -48,7 +49,8 @@ func (s *syntax) line(number int) string {
 
 // usual finds what people often write and the parser notices late or explains badly.
 func (s *syntax) usual() *Error {
-	isJSON, begun := false, false
+	isJSON := false
+	begun := false
 	for n := 1; n <= min(s.at.Line, len(s.lines)); n++ {
 		line := strings.TrimSpace(s.line(n))
 		isJSON = isJSON || (!begun && strings.HasPrefix(line, "{"))

@@ -134,7 +134,8 @@ func decodeUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 			if pair == unicode.ReplacementChar {
 				return nil, errorAt(text, len(text), "incomplete character in a UTF-16 file"+saveAgain)
 			}
-			r, i = pair, i+2
+			r = pair
+			i += 2
 		}
 		text = utf8.AppendRune(text, r)
 	}

@@ -101,7 +101,8 @@ func (s *spaceCleaner) line(rest []byte) {
 			}
 			continue
 		case s.flow == 0 && blockHeader.Match(rest):
-			s.block, s.indent = parent, 0
+			s.block = parent
+			s.indent = 0
 			end := 1 + len(rest[1:]) - len(bytes.TrimLeft(rest[1:], "-+0123456789"))
 			s.out = append(s.out, rest[:end]...)
 			s.out = append(s.out, s.spaces(rest[end:])...)
@@ -113,7 +114,8 @@ func (s *spaceCleaner) line(rest []byte) {
 			case ']', '}':
 				s.flow = max(0, s.flow-1)
 			}
-			s.out, rest = append(s.out, c), rest[1:]
+			s.out = append(s.out, c)
+			rest = rest[1:]
 		case c == '&' || c == '*' || c == '!': // an anchor, alias or tag before a value
 			for !endsWord(rest) {
 				s.out = append(s.out, rest[0])
@@ -144,12 +146,15 @@ func (s *spaceCleaner) blockText(line []byte) bool {
 		if r != ' ' && !isOtherSpace(r) {
 			break
 		}
-		width, rest = width+1, rest[size:]
+		width++
+		rest = rest[size:]
 	}
 	switch {
 	case len(rest) == 0: // an empty line is part of the block scalar
 	case s.indent == 0 && plain > s.block:
-		s.indent, width, rest = plain, plain, line[plain:]
+		s.indent = plain
+		width = plain
+		rest = line[plain:]
 	case s.indent == 0 && width > s.block:
 		s.indent = width
 	case s.indent == 0 || width < s.indent:
@@ -214,7 +219,8 @@ func (s *spaceCleaner) word(rest []byte) []byte {
 		case c == ':', i == 0 && (c == '-' || c == '?'):
 			s.out = append(s.out, rest[:i+1]...)
 			rest = skipZeroWidth(rest[i+1:])
-			i, end = 0, 0
+			i = 0
+			end = 0
 			continue
 		case !isSpace(c) && !isOtherSpace(r) && !isZeroWidth(r):
 			end = i + size

@@ -179,7 +179,8 @@ func (r *Rotation) setDrained(drained bool, now time.Time) {
 	defer r.mu.Unlock()
 	switch {
 	case !drained:
-		r.since, r.by = time.Time{}, ""
+		r.since = time.Time{}
+		r.by = ""
 	case r.since.IsZero():
 		r.since = now
 	}

@@ -37,16 +37,20 @@ func (m *meter) measure(now time.Time, cpu time.Duration, requests uint64, infli
 	if passed := now.Sub(m.at); !m.at.IsZero() && passed > 0 {
 		weight := 1 - math.Exp(-passed.Seconds()/smoothing.Seconds())
 		if now.Sub(m.quotaRead) >= cpuQuotaInterval {
-			m.cpus, m.quotaRead = machine.CPUQuota(os.DirFS("/")), now
+			m.cpus = machine.CPUQuota(os.DirFS("/"))
+			m.quotaRead = now
 		}
 		m.used = (cpu - m.cpu).Seconds() / passed.Seconds() / m.cpus
 		m.load.CPU += weight * (m.used - m.load.CPU)
 		m.load.RequestsPerSecond += weight * (float64(requests-m.requests)/passed.Seconds() - m.load.RequestsPerSecond)
 	}
 	if now.Sub(m.filesCounted) >= time.Second {
-		m.load.Descriptors, m.filesCounted = machine.DescriptorUsage(), now
+		m.load.Descriptors = machine.DescriptorUsage()
+		m.filesCounted = now
 	}
-	m.at, m.cpu, m.requests = now, cpu, requests
+	m.at = now
+	m.cpu = cpu
+	m.requests = requests
 	return m.load
 }
 
@@ -97,7 +101,8 @@ func (p *reportPace) isDue(now time.Time, outdated bool, nodes int, canWait bool
 func differsLittle(sent, now roster.Load) bool {
 	const few = 50
 	near := math.Abs(sent.RequestsPerSecond-now.RequestsPerSecond) <= few && math.Abs(float64(sent.Inflight-now.Inflight)) <= few
-	sent.RequestsPerSecond, sent.Inflight = now.RequestsPerSecond, now.Inflight
+	sent.RequestsPerSecond = now.RequestsPerSecond
+	sent.Inflight = now.Inflight
 	return near && !worthSending(sent, now)
 }
 

@@ -61,7 +61,8 @@ func NewReport(self *local.Node, reports *roster.Roster, routes *table.Routes, a
 // State returns the report without addresses and routes.
 func (r *Report) State() roster.Node {
 	node := r.constant
-	node.Reports, node.LimitMessages = roster.NewestReports, roster.LimitPlans
+	node.Reports = roster.NewestReports
+	node.LimitMessages = roster.LimitPlans
 	node.Weight, node.Phase, node.Load = int(r.weight.Load()), *r.phase.Load(), *r.load.Load()
 	return node
 }
@@ -135,7 +136,10 @@ func onlyTableChanged(sent, now roster.Node) bool {
 	if sent.Routes.Version >= now.Routes.Version {
 		return false
 	}
-	sent.Load, sent.Routes.Version, sent.Routes.Digest, sent.Routes.AppliedAt = now.Load, now.Routes.Version, now.Routes.Digest, now.Routes.AppliedAt
+	sent.Load = now.Load
+	sent.Routes.Version = now.Routes.Version
+	sent.Routes.Digest = now.Routes.Digest
+	sent.Routes.AppliedAt = now.Routes.AppliedAt
 	return sent == now
 }
 

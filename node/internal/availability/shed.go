@@ -26,7 +26,8 @@ func (o *overload) observe(now time.Time, cpu, threshold float64, arrived [failo
 		}
 		o.shedding = o.shedding.Observe(now, cpu, threshold)
 	}
-	o.at, o.arrived = now, arrived
+	o.at = now
+	o.arrived = arrived
 	return o.shedding.Refuse(o.mix)
 }
 

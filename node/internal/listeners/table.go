@@ -130,7 +130,8 @@ func (l *FromTable) openAndClose() (changed bool) {
 
 // wanted returns the listeners of the table that this node has to open, and forgets the failures of other listeners.
 func (l *FromTable) wanted() map[string]*routetable.Listener {
-	wanted, isHere := map[string]*routetable.Listener{}, map[string]bool{}
+	wanted := map[string]*routetable.Listener{}
+	isHere := map[string]bool{}
 	for _, spec := range l.routes.Table().Listeners() {
 		if spec.Region != "" && spec.Region != l.self.Config.Node.Region {
 			continue
@@ -219,7 +220,8 @@ func (l *FromTable) close(open *tableListener) {
 func (l *tableListener) setTLS(all *FromTable, spec *routetable.Listener) error {
 	certificates, secure, err := all.listenerTLS(spec)
 	if err == nil {
-		l.spec, l.certificates = spec, certificates
+		l.spec = spec
+		l.certificates = certificates
 		l.secure.Store(secure)
 	}
 	return err

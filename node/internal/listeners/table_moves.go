@@ -145,7 +145,8 @@ func (l *FromTable) otherHolder(spec *routetable.Listener) error {
 	if l.self.IsSimulated { // the sockets are not those of this machine
 		return nil
 	}
-	own, port := map[netip.Addr]bool{}, 0
+	own := map[netip.Addr]bool{}
+	port := 0
 	for _, holder := range l.holdersOf(spec) {
 		if at, ok := holder.served.Addr().(*net.TCPAddr); ok {
 			own[at.AddrPort().Addr().Unmap().WithZone("")], port = true, at.Port

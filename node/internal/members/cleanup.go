@@ -18,11 +18,13 @@ const CleanInterval = 12 * time.Hour
 
 // Clean deletes the reports of nodes that are no members any more.
 func (f *FormerNodes) Clean(list *List, state *health.State) {
-	members, reports := map[string]bool{}, list.Roster
+	members := map[string]bool{}
+	reports := list.Roster
 	for _, m := range list.mesh.Members() {
 		members[m.Name] = true
 	}
-	present, known := map[string]bool{}, state.Nodes()
+	present := map[string]bool{}
+	known := state.Nodes()
 	for _, n := range reports.Nodes() {
 		present[n.ID] = members[n.Name]
 		known = append(known, n.ID)

@@ -23,7 +23,8 @@ func WarnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
 			log.Warn().Time("since", since).Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").Msg("isolated")
 		case !isolated && !since.IsZero():
 			log.Info().Time("since", since).Msg("no longer isolated")
-			since, warned = time.Time{}, time.Time{}
+			since = time.Time{}
+			warned = time.Time{}
 		}
 	})
 }

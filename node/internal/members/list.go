@@ -91,7 +91,8 @@ func (m *List) Snapshot() *Snapshot {
 	if last := m.last.Load(); last != nil && last.of == of && now.Sub(last.at) < RTTAge(len(last.All)) {
 		return last
 	}
-	known, noReport := m.mesh.Members(), new(roster.Node)
+	known := m.mesh.Members()
+	noReport := new(roster.Node)
 	next := &Snapshot{at: now, of: of, All: make([]Info, len(known))}
 	for i, member := range known {
 		next.All[i] = Info{Member: member, Report: cmp.Or(m.Roster.Find(member.Name), noReport)}

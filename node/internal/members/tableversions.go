@@ -56,7 +56,8 @@ func (t *Tallies) Run(ctx context.Context, id string, members *List, send func(n
 		now := time.Now()
 		isDue := message == nil || now.Sub(updated) >= tallyPause // most messages change the roster, and the tally knows that
 		if current := members.Revisions(); current != of && isDue {
-			of, updated = current, now
+			of = current
+			updated = now
 			tally.Update(now, id, servedByLive(members.All()))
 		}
 		if message != nil {

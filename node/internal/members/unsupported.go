@@ -51,7 +51,8 @@ func logNewUnsupported(all []Info, logged map[string]string, log zerolog.Logger)
 		if !info.Report.IsUnsupported() {
 			continue
 		}
-		name, build := info.Member.Name, info.Report.Build
+		name := info.Member.Name
+		build := info.Report.Build
 		if last, found := logged[name]; found && last == build {
 			next[name] = build
 		} else if info.Alive() {

@@ -36,7 +36,8 @@ func (m Routes) BeginTrial(ctx context.Context, doc []byte, o api.ApplyOptions) 
 	if err != nil {
 		return api.Applied{}, err
 	}
-	o.Force, o.Strict = false, true
+	o.Force = false
+	o.Strict = true
 	return m.begin(ctx, doc, o, plan)
 }
 

@@ -143,7 +143,8 @@ func (x *useIndex) of(tables []*routetable.Table) map[string][]use {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if !slices.Equal(tables, x.tables) {
-		x.tables, x.uses = tables, map[string][]use{}
+		x.tables = tables
+		x.uses = map[string][]use{}
 		for _, t := range tables {
 			for path, uses := range usesIn(t) {
 				x.uses[path] = append(x.uses[path], uses...)

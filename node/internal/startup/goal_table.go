@@ -92,7 +92,8 @@ func (a *tableGoal) markKnown() {
 // wait reports whether the pause has passed. It ends earlier if the table changes, or if the last answers are enough by now,
 // since reports of nodes have arrived.
 func (a *tableGoal) wait(ctx context.Context, pause time.Duration, isEnough func() bool) (passed bool) {
-	end, look := time.After(pause), time.NewTicker(100*time.Millisecond)
+	end := time.After(pause)
+	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for {
 		select {

@@ -46,7 +46,8 @@ func (s *Set) reclaimShares(now time.Duration, v *View) {
 // most nodes are alive.
 func (s *Set) countKnown(now time.Duration, v *View) int {
 	live := len(v.Live)
-	unreachable, ended := 0, 0
+	unreachable := 0
+	ended := 0
 	for _, p := range s.byID {
 		switch {
 		case p.refused && p.failedWithin(now, forgetDead):

@@ -98,7 +98,8 @@ func (s *Set) Unanswering() int { return s.watch.unanswering }
 // DuePings returns the watched nodes that have sent nothing lately, which the caller must ping. After a change of the
 // members, it leaves out the nodes that may not know this node yet.
 func (s *Set) DuePings(now time.Duration) (quiet []*Peer) {
-	w, v := &s.watch, &s.view
+	w := &s.watch
+	v := &s.view
 	if now < w.nextPing || !w.isOn(now) {
 		return nil
 	}

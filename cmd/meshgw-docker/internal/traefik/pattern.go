@@ -21,7 +21,8 @@ const escapedASCII = "\t\n \"<>\\^`{|}"
 func withEscapes(pattern string) string {
 	return patternPart.ReplaceAllStringFunc(pattern, func(text string) string {
 		parts := patternPart.FindStringSubmatch(text)
-		class, repetition := parts[1], parts[2]
+		class := parts[1]
+		repetition := parts[2]
 		parsed, err := syntax.Parse(class, syntax.Perl)
 		if err != nil || (parsed.Op != syntax.OpCharClass && parsed.Op != syntax.OpAnyCharNotNL) {
 			return text

@@ -130,7 +130,8 @@ var groupAfterOrigin = regexp.MustCompile(`^(\w+://[^/$]*)?\$`)
 func substituteURL(expression *regexp.Regexp, replacement, origin string) (*substitution, error) {
 	pattern := expression.String()
 	for _, slash := range slashInPattern.FindAllStringIndex(pattern, -1) {
-		before, part := pattern[:slash[0]], pattern[slash[0]:]
+		before := pattern[:slash[0]]
+		part := pattern[slash[0]:]
 		head, headErr := regexp.Compile("(?:" + before + ")$")
 		if headErr != nil || !isSimple(expression) || endOfScheme.MatchString(before) {
 			continue // the slash is inside a group or a class, or follows the scheme

@@ -65,7 +65,8 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 		return false
 	}
 	h.clock++
-	a.Failures, a.failed = a.Failures+1, h.clock
+	a.Failures++
+	a.failed = h.clock
 	if v == Refused {
 		return true
 	}
@@ -89,7 +90,8 @@ func (h *History) End(a *Attempts, v Verdict, limit int) (dead bool) {
 
 func (h *History) accept(a *Attempts) {
 	h.accepted = max(h.accepted, a.started)
-	h.firstFailed, h.severalFailed = nil, false
+	h.firstFailed = nil
+	h.severalFailed = false
 	h.learn(a.Type, true)
 }
 

@@ -57,7 +57,8 @@ func (b *breaker) try(now time.Time) (probe bool, changed <-chan struct{}, wait 
 func (b *breaker) reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.open, b.failures = false, 0
+	b.open = false
+	b.failures = 0
 	b.endProbe()
 }
 

@@ -215,7 +215,8 @@ func explain(status, gateway string, text []byte) string {
 // bury returns when the dead letter is stored: only then may the event be acknowledged.
 func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) error {
 	letter := *e
-	letter.Reason, letter.Again = reason, true
+	letter.Reason = reason
+	letter.Again = true
 	for failures := 1; ; failures++ {
 		err := d.Broker.Publish(ctx, broker.DeadTopic(d.Topic), &letter)
 		if err == nil {

@@ -116,7 +116,8 @@ func (r *retries) backoff(ctx context.Context, a *answer.Attempts) error {
 	}
 	for {
 		r.mu.Lock()
-		overtaken, progress := r.history.Overtaken(a), r.nextProgress()
+		overtaken := r.history.Overtaken(a)
+		progress := r.nextProgress()
 		r.mu.Unlock()
 		if overtaken {
 			return nil

@@ -42,7 +42,8 @@ func (p Parser) Parse(header iter.Seq2[[]byte, []byte], body []byte, topic strin
 		list       [1]*Event
 	})
 	e := &one.event
-	e.Data, e.Attributes = body, one.attributes[:0]
+	e.Data = body
+	e.Attributes = one.attributes[:0]
 	dataType := ""
 	for name, value := range header {
 		if bytes.EqualFold(name, []byte("ce-datacontenttype")) { // the binding forbids it, but some SDKs send it
@@ -127,7 +128,9 @@ func (e *Event) parseStructured(maxSize int) ([]*Event, error) {
 		return nil, err
 	}
 	s.inherit(e)
-	s.ContentType, s.Encoding, s.Data = e.ContentType, e.Encoding, e.Data
+	s.ContentType = e.ContentType
+	s.Encoding = e.Encoding
+	s.Data = e.Data
 	return []*Event{s}, nil
 }
 
@@ -166,7 +169,8 @@ func attributeName(name []byte) string {
 
 // inherit takes what the request says for all events in it.
 func (e *Event) inherit(request *Event) {
-	e.Trace, e.Headers = request.Trace, request.Headers
+	e.Trace = request.Trace
+	e.Headers = request.Headers
 	if request.Key != "" {
 		e.Key = request.Key
 	}

@@ -100,7 +100,9 @@ func (c *Controller) run(ctx context.Context) error {
 	if w.mesh, err = mesh.Open(ctx, c.Mesh); err != nil {
 		return err
 	}
-	w.settings.Region, w.settings.Experimental, w.settings.Checker = w.mesh.Region, defined.isExperimental, new(certificates.Checker)
+	w.settings.Region = w.mesh.Region
+	w.settings.Experimental = defined.isExperimental
+	w.settings.Checker = new(certificates.Checker)
 	if kinds.ingresses {
 		if w.ingresses, err = newIngresses(ctx, w.cluster, c.Ingresses, w.settings); err != nil {
 			return err

@@ -147,7 +147,8 @@ func (w *writer) writeEvent(ctx context.Context, e *corev1.Event) error {
 
 // newEvent returns an event whose name is derived from its content, so that the same event is not created twice.
 func newEvent(ing *networkingv1.Ingress, n ingress.Note, now time.Time) *corev1.Event {
-	text, reason := n.String(), "Different"
+	text := n.String()
+	reason := "Different"
 	if n.Impact == ingress.Closed {
 		reason = "Closed"
 	}

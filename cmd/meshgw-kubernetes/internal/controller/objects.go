@@ -70,7 +70,8 @@ func (k kinds) trimConfigMap(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
-	c.ManagedFields, c.BinaryData = nil, nil
+	c.ManagedFields = nil
+	c.BinaryData = nil
 	delete(c.Annotations, corev1.LastAppliedConfigAnnotation)
 	if !k.ingresses {
 		maps.DeleteFunc(c.Data, func(key, _ string) bool { return key != certificates.CAKey })

@@ -53,7 +53,8 @@ func (w *writer) tellLatest(ctx context.Context) error {
 // thousands of writes could delay the API server's updates of endpoints. A newer verdict interrupts tell, but only after
 // tellAtLeast, because endpoints may change all the time.
 func (w *writer) tell(ctx context.Context, v verdict) (err error) {
-	all, start := v.plan.Statuses(v.answer), time.Now()
+	all := v.plan.Statuses(v.answer)
+	start := time.Now()
 	for _, result := range v.ingress {
 		all = append(all, w.ingresses.news(result, v.answer.Refused, start)...)
 	}

@@ -79,9 +79,11 @@ func (to *backend) chooseProtocol(r *route) *problem {
 	case p != nil && p.problem != nil:
 		return &problem{p.problem.reason, fmt.Sprintf("port: BackendTLSPolicy %s: %s", p.Name, p.problem.message)}
 	case p != nil && to.protocol == "h2c":
-		to.tls, to.protocol = p.tls, "h2"
+		to.tls = p.tls
+		to.protocol = "h2"
 	case p != nil:
-		to.tls, to.protocol = p.tls, to.protocol+"tls"
+		to.tls = p.tls
+		to.protocol += "tls"
 	case !r.isTCP() && (speaks == "https" || speaks == "kubernetes.io/wss"):
 		return &problem{string(gateway.RouteReasonUnsupportedProtocol), fmt.Sprintf("port: Service %s wants TLS, and no BackendTLSPolicy says how to verify it", key(to.service))}
 	}
@@ -108,7 +110,8 @@ func (b *builder) presenting(upstream string, c *clientCert) string {
 		return upstream
 	}
 	own := *to.tls
-	own.Cert, own.Key = c.files.Cert, c.files.Key
+	own.Cert = c.files.Cert
+	own.Key = c.files.Key
 	to.tls, upstream = &own, TableName(upstream, hash(own.Cert))
 	b.backends[upstream] = to
 	return upstream
@@ -117,9 +120,11 @@ func (b *builder) presenting(upstream string, c *clientCert) string {
 // upstream returns the upstream for the backend, without the settings of a Policy.
 func (to backend) upstream(name string) routetable.Upstream {
 	u := routetable.Upstream{Name: name, Protocol: strings.TrimSuffix(to.protocol, "tls"), TLS: to.tls}
-	plain, secure := "set+http://", "set+https://"
+	plain := "set+http://"
+	secure := "set+https://"
 	if u.Protocol == TCP {
-		plain, secure = "set+tcp://", "set+tls://"
+		plain = "set+tcp://"
+		secure = "set+tls://"
 	}
 	u.Endpoints = []routetable.Endpoint{{URL: plain + to.set}}
 	if to.tls != nil {
@@ -171,7 +176,8 @@ func (b *builder) addUpstreams() {
 // Addresses returns the ready endpoints for a port of a Service, given the Service's EndpointSlices. If no endpoint is
 // ready, it returns the endpoints that are terminating but still serving.
 func Addresses(service *corev1.Service, in []*discoveryv1.EndpointSlice, port string) []string {
-	ready, ending := []string{}, []string{}
+	ready := []string{}
+	ending := []string{}
 	for _, s := range in {
 		if families := service.Spec.IPFamilies; len(families) > 0 && string(s.AddressType) != string(families[0]) {
 			continue // this slice lists the same pods under their other addresses

@@ -67,9 +67,12 @@ func (b *builder) checkTLSPolicy(p *tlsPolicy) {
 	v := &p.Spec.Validation
 	p.tls = &routetable.UpstreamTLS{ServerName: string(v.Hostname)}
 	for i, ref := range v.CACertificateRefs {
-		reason, found, why := gateway.BackendTLSPolicyReasonInvalidCACertificateRef, "", ""
+		reason := gateway.BackendTLSPolicyReasonInvalidCACertificateRef
+		found := ""
+		why := ""
 		if ref.Group != "" || ref.Kind != "ConfigMap" {
-			reason, why = gateway.BackendTLSPolicyReasonInvalidKind, string(ref.Kind)+" is no ConfigMap"
+			reason = gateway.BackendTLSPolicyReasonInvalidKind
+			why = string(ref.Kind) + " is no ConfigMap"
 		} else {
 			found, why = b.authority(p.Namespace, string(ref.Name))
 		}

@@ -53,7 +53,8 @@ func (b *builder) certificate(kind, from string, ref gateway.SecretObjectReferen
 
 // addSecret adds a Secret's certificate to the mesh secrets, and returns how the table refers to it.
 func (b *builder) addSecret(s *corev1.Secret) (files routetable.CertificateFiles, needs []string) {
-	cert, private := TableName(b.Region, s.Namespace, s.Name, "cert"), TableName(b.Region, s.Namespace, s.Name, "key")
+	cert := TableName(b.Region, s.Namespace, s.Name, "cert")
+	private := TableName(b.Region, s.Namespace, s.Name, "key")
 	b.plan.AddSecret(s.Namespace, cert, string(s.Data[corev1.TLSCertKey]))
 	b.plan.AddSecret(s.Namespace, private, string(s.Data[corev1.TLSPrivateKeyKey]))
 	return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + private}, []string{"secret/" + cert, "secret/" + private}
@@ -69,7 +70,8 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 			name := TableName(b.Region, l.gateway.Namespace, l.gateway.Name, strconv.Itoa(int(l.Port)), "client-ca")
 			cas, _ := b.authorities(l.gateway, v)
 			b.plan.AddSecret(l.gateway.Namespace, name, cas)
-			at.TLS.ClientCA, at.TLS.ClientCertRequired = "secret:"+name, true
+			at.TLS.ClientCA = "secret:" + name
+			at.TLS.ClientCertRequired = true
 		}
 	}
 	if ca, isSecret := strings.CutPrefix(at.TLS.ClientCA, "secret:"); isSecret {
@@ -127,12 +129,16 @@ func (g *ourGateway) validation(at gateway.PortNumber) *gateway.FrontendTLSValid
 func (b *builder) authorities(g *ourGateway, v *gateway.FrontendTLSValidation) (all string, p *problem) {
 	for i, ref := range v.CACertificateRefs {
 		namespace := string(valueOr(ref.Namespace, gateway.Namespace(g.Namespace)))
-		field, reason, why := fmt.Sprintf("the Gateway's caCertificateRefs[%d]: ", i), gateway.ListenerReasonInvalidCACertificateRef, ""
+		field := fmt.Sprintf("the Gateway's caCertificateRefs[%d]: ", i)
+		reason := gateway.ListenerReasonInvalidCACertificateRef
+		why := ""
 		switch {
 		case ref.Group != "" || ref.Kind != "ConfigMap":
-			reason, why = gateway.ListenerReasonInvalidCACertificateKind, string(ref.Kind)+" is no ConfigMap"
+			reason = gateway.ListenerReasonInvalidCACertificateKind
+			why = string(ref.Kind) + " is no ConfigMap"
 		case !b.mayRefer("Gateway", g.Namespace, "ConfigMap", namespace, string(ref.Name)): // checked first, so that the error does not reveal whether the object exists
-			reason, why = gateway.ListenerReasonRefNotPermitted, fmt.Sprintf("no ReferenceGrant in %s lets a Gateway of %s use its ConfigMaps", namespace, g.Namespace)
+			reason = gateway.ListenerReasonRefNotPermitted
+			why = fmt.Sprintf("no ReferenceGrant in %s lets a Gateway of %s use its ConfigMaps", namespace, g.Namespace)
 		default:
 			var found string
 			found, why = b.authority(namespace, string(ref.Name))

@@ -24,7 +24,9 @@ func (b *builder) addFilters(r *route, rule *rule, out *routetable.Route) *probl
 			out.Rewrite = &routetable.Rewrite{Host: string(valueOr(f.URLRewrite.Hostname, ""))}
 			out.Rewrite.Path, out.Rewrite.PathPrefix = path(f.URLRewrite.Path)
 		case f.RequestRedirect != nil:
-			out.Redirect, out.Respond, out.Split = redirect(f.RequestRedirect), nil, nil
+			out.Redirect = redirect(f.RequestRedirect)
+			out.Respond = nil
+			out.Split = nil
 		case f.RequestMirror != nil:
 			upstream, p := b.resolve(r, f.RequestMirror.BackendRef, modeHTTP)
 			if p != nil {

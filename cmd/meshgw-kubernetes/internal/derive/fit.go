@@ -51,7 +51,8 @@ func (c capacity) exceeding(all []usage) (indexes []int) {
 
 // aboveShare divides a total by max-min fairness, and marks the entries that do not fit in the share of their namespace.
 func aboveShare(all []usage, total int, size func(usage) int) []bool {
-	wanted, isAbove := map[string]int{}, make([]bool, len(all))
+	wanted := map[string]int{}
+	isAbove := make([]bool, len(all))
 	for _, u := range all {
 		wanted[u.namespace] += size(u)
 	}

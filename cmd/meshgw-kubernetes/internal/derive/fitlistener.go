@@ -34,14 +34,16 @@ func (p *Plan) fitListener(l *routetable.Listener) {
 	for i, c := range claims {
 		all[i].namespace = c.Namespace
 		for _, host := range append([]string{c.Host}, c.Others...) {
-			all[i].bytes, all[i].items = all[i].bytes+sizes[host], all[i].items+1
+			all[i].bytes += sizes[host]
+			all[i].items++
 		}
 	}
 	bare := withHosts(l, func(string) bool { return false })
 	if !slices.ContainsFunc(claims, func(c Claim) bool { return c.Host == "*" }) {
 		bare = withHosts(l, func(host string) bool { return host == "*" })
 	}
-	reasons, isKept := map[string]string{}, map[string]bool{"*": true}
+	reasons := map[string]string{}
+	isKept := map[string]bool{"*": true}
 	for _, i := range listenerCapacity.exceeding(append(all, usage{bytes: jsonSize(bare)})) {
 		c := claims[i]
 		reasons[c.Host], isKept[c.Host] = listenerCapacity.reason(c.Namespace), false
@@ -97,7 +99,9 @@ func withHosts(l *routetable.Listener, isKept func(host string) bool) routetable
 	tls.SeparateHosts = slices.DeleteFunc(slices.Clone(tls.SeparateHosts), isDropped)
 	tls.HostCertificates, tls.HostClientCAs, tls.HostClientCRLs = keepKeys(tls.HostCertificates, isKept), keepKeys(tls.HostClientCAs, isKept), keepKeys(tls.HostClientCRLs, isKept)
 	if isDropped("*") {
-		tls.Certificates, tls.ClientCA, tls.ClientCRL = tls.Certificates[:min(1, len(tls.Certificates))], "", ""
+		tls.Certificates = tls.Certificates[:min(1, len(tls.Certificates))]
+		tls.ClientCA = ""
+		tls.ClientCRL = ""
 	}
 	out.TLS = &tls
 	return out

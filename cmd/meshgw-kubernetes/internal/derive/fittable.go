@@ -20,7 +20,8 @@ type routeGroup struct {
 // fitTable removes the listeners and route groups that do not fit in the table, together with the objects that only they
 // use.
 func (p *Plan) fitTable() {
-	sizes, total := map[string]int{}, 0
+	sizes := map[string]int{}
+	total := 0
 	objects := p.Table.Objects()
 	for o := range objects.All {
 		size := tableSize(o)
@@ -37,7 +38,8 @@ func (p *Plan) fitTable() {
 		u := usage{namespace: namespace}
 		slices.Sort(used)
 		for _, id := range slices.Concat(own, slices.Compact(used)) {
-			u.bytes, u.items = u.bytes+sizes[id], u.items+1
+			u.bytes += sizes[id]
+			u.items++
 		}
 		all, members = append(all, u), append(members, own)
 	}
@@ -75,7 +77,8 @@ func tableSize(o routetable.Object) int {
 func (p *Plan) remove(isRemoved map[string]bool) {
 	t := p.Table
 	t.Listeners = slices.DeleteFunc(t.Listeners, func(l routetable.Listener) bool { return isRemoved["listener/"+l.Name] })
-	isUsed, routes := map[string]bool{}, t.Routes[:0]
+	isUsed := map[string]bool{}
+	routes := t.Routes[:0]
 	for _, r := range t.Routes {
 		r.Listeners = slices.DeleteFunc(slices.Clone(r.Listeners), func(name string) bool { return isRemoved["listener/"+name] })
 		if isRemoved["route/"+r.Name] || len(r.Listeners) == 0 {
@@ -128,7 +131,8 @@ func (p *Plan) routeGroups() (all []*routeGroup) {
 			all = append(all, groups[at])
 		}
 		g := groups[at]
-		g.routes, g.created = append(g.routes, r), max(g.created, r.Created)
+		g.routes = append(g.routes, r)
+		g.created = max(g.created, r.Created)
 	}
 	slices.SortStableFunc(all, func(a, b *routeGroup) int { return cmp.Compare(a.created, b.created) })
 	return all

@@ -45,7 +45,8 @@ func (b *builder) addGateways() {
 		}
 	}
 	slices.SortFunc(b.plan.gateways, func(a, o *ourGateway) int { return compareAge(a, o) })
-	ports, sets := b.UsedPorts(b.Services), b.listenerSets()
+	ports := b.UsedPorts(b.Services)
+	sets := b.listenerSets()
 	for _, g := range b.plan.gateways {
 		b.gateways[key(g)] = g
 		g.problem = unservable(g.Gateway)

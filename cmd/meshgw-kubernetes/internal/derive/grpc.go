@@ -47,7 +47,8 @@ func grpcPath(m *gateway.GRPCMethodMatch) *gateway.HTTPPathMatch {
 	path := func(kind gateway.PathMatchType, value string) *gateway.HTTPPathMatch {
 		return &gateway.HTTPPathMatch{Type: &kind, Value: &value}
 	}
-	service, method := valueOr(m.Service, ""), valueOr(m.Method, "")
+	service := valueOr(m.Service, "")
+	method := valueOr(m.Method, "")
 	switch {
 	case valueOr(m.Type, gateway.GRPCMethodMatchExact) == gateway.GRPCMethodMatchRegularExpression:
 		pattern := func(s string) string {

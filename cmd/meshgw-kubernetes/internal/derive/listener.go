@@ -67,9 +67,11 @@ func (b *builder) addListeners(g *ourGateway, sets []*gateway.ListenerSet) {
 	for i := range g.Spec.Listeners {
 		b.addListener(&listener{Listener: &g.Spec.Listeners[i], gateway: g, of: g.Gateway, kind: "Gateway"})
 	}
-	from, selector := gateway.NamespacesFromNone, (*metav1.LabelSelector)(nil)
+	from := gateway.NamespacesFromNone
+	selector := (*metav1.LabelSelector)(nil)
 	if allowed := g.Spec.AllowedListeners; allowed != nil && allowed.Namespaces != nil {
-		from, selector = valueOr(allowed.Namespaces.From, from), allowed.Namespaces.Selector
+		from = valueOr(allowed.Namespaces.From, from)
+		selector = allowed.Namespaces.Selector
 	}
 	for _, s := range sets {
 		set := &listenerSet{ListenerSet: s, gateway: g}
@@ -182,7 +184,8 @@ func (b *builder) checkListener(l *listener) {
 	}
 	if l.mode().endsTLS() && l.problem == nil {
 		if _, p := b.certificates(l); p != nil {
-			l.refs, l.problem = p, p
+			l.refs = p
+			l.problem = p
 			return
 		}
 		if v := l.validation(); v != nil {
@@ -202,9 +205,11 @@ func (b *builder) admits(l *listener, r *route) bool {
 	if !slices.ContainsFunc(l.kinds, func(k gateway.RouteGroupKind) bool { return string(k.Kind) == r.kind }) {
 		return false
 	}
-	from, selector := gateway.NamespacesFromSame, (*metav1.LabelSelector)(nil)
+	from := gateway.NamespacesFromSame
+	selector := (*metav1.LabelSelector)(nil)
 	if l.AllowedRoutes != nil && l.AllowedRoutes.Namespaces != nil {
-		from, selector = valueOr(l.AllowedRoutes.Namespaces.From, from), l.AllowedRoutes.Namespaces.Selector
+		from = valueOr(l.AllowedRoutes.Namespaces.From, from)
+		selector = l.AllowedRoutes.Namespaces.Selector
 	}
 	return b.selects(from, selector, l.of.GetNamespace(), r.GetNamespace())
 }

@@ -168,7 +168,8 @@ func HasAll(s, want *corev1.Service) bool {
 			return p.Name == w.Name && p.Port == w.Port && p.TargetPort == w.TargetPort
 		})
 	}
-	is, w := &s.Spec, &want.Spec
+	is := &s.Spec
+	w := &want.Spec
 	if len(w.LoadBalancerSourceRanges) > 0 && !slices.Equal(is.LoadBalancerSourceRanges, w.LoadBalancerSourceRanges) {
 		return false
 	}

@@ -64,7 +64,8 @@ func NewPlan() *Plan {
 
 // AddRoute adds a route that counts against a namespace. If namespace is empty, the route belongs to the installation.
 func (p *Plan) AddRoute(namespace string, r routetable.Route) {
-	p.Table.Routes, p.owners["route/"+r.Name] = append(p.Table.Routes, r), namespace
+	p.Table.Routes = append(p.Table.Routes, r)
+	p.owners["route/"+r.Name] = namespace
 }
 
 // AddSecret adds a secret that counts against a namespace.

@@ -84,7 +84,9 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 		return invalid("spec.route", err)
 	}
 	p.route = part.Route
-	p.route.Name, p.route.Limits, p.route.Auth = "policy", nil, nil
+	p.route.Name = "policy"
+	p.route.Limits = nil
+	p.route.Auth = nil
 	for i := range part.Limits {
 		l := part.Limits[i]
 		l.Name = TableName(b.Region, "policy", p.Namespace, p.Name, strconv.Itoa(i))
@@ -216,7 +218,8 @@ func (p *ourPolicy) readUpstream() *problem {
 	if err := read(p.Spec.Upstream, &p.upstream); err != nil {
 		return invalid("spec.upstream", err)
 	}
-	p.upstream.Name, p.upstream.Protocol = "policy", TCP
+	p.upstream.Name = "policy"
+	p.upstream.Protocol = TCP
 	if validate("spec.upstream", &p.upstream) == nil {
 		return nil
 	}
@@ -247,9 +250,16 @@ func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 		*r = Failing(r)
 		return
 	}
-	r.Allow, r.Deny, r.Auth, r.Tenants, r.Limits = p.route.Allow, p.route.Deny, p.route.Auth, p.route.Tenants, p.route.Limits
+	r.Allow = p.route.Allow
+	r.Deny = p.route.Deny
+	r.Auth = p.route.Auth
+	r.Tenants = p.route.Tenants
+	r.Limits = p.route.Limits
 	r.Satisfy = p.route.Satisfy
-	r.Compress, r.EncodedSlashes, r.ErrorPages, r.Upgrade = p.route.Compress, p.route.EncodedSlashes, p.route.ErrorPages, p.route.Upgrade
+	r.Compress = p.route.Compress
+	r.EncodedSlashes = p.route.EncodedSlashes
+	r.ErrorPages = p.route.ErrorPages
+	r.Upgrade = p.route.Upgrade
 	if r.Upstream != "" || len(r.Split) > 0 { // the Policy of a Gateway also applies to its redirects
 		r.Cache = p.route.Cache
 		r.BufferBody = p.route.BufferBody
@@ -287,7 +297,10 @@ func (p *ourPolicy) configure(u *routetable.Upstream) *problem {
 		return p.problem
 	}
 	own := p.upstream
-	own.Name, own.Protocol, own.Endpoints, own.TLS = u.Name, u.Protocol, u.Endpoints, u.TLS
+	own.Name = u.Name
+	own.Protocol = u.Protocol
+	own.Endpoints = u.Endpoints
+	own.TLS = u.TLS
 	if why := validate("spec.upstream", &own); why != nil { // nodes would refuse the whole table
 		p.misfit = why
 		return why

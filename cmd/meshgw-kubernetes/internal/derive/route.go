@@ -164,7 +164,9 @@ func (b *builder) isolateListeners() {
 				if !l.mode().isHTTP() {
 					none = routetable.Route{TLS: l.mode().routeTLS(), Split: []routetable.Split{{Upstream: b.closedUpstream(), Weight: 1}}}
 				}
-				none.Name, none.Hosts, none.Listeners = TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1)), []string{l.host}, []string{l.port}
+				none.Name = TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1))
+				none.Hosts = []string{l.host}
+				none.Listeners = []string{l.port}
 				b.plan.AddRoute(l.of.GetNamespace(), none)
 			}
 		}

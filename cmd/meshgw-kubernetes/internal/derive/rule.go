@@ -46,7 +46,8 @@ func (b *builder) addRule(r *route, index int, byListener map[*listener][]string
 		if out.Redirect != nil && (out.Mirrors != nil || out.RequestHeaders != nil || rule.Timeouts != nil || rule.Retry != nil || rule.SessionPersistence != nil) {
 			r.ignore("rules[%d]: the rule redirects, so mirrors, request headers, timeouts, retry and sessionPersistence have no effect", index)
 		}
-		out.Rewrite, out.Mirrors = nil, nil
+		out.Rewrite = nil
+		out.Mirrors = nil
 	default:
 		out.Timeouts = timeouts(rule.Timeouts)
 		b.addSessions(r, index, &out)
@@ -61,7 +62,8 @@ func (b *builder) addRule(r *route, index int, byListener map[*listener][]string
 		}
 		at.policies.applyTo(&own, b.plan)
 		own.Name = b.routeName(r, index, i)
-		own.Hosts, own.Listeners = at.hosts, at.listeners
+		own.Hosts = at.hosts
+		own.Listeners = at.listeners
 		b.plan.AddRoute(r.GetNamespace(), own)
 		rule.needs = append(rule.needs, "route/"+own.Name)
 	}

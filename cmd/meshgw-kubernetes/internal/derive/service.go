@@ -79,7 +79,8 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 		if !isOpen {
 			target := b.plan.TargetOf(g.service, l.Port, used)
 			addPort(l.Port, target)
-			i, opened[l.Port] = len(b.plan.Table.Listeners), len(b.plan.Table.Listeners)
+			i = len(b.plan.Table.Listeners)
+			opened[l.Port] = len(b.plan.Table.Listeners)
 			b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
 				Name: TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))), Address: fmt.Sprintf(":%d", target), Region: b.Region, Protocol: TCP,
 			})

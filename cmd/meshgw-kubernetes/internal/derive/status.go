@@ -115,7 +115,8 @@ func (g *ourGateway) status(a *Answer) gateway.GatewayStatus {
 	for _, l := range own {
 		next.Listeners = append(next.Listeners, gateway.ListenerStatus(l.status(g.Status.Listeners, a)))
 	}
-	why, reason := g.problem, string(gateway.GatewayReasonAccepted)
+	why := g.problem
+	reason := string(gateway.GatewayReasonAccepted)
 	served, isListening, refusal := summary(own, a)
 	if served < len(own) {
 		reason = string(gateway.GatewayReasonListenersNotValid)
@@ -207,7 +208,8 @@ func (s *listenerSet) status(a *Answer, of *gateway.GatewayStatus) gateway.Liste
 	for _, l := range s.listeners {
 		next.Listeners = append(next.Listeners, gateway.ListenerEntryStatus(l.status(old, a)))
 	}
-	why, reason := s.refusal, string(gateway.ListenerSetReasonAccepted)
+	why := s.refusal
+	reason := string(gateway.ListenerSetReasonAccepted)
 	served, isListening, refusal := summary(s.listeners, a)
 	if s.gateway.problem != nil {
 		why = cmp.Or(why, &problem{string(gateway.ListenerSetReasonParentNotAccepted), "spec.parentRef: the Gateway is not accepted"})
@@ -250,7 +252,9 @@ func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncesto
 		if len(next) == maxAncestors {
 			break
 		}
-		group, kind, namespace := gateway.Group(gateway.GroupName), gateway.Kind("Gateway"), gateway.Namespace(g.Namespace)
+		group := gateway.Group(gateway.GroupName)
+		kind := gateway.Kind("Gateway")
+		namespace := gateway.Namespace(g.Namespace)
 		status := gateway.PolicyAncestorStatus{
 			AncestorRef: gateway.ParentReference{Group: &group, Kind: &kind, Namespace: &namespace, Name: gateway.ObjectName(g.Name)}, ControllerName: us,
 		}
@@ -277,9 +281,11 @@ const maxAncestors = 16 // the API's limit
 
 func addressesOf(service *corev1.Service) (all []gateway.GatewayStatusAddress) {
 	for _, ingress := range AddressesOf(service) {
-		kind, value := gateway.IPAddressType, ingress.IP
+		kind := gateway.IPAddressType
+		value := ingress.IP
 		if value == "" {
-			kind, value = gateway.HostnameAddressType, ingress.Hostname
+			kind = gateway.HostnameAddressType
+			value = ingress.Hostname
 		}
 		if value != "" {
 			all = append(all, gateway.GatewayStatusAddress{Type: &kind, Value: value})

@@ -89,7 +89,8 @@ func (b *builder) tcpSplit(r *route, rule *rule, m mode) []routetable.Split {
 		return []routetable.Split{{Upstream: b.closedUpstream(), Weight: 1}}
 	}
 	if last := &out.Split[len(out.Split)-1]; last.Respond != nil {
-		last.Upstream, last.Respond = b.closedUpstream(), nil
+		last.Upstream = b.closedUpstream()
+		last.Respond = nil
 	}
 	return out.Split
 }
@@ -112,7 +113,9 @@ func (p *ourPolicy) applyToTCP(r *routetable.Route, plan *Plan) *problem {
 		*r = Failing(r)
 		return unsupported("backendRefs: connections are closed, because Policy " + key(p) + " has auth or tenants, which need HTTP")
 	}
-	r.Allow, r.Deny, r.Limits = p.route.Allow, p.route.Deny, p.route.Limits
+	r.Allow = p.route.Allow
+	r.Deny = p.route.Deny
+	r.Limits = p.route.Limits
 	if t := p.route.Timeouts; t != nil && t.Idle != nil {
 		r.Timeouts = &routetable.Timeouts{Idle: t.Idle}
 	}

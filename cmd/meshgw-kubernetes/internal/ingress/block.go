@@ -146,7 +146,9 @@ func (t *translation) runIf(d directive) bool {
 	if len(words) != 3 {
 		return false
 	}
-	variable, operator, operand := words[0], words[1], words[2]
+	variable := words[0]
+	operator := words[1]
+	operand := words[2]
 	var require func(*routetable.Match)
 	if header, isHeader := strings.CutPrefix(variable, "$http_"); isHeader && header != "host" && (operator != "=" || !strings.Contains(operand, "$")) {
 		pattern, err := valuePattern(operator, operand)
@@ -158,7 +160,8 @@ func (t *translation) runIf(d directive) bool {
 		require = func(m *routetable.Match) { m.Methods = []string{operand} }
 	}
 	block := *t
-	block.route.Respond, block.route.Redirect = nil, nil
+	block.route.Respond = nil
+	block.route.Redirect = nil
 	if require == nil || !block.runLocation(d.block) || block.isUnchanged {
 		return false
 	}

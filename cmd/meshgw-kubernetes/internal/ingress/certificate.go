@@ -73,7 +73,8 @@ func (b *builder) certificates() *routetable.ListenerTLS {
 // addClaims records in the plan which host each entry of the listener exists for, the oldest host first. An entry that only
 // stops a host from inheriting a wildcard's certificate or CA counts against the wildcard.
 func (b *builder) addClaims(tls *routetable.ListenerTLS, unbound []string) {
-	hasOwn, narrower := map[string]bool{anyHost: len(tls.Certificates) > 1 || tls.ClientCA != ""}, map[string][]string{}
+	hasOwn := map[string]bool{anyHost: len(tls.Certificates) > 1 || tls.ClientCA != ""}
+	narrower := map[string][]string{}
 	for host := range tls.HostCertificates {
 		hasOwn[host] = true
 	}
@@ -110,7 +111,8 @@ func hasWider[V any](byHost map[string]V, host string) bool {
 
 // addClientCAs makes the listener request client certificates for the hosts that need them, and for no other host.
 func (b *builder) addClientCAs(to *routetable.ListenerTLS) {
-	cas, crls := map[string]string{}, map[string]string{}
+	cas := map[string]string{}
+	crls := map[string]string{}
 	for _, s := range b.servers {
 		for _, host := range s.hosts() {
 			if s.clientCA != "" {
@@ -128,10 +130,12 @@ func (b *builder) addClientCAs(to *routetable.ListenerTLS) {
 			}
 		}
 	}
-	to.ClientCA, to.ClientCRL = cas[anyHost], crls[anyHost]
+	to.ClientCA = cas[anyHost]
+	to.ClientCRL = crls[anyHost]
 	delete(cas, anyHost)
 	delete(crls, anyHost)
-	to.HostClientCAs, to.HostClientCRLs = cas, crls
+	to.HostClientCAs = cas
+	to.HostClientCRLs = crls
 }
 
 // newChooser reads the certificates that Ingresses and the options name, and reports those that cannot be used.
@@ -200,7 +204,8 @@ func (c *chooser) choose(s *server, host string) *certificate {
 		switch theirs, isTheirs := c.ofShare(guest, host); {
 		case owner.hasTLS || found != nil: // ingress-nginx also prefers the older Ingress
 		case !c.fallback.covers(host):
-			found, isNamed = theirs, isNamed || isTheirs
+			found = theirs
+			isNamed = isNamed || isTheirs
 		case theirs != nil:
 			guest.objects[0].tell("spec.tls", "namespace %s owns the host %s, which keeps the default certificate", owner.namespace, host)
 		}
@@ -250,7 +255,8 @@ func (c *chooser) files(found *certificate) routetable.CertificateFiles {
 		if c.selfSigned == nil {
 			c.selfSigned = certificates.SelfSigned()
 		}
-		cert, key := c.name("_self-signed", "cert"), c.name("_self-signed", "key")
+		cert := c.name("_self-signed", "cert")
+		key := c.name("_self-signed", "key")
 		c.plan.Secrets[cert], c.plan.Secrets[key] = c.selfSigned.Cert, c.selfSigned.Key
 		return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + key}
 	}

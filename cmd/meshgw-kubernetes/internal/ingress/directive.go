@@ -49,7 +49,8 @@ func (p *snippetParser) directives(inBlock bool) (all []directive, err error) {
 			if d.block, err = p.directives(true); err != nil {
 				return nil, err
 			}
-			all, words = append(all, d), nil
+			all = append(all, d)
+			words = nil
 		case word == "}":
 			if !inBlock || len(words) > 0 {
 				return nil, errSnippet
@@ -92,7 +93,8 @@ func (p *snippetParser) next() (word string, isQuoted, ok bool) {
 		}
 		end++
 	}
-	word, p.rest = p.rest[:end], p.rest[end:]
+	word = p.rest[:end]
+	p.rest = p.rest[end:]
 	return word, false, true
 }
 

@@ -46,7 +46,9 @@ func (t *translation) errorPages() {
 	}
 	if page.Upstream == "" {
 		t.of.ignore(subject, "without --default-backend-service these errors become 404, as in an ingress-nginx that has no default backend")
-		page.Status, page.Body, page.ContentType = http.StatusNotFound, "404 Not Found\n", "text/plain; charset=utf-8"
+		page.Status = http.StatusNotFound
+		page.Body = "404 Not Found\n"
+		page.ContentType = "text/plain; charset=utf-8"
 	} else {
 		page.UsePageStatus, page.RequestHeaders = true, t.errorHeaders()
 	}

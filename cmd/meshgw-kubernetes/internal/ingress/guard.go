@@ -152,7 +152,8 @@ func (t *translation) asksAlike(own, other *object) bool {
 	if other == nil || own.text("auth-tls-verify-client", "on") != other.text("auth-tls-verify-client", "on") {
 		return false
 	}
-	a, b := t.secretOf(own, "auth-tls-secret"), t.secretOf(other, "auth-tls-secret")
+	a := t.secretOf(own, "auth-tls-secret")
+	b := t.secretOf(other, "auth-tls-secret")
 	if a == nil || b == nil {
 		return t.IsPart
 	}

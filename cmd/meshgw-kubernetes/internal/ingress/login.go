@@ -106,7 +106,8 @@ func (t *translation) serviceURL(text string) (string, error) {
 			return "", err
 		}
 		if address := t.clusterAddress(l, p.path); address != "" {
-			u.Scheme, u.Host = "http", address
+			u.Scheme = "http"
+			u.Host = address
 		}
 	}
 	if u.Host == "host.invalid" {

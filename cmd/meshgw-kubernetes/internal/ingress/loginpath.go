@@ -30,7 +30,8 @@ func (t *translation) loginLocation(p loginPath) (*location, error) {
 	if len(claims) == 0 {
 		return nil, nil
 	}
-	holder, served := t.holderOf(claims, p), claims[0]
+	holder := t.holderOf(claims, p)
+	served := claims[0]
 	if holder == served {
 		t.noteCatchAll(claims, p)
 		s, _ := t.serverNamed(p.host)
@@ -81,7 +82,9 @@ func (t *translation) claimsOn(p loginPath) (all []claim) {
 // therefore always a path.
 func (t *translation) holderOf(claims []claim, p loginPath) claim {
 	byAge := slices.SortedStableFunc(slices.Values(claims), func(a, b claim) int { return cmp.Or(a.age-b.age, a.of.place-b.of.place) })
-	holder, served, isInDoubt := byAge[0], byAge[0], false
+	holder := byAge[0]
+	served := byAge[0]
+	isInDoubt := false
 	for _, c := range byAge[1:] {
 		if c.precedence > served.precedence {
 			continue // it never got the requests
@@ -90,7 +93,8 @@ func (t *translation) holderOf(claims []claim, p loginPath) claim {
 		switch {
 		case c.of.Namespace == t.of.Namespace, c.of.Namespace == holder.of.Namespace && !isInDoubt,
 			holder.at == nil, holder.isCatchAll, t.isProtectedBy(holder.at, p):
-			holder, isInDoubt = c, false
+			holder = c
+			isInDoubt = false
 		case !t.canKeep(holder, p):
 			isInDoubt = true // the holder may be an application, and c the login service
 		}
@@ -112,7 +116,8 @@ func (t *translation) canKeep(holder claim, p loginPath) bool {
 // parent, as /oauth2 is for /oauth2/auth. A wider path such as / may lead to an application that responds with 200 to
 // every request, so it is never asked in place of a more specific path.
 func (l *location) lists(p loginPath) bool {
-	own, wanted := strings.TrimSuffix(l.literalStart(), "/"), strings.TrimSuffix(p.path, "/")
+	own := strings.TrimSuffix(l.literalStart(), "/")
+	wanted := strings.TrimSuffix(p.path, "/")
 	return own == wanted || own == path.Dir(wanted)
 }
 

@@ -18,7 +18,8 @@ import (
 // runPart adds a route for the paths that a location block or rewrite of a snippet selects. If the directive cannot be
 // translated, only these paths respond with 503.
 func (t *translation) runPart(from snippet, d directive) {
-	text, isOwn := d.String(), from.level == inLocation
+	text := d.String()
+	isOwn := from.level == inLocation
 	switch {
 	case d.name == "location" && len(d.args) == 1 && strings.HasPrefix(d.args[0], "@"): // reached only from directives that are noted
 		return
@@ -84,7 +85,8 @@ func (t *translation) addParts() {
 // paths, because a route has only one pattern. If that is not possible, it closes the location.
 func (t *translation) confine(subject, text string, d *directive) bool {
 	pattern, own := d.args[0], t.literalStart()
-	start, isExact := literalStart(pattern), t.kind == networkingv1.PathTypeExact
+	start := literalStart(pattern)
+	isExact := t.kind == networkingv1.PathTypeExact
 	switch isFromStart := strings.HasPrefix(pattern, "^"); {
 	case t.path == "/" && !isExact:
 		return true
@@ -111,7 +113,9 @@ func (t *translation) rankOf(d directive, m routetable.Match, isOwn bool) rank {
 	case d.name != "rewrite":
 		r.kind = patternOfSnippet
 	case isOwn:
-		r.depth, r.seniority, r.length = t.rank.depth, t.rank.seniority, t.rank.length
+		r.depth = t.rank.depth
+		r.seniority = t.rank.seniority
+		r.length = t.rank.length
 	default:
 		r.kind = rewriteOfServer
 	}
@@ -124,12 +128,15 @@ func partOf(d directive, hasPatterns bool) (m routetable.Match, isKnown bool) {
 	if len(d.args) == 0 {
 		return m, false
 	}
-	path, modifier := d.args[len(d.args)-1], strings.Join(d.args[:len(d.args)-1], "")
+	path := d.args[len(d.args)-1]
+	modifier := strings.Join(d.args[:len(d.args)-1], "")
 	switch {
 	case d.name == "rewrite":
-		path, modifier = d.args[0], "~"
+		path = d.args[0]
+		modifier = "~"
 	case modifier == "^~" && hasPatterns: // this modifier takes precedence over patterns
-		path, modifier = "^"+regexp.QuoteMeta(path), "~"
+		path = "^" + regexp.QuoteMeta(path)
+		modifier = "~"
 	}
 	switch modifier {
 	case "=":
@@ -152,7 +159,8 @@ func (t *translation) runLocation(block []directive) bool {
 	for _, d := range block {
 		switch {
 		case d.name == "deny" && slices.Equal(d.args, []string{"all"}):
-			t.route.Respond, t.isUnchanged = &routetable.Respond{Status: http.StatusForbidden}, false
+			t.route.Respond = &routetable.Respond{Status: http.StatusForbidden}
+			t.isUnchanged = false
 		case d.name == "return" && t.returns(d.args):
 			t.isUnchanged = false
 		case d.name == "default_type" && len(d.args) == 1:
@@ -178,7 +186,8 @@ func (t *translation) runRewrite(subject string, args []string, isOwn bool) bool
 	if len(args) < 2 || len(args) > 3 || len(t.route.Split) == 0 {
 		return false
 	}
-	pattern, target := args[0], args[1]
+	pattern := args[0]
+	target := args[1]
 	switch flag := strings.Join(args[2:], ""); {
 	case flag == "permanent":
 		return t.redirectRewritten(subject, target, pattern, http.StatusMovedPermanently)

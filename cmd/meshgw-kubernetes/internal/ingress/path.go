@@ -75,7 +75,8 @@ func (t *translation) checkPath() (isServed bool) {
 			start = start[:end-1] // the last letter is optional
 		}
 	}
-	t.route.Match, t.server.needsRanks = []routetable.Match{{PathRegex: pattern(start)}}, true
+	t.route.Match = []routetable.Match{{PathRegex: pattern(start)}}
+	t.server.needsRanks = true
 	return true
 }
 

@@ -34,7 +34,8 @@ func (t *translation) redirect() {
 
 // redirectTo makes the location redirect to a URL. It returns false if the URL has a variable that is not supported.
 func (t *translation) redirectTo(to string, code int) bool {
-	t.route.Respond, t.route.Redirect = nil, nil
+	t.route.Respond = nil
+	t.route.Redirect = nil
 	location, ok := t.expand(strings.Replace(to, "$uri$is_args$args", "$request_uri", 1))
 	if ok {
 		t.route.Respond = &routetable.Respond{Status: code, Headers: map[string]string{"location": location}}
@@ -85,7 +86,8 @@ func (t *translation) redirectRewritten(subject, target, pattern string, code in
 	} else {
 		to.Path = path
 	}
-	t.route.Respond, t.route.Redirect = nil, to
+	t.route.Respond = nil
+	t.route.Redirect = to
 	return true
 }
 

@@ -42,9 +42,12 @@ func (b *builder) addRoutes(s *server) {
 
 // translateLocations sets the routes of a host. It returns false if the table cannot try them in the right order.
 func (b *builder) translateLocations(s *server) bool {
-	s.routes, s.added = nil, map[string]bool{}
+	s.routes = nil
+	s.added = map[string]bool{}
 	s.needsRanks = s.isShared() && slices.ContainsFunc(s.shares, func(sh *share) bool { return sh.hasPatterns })
-	hosts, ranks, created := s.hosts(), s.ranks(), s.createdAt()
+	hosts := s.hosts()
+	ranks := s.ranks()
+	created := s.createdAt()
 	for _, l := range s.locations {
 		t := &translation{builder: b, location: l, rank: ranks[l]}
 		t.route = routetable.Route{Hosts: hosts, Match: s.matches(l), Created: created[l], TLS: "off", Listeners: b.listeners()}

@@ -254,7 +254,8 @@ func widerHosts(host string) (all []string) {
 		if !found {
 			return append(all, anyHost)
 		}
-		all, rest = append(all, "*."+parent), parent
+		all = append(all, "*."+parent)
+		rest = parent
 	}
 }
 

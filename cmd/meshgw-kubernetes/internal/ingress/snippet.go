@@ -192,7 +192,8 @@ func (t *translation) run(from snippet, d directive) {
 	case "return":
 		done = t.returns(d.args)
 	case "gzip":
-		t.route.Compress, done = nil, true
+		t.route.Compress = nil
+		done = true
 		if slices.Equal(d.args, []string{"on"}) {
 			t.route.Compress = t.gzip()
 		}
@@ -227,7 +228,8 @@ func (t *translation) setLimit(name, value string) bool {
 	}
 	var read, write time.Duration
 	if was := t.route.Timeouts; was != nil && was.Idle != nil {
-		read, write = time.Duration(*was.Response), time.Duration(*was.Idle)
+		read = time.Duration(*was.Response)
+		write = time.Duration(*was.Idle)
 	}
 	if strings.Contains(name, "read") {
 		read = timeout
@@ -349,6 +351,7 @@ func (t *translation) returns(args []string) bool {
 	if strings.Contains(body, "$") || code < 200 || code > 599 {
 		return false
 	}
-	t.route.Respond, t.route.Redirect = &routetable.Respond{Status: code, Body: body}, nil
+	t.route.Respond = &routetable.Respond{Status: code, Body: body}
+	t.route.Redirect = nil
 	return true
 }

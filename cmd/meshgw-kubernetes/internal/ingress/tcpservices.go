@@ -90,7 +90,8 @@ func (b *builder) addTCPServices(c *Cluster) (ports []corev1.ServicePort, notes 
 func (b *builder) addTCPService(s *tcpService, target int32, idle time.Duration) []Note {
 	b.preferPortNumber(s)
 	standIn := &object{Ingress: &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace}}, config: b.config}
-	listener, name := b.listener(int(s.port)), b.name("_tcp", strconv.Itoa(int(s.port)))
+	listener := b.listener(int(s.port))
+	name := b.name("_tcp", strconv.Itoa(int(s.port)))
 	b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
 		Name: listener, Address: fmt.Sprintf(":%d", target), Region: b.Region, Protocol: derive.TCP, PublicPort: int(s.port),
 	})

@@ -47,7 +47,8 @@ func (t *translation) bufferBodies() {
 
 // limit adds a limit for each client, which all paths of the Ingress share.
 func (t *translation) limit(annotation string, l routetable.Limit) {
-	l.Name, l.Key = t.name(t.of.Namespace, t.of.Name, strings.TrimPrefix(annotation, "limit-")), []string{"client_ip"}
+	l.Name = t.name(t.of.Namespace, t.of.Name, strings.TrimPrefix(annotation, "limit-"))
+	l.Key = []string{"client_ip"}
 	if !t.isValid(&l) {
 		t.close(annotation, "the limit is not valid")
 		return

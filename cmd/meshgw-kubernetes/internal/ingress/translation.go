@@ -63,11 +63,18 @@ func (t *translation) translate() {
 	t.runSnippets()
 	r := t.route
 	if r.Respond != nil || r.Redirect != nil {
-		r.Split, r.Rewrite, r.Mirror, r.Timeouts, r.Retries = nil, nil, nil, nil, nil
+		r.Split = nil
+		r.Rewrite = nil
+		r.Mirror = nil
+		r.Timeouts = nil
+		r.Retries = nil
 		r.BufferBody = 0
 	}
 	if redirects(&r) { // nginx redirects before it checks access
-		r.Auth, r.Satisfy, r.Allow, r.Deny = t.answered().Auth, "", nil, nil
+		r.Auth = t.answered().Auth
+		r.Satisfy = ""
+		r.Allow = nil
+		r.Deny = nil
 	}
 	if t.isClosed {
 		r = t.closed()
@@ -132,7 +139,8 @@ func closedResponse() *routetable.Respond {
 // answered returns a route that only sends the response of a snippet. As in nginx, only a client certificate is checked first.
 func (t *translation) answered() routetable.Route {
 	r := t.bare()
-	r.Respond, r.Redirect = t.route.Respond, t.route.Redirect
+	r.Respond = t.route.Respond
+	r.Redirect = t.route.Redirect
 	if len(t.route.Auth) > 0 && t.route.Auth[0].MTLS != nil {
 		r.Auth = t.route.Auth[:1]
 	}
@@ -186,7 +194,8 @@ func (t *translation) addValid(kind string, r routetable.Route) bool {
 	if kind != "" {
 		number += "-" + kind
 	}
-	r.Name, r.EncodedSlashes = t.name(t.of.Namespace, t.of.Name, number), encodedSlashes
+	r.Name = t.name(t.of.Namespace, t.of.Name, number)
+	r.EncodedSlashes = encodedSlashes
 	if len(r.Split) > 0 {
 		r.LeadingSlashes = leadingSlashes
 	}
@@ -217,14 +226,16 @@ func with(all []routetable.Match, add func(*routetable.Match)) []routetable.Matc
 // addCanary splits the requests of r with the canary, and adds routes for the clients that choose by a header or a
 // cookie.
 func (t *translation) addCanary(kind string, r *routetable.Route) {
-	c, primary := t.canary.of, r.Split[0].Upstream
+	c := t.canary.of
+	primary := r.Split[0].Upstream
 	second := t.addUpstream(t.canary)
 	if t.of.own("affinity") == "cookie" && c.own("canary-by-header")+c.own("canary-by-cookie") != "" {
 		c.tell("canary", "the canary's header or cookie takes precedence over a sticky session, instead of the other way round")
 	}
 	choose := func(name, upstream string, condition func(*routetable.Match)) {
 		chosen := *r
-		chosen.Match, chosen.Split = with(r.Match, condition), []routetable.Split{{Upstream: upstream, Weight: 1}}
+		chosen.Match = with(r.Match, condition)
+		chosen.Split = []routetable.Split{{Upstream: upstream, Weight: 1}}
 		t.addOne(subKind(kind, name), chosen)
 	}
 	if header := c.own("canary-by-header"); header != "" {

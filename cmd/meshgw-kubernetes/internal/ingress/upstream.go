@@ -285,7 +285,8 @@ func fillTarget(target, path string) (filled string, usesGroups bool, err error)
 			return "", false, fmt.Errorf("only $1 to $9 are replaced: %s", target)
 		}
 		if n := int(target[i] - '0'); n >= 1 && n <= groups { // other groups expand to nothing
-			filled, usesGroups = filled+"$"+target[i:i+1], true
+			filled = filled + "$" + target[i:i+1]
+			usesGroups = true
 		}
 	}
 	return filled, usesGroups, nil

@@ -13,7 +13,8 @@ func (t *translation) expand(text string) (out string, ok bool) {
 		}
 		name := ""
 		if inner, after, isClosed := strings.Cut(strings.TrimPrefix(rest, "{"), "}"); strings.HasPrefix(rest, "{") && isClosed {
-			name, text = inner, after
+			name = inner
+			text = after
 		} else {
 			end := strings.IndexFunc(rest, func(r rune) bool {
 				return r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
@@ -21,7 +22,8 @@ func (t *translation) expand(text string) (out string, ok bool) {
 			if end < 0 {
 				end = len(rest)
 			}
-			name, text = rest[:end], rest[end:]
+			name = rest[:end]
+			text = rest[end:]
 		}
 		value, known := t.variable(name)
 		if !known {

@@ -122,7 +122,8 @@ func (m *Mesh) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.sets.Known, m.secrets.Known = map[string]string{}, map[string]string{}
+	m.sets.Known = map[string]string{}
+	m.secrets.Known = map[string]string{}
 	for _, s := range sets {
 		if s.Region == m.Region && s.Source == m.source {
 			m.sets.Known[s.Name] = strings.Join(s.Addresses, " ")
@@ -155,7 +156,8 @@ func (m *Mesh) Listening(ctx context.Context) (map[string]bool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask the mesh for its listeners: %w", err)
 	}
-	nodes, open := 0, map[string]int{}
+	nodes := 0
+	open := map[string]int{}
 	for _, member := range all.Members {
 		if member.Status == api.MemberAlive && member.Node.Region == m.Region {
 			nodes++

@@ -38,7 +38,8 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 			}
 		}
 		if !tls.ClientCertRequired && (isRefused(tls.ClientCA) || isRefused(tls.ClientCRL)) {
-			tls.ClientCA, tls.ClientCRL = "", ""
+			tls.ClientCA = ""
+			tls.ClientCRL = ""
 		}
 		if len(tls.Certificates)+len(tls.HostCertificates) > 0 { // otherwise the mesh reports the missing secret for the listener
 			out.Listeners[i].TLS = &tls

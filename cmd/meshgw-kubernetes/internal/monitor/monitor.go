@@ -73,7 +73,9 @@ func New() *Monitor {
 func (m *Monitor) SetLeader(is bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.isLeader, m.lastAttempt, m.failure = is, time.Now(), nil
+	m.isLeader = is
+	m.lastAttempt = time.Now()
+	m.failure = nil
 	m.leader.Set(0)
 	m.routes.Set(0)
 	m.refused.Set(0)
@@ -112,7 +114,8 @@ func (m *Monitor) StatusFailed() { m.writeErrors.WithLabelValues("status").Inc()
 func (m *Monitor) attempted(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.lastAttempt, m.failure = time.Now(), err
+	m.lastAttempt = time.Now()
+	m.failure = err
 }
 
 // Handler answers /healthz, /readyz and /metrics.

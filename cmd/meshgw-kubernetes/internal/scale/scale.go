@@ -43,7 +43,8 @@ func Handler(client apps.DeploymentsGetter) http.Handler {
 	calls := http.NewServeMux()
 	for call, isUp := range map[string]bool{"up": true, "down": false} {
 		calls.HandleFunc("POST /{namespace}/{name}/"+call, func(w http.ResponseWriter, r *http.Request) {
-			namespace, name := r.PathValue("namespace"), r.PathValue("name")
+			namespace := r.PathValue("namespace")
+			name := r.PathValue("name")
 			err := scale(r.Context(), client, namespace, name, isUp)
 			if err == nil {
 				w.WriteHeader(http.StatusNoContent)

@@ -122,7 +122,8 @@ func (r *region) want(m *translate.Mesh, names []string, client string) {
 	if len(r.names)+len(names) > maxNames {
 		r.forgetNames(0)
 	}
-	changed, now := resources{}, time.Now()
+	changed := resources{}
+	now := time.Now()
 	for _, name := range names {
 		if asked := r.names[name]; asked != nil {
 			asked.wanted = now

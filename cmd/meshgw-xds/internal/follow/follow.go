@@ -108,7 +108,8 @@ func (f *Follower) ask(ctx context.Context) (News, error) {
 	}
 	news := News{Draining: status.Node.State == api.StateDraining, Link: status.Listen.Mesh}
 	if next := f.mesh(&status); f.last == nil || !same(f.last, next) {
-		f.last, news.Mesh = next, next
+		f.last = next
+		news.Mesh = next
 	}
 	return news, nil
 }

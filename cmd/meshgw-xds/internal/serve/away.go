@@ -28,7 +28,8 @@ type State struct {
 func (s *State) Heard(now time.Time, draining bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heard, s.draining = now, draining
+	s.heard = now
+	s.draining = draining
 }
 
 // Problem returns why clients should use another replica, or "" if they can stay.
@@ -48,7 +49,8 @@ func (s *State) Problem(now time.Time) string {
 
 // awaitAway waits until ctx ends or clients should be disconnected.
 func (s *State) awaitAway(ctx context.Context) {
-	opened, wasFine := time.Now(), false
+	opened := time.Now()
+	wasFine := false
 	for ctx.Err() == nil {
 		now := time.Now()
 		isFine := s.Problem(now) == ""

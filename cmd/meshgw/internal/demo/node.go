@@ -78,7 +78,8 @@ func (n *node) start(p program, seed string) error {
 	if err := process.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	n.process, n.ended = process, make(chan struct{})
+	n.process = process
+	n.ended = make(chan struct{})
 	go func(ended chan struct{}) {
 		defer close(ended)
 		_ = process.Wait() // the reason is in the log

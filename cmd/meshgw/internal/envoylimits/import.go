@@ -186,7 +186,8 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 	case n == 0:
 	case unit > day:
 		days := int64(unit / day)
-		l.Rate.N, l.Burst = (n+days-1)/days, new(n)
+		l.Rate.N = (n + days - 1) / days
+		l.Burst = new(n)
 		c.note(object, "%d per %s became a burst of %d that refills at %s, because a rate that refills has no longer unit than a day", n, source.unit, n, l.Rate)
 	case unit == time.Minute && n > 1:
 		l.Burst = new(n)

@@ -141,7 +141,9 @@ func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fiel
 		r.errorf(n, "this is a Kubernetes object: import the files in the data of the ConfigMap instead")
 		return nil
 	}
-	found, known, anywhere := fields{}, strings.Split(keys, ", "), strings.Split(fileKeys+", "+descriptorKeys+", "+limitKeys, ", ")
+	found := fields{}
+	known := strings.Split(keys, ", ")
+	anywhere := strings.Split(fileKeys+", "+descriptorKeys+", "+limitKeys, ", ")
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		value := resolve(new(all[key]))
 		switch {
@@ -276,7 +278,8 @@ func (r *reader) number(f fields, key string) int64 {
 	}
 	value, err := strconv.ParseFloat(strings.TrimSpace(n.Value), 64)
 	if whole, notWhole := strconv.ParseInt(n.Value, 0, 64); notWhole == nil && n.Style == 0 { // such as 0x10, 010 or 1_000
-		value, err = float64(whole), nil
+		value = float64(whole)
+		err = nil
 	}
 	if err != nil || value != math.Trunc(value) || value < 0 || value > math.MaxUint32 {
 		r.errorf(n, "%s: expected a whole number from 0 to %d, got %s", key, uint32(math.MaxUint32), describe(n))

@@ -294,7 +294,8 @@ func validateClaims(report check.Reporter, require map[string][]string, anyone b
 	}
 	seen := map[string]bool{}
 	for _, name := range sortedKeys(report, "headers", headers) {
-		field, lower := "headers."+name, strings.ToLower(name)
+		field := "headers." + name
+		lower := strings.ToLower(name)
 		switch report.HeaderName(field, name); {
 		case isReservedHeader(lower):
 			report(field, "%s cannot be set from a claim", lower)

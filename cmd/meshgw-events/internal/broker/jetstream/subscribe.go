@@ -81,7 +81,8 @@ func (r *reader) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	consumers, states := make([]jetstream.Consumer, len(parts)), make([]*jetstream.ConsumerInfo, len(parts))
+	consumers := make([]jetstream.Consumer, len(parts))
+	states := make([]*jetstream.ConsumerInfo, len(parts))
 	for i, p := range parts {
 		if consumers[i], err = r.consumer(ctx, stream, p); err != nil {
 			return fmt.Errorf("consumer %s of stream %s: %w", p.consumer, name, err)

@@ -115,7 +115,8 @@ func (w *window) deliver(e *pending, do func(context.Context) error) {
 	loop.Wake(w.freed)
 	var last *pending
 	for len(p.open) > 0 && p.open[0].done {
-		last, p.open = p.open[0], p.open[1:]
+		last = p.open[0]
+		p.open = p.open[1:]
 	}
 	if last == nil {
 		return
@@ -145,7 +146,8 @@ func (w *window) tick() {
 	for _, p := range w.partitions {
 		hog := !p.moved && p.held >= w.limit*3/4
 		w.pause(p, hog || len(p.open) >= w.far()+trickled)
-		w.hogged, p.moved = w.hogged || hog, false
+		w.hogged = w.hogged || hog
+		p.moved = false
 	}
 	loop.Wake(w.freed)
 }

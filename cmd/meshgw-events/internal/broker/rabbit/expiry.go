@@ -54,7 +54,8 @@ func (g *guard) expiryProbes() []*expiryProbe {
 // does not change what was found before.
 func (p *expiryProbe) look(ctx context.Context, conn *amqp.Connection) (err error) {
 	if p.conn != nil && p.conn != conn { // the queue has ended with its connection, which says nothing about policies
-		p.conn, p.due = nil, time.Time{}
+		p.conn = nil
+		p.due = time.Time{}
 	}
 	if time.Now().Before(p.due) {
 		return nil
@@ -99,7 +100,8 @@ func (p *expiryProbe) begin(ctx context.Context, conn *amqp.Connection) error {
 	if _, err := ch.QueueDeclare(p.queue, false, false, true, false, arguments); err != nil {
 		return err
 	}
-	p.conn, p.born = conn, born
+	p.conn = conn
+	p.born = born
 	if !p.message {
 		return nil
 	}
@@ -134,6 +136,7 @@ func (p *expiryProbe) observe(gone bool, age time.Duration) {
 		p.limit = age.Round(time.Second)
 		p.unsafe = p.guard.rabbit.settings.Weigh(p.guard.object(), []broker.Risk{broker.AgeRisk(p.setting, p.limit)})
 	case !gone && age > 2*p.limit: // the policy was changed
-		p.limit, p.unsafe = 0, nil
+		p.limit = 0
+		p.unsafe = nil
 	}
 }

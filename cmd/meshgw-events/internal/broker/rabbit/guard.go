@@ -94,17 +94,21 @@ func (g *guard) run(ctx context.Context) {
 		due      time.Time        // of the next check of overflow
 		safeOn   *amqp.Connection // the connection of the last check, if that check has passed
 	)
-	probes, announce := g.expiryProbes(), sync.OnceFunc(func() { close(g.checked) })
+	probes := g.expiryProbes()
+	announce := sync.OnceFunc(func() { close(g.checked) })
 	for ok := true; ok; ok = loop.Pause(ctx, lookEvery) {
 		conn, err := g.rabbit.publisher.connection()
 		if err != nil {
 			continue
 		}
 		if time.Now().After(due) || (safeOn != nil && safeOn != conn) { // a broker that was restarted may have new policies
-			due, safeOn = time.Now().Add(overflowRetry), nil
+			due = time.Now().Add(overflowRetry)
+			safeOn = nil
 			switch err := g.checkOverflow(ctx, conn); {
 			case err == nil:
-				overflow, due, safeOn = nil, time.Now().Add(overflowEvery), conn
+				overflow = nil
+				due = time.Now().Add(overflowEvery)
+				safeOn = conn
 			case errors.Is(err, broker.ErrUnsafe):
 				overflow = err
 			case g.found.Load() == nil && (conn.IsClosed() || errors.Is(err, context.DeadlineExceeded)):

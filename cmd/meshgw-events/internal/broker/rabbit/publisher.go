@@ -53,13 +53,15 @@ func newPublisher() *publisher {
 func (p *publisher) use(conn *amqp.Connection) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, p.why = conn, nil
+	p.conn = conn
+	p.why = nil
 }
 
 func (p *publisher) lost(why error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.conn, p.why = nil, why
+	p.conn = nil
+	p.why = why
 }
 
 // block notes that the broker is short of memory or disk. It then reads nothing, and says nothing to who sends.

@@ -58,7 +58,8 @@ func (r *Rabbit) connect(ctx context.Context, tried func()) {
 			loop.Pause(ctx, reconnectAfter)
 			continue
 		}
-		closed, blocked := conn.NotifyClose(make(chan *amqp.Error, 1)), conn.NotifyBlocked(make(chan amqp.Blocking, 1))
+		closed := conn.NotifyClose(make(chan *amqp.Error, 1))
+		blocked := conn.NotifyBlocked(make(chan amqp.Blocking, 1))
 		r.publisher.use(conn)
 		tried()
 		r.publisher.lost(watch(ctx, closed, blocked, r.publisher))

@@ -157,7 +157,8 @@ func (c *consumer) consume(name string, keyed bool) (<-chan amqp.Delivery, error
 	if err != nil {
 		return nil, err
 	}
-	held, arguments := c.subscription.Held, amqp.Table(nil)
+	held := c.subscription.Held
+	arguments := amqp.Table(nil)
 	if keyed {
 		held, arguments = held/broker.Partitions, amqp.Table{"x-priority": c.priority(name)}
 	}
