@@ -50,22 +50,36 @@ func pageTopics(node Node) []topic {
 	nodes := func() int { return len(node.Mesh().Members) }
 	health := healthWatch{changed: make(chan struct{}, 1)}
 	all := []topic{
-		{name: "mesh", interval: time.Second, load: func(context.Context) any {
-			m := node.Mesh()
-			health.observeMembers(m)
-			return m
-		}},
-		{name: "status", interval: time.Second, load: func(context.Context) any {
-			s := withoutGoodReports(node.Status())
-			health.observeTable(s)
-			return s
-		}},
+		{
+			name:     "mesh",
+			interval: time.Second,
+			load: func(context.Context) any {
+				m := node.Mesh()
+				health.observeMembers(m)
+				return m
+			},
+		},
+		{
+			name:     "status",
+			interval: time.Second,
+			load: func(context.Context) any {
+				s := withoutGoodReports(node.Status())
+				health.observeTable(s)
+				return s
+			},
+		},
 		{name: "doctor", interval: 5 * time.Second, perNode: 1400 * time.Millisecond, nodes: nodes, early: health.changed, load: func(ctx context.Context) any { return node.Doctor(ctx) }},
-		{name: "traffic", interval: 2 * time.Second, perNode: 80 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any {
-			t := busiestTraffic(ctx, node)
-			health.observeTraffic(t)
-			return t
-		}},
+		{
+			name:     "traffic",
+			interval: 2 * time.Second,
+			perNode:  80 * time.Millisecond,
+			nodes:    nodes,
+			load: func(ctx context.Context) any {
+				t := busiestTraffic(ctx, node)
+				health.observeTraffic(t)
+				return t
+			},
+		},
 		{name: "limits", interval: 4 * time.Second, perNode: 100 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Limits(ctx, "", true) }},
 		{name: "bans", interval: 5 * time.Second, load: func(context.Context) any { return node.Bans() }},
 		{name: "events", interval: 3 * time.Second, perNode: 200 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Events(ctx, true) }},
@@ -74,13 +88,19 @@ func pageTopics(node Node) []topic {
 		all = append(all, topic{name: "certificates", interval: 15 * time.Second, load: func(context.Context) any { return lister.ServedCertificates() }})
 	}
 	if reports, ok := node.(TrafficReports); ok {
-		all = append(all, topic{name: "history", interval: 15 * time.Second, perNode: 450 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any {
-			history, err := reports.TrafficHistory(ctx, api.TrafficHistoryOptions{Mesh: true})
-			if err != nil {
-				return api.TrafficHistory{}
-			}
-			return history
-		}})
+		all = append(all, topic{
+			name:     "history",
+			interval: 15 * time.Second,
+			perNode:  450 * time.Millisecond,
+			nodes:    nodes,
+			load: func(ctx context.Context) any {
+				history, err := reports.TrafficHistory(ctx, api.TrafficHistoryOptions{Mesh: true})
+				if err != nil {
+					return api.TrafficHistory{}
+				}
+				return history
+			},
+		})
 	}
 	return all
 }

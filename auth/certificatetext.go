@@ -33,8 +33,10 @@ func (c *Certificate) Text() CertificateText {
 	t.once.Do(func() {
 		encoded := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: t.leaf.Raw})
 		t.text = CertificateText{
-			Subject: distinguishedName(t.leaf.RawSubject), Issuer: distinguishedName(t.leaf.RawIssuer),
-			PEM: strings.ReplaceAll(url.QueryEscape(string(encoded)), "+", "%20"), Serial: "00",
+			Subject: distinguishedName(t.leaf.RawSubject),
+			Issuer:  distinguishedName(t.leaf.RawIssuer),
+			PEM:     strings.ReplaceAll(url.QueryEscape(string(encoded)), "+", "%20"),
+			Serial:  "00",
 		}
 		if n := t.leaf.SerialNumber; n != nil && n.Sign() != 0 {
 			t.text.Serial = fmt.Sprintf("%X", n.Bytes())

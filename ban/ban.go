@@ -100,8 +100,12 @@ func decode(key string, value []byte) (Ban, error) {
 		return Ban{}, crdt.ErrMalformed
 	}
 	b := Ban{
-		Prefix: prefix, For: time.Duration(min(r.millis, 2*MaxFor.Milliseconds())) * time.Millisecond, Reason: r.reason, By: r.by, Node: r.node,
-		At: time.UnixMilli(min(r.at, 1<<43)).UTC(), // a later time than the year 2248 is cut
+		Prefix: prefix,
+		For:    time.Duration(min(r.millis, 2*MaxFor.Milliseconds())) * time.Millisecond,
+		Reason: r.reason,
+		By:     r.by,
+		Node:   r.node,
+		At:     time.UnixMilli(min(r.at, 1<<43)).UTC(), // a later time than the year 2248 is cut
 	}
 	return b, b.Check()
 }

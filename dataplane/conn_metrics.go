@@ -22,7 +22,8 @@ func newConnMetrics(reg prometheus.Registerer) *connMetrics {
 			Help: "Client connections that the node closed, by reason: idle or slow (to free resources), full (too many connections), per_client (too many from one client), unresponsive (an HTTP/3 connection that made room for another connection of its client) or proxy_header (the PROXY protocol header was missing).",
 		}, []string{"reason"}),
 		h2Errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meshgw_http2_errors_total", Help: "HTTP/2 protocol violations and abuse by clients.",
+			Name: "meshgw_http2_errors_total",
+			Help: "HTTP/2 protocol violations and abuse by clients.",
 		}, []string{"error"}),
 		h3Handshakes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_http3_handshakes_total",
@@ -30,7 +31,8 @@ func newConnMetrics(reg prometheus.Registerer) *connMetrics {
 		}, []string{"result"}),
 	}
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "meshgw_client_requests_total", Help: "Requests received from clients, by protocol: HTTP/1.1 (which includes HTTP/1.0), HTTP/2 or HTTP/3.",
+		Name: "meshgw_client_requests_total",
+		Help: "Requests received from clients, by protocol: HTTP/1.1 (which includes HTTP/1.0), HTTP/2 or HTTP/3.",
 	}, []string{"protocol"})
 	named := func(name string) protocol { return protocol{name: name, requests: requests.WithLabelValues(name)} }
 	m.http1 = named("HTTP/1.1")

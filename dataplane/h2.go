@@ -19,9 +19,16 @@ const (
 // h2Config returns the settings for the connection, if it speaks HTTP/2.
 func (c *clientConn) h2Config() *http2.Config {
 	cfg := &http2.Config{
-		HeadLimit: c.server.cfg.MaxHeader, Streams: h2MaxStreams, Pace: c.paceStreams, ReadsWhole: isRateLimitCall,
-		Silence: min(h2PingAfter, c.idleTimeout), Idle: c.idleTimeout, Reply: h2PingTimeout,
-		Pauses: &c.server.pauses, Memory: c.server.load.Memory, NeverDelay: c.isLink,
+		HeadLimit:  c.server.cfg.MaxHeader,
+		Streams:    h2MaxStreams,
+		Pace:       c.paceStreams,
+		ReadsWhole: isRateLimitCall,
+		Silence:    min(h2PingAfter, c.idleTimeout),
+		Idle:       c.idleTimeout,
+		Reply:      h2PingTimeout,
+		Pauses:     &c.server.pauses,
+		Memory:     c.server.load.Memory,
+		NeverDelay: c.isLink,
 	}
 	if !c.isWatched {
 		cfg.Progress = exchange.DefaultClientPause

@@ -122,7 +122,11 @@ func (h *h3Ports) start() {
 func (h *h3Ports) startLocked(port *h3Port) {
 	s := port.server
 	listener, err := http3.Listen(port.Socket, port, http3.Config{
-		ResetKey: port.ResetKey, HeadLimit: s.cfg.MaxHeader, HeadTimeout: headTimeout, Memory: s.load.Memory, CountHandshake: s.metrics.countHandshake,
+		ResetKey:       port.ResetKey,
+		HeadLimit:      s.cfg.MaxHeader,
+		HeadTimeout:    headTimeout,
+		Memory:         s.load.Memory,
+		CountHandshake: s.metrics.countHandshake,
 	})
 	if err != nil {
 		port.logFailure(err)

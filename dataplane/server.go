@@ -101,19 +101,35 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.h1Pool.New = func() any { return newDownstreamH1(s) }
 	s.h2Pool.New = func() any { return newDownstreamH2(s) }
 	s.evictor = &evictor{
-		clients: &s.clients, sweepUpstreams: func(now time.Time) { s.table.Load().Sweep(now) },
-		pauses: &s.pauses, metrics: s.metrics, log: log, spawn: s.spawn, dialTurn: make(chan struct{}, 1),
+		clients:        &s.clients,
+		sweepUpstreams: func(now time.Time) { s.table.Load().Sweep(now) },
+		pauses:         &s.pauses,
+		metrics:        s.metrics,
+		log:            log,
+		spawn:          s.spawn,
+		dialTurn:       make(chan struct{}, 1),
 	}
 	s.evictor.readLimit()
 	s.clients.cooldown.next = map[netip.Addr]time.Time{}
 	s.clients.init()
 	s.dialer = &dial.Dialer{
-		Connect: cfg.Dial, Resolve: s.cfg.Resolve, Forbidden: cfg.Control, SocketDirs: cfg.SocketDirs,
-		Spawn: s.spawn, Pauses: &s.pauses, AwaitDescriptor: s.evictor.awaitDescriptor,
+		Connect:         cfg.Dial,
+		Resolve:         s.cfg.Resolve,
+		Forbidden:       cfg.Control,
+		SocketDirs:      cfg.SocketDirs,
+		Spawn:           s.spawn,
+		Pauses:          &s.pauses,
+		AwaitDescriptor: s.evictor.awaitDescriptor,
 	}
 	s.endpoints = &endpoint.Node{
-		Region: cfg.Region, Dialer: s.dialer, Conns: &s.upstreamConns, Buffers: &s.responseBuffers,
-		Pauses: &s.pauses, Spawn: s.spawn, Secrets: cfg.Secrets, Log: log,
+		Region:  cfg.Region,
+		Dialer:  s.dialer,
+		Conns:   &s.upstreamConns,
+		Buffers: &s.responseBuffers,
+		Pauses:  &s.pauses,
+		Spawn:   s.spawn,
+		Secrets: cfg.Secrets,
+		Log:     log,
 	}
 	addresses := live.NewAddressBook(s.endpoints, s.cfg.Resolve, cfg.DNS, log)
 	addresses.EndpointSets = cfg.EndpointSets
@@ -143,18 +159,41 @@ func (s *Server) initSteps() {
 	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, s.cfg.Traced != nil, &s.sticky, &s.table, &s.pauses)
 	s.tokens = newTokenCache(s.Proxy())
 	s.authn = admit.Authentication{
-		Now: s.cfg.Now, Log: s.log, Headers: s.headers, PasswordChecks: make(chan struct{}, admit.MaxPasswordChecks()),
-		Tokens: s.tokens, Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
+		Now:             s.cfg.Now,
+		Log:             s.log,
+		Headers:         s.headers,
+		PasswordChecks:  make(chan struct{}, admit.MaxPasswordChecks()),
+		Tokens:          s.tokens,
+		Conns:           &s.upstreamConns,
+		ResponseBuffers: &s.responseBuffers,
 	}
 	s.forwarder = forward.Forwarder{
-		Log: s.log, Metrics: s.requestMetrics, Headers: s.headers, Sticky: &s.sticky, Regions: s.regions, Endpoints: s.endpoints,
-		Pauses: &s.pauses, Spawn: s.spawn, Random: s.cfg.Random, Conns: &s.upstreamConns, ResponseBuffers: &s.responseBuffers,
-		CopyBuffers: sync.Pool{New: func() any { return new(make([]byte, forward.ReadBuffer)) }}, Table: &s.table, Tunnels: &s.tunnels, Draining: &s.draining,
+		Log:             s.log,
+		Metrics:         s.requestMetrics,
+		Headers:         s.headers,
+		Sticky:          &s.sticky,
+		Regions:         s.regions,
+		Endpoints:       s.endpoints,
+		Pauses:          &s.pauses,
+		Spawn:           s.spawn,
+		Random:          s.cfg.Random,
+		Conns:           &s.upstreamConns,
+		ResponseBuffers: &s.responseBuffers,
+		CopyBuffers:     sync.Pool{New: func() any { return new(make([]byte, forward.ReadBuffer)) }},
+		Table:           &s.table,
+		Tunnels:         &s.tunnels,
+		Draining:        &s.draining,
 	}
 	s.tables = live.Builder{
-		Region: s.cfg.Region, Metrics: s.requestMetrics, Regions: s.regions, Traffic: s.cfg.Traffic, UnroutedTraffic: s.unroutedTraffic,
-		HasLimiter: s.cfg.Limiter != nil, Filters: s.features.build, StoredTenants: s.cfg.StoredTenants,
-		Auth: live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table, Feature: s.features.buildAuth},
+		Region:          s.cfg.Region,
+		Metrics:         s.requestMetrics,
+		Regions:         s.regions,
+		Traffic:         s.cfg.Traffic,
+		UnroutedTraffic: s.unroutedTraffic,
+		HasLimiter:      s.cfg.Limiter != nil,
+		Filters:         s.features.build,
+		StoredTenants:   s.cfg.StoredTenants,
+		Auth:            live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table, Feature: s.features.buildAuth},
 	}
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys = c.Keys

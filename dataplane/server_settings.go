@@ -39,14 +39,29 @@ func (s *Server) Reconfigure(cfg Config) {
 
 // use serves the next requests with cfg.
 func (s *Server) use(cfg Config) {
-	next := &settings{Config: cfg, identity: match.Identifier{
-		TrustedProxies: cfg.TrustedProxies, Via: s.via, Log: s.log,
-		ForwardedHost: cfg.ForwardedHost, ForwardedPrefix: cfg.ForwardedPrefix, ForwardedCert: cfg.ForwardedCert,
-		ForwardedHeaders: cfg.ForwardedHeaders,
-	}, recorder: observe.Recorder{
-		Region: cfg.Region, Selection: observe.AccessLog(cfg.AccessLog), AccessLog: s.log, Metrics: s.requestMetrics,
-		Traffic: cfg.Traffic, UnroutedTraffic: s.unroutedTraffic, Requests: cfg.Requests, Traced: cfg.Traced, Table: &s.table,
-	}}
+	next := &settings{
+		Config: cfg,
+		identity: match.Identifier{
+			TrustedProxies:   cfg.TrustedProxies,
+			Via:              s.via,
+			Log:              s.log,
+			ForwardedHost:    cfg.ForwardedHost,
+			ForwardedPrefix:  cfg.ForwardedPrefix,
+			ForwardedCert:    cfg.ForwardedCert,
+			ForwardedHeaders: cfg.ForwardedHeaders,
+		},
+		recorder: observe.Recorder{
+			Region:          cfg.Region,
+			Selection:       observe.AccessLog(cfg.AccessLog),
+			AccessLog:       s.log,
+			Metrics:         s.requestMetrics,
+			Traffic:         cfg.Traffic,
+			UnroutedTraffic: s.unroutedTraffic,
+			Requests:        cfg.Requests,
+			Traced:          cfg.Traced,
+			Table:           &s.table,
+		},
+	}
 	if cfg.Traced != nil {
 		next.identity.SampledBelow = ids.SampledBelow(cfg.TraceRatio)
 	}

@@ -142,8 +142,13 @@ func isOfBody(f *message.Field) bool {
 // attempt returns what the record of the client's request says about the subrequest.
 func (p *subrequest) attempt(x *exchange.Exchange) telemetry.Attempt {
 	return telemetry.Attempt{
-		Endpoint: headers.SchemeOf(x.HTTPS) + "://" + string(x.Authority) + string(p.x.Path), Region: p.server.cfg.Region, Outcome: failover.OK.String(), Status: p.x.Result.Status,
-		After: p.x.Start.Sub(x.Start), Took: time.Since(p.x.Start), SpanID: p.span,
+		Endpoint: headers.SchemeOf(x.HTTPS) + "://" + string(x.Authority) + string(p.x.Path),
+		Region:   p.server.cfg.Region,
+		Outcome:  failover.OK.String(),
+		Status:   p.x.Result.Status,
+		After:    p.x.Start.Sub(x.Start),
+		Took:     time.Since(p.x.Start),
+		SpanID:   p.span,
 	}
 }
 

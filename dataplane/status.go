@@ -80,9 +80,17 @@ func appendStatuses(
 			state = siblings.Summary(now)
 		}
 		status := UpstreamStatus{
-			Upstream: u.Name, Endpoint: e.Address.URL, Region: e.Address.Region, Weight: e.Address.Weight, Backup: e.Address.Backup,
-			State: state.Status.String(), Since: state.Since, Reason: state.Reason,
-			Inflight: e.State.Inflight(), Pending: int(u.Shared.Pending.Load()), Latency: e.State.Latency(now),
+			Upstream: u.Name,
+			Endpoint: e.Address.URL,
+			Region:   e.Address.Region,
+			Weight:   e.Address.Weight,
+			Backup:   e.Address.Backup,
+			State:    state.Status.String(),
+			Since:    state.Since,
+			Reason:   state.Reason,
+			Inflight: e.State.Inflight(),
+			Pending:  int(u.Shared.Pending.Load()),
+			Latency:  e.State.Latency(now),
 		}
 		status.Unreached = neverReached(u, e)
 		status.KeepsSessions = e.Address.KeepSessions && u.Sticky != nil
@@ -147,8 +155,11 @@ func (s *Server) RegionSplits() []RegionSplit {
 		split := RegionSplit{Upstream: u.Name, Refused: plan.Split.Refused}
 		for i, r := range plan.Regions {
 			split.Regions = append(split.Regions, RegionShare{
-				Region: r.Region, Share: plan.Share(i), Room: r.FreeCapacity,
-				Failing: r.Judgement.Fault != failover.NoFault, Reason: r.Reason(),
+				Region:  r.Region,
+				Share:   plan.Share(i),
+				Room:    r.FreeCapacity,
+				Failing: r.Judgement.Fault != failover.NoFault,
+				Reason:  r.Reason(),
 			})
 		}
 		all = append(all, split)
@@ -192,8 +203,12 @@ func (s *Server) Unanswered() []UnansweredStatus {
 		for _, e := range u.Endpoints {
 			if abandoned, conclusive := e.State.Abandonments(now); conclusive {
 				all = append(all, UnansweredStatus{
-					Upstream: u.Name, Endpoint: e.Address.URL, Region: e.State.Region(),
-					Clients: abandoned.Count, Since: abandoned.Since, InUse: e.State.Usable(),
+					Upstream: u.Name,
+					Endpoint: e.Address.URL,
+					Region:   e.State.Region(),
+					Clients:  abandoned.Count,
+					Since:    abandoned.Since,
+					InUse:    e.State.Usable(),
 				})
 			}
 		}

@@ -21,12 +21,15 @@ func (s *Server) EndMetrics() {
 // registerStatus registers the metrics of what the server knows at the moment.
 func (s *Server) registerStatus(reg prometheus.Registerer) {
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meshgw_inflight_requests", Help: "Requests in flight.",
+		Name: "meshgw_inflight_requests",
+		Help: "Requests in flight.",
 	}, func() float64 { return float64(s.load.Inflight.Load()) }), &collector{server: s}, &limitCollector{server: s})
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meshgw_memory_budget_bytes", Help: "Size of the memory budget for connections and requests.",
+		Name: "meshgw_memory_budget_bytes",
+		Help: "Size of the memory budget for connections and requests.",
 	}, func() float64 { return float64(s.load.Memory.Limit()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meshgw_memory_budget_used_bytes", Help: "Bytes of the memory budget that are in use: what connections and requests have reserved, plus the measured memory beyond that.",
+		Name: "meshgw_memory_budget_used_bytes",
+		Help: "Bytes of the memory budget that are in use: what connections and requests have reserved, plus the measured memory beyond that.",
 	}, func() float64 { return float64(s.load.Memory.Used()) }))
 }
 

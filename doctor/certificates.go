@@ -177,7 +177,8 @@ func (r Survey) differingCerts() (all []api.Finding) {
 		if len(prints[key]) > 1 {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s for %s differs between nodes: %s", certificateName(key[0]), key[1], describeGroups(prints[key])),
-				Nodes: minorityNodes(prints[key]), Next: renewCommand(key[0]),
+				Nodes: minorityNodes(prints[key]),
+				Next:  renewCommand(key[0]),
 			})
 		}
 	}
@@ -203,7 +204,8 @@ func (r Survey) differingCAs() (all []api.Finding) {
 	if len(cas) > 1 {
 		all = append(all, api.Finding{
 			What:  "the CA of the mesh differs between nodes: " + describeGroups(cas),
-			Nodes: minorityNodes(cas), Next: renewCommand("mesh_ca"),
+			Nodes: minorityNodes(cas),
+			Next:  renewCommand("mesh_ca"),
 		})
 	}
 	return all
@@ -225,11 +227,15 @@ func (r Survey) differingKeys() (all []api.Finding) {
 	switch {
 	case len(primaries) > 1:
 		all = append(all, api.Finding{
-			What: "nodes encrypt gossip with different keys: " + describeGroups(primaries), Nodes: minorityNodes(primaries), Next: showKeys,
+			What:  "nodes encrypt gossip with different keys: " + describeGroups(primaries),
+			Nodes: minorityNodes(primaries),
+			Next:  showKeys,
 		})
 	case len(rings) > 1:
 		all = append(all, api.Finding{
-			What: "nodes have different gossip keys: " + describeGroups(rings), Nodes: minorityNodes(rings), Next: showKeys,
+			What:  "nodes have different gossip keys: " + describeGroups(rings),
+			Nodes: minorityNodes(rings),
+			Next:  showKeys,
 		})
 	}
 	return all
@@ -244,7 +250,8 @@ func (r Survey) openRPCNotes() []api.Finding {
 	}
 	return []api.Finding{{
 		What:  "Serf RPC has no auth key: every local user can read and change the gossip keys; to prevent this, set --rpc-auth",
-		Nodes: open, Next: helpAgent,
+		Nodes: open,
+		Next:  helpAgent,
 	}}
 }
 
@@ -264,7 +271,8 @@ func (r Survey) overusedKeys() (all []api.Finding) {
 		if n := sealed[key]; n >= keyWarning {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("the gossip key %s has encrypted %d packets, %d %% of the safe maximum", key, n, n*100/keyLimit),
-				Nodes: primaries.nodes[key], Next: rotateKeys,
+				Nodes: primaries.nodes[key],
+				Next:  rotateKeys,
 			})
 		}
 	}

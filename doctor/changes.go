@@ -105,7 +105,10 @@ func (r Survey) addOlderBlames(all []api.Finding, routes []*routeShares) []api.F
 			all[i].Nodes = append(all[i].Nodes, a.Node)
 		case i < 0 && isConfirmed:
 			all = append(all, api.Finding{
-				What: b.Text(a.Clock), Nodes: []string{a.Node}, Since: r.Now.Add(-max(0, a.Clock.Sub(b.Since))), Next: b.Undo,
+				What:  b.Text(a.Clock),
+				Nodes: []string{a.Node},
+				Since: r.Now.Add(-max(0, a.Clock.Sub(b.Since))),
+				Next:  b.Undo,
 			})
 		}
 	}

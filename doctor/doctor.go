@@ -48,7 +48,11 @@ func Diagnose(r Survey) api.Diagnosis {
 	slices.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
 	shares := r.collectShares()
 	d := api.Diagnosis{
-		Node: r.Node, Time: r.Now, OK: true, Nodes: []string{}, Unanswered: []api.Unanswered{},
+		Node:       r.Node,
+		Time:       r.Now,
+		OK:         true,
+		Nodes:      []string{},
+		Unanswered: []api.Unanswered{},
 		Checks: []api.Check{
 			r.routes(shares), r.upstreams(shares), r.members(), r.load(), r.failures(shares), r.certificates(), r.traffic(shares),
 		},

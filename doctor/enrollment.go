@@ -25,7 +25,9 @@ func (r Survey) failedRenewals() (all []api.Finding) {
 	for _, a := range r.Answers {
 		if a.RenewalError != "" {
 			all = append(all, api.Finding{
-				What: fmt.Sprintf("%s cannot renew its mesh certificate: %s", a.Node, a.RenewalError), Nodes: []string{a.Node}, Next: awaitRenewal,
+				What:  fmt.Sprintf("%s cannot renew its mesh certificate: %s", a.Node, a.RenewalError),
+				Nodes: []string{a.Node},
+				Next:  awaitRenewal,
 			})
 		}
 	}

@@ -156,7 +156,9 @@ func (g *failureGroup) finding(now time.Time) api.Finding {
 		filter.Route = g.routes[0].Name
 	}
 	found := api.Finding{
-		What: what, Nodes: nodesOf(g.routes, trend.Failed), Next: listRequests(filter),
+		What:     what,
+		Nodes:    nodesOf(g.routes, trend.Failed),
+		Next:     listRequests(filter),
 		Requests: filter.Query().Encode(),
 	}
 	return withExample(found, f, now)

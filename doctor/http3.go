@@ -43,6 +43,7 @@ func (r Survey) smallUDPBuffers() []api.Finding {
 	}
 	return []api.Finding{{
 		What:  fmt.Sprintf("%s: the UDP receive buffer is smaller than %s, so HTTP/3 loses packets under load; set net.core.rmem_max to 7500000 and restart the node", joinSome(nodes), mebibytes(wantedUDPBuffer)),
-		Nodes: nodes, Next: showSockets,
+		Nodes: nodes,
+		Next:  showSockets,
 	}}
 }

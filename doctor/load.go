@@ -67,7 +67,8 @@ func (r Survey) load() api.Check {
 		if s.Status == api.MemberAlive && s.Descriptors >= threshold(Descriptors) {
 			c.Findings = append(c.Findings, api.Finding{
 				What:  fmt.Sprintf("%s: %.0f %% of its file descriptors were open at its last report; it accepts no new connections", s.Name, 100*s.Descriptors),
-				Nodes: []string{s.Name}, Next: nextForUse(Use{What: Descriptors}),
+				Nodes: []string{s.Name},
+				Next:  nextForUse(Use{What: Descriptors}),
 			})
 		}
 	}
@@ -90,7 +91,8 @@ func (r Survey) sheddingNodes() []api.Finding {
 	n := len(nodes)
 	return []api.Finding{{
 		What:  fmt.Sprintf("%s %s some of %s requests, because %s out of CPU", joinSome(nodes), verb(n, "is overloaded and rejects", "are overloaded and reject"), verb(n, "its", "their"), verb(n, "it is", "they are")),
-		Nodes: nodes, Next: showTop,
+		Nodes: nodes,
+		Next:  showTop,
 	}}
 }
 

@@ -19,7 +19,8 @@ func (r Survey) maintenance() []api.Finding {
 	}
 	return []api.Finding{{
 		What:  joinSome(hosts.keys) + verb(len(hosts.keys), " is in maintenance mode: its", " are in maintenance mode: their") + " clients get 503",
-		Nodes: r.nodesWhere(func(a NodeReport) bool { return len(a.Maintenance) > 0 }), Next: showStatus,
+		Nodes: r.nodesWhere(func(a NodeReport) bool { return len(a.Maintenance) > 0 }),
+		Next:  showStatus,
 	}}
 }
 
@@ -32,8 +33,9 @@ func (r Survey) partialMaintenance() (all []api.Finding) {
 		}
 		serving := r.nodesWhere(func(a NodeReport) bool { return !slices.Contains(a.Maintenance, host) })
 		all = append(all, api.Finding{
-			What: fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change", host, joinSome(serving)),
-			Next: showStatus, Nodes: serving,
+			What:  fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change", host, joinSome(serving)),
+			Next:  showStatus,
+			Nodes: serving,
 		})
 	}
 	return all

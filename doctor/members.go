@@ -107,7 +107,8 @@ func (r Survey) silentMembers(lost groups[string], strays groups[Stray]) (all []
 		names := silent.nodes[kind]
 		found := api.Finding{
 			What:  fmt.Sprintf("%s %s alive in gossip, but %s not respond: %s", joinSome(names), verb(len(names), "is", "are"), verb(len(names), "does", "do"), full[kind]),
-			Nodes: names, Next: showStatus,
+			Nodes: names,
+			Next:  showStatus,
 		}
 		switch {
 		case kind.onlyUDP:
@@ -173,7 +174,9 @@ func (r Survey) busyMembers(lost *groups[string]) (busy []api.Finding) {
 		}
 		busy = append(busy, api.Finding{
 			What:  fmt.Sprintf("%s responds, but too slowly for gossip%s: its machine is busy, or UDP packets are lost", name, r.reporters(lost.nodes[name], name)),
-			Nodes: []string{name}, Since: lost.since[name], Next: showTop,
+			Nodes: []string{name},
+			Since: lost.since[name],
+			Next:  showTop,
 		})
 		return true
 	})
@@ -220,7 +223,8 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 	if len(isolated) > 0 {
 		all = append(all, api.Finding{
 			What:  fmt.Sprintf("%s %s less than half of the mesh: probably a network partition", joinSome(isolated), verb(len(isolated), "reaches", "reach")),
-			Nodes: isolated, Next: showStatus,
+			Nodes: isolated,
+			Next:  showStatus,
 		})
 	}
 	for _, region := range slices.Sorted(maps.Keys(gone)) {
@@ -243,7 +247,9 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 			explained[name] = true
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s is alive according to %s, but failed according to %s: probably a network partition", name, joinSome(alive), joinSome(lost.nodes[name])),
-				Nodes: []string{name}, Since: lost.since[name], Next: showStatus,
+				Nodes: []string{name},
+				Since: lost.since[name],
+				Next:  showStatus,
 			})
 		}
 	}
@@ -297,7 +303,8 @@ func strayFindings(strays groups[Stray]) (all []api.Finding) {
 		finding := api.Finding{
 			What: fmt.Sprintf("%s advertises the address %s, where %s cannot reach it; its packets come from %s", s.Name, s.Address, joinSome(by), s.From) +
 				": start it with --advertise " + net.JoinHostPort(s.From, port),
-			Nodes: []string{s.Name}, Next: onNode(s.Name, showListeners),
+			Nodes: []string{s.Name},
+			Next:  onNode(s.Name, showListeners),
 		}
 		if host == s.From { // the address is right, but something blocks the port
 			finding.What = fmt.Sprintf("%s reaches %s, but cannot be reached from there at %s: port %s is closed, for example by a firewall", s.Name, joinSome(by), s.Address, port)
@@ -361,7 +368,8 @@ func (r Survey) mergeLinks(links []api.Finding) []api.Finding {
 		if len(links) > 1 && len(links) == len(r.Answers)-1 && !others {
 			return []api.Finding{{
 				What:  fmt.Sprintf("UDP packets between %s and all other nodes do not arrive, though it responds over TCP", a.Node),
-				Nodes: []string{a.Node}, Next: links[0].Next,
+				Nodes: []string{a.Node},
+				Next:  links[0].Next,
 			}}
 		}
 	}
@@ -409,7 +417,8 @@ func (r Survey) clocks() (all []api.Finding) {
 func wrongClock(node string, off time.Duration, others string) api.Finding {
 	return api.Finding{
 		What:  fmt.Sprintf("the clock of %s is %v %s %s", node, off.Abs().Round(100*time.Millisecond), aheadOf(off), others),
-		Nodes: []string{node}, Next: onNode(node, showClock),
+		Nodes: []string{node},
+		Next:  onNode(node, showClock),
 	}
 }
 

@@ -24,7 +24,9 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 	for _, lag := range r.laggingNodes(version, digest) {
 		c.Findings = append(c.Findings, api.Finding{
 			What:  fmt.Sprintf("%s is on version %d %s, %s behind: %s", lag.Name, lag.RoutesVersion, short(lag.RoutesDigest), plural(int(lag.VersionsBehind), "version"), lag.Reason),
-			Nodes: []string{lag.Name}, Since: lag.Since, Next: showDrift,
+			Nodes: []string{lag.Name},
+			Since: lag.Since,
+			Next:  showDrift,
 		})
 	}
 	harmful, intended := r.harmfulChanges(shares)
@@ -118,7 +120,12 @@ func (r Survey) laggingNodes(version uint64, digest string) []api.DriftNode {
 		known := slices.ContainsFunc(all, func(d api.DriftNode) bool { return d.Name == name })
 		if !known && (own.Version != version || own.Digest != digest) {
 			all = append(all, api.DriftNode{
-				Name: name, RoutesVersion: own.Version, RoutesDigest: own.Digest, VersionsBehind: version - own.Version, Reason: notReceived, Since: r.Now,
+				Name:           name,
+				RoutesVersion:  own.Version,
+				RoutesDigest:   own.Digest,
+				VersionsBehind: version - own.Version,
+				Reason:         notReceived,
+				Since:          r.Now,
 			})
 		}
 	}

@@ -60,7 +60,9 @@ func moreRejections(routes []*routeShares) (all []api.Finding) {
 			route.Name, percent(route.Minute.Share(trend.Rejected)), unit(route.TCP), percent(usual.Share(trend.Rejected)))
 		all = append(all,
 			api.Finding{
-				What: what, Nodes: route.nodes[trend.Rejected], Next: listRequests(filter),
+				What:     what,
+				Nodes:    route.nodes[trend.Rejected],
+				Next:     listRequests(filter),
 				Requests: filter.Query().Encode(),
 			})
 	}

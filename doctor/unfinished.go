@@ -98,7 +98,9 @@ func (r Survey) forgottenDrains() (all []api.Finding) {
 		}
 		all = append(all, api.Finding{
 			What:  fmt.Sprintf("%s has been drained%s for %s and gets no new requests", a.Node, by, formatDuration(a.Clock.Sub(u.DrainedSince))),
-			Nodes: []string{a.Node}, Since: u.DrainedSince, Next: undrain(a.Node),
+			Nodes: []string{a.Node},
+			Since: u.DrainedSince,
+			Next:  undrain(a.Node),
 		})
 	}
 	return all
@@ -110,7 +112,9 @@ func (r Survey) keptDrains() (all []api.Finding) {
 		if u := a.Unfinished; u.DrainKept && !u.DrainedSince.IsZero() {
 			all = append(all, api.Finding{
 				What:  a.Node + " is drained, and stays drained after a restart",
-				Nodes: []string{a.Node}, Since: u.DrainedSince, Next: undrain(a.Node),
+				Nodes: []string{a.Node},
+				Since: u.DrainedSince,
+				Next:  undrain(a.Node),
 			})
 		}
 	}
@@ -123,7 +127,9 @@ func (r Survey) frozenDisks() (all []api.Finding) {
 		if f := a.Unfinished.Frozen; f != nil {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("the disk of %s is frozen or very slow: a write to %s has not finished, so the node cannot save changes", a.Node, f.Dir),
-				Nodes: []string{a.Node}, Since: f.Since, Next: onNode(a.Node, showMount(f.Dir)),
+				Nodes: []string{a.Node},
+				Since: f.Since,
+				Next:  onNode(a.Node, showMount(f.Dir)),
 			})
 		}
 	}
@@ -140,7 +146,8 @@ func (r Survey) unsavedRoutes() (all []api.Finding) {
 			}
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s %s: %s", a.Node, what, u.Reason),
-				Nodes: []string{a.Node}, Next: onNode(a.Node, showDisk(u.Dir)),
+				Nodes: []string{a.Node},
+				Next:  onNode(a.Node, showDisk(u.Dir)),
 			})
 		}
 	}
@@ -162,7 +169,8 @@ func (r Survey) incompleteStarts() (all []api.Finding) {
 			all = append(all, api.Finding{
 				What: fmt.Sprintf("%s could not read stored data, and has set it aside as %s. "+
 					"The entries are missing unless other nodes had them", a.Node, firstOfFiles(paths)),
-				Nodes: []string{a.Node}, Next: removeFiles(a.Node, paths),
+				Nodes: []string{a.Node},
+				Next:  removeFiles(a.Node, paths),
 			})
 		}
 		if why := a.Unfinished.NotReady; why != "" {
@@ -201,7 +209,8 @@ func (r Survey) reloadErrors() (all []api.Finding) {
 			}
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s could not reload a file and keeps using its previous content: %s", a.Node, why),
-				Nodes: []string{a.Node}, Next: onNode(a.Node, reloadFiles) + ", after you have corrected it",
+				Nodes: []string{a.Node},
+				Next:  onNode(a.Node, reloadFiles) + ", after you have corrected it",
 			})
 		}
 	}
@@ -214,13 +223,15 @@ func (r Survey) staleSettings() (all []api.Finding) {
 		if keys := a.Unfinished.RestartFor; len(keys) > 0 {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s needs a restart to use its new settings: %s", a.Node, strings.Join(keys, ", ")),
-				Nodes: []string{a.Node}, Next: restart(a.Node, a.Unfinished.Restart),
+				Nodes: []string{a.Node},
+				Next:  restart(a.Node, a.Unfinished.Restart),
 			})
 		}
 		for _, why := range a.Unfinished.BadSettings {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s would fail to restart with its current settings: %s", a.Node, why),
-				Nodes: []string{a.Node}, Next: onNode(a.Node, reloadFiles) + ", after you have corrected them",
+				Nodes: []string{a.Node},
+				Next:  onNode(a.Node, reloadFiles) + ", after you have corrected them",
 			})
 		}
 	}
@@ -234,7 +245,9 @@ func (r Survey) unreachedSeeds() (all []api.Finding) {
 	for _, a := range r.Answers {
 		if why := a.Unfinished.AwaitsRoutes; why != "" {
 			all = append(all, api.Finding{
-				What: fmt.Sprintf("%s has no routes yet and answers all requests with 503: %s. In a new mesh, start the other nodes or apply the first routes", a.Node, why), Nodes: []string{a.Node}, Next: fixSeeds,
+				What:  fmt.Sprintf("%s has no routes yet and answers all requests with 503: %s. In a new mesh, start the other nodes or apply the first routes", a.Node, why),
+				Nodes: []string{a.Node},
+				Next:  fixSeeds,
 			})
 			continue
 		}
@@ -306,7 +319,9 @@ func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
 		}
 		all = append(all, api.Finding{
 			What:  fmt.Sprintf("%s and %s reject each other, because %s", joinSome(strangers.nodes[key]), joinSome(by), why),
-			Nodes: by, Since: strangers.since[key], Next: next,
+			Nodes: by,
+			Since: strangers.since[key],
+			Next:  next,
 		})
 	}
 	return all, members

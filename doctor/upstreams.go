@@ -58,8 +58,14 @@ type upstreamReports struct {
 // collectUpstreams combines what the nodes report.
 func (r Survey) collectUpstreams() *upstreamReports {
 	all := &upstreamReports{
-		names: map[string]bool{}, total: map[place]int{}, bad: map[place]map[string]bool{}, share: map[string]float64{},
-		causes: map[unhealthyEndpoint][]string{}, regions: map[string]string{}, tcp: map[string]bool{}, failing: map[string]bool{},
+		names:   map[string]bool{},
+		total:   map[place]int{},
+		bad:     map[place]map[string]bool{},
+		share:   map[string]float64{},
+		causes:  map[unhealthyEndpoint][]string{},
+		regions: map[string]string{},
+		tcp:     map[string]bool{},
+		failing: map[string]bool{},
 	}
 	for _, a := range r.Answers {
 		all.regions[a.Node] = a.Region
@@ -134,8 +140,10 @@ func (all *upstreamReports) overloaded() (found []api.Finding) {
 			why = "it has no endpoints"
 		}
 		found = append(found, api.Finding{
-			What:  fmt.Sprintf("%s: %.0f %% of the %ss are rejected, because %s", name, 100*all.share[name], unit(all.tcp[name]), why),
-			Nodes: all.refused.nodes[name], Next: showUpstream(name), Requests: failuresOf(name),
+			What:     fmt.Sprintf("%s: %.0f %% of the %ss are rejected, because %s", name, 100*all.share[name], unit(all.tcp[name]), why),
+			Nodes:    all.refused.nodes[name],
+			Next:     showUpstream(name),
+			Requests: failuresOf(name),
 		})
 	}
 	return found
@@ -231,8 +239,11 @@ func (all *upstreamReports) outOfService() (found []api.Finding) {
 			continue
 		}
 		found = append(found, api.Finding{
-			What:  fmt.Sprintf("%s%s: %s is unhealthy: %s", s.upstream, inRegion(s.region), s.url, joinSome(all.causes[s])),
-			Nodes: all.out.nodes[s], Since: all.out.since[s], Next: all.test(s), Requests: failuresOf(s.upstream),
+			What:     fmt.Sprintf("%s%s: %s is unhealthy: %s", s.upstream, inRegion(s.region), s.url, joinSome(all.causes[s])),
+			Nodes:    all.out.nodes[s],
+			Since:    all.out.since[s],
+			Next:     all.test(s),
+			Requests: failuresOf(s.upstream),
 		})
 	}
 	return found
@@ -308,7 +319,8 @@ func (r Survey) withoutChecks() []api.Finding {
 	return []api.Finding{{
 		What: fmt.Sprintf("%s %s several endpoints and no health check, so requests wait at a hung endpoint until they time out: add health_check to the upstream",
 			joinSome(sorted), verb),
-		Nodes: slices.Compact(nodes), Next: showUpstream(sorted[0]),
+		Nodes: slices.Compact(nodes),
+		Next:  showUpstream(sorted[0]),
 	}}
 }
 

@@ -34,7 +34,10 @@ func (v *View) ReportsOnAddress(now time.Time, upstream, url, address, region st
 		p := &nodes.peers[i]
 		verdict := p.Verdicts.on(upstream, url, address)
 		h.Witnesses = append(h.Witnesses, NodeReport{
-			ID: p.ID, Check: verdict.Check, Open: verdict.Open, Reason: verdict.Reason,
+			ID:     p.ID,
+			Check:  verdict.Check,
+			Open:   verdict.Open,
+			Reason: verdict.Reason,
 			Silent: v.silent(now, p, interval),
 		})
 	}

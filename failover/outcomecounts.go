@@ -85,12 +85,18 @@ func (c *outcomeCounts) recentClients() uint64 { return c.clients.Load() | c.pas
 // reset returns the counts since the last reset.
 func (c *outcomeCounts) reset() intervalCounts {
 	now := intervalCounts{
-		answers: c.answers.Load(), failures: c.failures.Load(), errors: c.errors.Load(),
-		measured: c.measured.Load(), latency: c.latency.Load(),
+		answers:  c.answers.Load(),
+		failures: c.failures.Load(),
+		errors:   c.errors.Load(),
+		measured: c.measured.Load(),
+		latency:  c.latency.Load(),
 	}
 	interval := intervalCounts{
-		answers: now.answers - c.previous.answers, failures: now.failures - c.previous.failures, errors: now.errors - c.previous.errors,
-		measured: now.measured - c.previous.measured, latency: now.latency - c.previous.latency,
+		answers:  now.answers - c.previous.answers,
+		failures: now.failures - c.previous.failures,
+		errors:   now.errors - c.previous.errors,
+		measured: now.measured - c.previous.measured,
+		latency:  now.latency - c.previous.latency,
 	}
 	c.previous = now
 	if interval.answers > interval.failures {

@@ -59,7 +59,10 @@ type joiner struct {
 
 func newJoiner(local *localNode, members *membership, address *ownAddress, calls *calls) *joiner {
 	return &joiner{
-		localNode: local, members: members, address: address, calls: calls,
+		localNode:      local,
+		members:        members,
+		address:        address,
+		calls:          calls,
 		lastAsked:      local.cfg.Name, // so that nodes begin with different peers
 		joinLock:       make(chan struct{}, 1),
 		callerChecks:   newCallerChecks(),

@@ -64,7 +64,9 @@ type memberList struct {
 // newMemberList returns the list that follows old when Serf has the given members.
 func newMemberList(old *memberList, self string, members []serf.Member, now time.Time) *memberList {
 	next := &memberList{
-		members: make([]Member, 0, len(members)), byName: make(map[string]Member, len(members)), peers: make([]memberlist.Address, 0, len(members)),
+		members:   make([]Member, 0, len(members)),
+		byName:    make(map[string]Member, len(members)),
+		peers:     make([]memberlist.Address, 0, len(members)),
 		changedAt: old.changedAt,
 	}
 	for _, sm := range members {

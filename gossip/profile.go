@@ -39,8 +39,9 @@ func (p Profile) timing() (timing, error) {
 		pushPullInterval:    15 * time.Second,
 		repairInterval:      2 * time.Second,
 		leavePropagateDelay: time.Second,
-		rejoinInterval:      2 * time.Second, seedInterval: 15 * time.Second,
-		handshakeTimeout: time.Second,
+		rejoinInterval:      2 * time.Second,
+		seedInterval:        15 * time.Second,
+		handshakeTimeout:    time.Second,
 	}
 	switch p {
 	case LAN, "":

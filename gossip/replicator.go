@@ -33,7 +33,11 @@ type replicator struct {
 
 func newReplicator(local *localNode, members *membership, dial func(ctx context.Context, addr, name string) (*stream.Stream, error), states map[string]State) *replicator {
 	r := &replicator{
-		localNode: local, members: members, send: members.sendPacket, dial: dial, onListMismatch: func(string) {},
+		localNode:      local,
+		members:        members,
+		send:           members.sendPacket,
+		dial:           dial,
+		onListMismatch: func(string) {},
 		replicas:       map[string]*replica{},
 		stopped:        make(chan struct{}),
 		rejectLogLimit: tokenBucket{rate: 2},

@@ -217,7 +217,12 @@ func (m *Mesh) installTransport(ours *delegate, conf *memberlist.Config, socks *
 		return nil, err
 	}
 	tr := transport.New(transport.Config{
-		Packets: socks.packets, Streams: socks.streams, IP: net.ParseIP(host), Port: port, Dial: m.network.Dial, Traffic: &m.stats.traffic,
+		Packets: socks.packets,
+		Streams: socks.streams,
+		IP:      net.ParseIP(host),
+		Port:    port,
+		Dial:    m.network.Dial,
+		Traffic: &m.stats.traffic,
 		OnAdvertise: func() {
 			ours.inner = conf.Delegate
 			conf.Delegate = ours
@@ -230,8 +235,12 @@ func (m *Mesh) installTransport(ours *delegate, conf *memberlist.Config, socks *
 				_ = m.keyringFile.read(conf.Keyring, func() error { return nil }) // startSerf has read it
 			}
 		},
-		ServeStream: m.calls.server.Serve, ServeTLS: m.enrollment.ServeTLS, OnPacket: m.members.packetTimes.record, OnReject: m.stats.reject,
-		HasKeyring: func() bool { return m.keyring() != nil }, OnEncrypt: m.countEncryption,
+		ServeStream: m.calls.server.Serve,
+		ServeTLS:    m.enrollment.ServeTLS,
+		OnPacket:    m.members.packetTimes.record,
+		OnReject:    m.stats.reject,
+		HasKeyring:  func() bool { return m.keyring() != nil },
+		OnEncrypt:   m.countEncryption,
 	})
 	conf.Transport = tr
 	return tr, nil

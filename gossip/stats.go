@@ -55,11 +55,18 @@ func (m *Mesh) Stats() Stats {
 	s := &m.stats
 	traffic := &m.stats.traffic
 	out := Stats{
-		PacketsIn: traffic.PacketsIn.Load(), PacketsOut: traffic.PacketsOut.Load(),
-		PacketBytesIn: traffic.PacketBytesIn.Load(), PacketBytesOut: traffic.PacketBytesOut.Load(),
-		StreamBytesIn: traffic.StreamBytesIn.Load(), StreamBytesOut: traffic.StreamBytesOut.Load(),
-		Merged: s.merged.Load(), Dropped: s.dropped.Load(), PushesHeld: s.pushesHeld.Load(),
-		Syncs: s.syncs.Load(), SyncsFailed: s.syncsFailed.Load(), Undecryptable: s.undecryptable.Load(),
+		PacketsIn:       traffic.PacketsIn.Load(),
+		PacketsOut:      traffic.PacketsOut.Load(),
+		PacketBytesIn:   traffic.PacketBytesIn.Load(),
+		PacketBytesOut:  traffic.PacketBytesOut.Load(),
+		StreamBytesIn:   traffic.StreamBytesIn.Load(),
+		StreamBytesOut:  traffic.StreamBytesOut.Load(),
+		Merged:          s.merged.Load(),
+		Dropped:         s.dropped.Load(),
+		PushesHeld:      s.pushesHeld.Load(),
+		Syncs:           s.syncs.Load(),
+		SyncsFailed:     s.syncsFailed.Load(),
+		Undecryptable:   s.undecryptable.Load(),
 		DatagramsUnsent: s.datagramsUnsent.Load(),
 		Refused:         map[Refusal]uint64{},
 	}

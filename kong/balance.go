@@ -103,8 +103,11 @@ func (i *importer) healthCheck(object string, from *upstream) *routetable.Health
 	}
 	interval := max(seconds(every), routetable.Duration(100*time.Millisecond))
 	return &routetable.HealthCheck{
-		Path: cmp.Or(a.HTTPPath, "/"), Interval: interval, Timeout: min(seconds(cmp.Or(a.Timeout, 1)), interval),
-		UnhealthyAfter: min(cmp.Or(a.Unhealthy.HTTPFailures, a.Unhealthy.TCPFailures, a.Unhealthy.Timeouts), 100), HealthyAfter: min(a.Healthy.Successes, 100),
+		Path:           cmp.Or(a.HTTPPath, "/"),
+		Interval:       interval,
+		Timeout:        min(seconds(cmp.Or(a.Timeout, 1)), interval),
+		UnhealthyAfter: min(cmp.Or(a.Unhealthy.HTTPFailures, a.Unhealthy.TCPFailures, a.Unhealthy.Timeouts), 100),
+		HealthyAfter:   min(a.Healthy.Successes, 100),
 	}
 }
 

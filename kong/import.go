@@ -63,10 +63,17 @@ type importer struct {
 
 func newImporter(d *document) *importer {
 	i := &importer{
-		doc: d, plugins: d.plugins(), kinds: kinds(), spec: &routetable.Spec{},
-		tenants: map[*consumer]string{}, tenantLimits: map[*consumer]*plugin{}, admitted: map[*plugin][]*consumer{},
-		allows:    map[*plugin]func(*consumer) bool{},
-		balancers: map[string]*upstream{}, endpoints: map[*service]locateResult{}, limits: map[limitKey]string{},
+		doc:          d,
+		plugins:      d.plugins(),
+		kinds:        kinds(),
+		spec:         &routetable.Spec{},
+		tenants:      map[*consumer]string{},
+		tenantLimits: map[*consumer]*plugin{},
+		admitted:     map[*plugin][]*consumer{},
+		allows:       map[*plugin]func(*consumer) bool{},
+		balancers:    map[string]*upstream{},
+		endpoints:    map[*service]locateResult{},
+		limits:       map[limitKey]string{},
 	}
 	for _, u := range d.Upstreams {
 		put(i.balancers, u, "", u.Name)

@@ -41,8 +41,11 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 			continue
 		}
 		round.Silent = append(round.Silent, doctor.Unreachable{
-			Name: u.Node, Reason: u.Reason, Region: cmp.Or(info.Report.Region, info.Member.Region),
-			Status: info.Member.Status, Descriptors: info.Report.Load.Descriptors,
+			Name:        u.Node,
+			Reason:      u.Reason,
+			Region:      cmp.Or(info.Report.Region, info.Member.Region),
+			Status:      info.Member.Status,
+			Descriptors: info.Report.Load.Descriptors,
 		})
 	}
 	return round

@@ -53,8 +53,11 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 
 func (n *Node) routeTrends() routetrends.Reporter {
 	return routetrends.Reporter{
-		Traffic: n.observability.traffic, Requests: n.observability.requests,
-		Table: n.routes.Table(), Store: n.routes.Store().Store, ServedSince: n.routes.ServedSince,
+		Traffic:     n.observability.traffic,
+		Requests:    n.observability.requests,
+		Table:       n.routes.Table(),
+		Store:       n.routes.Store().Store,
+		ServedSince: n.routes.ServedSince,
 	}
 }
 
@@ -95,11 +98,16 @@ func (n *Node) diagnoseSelf() api.Diagnosis {
 func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	status := n.Status()
 	f := doctor.Facts{
-		Node: n.self.Config.Node.Name, Region: n.self.Config.Node.Region, Build: n.self.Build,
-		Routes: status.Routes, Drift: status.Drift,
-		Upstreams: unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
-		Members:   n.memberFacts(states), Isolated: status.Isolated,
-		Uses: n.resourceUsage(status.Upstreams), Shedding: n.report.Phase() == roster.Shedding,
+		Node:         n.self.Config.Node.Name,
+		Region:       n.self.Config.Node.Region,
+		Build:        n.self.Build,
+		Routes:       status.Routes,
+		Drift:        status.Drift,
+		Upstreams:    unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
+		Members:      n.memberFacts(states),
+		Isolated:     status.Isolated,
+		Uses:         n.resourceUsage(status.Upstreams),
+		Shedding:     n.report.Phase() == roster.Shedding,
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
 	}
@@ -188,7 +196,11 @@ func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
 		}
 		host, _, _ := net.SplitHostPort(m.Addr) // empty if the member has no address
 		seen := doctor.Member{
-			Name: m.Name, Region: m.Region, Host: host, Status: m.Status, Since: m.Failed,
+			Name:    m.Name,
+			Region:  m.Region,
+			Host:    host,
+			Status:  m.Status,
+			Since:   m.Failed,
 			Reached: m.Status != api.MemberAlive || states[m.Name] < reach.Silent,
 			Heard:   -1,
 		}
@@ -321,8 +333,11 @@ func unissued(all *api.Certificates) (failed []api.Certificate) {
 func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
 	sum := sha256.Sum256(c.Raw)
 	return doctor.Certificate{
-		Use: use, Names: cmp.Or(strings.Join(namesIn(c), ", "), c.Subject.CommonName, "no name"),
-		Fingerprint: hex.EncodeToString(sum[:8]), From: c.NotBefore, Until: c.NotAfter,
+		Use:         use,
+		Names:       cmp.Or(strings.Join(namesIn(c), ", "), c.Subject.CommonName, "no name"),
+		Fingerprint: hex.EncodeToString(sum[:8]),
+		From:        c.NotBefore,
+		Until:       c.NotAfter,
 	}
 }
 

@@ -30,7 +30,10 @@ type unfinishedWork struct {
 func (n *Node) unfinished() doctor.Unfinished {
 	l := &n.unfinishedWork
 	u := doctor.Unfinished{
-		ClosedWays: n.regionLinks.Closed(), Unread: loaded(&l.failedReload), RestartFor: loaded(&l.restartFor), BadSettings: loaded(&l.badSettings),
+		ClosedWays:  n.regionLinks.Closed(),
+		Unread:      loaded(&l.failedReload),
+		RestartFor:  loaded(&l.restartFor),
+		BadSettings: loaded(&l.badSettings),
 	}
 	if len(u.RestartFor) > 0 {
 		u.Restart = machine.RestartCommand()
@@ -60,7 +63,12 @@ func (n *Node) unfinished() doctor.Unfinished {
 	}
 	for _, e := range n.plane.Unanswered() {
 		u.Unanswered = append(u.Unanswered, doctor.NoAnswer{
-			Upstream: e.Upstream, Region: e.Region, URL: e.Endpoint, Clients: e.Clients, Since: e.Since.UTC(), InUse: e.InUse,
+			Upstream: e.Upstream,
+			Region:   e.Region,
+			URL:      e.Endpoint,
+			Clients:  e.Clients,
+			Since:    e.Since.UTC(),
+			InUse:    e.InUse,
 		})
 	}
 	return u

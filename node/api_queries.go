@@ -40,7 +40,10 @@ func summaryOf(u api.Upstream) any {
 		}
 		next := short
 		next.Endpoints = append(next.Endpoints, endpointSummary{
-			URL: e.URL, State: e.State, Since: e.Since.Truncate(time.Second), Reason: e.Reason[:min(len(e.Reason), maxReasonBytes)],
+			URL:    e.URL,
+			State:  e.State,
+			Since:  e.Since.Truncate(time.Second),
+			Reason: e.Reason[:min(len(e.Reason), maxReasonBytes)],
 		})
 		if data, err := json.Marshal(next); err == nil && len(data) <= maxQueryAnswer-len(`,"left_out":1000000`)-len(`0000000`) && short.LeftOut == 0 {
 			short = next

@@ -68,7 +68,11 @@ func (n *Node) Requests(ctx context.Context, f api.RequestFilter, mesh bool) (ap
 
 func (n *Node) requestLister() requests.Lister {
 	return requests.Lister{
-		Node: n.self.Config.Node, Started: n.self.Started, Now: n.self.Now, Ring: n.observability.requests, CallAll: n.calls.callAll,
+		Node:    n.self.Config.Node,
+		Started: n.self.Started,
+		Now:     n.self.Now,
+		Ring:    n.observability.requests,
+		CallAll: n.calls.callAll,
 	}
 }
 

@@ -21,9 +21,14 @@ func (n *Node) Status() api.Status {
 		Members:  []api.Member{},
 		Isolated: n.mesh.Isolated(),
 		Routes: api.RoutesStatus{
-			Version: table.Version(), Digest: table.Digest(), AppliedAt: n.routes.AppliedAt(),
-			Conflicts: n.routes.OpenConflicts(), Pending: n.routes.Pending(), Files: n.members.WatchedFileNames(), Blamed: n.routeTrends().Blame(n.self.Now()),
-			Trial: n.trials.ShowRunning(),
+			Version:   table.Version(),
+			Digest:    table.Digest(),
+			AppliedAt: n.routes.AppliedAt(),
+			Conflicts: n.routes.OpenConflicts(),
+			Pending:   n.routes.Pending(),
+			Files:     n.members.WatchedFileNames(),
+			Blamed:    n.routeTrends().Blame(n.self.Now()),
+			Trial:     n.trials.ShowRunning(),
 		},
 		Drift:     n.drift.Status(n.members.ExpectedNodes()),
 		Upstreams: n.upstreams(),
@@ -51,9 +56,16 @@ func (n *Node) Status() api.Status {
 
 func apiMember(v members.Info) api.Member {
 	return api.Member{
-		Name: v.Member.Name, Address: v.Member.Addr, Region: cmp.Or(v.Report.Region, v.Member.Region), Weight: v.Report.Weight,
-		Status: v.Member.Status, RTTMillis: millis(v.Member.RTT),
-		RoutesVersion: v.Report.Routes.Version, RoutesDigest: v.Report.Routes.Digest, Load: apiLoad(v.Report.Load), Plain: !v.Member.Node,
+		Name:          v.Member.Name,
+		Address:       v.Member.Addr,
+		Region:        cmp.Or(v.Report.Region, v.Member.Region),
+		Weight:        v.Report.Weight,
+		Status:        v.Member.Status,
+		RTTMillis:     millis(v.Member.RTT),
+		RoutesVersion: v.Report.Routes.Version,
+		RoutesDigest:  v.Report.Routes.Digest,
+		Load:          apiLoad(v.Report.Load),
+		Plain:         !v.Member.Node,
 	}
 }
 
@@ -77,9 +89,14 @@ func (n *Node) Mesh() api.Mesh {
 		node.Name = v.Member.Name
 		node.Region = cmp.Or(node.Region, v.Member.Region)
 		m.Members = append(m.Members, api.MeshNode{
-			Node: node, Address: v.Member.Addr, Status: v.Member.Status, RTTMillis: millis(v.Member.RTT),
-			Listen: apiListen(v.Report.Listen), Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }), Load: apiLoad(v.Report.Load),
-			Routes: api.RoutesVersion{Version: v.Report.Routes.Version, Digest: v.Report.Routes.Digest},
+			Node:      node,
+			Address:   v.Member.Addr,
+			Status:    v.Member.Status,
+			RTTMillis: millis(v.Member.RTT),
+			Listen:    apiListen(v.Report.Listen),
+			Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }),
+			Load:      apiLoad(v.Report.Load),
+			Routes:    api.RoutesVersion{Version: v.Report.Routes.Version, Digest: v.Report.Routes.Digest},
 		})
 	}
 	return m

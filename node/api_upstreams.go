@@ -69,9 +69,19 @@ func (n *Node) upstreams() []api.Upstream {
 			e.Reason = s.Reason
 		}
 		endpoint := api.Endpoint{
-			URL: e.Endpoint, Region: e.Region, Weight: e.Weight, Backup: e.Backup, Healthy: e.State == "closed",
-			State: e.State, Since: e.Since, Breaker: "closed", Reason: e.Reason, Inflight: e.Inflight, KeepsSessions: e.KeepsSessions,
-			Verdicts: verdicts[[2]string{e.Upstream, e.Endpoint}], Addresses: addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
+			URL:           e.Endpoint,
+			Region:        e.Region,
+			Weight:        e.Weight,
+			Backup:        e.Backup,
+			Healthy:       e.State == "closed",
+			State:         e.State,
+			Since:         e.Since,
+			Breaker:       "closed",
+			Reason:        e.Reason,
+			Inflight:      e.Inflight,
+			KeepsSessions: e.KeepsSessions,
+			Verdicts:      verdicts[[2]string{e.Upstream, e.Endpoint}],
+			Addresses:     addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 		}
 		if len(endpoint.Addresses) == 0 {
 			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)

@@ -65,7 +65,8 @@ func loginConfig(g *gateway) login.Config {
 		Transport: func(roots *x509.CertPool) http.RoundTripper {
 			return credentials.NewTransportWithCAs(g.addresses.IsForbiddenAddr, roots)
 		},
-		SharesKeys: g.self.encryptsGossip(), Push: g.states.Push,
+		SharesKeys:       g.self.encryptsGossip(),
+		Push:             g.states.Push,
 		RetireTicketKeys: func() { g.tickets.Retire() },
 		Secret: func(name string) ([]byte, string, bool) {
 			v, _, ok := g.secrets.Values().Find(name)

@@ -128,7 +128,13 @@ func (g *gateway) publishTables() {
 	}
 	g.features.prepare(table, s.Table)
 	g.plane.PublishWithTrial(table, &dataplane.Trial{
-		Ref: s.Ref, Table: s.Table, All: s.All, Split: s.Split, Key: s.Key, Preview: s.Preview, Counter: s.Counter,
+		Ref:     s.Ref,
+		Table:   s.Table,
+		All:     s.All,
+		Split:   s.Split,
+		Key:     s.Key,
+		Preview: s.Preview,
+		Counter: s.Counter,
 	})
 	g.credentials.RetainAll(table, s.Table)
 }

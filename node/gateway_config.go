@@ -21,13 +21,25 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 	}
 	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.Now, g.mesh.Call) } // for callAll of others
 	return gossip.Config{
-		Name: g.self.Config.Node.Name, ID: g.self.Identity.ID, Region: g.self.Config.Node.Region,
-		Bind: c.Bind, Advertise: c.Advertise, RPC: c.RPC, RPCAuth: string(c.RPCAuth),
-		Seeds: c.Join, Peers: members.SavedPeers(g.self.Dir), Profile: gossip.Profile(c.Profile), KeyringFile: c.KeyringFile, ReplaceFile: datadir.ReplaceAnywhere, Sealed: encrypted,
+		Name:             g.self.Config.Node.Name,
+		ID:               g.self.Identity.ID,
+		Region:           g.self.Config.Node.Region,
+		Bind:             c.Bind,
+		Advertise:        c.Advertise,
+		RPC:              c.RPC,
+		RPCAuth:          string(c.RPCAuth),
+		Seeds:            c.Join,
+		Peers:            members.SavedPeers(g.self.Dir),
+		Profile:          gossip.Profile(c.Profile),
+		KeyringFile:      c.KeyringFile,
+		ReplaceFile:      datadir.ReplaceAnywhere,
+		Sealed:           encrypted,
 		ReconnectTimeout: c.ForgetFailedAfter,
-		TLS:              secure, Queries: queries, Services: services,
-		Datagrams: g.states.Datagrams(),
-		OnChange:  g.memberChanged,
+		TLS:              secure,
+		Queries:          queries,
+		Services:         services,
+		Datagrams:        g.states.Datagrams(),
+		OnChange:         g.memberChanged,
 		OnMove: func() {
 			g.report.Publish()
 			g.addresses.Moved()
@@ -56,10 +68,17 @@ func (g *gateway) planeConfig() dataplane.Config {
 	}
 	live := g.self.Live.Load()
 	return dataplane.Config{
-		Link: link, LinkRevoked: linkRevoked, Challenge: challenge, Traced: traced, TraceRatio: live.Tracing.Ratio,
-		Node: g.self.Config.Node.Name, Region: g.self.Config.Node.Region,
-		TrustedProxies: live.TrustedProxies,
-		ForwardedHost:  live.Forwarded.Host, ForwardedPrefix: live.Forwarded.Prefix, ForwardedCert: live.Forwarded.Cert,
+		Link:             link,
+		LinkRevoked:      linkRevoked,
+		Challenge:        challenge,
+		Traced:           traced,
+		TraceRatio:       live.Tracing.Ratio,
+		Node:             g.self.Config.Node.Name,
+		Region:           g.self.Config.Node.Region,
+		TrustedProxies:   live.TrustedProxies,
+		ForwardedHost:    live.Forwarded.Host,
+		ForwardedPrefix:  live.Forwarded.Prefix,
+		ForwardedCert:    live.Forwarded.Cert,
 		ForwardedHeaders: live.ForwardedHeaders,
 		ProxyProtocol:    live.ProxyProtocol,
 		MaxInflight:      live.MaxInflight,
@@ -83,7 +102,9 @@ func (g *gateway) planeConfig() dataplane.Config {
 		Resolve:          g.self.env.Resolve,
 		SocketDirs:       g.self.Config.SocketDirs,
 
-		IdleTimeout: live.IdleTimeout, ProxyIdleTimeout: live.ProxyIdleTimeout,
-		MaxRequestLine: g.self.Config.MaxRequestLine, MaxHeader: g.self.Config.MaxHeader,
+		IdleTimeout:      live.IdleTimeout,
+		ProxyIdleTimeout: live.ProxyIdleTimeout,
+		MaxRequestLine:   g.self.Config.MaxRequestLine,
+		MaxHeader:        g.self.Config.MaxHeader,
 	}
 }

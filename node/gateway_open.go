@@ -56,8 +56,11 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	}
 	g.mesh = new(meshRef)
 	g.members = members.New(members.Config{
-		Mesh: g.mesh, Self: g.self.Identity, Large: g.self.env.LargeMesh, ForgetAfter: g.self.Config.Gossip.ForgetFailedAfter,
-		IsSynced: func() bool { return isClosed(g.mesh.Synced(nodesState)) },
+		Mesh:        g.mesh,
+		Self:        g.self.Identity,
+		Large:       g.self.env.LargeMesh,
+		ForgetAfter: g.self.Config.Gossip.ForgetFailedAfter,
+		IsSynced:    func() bool { return isClosed(g.mesh.Synced(nodesState)) },
 	})
 	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, g.members})
 	g.calls = newMeshCalls(g.self, g.mesh, g.members)
@@ -82,11 +85,23 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 
 	g.createDataPlane()
 	g.startup = startup.New(startup.Config{
-		Self: &g.self.Node, Routes: g.routes, Fetcher: fetcher, ExpectedTable: g.members.ExpectedTable, AwaitPeers: g.awaitPeers, UseStates: g.useStates,
+		Self:          &g.self.Node,
+		Routes:        g.routes,
+		Fetcher:       fetcher,
+		ExpectedTable: g.members.ExpectedTable,
+		AwaitPeers:    g.awaitPeers,
+		UseStates:     g.useStates,
 	})
 	g.availability = availability.New(availability.Config{
-		Self: &g.self.Node, Routes: g.routes, Plane: g.plane, Members: g.members, Startup: g.startup, Report: g.report, Rotation: g.rotation,
-		PushRequests: func() { g.mesh.Push(rotationState) }, Call: g.mesh.Call,
+		Self:         &g.self.Node,
+		Routes:       g.routes,
+		Plane:        g.plane,
+		Members:      g.members,
+		Startup:      g.startup,
+		Report:       g.report,
+		Rotation:     g.rotation,
+		PushRequests: func() { g.mesh.Push(rotationState) },
+		Call:         g.mesh.Call,
 	})
 	g.routes.Start(g.tableHooks())
 	g.tableListeners.Start(g.plane, g.report.Publish)
@@ -101,7 +116,12 @@ func (g *gateway) loadStates() (err error) {
 	cfg := &g.self.Config
 	g.tenants = newTenants(g)
 	g.routes, err = table.Open(table.Config{
-		Node: cfg.Node.Name, File: cfg.RoutesFile, Upstream: cfg.Upstream, Alone: self.isAlone(), Now: self.Now, Unsupported: dataplane.Unsupported,
+		Node:        cfg.Node.Name,
+		File:        cfg.RoutesFile,
+		Upstream:    cfg.Upstream,
+		Alone:       self.isAlone(),
+		Now:         self.Now,
+		Unsupported: dataplane.Unsupported,
 		Lacks: func(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
 			return g.needs.lacks(rules, upstreams)
 		},
@@ -162,8 +182,13 @@ func (g *gateway) createParts() (err error) {
 	}.New(self.Identity, g.limitMesh, g.limitState, self.Log)
 	g.members.OnArrival(g.limiter.MembersChanged)
 	g.trials = trials.New(trials.Config{
-		Node: self.Config.Node.Name, ID: self.Identity.ID, Incarnation: self.Identity.Incarnation, Routes: g.routes, Now: self.Now, Log: self.Log,
-		Mesh: trialMesh{mesh: g.mesh, members: g.members, requests: g.observability.requests, publish: g.publishTables},
+		Node:        self.Config.Node.Name,
+		ID:          self.Identity.ID,
+		Incarnation: self.Identity.Incarnation,
+		Routes:      g.routes,
+		Now:         self.Now,
+		Log:         self.Log,
+		Mesh:        trialMesh{mesh: g.mesh, members: g.members, requests: g.observability.requests, publish: g.publishTables},
 	})
 	g.features.create(g)
 	return nil
@@ -224,8 +249,12 @@ func (g *gateway) createDataPlane() {
 	g.credentials.Retain(current)
 	g.automatic.setRoutes(current)
 	g.regionLinks = links.New(links.Config{
-		Region: g.self.Config.Node.Region, Enabled: g.self.Config.Listen.Mesh != "", Nodes: g.members.LinkedNodes, Table: g.routes.Table, SetRegions: g.sets.Regions,
-		Check: g.plane.CheckLink,
+		Region:     g.self.Config.Node.Region,
+		Enabled:    g.self.Config.Listen.Mesh != "",
+		Nodes:      g.members.LinkedNodes,
+		Table:      g.routes.Table,
+		SetRegions: g.sets.Regions,
+		Check:      g.plane.CheckLink,
 	}, g.self.Log)
 }
 

@@ -47,7 +47,12 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 		lookup = discovery.SystemLookup
 	}
 	own := abilities.Node{
-		Region: r.self.Config.Node.Region, Missing: r.settingsMissingFor(), InUse: r.routes.Table(), Secrets: r.secrets, Lookup: lookup, LookupSRV: net.DefaultResolver.LookupSRV,
+		Region:     r.self.Config.Node.Region,
+		Missing:    r.settingsMissingFor(),
+		InUse:      r.routes.Table(),
+		Secrets:    r.secrets,
+		Lookup:     lookup,
+		LookupSRV:  net.DefaultResolver.LookupSRV,
 		SocketDirs: r.self.Config.SocketDirs,
 	}.Lacks(rules, upstreams)
 	return append(own, r.features.lacks(rules)...)
@@ -78,15 +83,19 @@ func (r *requirements) unknownListeners(routes []routetable.Route) (warnings rou
 	for i := range routes {
 		if routes[i].TLS == "auto" && len(r.self.Config.Listen.Automatic) == 0 {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Path: fmt.Sprintf("routes[%d].tls", i), Object: "route/" + routes[i].Name,
-				Message: "this node gets no certificates: start it with --tls routes",
+				Severity: routetable.Warning,
+				Path:     fmt.Sprintf("routes[%d].tls", i),
+				Object:   "route/" + routes[i].Name,
+				Message:  "this node gets no certificates: start it with --tls routes",
 			})
 		}
 		for j, name := range routes[i].Listeners {
 			if !slices.Contains(known, name) {
 				warnings = append(warnings, routetable.Problem{
-					Severity: routetable.Warning, Path: fmt.Sprintf("routes[%d].listeners[%d]", i, j), Object: "route/" + routes[i].Name,
-					Message: fmt.Sprintf("no node has a listener %q: there are %s", name, strings.Join(known, ", ")),
+					Severity: routetable.Warning,
+					Path:     fmt.Sprintf("routes[%d].listeners[%d]", i, j),
+					Object:   "route/" + routes[i].Name,
+					Message:  fmt.Sprintf("no node has a listener %q: there are %s", name, strings.Join(known, ", ")),
 				})
 			}
 		}

@@ -86,7 +86,13 @@ func (g *gateway) drainAfterLeaving(ctx context.Context) {
 // loops returns the parts that need no special order at the end.
 func (g *gateway) loops() []func(context.Context) {
 	health := healthExchange{
-		health: g.health, mesh: g.mesh.Mesh, plane: g.plane, members: g.members, reach: g.reach, self: g.report.State, trials: g.trials.Holders,
+		health:  g.health,
+		mesh:    g.mesh.Mesh,
+		plane:   g.plane,
+		members: g.members,
+		reach:   g.reach,
+		self:    g.report.State,
+		trials:  g.trials.Holders,
 	}
 	if g.enrollment != nil {
 		health.revoked = g.enrollment.Shunned

@@ -12,7 +12,11 @@ func (l *localNode) accessLog() dataplane.AccessLog {
 	started := l.Config.Log // the file and the format need a restart
 	lines := namedLog(l.logs.Requests, l.Config.Node)
 	log := dataplane.AccessLog{
-		Off: live.Access.Off, ErrorsOnly: live.Access.ErrorsOnly, Ratio: live.Access.Ratio, Slow: live.Access.Slow, Log: &lines,
+		Off:        live.Access.Off,
+		ErrorsOnly: live.Access.ErrorsOnly,
+		Ratio:      live.Access.Ratio,
+		Slow:       live.Access.Slow,
+		Log:        &lines,
 	}
 	if live.Level > zerolog.InfoLevel { // the level applies to standard error, but not to the file
 		lines = zerolog.Nop()

@@ -63,7 +63,10 @@ type meshDNS struct {
 
 func newMeshDNS(self *localNode, mesh *meshRef, list *members.List, monitor *reach.Monitor, report *availability.Report) *meshDNS {
 	d := &meshDNS{
-		self: self, mesh: mesh, members: list, reach: monitor,
+		self:     self,
+		mesh:     mesh,
+		members:  list,
+		reach:    monitor,
 		phase:    report.Phase,
 		hadPeers: len(members.SavedPeers(self.Dir)) > 0,
 	}
@@ -83,8 +86,12 @@ func (d *meshDNS) listen(passed *machine.Listeners, registry prometheus.Register
 		return "", fmt.Errorf("listen for dns: %w%s", err, dnsListenHint(cfg.Listen.DNS, err))
 	}
 	d.server = nameserver.New(nameserver.Config{
-		Packets: packets, Streams: streams, RateLimit: cfg.DNS.RateLimit, CPUs: machine.CPUQuota(os.DirFS("/")),
-		Challenges: &d.challenges, Metrics: nameserver.NewMetrics(registry),
+		Packets:    packets,
+		Streams:    streams,
+		RateLimit:  cfg.DNS.RateLimit,
+		CPUs:       machine.CPUQuota(os.DirFS("/")),
+		Challenges: &d.challenges,
+		Metrics:    nameserver.NewMetrics(registry),
 	})
 	return streams.Addr().String(), nil
 }
@@ -221,8 +228,11 @@ func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
 			continue // another machine has taken over the name
 		}
 		mesh.Nodes = append(mesh.Nodes, dnszone.Node{
-			Name: report.Name, Region: report.Region, Weight: report.Weight,
-			Addresses: parseAddresses(report.PublicAddresses), State: dnsState(statuses[report.Name], report.Phase),
+			Name:      report.Name,
+			Region:    report.Region,
+			Weight:    report.Weight,
+			Addresses: parseAddresses(report.PublicAddresses),
+			State:     dnsState(statuses[report.Name], report.Phase),
 		})
 	}
 	for _, p := range d.members.UnlistedPeers() {
@@ -316,9 +326,14 @@ func (d *meshDNS) facts(listen api.Listen) *doctor.DNS {
 		return nil
 	}
 	return &doctor.DNS{
-		Zone: cfg.DNS.Zone, NameServers: cfg.DNS.NameServers, TTL: cfg.DNS.TTL, Listens: d.server != nil,
-		Public: len(cfg.DNS.PublicAddresses) > 0, Drain: d.self.Live.Load().Drain.AcceptFor,
-		Addresses: cfg.DNS.PublicAddresses, Listeners: clientAddresses(listen),
+		Zone:        cfg.DNS.Zone,
+		NameServers: cfg.DNS.NameServers,
+		TTL:         cfg.DNS.TTL,
+		Listens:     d.server != nil,
+		Public:      len(cfg.DNS.PublicAddresses) > 0,
+		Drain:       d.self.Live.Load().Drain.AcceptFor,
+		Addresses:   cfg.DNS.PublicAddresses,
+		Listeners:   clientAddresses(listen),
 	}
 }
 

@@ -11,7 +11,12 @@ import (
 // connectEnrollment gives the enrollment the parts that it works with. It needs more of the node than other features do.
 func (g *gateway) connectEnrollment(enrollment *enroll.Node) {
 	enrollment.Connect(enroll.Parts{
-		Mesh: g.mesh.Mesh, TLS: g.meshTLS, Dir: g.self.Dir, Reseal: g.states.Reseal, Exposed: g.sharedSecrets, RecheckLinks: g.plane.RecheckClientCertificates,
+		Mesh:         g.mesh.Mesh,
+		TLS:          g.meshTLS,
+		Dir:          g.self.Dir,
+		Reseal:       g.states.Reseal,
+		Exposed:      g.sharedSecrets,
+		RecheckLinks: g.plane.RecheckClientCertificates,
 	})
 	if g.self.Config.MeshTLS.Auto {
 		g.mesh.SetEnrollment(gossip.Enrollment{ServeTLS: enrollment.ServeJoin, KeysFrozen: enrollment.IsRotating})

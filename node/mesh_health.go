@@ -206,7 +206,13 @@ func lostRegions(all []members.Info) map[string]bool {
 func (x *healthExchange) failoverPeer(report roster.Node) failover.Peer {
 	health := x.health.Of(report.ID)
 	return failover.Peer{
-		ID: report.Name, Region: report.Region, Incarnation: report.Incarnation, Weight: report.Weight,
-		Ready: report.Phase == roster.Serving, Verdicts: health.Verdicts, Loads: health.Loads, Sum: health.Sum,
+		ID:          report.Name,
+		Region:      report.Region,
+		Incarnation: report.Incarnation,
+		Weight:      report.Weight,
+		Ready:       report.Phase == roster.Serving,
+		Verdicts:    health.Verdicts,
+		Loads:       health.Loads,
+		Sum:         health.Sum,
 	}
 }

@@ -14,7 +14,10 @@ import (
 // newTenants returns the stored tenants. They use the other parts of g only after it has been opened.
 func newTenants(g *gateway) *tenants.Store {
 	return tenants.New(tenants.Config{
-		Node: g.self.Config.Node.Name, Region: g.self.Config.Node.Region, Now: g.self.Now, Log: g.self.Log,
+		Node:        g.self.Config.Node.Name,
+		Region:      g.self.Config.Node.Region,
+		Now:         g.self.Now,
+		Log:         g.self.Log,
 		Tables:      g.tablesInService,
 		OlderNodes:  func() []string { return members.Before(roster.LimitPlans, g.members.All()) },
 		HasCaughtUp: func() bool { return isClosed(g.mesh.Synced(tenantsState)) },

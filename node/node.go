@@ -104,7 +104,9 @@ func (n *Node) createAPIParts() {
 	n.adminTenants = n.tenants
 	n.trafficReports = n.observability.reports
 	n.endpointTraffic = endpointtraffic.New(endpointtraffic.Config{
-		Endpoints: n.plane.EachEndpoint, Members: func() int { return len(n.mesh.Members()) }, CallAll: n.calls.callAll,
+		Endpoints: n.plane.EachEndpoint,
+		Members:   func() int { return len(n.mesh.Members()) },
+		CallAll:   n.calls.callAll,
 	})
 	n.observability.registry.MustRegister(collector{n})
 }

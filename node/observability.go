@@ -34,10 +34,13 @@ func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *
 	o.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	o.traffic.SetYield(background.Yield)
 	o.reports = traffic.New(traffic.Config{
-		Node: self.Config.Node.Name, Region: self.Config.Node.Region, Now: self.Now,
+		Node:    self.Config.Node.Name,
+		Region:  self.Config.Node.Region,
+		Now:     self.Now,
 		CPU:     func() float64 { return report.Load().CPU },
 		Members: func() int { return len(mesh.Members()) },
-		CallAll: calls.callAll, Call: calls.callNode,
+		CallAll: calls.callAll,
+		Call:    calls.callNode,
 	}, o.traffic)
 	return o, nil
 }

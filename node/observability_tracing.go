@@ -19,8 +19,11 @@ func newExporter(cfg *config.Config, build string, log zerolog.Logger) (*tracing
 		return nil, nil
 	}
 	e, err := tracing.New(tracing.Config{
-		URL: cfg.Tracing.OTLP, Version: build,
-		Node: cfg.Node.Name, Region: cfg.Node.Region, Zone: cfg.Node.Zone,
+		URL:     cfg.Tracing.OTLP,
+		Version: build,
+		Node:    cfg.Node.Name,
+		Region:  cfg.Node.Region,
+		Zone:    cfg.Node.Zone,
 	}, log)
 	if errors.Is(err, tracing.ErrDisabled) {
 		log.Info().Err(err).Msg("tracing is off")

@@ -54,8 +54,12 @@ func New(now time.Duration, cfg Config) *Engine {
 	cfg = cfg.withDefaults()
 	set := peers.NewSet(peers.Process{ID: peers.ID(cfg.Self), Incarnation: cfg.Incarnation}, cfg.ReclaimAfter)
 	e := &Engine{
-		self: set.Self, cfg: cfg, epoch: now, table: newTable(cfg.Shards, cfg.MaxKeys),
-		waitQueue: waitQueue{waiting: make(map[Ticket]*waiter)}, peers: set,
+		self:      set.Self,
+		cfg:       cfg,
+		epoch:     now,
+		table:     newTable(cfg.Shards, cfg.MaxKeys),
+		waitQueue: waitQueue{waiting: make(map[Ticket]*waiter)},
+		peers:     set,
 	}
 	e.nextPoll.Store(math.MaxInt64)
 	e.outbox.rate = float64(cfg.EgressBudget)

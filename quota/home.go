@@ -52,9 +52,17 @@ func (s *search) ended(found bool) {
 
 func newHomes(set *peers.Set, maxKeys int, keyShortages *shortages) homes {
 	return homes{
-		self: set.Self, peers: set, maxKeys: maxKeys, limits: make(map[limitID]*Limit), byKey: make(map[Key]*keyPool),
-		records: make(records), unrecorded: make(map[Key]struct{}), audit: newAudit(),
-		dueRecords: make(map[Key]struct{}), resets: make(map[Key]Record), shortages: keyShortages,
+		self:       set.Self,
+		peers:      set,
+		maxKeys:    maxKeys,
+		limits:     make(map[limitID]*Limit),
+		byKey:      make(map[Key]*keyPool),
+		records:    make(records),
+		unrecorded: make(map[Key]struct{}),
+		audit:      newAudit(),
+		dueRecords: make(map[Key]struct{}),
+		resets:     make(map[Key]Record),
+		shortages:  keyShortages,
 	}
 }
 
@@ -203,12 +211,22 @@ type meshState struct {
 func (hs *homes) meshState(now time.Duration, k Key) meshState {
 	members := hs.members
 	return meshState{
-		liveFraction: members.FractionInForce(now), fractionRising: members.FractionRising(now), known: members.Known,
-		noRecentFailure: members.NoRecentFailure(now), noRecentChange: members.NoRecentChange(now), maybePartition: members.MaybePartition(now),
-		standIn: members.homeOf(k) != hs.self, period: members.period, peers: hs.peers, audit: hs.audit,
-		live: members.Live, reachable: members.Reachable, changesInOrder: members.ChangesInOrder(now),
-		draining: members.Draining, unanswering: hs.peers.Unanswering(),
-		isWhole:    members.IsWhole(now),
-		meetsNodes: members.WasAlone && now-members.LastChangeAt < introductionTime,
+		liveFraction:    members.FractionInForce(now),
+		fractionRising:  members.FractionRising(now),
+		known:           members.Known,
+		noRecentFailure: members.NoRecentFailure(now),
+		noRecentChange:  members.NoRecentChange(now),
+		maybePartition:  members.MaybePartition(now),
+		standIn:         members.homeOf(k) != hs.self,
+		period:          members.period,
+		peers:           hs.peers,
+		audit:           hs.audit,
+		live:            members.Live,
+		reachable:       members.Reachable,
+		changesInOrder:  members.ChangesInOrder(now),
+		draining:        members.Draining,
+		unanswering:     hs.peers.Unanswering(),
+		isWhole:         members.IsWhole(now),
+		meetsNodes:      members.WasAlone && now-members.LastChangeAt < introductionTime,
 	}
 }

@@ -61,7 +61,11 @@ func (pool *keyPool) grantLease(holder *leaseholder, r *wire.Report, alloc *allo
 	pool.leasedRate += alloc.rate
 
 	g := wire.Grant{
-		Key: r.Key, Seq: r.Seq, Count: r.Count, Tokens: tokens, Rate: alloc.rate,
+		Key:       r.Key,
+		Seq:       r.Seq,
+		Count:     r.Count,
+		Tokens:    tokens,
+		Rate:      alloc.rate,
 		Level:     min(max(0, (pool.bucket.tokens+tokens)/pool.limit.Burst), 1),
 		Saturated: pool.usedUp && alloc.saturated && alloc.rate > 0.8*alloc.wantedRate && alloc.rate > 0,
 	}

@@ -160,13 +160,22 @@ func (m crashNotice) to(node peers.ID) pendingHandover {
 
 func (m usage) to(node peers.ID) pendingHandover {
 	return pendingHandover{node, wire.Handover{
-		Key: uint64(m.key), Limit: uint64(m.limit.id()), Seq: m.seq, Missing: m.missing, Refunded: m.refunded, IsPartial: m.isPartial,
+		Key:       uint64(m.key),
+		Limit:     uint64(m.limit.id()),
+		Seq:       m.seq,
+		Missing:   m.missing,
+		Refunded:  m.refunded,
+		IsPartial: m.isPartial,
 	}}
 }
 
 func (m formerRecord) to(node peers.ID) pendingHandover {
 	return pendingHandover{node, wire.Handover{
-		Key: uint64(m.key), Limit: uint64(m.limit), Seq: m.charged, Missing: float64(m.taken), Holder: headerOf(m.home),
+		Key:     uint64(m.key),
+		Limit:   uint64(m.limit),
+		Seq:     m.charged,
+		Missing: float64(m.taken),
+		Holder:  headerOf(m.home),
 	}}
 }
 

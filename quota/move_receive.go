@@ -194,7 +194,13 @@ func (hs *homes) mergeFormerRecord(now time.Duration, m formerRecord) {
 	wallTime := hs.wallClock.at(now)
 	l := hs.limits[m.limit]
 	hs.mergeRecord(now, wallTime, Record{
-		Key: m.key, Limit: uint64(m.limit), Home: NodeID(m.home.ID), Incarnation: m.home.Incarnation,
-		Charged: m.charged, Taken: m.taken, At: wallTime, Monthly: l != nil && l.Monthly,
+		Key:         m.key,
+		Limit:       uint64(m.limit),
+		Home:        NodeID(m.home.ID),
+		Incarnation: m.home.Incarnation,
+		Charged:     m.charged,
+		Taken:       m.taken,
+		At:          wallTime,
+		Monthly:     l != nil && l.Monthly,
 	})
 }

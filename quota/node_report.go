@@ -122,8 +122,15 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 	e.seq = next
 	waiting := e.waitingCost()
 	r := wire.Report{
-		Key: uint64(e.key), Limit: uint64(e.limit.id()), Seq: e.seq, Count: e.admitted, Base: e.charged,
-		Demand: float64(e.demand.rate), Want: max(waiting, int64(e.maxCost), 1), Starving: e.starving || waiting > 0, Release: e.releaseDue,
+		Key:      uint64(e.key),
+		Limit:    uint64(e.limit.id()),
+		Seq:      e.seq,
+		Count:    e.admitted,
+		Base:     e.charged,
+		Demand:   float64(e.demand.rate),
+		Want:     max(waiting, int64(e.maxCost), 1),
+		Starving: e.starving || waiting > 0,
+		Release:  e.releaseDue,
 	}
 	if !e.answered {
 		r.EntryID = e.ackSeq

@@ -222,9 +222,14 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 	mesh := hs.meshState(now, k)
 	pool.fillPool(now, pool.budget(&mesh))
 	r = Record{
-		Key: k, Limit: uint64(pool.limit.id()), Home: NodeID(hs.self.ID), Incarnation: hs.self.Incarnation,
-		Charged: pool.charged, Taken: int64(math.Round(hs.takenToRecord(now, k, pool))),
-		At: wallTime.Truncate(time.Second), Monthly: pool.limit.Monthly,
+		Key:         k,
+		Limit:       uint64(pool.limit.id()),
+		Home:        NodeID(hs.self.ID),
+		Incarnation: hs.self.Incarnation,
+		Charged:     pool.charged,
+		Taken:       int64(math.Round(hs.takenToRecord(now, k, pool))),
+		At:          wallTime.Truncate(time.Second),
+		Monthly:     pool.limit.Monthly,
 	}
 	if hs.predatesReset(&r) { // it was written in the second of the reset, or this node's clock is behind
 		r.At = hs.resets[k].At.Add(time.Second)
@@ -363,8 +368,14 @@ var ErrRecord = wire.ErrRecord
 // Append appends the encoding of r, which UnmarshalBinary reads.
 func (r *Record) Append(b []byte) []byte {
 	return wire.Record{
-		Key: uint64(r.Key), Limit: r.Limit, Home: uint64(r.Home), Incarnation: r.Incarnation,
-		Charged: r.Charged, Taken: r.Taken, At: r.At.Unix(), Monthly: r.Monthly,
+		Key:         uint64(r.Key),
+		Limit:       r.Limit,
+		Home:        uint64(r.Home),
+		Incarnation: r.Incarnation,
+		Charged:     r.Charged,
+		Taken:       r.Taken,
+		At:          r.At.Unix(),
+		Monthly:     r.Monthly,
 	}.Append(b)
 }
 
@@ -375,8 +386,14 @@ func (r *Record) UnmarshalBinary(data []byte) error {
 		return err
 	}
 	*r = Record{
-		Key: Key(got.Key), Limit: got.Limit, Home: NodeID(got.Home), Incarnation: got.Incarnation,
-		Charged: got.Charged, Taken: got.Taken, At: time.Unix(got.At, 0), Monthly: got.Monthly,
+		Key:         Key(got.Key),
+		Limit:       got.Limit,
+		Home:        NodeID(got.Home),
+		Incarnation: got.Incarnation,
+		Charged:     got.Charged,
+		Taken:       got.Taken,
+		At:          time.Unix(got.At, 0),
+		Monthly:     got.Monthly,
 	}
 	return nil
 }

@@ -94,8 +94,9 @@ func (hs *homes) holdings(now time.Duration, k Key, pool slotPool, to *peers.Pee
 		}
 		all = append(all, slotHolding{
 			slotCount: slotCount{key: k, limit: pool.limit, seq: holder.seq, slots: holder.charged},
-			holder:    holder.process(), age: now - holder.reportedAt,
-			hasLeft: (p != nil && p.State == peers.Left) || (p == nil && pool.hasLeft(holder.node)),
+			holder:    holder.process(),
+			age:       now - holder.reportedAt,
+			hasLeft:   (p != nil && p.State == peers.Left) || (p == nil && pool.hasLeft(holder.node)),
 		}.to(to.ID))
 	}
 	return all
@@ -184,7 +185,13 @@ func (hs *homes) receiveHolding(now time.Duration, m slotHolding) {
 		return
 	}
 	*holder = leaseholder{
-		node: owner.ID, incarnation: owner.Incarnation, silent: m.slots > 0, seq: m.seq, charged: m.slots, rate: float64(m.slots), reportedAt: now - m.age,
+		node:        owner.ID,
+		incarnation: owner.Incarnation,
+		silent:      m.slots > 0,
+		seq:         m.seq,
+		charged:     m.slots,
+		rate:        float64(m.slots),
+		reportedAt:  now - m.age,
 	}
 	if m.slots == 0 { // the node may have an unused lease, so a learning pool must not take this for its report
 		holder.reportedAt -= leaseTTL

@@ -119,7 +119,11 @@ func (pool slotPool) offerInTurn(k Key, budget float64, heardSince time.Duration
 	pool.leasedRate++
 	isScarce := pool.demand > budget
 	return next.node, wire.Grant{
-		Key: uint64(k), Seq: next.seq, Count: next.charged, Rate: next.rate,
-		Saturated: isScarce && next.rate < float64(next.demand), Crowded: isScarce,
+		Key:       uint64(k),
+		Seq:       next.seq,
+		Count:     next.charged,
+		Rate:      next.rate,
+		Saturated: isScarce && next.rate < float64(next.demand),
+		Crowded:   isScarce,
 	}
 }

@@ -40,8 +40,15 @@ func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	defer e.mu.Unlock()
 	e.fill(now, members)
 	s := KeyStatus{
-		Key: e.key, Limit: e.limit, Leased: e.isLeased, Rate: float64(e.rate), Demand: float64(e.demand.rate),
-		Measured: e.requests.rate(now), Admitted: e.admitted, Waiting: len(e.waiters()), Mode: "normal",
+		Key:      e.key,
+		Limit:    e.limit,
+		Leased:   e.isLeased,
+		Rate:     float64(e.rate),
+		Demand:   float64(e.demand.rate),
+		Measured: e.requests.rate(now),
+		Admitted: e.admitted,
+		Waiting:  len(e.waiters()),
+		Mode:     "normal",
 	}
 	if e.homeNode != nil {
 		s.Home = NodeID(e.homeNode.ID)

@@ -32,11 +32,19 @@ type compiler struct {
 func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c := compiler{
 		Table: &Table{
-			stamp: stamp, digest: digest, trial: o.Trial, listeners: o.Listeners, listenerHosts: hostsOf(o.Listeners), clientCerts: certificateRules(&o),
-			serviceByName: make(map[string]*Service, len(o.Upstreams)), limitByName: make(map[string]*LimitRule, len(o.Limits)),
-			rules: make([]*Rule, 0, len(o.Routes)), tcpListeners: tcpListenersOf(o.Listeners),
+			stamp:         stamp,
+			digest:        digest,
+			trial:         o.Trial,
+			listeners:     o.Listeners,
+			listenerHosts: hostsOf(o.Listeners),
+			clientCerts:   certificateRules(&o),
+			serviceByName: make(map[string]*Service, len(o.Upstreams)),
+			limitByName:   make(map[string]*LimitRule, len(o.Limits)),
+			rules:         make([]*Rule, 0, len(o.Routes)),
+			tcpListeners:  tcpListenersOf(o.Listeners),
 		},
-		old: t, singleTargets: make(map[string][]Target, len(o.Upstreams)),
+		old:           t,
+		singleTargets: make(map[string][]Target, len(o.Upstreams)),
 	}
 	for _, u := range o.Upstreams {
 		s := t.serviceByName[u.Name]

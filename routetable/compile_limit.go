@@ -7,7 +7,8 @@ import (
 
 func compileLimit(l *Limit) *LimitRule {
 	r := &LimitRule{
-		Name: l.Name, Spec: l,
+		Name:        l.Name,
+		Spec:        l,
 		Concurrency: l.Concurrency,
 		PerNode:     l.Scope == "node",
 		Isolated:    defaultIsolated,

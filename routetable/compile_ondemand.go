@@ -16,7 +16,9 @@ func compileOnDemand(d *OnDemand) *OnDemandRule {
 		return nil
 	}
 	return &OnDemandRule{
-		Start: d.Start, Stop: d.Stop,
-		Idle: time.Duration(cmp.Or(d.Idle, Duration(10*time.Minute))), Wait: time.Duration(valueOr(d.Wait, Duration(30*time.Second))),
+		Start: d.Start,
+		Stop:  d.Stop,
+		Idle:  time.Duration(cmp.Or(d.Idle, Duration(10*time.Minute))),
+		Wait:  time.Duration(valueOr(d.Wait, Duration(30*time.Second))),
 	}
 }

@@ -14,7 +14,8 @@ import (
 
 func (c *compiler) compileRoute(route *Route) *Rule {
 	r := &Rule{
-		Name: route.Name, Spec: route,
+		Name:            route.Name,
+		Spec:            route,
 		RequestHeaders:  compileRequestHeaders(route),
 		ResponseHeaders: compileHeaderOps(route.ResponseHeaders),
 		Allow:           parseCIDRs(route.Allow),
@@ -113,8 +114,10 @@ func (e *HeaderEdit) then(next *HeaderEdit) *HeaderEdit {
 		return all
 	}
 	return &HeaderEdit{
-		Set: both(e.Set, next.Set), Add: both(e.Add, next.Add),
-		Remove: slices.Concat(e.Remove, next.Remove), Aliases: slices.Concat(e.Aliases, next.Aliases),
+		Set:     both(e.Set, next.Set),
+		Add:     both(e.Add, next.Add),
+		Remove:  slices.Concat(e.Remove, next.Remove),
+		Aliases: slices.Concat(e.Aliases, next.Aliases),
 	}
 }
 
@@ -214,8 +217,12 @@ func compileAuth(list []Auth) []Auth {
 		}
 		if f := out[i].Forward; f != nil {
 			out[i].Forward = &ForwardAuth{
-				URL: f.URL, CopyHeaders: lowerCased(f.CopyHeaders), ClientHeaders: lowerCased(f.ClientHeaders), LoginURL: f.loginPrefix(),
-				Host: f.Host, RequestHeaders: f.RequestHeaders,
+				URL:            f.URL,
+				CopyHeaders:    lowerCased(f.CopyHeaders),
+				ClientHeaders:  lowerCased(f.ClientHeaders),
+				LoginURL:       f.loginPrefix(),
+				Host:           f.Host,
+				RequestHeaders: f.RequestHeaders,
 			}
 		}
 	}

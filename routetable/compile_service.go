@@ -32,10 +32,12 @@ const (
 func compileUpstream(u *Upstream) *Service {
 	protocol, _ := upstreamProtocol(u.Protocol)
 	s := &Service{
-		Name: u.Name, Spec: u,
-		Endpoints: make([]Address, 0, len(u.Endpoints)),
-		Protocol:  protocol,
-		Failover:  true, Breaker: true,
+		Name:                u.Name,
+		Spec:                u,
+		Endpoints:           make([]Address, 0, len(u.Endpoints)),
+		Protocol:            protocol,
+		Failover:            true,
+		Breaker:             true,
 		ConsecutiveFailures: defaultFailures,
 		OpenFor:             defaultOpenFor,
 		MaxEjectedPercent:   defaultMaxEjected,
@@ -117,8 +119,11 @@ func compileSticky(s *Sticky) *Sticky {
 		return &Sticky{Header: strings.ToLower(s.Header)}
 	}
 	return &Sticky{
-		Cookie: cmp.Or(s.Cookie, "meshgw-sticky"), MaxAge: s.MaxAge, SameSite: cmp.Or(s.SameSite, "lax"),
-		Domain: s.Domain, Path: cmp.Or(s.Path, "/"),
+		Cookie:   cmp.Or(s.Cookie, "meshgw-sticky"),
+		MaxAge:   s.MaxAge,
+		SameSite: cmp.Or(s.SameSite, "lax"),
+		Domain:   s.Domain,
+		Path:     cmp.Or(s.Path, "/"),
 	}
 }
 

@@ -146,9 +146,13 @@ func each[P Object](list []P, yield func(Object) bool) bool {
 // Objects returns pointers to the objects of s.
 func (s *Spec) Objects() Objects {
 	return Objects{
-		Upstreams: pointers[Upstream](s.Upstreams), Routes: pointers[Route](s.Routes),
-		Limits: pointers[Limit](s.Limits), Tenants: pointers[Tenant](s.Tenants),
-		Access: pointers[Access](s.Access), Listeners: pointers[Listener](s.Listeners), Trial: s.Trial,
+		Upstreams: pointers[Upstream](s.Upstreams),
+		Routes:    pointers[Route](s.Routes),
+		Limits:    pointers[Limit](s.Limits),
+		Tenants:   pointers[Tenant](s.Tenants),
+		Access:    pointers[Access](s.Access),
+		Listeners: pointers[Listener](s.Listeners),
+		Trial:     s.Trial,
 	}
 }
 
@@ -184,9 +188,12 @@ func (s *Spec) Add(o Object) {
 // duplicates.
 func (s *Spec) sorted(bad map[ID]bool) Objects {
 	all := Objects{
-		Upstreams: byName[Upstream](s.Upstreams, bad), Routes: byName[Route](s.Routes, bad),
-		Limits: byName[Limit](s.Limits, bad), Tenants: byName[Tenant](s.Tenants, bad),
-		Access: byName[Access](s.Access, bad), Listeners: byName[Listener](s.Listeners, bad),
+		Upstreams: byName[Upstream](s.Upstreams, bad),
+		Routes:    byName[Route](s.Routes, bad),
+		Limits:    byName[Limit](s.Limits, bad),
+		Tenants:   byName[Tenant](s.Tenants, bad),
+		Access:    byName[Access](s.Access, bad),
+		Listeners: byName[Listener](s.Listeners, bad),
 	}
 	if s.Trial != nil && !bad[s.Trial.ID()] {
 		all.Trial = s.Trial

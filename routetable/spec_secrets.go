@@ -82,7 +82,8 @@ func (s *Spec) Reveal(old func() *Spec, name func(value string) string) Problems
 			secret, found := known[value]
 			if !found {
 				unknown = append(unknown, Problem{
-					Path: place + field, Object: id.String(),
+					Path:    place + field,
+					Object:  id.String(),
 					Message: value + " stands for a value that was hidden when the table was exported, and is not known here: replace it with the real value",
 				})
 			}

@@ -129,11 +129,12 @@ func compileConditions(r *Route, m *Match) *match.Conditions {
 		return nil
 	}
 	return &match.Conditions{
-		Methods: m.Methods, Listeners: r.Listeners,
-		Headers: firstOfEach(m.Headers, strings.ToLower),
-		Query:   firstOfEach(m.Query, asWritten),
-		Cookies: firstOfEach(m.Cookies, asWritten),
-		Clients: parseCIDRs(m.ClientIP),
+		Methods:   m.Methods,
+		Listeners: r.Listeners,
+		Headers:   firstOfEach(m.Headers, strings.ToLower),
+		Query:     firstOfEach(m.Query, asWritten),
+		Cookies:   firstOfEach(m.Cookies, asWritten),
+		Clients:   parseCIDRs(m.ClientIP),
 	}
 }
 

@@ -184,7 +184,10 @@ func (v *validator) report(s Severity, field, format string, args []any) bool {
 		path += "."
 	}
 	v.problems = append(v.problems, Problem{
-		Severity: s, Path: path + field, Object: v.object, Message: printable.Message(format, args...),
+		Severity: s,
+		Path:     path + field,
+		Object:   v.object,
+		Message:  printable.Message(format, args...),
 	})
 	return true
 }

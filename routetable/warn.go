@@ -85,7 +85,11 @@ func (ps Problems) withWarning(name warning, o Object, path, format string, args
 		return ps
 	}
 	return append(ps, Problem{
-		Severity: Warning, Name: string(name), Path: path, Object: o.ID().String(), Message: printable.Message(format, args...),
+		Severity: Warning,
+		Name:     string(name),
+		Path:     path,
+		Object:   o.ID().String(),
+		Message:  printable.Message(format, args...),
 	})
 }
 

@@ -45,15 +45,29 @@ func (c Config) resource(s settings) []attribute {
 // addSpans adds the spans of a request: one for each attempt, and one for the request.
 func (e *Exporter) addSpans(r *telemetry.Record) {
 	all := span{
-		trace: decodeID(r.TraceID, 16), id: spanID(r.SpanID), parent: decodeID(r.ParentID, 8), remote: true,
-		kind: kindServer, name: spanName(string(r.Method), string(r.Route)), start: r.Start, took: r.Took,
-		attributes: requestAttributes(r), failed: isFailed(r), detail: r.Detail,
+		trace:      decodeID(r.TraceID, 16),
+		id:         spanID(r.SpanID),
+		parent:     decodeID(r.ParentID, 8),
+		remote:     true,
+		kind:       kindServer,
+		name:       spanName(string(r.Method), string(r.Route)),
+		start:      r.Start,
+		took:       r.Took,
+		attributes: requestAttributes(r),
+		failed:     isFailed(r),
+		detail:     r.Detail,
 	}
 	for i, a := range r.Attempts {
 		e.batch = append(e.batch, span{
-			trace: all.trace, id: spanID(a.SpanID), parent: all.id,
-			kind: kindClient, name: spanName(string(r.Method), ""), start: r.Start.Add(a.After), took: a.Took, // until the response header
-			attributes: attemptAttributes(r, i), failed: a.Status >= 400 || a.Outcome != "ok",
+			trace:      all.trace,
+			id:         spanID(a.SpanID),
+			parent:     all.id,
+			kind:       kindClient,
+			name:       spanName(string(r.Method), ""),
+			start:      r.Start.Add(a.After),
+			took:       a.Took, // until the response header
+			attributes: attemptAttributes(r, i),
+			failed:     a.Status >= 400 || a.Outcome != "ok",
 		}.encode(e.settings))
 	}
 	e.batch = append(e.batch, all.encode(e.settings))

@@ -102,8 +102,12 @@ func (h *Home) isIdle(now time.Time) bool {
 func (h *Home) NewEnd(now time.Time, kind EndKind, reason string) *End {
 	sum := h.current.Sum()
 	return &End{
-		Kind: kind, Reason: reason, After: h.Since(now), Share: h.share,
-		Candidate: sum.Candidate(), Current: sum.Current(),
+		Kind:      kind,
+		Reason:    reason,
+		After:     h.Since(now),
+		Share:     h.share,
+		Candidate: sum.Candidate(),
+		Current:   sum.Current(),
 	}
 }
 

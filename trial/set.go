@@ -41,11 +41,14 @@ const maxBytes = 3 * MaxSize
 func NewSet(node string, incarnation uint32) *Set {
 	bounds := crdt.Bounds{Entries: 20_000, Graves: 20_000, OldestGraveFirst: true, Key: 1024, Value: MaxSize, Bytes: maxBytes}
 	return &Set{
-		node: node, incarnation: incarnation, replicated: crdt.NewMap(bounds, func(key string, value []byte) error {
+		node:        node,
+		incarnation: incarnation,
+		replicated: crdt.NewMap(bounds, func(key string, value []byte) error {
 			_, err := decode(key, value)
 			return err
 		}),
-		trials: map[string]*Trial{}, states: map[string]map[string]NodeState{},
+		trials: map[string]*Trial{},
+		states: map[string]map[string]NodeState{},
 	}
 }
 

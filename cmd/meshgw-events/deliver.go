@@ -55,7 +55,14 @@ func (s *settings) subscribe(ctx context.Context, refuse func(error), b broker.B
 	var all []metrics.Topic
 	for _, t := range s.deliver {
 		d := deliver.New(deliver.Settings{
-			Topic: t.topic, URL: t.url, AtOnce: s.atOnce, Attempts: s.attempts, Timeout: s.timeout, PassHeaders: s.passHeaders, Broker: b, Log: log,
+			Topic:       t.topic,
+			URL:         t.url,
+			AtOnce:      s.atOnce,
+			Attempts:    s.attempts,
+			Timeout:     s.timeout,
+			PassHeaders: s.passHeaders,
+			Broker:      b,
+			Log:         log,
 		})
 		subscription := &broker.Subscription{Topic: t.topic, Group: s.group, Held: d.Held(), Deliver: d.Deliver, Wait: s.timeout}
 		all = append(all, metrics.Topic{Deliverer: d, Subscription: subscription})

@@ -223,6 +223,10 @@ func readCluster(ctx context.Context) (*checkInput, error) {
 		}
 	}
 	return &checkInput{Cluster: ingress.Cluster{
-		Ingresses: ingresses.Items, IngressClasses: classes.Items, Services: services.Items, Secrets: secrets.Items, ConfigMaps: configMaps.Items,
+		Ingresses:      ingresses.Items,
+		IngressClasses: classes.Items,
+		Services:       services.Items,
+		Secrets:        secrets.Items,
+		ConfigMaps:     configMaps.Items,
 	}}, nil
 }

@@ -104,8 +104,9 @@ func (s *settings) newController() (*controller.Controller, error) {
 		return nil, fmt.Errorf("--controller-name: expected DOMAIN/PATH, such as example.com/internal, got %q", s.controllerName)
 	}
 	c := &controller.Controller{
-		Settings: derive.Settings{Controller: s.controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain, HTTP3: s.http3},
-		Monitor:  monitor.New(), Ingresses: controller.Ingresses{PublishStatus: s.publishStatus},
+		Settings:  derive.Settings{Controller: s.controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain, HTTP3: s.http3},
+		Monitor:   monitor.New(),
+		Ingresses: controller.Ingresses{PublishStatus: s.publishStatus},
 	}
 	if c.Settings.Service, err = s.services.readAll(); err != nil {
 		return nil, err

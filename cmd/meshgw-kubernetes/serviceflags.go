@@ -105,7 +105,12 @@ func readSeparate(text string) (g controller.IngressGroup, err error) {
 	}
 	return controller.IngressGroup{
 		Options: ingress.Options{
-			Classes: []string{s.Class}, Config: s.Config, DefaultCertificate: s.DefaultCertificate, DefaultBackend: s.DefaultBackend, SSLPassthrough: s.SSLPassthrough, TCPServices: s.TCPServices,
+			Classes:            []string{s.Class},
+			Config:             s.Config,
+			DefaultCertificate: s.DefaultCertificate,
+			DefaultBackend:     s.DefaultBackend,
+			SSLPassthrough:     s.SSLPassthrough,
+			TCPServices:        s.TCPServices,
 		},
 		Balancer: ingress.Balancer{Separate: s.Class, Service: s.Service},
 	}, nil

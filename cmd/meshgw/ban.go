@@ -12,7 +12,8 @@ import (
 
 func banCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "ban", Short: "Temporarily ban clients on all nodes",
+		Use:     "ban",
+		Short:   "Temporarily ban clients on all nodes",
 		Example: "  meshgw ban add 192.0.2.7 --for 10m -m scraping\n  meshgw ban list\n  meshgw ban remove 192.0.2.7",
 	}, banAddCommand(), banListCommand(), banRemoveCommand())
 }
@@ -63,8 +64,10 @@ func printBans(w io.Writer, bans []api.Ban) error {
 
 func banRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove ADDRESS|CIDR", Short: "Lift a ban before it ends",
-		Example: "  meshgw ban remove 192.0.2.7", Args: cobra.ExactArgs(1),
+		Use:     "remove ADDRESS|CIDR",
+		Short:   "Lift a ban before it ends",
+		Example: "  meshgw ban remove 192.0.2.7",
+		Args:    cobra.ExactArgs(1),
 	}
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		b, err := client.Unban(cmd.Context(), args[0])

@@ -14,7 +14,8 @@ import (
 
 func cacheCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "cache", Short: "Remove responses from the cache of all nodes",
+		Use:     "cache",
+		Short:   "Remove responses from the cache of all nodes",
 		Example: "  meshgw cache purge catalog --prefix /products --wait all",
 	}, cachePurgeCommand())
 }

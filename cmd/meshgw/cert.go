@@ -99,17 +99,22 @@ func certNodeCommand() *cobra.Command {
 // makeCA creates the CA of a mesh.
 func makeCA(lifetime time.Duration, out, outKey string) error {
 	return makeCertificate(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "meshgw mesh CA"}, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject:               pkix.Name{CommonName: "meshgw mesh CA"},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}, nil, lifetime, out, outKey)
 }
 
 // makeNodeCertificate creates the certificate of a node.
 func makeNodeCertificate(name string, issuer *tls.Certificate, lifetime time.Duration, out, outKey string) error {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, BasicConstraintsValid: true,
-		KeyUsage:    x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		Subject:               pkix.Name{CommonName: name},
+		DNSNames:              []string{name},
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	if ip := net.ParseIP(name); ip != nil { // TLS checks names that look like an IP address as addresses
 		template.IPAddresses = []net.IP{ip}

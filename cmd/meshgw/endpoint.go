@@ -21,7 +21,8 @@ import (
 
 func endpointCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "endpoint", Short: "Drain an endpoint on all nodes, for example to restart it",
+		Use:     "endpoint",
+		Short:   "Drain an endpoint on all nodes, for example to restart it",
 		Example: "  meshgw endpoint drain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080",
 	}, endpointDrainCommand(), endpointUndrainCommand())
 }
@@ -60,7 +61,9 @@ The output then lists the nodes that still send requests or do not respond.`,
 			}
 		}
 		version, err := setWeight(cmd.Context(), client, args[0], weightChange{
-			verb: "drain", weightIn: func(string) *int { return new(int) }, keepSessions: *keepSessions,
+			verb:         "drain",
+			weightIn:     func(string) *int { return new(int) },
+			keepSessions: *keepSessions,
 		}, cmd.ErrOrStderr())
 		if err != nil {
 			return err

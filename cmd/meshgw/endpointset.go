@@ -12,7 +12,8 @@ import (
 
 func endpointSetCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "endpoint-set", Short: "Manage endpoint sets, for service discovery through the API",
+		Use:   "endpoint-set",
+		Short: "Manage endpoint sets, for service discovery through the API",
 		Long: `An upstream with the endpoint set+http://NAME sends its requests to the current addresses
 of the set NAME. Changing a set does not create a new version of the route table.
 
@@ -64,8 +65,10 @@ func printEndpointSets(w io.Writer, sets []api.EndpointSet) error {
 
 func endpointSetRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a set from one region",
-		Example: "  meshgw endpoint-set remove cart.shop\n  meshgw endpoint-set remove cart.shop --region us", Args: cobra.ExactArgs(1),
+		Use:     "remove NAME",
+		Short:   "Remove a set from one region",
+		Example: "  meshgw endpoint-set remove cart.shop\n  meshgw endpoint-set remove cart.shop --region us",
+		Args:    cobra.ExactArgs(1),
 	}
 	region := cmd.Flags().String("region", "", "remove the set from `REGION`, even if that region has no nodes left (default: the node's region)")
 	return withClient(cmd, func(client *api.Client, args []string) error {

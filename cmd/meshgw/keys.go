@@ -20,7 +20,8 @@ import (
 
 func keysCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "keys", Short: "List and rotate the gossip keys of the mesh",
+		Use:   "keys",
+		Short: "List and rotate the gossip keys of the mesh",
 		Long: `Keys are identified by their fingerprints; the admin API never shows the keys themselves. Each
 change updates the keyring file of every node. 'serf keys' can change single keys, too.`,
 		Example: "  meshgw keys list\n  meshgw keys rotate",

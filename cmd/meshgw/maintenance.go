@@ -16,7 +16,8 @@ import (
 
 func maintenanceCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "maintenance", Short: "Answer all requests for a host with a maintenance page",
+		Use:     "maintenance",
+		Short:   "Answer all requests for a host with a maintenance page",
 		Example: "  meshgw maintenance on shop.example.com --allow 192.0.2.0/24\n  meshgw maintenance list\n  meshgw maintenance off shop.example.com",
 	}, maintenanceOnCommand(), maintenanceOffCommand(), maintenanceListCommand())
 }
@@ -112,8 +113,10 @@ func reportMaintenance(cmd *cobra.Command, format string, c api.MaintenanceChang
 
 func maintenanceListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the hosts in maintenance mode",
-		Example: "  meshgw maintenance list\n  meshgw maintenance list -o json", Args: cli.NoArgs,
+		Use:     "list",
+		Short:   "List the hosts in maintenance mode",
+		Example: "  meshgw maintenance list\n  meshgw maintenance list -o json",
+		Args:    cli.NoArgs,
 	}
 	return withResult(cmd, (*api.Client).Maintenance, printMaintenance)
 }

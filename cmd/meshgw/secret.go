@@ -18,7 +18,8 @@ import (
 
 func secretCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "secret", Short: "Distribute certificates, keys and password files to all nodes",
+		Use:   "secret",
+		Short: "Distribute certificates, keys and password files to all nodes",
 		Long: `A route file can refer to a secret wherever it expects a file, as in ca: secret:NAME. Every
 node has a copy of the secret, which is encrypted in transit and on disk. No command or API
 call returns the content of a secret.`,
@@ -30,7 +31,9 @@ const maxSecret = 4 << 20 // bytes, as nodes accept
 
 func secretPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "put NAME FILE", Short: "Create or replace a secret", Example: "  meshgw secret put orders-ca ca.pem\n  vault read -field=pem pki/ca | meshgw secret put orders-ca -\n" +
+		Use:   "put NAME FILE",
+		Short: "Create or replace a secret",
+		Example: "  meshgw secret put orders-ca ca.pem\n  vault read -field=pem pki/ca | meshgw secret put orders-ca -\n" +
 			"  meshgw secret put openai key.txt --origin https://api.openai.com",
 		Long: `All nodes use the new content within seconds. FILE may be - for standard input.
 
@@ -147,8 +150,10 @@ func printSecrets(w io.Writer, secrets []api.Secret) error {
 
 func secretRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a secret from all nodes",
-		Example: "  meshgw secret remove orders-ca", Args: cobra.ExactArgs(1),
+		Use:     "remove NAME",
+		Short:   "Remove a secret from all nodes",
+		Example: "  meshgw secret remove orders-ca",
+		Args:    cobra.ExactArgs(1),
 	}
 	force := cmd.Flags().Bool("force", false, "remove the secret even if the route table uses it")
 	return withClient(cmd, func(client *api.Client, args []string) error {

@@ -15,7 +15,8 @@ import (
 
 func tenantCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "tenant", Short: "Manage stored tenants, their plans and their API keys",
+		Use:   "tenant",
+		Short: "Manage stored tenants, their plans and their API keys",
 		Long: `Stored tenants are the customers of an API. The mesh keeps them apart from the route
 table, so that deploys and rollbacks do not affect them. A stored tenant can use the
 routes whose 'plans' list its plan.`,
@@ -31,7 +32,8 @@ routes whose 'plans' list its plan.`,
 
 func tenantPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "put NAME", Short: "Create a tenant, or change its plan or priority",
+		Use:     "put NAME",
+		Short:   "Create a tenant, or change its plan or priority",
 		Example: "  meshgw tenant put acme --plan pro\n  meshgw tenant put acme --priority high",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -56,20 +58,24 @@ func tenantPutCommand() *cobra.Command {
 
 func tenantSuspendCommand() *cobra.Command {
 	return tenantAction(&cobra.Command{
-		Use: "suspend NAME", Short: "Reject the requests of a tenant with 403, but keep its keys",
+		Use:     "suspend NAME",
+		Short:   "Reject the requests of a tenant with 403, but keep its keys",
 		Example: "  meshgw tenant suspend acme",
 	}, (*api.Client).SuspendTenant, "tenant %s is suspended\n")
 }
 
 func tenantResumeCommand() *cobra.Command {
 	return tenantAction(&cobra.Command{
-		Use: "resume NAME", Short: "End the suspension of a tenant", Example: "  meshgw tenant resume acme",
+		Use:     "resume NAME",
+		Short:   "End the suspension of a tenant",
+		Example: "  meshgw tenant resume acme",
 	}, (*api.Client).ResumeTenant, "tenant %s is active\n")
 }
 
 func tenantRemoveCommand() *cobra.Command {
 	return tenantAction(&cobra.Command{
-		Use: "remove NAME", Short: "Remove a tenant with all its keys",
+		Use:     "remove NAME",
+		Short:   "Remove a tenant with all its keys",
 		Long:    "A new tenant with the same name inherits no keys, counts or cached responses.",
 		Example: "  meshgw tenant remove acme",
 	}, (*api.Client).RemoveTenant, "removed tenant %s\n")
@@ -141,8 +147,10 @@ func lateNodesError(w *api.TenantWait) error {
 
 func tenantShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show NAME", Short: "Show the plan, the state and the keys of a tenant",
-		Example: "  meshgw tenant show acme\n  meshgw tenant show acme -o json", Args: cobra.ExactArgs(1),
+		Use:     "show NAME",
+		Short:   "Show the plan, the state and the keys of a tenant",
+		Example: "  meshgw tenant show acme\n  meshgw tenant show acme -o json",
+		Args:    cobra.ExactArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
@@ -179,7 +187,8 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 
 func tenantListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [TEXT]", Short: "List the stored tenants, or those whose name contains a text",
+		Use:     "list [TEXT]",
+		Short:   "List the stored tenants, or those whose name contains a text",
 		Example: "  meshgw tenant list\n  meshgw tenant list acme\n  meshgw tenant list --plan pro -o json",
 		Args:    cobra.MaximumNArgs(1),
 	}

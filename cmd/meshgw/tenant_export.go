@@ -13,10 +13,12 @@ import (
 
 func tenantExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export", Short: "Print all stored tenants as JSON, for a backup",
+		Use:   "export",
+		Short: "Print all stored tenants as JSON, for a backup",
 		Long: `The export has the hashes of all keys, and the revocations of the last 90 days.
 'meshgw tenant import' reads it. It needs the role write or tenants.`,
-		Example: "  meshgw tenant export > tenants.json", Args: cli.NoArgs,
+		Example: "  meshgw tenant export > tenants.json",
+		Args:    cli.NoArgs,
 	}
 	return withClient(cmd, func(client *api.Client, _ []string) error {
 		var all api.TenantBatch

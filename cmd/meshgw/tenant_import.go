@@ -23,7 +23,8 @@ const maxTenantFile = 512 << 20
 
 func tenantImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Import tenants from an export, another system or the route table",
+		Use:   "import FILE",
+		Short: "Import tenants from an export, another system or the route table",
 		Long: `FILE has the format of 'meshgw tenant export', and - is standard input. The import
 creates the missing tenants, sets plans and priorities, and adds keys and revocations.
 It removes no tenant, ends no suspension, and skips revoked keys. It is safe to repeat.

@@ -12,13 +12,15 @@ import (
 
 func tenantUsageCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "usage NAME", Short: "Show what a tenant has used of its quotas",
+		Use:   "usage NAME",
+		Short: "Show what a tenant has used of its quotas",
 		Long: `usage lists the hourly, daily and monthly limits that count by tenant alone, on the routes
 that admit the tenant. It works for stored tenants and for the tenants of route files.
 
 The amounts can be about ten seconds old, and include failed requests. Hourly and daily
 limits refill continuously. A monthly quota starts again at the time in the column RESETS.`,
-		Example: "  meshgw tenant usage acme\n  meshgw tenant usage acme -o json", Args: cobra.ExactArgs(1),
+		Example: "  meshgw tenant usage acme\n  meshgw tenant usage acme -o json",
+		Args:    cobra.ExactArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {

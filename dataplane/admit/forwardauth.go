@@ -110,11 +110,15 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthService) (got *problem.AuthResponse, err error) {
 	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, to)
 	call := upstream.Call{
-		Pool: to.Pool, MaxPending: live.AuthConcurrency,
-		Dial:     func(by time.Time) (*upstream.Conn, error) { return an.dialAuthService(to.Pool, by) },
-		Deadline: pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout},
-		Request:  x.Scratch.Request, IsIdempotent: true,
-		Idle: authTimeout, Buffers: an.ResponseBuffers, Memory: &x.Scratch.ResponseMemory,
+		Pool:         to.Pool,
+		MaxPending:   live.AuthConcurrency,
+		Dial:         func(by time.Time) (*upstream.Conn, error) { return an.dialAuthService(to.Pool, by) },
+		Deadline:     pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout},
+		Request:      x.Scratch.Request,
+		IsIdempotent: true,
+		Idle:         authTimeout,
+		Buffers:      an.ResponseBuffers,
+		Memory:       &x.Scratch.ResponseMemory,
 	}
 	err = call.RoundTrip(func(r *upstream.Response) (mayReuse bool, err error) {
 		if got, err = readAuthResponse(r); err != nil {

@@ -59,9 +59,12 @@ func spareLookups() (all []Lookup) {
 		return nil
 	}
 	for _, server := range slices.Concat(system.Servers[1:], system.Servers[:1]) {
-		resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(server, system.Port))
-		}}
+		resolver := &net.Resolver{
+			PreferGo: true,
+			Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(server, system.Port))
+			},
+		}
 		all = append(all, lookupWith(resolver))
 	}
 	return all

@@ -204,7 +204,9 @@ func (c *Certificates) verifyClient(state tls.ConnectionState, now time.Time) er
 		between.AddCert(cert)
 	}
 	chains, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
-		Roots: c.poolFor(state.ServerName), Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Roots:         c.poolFor(state.ServerName),
+		Intermediates: between,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	if err != nil {
 		return err

@@ -78,8 +78,10 @@ func (e *Endpoint) exchangeHTTP2(ctx context.Context, spec *routetable.HealthChe
 	}
 	defer func() { _ = c.Close() }()
 	req := &http.Request{
-		Method: method, URL: &url.URL{Scheme: e.Scheme(), Host: e.Address.HostPort, Opaque: target},
-		Host: e.checkHost(spec), Header: checkFields(spec, http.Header{"User-Agent": {checkAgent}}),
+		Method: method,
+		URL:    &url.URL{Scheme: e.Scheme(), Host: e.Address.HostPort, Opaque: target},
+		Host:   e.checkHost(spec),
+		Header: checkFields(spec, http.Header{"User-Agent": {checkAgent}}),
 	}
 	resp, err := c.RoundTrip(req.WithContext(ctx))
 	if err != nil {
@@ -111,10 +113,12 @@ func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) 
 	at := e.checkAddress()
 	body := grpc.HealthRequest(spec.GRPC.Service)
 	req := &http.Request{
-		Method: http.MethodPost, URL: &url.URL{Scheme: scheme, Host: at.HostPort, Path: at.BasePath + grpc.HealthMethod},
-		Host:   e.checkHost(spec),
-		Header: checkFields(spec, http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {checkAgent}}),
-		Body:   io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body)),
+		Method:        http.MethodPost,
+		URL:           &url.URL{Scheme: scheme, Host: at.HostPort, Path: at.BasePath + grpc.HealthMethod},
+		Host:          e.checkHost(spec),
+		Header:        checkFields(spec, http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {checkAgent}}),
+		Body:          io.NopCloser(bytes.NewReader(body)),
+		ContentLength: int64(len(body)),
 	}
 	resp, err := c.RoundTrip(req.WithContext(ctx))
 	if err != nil {

@@ -123,8 +123,14 @@ func checksWithTLS(service *routetable.Service) bool {
 func (n *Node) newEndpoint(p Place, region string, service *routetable.Service, pending *atomic.Int64) *Endpoint {
 	now := time.Now()
 	e := &Endpoint{
-		Place: p, Created: now, State: p.newState(now, region),
-		node: n, protocol: service.Protocol, connectTimeout: new(atomic.Int64), certs: &certificates{}, health: &health{},
+		Place:          p,
+		Created:        now,
+		State:          p.newState(now, region),
+		node:           n,
+		protocol:       service.Protocol,
+		connectTimeout: new(atomic.Int64),
+		certs:          &certificates{},
+		health:         &health{},
 	}
 	e.Pool = &upstream.Pool{Pending: pending, Queued: &e.State.Queued}
 	return e
@@ -207,9 +213,15 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 	e.Pool.AllowStreams(MaxStreams(service))
 	e.Pool.SetKeepAlive(service.KeepAlive)
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
-	settings := failover.Settings{Checked: service.Check != nil && !e.Address.SkipCheck, Strict: service.IsStrict(), Breaker: failover.BreakerConfig{
-		Off: !service.Breaker, Failures: service.ConsecutiveFailures, OpenFor: service.OpenFor,
-	}}
+	settings := failover.Settings{
+		Checked: service.Check != nil && !e.Address.SkipCheck,
+		Strict:  service.IsStrict(),
+		Breaker: failover.BreakerConfig{
+			Off:      !service.Breaker,
+			Failures: service.ConsecutiveFailures,
+			OpenFor:  service.OpenFor,
+		},
+	}
 	settings.IgnoresErrors = e.Address.SkipCheck && e.Address.Backup > 0
 	if service.Spec.MaxConnections > 0 { // the default limit leaves out streams, which the balancer counts
 		settings.MaxRequests = e.Connections(service.MaxConnections)

@@ -44,7 +44,12 @@ func (e *Endpoint) ConfigureGateway(service *routetable.Service, endpoints int, 
 		connect = max(connect, linkConnectTimeout)
 	}
 	e.connectTimeout.Store(int64(connect))
-	e.State.Configure(failover.Settings{Gateway: true, Breaker: failover.BreakerConfig{
-		Off: !service.Breaker, Failures: max(service.ConsecutiveFailures, linkFailures), OpenFor: min(service.OpenFor, linkOpenFor),
-	}})
+	e.State.Configure(failover.Settings{
+		Gateway: true,
+		Breaker: failover.BreakerConfig{
+			Off:      !service.Breaker,
+			Failures: max(service.ConsecutiveFailures, linkFailures),
+			OpenFor:  min(service.OpenFor, linkOpenFor),
+		},
+	})
 }

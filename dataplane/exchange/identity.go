@@ -37,8 +37,13 @@ func (id *Identity) PublicHost(received []byte) []byte {
 // of the prefix of the canonical path that a rule has matched, or negative.
 func (x *Exchange) Origin(matched int, https bool) routetable.Origin {
 	o := routetable.Origin{
-		Scheme: "http", Host: x.PublicHost(x.Host), Port: x.publicPort(https), Base: x.Proxied.Prefix,
-		Path: x.UpstreamPath, Query: x.Query, Prefix: matched,
+		Scheme: "http",
+		Host:   x.PublicHost(x.Host),
+		Port:   x.publicPort(https),
+		Base:   x.Proxied.Prefix,
+		Path:   x.UpstreamPath,
+		Query:  x.Query,
+		Prefix: matched,
 	}
 	if https {
 		o.Scheme = "https"

@@ -58,8 +58,15 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	x.Target.Latency.Observe(x.Attempt.Duration)
 	stream := isStream(&x.Attempt.Response)
 	x.Attempt.Outcome = failover.Outcome{
-		Kind: kind, Latency: x.Attempt.Duration, Answered: true, Stream: stream, Later: x.IsStatusInTrailers(kind), Client: clientHash(x.Client),
-		ServerError: isServerError(x), Busy: kind == failover.Unavailable && isBusy(x), Throttled: isThrottled(x),
+		Kind:        kind,
+		Latency:     x.Attempt.Duration,
+		Answered:    true,
+		Stream:      stream,
+		Later:       x.IsStatusInTrailers(kind),
+		Client:      clientHash(x.Client),
+		ServerError: isServerError(x),
+		Busy:        kind == failover.Unavailable && isBusy(x),
+		Throttled:   isThrottled(x),
 	}
 	e.State.Answer(now, x.Attempt.Outcome)
 	if stream {
@@ -98,8 +105,13 @@ func (fw *Forwarder) recordAttempt(x *exchange.Exchange, e *endpoint.Endpoint, b
 		status = x.Attempt.Response.Status
 	}
 	x.Scratch.Attempts = append(x.Scratch.Attempts, telemetry.Attempt{
-		Endpoint: e.Address.URL, Region: e.State.Region(), Outcome: outcome, Status: status,
-		After: begun.Sub(x.Start), Took: took, SpanID: x.Trace.Span,
+		Endpoint: e.Address.URL,
+		Region:   e.State.Region(),
+		Outcome:  outcome,
+		Status:   status,
+		After:    begun.Sub(x.Start),
+		Took:     took,
+		SpanID:   x.Trace.Span,
 	})
 }
 

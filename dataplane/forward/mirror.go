@@ -67,8 +67,13 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 	e.State.Begin(now)
 	fw.buildCopy(x, u, e)
 	x.Attempt.Mirror = &exchange.MirrorCopy{
-		Upstream: u, Endpoint: e, IsHead: x.IsHead(), Chunked: x.Length == message.Chunked,
-		Head: append([]byte(nil), x.Scratch.Request...), Next: x.Attempt.Mirror, Cost: cost,
+		Upstream: u,
+		Endpoint: e,
+		IsHead:   x.IsHead(),
+		Chunked:  x.Length == message.Chunked,
+		Head:     append([]byte(nil), x.Scratch.Request...),
+		Next:     x.Attempt.Mirror,
+		Cost:     cost,
 	}
 }
 
@@ -137,9 +142,13 @@ func (fw *Forwarder) endMirror(m *exchange.MirrorCopy, outcome failover.Outcome,
 func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, how string) {
 	begun := time.Now()
 	call := &upstream.Call{
-		Pool: m.Endpoint.Pool, MaxPending: m.Upstream.MaxPending, Rank: upstream.Rank{Priority: failover.Low},
-		Deadline: pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))},
-		IsHead:   m.IsHead, Idle: m.Upstream.Timeouts.Idle, Buffers: fw.ResponseBuffers,
+		Pool:       m.Endpoint.Pool,
+		MaxPending: m.Upstream.MaxPending,
+		Rank:       upstream.Rank{Priority: failover.Low},
+		Deadline:   pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))},
+		IsHead:     m.IsHead,
+		Idle:       m.Upstream.Timeouts.Idle,
+		Buffers:    fw.ResponseBuffers,
 	}
 	deliver := fw.deliverHTTP1
 	if m.Endpoint.HTTP2 != nil {

@@ -84,7 +84,8 @@ func (fw *Forwarder) connectThroughGateway(x *exchange.Exchange, e *endpoint.End
 func RemoteError(x *exchange.Exchange) problem.Error {
 	code, _ := message.Named(x.Attempt.Response.Fields, "x-meshgw-error")
 	return problem.Error{
-		Code: cmp.Or(problem.ParseCode(code), problem.ConnectFailure), Status: x.Attempt.Response.Status,
+		Code:   cmp.Or(problem.ParseCode(code), problem.ConnectFailure),
+		Status: x.Attempt.Response.Status,
 		Detail: "A gateway of another region could not connect to the upstream.",
 	}
 }

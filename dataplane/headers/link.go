@@ -21,9 +21,16 @@ func (h *Writer) BuildTCPRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 // appendLink appends the header for the remote gateway e.
 func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint) []byte {
 	l := link.Header{
-		Hop: 1, Node: h.gatewayHeaders.node[0].Value, Region: h.gatewayHeaders.node[1].Value,
-		Upstream: []byte(x.Target.Upstream.Name), Route: []byte(x.Rule.Name), Version: h.table.Load().Compiled.Version(),
-		Priority: x.Priority, Attempt: x.Attempt.Count, Client: x.Client, Hash: x.Attempt.Hash,
+		Hop:       1,
+		Node:      h.gatewayHeaders.node[0].Value,
+		Region:    h.gatewayHeaders.node[1].Value,
+		Upstream:  []byte(x.Target.Upstream.Name),
+		Route:     []byte(x.Rule.Name),
+		Version:   h.table.Load().Compiled.Version(),
+		Priority:  x.Priority,
+		Attempt:   x.Attempt.Count,
+		Client:    x.Client,
+		Hash:      x.Attempt.Hash,
 		Endpoints: x.Target.Upstream.Digest(e.Address.Region),
 	}
 	if cookie := []byte("cookie"); x.StickyEndpoint != nil && (live.IsEdited(x.Rule.RequestHeaders, cookie) || x.IsReplacedByAuth(cookie)) {

@@ -147,8 +147,14 @@ type closedStream struct {
 
 func newConn(conn net.Conn, cfg *Config, server bool, already []byte) *Conn {
 	c := &Conn{
-		cfg: cfg, conn: conn, server: server, readState: readState{decoder: newHeadDecoder(cfg.HeadLimit)}, streams: map[uint32]*Stream{}, window: defaultWindow,
-		peerSettings: peerSettings{peerWindow: defaultWindow, peerStreams: defaultPeerStreams, ready: make(chan struct{})}, done: make(chan struct{}),
+		cfg:          cfg,
+		conn:         conn,
+		server:       server,
+		readState:    readState{decoder: newHeadDecoder(cfg.HeadLimit)},
+		streams:      map[uint32]*Stream{},
+		window:       defaultWindow,
+		peerSettings: peerSettings{peerWindow: defaultWindow, peerStreams: defaultPeerStreams, ready: make(chan struct{})},
+		done:         make(chan struct{}),
 	}
 	c.in.init(conn, already)
 	c.out.init(c)

@@ -89,7 +89,9 @@ func (f frame) has(flag byte) bool { return f.flags&flag != 0 }
 
 func parseFrame(b []byte) frame {
 	return frame{
-		length: int(b[0])<<16 | int(b[1])<<8 | int(b[2]), kind: b[3], flags: b[4],
+		length: int(b[0])<<16 | int(b[1])<<8 | int(b[2]),
+		kind:   b[3],
+		flags:  b[4],
 		stream: binary.BigEndian.Uint32(b[5:]) & maxWindow,
 	}
 }

@@ -16,7 +16,9 @@ import (
 // newMonitor returns the monitor that tells all upstreams which remote gateways this node can reach.
 func (p *Planner) newMonitor() *reach.Monitor {
 	return reach.NewMonitor(reach.Config{
-		Spawn: p.node.Spawn, Pauses: p.node.Pauses, Log: p.log,
+		Spawn:  p.node.Spawn,
+		Pauses: p.node.Pauses,
+		Log:    p.log,
 		Dial: func(ctx context.Context, g reach.Gateway) (net.Conn, error) {
 			return p.dialLink(ctx, g, routetable.H2)
 		},

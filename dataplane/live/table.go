@@ -154,9 +154,12 @@ func (p *Table) Source() (*routetable.Table, *TrialTable) {
 
 func (b *Builder) table(t *routetable.Table, old *Table) *Table {
 	p := &Table{
-		Compiled: t, rules: make([]atomic.Pointer[Rule], t.RuleIndexLimit()),
-		UpstreamByName: make(map[string]*Upstream, len(t.Services())), authServices: map[string]*AuthService{},
-		region: b.Region, retired: make(chan struct{}),
+		Compiled:       t,
+		rules:          make([]atomic.Pointer[Rule], t.RuleIndexLimit()),
+		UpstreamByName: make(map[string]*Upstream, len(t.Services())),
+		authServices:   map[string]*AuthService{},
+		region:         b.Region,
+		retired:        make(chan struct{}),
 	}
 	for _, service := range t.Services() {
 		u := b.upstream(service, old)
@@ -186,8 +189,10 @@ func (b *Builder) upstream(service *routetable.Service, old *Table) *Upstream {
 // completeUpstream adds to a new upstream what requests need.
 func (b *Builder) completeUpstream(u *Upstream) {
 	u.ForwardedRule = &Rule{
-		Rule: &routetable.Rule{}, NoUpstreamSeries: b.Metrics.Unrouted, Traffic: b.UnroutedTraffic,
-		Targets: []*Target{{Upstream: u, Timeouts: u.Timeouts, Retries: u.RetryPolicy(nil), Series: b.seriesOf("", u), Latency: u.Shared.latencies.of("")}},
+		Rule:             &routetable.Rule{},
+		NoUpstreamSeries: b.Metrics.Unrouted,
+		Traffic:          b.UnroutedTraffic,
+		Targets:          []*Target{{Upstream: u, Timeouts: u.Timeouts, Retries: u.RetryPolicy(nil), Series: b.seriesOf("", u), Latency: u.Shared.latencies.of("")}},
 	}
 	b.Regions.UpdatePlan(time.Now(), u)
 }
@@ -236,7 +241,12 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 	for _, target := range r.Targets {
 		u := p.UpstreamByName[target.Upstream.Name]
 		live.Targets = append(live.Targets, &Target{
-			Upstream: u, Timeouts: target.Timeouts, Retries: target.Retries, weight: target.Weight, Series: b.seriesOf(r.Name, u), Latency: u.Shared.latencies.of(r.Name),
+			Upstream: u,
+			Timeouts: target.Timeouts,
+			Retries:  target.Retries,
+			weight:   target.Weight,
+			Series:   b.seriesOf(r.Name, u),
+			Latency:  u.Shared.latencies.of(r.Name),
 		})
 	}
 	live.shares = slices.Clone(live.Targets)

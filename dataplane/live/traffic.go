@@ -128,7 +128,11 @@ func (u *Upstream) Load(rate, cpu float64) failover.Load {
 		foreign = 0 // other regions count it as capacity, and would keep sending the requests that fail here
 	}
 	return failover.Load{
-		Upstream: u.Name, Foreign: foreign, Demand: r.demand(), Wanted: plan.Split.Wanted, Level: plan.level,
+		Upstream: u.Name,
+		Foreign:  foreign,
+		Demand:   r.demand(),
+		Wanted:   plan.Split.Wanted,
+		Level:    plan.level,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
 }

@@ -48,8 +48,11 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 		before = old.Trial.Live
 	}
 	next := &Table{
-		Compiled: t.Table, rules: make([]atomic.Pointer[Rule], t.Table.RuleIndexLimit()),
-		UpstreamByName: map[string]*Upstream{}, authServices: map[string]*AuthService{}, stored: b.StoredTenants,
+		Compiled:       t.Table,
+		rules:          make([]atomic.Pointer[Rule], t.Table.RuleIndexLimit()),
+		UpstreamByName: map[string]*Upstream{},
+		authServices:   map[string]*AuthService{},
+		stored:         b.StoredTenants,
 	}
 	live := &Trial{TrialTable: t, Live: next}
 	for _, service := range live.services(p) {

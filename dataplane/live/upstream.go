@@ -73,8 +73,11 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 		return previous
 	}
 	u := &Upstream{
-		Service: service, places: places, sources: sources,
-		otherRegions: otherRegions(places, p.region), checkedAlone: service.OnDemand != nil,
+		Service:      service,
+		places:       places,
+		sources:      sources,
+		otherRegions: otherRegions(places, p.region),
+		checkedAlone: service.OnDemand != nil,
 	}
 	u.digests = digestsOf(service)
 	if previous != nil {

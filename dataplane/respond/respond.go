@@ -186,8 +186,11 @@ func (rs *Responder) writeLocal(x *exchange.Exchange, fields []message.Field, bo
 		x.Result.BytesOut = int64(len(body))
 	}
 	x.Result.Response = exchange.Response{
-		Status: x.Result.Status, Fields: fields, Length: int64(len(body)), Body: body,
-		Close: closeAfter || rs.mustClose(x),
+		Status: x.Result.Status,
+		Fields: fields,
+		Length: int64(len(body)),
+		Body:   body,
+		Close:  closeAfter || rs.mustClose(x),
 	}
 	rs.send(x, &x.Result.Response, x.Result.Problem != nil)
 }

@@ -136,9 +136,11 @@ func (p *HTTP2Pool) DialOnce(ctx context.Context) (*http.ClientConn, error) {
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	transport := &http.Transport{
-		DialTLSContext:     func(context.Context, string, string) (net.Conn, error) { return raw, nil },
-		Protocols:          &protocols,
-		DisableCompression: true, MaxResponseHeaderBytes: maxHead, HTTP2: p.cfg,
+		DialTLSContext:         func(context.Context, string, string) (net.Conn, error) { return raw, nil },
+		Protocols:              &protocols,
+		DisableCompression:     true,
+		MaxResponseHeaderBytes: maxHead,
+		HTTP2:                  p.cfg,
 	}
 	c, err := transport.NewClientConn(ctx, "https", "endpoint:443") // that is, raw
 	if err != nil {

@@ -176,9 +176,13 @@ func (p *HTTP2Pool) connect(ctx context.Context) (*HTTP2Conn, error) {
 	now := time.Now()
 	c := &HTTP2Conn{expires: Lifetime(now), opened: now, socket: socket.Raw(socket.Unwrap(raw))}
 	c.conn = http2.Client(raw, &http2.Config{
-		HeadLimit: maxHead, Silence: http2Silence, Reply: http2Reply, Progress: http2Progress,
-		Pauses: p.registry.Pauses, Memory: p.registry.Memory,
-		Check: func(first []byte) error { return detectMismatch(first, true) },
+		HeadLimit: maxHead,
+		Silence:   http2Silence,
+		Reply:     http2Reply,
+		Progress:  http2Progress,
+		Pauses:    p.registry.Pauses,
+		Memory:    p.registry.Memory,
+		Check:     func(first []byte) error { return detectMismatch(first, true) },
 	})
 	if !p.registry.add(c.conn, raw) {
 		return nil, errors.Join(net.ErrClosed, c.conn.Close())

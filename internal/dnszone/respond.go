@@ -187,8 +187,13 @@ func (z *Zone) ttl() uint32 { return uint32(z.settings.TTL / time.Second) }
 // transferred, so the serial number and the timers only have customary values.
 func (z *Zone) soa(name string, ttl uint32) dns.RR {
 	return &dns.SOA{
-		Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: ttl},
-		Ns:  z.settings.NameServers[0] + ".", Mbox: "hostmaster." + z.apex,
-		Serial: 1, Refresh: 7200, Retry: 1800, Expire: 1209600, Minttl: ttl,
+		Hdr:     dns.RR_Header{Name: name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: ttl},
+		Ns:      z.settings.NameServers[0] + ".",
+		Mbox:    "hostmaster." + z.apex,
+		Serial:  1,
+		Refresh: 7200,
+		Retry:   1800,
+		Expire:  1209600,
+		Minttl:  ttl,
 	}
 }

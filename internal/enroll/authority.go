@@ -31,8 +31,13 @@ func newAuthority(now time.Time) (authority, error) {
 		return authority{}, err
 	}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "meshgw mesh CA " + rand.Text()[:8]}, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
-		KeyUsage: x509.KeyUsageCertSign, NotBefore: time.Unix(0, 0), NotAfter: now.AddDate(authorityYears, 0, 0),
+		Subject:               pkix.Name{CommonName: "meshgw mesh CA " + rand.Text()[:8]},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign,
+		NotBefore:             time.Unix(0, 0),
+		NotAfter:              now.AddDate(authorityYears, 0, 0),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	return authority{Certificate: der, Key: privateDER(key)}, err
@@ -85,9 +90,13 @@ func (a authority) issue(name string, id *Identity, now time.Time, lifetime time
 		return nil, err
 	}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		NotBefore: now.Add(-clockSlack), NotAfter: now.Add(lifetime),
+		Subject:               pkix.Name{CommonName: name},
+		DNSNames:              []string{name},
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		NotBefore:             now.Add(-clockSlack),
+		NotAfter:              now.Add(lifetime),
 	}
 	if ip := net.ParseIP(name); ip != nil { // TLS checks such a name as an address
 		template.IPAddresses = []net.IP{ip}

@@ -53,8 +53,11 @@ func (id *Identity) tlsConfig() (*tls.Config, error) {
 	template := &x509.Certificate{NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), NotBefore: time.Unix(0, 0)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, id.signing.Public(), id.signing)
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{joinProtocol}, SessionTicketsDisabled: true, ClientAuth: tls.RequireAnyClientCert,
-		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: id.signing}},
+		MinVersion:             tls.VersionTLS13,
+		NextProtos:             []string{joinProtocol},
+		SessionTicketsDisabled: true,
+		ClientAuth:             tls.RequireAnyClientCert,
+		Certificates:           []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: id.signing}},
 	}, err
 }
 

@@ -150,8 +150,11 @@ func (n *Node) Prepare(write func(name string, data []byte) error) error {
 }
 
 func recordOf(cfg *config.Config) *membership.Record {
-	return &membership.Record{Seeds: cfg.Gossip.Join, Settings: map[string]string{
-		"node": cfg.Node.Name, "region": cfg.Node.Region, "zone": cfg.Node.Zone, "advertise": cfg.Gossip.Advertise,
-		"bind": cfg.Gossip.Bind, "mesh": cfg.Listen.Mesh, "profile": cfg.Gossip.Profile, "mesh-cert-lifetime": cfg.MeshTLS.Lifetime.String(),
-	}}
+	return &membership.Record{
+		Seeds: cfg.Gossip.Join,
+		Settings: map[string]string{
+			"node": cfg.Node.Name, "region": cfg.Node.Region, "zone": cfg.Node.Zone, "advertise": cfg.Gossip.Advertise,
+			"bind": cfg.Gossip.Bind, "mesh": cfg.Listen.Mesh, "profile": cfg.Gossip.Profile, "mesh-cert-lifetime": cfg.MeshTLS.Lifetime.String(),
+		},
+	}
 }

@@ -86,7 +86,11 @@ func (s *state) admit(self *Identity, a applicant, taken error, now time.Time) (
 		return fmt.Errorf("the node's encryption key is invalid: %w", err)
 	}
 	s.Pins, err = s.Pins.add(self, pin{
-		Name: a.Name, SigningKey: a.signingKey, EncryptionKey: a.EncryptionKey, InvitedBy: s.Pins[self.fingerprint()].Name, Generation: s.Generation,
+		Name:          a.Name,
+		SigningKey:    a.signingKey,
+		EncryptionKey: a.EncryptionKey,
+		InvitedBy:     s.Pins[self.fingerprint()].Name,
+		Generation:    s.Generation,
 	})
 	return err
 }

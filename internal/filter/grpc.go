@@ -12,8 +12,10 @@ import (
 func GRPCResponse(x *exchange.Exchange, body []byte) *Response {
 	x.Result.GRPCStatus = grpc.OK
 	return &Response{
-		Status: 200, Fields: message.Append(nil, "content-type", []byte("application/grpc")),
-		Stream: &grpcMessage{body}, Length: message.Chunked,
+		Status: 200,
+		Fields: message.Append(nil, "content-type", []byte("application/grpc")),
+		Stream: &grpcMessage{body},
+		Length: message.Chunked,
 	}
 }
 

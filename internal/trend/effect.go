@@ -89,7 +89,10 @@ func (t *Tracker) effects(now time.Time, line, unrouted *timeline, changes []Cha
 			current = max(current, t.slotAt(changes[0].Since)+1)
 		}
 		e := Effect{
-			Change: c, Age: now.Sub(c.Since), Before: line.between(past, at), After: line.since(at),
+			Change:  c,
+			Age:     now.Sub(c.Since),
+			Before:  line.between(past, at),
+			After:   line.since(at),
 			Current: line.since(current),
 		}
 		for _, kind := range [...]Kind{Failed, Rejected, Slow} {
@@ -200,8 +203,11 @@ func (r *Route) Harm() (Harm, bool) {
 		}
 		if moved := e.moved(); moved > 0 {
 			return Harm{
-				Effect: e, Kind: Rejected, Unrouted: true, Requests: uint64(moved),
-				Share: min(1, moved/e.Routed.Expected),
+				Effect:   e,
+				Kind:     Rejected,
+				Unrouted: true,
+				Requests: uint64(moved),
+				Share:    min(1, moved/e.Routed.Expected),
 			}, true
 		}
 	}

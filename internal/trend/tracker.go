@@ -167,7 +167,9 @@ func (t *Tracker) Report(now time.Time, filling map[string]Slot, changesOf func(
 	var all []Route
 	for name, line := range lines {
 		r := Route{
-			Name: name, Moment: line.since(t.slot - moment), Minute: line.since(t.slot - minute),
+			Name:    name,
+			Moment:  line.since(t.slot - moment),
+			Minute:  line.since(t.slot - minute),
 			Period:  line.since(t.slot - period),
 			Changes: t.effects(now, line, unrouted, changesOf(name)),
 		}

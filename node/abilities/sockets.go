@@ -24,7 +24,9 @@ func (n Node) sockets(upstreams []*routetable.Service) (problems []api.Mistake) 
 			}
 			if err := checkSocket(n.SocketDirs, e.Socket); err != nil {
 				problems = append(problems, api.Mistake{
-					Object: u.Spec.ID().String(), Field: "endpoints", Detail: fmt.Sprintf("%s: %v", e.URL, err),
+					Object:  u.Spec.ID().String(),
+					Field:   "endpoints",
+					Detail:  fmt.Sprintf("%s: %v", e.URL, err),
 					Warning: !errors.Is(err, dial.ErrSocketNotAllowed),
 				})
 			}

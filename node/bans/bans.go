@@ -210,7 +210,12 @@ func (b *Bans) commit(p netip.Prefix, prepare func() ([]byte, error)) error {
 
 func apiBan(b ban.Ban) api.Ban {
 	return api.Ban{
-		CIDR: b.Prefix.String(), ForMillis: b.For.Milliseconds(), LeftMillis: b.Left.Milliseconds(),
-		Reason: b.Reason, By: b.By, Node: b.Node, At: b.At,
+		CIDR:       b.Prefix.String(),
+		ForMillis:  b.For.Milliseconds(),
+		LeftMillis: b.Left.Milliseconds(),
+		Reason:     b.Reason,
+		By:         b.By,
+		Node:       b.Node,
+		At:         b.At,
 	}
 }

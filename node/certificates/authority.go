@@ -72,8 +72,10 @@ func (a *authority) clientThrough(transport *validations) (*acmez.Client, *retry
 	waits := &retryAfter{RoundTripper: transport, began: time.Now()}
 	return &acmez.Client{
 		Client: &acme.Client{
-			Directory: a.settings.Directory, UserAgent: a.userAgent, PollTimeout: orderTimeout,
-			HTTPClient: &http.Client{Transport: waits, Timeout: requestTimeout},
+			Directory:   a.settings.Directory,
+			UserAgent:   a.userAgent,
+			PollTimeout: orderTimeout,
+			HTTPClient:  &http.Client{Transport: waits, Timeout: requestTimeout},
 		},
 		ChallengeSolvers: a.solvers,
 	}, waits

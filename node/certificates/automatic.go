@@ -106,10 +106,18 @@ type Automatic struct {
 // are preferred for their names.
 func New(cfg *config.Config, build string, now func() time.Time, files func() []*x509.Certificate, log zerolog.Logger) (*Automatic, error) {
 	a := &Automatic{
-		settings: cfg.ACME, selected: cfg.Listen.Automatic, self: cfg.Node.Name, zone: cfg.DNS.Zone, log: log, now: now, files: files,
-		wake:  make(chan struct{}, 1),
-		asked: map[string]time.Time{}, cleaned: now(),
-		asker: newAsker(now, log), waiting: make(chan struct{}, maxWaiting),
+		settings: cfg.ACME,
+		selected: cfg.Listen.Automatic,
+		self:     cfg.Node.Name,
+		zone:     cfg.DNS.Zone,
+		log:      log,
+		now:      now,
+		files:    files,
+		wake:     make(chan struct{}, 1),
+		asked:    map[string]time.Time{},
+		cleaned:  now(),
+		asker:    newAsker(now, log),
+		waiting:  make(chan struct{}, maxWaiting),
 	}
 	a.SetRoutes(nil)
 	a.challenges = newChallenges(func(ctx context.Context, question string) string { return a.mesh.Ask(ctx, question) })

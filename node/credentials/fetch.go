@@ -72,12 +72,15 @@ func (f *fetcher) fetch(ctx context.Context, address string) ([]byte, error) {
 
 // get follows no redirect from HTTPS to HTTP.
 func get(ctx context.Context, way http.RoundTripper, address string) ([]byte, error) {
-	client := &http.Client{Transport: way, CheckRedirect: func(to *http.Request, via []*http.Request) error {
-		if len(via) > 3 || (via[0].URL.Scheme == "https" && to.URL.Scheme != "https") {
-			return errRedirect
-		}
-		return nil
-	}}
+	client := &http.Client{
+		Transport: way,
+		CheckRedirect: func(to *http.Request, via []*http.Request) error {
+			if len(via) > 3 || (via[0].URL.Scheme == "https" && to.URL.Scheme != "https") {
+				return errRedirect
+			}
+			return nil
+		},
+	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return nil, err

@@ -87,7 +87,8 @@ func (m *MeshTLS) Reload() error {
 		}
 	}
 	m.loaded.Store(&meshCertificates{
-		own: pair.Leaf, roots: trusted,
+		own:    pair.Leaf,
+		roots:  trusted,
 		link:   endpoints{m.serverConfig(pair, roots, "h2", "http/1.1"), m.clientConfig(pair, roots, "http/1.1")},
 		stream: endpoints{m.serverConfig(pair, roots, streamProtocol), m.clientConfig(pair, roots, streamProtocol)},
 	})
@@ -96,15 +97,23 @@ func (m *MeshTLS) Reload() error {
 
 func (m *MeshTLS) serverConfig(pair tls.Certificate, roots *x509.CertPool, protocols ...string) *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: protocols, Time: m.now,
-		Certificates: []tls.Certificate{pair}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert,
+		MinVersion:   tls.VersionTLS13,
+		NextProtos:   protocols,
+		Time:         m.now,
+		Certificates: []tls.Certificate{pair},
+		ClientCAs:    roots,
+		ClientAuth:   tls.RequireAndVerifyClientCert,
 	}
 }
 
 func (m *MeshTLS) clientConfig(pair tls.Certificate, roots *x509.CertPool, protocols ...string) *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: protocols, Time: m.now,
-		Certificates: []tls.Certificate{pair}, RootCAs: roots, ClientSessionCache: tls.NewLRUClientSessionCache(0),
+		MinVersion:         tls.VersionTLS13,
+		NextProtos:         protocols,
+		Time:               m.now,
+		Certificates:       []tls.Certificate{pair},
+		RootCAs:            roots,
+		ClientSessionCache: tls.NewLRUClientSessionCache(0),
 	}
 }
 
@@ -165,8 +174,10 @@ func (m *MeshTLS) StreamClient(node string) *tls.Config {
 	config.InsecureSkipVerify = true // VerifyConnection checks everything except the name
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		options := x509.VerifyOptions{
-			Roots: config.RootCAs, Intermediates: pool(s.PeerCertificates[1:]), CurrentTime: m.now(),
-			KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+			Roots:         config.RootCAs,
+			Intermediates: pool(s.PeerCertificates[1:]),
+			CurrentTime:   m.now(),
+			KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		}
 		_, err := s.PeerCertificates[0].Verify(options)
 		return err

@@ -51,8 +51,13 @@ type Store struct {
 // from.
 func New(dir *datadir.Dir, blocked func(netip.AddrPort) bool, log zerolog.Logger) *Store {
 	s := &Store{
-		dir: dir, log: log, fetch: newFetcher(blocked).fetch, wakeup: make(chan struct{}, 1), staleAdded: make(chan struct{}, 1),
-		sources: map[string]*source{}, staleCopies: map[string]bool{},
+		dir:         dir,
+		log:         log,
+		fetch:       newFetcher(blocked).fetch,
+		wakeup:      make(chan struct{}, 1),
+		staleAdded:  make(chan struct{}, 1),
+		sources:     map[string]*source{},
+		staleCopies: map[string]bool{},
 	}
 	_, _ = rand.Read(s.secret[:]) // never fails
 	return s

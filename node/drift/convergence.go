@@ -32,10 +32,14 @@ const maxEdits = 256
 
 // NewConvergence registers the metric of the measurements.
 func NewConvergence(registry prometheus.Registerer) *Convergence {
-	s := &Convergence{added: make(chan struct{}, 1), seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: "meshgw_routes_convergence_seconds", Help: "Histogram: time until all reachable nodes served an edit made on this node.",
-		Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
-	})}
+	s := &Convergence{
+		added: make(chan struct{}, 1),
+		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name:    "meshgw_routes_convergence_seconds",
+			Help:    "Histogram: time until all reachable nodes served an edit made on this node.",
+			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
+		}),
+	}
 	registry.MustRegister(s.seconds)
 	return s
 }

@@ -98,8 +98,12 @@ func (d *Watch) Update(now time.Time, tables []ServedTable) {
 			continue
 		}
 		lag := api.DriftNode{
-			Name: h.Name, RoutesVersion: h.Version, RoutesDigest: h.Digest, VersionsBehind: top.Version - h.Version,
-			Reason: d.reason(h), Since: now,
+			Name:           h.Name,
+			RoutesVersion:  h.Version,
+			RoutesDigest:   h.Digest,
+			VersionsBehind: top.Version - h.Version,
+			Reason:         d.reason(h),
+			Since:          now,
 		}
 		if i := slices.IndexFunc(d.drift.Nodes, func(o api.DriftNode) bool { return o.Name == h.Name }); i >= 0 {
 			lag.Since = d.drift.Nodes[i].Since

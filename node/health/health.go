@@ -51,9 +51,11 @@ type Report struct {
 func New(self string, incarnation uint32, region string) *State {
 	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, OldestGraveFirst: true, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20} // together they fit in one message
 	return &State{
-		self: self, incarnation: incarnation, region: region,
-		Map:    crdt.NewMap(bounds, checkHealthEntry),
-		byNode: map[string]Report{},
+		self:        self,
+		incarnation: incarnation,
+		region:      region,
+		Map:         crdt.NewMap(bounds, checkHealthEntry),
+		byNode:      map[string]Report{},
 	}
 }
 

@@ -153,11 +153,19 @@ func (h *History) read(s *series, now time.Time) api.TrafficHistory {
 
 func (p *point) api() api.TrafficPoint {
 	out := api.TrafficPoint{
-		Seconds: float64(p.windows) * telemetry.Window.Seconds(),
-		Errors:  uint64(p.errors), BytesIn: p.in, BytesOut: p.out, P99: float64(p.p99) / 1000, CPU: float64(p.cpu),
+		Seconds:  float64(p.windows) * telemetry.Window.Seconds(),
+		Errors:   uint64(p.errors),
+		BytesIn:  p.in,
+		BytesOut: p.out,
+		P99:      float64(p.p99) / 1000,
+		CPU:      float64(p.cpu),
 		Status: api.StatusCounts{
-			None: float64(p.classes[0]), Informational: float64(p.classes[1]), Success: float64(p.classes[2]),
-			Redirect: float64(p.classes[3]), ClientError: float64(p.classes[4]), ServerError: float64(p.classes[5]),
+			None:          float64(p.classes[0]),
+			Informational: float64(p.classes[1]),
+			Success:       float64(p.classes[2]),
+			Redirect:      float64(p.classes[3]),
+			ClientError:   float64(p.classes[4]),
+			ServerError:   float64(p.classes[5]),
 		},
 	}
 	for _, n := range p.classes {

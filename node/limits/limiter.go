@@ -103,13 +103,25 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 		hasRoutes = c.Routes.HasTable
 	}
 	l := &Limiter{
-		self:   NodeID(id.ID),
-		engine: quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
-		epoch:  time.Now(), state: state, mesh: mesh, reach: c.Reach, hasRoutes: hasRoutes, log: log,
-		inbox: make(chan []byte, 4096), pollNow: make(chan struct{}, 1), membersChanged: make(chan struct{}, 1), ended: make(chan struct{}),
-		nodeJoined: make(chan struct{}, 1), recordsDue: make(chan struct{}, 1), configured: make(chan struct{}, 1),
-		waiting: map[quota.Ticket]chan quota.Decision{}, resolvedEarly: map[quota.Ticket]quota.Decision{},
-		names: map[quota.Key]string{}, nodes: map[quota.NodeID]string{},
+		self:           NodeID(id.ID),
+		engine:         quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
+		epoch:          time.Now(),
+		state:          state,
+		mesh:           mesh,
+		reach:          c.Reach,
+		hasRoutes:      hasRoutes,
+		log:            log,
+		inbox:          make(chan []byte, 4096),
+		pollNow:        make(chan struct{}, 1),
+		membersChanged: make(chan struct{}, 1),
+		ended:          make(chan struct{}),
+		nodeJoined:     make(chan struct{}, 1),
+		recordsDue:     make(chan struct{}, 1),
+		configured:     make(chan struct{}, 1),
+		waiting:        map[quota.Ticket]chan quota.Decision{},
+		resolvedEarly:  map[quota.Ticket]quota.Decision{},
+		names:          map[quota.Key]string{},
+		nodes:          map[quota.NodeID]string{},
 	}
 	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }
 	isFinal := func(r quota.Record, wallTime time.Time) bool { return l.engine.IsFinal(l.now(), wallTime, r) }

@@ -73,9 +73,19 @@ func (l *Limiter) describe(s quota.KeyStatus) api.LimitKey {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := api.LimitKey{
-		Key: hexKey(s.Key), Of: l.names[s.Key], Kind: "rate", Home: l.nodes[s.Home],
-		Mode: s.Mode, Why: modeReason(s.Mode), Lease: s.Rate, Leased: s.Leased, Demand: s.Demand, Rate: s.Measured, Admitted: s.Admitted, Waiting: s.Waiting,
-		Used: int64(math.Round(s.Used)),
+		Key:      hexKey(s.Key),
+		Of:       l.names[s.Key],
+		Kind:     "rate",
+		Home:     l.nodes[s.Home],
+		Mode:     s.Mode,
+		Why:      modeReason(s.Mode),
+		Lease:    s.Rate,
+		Leased:   s.Leased,
+		Demand:   s.Demand,
+		Rate:     s.Measured,
+		Admitted: s.Admitted,
+		Waiting:  s.Waiting,
+		Used:     int64(math.Round(s.Used)),
 	}
 	if s.Limit.Slots > 0 {
 		k.Kind = "concurrency"
@@ -91,7 +101,11 @@ func (l *Limiter) describeHome(k *api.LimitKey, h quota.HomeStatus) {
 	k.Used = int64(math.Round(h.Used))
 	for _, u := range h.Users {
 		k.Users = append(k.Users, api.LimitUser{
-			Node: l.nodes[u.Node], Demand: u.Demand, Lease: u.Rate, AgeMS: float64(u.Age) / float64(time.Millisecond), Silent: u.Silent,
+			Node:   l.nodes[u.Node],
+			Demand: u.Demand,
+			Lease:  u.Rate,
+			AgeMS:  float64(u.Age) / float64(time.Millisecond),
+			Silent: u.Silent,
 		})
 	}
 }

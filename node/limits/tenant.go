@@ -66,8 +66,14 @@ func (l *Limiter) addQuota(
 	}
 	used := l.Used(RateOf(own), key)
 	q := api.TenantQuota{
-		Name: limit.Name, Rate: own.Spec.Rate.String(), Cost: own.Spec.Cost, Scope: "mesh", Shadow: own.Shadow,
-		Limit: own.Burst, Used: used, Remaining: max(0, own.Burst-used),
+		Name:      limit.Name,
+		Rate:      own.Spec.Rate.String(),
+		Cost:      own.Spec.Cost,
+		Scope:     "mesh",
+		Shadow:    own.Shadow,
+		Limit:     own.Burst,
+		Used:      used,
+		Remaining: max(0, own.Burst-used),
 	}
 	if own.PerNode {
 		q.Scope = "node"
@@ -90,8 +96,12 @@ func ownLimit(t *routetable.TenantRule) *routetable.LimitRule {
 		return nil
 	}
 	return &routetable.LimitRule{
-		Name: tenantPrefix + t.Name, N: t.N, Per: t.Per, Burst: t.Burst, Shadow: t.Shadow,
-		Spec: &routetable.Limit{Rate: t.Spec.Limits.Rate},
+		Name:   tenantPrefix + t.Name,
+		N:      t.N,
+		Per:    t.Per,
+		Burst:  t.Burst,
+		Shadow: t.Shadow,
+		Spec:   &routetable.Limit{Rate: t.Spec.Limits.Rate},
 	}
 }
 

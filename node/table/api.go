@@ -227,12 +227,18 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 	}
 	for _, file := range slices.Sorted(maps.Keys(changed)) {
 		if program, ok := replica.ProgramOf(file); ok && file != p.Author() {
-			warnings = append(warnings, api.Mistake{Object: changed[file][0].ID, Detail: fmt.Sprintf(
-				"the controller %s owns %s, and will overwrite this edit with its next update", program, summaryOfNames(changed[file]))})
+			warnings = append(warnings, api.Mistake{
+				Object: changed[file][0].ID,
+				Detail: fmt.Sprintf(
+					"the controller %s owns %s, and will overwrite this edit with its next update", program, summaryOfNames(changed[file])),
+			})
 		}
 		if node, ok := watched[truncate(file)]; ok {
-			warnings = append(warnings, api.Mistake{Object: changed[file][0].ID, Detail: fmt.Sprintf(
-				"node %s watches the route file %s, which also has %s: make the change there too. Otherwise the next change of an object in the file undoes this edit", node, file, summaryOfNames(changed[file]))})
+			warnings = append(warnings, api.Mistake{
+				Object: changed[file][0].ID,
+				Detail: fmt.Sprintf(
+					"node %s watches the route file %s, which also has %s: make the change there too. Otherwise the next change of an object in the file undoes this edit", node, file, summaryOfNames(changed[file])),
+			})
 		}
 	}
 	return warnings
@@ -436,8 +442,14 @@ func (r *Routes) history(edit func(routetable.Object)) []api.Changeset {
 			changes[i].Before = string(c.Before)
 		}
 		all = append(all, api.Changeset{
-			ID: rev.Stamp.String(), Version: rev.Stamp.Version, Node: rev.Stamp.Node, At: rev.At, By: rev.Author,
-			Message: message, Conflict: lost[rev.Stamp], Changes: changes,
+			ID:       rev.Stamp.String(),
+			Version:  rev.Stamp.Version,
+			Node:     rev.Stamp.Node,
+			At:       rev.At,
+			By:       rev.Author,
+			Message:  message,
+			Conflict: lost[rev.Stamp],
+			Changes:  changes,
 		})
 	}
 	return all

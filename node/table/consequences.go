@@ -33,8 +33,9 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 	for _, name := range deleted {
 		if routes := listedBy[name]; len(routes) > 0 && !slices.Contains(inSettings, name) {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Object: routetable.ID{Kind: routetable.KindListener, Name: name}.String(),
-				Message: fmt.Sprintf("listener %s is deleted, but is still listed by %s, which can no longer be reached there", name, summaryOfNames(routes)),
+				Severity: routetable.Warning,
+				Object:   routetable.ID{Kind: routetable.KindListener, Name: name}.String(),
+				Message:  fmt.Sprintf("listener %s is deleted, but is still listed by %s, which can no longer be reached there", name, summaryOfNames(routes)),
 			})
 		}
 	}

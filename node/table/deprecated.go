@@ -123,8 +123,13 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 		}
 		if t.route == "" || !succeeded(t.route, version.Version, failed.first.Add(-blameTrial)) {
 			worst = &api.Blame{
-				Version: version.String(), Since: since, Route: t.route, Path: t.path, Failed: failed.count, Cause: t.cause,
-				Undo: "meshgw routes history",
+				Version: version.String(),
+				Since:   since,
+				Route:   t.route,
+				Path:    t.path,
+				Failed:  failed.count,
+				Cause:   t.cause,
+				Undo:    "meshgw routes history",
 			}
 			if at+1 < len(history) { // without the first version there would be no routes
 				worst.Undo = "meshgw routes undo " + version.String()

@@ -26,7 +26,9 @@ func sharedUpstreams(file *routefile.File, p *replica.PreparedEdit) (warnings ro
 		u := &file.Spec.Upstreams[i]
 		if others := otherUsers[u.Name]; moved[u.Name] && ownUsers[u.Name] != "" && len(others) > 0 {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Path: fmt.Sprintf("upstreams[%d].endpoints", i), Object: u.ID().String(),
+				Severity: routetable.Warning,
+				Path:     fmt.Sprintf("upstreams[%d].endpoints", i),
+				Object:   u.ID().String(),
 				Message: fmt.Sprintf("the new endpoints of upstream %s also get the requests of routes outside this file: %s. "+
 					"If they belong to another service, use another name", u.Name, someNames(others)),
 			})
@@ -107,8 +109,10 @@ func (r *Routes) adminEndpoints(spec *routetable.Spec, next *routetable.Table) (
 		})
 		if at >= 0 {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Path: fmt.Sprintf("upstreams[%d].endpoints[%d].url", i, at), Object: service.Spec.ID().String(),
-				Message: fmt.Sprintf("%s is the admin port of node %s, so clients could reach the admin API: check the port", service.Endpoints[at].URL, r.cfg.Node),
+				Severity: routetable.Warning,
+				Path:     fmt.Sprintf("upstreams[%d].endpoints[%d].url", i, at),
+				Object:   service.Spec.ID().String(),
+				Message:  fmt.Sprintf("%s is the admin port of node %s, so clients could reach the admin API: check the port", service.Endpoints[at].URL, r.cfg.Node),
 			})
 		}
 	}

@@ -35,15 +35,24 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 	}
 	if rule := table.MatchTCP(request.Listener, request.Host); rule != nil && request.Listener == "https" {
 		return api.Explanation{
-			Node: r.cfg.Node, Version: table.Version(), Digest: table.Digest(), Route: rule.Name, Upstream: upstreamsOf(rule),
-			Why: "TLS connections for the host are passed through", Near: []api.NearbyRoute{},
+			Node:     r.cfg.Node,
+			Version:  table.Version(),
+			Digest:   table.Digest(),
+			Route:    rule.Name,
+			Upstream: upstreamsOf(rule),
+			Why:      "TLS connections for the host are passed through",
+			Near:     []api.NearbyRoute{},
 		}, nil
 	}
 	lenient := applyLenientReading(table, request, q.URL)
 	found := routetable.Explain(table, request)
 	e := api.Explanation{
-		Node: r.cfg.Node, Version: table.Version(), Digest: table.Digest(), Route: found.Route,
-		Why: strings.Join(found.Why, ", ") + lenient, Near: []api.NearbyRoute{},
+		Node:    r.cfg.Node,
+		Version: table.Version(),
+		Digest:  table.Digest(),
+		Route:   found.Route,
+		Why:     strings.Join(found.Why, ", ") + lenient,
+		Near:    []api.NearbyRoute{},
 	}
 	if found.Route == "" {
 		e.Why = "no route matches"

@@ -277,7 +277,9 @@ func (f *routeFile) applyIfChanged() error {
 
 func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	now := fileState{
-		objects: sourceObjects(file), read: read.paths, nothing: read.nothing,
+		objects: sourceObjects(file),
+		read:    read.paths,
+		nothing: read.nothing,
 		changed: f.applied.Path != f.path || f.applied.SHA256 != read.sum,
 		omits: func(name, kind string) bool {
 			i := slices.IndexFunc(read.sources, func(s routefile.Source) bool { return s.Name == name })
@@ -401,7 +403,12 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 	}
 	apply := func(keep func(routetable.ID) bool) (*replica.PreparedEdit, routetable.Problems, error) {
 		edit := replica.Edit{
-			Source: f.path, Part: true, Delete: c.remove, Author: author(f.path), Message: "route file changed", At: f.routes.cfg.Now(),
+			Source:   f.path,
+			Part:     true,
+			Delete:   c.remove,
+			Author:   author(f.path),
+			Message:  "route file changed",
+			At:       f.routes.cfg.Now(),
 			IfDigest: ifDigest,
 		}
 		if err := f.check(file.Part(keep), edit); err != nil {

@@ -16,8 +16,14 @@ func (r *Routes) ListRoutes() []api.RouteSummary {
 	for _, rule := range r.store.Table().Rules() {
 		route := rule.Spec
 		s := api.RouteSummary{
-			Name: route.Name, Hosts: append([]string{}, route.Hosts...), Match: []string{}, Action: actionText(rule), Auth: []string{},
-			Limits: append([]string{}, route.Limits...), Source: r.store.ProgramOf(route.ID()), Conditions: []string{},
+			Name:       route.Name,
+			Hosts:      append([]string{}, route.Hosts...),
+			Match:      []string{},
+			Action:     actionText(rule),
+			Auth:       []string{},
+			Limits:     append([]string{}, route.Limits...),
+			Source:     r.store.ProgramOf(route.ID()),
+			Conditions: []string{},
 		}
 		for i := range route.Match {
 			s.Match = append(s.Match, matchText(&route.Match[i], shortPathText))

@@ -148,9 +148,11 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 	r.hooks = Hooks{ // until Start
 		UnknownListeners: func([]routetable.Route) routetable.Problems { return nil },
 		WatchedFiles:     func() map[string]string { return nil },
-		Edited:           func() {}, ReportChanged: func() {},
-		Lacks: cfg.Lacks, Obstacle: r.ownObstacle,
-		Synced: func() bool { return true },
+		Edited:           func() {},
+		ReportChanged:    func() {},
+		Lacks:            cfg.Lacks,
+		Obstacle:         r.ownObstacle,
+		Synced:           func() bool { return true },
 
 		LacksForListeners: func([]routetable.Listener) []api.Mistake { return nil }, // the node tries again to open what it cannot
 	}

@@ -51,7 +51,8 @@ func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 	for rule := range background.InSteps(table.Rules()) {
 		if missing := r.cfg.Unsupported(rule); len(missing) > 0 {
 			all = append(all, replica.Unserved{
-				Object: "route/" + rule.Name, Stamp: rule.Stamp,
+				Object: "route/" + rule.Name,
+				Stamp:  rule.Stamp,
 				Reason: "not supported by this version: " + strings.Join(missing, ", "),
 			})
 		}
@@ -63,8 +64,12 @@ func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 func (r *Routes) Report() roster.Routes {
 	active := r.active.Load()
 	report := roster.Routes{
-		Version: active.table.Version(), Digest: active.table.Digest(), AppliedAt: active.since.UnixMilli(),
-		Held: len(active.unserved), HeldReason: unservedReason(active.unserved), File: truncate(r.file.path),
+		Version:    active.table.Version(),
+		Digest:     active.table.Digest(),
+		AppliedAt:  active.since.UnixMilli(),
+		Held:       len(active.unserved),
+		HeldReason: unservedReason(active.unserved),
+		File:       truncate(r.file.path),
 	}
 	if r.file.isAwaitingMesh() {
 		report.Brings = 1

@@ -32,7 +32,8 @@ func (r *Routes) takenTenantNames(spec *routetable.Spec, source string) (errs ro
 		t := &spec.Tenants[i]
 		if r.cfg.StoredTenants.Has(t.Name) && r.store.ProgramOf(t.ID()) != program {
 			errs = append(errs, routetable.Problem{
-				Object: t.ID().String(), Path: check.Element("tenants", i) + ".name",
+				Object:  t.ID().String(),
+				Path:    check.Element("tenants", i) + ".name",
 				Message: "a stored tenant has this name: use another name",
 			})
 		}
@@ -54,7 +55,9 @@ func (r *Routes) tenantWarnings(p *replica.PreparedEdit) (warnings routetable.Pr
 		}
 		if clash := r.cfg.StoredTenants.Clash(t); clash != "" {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Object: t.ID().String(), Message: clash,
+				Severity: routetable.Warning,
+				Object:   t.ID().String(),
+				Message:  clash,
 			})
 		}
 	}

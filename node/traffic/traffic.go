@@ -257,13 +257,21 @@ func ratesOf(c telemetry.Count) api.TrafficRates {
 	q := c.Latency.Quantiles(.5, .9, .99)
 	rate := func(n uint64) float64 { return float64(n) / c.Seconds }
 	return api.TrafficRates{
-		RPS: rate(c.Requests), Errors: rate(c.Errors),
-		P50: inMilliseconds(q[0]), P90: inMilliseconds(q[1]), P99: inMilliseconds(q[2]),
+		RPS:    rate(c.Requests),
+		Errors: rate(c.Errors),
+		P50:    inMilliseconds(q[0]),
+		P90:    inMilliseconds(q[1]),
+		P99:    inMilliseconds(q[2]),
 		Status: api.StatusCounts{
-			None: rate(c.Classes[0]), Informational: rate(c.Classes[1]), Success: rate(c.Classes[2]),
-			Redirect: rate(c.Classes[3]), ClientError: rate(c.Classes[4]), ServerError: rate(c.Classes[5]),
+			None:          rate(c.Classes[0]),
+			Informational: rate(c.Classes[1]),
+			Success:       rate(c.Classes[2]),
+			Redirect:      rate(c.Classes[3]),
+			ClientError:   rate(c.Classes[4]),
+			ServerError:   rate(c.Classes[5]),
 		},
-		BytesIn: rate(c.In), BytesOut: rate(c.Out),
+		BytesIn:  rate(c.In),
+		BytesOut: rate(c.Out),
 	}
 }
 

@@ -102,8 +102,13 @@ type requestKind struct{ Table, Outcome string }
 // New returns the trials of a node. Run does the work.
 func New(cfg Config) *Trials {
 	return &Trials{
-		cfg: cfg, set: trial.NewSet(cfg.ID, cfg.Incarnation), wakeup: make(chan struct{}, 1),
-		ended: map[string]time.Time{}, strays: map[string]time.Time{}, ends: map[trial.EndKind]int{}, total: map[requestKind]uint64{},
+		cfg:    cfg,
+		set:    trial.NewSet(cfg.ID, cfg.Incarnation),
+		wakeup: make(chan struct{}, 1),
+		ended:  map[string]time.Time{},
+		strays: map[string]time.Time{},
+		ends:   map[trial.EndKind]int{},
+		total:  map[requestKind]uint64{},
 	}
 }
 

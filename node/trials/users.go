@@ -80,9 +80,20 @@ func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base
 		return api.Trial{}, api.NewProblem(http.StatusConflict, "nothing was changed: trial %s is running. End it first with `meshgw routes trial stop` or `promote`", running.ID())
 	}
 	next := &trial.Trial{
-		Number: base + 1, Node: t.cfg.Node, Seed: newSeed(), Changes: changes, Base: base,
-		Author: by, Message: message, At: t.cfg.Now().UTC(), Steps: p.Steps, StepFor: p.StepFor, Key: p.Key, Expect: p.Expect,
-		Usual: p.Usual, Content: trial.HashChanges(changes),
+		Number:  base + 1,
+		Node:    t.cfg.Node,
+		Seed:    newSeed(),
+		Changes: changes,
+		Base:    base,
+		Author:  by,
+		Message: message,
+		At:      t.cfg.Now().UTC(),
+		Steps:   p.Steps,
+		StepFor: p.StepFor,
+		Key:     p.Key,
+		Expect:  p.Expect,
+		Usual:   p.Usual,
+		Content: trial.HashChanges(changes),
 	}
 	for _, k := range t.set.All() {
 		next.Number = max(next.Number, k.Number+1)
@@ -284,8 +295,17 @@ func (t *Trials) ShowRunning() *api.Trial {
 // ShowTrial returns a trial for users.
 func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 	s := api.Trial{
-		ID: k.ID(), At: k.At, By: k.Author, Message: k.Message, Share: k.Share.Percent() / 100, Steps: []float64{},
-		ForMillis: k.StepFor.Milliseconds(), Key: string(k.Key), Usual: k.Usual, Changes: []api.Change{}, Nodes: []api.TrialNode{},
+		ID:        k.ID(),
+		At:        k.At,
+		By:        k.Author,
+		Message:   k.Message,
+		Share:     k.Share.Percent() / 100,
+		Steps:     []float64{},
+		ForMillis: k.StepFor.Milliseconds(),
+		Key:       string(k.Key),
+		Usual:     k.Usual,
+		Changes:   []api.Change{},
+		Nodes:     []api.TrialNode{},
 	}
 	for _, step := range k.Steps {
 		s.Steps = append(s.Steps, step.Percent()/100)

@@ -74,8 +74,12 @@ func (d *decoder) call(k byte, key uint64) Call {
 
 func (d *decoder) answer(k byte, key uint64) Answer {
 	return Answer{
-		Key: key, Allowed: k&flagAllowed != 0, Declined: k&flagDeclined != 0, Busy: k&flagBusy != 0,
-		ID: uint64(d.uvarint(maxSeq)), Remaining: d.uvarint(maxAmount),
+		Key:        key,
+		Allowed:    k&flagAllowed != 0,
+		Declined:   k&flagDeclined != 0,
+		Busy:       k&flagBusy != 0,
+		ID:         uint64(d.uvarint(maxSeq)),
+		Remaining:  d.uvarint(maxAmount),
 		RetryAfter: time.Duration(d.uvarint(maxRetry)) * time.Millisecond,
 		NextToken:  time.Duration(d.uvarint(maxRetry)) * time.Millisecond,
 	}

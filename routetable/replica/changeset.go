@@ -61,8 +61,12 @@ func (c *changeset) revision() Revision { return c.revisionWith((*write).change)
 
 func (c *changeset) revisionWith(describe func(*write) Change) Revision {
 	r := Revision{
-		Stamp: c.stamp, Author: c.author, Message: c.message, At: c.at, Rollback: c.rollback,
-		Changes: make([]Change, 0, len(c.writes)),
+		Stamp:    c.stamp,
+		Author:   c.author,
+		Message:  c.message,
+		At:       c.at,
+		Rollback: c.rollback,
+		Changes:  make([]Change, 0, len(c.writes)),
 	}
 	for i := range c.writes {
 		r.Changes = append(r.Changes, describe(&c.writes[i]))

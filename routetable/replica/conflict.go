@@ -62,9 +62,13 @@ func (s *state) findConflicts() []Conflict {
 				continue
 			}
 			out = append(out, Conflict{
-				Kind: f.Kind, Name: f.Name, Winner: winner.stamp, Loser: loser.stamp,
-				WinnerData: routetable.PlainJSON(winner.Kind, winner.data), LoserData: routetable.PlainJSON(loser.Kind, loser.data),
-				Resolved: versions[winner.stamp.Node] >= winner.stamp.Version && versions[loser.stamp.Node] >= loser.stamp.Version,
+				Kind:       f.Kind,
+				Name:       f.Name,
+				Winner:     winner.stamp,
+				Loser:      loser.stamp,
+				WinnerData: routetable.PlainJSON(winner.Kind, winner.data),
+				LoserData:  routetable.PlainJSON(loser.Kind, loser.data),
+				Resolved:   versions[winner.stamp.Node] >= winner.stamp.Version && versions[loser.stamp.Node] >= loser.stamp.Version,
 			})
 		}
 	}

@@ -50,7 +50,8 @@ func (s *state) checkListedOwners(e Edit) error {
 		for j, object := range owner.Objects {
 			if now := s.programOf(routetable.ParseID(object)); now != "" && now != owner.Source {
 				errs = append(errs, routetable.Problem{
-					Path: fmt.Sprintf("owners[%d].objects[%d]", i, j), Object: object,
+					Path:    fmt.Sprintf("owners[%d].objects[%d]", i, j),
+					Object:  object,
 					Message: fmt.Sprintf("the object belongs to the controller %s, not to %s: remove it from this list", now, owner.Source),
 				})
 			}
@@ -79,7 +80,8 @@ func (s *state) adoptions(e Edit, writes []write) routetable.Problems {
 		what += fmt.Sprintf(" and %d more", len(adopted)-1)
 	}
 	return routetable.Problems{{
-		Severity: routetable.Warning, Object: adopted[0].String(),
-		Message: fmt.Sprintf("the controller %s adopts %s, which had no owner", program, what),
+		Severity: routetable.Warning,
+		Object:   adopted[0].String(),
+		Message:  fmt.Sprintf("the controller %s adopts %s, which had no owner", program, what),
 	}}
 }

@@ -56,8 +56,11 @@ func (s *state) checkOwners(e Edit) error {
 		case old == nil || old.deleted() || old.source == e.Source:
 		case old.source == "" && e.Restricted == nil:
 			if data, err := routetable.StoredJSON(o); err != nil || !bytes.Equal(data, old.data) {
-				errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf(
-					"%s %s was written by someone else: use another name. To adopt the object, apply it once with its current content", id.Kind, id.Name)})
+				errs = append(errs, routetable.Problem{
+					Object: id.String(),
+					Message: fmt.Sprintf(
+						"%s %s was written by someone else: use another name. To adopt the object, apply it once with its current content", id.Kind, id.Name),
+				})
 			}
 		default:
 			errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source))})
@@ -99,9 +102,13 @@ func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 			continue
 		}
 		program, _ := ProgramOf(old.source)
-		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Object: w.String(), Message: fmt.Sprintf(
-			"%s %s belonged to the controller %s, whose edits are now rejected if they have this name. To restore the controller's object instead, undo this edit and then undo version %s",
-			w.Kind, w.Name, program, old.stamp)})
+		warnings = append(warnings, routetable.Problem{
+			Severity: routetable.Warning,
+			Object:   w.String(),
+			Message: fmt.Sprintf(
+				"%s %s belonged to the controller %s, whose edits are now rejected if they have this name. To restore the controller's object instead, undo this edit and then undo version %s",
+				w.Kind, w.Name, program, old.stamp),
+		})
 	}
 	return warnings
 }

@@ -49,8 +49,12 @@ func newState() *state {
 
 func (s *state) clone() *state {
 	return &state{
-		entries: s.entries, floor: s.floor, versions: maps.Clone(s.versions),
-		history: slices.Clone(s.history), blocked: maps.Clone(s.blocked), yield: s.yield,
+		entries:  s.entries,
+		floor:    s.floor,
+		versions: maps.Clone(s.versions),
+		history:  slices.Clone(s.history),
+		blocked:  maps.Clone(s.blocked),
+		yield:    s.yield,
 	}
 }
 

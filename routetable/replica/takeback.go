@@ -40,8 +40,12 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 		case program == "":
 			writes = st.appendWrite(writes, id, old.data, st.sourceOf(id))
 		case old.data != nil:
-			warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Object: id.String(), Message: fmt.Sprintf(
-				"%s %s was not restored, because the controller %s now has an object of this name", id.Kind, id.Name, program)})
+			warnings = append(warnings, routetable.Problem{
+				Severity: routetable.Warning,
+				Object:   id.String(),
+				Message: fmt.Sprintf(
+					"%s %s was not restored, because the controller %s now has an object of this name", id.Kind, id.Name, program),
+			})
 		}
 	}
 	p, err := s.prepareWrites(st, &changeset{author: by.Author, message: by.Message, at: by.At, rollback: target.stamp.String(), writes: writes})
@@ -80,8 +84,14 @@ func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 		return nil, err
 	}
 	e := Edit{
-		Spec: new(routetable.Spec), Part: true, owners: map[routetable.ID]string{},
-		Author: by.Author, Message: by.Message, At: by.At, IfVersion: by.IfVersion, IfDigest: by.IfDigest,
+		Spec:      new(routetable.Spec),
+		Part:      true,
+		owners:    map[routetable.ID]string{},
+		Author:    by.Author,
+		Message:   by.Message,
+		At:        by.At,
+		IfVersion: by.IfVersion,
+		IfDigest:  by.IfDigest,
 	}
 	var again []routetable.ID
 	var objects objectReader

@@ -128,8 +128,10 @@ func (r reader) changeset(data []byte) (*changeset, error) {
 		return r.known.history[i], nil
 	}
 	c := &changeset{
-		dependsOn: map[string]uint64{}, raw: bytes.Clone(data), sum: sum,
-		writes: make([]write, 0, min(countFields(data, 7), maxObjects)),
+		dependsOn: map[string]uint64{},
+		raw:       bytes.Clone(data),
+		sum:       sum,
+		writes:    make([]write, 0, min(countFields(data, 7), maxObjects)),
 	}
 	for f, err := range protofields.All(data) {
 		if err != nil {

@@ -155,8 +155,12 @@ func (d *decoder) fieldsOf(t reflect.Type) []field {
 	var fields []field
 	for f := range t.Fields() {
 		fields = append(fields, field{
-			name: fieldName(f), required: required(f), nonZero: isNumber(f.Type) && !required(f), or: f.Tag.Get("or"),
-			typ: f.Type, isNested: slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Struct}, f.Type.Kind()),
+			name:     fieldName(f),
+			required: required(f),
+			nonZero:  isNumber(f.Type) && !required(f),
+			or:       f.Tag.Get("or"),
+			typ:      f.Type,
+			isNested: slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Struct}, f.Type.Kind()),
 		})
 	}
 	if d.fields == nil {

@@ -32,9 +32,11 @@ func emptyPaths(route *routetable.Route, index int, written *node) (warnings rou
 		for _, key := range []string{"path", "path_prefix", "path_regex"} {
 			if written.get("match").items[i].get(key) != nil {
 				warnings = append(warnings, routetable.Problem{
-					Severity: routetable.Warning, Name: emptyPathWarning,
-					Path: fmt.Sprintf("routes[%d].match[%d].%s", index, i, key), Object: route.ID().String(),
-					Message: "is empty, so every path matches: write a path, or path_prefix: / if you mean every path",
+					Severity: routetable.Warning,
+					Name:     emptyPathWarning,
+					Path:     fmt.Sprintf("routes[%d].match[%d].%s", index, i, key),
+					Object:   route.ID().String(),
+					Message:  "is empty, so every path matches: write a path, or path_prefix: / if you mean every path",
 				})
 			}
 		}

@@ -29,8 +29,14 @@ func (b *bench) otherNodes(p *peer) (all []*process, err error) {
 	for i := range busyNodes {
 		node := fmt.Sprint("busy-", i)
 		s := &setup{
-			Features: true, Upstreams: upstreams, Dir: filepath.Join(b.dir, node), Node: node,
-			Listen: fmt.Sprintf("127.0.0.1:%d", 8360+i), Admin: fmt.Sprintf("127.0.0.1:%d", 8320+i), Bind: fmt.Sprintf("127.0.0.1:%d", 8340+i), Join: seedAddr,
+			Features:  true,
+			Upstreams: upstreams,
+			Dir:       filepath.Join(b.dir, node),
+			Node:      node,
+			Listen:    fmt.Sprintf("127.0.0.1:%d", 8360+i),
+			Admin:     fmt.Sprintf("127.0.0.1:%d", 8320+i),
+			Bind:      fmt.Sprintf("127.0.0.1:%d", 8340+i),
+			Join:      seedAddr,
 		}
 		s.routes(200)
 		run, err := b.serve(p, s, loadCore)

@@ -57,8 +57,12 @@ func (b *bench) newSetup(n int) (*setup, error) {
 	}
 	dir, err := os.MkdirTemp(b.dir, "cluster-")
 	return &setup{
-		Listen: loopback(firstListenPort + n), Admin: loopback(firstAdminPort + n), Bind: loopback(firstPeerPort + n),
-		Node: fmt.Sprint("n", n), Upstreams: upstreams, Dir: dir,
+		Listen:    loopback(firstListenPort + n),
+		Admin:     loopback(firstAdminPort + n),
+		Bind:      loopback(firstPeerPort + n),
+		Node:      fmt.Sprint("n", n),
+		Upstreams: upstreams,
+		Dir:       dir,
 	}, err
 }
 

@@ -29,8 +29,10 @@ func (b *bench) load(p *process, w way, script string, seconds int) (loadRun, er
 	}
 	text, err := b.loader(append(args, p.setup.URL(p.path+"/"+w.body))...)
 	return loadRun{
-		Rate: number(text, `Requests/sec:\s+([\d.]+)`), Requests: number(text, `(\d+) requests in`),
-		P99: number(text, `99%\s+([\d.]+)(us|ms|s)`), Bad: number(text, `Non-2xx or 3xx responses: (\d+)`),
+		Rate:     number(text, `Requests/sec:\s+([\d.]+)`),
+		Requests: number(text, `(\d+) requests in`),
+		P99:      number(text, `99%\s+([\d.]+)(us|ms|s)`),
+		Bad:      number(text, `Non-2xx or 3xx responses: (\d+)`),
 	}, err
 }
 

@@ -106,8 +106,11 @@ func (b *bench) launch(p *peer, n int, features bool, upstreams int) (*process, 
 		return nil, err
 	}
 	s := &setup{
-		Features: features, Upstreams: addrs, Dir: filepath.Join(b.dir, fmt.Sprintf("%s-%d-%v", p.name, n, features)),
-		Listen: fmt.Sprintf("127.0.0.1:%d", 8100+n), Admin: fmt.Sprintf("127.0.0.1:%d", 8200+n),
+		Features:  features,
+		Upstreams: addrs,
+		Dir:       filepath.Join(b.dir, fmt.Sprintf("%s-%d-%v", p.name, n, features)),
+		Listen:    fmt.Sprintf("127.0.0.1:%d", 8100+n),
+		Admin:     fmt.Sprintf("127.0.0.1:%d", 8200+n),
 	}
 	s.HTTP2 = s.Listen
 	s.routes(200)

@@ -79,8 +79,11 @@ type requests struct {
 // client returns a client whose copies share their connections, so that HTTP/2 multiplexes their requests.
 func (q requests) client() trafficClient {
 	transport := &http.Transport{
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // the benchmark made the certificate
-		ForceAttemptHTTP2: q.http2, DisableKeepAlives: q.once, DisableCompression: true, MaxIdleConnsPerHost: 64,
+		TLSClientConfig:     &tls.Config{InsecureSkipVerify: true}, // the benchmark made the certificate
+		ForceAttemptHTTP2:   q.http2,
+		DisableKeepAlives:   q.once,
+		DisableCompression:  true,
+		MaxIdleConnsPerHost: 64,
 	}
 	if q.serverName != "" {
 		transport.TLSClientConfig.ServerName = q.serverName

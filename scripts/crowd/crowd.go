@@ -53,9 +53,17 @@ func newCrowd(o options) (*crowd, error) {
 		at := p.ip.String()
 		own := roster.New(id, 1)
 		own.SetSelf(roster.Node{
-			Name: p.name, Region: p.region, Weight: 100, Build: "v1.0.0", StartedAt: 1, Phase: roster.Serving, Reports: roster.NewestReports, LimitMessages: roster.LimitPlans,
-			Listen:    roster.Listen{HTTP: at + ":8080", Admin: at + ":9901", Gossip: at + ":7947", RPC: at + ":7373"},
-			Listeners: "http", Routes: roster.Routes{Version: 1, Digest: strings.Repeat("ab", 32), AppliedAt: 1},
+			Name:          p.name,
+			Region:        p.region,
+			Weight:        100,
+			Build:         "v1.0.0",
+			StartedAt:     1,
+			Phase:         roster.Serving,
+			Reports:       roster.NewestReports,
+			LimitMessages: roster.LimitPlans,
+			Listen:        roster.Listen{HTTP: at + ":8080", Admin: at + ":9901", Gossip: at + ":7947", RPC: at + ":7373"},
+			Listeners:     "http",
+			Routes:        roster.Routes{Version: 1, Digest: strings.Repeat("ab", 32), AppliedAt: 1},
 		})
 		p.health = health.New(id, 1, p.region)
 		p.health.SetVerdicts(nil)

@@ -68,10 +68,13 @@ func (r *release) image(p *program) error {
 			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: t.system, Architecture: t.arch}},
 		})
 	}
-	named := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index, Descriptor: v1.Descriptor{Annotations: map[string]string{
-		"io.containerd.image.name":          name,
-		"org.opencontainers.image.ref.name": r.version,
-	}}})
+	named := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{
+		Add: index,
+		Descriptor: v1.Descriptor{Annotations: map[string]string{
+			"io.containerd.image.name":          name,
+			"org.opencontainers.image.ref.name": r.version,
+		}},
+	})
 	directory := r.work("image", p.name)
 	if _, err := layout.Write(directory, named); err != nil {
 		return err

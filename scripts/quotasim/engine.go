@@ -59,7 +59,11 @@ func (m *quotaLimiter) restart(node int) {
 func (m *quotaLimiter) startEngine(i int, at time.Duration) {
 	s := m.sim
 	m.engines[i] = quota.New(at+s.offset[i], quota.Config{
-		Self: quota.NodeID(i + 1), Incarnation: m.incarnations[i], SyncEvery: s.sync, Shards: 1, EgressBudget: s.budget,
+		Self:         quota.NodeID(i + 1),
+		Incarnation:  m.incarnations[i],
+		SyncEvery:    s.sync,
+		Shards:       1,
+		EgressBudget: s.budget,
 	})
 	m.engines[i].Configure(at+s.offset[i], []*quota.Limit{m.asks[0].Limit})
 	m.setMembers(i, at)

@@ -69,7 +69,10 @@ func scenarios() []scenario {
 		add(scenario{name: fmt.Sprintf("flash-10R-N%d", n), nodes: n, demand: from(5*sec, 10000), disturbances: []time.Duration{5 * sec}})
 	}
 	add(scenario{
-		name: "crash-skew-N10", nodes: 10, duration: 40 * sec, disturbances: []time.Duration{10 * sec},
+		name:         "crash-skew-N10",
+		nodes:        10,
+		duration:     40 * sec,
+		disturbances: []time.Duration{10 * sec},
 		demand: func(n, node int, at time.Duration) float64 {
 			if at >= 10*sec { // the load balancer sends the dead node's load to the others
 				return 2000.0 / 9

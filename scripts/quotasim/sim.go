@@ -388,11 +388,23 @@ func newSim(sc scenario) *sim {
 	sc.cost = max(sc.cost, 1)
 	n := sc.nodes
 	s := &sim{
-		scenario: sc, rng: rand.New(rand.NewPCG(sc.seed, 0x7e7)),
-		alive: make([]bool, n), refuses: make([]bool, n), group: make([]int, n), outboundDown: make([]bool, n), inboundDown: make([]bool, n), overloaded: make([]bool, n), offset: make([]time.Duration, n),
-		views: make([][]bool, n), known: make([][]bool, n),
-		bytes: make([]float64, n), admittedBy: make([]float64, n), offeredAt: make([]float64, n),
-		admitted: make([]float64, sc.duration/slotLength), ideal: make([]float64, sc.duration/slotLength), central: bucket{tokens: sc.limit.burst},
+		scenario:     sc,
+		rng:          rand.New(rand.NewPCG(sc.seed, 0x7e7)),
+		alive:        make([]bool, n),
+		refuses:      make([]bool, n),
+		group:        make([]int, n),
+		outboundDown: make([]bool, n),
+		inboundDown:  make([]bool, n),
+		overloaded:   make([]bool, n),
+		offset:       make([]time.Duration, n),
+		views:        make([][]bool, n),
+		known:        make([][]bool, n),
+		bytes:        make([]float64, n),
+		admittedBy:   make([]float64, n),
+		offeredAt:    make([]float64, n),
+		admitted:     make([]float64, sc.duration/slotLength),
+		ideal:        make([]float64, sc.duration/slotLength),
+		central:      bucket{tokens: sc.limit.burst},
 	}
 	for i := range n {
 		s.alive[i] = !sc.joinsLater[i]

@@ -43,8 +43,13 @@ func (m *tenantLimiter) take(i int) bool {
 // tenantsTraffic is how many bytes per second a node sends for 10,000 tenants.
 func tenantsTraffic(seed uint64) float64 {
 	r := run(scenario{
-		name: "tenants", nodes: 50, limit: limit{100, 100}, duration: 6 * time.Second,
-		demand: equal(20_000), seed: seed, budget: math.MaxInt32,
+		name:     "tenants",
+		nodes:    50,
+		limit:    limit{100, 100},
+		duration: 6 * time.Second,
+		demand:   equal(20_000),
+		seed:     seed,
+		budget:   math.MaxInt32,
 	}, &tenantLimiter{})
 	return r.bytes
 }

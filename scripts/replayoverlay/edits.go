@@ -111,7 +111,10 @@ func mapEdits() []edit {
 		{file: dir + "runtime.go", find: call, replace: replacement, count: 3},
 		{file: dir + "runtime_fast64.go", find: call, replace: replacement, count: 4},
 		{file: dir + "table.go", find: call, replace: replacement, count: 4},
-		{file: dir + "table.go", find: "const maxTableCapacity = 1024\n", replace: `const maxTableCapacity = 8192
+		{
+			file: dir + "table.go",
+			find: "const maxTableCapacity = 1024\n",
+			replace: `const maxTableCapacity = 8192
 
 func mayHashAddress(typ *abi.MapType) bool {
 	return typ.Key.Pointers() && typ.Key.Kind() != abi.String
@@ -123,7 +126,8 @@ func replayHash(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr {
 	}
 	return typ.Hasher(key, seed)
 }
-`},
+`,
+		},
 		before(dir+"table.go", "\tleft := newTable(", `	if mayHashAddress(typ) {
 		fatal("a map whose keys contain pointers is too large for the replay overlay")
 	}

@@ -110,7 +110,10 @@ func Listen(socket net.PacketConn, acceptor Acceptor, cfg Config) (*Listener, er
 	l.SetAcceptor(acceptor)
 	l.encoders.New = func() any { return newEncoder() }
 	l.transport = &quic.Transport{
-		Conn: socket, ConnectionIDLength: connIDBytes, StatelessResetKey: (*quic.StatelessResetKey)(&cfg.ResetKey), ConnContext: l.beginHandshake,
+		Conn:                socket,
+		ConnectionIDLength:  connIDBytes,
+		StatelessResetKey:   (*quic.StatelessResetKey)(&cfg.ResetKey),
+		ConnContext:         l.beginHandshake,
 		VerifySourceAddress: func(net.Addr) bool { return l.handshakes.Load() >= unverifiedHandshakes || cfg.Memory.IsTight() },
 	}
 	var err error
@@ -120,12 +123,17 @@ func Listen(socket net.PacketConn, acceptor Acceptor, cfg Config) (*Listener, er
 
 func quicConfig() *quic.Config {
 	return &quic.Config{
-		HandshakeIdleTimeout: handshakeSilence, MaxIdleTimeout: maxSilence, KeepAlivePeriod: pingAfter,
-		InitialStreamReceiveWindow: streamWindow, MaxStreamReceiveWindow: maxStreamWindow,
-		InitialConnectionReceiveWindow: connWindow, MaxConnectionReceiveWindow: connWindow,
-		InitialPacketSize:  firstPacketSize,
-		MaxIncomingStreams: maxStreams, MaxIncomingUniStreams: maxUniStreams,
-		RequireStreamCreditRelease: true, // a client cannot exceed maxStreams by resetting requests that are still being served
+		HandshakeIdleTimeout:           handshakeSilence,
+		MaxIdleTimeout:                 maxSilence,
+		KeepAlivePeriod:                pingAfter,
+		InitialStreamReceiveWindow:     streamWindow,
+		MaxStreamReceiveWindow:         maxStreamWindow,
+		InitialConnectionReceiveWindow: connWindow,
+		MaxConnectionReceiveWindow:     connWindow,
+		InitialPacketSize:              firstPacketSize,
+		MaxIncomingStreams:             maxStreams,
+		MaxIncomingUniStreams:          maxUniStreams,
+		RequireStreamCreditRelease:     true, // a client cannot exceed maxStreams by resetting requests that are still being served
 	}
 }
 

@@ -61,8 +61,13 @@ type Stream struct {
 func newStream(c *Conn, accepted *quic.Stream) *Stream {
 	w := openWindow(c, accepted)
 	return &Stream{
-		conn: c, quic: accepted, openedAt: time.Now(), window: w, frames: frameReader{in: bufio.NewReaderSize(w, readBuffer)},
-		declared: -1, writeLimit: c.listener.cfg.HeadTimeout,
+		conn:       c,
+		quic:       accepted,
+		openedAt:   time.Now(),
+		window:     w,
+		frames:     frameReader{in: bufio.NewReaderSize(w, readBuffer)},
+		declared:   -1,
+		writeLimit: c.listener.cfg.HeadTimeout,
 	}
 }
 

@@ -211,7 +211,10 @@ func (t *fetch) newEntry(x *exchange.Exchange, status int, fields []message.Fiel
 		return nil
 	}
 	return &entry{
-		status: status, fields: httpcache.StoredFields(fields, t.now), policy: policy, tags: httpcache.Tags(fields),
+		status:  status,
+		fields:  httpcache.StoredFields(fields, t.now),
+		policy:  policy,
+		tags:    httpcache.Tags(fields),
 		variant: sha256.Sum256(t.route.appendVariant(nil, x, policy.Vary)),
 	}
 }

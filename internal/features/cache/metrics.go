@@ -74,7 +74,11 @@ func (c *cache) status() any {
 	u := c.store.usage()
 	totals := &c.metrics.totals
 	return api.CacheStatus{
-		Hits: totals[hit].Load() + totals[stale].Load(), Revalidated: totals[revalidated].Load(), Misses: totals[miss].Load(),
-		Entries: u.entries, Bytes: u.bytes, Capacity: u.capacity,
+		Hits:        totals[hit].Load() + totals[stale].Load(),
+		Revalidated: totals[revalidated].Load(),
+		Misses:      totals[miss].Load(),
+		Entries:     u.entries,
+		Bytes:       u.bytes,
+		Capacity:    u.capacity,
 	}
 }

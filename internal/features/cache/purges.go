@@ -55,8 +55,10 @@ type appliedPurge struct {
 func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 	acceptAll := func(string, []byte) error { return nil } // decodePurge copes with any content
 	p := &purges{
-		values: owned.NewMap(owned.Bounds{Entries: maxPurges, Key: maxKey, Content: maxRecord, Bytes: maxStateBytes}, acceptAll),
-		now:    now, apply: apply, applied: map[string]appliedPurge{},
+		values:  owned.NewMap(owned.Bounds{Entries: maxPurges, Key: maxKey, Content: maxRecord, Bytes: maxStateBytes}, acceptAll),
+		now:     now,
+		apply:   apply,
+		applied: map[string]appliedPurge{},
 	}
 	p.deleted, _ = simplelru.NewLRU(maxPurges, nil) // it only fails for a size below 1
 	p.saved = saved.NewMap(saved.MapConfig{File: "cache-purges.snapshot", Values: p.values, Now: now, Merge: p.merge, Changed: func() {}})

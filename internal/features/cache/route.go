@@ -30,10 +30,14 @@ type route struct {
 func newRoute(c *cache, rule *routetable.Rule) *route {
 	spec := rule.Spec.Cache
 	r := &route{
-		cache: c, name: rule.Name, revision: revisionOf(rule), credentialHeaders: credentialHeaders(rule), counters: c.metrics.countersOf(rule.Name),
-		ignoredCookies: spec.IgnoreCookies,
-		ignoredQuery:   spec.IgnoreQuery,
-		invalidator:    &invalidator{c.invalidations, spec.IgnoreQuery},
+		cache:             c,
+		name:              rule.Name,
+		revision:          revisionOf(rule),
+		credentialHeaders: credentialHeaders(rule),
+		counters:          c.metrics.countersOf(rule.Name),
+		ignoredCookies:    spec.IgnoreCookies,
+		ignoredQuery:      spec.IgnoreQuery,
+		invalidator:       &invalidator{c.invalidations, spec.IgnoreQuery},
 		settings: httpcache.Settings{
 			DefaultTTL:              time.Duration(spec.DefaultTTL),
 			StaleOnError:            time.Duration(spec.StaleOnError),

@@ -66,8 +66,11 @@ type usage struct{ entries, bytes, capacity, evicted, purged int64 }
 func newStore(countMemory func(int64)) *store {
 	resources, _ := simplelru.NewLRU(math.MaxInt, nil) // it only fails for a size below 1, and bytes are the bound here
 	return &store{
-		countMemory: countMemory, resources: resources, byAddress: map[address]map[key]bool{}, flights: map[flightKey]*flight{},
-		unfinished: math.MaxUint64,
+		countMemory: countMemory,
+		resources:   resources,
+		byAddress:   map[address]map[key]bool{},
+		flights:     map[flightKey]*flight{},
+		unfinished:  math.MaxUint64,
 	}
 }
 

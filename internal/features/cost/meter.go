@@ -184,8 +184,13 @@ func (m *meter) unseenOutput(seen int64) int64 {
 // settleTokens charges tokens at the limits that count them, and records them in usage.
 func (m *meter) settleTokens(x *exchange.Exchange, usage *exchange.Usage, tokens llmusage.Usage) {
 	*usage = exchange.Usage{
-		HasTokens: true, InputTokens: tokens.Input, OutputTokens: tokens.Output, Estimated: tokens.Estimated,
-		Model: cmp.Or(m.body.scanner.Model(), m.call.model), CachedTokens: tokens.Cached, CacheWriteTokens: tokens.CacheWrite,
+		HasTokens:        true,
+		InputTokens:      tokens.Input,
+		OutputTokens:     tokens.Output,
+		Estimated:        tokens.Estimated,
+		Model:            cmp.Or(m.body.scanner.Model(), m.call.model),
+		CachedTokens:     tokens.Cached,
+		CacheWriteTokens: tokens.CacheWrite,
 	}
 	var logged *live.Limit
 	for _, r := range m.reservations {

@@ -17,12 +17,16 @@ import (
 // New returns the feature.
 func New(host *filter.Host) filter.Feature {
 	p := &pages{host}
-	return filter.Feature{Name: "error_pages", ErrorBody: p.forGatewayError, Build: func(rule *routetable.Rule) (filter.Filter, error) {
-		if !rule.HasUpstreamErrorPages() {
-			return nil, nil
-		}
-		return p, nil
-	}}
+	return filter.Feature{
+		Name:      "error_pages",
+		ErrorBody: p.forGatewayError,
+		Build: func(rule *routetable.Rule) (filter.Filter, error) {
+			if !rule.HasUpstreamErrorPages() {
+				return nil, nil
+			}
+			return p, nil
+		},
+	}
 }
 
 // pages is the filter of all routes and the hook of all requests, since it has no state.

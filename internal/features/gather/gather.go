@@ -17,12 +17,15 @@ import (
 
 // New returns the feature.
 func New(host *filter.Host) filter.Feature {
-	return filter.Feature{Name: "gather", Build: func(rule *routetable.Rule) (filter.Filter, error) {
-		if rule.Gather == nil {
-			return nil, nil
-		}
-		return &gatherer{proxy: host.Proxy, parts: rule.Gather, targets: rule.GatherTargets()}, nil
-	}}
+	return filter.Feature{
+		Name: "gather",
+		Build: func(rule *routetable.Rule) (filter.Filter, error) {
+			if rule.Gather == nil {
+				return nil, nil
+			}
+			return &gatherer{proxy: host.Proxy, parts: rule.Gather, targets: rule.GatherTargets()}, nil
+		},
+	}
 }
 
 // gatherer is the filter of one route.
@@ -63,9 +66,12 @@ func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 	requests := make([]filter.Subrequest, len(g.parts))
 	for i, part := range g.parts {
 		responses[i].Name = part.Name
-		requests[i] = filter.Subrequest{Target: targets[i], Receive: func(sub *exchange.Exchange, r *exchange.Response) error {
-			return responses[i].receive(x, sub, r)
-		}}
+		requests[i] = filter.Subrequest{
+			Target: targets[i],
+			Receive: func(sub *exchange.Exchange, r *exchange.Response) error {
+				return responses[i].receive(x, sub, r)
+			},
+		}
 	}
 	if !g.proxy.Subrequests(x, requests) {
 		return nil, false

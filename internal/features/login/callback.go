@@ -66,7 +66,9 @@ func (f *feature) callback(x *exchange.Exchange, methods []*method) *filter.Resp
 	}
 	f.count("login", false)
 	return m.fail(x, problem.Error{
-		Code: problem.LoginFailed, Status: failure.status, Detail: "The login failed: " + strings.TrimSuffix(err.Error(), ".") + ".",
+		Code:   problem.LoginFailed,
+		Status: failure.status,
+		Detail: "The login failed: " + strings.TrimSuffix(err.Error(), ".") + ".",
 	}, path)
 }
 

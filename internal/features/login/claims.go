@@ -127,7 +127,13 @@ func (p *policy) trusted(c claims) exchange.Claims {
 
 // unavailable is the error for credentials that cannot be checked now.
 func unavailable(detail string) *filter.AuthError {
-	return &filter.AuthError{Rank: filter.Undecided, Error: problem.Error{
-		Code: problem.Unauthenticated, Status: 503, Detail: detail, Fields: message.Append(nil, "retry-after", []byte("5")),
-	}}
+	return &filter.AuthError{
+		Rank: filter.Undecided,
+		Error: problem.Error{
+			Code:   problem.Unauthenticated,
+			Status: 503,
+			Detail: detail,
+			Fields: message.Append(nil, "retry-after", []byte("5")),
+		},
+	}
 }

@@ -28,15 +28,26 @@ type client struct {
 
 func (f *feature) loginClient(rule *routetable.Rule, l *routetable.Login) client {
 	return client{
-		feature: f, source: source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
-		rule: rule, kind: "login", id: l.ClientID, secretRef: l.ClientSecret, discoveryURL: l.DiscoveryURL,
+		feature:      f,
+		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
+		rule:         rule,
+		kind:         "login",
+		id:           l.ClientID,
+		secretRef:    l.ClientSecret,
+		discoveryURL: l.DiscoveryURL,
 	}
 }
 
 func (f *feature) introspectionClient(rule *routetable.Rule, i *routetable.Introspect) client {
 	c := client{
-		feature: f, source: source{issuer: i.Issuer, ca: i.CA},
-		rule: rule, kind: "introspect", id: i.ClientID, secretRef: i.ClientSecret, url: i.URL, discoveryURL: i.DiscoveryURL,
+		feature:      f,
+		source:       source{issuer: i.Issuer, ca: i.CA},
+		rule:         rule,
+		kind:         "introspect",
+		id:           i.ClientID,
+		secretRef:    i.ClientSecret,
+		url:          i.URL,
+		discoveryURL: i.DiscoveryURL,
 	}
 	if i.URL == "" {
 		c.document = cmp.Or(i.DiscoveryURL, documentURL(i.Issuer))

@@ -72,7 +72,9 @@ func (f *feature) start(x *exchange.Exchange, methods []*method) *filter.Respons
 	m := methodFor(x, methods, query.Get("route"), path)
 	if !ok {
 		return m.fail(x, problem.Error{
-			Code: problem.LoginFailed, Status: http.StatusBadRequest, Detail: "The parameter rd must be a path on this host.",
+			Code:   problem.LoginFailed,
+			Status: http.StatusBadRequest,
+			Detail: "The parameter rd must be a path on this host.",
 		}, rootPath(x))
 	}
 	return m.redirect(x, path, firstTry)
@@ -108,10 +110,15 @@ func (m *method) sendToProvider(x *exchange.Exchange) *filter.AuthError {
 	if failed != nil {
 		return failed
 	}
-	return &filter.AuthError{Rank: filter.BadCredentials, Error: problem.Error{
-		Code: problem.Unauthenticated, Status: http.StatusFound, Detail: "Login required: see the Location header.",
-		AuthResponse: &problem.AuthResponse{Status: http.StatusFound, Fields: fields},
-	}}
+	return &filter.AuthError{
+		Rank: filter.BadCredentials,
+		Error: problem.Error{
+			Code:         problem.Unauthenticated,
+			Status:       http.StatusFound,
+			Detail:       "Login required: see the Location header.",
+			AuthResponse: &problem.AuthResponse{Status: http.StatusFound, Fields: fields},
+		},
+	}
 }
 
 // begin returns the headers of a redirect to the provider's login page. After the login, the browser returns to path.
@@ -126,7 +133,10 @@ func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field,
 	inCookie, inState := m.destinations(x, path)
 	state := rand.Text()[:randomInState] + try + m.seal(inState, "state", string(x.Host))
 	a := attempt{
-		destination: inCookie, Method: m.name, Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(),
+		destination: inCookie,
+		Method:      m.name,
+		Nonce:       rand.Text(),
+		Verifier:    oauth2.GenerateVerifier(),
 		RedirectURI: headers.SchemeOf(x.HTTPS) + "://" + string(x.PublicAuthority(x.Authority)) + string(x.Proxied.Prefix) + callbackPath,
 		End:         m.node.Now().Add(attemptLifetime).UnixMilli(),
 	}

@@ -49,8 +49,11 @@ type introspector struct {
 func (f *feature) newIntrospector(rule *routetable.Rule, spec *routetable.Introspect) *introspector {
 	rules := claimcheck.Rules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	in := &introspector{
-		client: f.introspectionClient(rule, spec), policy: newPolicy(rules, spec.Headers),
-		spec: spec, keepFor: defaultCache, turns: make(chan struct{}, maxIntrospections),
+		client:  f.introspectionClient(rule, spec),
+		policy:  newPolicy(rules, spec.Headers),
+		spec:    spec,
+		keepFor: defaultCache,
+		turns:   make(chan struct{}, maxIntrospections),
 	}
 	if spec.Cache != nil {
 		in.keepFor = time.Duration(*spec.Cache)
@@ -64,9 +67,14 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	header, count := message.Named(x.FieldsFor("authorization"), "authorization")
 	token, ok := auth.Bearer(header)
 	if !ok || count != 1 { // with two headers, an upstream might use the other one
-		return &filter.AuthError{Rank: filter.NoCredentials, Error: problem.Error{
-			Code: problem.Unauthenticated, Detail: "The route requires credentials.", Fields: x.Rule.Auth.MissingChallenge,
-		}}
+		return &filter.AuthError{
+			Rank: filter.NoCredentials,
+			Error: problem.Error{
+				Code:   problem.Unauthenticated,
+				Detail: "The route requires credentials.",
+				Fields: x.Rule.Auth.MissingChallenge,
+			},
+		}
 	}
 	if len(token) > auth.MaxTokenSize {
 		return invalidToken(x, fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10))

@@ -87,7 +87,10 @@ type feature struct {
 func New(node *filter.Host, cfg Config) filter.Feature {
 	now := func() time.Time { return node.Now() }
 	f := &feature{
-		node: node, cfg: cfg, ended: newEndedLogins(now, maxEnded), providers: newProviders(node, cfg),
+		node:      node,
+		cfg:       cfg,
+		ended:     newEndedLogins(now, maxEnded),
+		providers: newProviders(node, cfg),
 		keys:      rotating.New(rotating.Config{Name: "login-keys", File: "login-keys.snapshot", Lifetime: maxLifetime, Now: now, Push: cfg.Push}),
 		sessions:  bounded.New[*openedSession](node, cacheShare),
 		tokens:    bounded.New[claims](node, cacheShare),
@@ -96,14 +99,23 @@ func New(node *filter.Host, cfg Config) filter.Feature {
 		asked:     renewals{latest: bounded.New[*session](node, cacheShare)},
 		performed: renewals{latest: bounded.New[*session](node, cacheShare)},
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meshgw_login_events_total", Help: "Logins, token refreshes, logouts and token introspections that this node has handled, by event and result (ok or failed).",
+			Name: "meshgw_login_events_total",
+			Help: "Logins, token refreshes, logouts and token introspections that this node has handled, by event and result (ok or failed).",
 		}, []string{"event", "result"}),
 	}
 	f.inUse.Store(new(registry))
 	return filter.Feature{
-		Name: "login", BuildAuth: f.buildAuth, Intercept: f.intercept, Explain: f.explain, ErrorBody: f.errorBody,
-		Prepare: f.prepare, Lacks: f.lacks, Missing: f.missing, Problems: f.problems, Run: f.run,
-		States: []states.Row{f.keys.Row(), f.ended.row()},
+		Name:      "login",
+		BuildAuth: f.buildAuth,
+		Intercept: f.intercept,
+		Explain:   f.explain,
+		ErrorBody: f.errorBody,
+		Prepare:   f.prepare,
+		Lacks:     f.lacks,
+		Missing:   f.missing,
+		Problems:  f.problems,
+		Run:       f.run,
+		States:    []states.Row{f.keys.Row(), f.ended.row()},
 		Services: map[string]filter.Service{
 			refreshService: f.serveRefresh, linkService: f.serveLink, logoutService: f.ended.serve, logoutAllService: f.serveLogoutAll,
 		},

@@ -45,8 +45,11 @@ type method struct {
 func (f *feature) newMethod(rule *routetable.Rule, spec *routetable.Login) *method {
 	rules := claimcheck.Rules{Require: spec.Require, EmailDomains: spec.EmailDomains, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	m := &method{
-		client: f.loginClient(rule, spec), policy: newPolicy(rules, spec.Headers),
-		spec: spec, scopes: []string{"openid", "email", "profile"}, lifetime: cmp.Or(time.Duration(spec.Lifetime), defaultLifetime),
+		client:   f.loginClient(rule, spec),
+		policy:   newPolicy(rules, spec.Headers),
+		spec:     spec,
+		scopes:   []string{"openid", "email", "profile"},
+		lifetime: cmp.Or(time.Duration(spec.Lifetime), defaultLifetime),
 	}
 	if len(spec.Scopes) > 0 {
 		others := slices.Compact(slices.Sorted(slices.Values(spec.Scopes)))
@@ -199,7 +202,12 @@ func (m *method) askForLogin(x *exchange.Exchange) *filter.AuthError {
 	if filter.IsNavigation(x) {
 		return m.sendToProvider(x)
 	}
-	return &filter.AuthError{Rank: filter.NoCredentials, Error: problem.Error{
-		Code: problem.Unauthenticated, Detail: "The route requires a login. Open the page in a browser to log in.", Fields: x.Rule.Auth.MissingChallenge,
-	}}
+	return &filter.AuthError{
+		Rank: filter.NoCredentials,
+		Error: problem.Error{
+			Code:   problem.Unauthenticated,
+			Detail: "The route requires a login. Open the page in a browser to log in.",
+			Fields: x.Rule.Auth.MissingChallenge,
+		},
+	}
 }

@@ -63,7 +63,9 @@ func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	}
 	if !filter.WantsPage(x) {
 		return &filter.Response{
-			Status: e.StatusCode(), Fields: message.Append(nil, "content-type", []byte("application/problem+json")), Body: e.AppendBody(nil, x.RequestID),
+			Status: e.StatusCode(),
+			Fields: message.Append(nil, "content-type", []byte("application/problem+json")),
+			Body:   e.AppendBody(nil, x.RequestID),
 		}
 	}
 	content := paragraph(e.Detail) + link(e.LoginURL, "Log in again")
@@ -125,7 +127,9 @@ func (m *method) fail(x *exchange.Exchange, e problem.Error, path string) *filte
 
 func rejectMethod(x *exchange.Exchange, allowed string) *filter.Response {
 	x.Result.Reject(problem.Error{
-		Code: problem.BadRequest, Status: http.StatusMethodNotAllowed, Detail: "This path only accepts " + allowed + ".",
+		Code:   problem.BadRequest,
+		Status: http.StatusMethodNotAllowed,
+		Detail: "This path only accepts " + allowed + ".",
 		Fields: message.Append(nil, "allow", []byte(allowed)),
 	})
 	return nil

@@ -61,8 +61,12 @@ type failure struct {
 
 func newProviders(node *filter.Host, cfg Config) *providers {
 	return &providers{
-		node: node, cfg: cfg, changed: make(chan struct{}, 1),
-		bySource: map[source]discovery{}, failures: map[callKey]failure{}, secretInBody: map[callKey]bool{},
+		node:         node,
+		cfg:          cfg,
+		changed:      make(chan struct{}, 1),
+		bySource:     map[source]discovery{},
+		failures:     map[callKey]failure{},
+		secretInBody: map[callKey]bool{},
 	}
 }
 

@@ -62,7 +62,9 @@ func quoteError(code, description string) string {
 
 func (c client) verifier(p *provider) *oidc.IDTokenVerifier {
 	return oidc.NewVerifier(c.issuer, p.keys, &oidc.Config{
-		ClientID: c.id, SupportedSigningAlgs: p.Algorithms, Now: func() time.Time { return c.node.Now().Add(-auth.Leeway) },
+		ClientID:             c.id,
+		SupportedSigningAlgs: p.Algorithms,
+		Now:                  func() time.Time { return c.node.Now().Add(-auth.Leeway) },
 	})
 }
 

@@ -21,12 +21,20 @@ type Plane interface {
 // New returns the feature. post calls the URL that starts or stops an upstream.
 func New(host *filter.Host, plane Plane, post func(ctx context.Context, url string) error) filter.Feature {
 	calls := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "meshgw_on_demand_calls_total", Help: "Calls that this node made to the start and stop webhooks of on-demand upstreams. The result is ok or failed.",
+		Name: "meshgw_on_demand_calls_total",
+		Help: "Calls that this node made to the start and stop webhooks of on-demand upstreams. The result is ok or failed.",
 	}, []string{"upstream", "call", "result"})
 	var current, onTrial atomic.Pointer[routetable.Table]
 	starter := NewStarter(Config{
-		Self: host.Node, Nodes: host.Mesh.Nodes, Call: host.Mesh.Call, CallAll: host.Mesh.CallAll,
-		Table: current.Load, OnTrial: onTrial.Load, Upstreams: plane, Post: post, Log: host.Log,
+		Self:      host.Node,
+		Nodes:     host.Mesh.Nodes,
+		Call:      host.Mesh.Call,
+		CallAll:   host.Mesh.CallAll,
+		Table:     current.Load,
+		OnTrial:   onTrial.Load,
+		Upstreams: plane,
+		Post:      post,
+		Log:       host.Log,
 		Called: func(upstream, call string, err error) {
 			result := "ok"
 			if err != nil {

@@ -77,8 +77,13 @@ type Starter struct {
 // NewStarter returns a Starter. Run has to run.
 func NewStarter(cfg Config) *Starter {
 	s := &Starter{
-		cfg: cfg, calls: make(chan string, 256), holds: holds{upstreams: cfg.Upstreams, latest: map[string]hold{}},
-		starts: map[string]*start{}, stops: map[string]*stop{}, asked: map[string]asking{}, failedAt: map[string]time.Time{},
+		cfg:      cfg,
+		calls:    make(chan string, 256),
+		holds:    holds{upstreams: cfg.Upstreams, latest: map[string]hold{}},
+		starts:   map[string]*start{},
+		stops:    map[string]*stop{},
+		asked:    map[string]asking{},
+		failedAt: map[string]time.Time{},
 	}
 	s.records = newRecords(func(upstream string) {
 		if ruleOf(cfg.Table(), upstream) != nil { // otherwise tableChanged follows

@@ -27,12 +27,15 @@ func New(host *filter.Host) filter.Feature {
 		}
 		return filter.GRPCResponse(x, body), nil
 	})
-	return filter.Feature{Name: "rate_limits", Build: func(rule *routetable.Rule) (filter.Filter, error) {
-		if !rule.RateLimits {
-			return nil, nil
-		}
-		return service, nil
-	}}
+	return filter.Feature{
+		Name: "rate_limits",
+		Build: func(rule *routetable.Rule) (filter.Filter, error) {
+			if !rule.RateLimits {
+				return nil, nil
+			}
+			return service, nil
+		},
+	}
 }
 
 // Answer answers a call of Envoy's rate limit service by the limits that have a descriptor,

@@ -30,8 +30,11 @@ type version struct {
 
 func versionOf(st *unix.Stat_t) version {
 	return version{
-		device: uint64(st.Dev), inode: st.Ino, size: st.Size, // the type of Dev depends on the system
-		modified: st.Mtim.Nano(), changed: st.Ctim.Nano(),
+		device:   uint64(st.Dev),
+		inode:    st.Ino,
+		size:     st.Size, // the type of Dev depends on the system
+		modified: st.Mtim.Nano(),
+		changed:  st.Ctim.Nano(),
 	}
 }
 

@@ -51,8 +51,13 @@ type site struct {
 func newSite(rule *routetable.Rule, dir *directory) *site {
 	spec := rule.Spec.Files
 	s := &site{
-		route: rule.Name, spec: spec, dir: dir, types: newMediaTypes(spec.Types), fallback: strings.TrimPrefix(spec.Fallback, "/"),
-		private: len(rule.Spec.Auth) > 0, lookups: make(chan struct{}, maxLookups),
+		route:    rule.Name,
+		spec:     spec,
+		dir:      dir,
+		types:    newMediaTypes(spec.Types),
+		fallback: strings.TrimPrefix(spec.Fallback, "/"),
+		private:  len(rule.Spec.Auth) > 0,
+		lookups:  make(chan struct{}, maxLookups),
 	}
 	for _, prefix := range spec.Immutable {
 		s.immutable = append(s.immutable, strings.Trim(prefix, "/"))

@@ -32,11 +32,13 @@ func New(host *filter.Host, roots []string) filter.Feature {
 		// A client can repeat a failing request at any rate.
 		log: host.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}),
 		hashed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "meshgw_files_hashed_bytes_total", Help: "Bytes of static files that were read to compute ETags.",
+			Name: "meshgw_files_hashed_bytes_total",
+			Help: "Bytes of static files that were read to compute ETags.",
 		}),
 	}
 	cached := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meshgw_files_cache_bytes", Help: "Memory that holds small static files and the ETags of static files.",
+		Name: "meshgw_files_cache_bytes",
+		Help: "Memory that holds small static files and the ETags of static files.",
 	}, func() float64 { return float64(f.cache.files.Bytes()) })
 	w := newWatcher(roots, host.Log)
 	run := func(ctx context.Context) {
@@ -46,8 +48,14 @@ func New(host *filter.Host, roots []string) filter.Feature {
 		wg.Wait()
 	}
 	return filter.Feature{
-		Name: "files", Build: f.build, Lacks: f.lacks, Prepare: w.prepare, Run: run, Missing: w.missing,
-		ErrorBody: f.notFoundPage, Metrics: []prometheus.Collector{f.hashed, cached},
+		Name:      "files",
+		Build:     f.build,
+		Lacks:     f.lacks,
+		Prepare:   w.prepare,
+		Run:       run,
+		Missing:   w.missing,
+		ErrorBody: f.notFoundPage,
+		Metrics:   []prometheus.Collector{f.hashed, cached},
 	}
 }
 

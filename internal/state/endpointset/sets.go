@@ -27,10 +27,13 @@ type Sets struct {
 // New returns Sets without any.
 func New() *Sets {
 	bounds := owned.Bounds{Entries: MaxParts, Key: maxName + 1 + maxRegion, Content: MaxAddresses * 270, Bytes: maxBytes}
-	return &Sets{parts: map[string][]Part{}, values: owned.NewMap(bounds, func(key string, content []byte) error {
-		_, err := decode(key, content)
-		return err
-	})}
+	return &Sets{
+		parts: map[string][]Part{},
+		values: owned.NewMap(bounds, func(key string, content []byte) error {
+			_, err := decode(key, content)
+			return err
+		}),
+	}
 }
 
 // Values returns the replicated map. Its changes have to be merged by Sets.Merge.

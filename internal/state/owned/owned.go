@@ -124,13 +124,16 @@ type Map struct {
 func NewMap(b Bounds, check func(key string, content []byte) error) *Map {
 	limits := crdt.Bounds{Entries: 2 * b.Entries, Graves: MaxTombstones, Key: b.Key, Value: b.Content + MaxSource + 16, Bytes: 2 * b.Bytes}
 	limits.MinGroups = b.MinGroups
-	return &Map{bounds: b, Map: crdt.NewTrackedMap(limits, func(key string, data []byte) error {
-		v, err := decode(data)
-		if err != nil {
-			return err
-		}
-		return check(key, v.Content)
-	})}
+	return &Map{
+		bounds: b,
+		Map: crdt.NewTrackedMap(limits, func(key string, data []byte) error {
+			v, err := decode(data)
+			if err != nil {
+				return err
+			}
+			return check(key, v.Content)
+		}),
+	}
 }
 
 // Find returns the value of a key, with a version that grows with each change.

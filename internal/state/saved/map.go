@@ -40,9 +40,13 @@ func NewMap(cfg MapConfig) *Map {
 	m := &Map{State: New(cfg.File, mapReplica{cfg.Values, cfg.Merge}, cfg.Changed), values: cfg.Values, now: cfg.Now}
 	if cfg.PartRecords > 0 {
 		m.File = NewFile(Content{
-			Name: cfg.File, Merge: m.apply, Interval: time.Second,
-			Records: mapRecords{m}, PartRecords: cfg.PartRecords, SeenWrites: cfg.Values.SeenWrites,
-			SameKey: func(_, _ []byte) bool { return true },
+			Name:        cfg.File,
+			Merge:       m.apply,
+			Interval:    time.Second,
+			Records:     mapRecords{m},
+			PartRecords: cfg.PartRecords,
+			SeenWrites:  cfg.Values.SeenWrites,
+			SameKey:     func(_, _ []byte) bool { return true },
 		})
 		cfg.Values.Watch(m.File.Changed)
 	}

@@ -31,8 +31,14 @@ type State struct {
 func New(file string, replica Replica, changed func()) *State {
 	s := &State{Replica: replica, changed: changed}
 	s.File = NewFile(Content{
-		Name: file, Snapshot: replica.Snapshot, Restore: s.apply, Digest: replica.Digest, Interval: time.Second,
-		Merge: s.apply, Irreplaceable: true, Unlocked: changed,
+		Name:          file,
+		Snapshot:      replica.Snapshot,
+		Restore:       s.apply,
+		Digest:        replica.Digest,
+		Interval:      time.Second,
+		Merge:         s.apply,
+		Irreplaceable: true,
+		Unlocked:      changed,
 	})
 	return s
 }

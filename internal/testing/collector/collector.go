@@ -131,10 +131,16 @@ func (c *Collector) keep(request *collect.ExportTraceServiceRequest) int {
 
 func spanOf(s *trace.Span, node map[string]any) Span {
 	return Span{
-		Trace: hex.EncodeToString(s.GetTraceId()), ID: hex.EncodeToString(s.GetSpanId()), Parent: hex.EncodeToString(s.GetParentSpanId()),
-		Name: s.GetName(), Server: s.GetKind() == trace.Span_SPAN_KIND_SERVER, Failed: s.GetStatus().GetCode() == trace.Status_STATUS_CODE_ERROR,
-		Start: time.Unix(0, int64(s.GetStartTimeUnixNano())), End: time.Unix(0, int64(s.GetEndTimeUnixNano())),
-		Attributes: values(s.GetAttributes()), Node: node,
+		Trace:      hex.EncodeToString(s.GetTraceId()),
+		ID:         hex.EncodeToString(s.GetSpanId()),
+		Parent:     hex.EncodeToString(s.GetParentSpanId()),
+		Name:       s.GetName(),
+		Server:     s.GetKind() == trace.Span_SPAN_KIND_SERVER,
+		Failed:     s.GetStatus().GetCode() == trace.Status_STATUS_CODE_ERROR,
+		Start:      time.Unix(0, int64(s.GetStartTimeUnixNano())),
+		End:        time.Unix(0, int64(s.GetEndTimeUnixNano())),
+		Attributes: values(s.GetAttributes()),
+		Node:       node,
 	}
 }
 

@@ -96,9 +96,13 @@ func cases(cc *grpc.ClientConn) map[string]func(ctx context.Context) {
 		},
 		"rpc_soak": func(ctx context.Context) {
 			interop.DoSoakTest(ctx, interop.SoakTestConfig{
-				RequestSize: 271828, ResponseSize: 314159, PerIterationMaxAcceptableLatency: 10 * time.Second,
-				OverallTimeout: 30 * time.Second, Iterations: 20, NumWorkers: 2,
-				ChannelForTest: func() (*grpc.ClientConn, func()) { return cc, func() {} },
+				RequestSize:                      271828,
+				ResponseSize:                     314159,
+				PerIterationMaxAcceptableLatency: 10 * time.Second,
+				OverallTimeout:                   30 * time.Second,
+				Iterations:                       20,
+				NumWorkers:                       2,
+				ChannelForTest:                   func() (*grpc.ClientConn, func()) { return cc, func() {} },
 			})
 		},
 	}

@@ -22,7 +22,8 @@ func New(tb testing.TB, config *tls.Config, from string) *http3.Transport {
 	}
 	transport := &quic.Transport{Conn: socket}
 	client := &http3.Transport{
-		TLSClientConfig: config, DisableCompression: true,
+		TLSClientConfig:    config,
+		DisableCompression: true,
 		Dial: func(ctx context.Context, addr string, secure *tls.Config, settings *quic.Config) (*quic.Conn, error) {
 			to, err := net.ResolveUDPAddr("udp", addr)
 			if err != nil {

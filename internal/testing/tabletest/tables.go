@@ -51,12 +51,14 @@ func Big(n int) *routetable.Spec {
 	spec := &routetable.Spec{}
 	for i := range max(1, n/10) {
 		spec.Upstreams = append(spec.Upstreams, routetable.Upstream{
-			Name: fmt.Sprintf("up-%d", i), Endpoints: []routetable.Endpoint{{URL: fmt.Sprintf("http://10.0.%d.%d:8080", i/250, i%250)}},
+			Name:      fmt.Sprintf("up-%d", i),
+			Endpoints: []routetable.Endpoint{{URL: fmt.Sprintf("http://10.0.%d.%d:8080", i/250, i%250)}},
 		})
 	}
 	for i := range n {
 		spec.Routes = append(spec.Routes, routetable.Route{
-			Name: fmt.Sprintf("route-%05d", i), Hosts: []string{fmt.Sprintf("h%d.example.com", i/10)},
+			Name:     fmt.Sprintf("route-%05d", i),
+			Hosts:    []string{fmt.Sprintf("h%d.example.com", i/10)},
 			Match:    []routetable.Match{{PathPrefix: fmt.Sprintf("/v1/service-%d", i%10), Methods: []string{"POST", "GET"}}},
 			Upstream: fmt.Sprintf("up-%d", i/10),
 		})

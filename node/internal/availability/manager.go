@@ -44,8 +44,15 @@ type Manager struct {
 // New returns the Manager of a starting node. If the node's drain was kept, it drains the data plane at once.
 func New(c Config) *Manager {
 	a := &Manager{
-		self: c.Self, routes: c.Routes, plane: c.Plane, members: c.Members, startup: c.Startup, report: c.Report, rotation: c.Rotation,
-		pushRequests: c.PushRequests, call: c.Call,
+		self:         c.Self,
+		routes:       c.Routes,
+		plane:        c.Plane,
+		members:      c.Members,
+		startup:      c.Startup,
+		report:       c.Report,
+		rotation:     c.Rotation,
+		pushRequests: c.PushRequests,
+		call:         c.Call,
 	}
 	a.restoreDrain()
 	return a

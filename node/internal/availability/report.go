@@ -40,9 +40,16 @@ func NewReport(self *local.Node, reports *roster.Roster, routes *table.Routes, a
 	node := self.Config.Node
 	r := &Report{
 		constant: roster.Node{
-			ID: self.Identity.ID, Incarnation: self.Identity.Incarnation, Name: node.Name, Region: node.Region, Zone: node.Zone,
-			Build: self.Build, StartedAt: self.Started.UnixMilli(), Authority: authority,
-			PublicAddresses: publicAddresses, DNSZone: self.Config.DNS.Zone,
+			ID:              self.Identity.ID,
+			Incarnation:     self.Identity.Incarnation,
+			Name:            node.Name,
+			Region:          node.Region,
+			Zone:            node.Zone,
+			Build:           self.Build,
+			StartedAt:       self.Started.UnixMilli(),
+			Authority:       authority,
+			PublicAddresses: publicAddresses,
+			DNSZone:         self.Config.DNS.Zone,
 		},
 		roster:    reports,
 		listen:    func() roster.Listen { return rosterListen(addresses.All()) },

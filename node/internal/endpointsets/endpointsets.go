@@ -31,10 +31,16 @@ type Sets struct {
 func New(node, region string, now func() time.Time, changed func()) *Sets {
 	s := &Sets{sets: endpointset.New(), node: node, region: region, now: now, changed: changed}
 	s.leases.byName = map[string]*lease{}
-	s.Map = saved.NewMap(saved.MapConfig{File: "endpoint-sets.snapshot", Values: s.sets.Values(), Merge: s.sets.Merge, Now: now, Changed: func() {
-		s.leases.isComplete.Store(false)
-		changed()
-	}})
+	s.Map = saved.NewMap(saved.MapConfig{
+		File:   "endpoint-sets.snapshot",
+		Values: s.sets.Values(),
+		Merge:  s.sets.Merge,
+		Now:    now,
+		Changed: func() {
+			s.leases.isComplete.Store(false)
+			changed()
+		},
+	})
 	return s
 }
 

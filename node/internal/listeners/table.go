@@ -68,8 +68,13 @@ var errNoAutoCertificates = errors.New("tls.auto needs certificates in the setti
 // NewFromTable returns listeners that Start opens. A listener with tls.auto shares the certificates of ports.
 func NewFromTable(self *local.Node, routes *table.Routes, ports *FromSettings, secrets files.Secrets, tickets *rotating.Keys) *FromTable {
 	return &FromTable{
-		self: self, routes: routes, ports: ports, secrets: secrets, tickets: tickets,
-		open: map[string]*tableListener{}, failed: map[string]listenerFailure{},
+		self:    self,
+		routes:  routes,
+		ports:   ports,
+		secrets: secrets,
+		tickets: tickets,
+		open:    map[string]*tableListener{},
+		failed:  map[string]listenerFailure{},
 	}
 }
 

@@ -183,9 +183,15 @@ func limitMembers(members []Info) []limits.Member {
 		if !v.Member.Node || v.Report.ID == "" {
 			continue // its id is in its first report, which arrives soon
 		}
-		m := limits.Member{Name: v.Member.Name, Addr: v.Member.Addr, Member: quota.Member{
-			ID: limits.NodeID(v.Report.ID), Incarnation: v.Report.Incarnation, RTT: v.Member.RTT,
-		}}
+		m := limits.Member{
+			Name: v.Member.Name,
+			Addr: v.Member.Addr,
+			Member: quota.Member{
+				ID:          limits.NodeID(v.Report.ID),
+				Incarnation: v.Report.Incarnation,
+				RTT:         v.Member.RTT,
+			},
+		}
 		switch v.Member.Status {
 		case api.MemberAlive:
 			m.State = quota.Alive

@@ -110,8 +110,13 @@ func servedTables(members []Info) []drift.ServedTable {
 		}
 		routes := info.Report.Routes
 		all = append(all, drift.ServedTable{
-			Name: info.Member.Name, Alive: info.Alive(), Version: routes.Version, Digest: routes.Digest,
-			Unserved: routes.Held, Problem: cmp.Or(routes.Refused, routes.HeldReason), Inherited: info.Report.StartedAt < started,
+			Name:      info.Member.Name,
+			Alive:     info.Alive(),
+			Version:   routes.Version,
+			Digest:    routes.Digest,
+			Unserved:  routes.Held,
+			Problem:   cmp.Or(routes.Refused, routes.HeldReason),
+			Inherited: info.Report.StartedAt < started,
 		})
 	}
 	return all

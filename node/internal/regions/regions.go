@@ -71,8 +71,10 @@ func (k Known) Warnings(spec *routetable.Spec) (warnings routetable.Problems) {
 	warn := func(list string, i int, references []Reference) {
 		for _, r := range references {
 			warnings = append(warnings, routetable.Problem{
-				Severity: routetable.Warning, Object: r.Object.String(), Path: fmt.Sprintf("%s[%d].%s", list, i, r.Field),
-				Message: k.Explain(r.Region, r.Effect),
+				Severity: routetable.Warning,
+				Object:   r.Object.String(),
+				Path:     fmt.Sprintf("%s[%d].%s", list, i, r.Field),
+				Message:  k.Explain(r.Region, r.Effect),
 			})
 		}
 	}

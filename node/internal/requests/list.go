@@ -97,8 +97,10 @@ func (l Lister) search(q *query) api.RequestList {
 	cutOff(&list, q.Limit)
 	h := l.Ring.Horizon()
 	list.Nodes = []api.RequestHorizon{{
-		Node: l.Node.Name, AllSeconds: l.covered(now, h.All), RejectedSeconds: l.covered(now, h.Notable),
-		FailedSeconds: l.covered(now, h.Failed),
+		Node:            l.Node.Name,
+		AllSeconds:      l.covered(now, h.All),
+		RejectedSeconds: l.covered(now, h.Notable),
+		FailedSeconds:   l.covered(now, h.Failed),
 	}}
 	return list
 }
@@ -114,19 +116,43 @@ func (l Lister) covered(now, horizon time.Time) float64 {
 // Describe converts the record of a node for the admin API.
 func Describe(node config.Identity, r *telemetry.Record) api.RequestRecord {
 	s := api.RequestRecord{
-		Node: node.Name, Region: node.Region, Time: r.Start, TraceID: string(r.TraceID), ClientIP: r.Client.String(),
-		Protocol: r.Protocol, Listener: r.Listener, Method: string(r.Method), Host: string(r.Host), Path: string(r.Path),
-		Via: string(r.FromNode), ViaRegion: string(r.FromRegion), Route: string(r.Route), RoutesVersion: r.Version,
-		OnTrial: r.OnTrial,
-		Tenant:  r.Tenant, Priority: r.Priority, Limit: r.Limit, Upstream: r.Upstream, Cache: r.Cache,
-		Attempts: []api.RequestAttempt{},
-		Status:   r.Status, Error: r.Error, Detail: r.Detail, GRPCStatus: r.GRPCStatus, BytesIn: r.In, BytesOut: r.Out,
-		DurationMS: inMilliseconds(r.Took),
+		Node:          node.Name,
+		Region:        node.Region,
+		Time:          r.Start,
+		TraceID:       string(r.TraceID),
+		ClientIP:      r.Client.String(),
+		Protocol:      r.Protocol,
+		Listener:      r.Listener,
+		Method:        string(r.Method),
+		Host:          string(r.Host),
+		Path:          string(r.Path),
+		Via:           string(r.FromNode),
+		ViaRegion:     string(r.FromRegion),
+		Route:         string(r.Route),
+		RoutesVersion: r.Version,
+		OnTrial:       r.OnTrial,
+		Tenant:        r.Tenant,
+		Priority:      r.Priority,
+		Limit:         r.Limit,
+		Upstream:      r.Upstream,
+		Cache:         r.Cache,
+		Attempts:      []api.RequestAttempt{},
+		Status:        r.Status,
+		Error:         r.Error,
+		Detail:        r.Detail,
+		GRPCStatus:    r.GRPCStatus,
+		BytesIn:       r.In,
+		BytesOut:      r.Out,
+		DurationMS:    inMilliseconds(r.Took),
 	}
 	for _, a := range r.Attempts {
 		s.Attempts = append(s.Attempts, api.RequestAttempt{
-			Endpoint: a.Endpoint, Region: a.Region, Outcome: a.Outcome, Status: a.Status,
-			AfterMS: inMilliseconds(a.After), DurationMS: inMilliseconds(a.Took),
+			Endpoint:   a.Endpoint,
+			Region:     a.Region,
+			Outcome:    a.Outcome,
+			Status:     a.Status,
+			AfterMS:    inMilliseconds(a.After),
+			DurationMS: inMilliseconds(a.Took),
 		})
 	}
 	return s

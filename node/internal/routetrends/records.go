@@ -115,8 +115,11 @@ func recentFailures(requests *telemetry.Ring, now time.Time, routes []trend.Rout
 			continue
 		}
 		key := doctor.Failure{
-			Route: string(r.Route), Upstream: r.Upstream, Error: errorOf(&r), OnTrial: r.OnTrial,
-			TCP: r.Protocol == "TCP",
+			Route:    string(r.Route),
+			Upstream: r.Upstream,
+			Error:    errorOf(&r),
+			OnTrial:  r.OnTrial,
+			TCP:      r.Protocol == "TCP",
 		}
 		if sums[key] == nil {
 			sums[key] = &failureSum{Failure: key, endpoints: map[string]int{}}

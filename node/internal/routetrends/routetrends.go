@@ -69,8 +69,13 @@ func (r Reporter) Blame(now time.Time) *api.Blame {
 
 func blameOf(route string, h trend.Harm) *api.Blame {
 	b := &api.Blame{
-		Version: h.Version, Since: h.Since, Route: route, Path: h.Path, Failed: int(h.Requests), Cause: h.Cause,
-		Undo: "meshgw routes undo " + h.Version,
+		Version: h.Version,
+		Since:   h.Since,
+		Route:   route,
+		Path:    h.Path,
+		Failed:  int(h.Requests),
+		Cause:   h.Cause,
+		Undo:    "meshgw routes undo " + h.Version,
 	}
 	switch {
 	case h.Unrouted && !h.Denied:

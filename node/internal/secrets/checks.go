@@ -132,7 +132,9 @@ func (s *Secrets) Missing(t *routetable.Table) (warnings routetable.Problems) {
 		if _, err := files.Secrets(s.Find).Read(path, maxContent); err != nil {
 			for _, u := range index[path] {
 				warnings = append(warnings, routetable.Problem{
-					Severity: routetable.Warning, Object: u.object.String(), Message: fmt.Sprintf("%s %s: %v", u.object.Kind, u.object.Name, err),
+					Severity: routetable.Warning,
+					Object:   u.object.String(),
+					Message:  fmt.Sprintf("%s %s: %v", u.object.Kind, u.object.Name, err),
 				})
 			}
 		}

@@ -45,8 +45,15 @@ func NewFetcher(
 	table *states.Table, routes string, mesh *gossip.Mesh, alone bool, readyNodes func() []string,
 ) *Fetcher {
 	return &Fetcher{
-		table: table, routes: routes, mesh: mesh, alone: alone, readyNodes: readyNodes, started: time.Now(),
-		asked: make(chan struct{}), fetched: map[string]bool{}, noFailure: map[string]bool{},
+		table:      table,
+		routes:     routes,
+		mesh:       mesh,
+		alone:      alone,
+		readyNodes: readyNodes,
+		started:    time.Now(),
+		asked:      make(chan struct{}),
+		fetched:    map[string]bool{},
+		noFailure:  map[string]bool{},
 	}
 }
 

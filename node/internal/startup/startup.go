@@ -48,11 +48,17 @@ type Config struct {
 func New(c Config) *Startup {
 	cfg, store := &c.Self.Config, c.Routes.Store()
 	s := &Startup{
-		settled: c.Routes.Settled(), fetch: c.Fetcher.fetch, missing: c.Fetcher.missing, apply: c.UseStates, awaitPeers: c.AwaitPeers, log: c.Self.Log,
-		hasRoutes: func() bool { return c.Routes.Table().Version() > 0 },
-		isServed:  func() bool { return c.Routes.Table() == store.Table() },
-		checkLost: func() error { return c.Fetcher.table.CheckLost(cfg.DataDir) },
-		done:      make(chan struct{}), delayed: make(chan struct{}),
+		settled:    c.Routes.Settled(),
+		fetch:      c.Fetcher.fetch,
+		missing:    c.Fetcher.missing,
+		apply:      c.UseStates,
+		awaitPeers: c.AwaitPeers,
+		log:        c.Self.Log,
+		hasRoutes:  func() bool { return c.Routes.Table().Version() > 0 },
+		isServed:   func() bool { return c.Routes.Table() == store.Table() },
+		checkLost:  func() error { return c.Fetcher.table.CheckLost(cfg.DataDir) },
+		done:       make(chan struct{}),
+		delayed:    make(chan struct{}),
 	}
 	s.restarted = s.hasRoutes()
 	s.discovery = &tableGoal{
@@ -63,7 +69,8 @@ func New(c Config) *Startup {
 		alone:         s.IsTableSettled(),
 		hasSeeds:      len(cfg.Gossip.Join) > 0,
 		hasRouteFile:  cfg.RoutesFile != "" || len(cfg.Upstream) > 0,
-		known:         make(chan struct{}), late: make(chan struct{}),
+		known:         make(chan struct{}),
+		late:          make(chan struct{}),
 	}
 	return s
 }

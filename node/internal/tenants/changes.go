@@ -22,22 +22,26 @@ func (s *Store) PutTenant(
 		return api.TenantChange{}, err
 	}
 	isNew := false
-	result, err := s.changeTenant(ctx, change{tenant: name, TenantOptions: o, fill: func(d *draft) error {
-		d.warnOfUnlistedPlans(r.Plan)
-		a, err := d.existing(name)
-		isNew = err != nil
-		if isNew {
-			return d.signUp(name, record{plan: r.Plan, priority: priority, time: secondsOf(d.now)})
-		}
-		if r.Plan != "" {
-			d.set(kindPlan, name, a.ids, &record{plan: r.Plan})
-		}
-		if r.Priority != nil {
-			d.set(kindPriority, name, a.ids, &record{priority: priority})
-		}
-		d.warnOfClash(name)
-		return nil
-	}})
+	result, err := s.changeTenant(ctx, change{
+		tenant:        name,
+		TenantOptions: o,
+		fill: func(d *draft) error {
+			d.warnOfUnlistedPlans(r.Plan)
+			a, err := d.existing(name)
+			isNew = err != nil
+			if isNew {
+				return d.signUp(name, record{plan: r.Plan, priority: priority, time: secondsOf(d.now)})
+			}
+			if r.Plan != "" {
+				d.set(kindPlan, name, a.ids, &record{plan: r.Plan})
+			}
+			if r.Priority != nil {
+				d.set(kindPriority, name, a.ids, &record{priority: priority})
+			}
+			d.warnOfClash(name)
+			return nil
+		},
+	})
 	if err != nil {
 		return result, err
 	}
@@ -65,16 +69,25 @@ func nameIsTaken(name string) error {
 
 // SuspendTenant implements admin.Tenants.
 func (s *Store) SuspendTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
-	return s.changeTenant(ctx, change{tenant: name, TenantOptions: o, isRestriction: true, fill: func(d *draft) error {
-		return d.setSuspension(name, &record{time: secondsOf(d.now)})
-	}})
+	return s.changeTenant(ctx, change{
+		tenant:        name,
+		TenantOptions: o,
+		isRestriction: true,
+		fill: func(d *draft) error {
+			return d.setSuspension(name, &record{time: secondsOf(d.now)})
+		},
+	})
 }
 
 // ResumeTenant implements admin.Tenants.
 func (s *Store) ResumeTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
-	return s.changeTenant(ctx, change{tenant: name, TenantOptions: o, fill: func(d *draft) error {
-		return d.setSuspension(name, nil)
-	}})
+	return s.changeTenant(ctx, change{
+		tenant:        name,
+		TenantOptions: o,
+		fill: func(d *draft) error {
+			return d.setSuspension(name, nil)
+		},
+	})
 }
 
 func (d *draft) setSuspension(name string, r *record) error {

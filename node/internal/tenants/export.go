@@ -56,11 +56,18 @@ func (x *index) exportTenants(after string) (page api.TenantBatch) {
 func (x *index) export(a *account) api.TenantRecord {
 	s := x.settingsOf(a.name, a.ids)
 	t := api.TenantRecord{
-		Name: a.name, Plan: s.plan, Priority: s.priority, Suspended: s.isSuspended, Created: timeOf(s.created),
+		Name:      a.name,
+		Plan:      s.plan,
+		Priority:  s.priority,
+		Suspended: s.isSuspended,
+		Created:   timeOf(s.created),
 	}
 	for _, k := range x.keysOf(a) {
 		t.Keys = append(t.Keys, api.TenantKeyRecord{
-			Name: k.keyName, SHA256: hex.EncodeToString(k.sum[:]), Created: timeOf(k.time), Expires: timeOf(k.expires),
+			Name:    k.keyName,
+			SHA256:  hex.EncodeToString(k.sum[:]),
+			Created: timeOf(k.time),
+			Expires: timeOf(k.expires),
 		})
 	}
 	return t
@@ -82,7 +89,10 @@ func (x *index) exportRevocations(after []byte) (page api.TenantBatch) {
 	for _, sum := range sums {
 		r := x.revoked[sum]
 		page.Revoked = append(page.Revoked, api.RevokedKey{
-			SHA256: hex.EncodeToString(sum[:]), Tenant: r.tenant, Name: r.key, Revoked: timeOf(r.time),
+			SHA256:  hex.EncodeToString(sum[:]),
+			Tenant:  r.tenant,
+			Name:    r.key,
+			Revoked: timeOf(r.time),
 		})
 	}
 	return page

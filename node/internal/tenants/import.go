@@ -17,12 +17,16 @@ func (s *Store) ImportTenants(
 	ctx context.Context, batch api.TenantBatch, o api.TenantOptions,
 ) (api.TenantImport, error) {
 	im := importer{
-		mayMove: o.By.Role == api.RoleWrite, names: map[string]bool{}, hashes: map[hash]bool{},
+		mayMove:  o.By.Role == api.RoleWrite,
+		names:    map[string]bool{},
+		hashes:   map[hash]bool{},
 		revoking: map[hash]string{},
 	}
 	im.result.Skipped = []api.SkippedKey{}
 	warnings, wait, err := s.commit(ctx, change{
-		TenantOptions: o, isExclusive: true, isRestriction: len(batch.Tenants) == 0,
+		TenantOptions: o,
+		isExclusive:   true,
+		isRestriction: len(batch.Tenants) == 0,
 		fill: func(d *draft) error {
 			im.draft = d
 			return im.addBatch(batch)

@@ -65,9 +65,13 @@ func (r revocation) hasEnded(now time.Time) bool {
 
 func newIndex(values *owned.Map, now func() time.Time) *index {
 	return &index{
-		values: values, now: now,
-		keys: map[hash]keyRef{}, revoked: map[hash]revocation{},
-		accounts: map[string]*account{}, lastRevoked: map[keyName]hash{}, plans: map[string]int{},
+		values:      values,
+		now:         now,
+		keys:        map[hash]keyRef{},
+		revoked:     map[hash]revocation{},
+		accounts:    map[string]*account{},
+		lastRevoked: map[keyName]hash{},
+		plans:       map[string]int{},
 	}
 }
 

@@ -31,8 +31,10 @@ func (s *Store) CreateTenantKey(
 		return api.TenantChange{}, err
 	}
 	result, err := s.changeTenant(ctx, change{
-		tenant: tenant, TenantOptions: o, isExclusive: secret == "",
-		fill: func(d *draft) error { return d.createKey(&key, r) },
+		tenant:        tenant,
+		TenantOptions: o,
+		isExclusive:   secret == "",
+		fill:          func(d *draft) error { return d.createKey(&key, r) },
 	})
 	if err != nil {
 		return result, err

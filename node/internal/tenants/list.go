@@ -65,12 +65,19 @@ func (x *index) namesAfter(name string) []string {
 func (x *index) describe(a *account) api.Tenant {
 	s := x.settingsOf(a.name, a.ids)
 	t := api.Tenant{
-		Name: a.name, Plan: s.plan, Priority: s.priority, Suspended: s.isSuspended, Created: timeOf(s.created),
+		Name:      a.name,
+		Plan:      s.plan,
+		Priority:  s.priority,
+		Suspended: s.isSuspended,
+		Created:   timeOf(s.created),
 	}
 	t.Keys = []api.TenantKey{}
 	for _, k := range x.keysOf(a) {
 		t.Keys = append(t.Keys, api.TenantKey{
-			Name: k.keyName, Created: timeOf(k.time), Expires: timeOf(k.expires), Expired: k.hasExpired(x.now()),
+			Name:    k.keyName,
+			Created: timeOf(k.time),
+			Expires: timeOf(k.expires),
+			Expired: k.hasExpired(x.now()),
 		})
 	}
 	return t

@@ -76,13 +76,20 @@ type Store struct {
 // New returns an empty Store. The node's table of states opens and runs its file.
 func New(cfg Config) *Store {
 	bounds := owned.Bounds{
-		Entries: maxEntries, Key: maxEntry, Content: maxContent, Bytes: maxEntries * maxContent / 2,
+		Entries:   maxEntries,
+		Key:       maxEntry,
+		Content:   maxContent,
+		Bytes:     maxEntries * maxContent / 2,
 		MinGroups: minGroups,
 	}
 	values := owned.NewMap(bounds, func(string, []byte) error { return nil }) // the index copes with any entry
 	s := &Store{cfg: cfg, index: newIndex(values, cfg.Now)}
 	s.Map = saved.NewMap(saved.MapConfig{
-		File: "tenants.snapshot", Values: values, Now: cfg.Now, Merge: s.merge, Changed: func() {},
+		File:        "tenants.snapshot",
+		Values:      values,
+		Now:         cfg.Now,
+		Merge:       s.merge,
+		Changed:     func() {},
 		PartRecords: partRecords,
 	})
 	return s

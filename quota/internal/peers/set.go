@@ -22,8 +22,10 @@ type Set struct {
 func NewSet(self Process, reclaimAfter time.Duration) *Set {
 	p := &Peer{Process: self}
 	return &Set{
-		Self: p, byID: map[ID]*Peer{self.ID: p}, reclaimAfter: reclaimAfter,
-		view: View{LiveFraction: 1, previousFraction: 1, LastFailureAt: -SettleTime},
+		Self:         p,
+		byID:         map[ID]*Peer{self.ID: p},
+		reclaimAfter: reclaimAfter,
+		view:         View{LiveFraction: 1, previousFraction: 1, LastFailureAt: -SettleTime},
 	}
 }
 

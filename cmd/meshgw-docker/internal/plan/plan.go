@@ -58,8 +58,12 @@ type Note struct {
 // then calls PreferReady.
 func New(containers []engine.Container, wanted func(labels map[string]string) bool, settings Settings, cache *Cache) *Plan {
 	p := &Plan{
-		Sets: map[string]string{}, Secrets: map[string]string{}, Origins: map[string]Note{},
-		settings: settings, claims: map[string]*Service{}, owners: map[string]*Service{},
+		Sets:     map[string]string{},
+		Secrets:  map[string]string{},
+		Origins:  map[string]Note{},
+		settings: settings,
+		claims:   map[string]*Service{},
+		owners:   map[string]*Service{},
 	}
 	p.Services = group(containers, wanted)
 	cache.beginPlan()
@@ -180,8 +184,14 @@ func (p *Plan) AddSecret(s *Service, label, part, content string) string {
 // StandIn returns a route that responds to the requests of r with 503, so that they do not reach another route.
 func StandIn(r *routetable.Route) routetable.Route {
 	standIn := routetable.Route{
-		Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence, Created: r.Created,
-		IgnoreWarnings: r.IgnoreWarnings, Respond: &routetable.Respond{Status: 503},
+		Name:           r.Name,
+		Hosts:          r.Hosts,
+		Match:          r.Match,
+		Listeners:      r.Listeners,
+		Precedence:     r.Precedence,
+		Created:        r.Created,
+		IgnoreWarnings: r.IgnoreWarnings,
+		Respond:        &routetable.Respond{Status: 503},
 	}
 	if r.TLS == "auto" || r.TLS == "off" {
 		standIn.TLS = r.TLS

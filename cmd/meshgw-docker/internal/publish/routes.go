@@ -31,10 +31,18 @@ type routeWriter struct {
 }
 
 func newRouteWriter(p *Publisher) *routeWriter {
-	return &routeWriter{Publisher: p, secrets: source.Secrets(p.client), table: source.Table{
-		Client: p.client, Source: p.source, Message: "changed in Docker", StandIn: plan.StandIn, CheckAlways: true,
-		Describe: func(m api.Mistake) string { return plan.Describe(m.Field, m.Detail) },
-	}}
+	return &routeWriter{
+		Publisher: p,
+		secrets:   source.Secrets(p.client),
+		table: source.Table{
+			Client:      p.client,
+			Source:      p.source,
+			Message:     "changed in Docker",
+			StandIn:     plan.StandIn,
+			CheckAlways: true,
+			Describe:    func(m api.Mistake) string { return plan.Describe(m.Field, m.Detail) },
+		},
+	}
 }
 
 func (w *routeWriter) write(ctx context.Context, current *plan.Plan) ([]plan.Note, error) {

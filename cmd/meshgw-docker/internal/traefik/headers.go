@@ -99,7 +99,9 @@ func (c *chain) cors(d definition, o options) {
 		return
 	}
 	c.route.CORS = &routetable.CORS{
-		Origins: origins, Methods: o.takeList("accesscontrolallowmethods"), Headers: o.takeList("accesscontrolallowheaders"),
+		Origins:       origins,
+		Methods:       o.takeList("accesscontrolallowmethods"),
+		Headers:       o.takeList("accesscontrolallowheaders"),
 		ExposeHeaders: o.takeList("accesscontrolexposeheaders"),
 		// Browsers ignore Traefik's * for requests with credentials, but the gateway would name each origin.
 		Credentials: o.takeBool("accesscontrolallowcredentials") && !slices.Contains(origins, "*"),

@@ -161,8 +161,10 @@ func (c *chain) rateLimit(d definition, o options) error {
 		return err
 	}
 	limit := routetable.Limit{
-		Name: c.plan.Name(c.router.owner.service, c.router.name+"-"+d.name),
-		Rate: &routetable.Rate{N: average, Per: period}, Burst: new(max(burst, 1)), Key: []string{"client_ip"},
+		Name:  c.plan.Name(c.router.owner.service, c.router.name+"-"+d.name),
+		Rate:  &routetable.Rate{N: average, Per: period},
+		Burst: new(max(burst, 1)),
+		Key:   []string{"client_ip"},
 	}
 	if err := plan.Explain(routetable.ValidateObject(&limit)); err != nil {
 		return err

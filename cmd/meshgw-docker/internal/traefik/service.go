@@ -189,8 +189,12 @@ func (t *translator) parseService(d definition) (u routetable.Upstream, scheme s
 			return u, "", fmt.Errorf("healthcheck.timeout: %w", err)
 		}
 		u.HealthCheck = &routetable.HealthCheck{
-			Path: path, Host: o.take("healthcheck.hostname"), Interval: routetable.Duration(interval), Timeout: routetable.Duration(min(timeout, interval)),
-			UnhealthyAfter: 1, HealthyAfter: 1,
+			Path:           path,
+			Host:           o.take("healthcheck.hostname"),
+			Interval:       routetable.Duration(interval),
+			Timeout:        routetable.Duration(min(timeout, interval)),
+			UnhealthyAfter: 1,
+			HealthyAfter:   1,
 		}
 	}
 	if scheme == "https" {

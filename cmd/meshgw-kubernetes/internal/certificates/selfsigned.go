@@ -18,9 +18,12 @@ type Pair struct{ Cert, Key string }
 func SelfSigned() *Pair {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "meshgw default certificate"}, DNSNames: []string{"meshgw.invalid"},
-		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC), // never expires, see RFC 5280
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		Subject:     pkix.Name{CommonName: "meshgw default certificate"},
+		DNSNames:    []string{"meshgw.invalid"},
+		NotBefore:   time.Unix(0, 0),
+		NotAfter:    time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC), // never expires, see RFC 5280
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	return &Pair{
 		Cert: encode("CERTIFICATE", must(x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key))),

@@ -80,7 +80,12 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 	var notes []ingress.Note
 	for _, t := range i.translators {
 		result := t.Add(to, &ingress.Cluster{
-			Ingresses: all.Items, IngressClasses: classes.Items, ConfigMaps: c.ConfigMaps, Secrets: c.Secrets, Services: c.Services, Slices: c.Slices,
+			Ingresses:      all.Items,
+			IngressClasses: classes.Items,
+			ConfigMaps:     c.ConfigMaps,
+			Secrets:        c.Secrets,
+			Services:       c.Services,
+			Slices:         c.Slices,
 		})
 		for _, n := range result.ConfigNotes() {
 			if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {
@@ -158,7 +163,12 @@ func newEvent(ing *networkingv1.Ingress, n ingress.Note, now time.Time) *corev1.
 	return &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: ing.Namespace, Name: fmt.Sprintf("%.200s.%.8x", ing.Name, sum[:])},
 		InvolvedObject: corev1.ObjectReference{APIVersion: "networking.k8s.io/v1", Kind: "Ingress", Namespace: ing.Namespace, Name: ing.Name, UID: ing.UID, ResourceVersion: ing.ResourceVersion},
-		Type:           corev1.EventTypeWarning, Reason: reason, Message: text, Count: 1, Source: corev1.EventSource{Component: "meshgw-kubernetes"},
-		FirstTimestamp: metav1.NewTime(now), LastTimestamp: metav1.NewTime(now),
+		Type:           corev1.EventTypeWarning,
+		Reason:         reason,
+		Message:        text,
+		Count:          1,
+		Source:         corev1.EventSource{Component: "meshgw-kubernetes"},
+		FirstTimestamp: metav1.NewTime(now),
+		LastTimestamp:  metav1.NewTime(now),
 	}
 }

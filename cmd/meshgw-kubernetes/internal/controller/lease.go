@@ -47,10 +47,14 @@ func Lead(ctx context.Context, config *rest.Config, settings derive.Settings, wo
 		ended := make(chan struct{})
 		elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 			Lock: &resourcelock.LeaseLock{
-				LeaseMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Client: client,
+				LeaseMeta:  metav1.ObjectMeta{Namespace: namespace, Name: name},
+				Client:     client,
 				LockConfig: resourcelock.ResourceLockConfig{Identity: identity},
 			},
-			LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: renewEvery, ReleaseOnCancel: true,
+			LeaseDuration:   leaseDuration,
+			RenewDeadline:   renewDeadline,
+			RetryPeriod:     renewEvery,
+			ReleaseOnCancel: true,
 			Callbacks: leaderelection.LeaderCallbacks{
 				OnStartedLeading: func(ctx context.Context) { defer close(ended); work(ctx) },
 				OnStoppedLeading: func() {},

@@ -82,8 +82,9 @@ func (k kinds) trimConfigMap(o any) (any, error) {
 // watch returns a cache of all objects, which stays up to date until ctx ends. It signals changed after each change.
 func watch(ctx context.Context, config *rest.Config, scheme *runtime.Scheme, kinds kinds, changed chan<- struct{}) (cache.Cache, error) {
 	objects, err := cache.New(config, cache.Options{
-		Scheme: scheme, DefaultTransform: cache.TransformStripManagedFields(),
-		ByObject: map[client.Object]cache.ByObject{new(corev1.Secret): {Field: kinds.secrets()}, new(corev1.ConfigMap): {Transform: kinds.trimConfigMap}},
+		Scheme:           scheme,
+		DefaultTransform: cache.TransformStripManagedFields(),
+		ByObject:         map[client.Object]cache.ByObject{new(corev1.Secret): {Field: kinds.secrets()}, new(corev1.ConfigMap): {Transform: kinds.trimConfigMap}},
 	})
 	if err != nil {
 		return nil, err
@@ -94,7 +95,8 @@ func watch(ctx context.Context, config *rest.Config, scheme *runtime.Scheme, kin
 			return nil, fmt.Errorf("watch %T: %w", kind, err)
 		}
 		if _, err := informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
-			AddFunc: func(any) { wake(changed) }, DeleteFunc: func(any) { wake(changed) },
+			AddFunc:    func(any) { wake(changed) },
+			DeleteFunc: func(any) { wake(changed) },
 			UpdateFunc: func(old, now any) {
 				if !isSameSpec(old, now) {
 					wake(changed)
@@ -161,8 +163,20 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 		}
 	}
 	return &derive.Cluster{
-		Classes: classes.Items, Gateways: gateways.Items, HTTPRoutes: httpRoutes.Items, GRPCRoutes: grpcRoutes.Items, Grants: grants.Items,
-		Services: services.Items, Slices: slices.Items, Secrets: secrets.Items, ConfigMaps: configMaps.Items, Namespaces: namespaces.Items,
-		TCPRoutes: tcpRoutes.Items, TLSRoutes: tlsRoutes.Items, ListenerSets: listenerSets.Items, TLSPolicies: tlsPolicies.Items, Policies: policies.Items,
+		Classes:      classes.Items,
+		Gateways:     gateways.Items,
+		HTTPRoutes:   httpRoutes.Items,
+		GRPCRoutes:   grpcRoutes.Items,
+		Grants:       grants.Items,
+		Services:     services.Items,
+		Slices:       slices.Items,
+		Secrets:      secrets.Items,
+		ConfigMaps:   configMaps.Items,
+		Namespaces:   namespaces.Items,
+		TCPRoutes:    tcpRoutes.Items,
+		TLSRoutes:    tlsRoutes.Items,
+		ListenerSets: listenerSets.Items,
+		TLSPolicies:  tlsPolicies.Items,
+		Policies:     policies.Items,
 	}, nil
 }

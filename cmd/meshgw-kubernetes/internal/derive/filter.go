@@ -109,8 +109,12 @@ func percent(f *gateway.HTTPRequestMirrorFilter) float64 {
 func cors(f *gateway.HTTPCORSFilter) *routetable.CORS {
 	age := routetable.Duration(time.Duration(f.MaxAge) * time.Second)
 	return &routetable.CORS{
-		Origins: texts(f.AllowOrigins), Methods: texts(f.AllowMethods), Headers: texts(f.AllowHeaders), ExposeHeaders: texts(f.ExposeHeaders),
-		Credentials: valueOr(f.AllowCredentials, false), MaxAge: &age,
+		Origins:       texts(f.AllowOrigins),
+		Methods:       texts(f.AllowMethods),
+		Headers:       texts(f.AllowHeaders),
+		ExposeHeaders: texts(f.ExposeHeaders),
+		Credentials:   valueOr(f.AllowCredentials, false),
+		MaxAge:        &age,
 	}
 }
 

@@ -32,8 +32,11 @@ func grpcRules(rules []gateway.GRPCRouteRule) (all []gateway.HTTPRouteRule) {
 func httpFilters(filters []gateway.GRPCRouteFilter) (all []gateway.HTTPRouteFilter) {
 	for _, f := range filters {
 		all = append(all, gateway.HTTPRouteFilter{
-			Type: gateway.HTTPRouteFilterType(f.Type), RequestHeaderModifier: f.RequestHeaderModifier, ResponseHeaderModifier: f.ResponseHeaderModifier,
-			RequestMirror: f.RequestMirror, ExtensionRef: f.ExtensionRef,
+			Type:                   gateway.HTTPRouteFilterType(f.Type),
+			RequestHeaderModifier:  f.RequestHeaderModifier,
+			ResponseHeaderModifier: f.ResponseHeaderModifier,
+			RequestMirror:          f.RequestMirror,
+			ExtensionRef:           f.ExtensionRef,
 		})
 	}
 	return all

@@ -106,7 +106,10 @@ func (s Settings) LoadBalancer(name string, ports []corev1.ServicePort, own Serv
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: map[string]string{}, Annotations: map[string]string{}},
 		Spec: corev1.ServiceSpec{
-			Type: cmp.Or(own.Type, s.Service.Type, old.Type, corev1.ServiceTypeLoadBalancer), Selector: s.Nodes, Ports: ports, LoadBalancerIP: own.LoadBalancerIP,
+			Type:           cmp.Or(own.Type, s.Service.Type, old.Type, corev1.ServiceTypeLoadBalancer),
+			Selector:       s.Nodes,
+			Ports:          ports,
+			LoadBalancerIP: own.LoadBalancerIP,
 			IPFamilyPolicy: cmp.Or(old.IPFamilyPolicy, new(corev1.IPFamilyPolicyPreferDualStack)),
 		},
 	}

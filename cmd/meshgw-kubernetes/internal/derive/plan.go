@@ -57,8 +57,13 @@ type Plan struct {
 // NewPlan returns an empty plan.
 func NewPlan() *Plan {
 	return &Plan{
-		Table: new(routetable.Spec), Sets: map[string][]string{}, Secrets: map[string]string{},
-		LeftOut: map[string]string{}, owners: map[string]string{}, claims: map[string][]Claim{}, targets: map[int32]bool{},
+		Table:   new(routetable.Spec),
+		Sets:    map[string][]string{},
+		Secrets: map[string]string{},
+		LeftOut: map[string]string{},
+		owners:  map[string]string{},
+		claims:  map[string][]Claim{},
+		targets: map[int32]bool{},
 	}
 }
 
@@ -96,9 +101,16 @@ type builder struct {
 // From returns the plan for a cluster.
 func From(c *Cluster, s Settings) *Plan {
 	b := &builder{
-		index: newIndex(c), Settings: s, backends: map[string]backend{}, gateways: map[string]*ourGateway{}, sets: map[string]*listenerSet{}, serviceTLS: map[string]*serviceTLS{},
-		policies: map[target]*ourPolicy{}, conflicting: map[target][]*ourPolicy{}, httpHosts: map[*listener]map[string]bool{},
-		plan: NewPlan(),
+		index:       newIndex(c),
+		Settings:    s,
+		backends:    map[string]backend{},
+		gateways:    map[string]*ourGateway{},
+		sets:        map[string]*listenerSet{},
+		serviceTLS:  map[string]*serviceTLS{},
+		policies:    map[target]*ourPolicy{},
+		conflicting: map[target][]*ourPolicy{},
+		httpHosts:   map[*listener]map[string]bool{},
+		plan:        NewPlan(),
 	}
 	b.plan.controller, b.plan.features = gateway.GatewayController(s.Controller), supportedFeatures(s)
 	b.addGateways()

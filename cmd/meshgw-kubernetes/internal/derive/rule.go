@@ -28,7 +28,9 @@ type rule struct {
 func (b *builder) addRule(r *route, index int, byListener map[*listener][]string) {
 	rule := r.rules[index]
 	out := routetable.Route{
-		Created: r.GetCreationTimestamp().UTC().Format(time.RFC3339), TLS: "off", MaxBody: new(routetable.Bytes), // certificates belong to listeners, and the Gateway API has no size limit
+		Created: r.GetCreationTimestamp().UTC().Format(time.RFC3339),
+		TLS:     "off",
+		MaxBody: new(routetable.Bytes), // certificates belong to listeners, and the Gateway API has no size limit
 	}
 	for i := range rule.Matches {
 		m, p := match(&rule.Matches[i])

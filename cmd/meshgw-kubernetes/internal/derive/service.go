@@ -82,7 +82,10 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 			i = len(b.plan.Table.Listeners)
 			opened[l.Port] = len(b.plan.Table.Listeners)
 			b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
-				Name: TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))), Address: fmt.Sprintf(":%d", target), Region: b.Region, Protocol: TCP,
+				Name:     TableName(b.Region, g.Namespace, g.Name, strconv.Itoa(int(l.Port))),
+				Address:  fmt.Sprintf(":%d", target),
+				Region:   b.Region,
+				Protocol: TCP,
 			})
 		}
 		l.port = b.plan.Table.Listeners[i].Name
@@ -141,7 +144,10 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 	s := corev1.Service{
 		TypeMeta: balancer.TypeMeta,
 		ObjectMeta: metav1.ObjectMeta{
-			Name: g.Name + "-" + string(g.Spec.GatewayClassName), Namespace: g.Namespace, Labels: balancer.Labels, Annotations: balancer.Annotations,
+			Name:            g.Name + "-" + string(g.Spec.GatewayClassName),
+			Namespace:       g.Namespace,
+			Labels:          balancer.Labels,
+			Annotations:     balancer.Annotations,
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: gateway.GroupVersion.String(), Kind: "Gateway", Name: g.Name, UID: g.UID}},
 		},
 		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain},

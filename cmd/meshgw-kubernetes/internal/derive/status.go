@@ -256,7 +256,8 @@ func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncesto
 		kind := gateway.Kind("Gateway")
 		namespace := gateway.Namespace(g.Namespace)
 		status := gateway.PolicyAncestorStatus{
-			AncestorRef: gateway.ParentReference{Group: &group, Kind: &kind, Namespace: &namespace, Name: gateway.ObjectName(g.Name)}, ControllerName: us,
+			AncestorRef:    gateway.ParentReference{Group: &group, Kind: &kind, Namespace: &namespace, Name: gateway.ObjectName(g.Name)},
+			ControllerName: us,
 		}
 		for _, old := range p.old {
 			if old.ControllerName == us && reflect.DeepEqual(old.AncestorRef, status.AncestorRef) {

@@ -64,8 +64,11 @@ func (b *builder) addTCPRule(r *route, index int, hosts map[*listener][]string) 
 	inOrder := func(l, o *listener) int { return cmp.Or(cmp.Compare(l.port, o.port), cmp.Compare(l.host, o.host)) }
 	for i, l := range slices.SortedFunc(maps.Keys(hosts), inOrder) {
 		out := routetable.Route{
-			Name: b.routeName(r, index, i), Listeners: []string{l.port}, TLS: l.mode().routeTLS(), Split: b.tcpSplit(r, rule, l.mode()),
-			Created: r.GetCreationTimestamp().UTC().Format(time.RFC3339),
+			Name:      b.routeName(r, index, i),
+			Listeners: []string{l.port},
+			TLS:       l.mode().routeTLS(),
+			Split:     b.tcpSplit(r, rule, l.mode()),
+			Created:   r.GetCreationTimestamp().UTC().Format(time.RFC3339),
 		}
 		if l.mode() != modeTCP {
 			out.Hosts = slices.Sorted(slices.Values(hosts[l]))

@@ -41,8 +41,11 @@ func (b *builder) addPassthrough(s *server) {
 	}
 	root := s.locations[i]
 	r := routetable.Route{
-		Name: b.name(root.of.Namespace, root.of.Name, fmt.Sprintf("%02d-passthrough", root.number)), Hosts: []string{s.host}, Listeners: []string{b.listener(httpsPort)},
-		TLS: derive.Passthrough, Timeouts: &routetable.Timeouts{Idle: new(routetable.Duration(longestTimeout))}, // ingress-nginx has no timeout here
+		Name:      b.name(root.of.Namespace, root.of.Name, fmt.Sprintf("%02d-passthrough", root.number)),
+		Hosts:     []string{s.host},
+		Listeners: []string{b.listener(httpsPort)},
+		TLS:       derive.Passthrough,
+		Timeouts:  &routetable.Timeouts{Idle: new(routetable.Duration(longestTimeout))}, // ingress-nginx has no timeout here
 	}
 	r.Split = []routetable.Split{{Upstream: b.addTCPUpstream(r.Name, root, ""), Weight: 1}}
 	b.plan.AddRoute(root.of.Namespace, r)

@@ -132,8 +132,13 @@ func (b *builder) addSlashRedirects(s *server) {
 		}
 		isTaken[path] = true
 		r := routetable.Route{
-			Name: "slash", Hosts: s.hosts(), Listeners: b.listeners(), TLS: "off", Created: l.of.CreationTimestamp.UTC().Format(time.RFC3339),
-			Match: []routetable.Match{{Path: path}}, Redirect: &routetable.Redirect{Path: l.path, Status: http.StatusMovedPermanently},
+			Name:      "slash",
+			Hosts:     s.hosts(),
+			Listeners: b.listeners(),
+			TLS:       "off",
+			Created:   l.of.CreationTimestamp.UTC().Format(time.RFC3339),
+			Match:     []routetable.Match{{Path: path}},
+			Redirect:  &routetable.Redirect{Path: l.path, Status: http.StatusMovedPermanently},
 		}
 		if firstError(&r) == "" { // checkPath has reported an invalid path
 			t := &translation{builder: b, location: l}

@@ -125,7 +125,11 @@ func (b *builder) addHealthCheck(s *server) {
 // the namespace, so that no Ingress can produce the same name.
 func (b *builder) hostRoute(s *server, kind string) routetable.Route {
 	r := routetable.Route{
-		Name: b.name("_"+kind, strings.Replace(s.host, "*", "_", 1)), Hosts: s.hosts(), Listeners: b.listeners(), TLS: "off", EncodedSlashes: encodedSlashes,
+		Name:           b.name("_"+kind, strings.Replace(s.host, "*", "_", 1)),
+		Hosts:          s.hosts(),
+		Listeners:      b.listeners(),
+		TLS:            "off",
+		EncodedSlashes: encodedSlashes,
 	}
 	added := b.withoutIngress(s).addedHeaders()
 	if added != nil && firstError(&routetable.Route{Name: "headers", Respond: closedResponse(), ResponseHeaders: added}) == "" {

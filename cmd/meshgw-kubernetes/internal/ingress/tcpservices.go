@@ -93,11 +93,17 @@ func (b *builder) addTCPService(s *tcpService, target int32, idle time.Duration)
 	listener := b.listener(int(s.port))
 	name := b.name("_tcp", strconv.Itoa(int(s.port)))
 	b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{
-		Name: listener, Address: fmt.Sprintf(":%d", target), Region: b.Region, Protocol: derive.TCP, PublicPort: int(s.port),
+		Name:       listener,
+		Address:    fmt.Sprintf(":%d", target),
+		Region:     b.Region,
+		Protocol:   derive.TCP,
+		PublicPort: int(s.port),
 	})
 	b.plan.AddRoute("", routetable.Route{
-		Name: name, Listeners: []string{listener}, Timeouts: &routetable.Timeouts{Idle: new(routetable.Duration(idle))},
-		Split: []routetable.Split{{Upstream: b.addTCPUpstream(name, &location{of: standIn, service: &s.backend}, s.proxyProtocol), Weight: 1}},
+		Name:      name,
+		Listeners: []string{listener},
+		Timeouts:  &routetable.Timeouts{Idle: new(routetable.Duration(idle))},
+		Split:     []routetable.Split{{Upstream: b.addTCPUpstream(name, &location{of: standIn, service: &s.backend}, s.proxyProtocol), Weight: 1}},
 	})
 	return slices.DeleteFunc(standIn.notes, func(n Note) bool { return n.Impact < Different })
 }

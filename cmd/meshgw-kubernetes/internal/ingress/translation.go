@@ -121,7 +121,12 @@ func (b *builder) isFirst(what string) bool {
 // bare returns a route for the same requests that does nothing yet.
 func (t *translation) bare() routetable.Route {
 	return routetable.Route{
-		Hosts: t.route.Hosts, Match: t.route.Match, Created: t.route.Created, TLS: t.route.TLS, Listeners: t.route.Listeners, ResponseHeaders: t.addedHeaders(),
+		Hosts:           t.route.Hosts,
+		Match:           t.route.Match,
+		Created:         t.route.Created,
+		TLS:             t.route.TLS,
+		Listeners:       t.route.Listeners,
+		ResponseHeaders: t.addedHeaders(),
 	}
 }
 

@@ -90,8 +90,16 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 	b := &builder{
-		Translator: t, plan: to, servers: map[string]*server{}, added: map[string]bool{}, otherNames: map[string]*object{}, cookiePaths: map[string]string{},
-		services: byKey(c.Services), secrets: byKey(c.Secrets), configMaps: byKey(c.ConfigMaps), slices: map[string][]*discoveryv1.EndpointSlice{},
+		Translator:  t,
+		plan:        to,
+		servers:     map[string]*server{},
+		added:       map[string]bool{},
+		otherNames:  map[string]*object{},
+		cookiePaths: map[string]string{},
+		services:    byKey(c.Services),
+		secrets:     byKey(c.Secrets),
+		configMaps:  byKey(c.ConfigMaps),
+		slices:      map[string][]*discoveryv1.EndpointSlice{},
 	}
 	for i := range c.Slices {
 		service := c.Slices[i].Namespace + "/" + c.Slices[i].Labels[discoveryv1.LabelServiceName]

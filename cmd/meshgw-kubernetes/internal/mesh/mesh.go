@@ -50,8 +50,12 @@ func Open(ctx context.Context, client *api.Client) (*Mesh, error) {
 		return nil, fmt.Errorf("ask the mesh for its nodes: %w", err)
 	}
 	return &Mesh{
-		Region: source.OwnNode(&all).Node.Region, client: client, source: name, sets: source.EndpointSets(client, api.EndpointSetRequest{}), secrets: source.Secrets(client),
-		table: source.Table{Client: client, Source: name, Message: "changed in Kubernetes", StandIn: derive.Failing, Describe: message},
+		Region:  source.OwnNode(&all).Node.Region,
+		client:  client,
+		source:  name,
+		sets:    source.EndpointSets(client, api.EndpointSetRequest{}),
+		secrets: source.Secrets(client),
+		table:   source.Table{Client: client, Source: name, Message: "changed in Kubernetes", StandIn: derive.Failing, Describe: message},
 	}, nil
 }
 

@@ -34,7 +34,10 @@ func (f *Feed) Callbacks() server.Callbacks {
 	opened := func(context.Context, int64, string) error { f.metrics.clients.Inc(); return nil }
 	closed := func(context.Context, int64, *core.Node) { f.metrics.clients.Dec() }
 	return server.CallbackFuncs{
-		StreamOpenFunc: opened, StreamClosedFunc: closed, DeltaStreamOpenFunc: opened, DeltaStreamClosedFunc: closed,
+		StreamOpenFunc:        opened,
+		StreamClosedFunc:      closed,
+		DeltaStreamOpenFunc:   opened,
+		DeltaStreamClosedFunc: closed,
 		StreamRequestFunc: func(_ context.Context, _ int64, r *discovery.DiscoveryRequest) error {
 			f.noteRefusal(r.GetNode(), r.GetTypeUrl(), r.GetErrorDetail())
 			return nil

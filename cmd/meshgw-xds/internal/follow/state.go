@@ -61,8 +61,11 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	}
 	for _, a := range found {
 		all = append(all, translate.Endpoint{
-			Address: netip.AddrPortFrom(a.IP.Unmap(), uint16(port)), Region: e.Region,
-			Weight: float64(e.Weight) / float64(len(found)), Healthy: e.Healthy && a.Healthy, Backup: e.Backup,
+			Address: netip.AddrPortFrom(a.IP.Unmap(), uint16(port)),
+			Region:  e.Region,
+			Weight:  float64(e.Weight) / float64(len(found)),
+			Healthy: e.Healthy && a.Healthy,
+			Backup:  e.Backup,
 		})
 	}
 	return all

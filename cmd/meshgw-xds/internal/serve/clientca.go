@@ -53,7 +53,10 @@ func CheckClientCA(ctx context.Context, clientCA, link string) error {
 			}
 			leaf := s.PeerCertificates[0]
 			_, err := leaf.Verify(x509.VerifyOptions{
-				Roots: pool, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}, CurrentTime: leaf.NotBefore, // it may have expired
+				Roots:         pool,
+				Intermediates: between,
+				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+				CurrentTime:   leaf.NotBefore, // it may have expired
 			})
 			isOfMesh = err == nil
 			return errSeen

@@ -39,7 +39,8 @@ func newCluster(name string) *cluster.Cluster {
 		LbPolicy:             cluster.Cluster_ROUND_ROBIN,
 		ClusterDiscoveryType: &cluster.Cluster_Type{Type: cluster.Cluster_EDS},
 		EdsClusterConfig: &cluster.Cluster_EdsClusterConfig{EdsConfig: &core.ConfigSource{
-			ResourceApiVersion: core.ApiVersion_V3, ConfigSourceSpecifier: &core.ConfigSource_Ads{Ads: new(core.AggregatedConfigSource)},
+			ResourceApiVersion:    core.ApiVersion_V3,
+			ConfigSourceSpecifier: &core.ConfigSource_Ads{Ads: new(core.AggregatedConfigSource)},
 		}},
 	}
 }
@@ -58,6 +59,7 @@ func policies(all ...*cluster.LoadBalancingPolicy_Policy) *cluster.LoadBalancing
 
 func policy(name string, settings proto.Message) *cluster.LoadBalancingPolicy_Policy {
 	return &cluster.LoadBalancingPolicy_Policy{TypedExtensionConfig: &core.TypedExtensionConfig{
-		Name: "envoy.load_balancing_policies." + name, TypedConfig: pack(settings),
+		Name:        "envoy.load_balancing_policies." + name,
+		TypedConfig: pack(settings),
 	}}
 }

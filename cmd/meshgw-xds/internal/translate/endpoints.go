@@ -153,7 +153,8 @@ func (r *region) localities(priority uint32, share float64, used map[netip.AddrP
 		group := groups[name]
 		part := share * group[0].Weight * float64(len(group)) / sum
 		l := &endpoint.LocalityLbEndpoints{
-			Locality: &core.Locality{Region: r.name}, Priority: priority,
+			Locality:            &core.Locality{Region: r.name},
+			Priority:            priority,
 			LoadBalancingWeight: wrapperspb.UInt32(max(1, uint32(part*wholeWeight))), // clients reject a weight of 0
 		}
 		if len(groups) > 1 {

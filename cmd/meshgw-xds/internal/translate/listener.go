@@ -90,13 +90,17 @@ func allCalls(to *route.RouteAction) *route.Route {
 
 // apiListener returns a listener with inline routes, so that all routes change atomically.
 func apiListener(name, domain string, routes ...*route.Route) *listener.Listener {
-	return &listener.Listener{Name: name, ApiListener: &listener.ApiListener{ApiListener: pack(&manager.HttpConnectionManager{
-		StatPrefix: "meshgw",
-		RouteSpecifier: &manager.HttpConnectionManager_RouteConfig{RouteConfig: &route.RouteConfiguration{
-			Name: name, VirtualHosts: []*route.VirtualHost{{Name: name, Domains: []string{domain}, Routes: routes}},
-		}},
-		HttpFilters: []*manager.HttpFilter{httpFilter(faultFilter, new(filter.HTTPFault)), httpFilter(routerFilter, new(router.Router))},
-	})}}
+	return &listener.Listener{
+		Name: name,
+		ApiListener: &listener.ApiListener{ApiListener: pack(&manager.HttpConnectionManager{
+			StatPrefix: "meshgw",
+			RouteSpecifier: &manager.HttpConnectionManager_RouteConfig{RouteConfig: &route.RouteConfiguration{
+				Name:         name,
+				VirtualHosts: []*route.VirtualHost{{Name: name, Domains: []string{domain}, Routes: routes}},
+			}},
+			HttpFilters: []*manager.HttpFilter{httpFilter(faultFilter, new(filter.HTTPFault)), httpFilter(routerFilter, new(router.Router))},
+		})},
+	}
 }
 
 func httpFilter(name string, settings proto.Message) *manager.HttpFilter {

@@ -46,10 +46,13 @@ type target struct {
 }
 
 func newClients() *clients {
-	c := &clients{total: &tally{}, http: &http.Client{
-		Timeout:   requestTimeout,
-		Transport: &http.Transport{MaxIdleConnsPerHost: maxInflight, IdleConnTimeout: idleTimeout},
-	}}
+	c := &clients{
+		total: &tally{},
+		http: &http.Client{
+			Timeout:   requestTimeout,
+			Transport: &http.Transport{MaxIdleConnsPerHost: maxInflight, IdleConnTimeout: idleTimeout},
+		},
+	}
 	c.count()
 	return c
 }

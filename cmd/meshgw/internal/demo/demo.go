@@ -42,9 +42,11 @@ func Run(ctx context.Context, c Config) error {
 	}
 	defer killAll(endpoints)
 	d := &demo{
-		Config: c, endpoints: endpoints, clients: newClients(),
-		mesh:   &mesh{program: program(self), dir: dir},
-		screen: &screen{out: c.Out, terminal: c.Terminal, colors: c.Colors},
+		Config:    c,
+		endpoints: endpoints,
+		clients:   newClients(),
+		mesh:      &mesh{program: program(self), dir: dir},
+		screen:    &screen{out: c.Out, terminal: c.Terminal, colors: c.Colors},
 	}
 	defer d.mesh.stop()
 	err = d.start(ctx)

@@ -48,9 +48,14 @@ type noticed struct {
 // plus returns what was noticed in both times together.
 func (n noticed) plus(o noticed) noticed {
 	return noticed{
-		requests: n.requests + o.requests, limited: n.limited + o.limited, cut: n.cut + o.cut, failed: n.failed + o.failed,
-		errored: n.errored + o.errored,
-		slowest: max(n.slowest, o.slowest), late: max(n.late, o.late), reason: cmp.Or(o.reason, n.reason),
+		requests: n.requests + o.requests,
+		limited:  n.limited + o.limited,
+		cut:      n.cut + o.cut,
+		failed:   n.failed + o.failed,
+		errored:  n.errored + o.errored,
+		slowest:  max(n.slowest, o.slowest),
+		late:     max(n.late, o.late),
+		reason:   cmp.Or(o.reason, n.reason),
 	}
 }
 

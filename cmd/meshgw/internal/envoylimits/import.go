@@ -79,8 +79,10 @@ func (i *Importer) Result() (*routetable.Spec, []kong.Note) {
 		c.addDomain(d)
 	}
 	c.spec.Routes = []routetable.Route{{
-		Name: "envoys", Match: []routetable.Match{{Path: routetable.RateLimitMethod}, {Path: routetable.HealthCheckMethod}},
-		Allow: &routetable.CIDRs{CIDRs: []string{"127.0.0.0/8"}}, RateLimits: true,
+		Name:       "envoys",
+		Match:      []routetable.Match{{Path: routetable.RateLimitMethod}, {Path: routetable.HealthCheckMethod}},
+		Allow:      &routetable.CIDRs{CIDRs: []string{"127.0.0.0/8"}},
+		RateLimits: true,
 	}}
 	c.note("route/envoys", "allows only Envoys on this machine: add the addresses of the others")
 	c.note("route/envoys", "limits refill continuously instead of starting again with each second, minute, hour or day")
@@ -152,8 +154,9 @@ func (c *converter) addLimit(path []*descriptor) (object string) {
 	d, selected := path[len(path)-1], &routetable.Descriptor{Domain: c.domain, Entries: entriesOf(path)}
 	source := cmp.Or(d.limit, &rateLimit{})
 	l := routetable.Limit{
-		Name:   c.names.Take(cmp.Or(source.name, c.domain+"."+strings.Join(selected.Entries, "."))),
-		Shadow: d.shadowMode && source.unit != "", Descriptor: selected,
+		Name:       c.names.Take(cmp.Or(source.name, c.domain+"."+strings.Join(selected.Entries, "."))),
+		Shadow:     d.shadowMode && source.unit != "",
+		Descriptor: selected,
 	}
 	object, selected.Replaces = "limit/"+l.Name, source.replaces // addDomain translates the names
 	if source.name != "" {

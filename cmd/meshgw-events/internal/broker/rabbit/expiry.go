@@ -43,7 +43,11 @@ func (g *guard) expiryProbes() []*expiryProbe {
 	if g.letters == nil {
 		for name, renewAfter := range map[string]time.Duration{"ttl": 0, "ttl-minute": time.Minute, "ttl-hour": time.Hour} {
 			probes = append(probes, &expiryProbe{
-				guard: g, setting: "the message-ttl limit of a policy", queue: g.probeName(name), message: true, renewAfter: renewAfter,
+				guard:      g,
+				setting:    "the message-ttl limit of a policy",
+				queue:      g.probeName(name),
+				message:    true,
+				renewAfter: renewAfter,
 			})
 		}
 	}
