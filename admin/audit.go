@@ -25,7 +25,12 @@ func audit(log zerolog.Logger, next http.Handler) http.Handler {
 		if r.URL.Path == renewSetsPath && seen.status == http.StatusOK {
 			return // a renewal changes nothing, and can come every second
 		}
-		log.Info().Str("by", caller(r)).Str("method", r.Method).Str("path", r.URL.Path).Int("status", seen.status).Msg("audit")
+		log.Info().
+			Str("by", caller(r)).
+			Str("method", r.Method).
+			Str("path", r.URL.Path).
+			Int("status", seen.status).
+			Msg("audit")
 	})
 }
 

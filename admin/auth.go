@@ -59,7 +59,12 @@ func requireAuth(a *access, log zerolog.Logger, next http.Handler) http.Handler 
 				}
 			}
 		}
-		log.WithLevel(level).Str("by", callerID(who, r)).Str("method", r.Method).Str("path", r.URL.Path).Int("status", p.Status).Msg("admin request rejected")
+		log.WithLevel(level).
+			Str("by", callerID(who, r)).
+			Str("method", r.Method).
+			Str("path", r.URL.Path).
+			Int("status", p.Status).
+			Msg("admin request rejected")
 		writeError(w, p)
 	})
 }
@@ -135,7 +140,8 @@ func onLoopback(r *http.Request) bool {
 // isDirect reports whether r is for a loopback address and did not pass a proxy.
 func isDirect(r *http.Request) bool {
 	for name := range r.Header {
-		if name == "Via" || name == "Forwarded" || name == "X-Real-Ip" || strings.HasPrefix(name, "X-Forwarded-") {
+		isOfProxy := name == "Via" || name == "Forwarded" || name == "X-Real-Ip"
+		if isOfProxy || strings.HasPrefix(name, "X-Forwarded-") {
 			return false
 		}
 	}
@@ -156,7 +162,10 @@ func loopbackHost(hostport string) bool {
 // isSameOrigin reports whether r has no Origin, or the one of this listener.
 func isSameOrigin(r *http.Request) bool {
 	all := r.Header.Values("Origin")
-	return len(all) == 0 || (len(all) == 1 && (all[0] == "http://"+r.Host || all[0] == "https://"+r.Host))
+	if len(all) != 1 {
+		return len(all) == 0
+	}
+	return all[0] == "http://"+r.Host || all[0] == "https://"+r.Host
 }
 
 // isSameSite reports whether r does not come from a page of another site. Images and scripts
@@ -187,7 +196,8 @@ func authorize(who Token, r *http.Request) *api.Problem {
 		}
 		return api.NewProblem(http.StatusForbidden, "token %s has the role tenants, which may only manage stored tenants", who.Name)
 	}
-	if isRead(r) || who.Role == RoleWrite || (who.Role == RoleSource && isForSources(r.URL.Path)) {
+	isAllowedForSource := who.Role == RoleSource && isForSources(r.URL.Path)
+	if isRead(r) || who.Role == RoleWrite || isAllowedForSource {
 		return nil
 	}
 	return api.NewProblem(http.StatusForbidden, "token %s has the role %s: this change needs the role write", who.Name, who.Role)

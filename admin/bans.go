@@ -16,6 +16,10 @@ type Bans interface {
 
 func addBans(bans Bans, get, post func(path string, h handler)) {
 	get("/v1/bans", show(bans.Bans))
-	post("/v1/bans", withBody(func(r *http.Request, ask api.BanRequest) (api.Ban, error) { return bans.Ban(ask, caller(r)) }))
-	post("/v1/bans/remove", withBody(func(r *http.Request, ask api.UnbanRequest) (api.Ban, error) { return bans.Unban(ask.CIDR, caller(r)) }))
+	post("/v1/bans", withBody(func(r *http.Request, ask api.BanRequest) (api.Ban, error) {
+		return bans.Ban(ask, caller(r))
+	}))
+	post("/v1/bans/remove", withBody(func(r *http.Request, ask api.UnbanRequest) (api.Ban, error) {
+		return bans.Unban(ask.CIDR, caller(r))
+	}))
 }

@@ -28,7 +28,8 @@ func (h *healthWatch) observeMembers(m api.Mesh) {
 
 func (h *healthWatch) observeTable(s api.Status) {
 	var b strings.Builder
-	fmt.Fprintln(&b, s.Isolated, s.Routes.Conflicts, len(s.Routes.Pending), s.Routes.Blamed != nil, len(s.Drift.Nodes))
+	routes := s.Routes
+	fmt.Fprintln(&b, s.Isolated, routes.Conflicts, len(routes.Pending), routes.Blamed != nil, len(s.Drift.Nodes))
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
 			if !e.Healthy {

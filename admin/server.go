@@ -226,7 +226,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	get("/v1/limits", showMesh(func(r *http.Request, mesh bool) (any, error) {
 		return s.node.Limits(r.Context(), r.URL.Query().Get("key"), mesh), nil
 	}))
-	get("/v1/traffic", showMesh(func(r *http.Request, mesh bool) (any, error) { return s.node.Traffic(r.Context(), mesh), nil }))
+	get("/v1/traffic", showMesh(func(r *http.Request, mesh bool) (any, error) {
+		return s.node.Traffic(r.Context(), mesh), nil
+	}))
 	get("/v1/traffic/history", s.trafficHistory)
 	if reports, ok := s.node.(EndpointTrafficReports); ok {
 		get("/v1/traffic/endpoints", endpointTraffic(reports))
@@ -238,7 +240,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	get("/v1/requests/{id}", showMesh(func(r *http.Request, mesh bool) (any, error) {
 		return s.node.Request(r.Context(), r.PathValue("id"), mesh)
 	}))
-	get("/v1/events", showMesh(func(r *http.Request, mesh bool) (any, error) { return s.node.Events(r.Context(), mesh), nil }))
+	get("/v1/events", showMesh(func(r *http.Request, mesh bool) (any, error) {
+		return s.node.Events(r.Context(), mesh), nil
+	}))
 	m.HandleFunc("GET /v1/live", s.stream)
 	get("/v1/doctor", func(_ http.ResponseWriter, r *http.Request) (any, error) { return s.node.Doctor(r.Context()), nil })
 

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -141,12 +142,18 @@ func (ts Tokens) findByCert(state *tls.ConnectionState) (Token, bool) {
 	}
 	c := state.PeerCertificates[0]
 	for _, t := range ts {
-		if t.san != "" && (slices.Contains(c.DNSNames, t.san) || slices.Contains(c.EmailAddresses, t.san) ||
-			slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == t.san })) {
+		if t.san != "" && hasSAN(c, t.san) {
 			return t, true
 		}
 	}
 	return Token{}, false
+}
+
+// hasSAN reports whether san is one of the DNS names, email addresses or URIs of a certificate.
+func hasSAN(c *x509.Certificate, san string) bool {
+	return slices.Contains(c.DNSNames, san) ||
+		slices.Contains(c.EmailAddresses, san) ||
+		slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == san })
 }
 
 // find returns the token with the given text. It compares all hashes in constant time, to

@@ -59,7 +59,8 @@ func (s *Server) viewWithoutSecrets(r *http.Request) routesView {
 		return s.routes
 	}
 	return restrictedView{secretive, func(doc []byte) error {
-		_, err := s.routes.Apply(r.Context(), doc, api.ApplyOptions{DryRun: true, Now: true, Restricted: true, Source: sourceOf(r)})
+		options := api.ApplyOptions{DryRun: true, Now: true, Restricted: true, Source: sourceOf(r)}
+		_, err := s.routes.Apply(r.Context(), doc, options)
 		return err
 	}}
 }

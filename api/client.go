@@ -47,7 +47,9 @@ func New(base, token string, client *http.Client) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse admin address: %w", err)
 	}
-	if (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.User != nil {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasExtras := u.RawQuery != "" || u.User != nil
+	if !isHTTP || u.Host == "" || hasExtras {
 		return nil, fmt.Errorf("admin address %q: use http://HOST:PORT", u.Redacted())
 	}
 	if u.Hostname() == "" { // as in --admin :9901
@@ -219,7 +221,14 @@ func (c *Client) sendChange(ctx context.Context, path string, doc []byte, o Appl
 			query.Set(key, value)
 		}
 	}
-	for key, on := range map[string]bool{"prune": o.Prune, "partial": o.Partial, "dry_run": o.DryRun, "strict": o.Strict, "now": o.Now} {
+	switches := map[string]bool{
+		"prune":   o.Prune,
+		"partial": o.Partial,
+		"dry_run": o.DryRun,
+		"strict":  o.Strict,
+		"now":     o.Now,
+	}
+	for key, on := range switches {
 		if on {
 			query.Set(key, strconv.FormatBool(on))
 		}

@@ -74,7 +74,13 @@ func (p *Problem) unknownParameter() string {
 // isImplied reports whether a parameter only asks for what nodes did anyway before they knew
 // the parameter: they applied a change at once, without asking the other nodes.
 func isImplied(query url.Values, name string) bool {
-	return (name == "now" && query.Has(name)) || (name == "strict" && query.Get(name) == "false")
+	switch name {
+	case "now":
+		return query.Has(name)
+	case "strict":
+		return query.Get(name) == "false"
+	}
+	return false
 }
 
 // explainAge replaces the detail of a problem that only arose because the node is too old.

@@ -17,7 +17,10 @@ func (w Wait) Done() bool { return w.Held >= w.Wanted }
 
 // CheckWait returns an error unless what is all, region, a number of nodes or empty.
 func CheckWait(what string) error {
-	if n, err := strconv.Atoi(what); what != "all" && what != "region" && what != "" && (err != nil || n < 1) {
+	if what == "all" || what == "region" || what == "" {
+		return nil
+	}
+	if n, err := strconv.Atoi(what); err != nil || n < 1 {
 		return errors.New("must be all, region or a number of nodes")
 	}
 	return nil
@@ -29,7 +32,9 @@ func (s Status) Held(what string, version uint64) Wait {
 	w := Wait{Late: []DriftNode{}}
 	for _, m := range s.Members {
 		alive := m.Status == MemberAlive
-		if (!alive && m.Status != MemberFailed) || m.Plain || (what == "region" && m.Region != s.Node.Region) {
+		isExpected := alive || m.Status == MemberFailed
+		isElsewhere := what == "region" && m.Region != s.Node.Region
+		if !isExpected || m.Plain || isElsewhere {
 			continue
 		}
 		w.Wanted++

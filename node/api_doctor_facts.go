@@ -91,7 +91,8 @@ func (n *Node) diagnoseSelf() api.Diagnosis {
 	now := n.self.Now().UTC()
 	facts := n.factsWith(nil)
 	facts.Past = nil
-	return doctor.Diagnose(doctor.Survey{Node: n.self.Config.Node.Name, Now: now, Answers: []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}})
+	answers := []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}
+	return doctor.Diagnose(doctor.Survey{Node: n.self.Config.Node.Name, Now: now, Answers: answers})
 }
 
 // factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.
@@ -167,7 +168,8 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 		}
 		for _, e := range u.Endpoints {
 			sick.Total[e.Region]++
-			if !e.Healthy && e.State != dataplane.Asleep && e.State != dataplane.Starting && e.State != stateStandby {
+			isResting := e.State == dataplane.Asleep || e.State == dataplane.Starting || e.State == stateStandby
+			if !e.Healthy && !isResting {
 				e.Verdicts = nil // each node reports its own
 				sick.Bad = append(sick.Bad, e)
 			}
@@ -243,11 +245,22 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 			continue // the table has changed meanwhile
 		}
 		if 2*u.Pending >= service.MaxPending && u.Pending > 0 {
-			all = append(all, doctor.Use{What: doctor.UpstreamPending, Of: u.Name, Used: float64(u.Pending), Limit: float64(service.MaxPending)})
+			all = append(all, doctor.Use{
+				What:  doctor.UpstreamPending,
+				Of:    u.Name,
+				Used:  float64(u.Pending),
+				Limit: float64(service.MaxPending),
+			})
 		}
 		for _, e := range u.Endpoints {
-			if e.Inflight >= service.MaxConnections && (service.Protocol != routetable.TCP || service.Spec.MaxConnections > 0) {
-				all = append(all, doctor.Use{What: doctor.UpstreamBusy, Of: e.URL, Used: float64(e.Inflight), Limit: float64(service.MaxConnections)})
+			hasLimit := service.Protocol != routetable.TCP || service.Spec.MaxConnections > 0
+			if hasLimit && e.Inflight >= service.MaxConnections {
+				all = append(all, doctor.Use{
+					What:  doctor.UpstreamBusy,
+					Of:    e.URL,
+					Used:  float64(e.Inflight),
+					Limit: float64(service.MaxConnections),
+				})
 			}
 		}
 	}
@@ -270,7 +283,8 @@ func (n *Node) limiterShortages() (all []doctor.Use) {
 // unverified returns the first upstreams of a table whose endpoints may show any certificate.
 func unverified(t *routetable.Table) (upstreams []string) {
 	for _, s := range t.Services() {
-		if s.TLS.InsecureSkipVerify && slices.ContainsFunc(s.Endpoints, func(a routetable.Address) bool { return a.TLS }) && len(upstreams) < maxFailures {
+		hasTLS := func(a routetable.Address) bool { return a.TLS }
+		if s.TLS.InsecureSkipVerify && slices.ContainsFunc(s.Endpoints, hasTLS) && len(upstreams) < maxFailures {
 			upstreams = append(upstreams, s.Name)
 		}
 	}
@@ -345,10 +359,21 @@ func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
 func trafficHistory(traffic *telemetry.Traffic) []doctor.Traffic {
 	all := []doctor.Traffic{}
 	for route, h := range traffic.History() {
-		all = append(all, doctor.Traffic{Route: route, Age: h.Age, Busy: h.Busy, Rate: h.Rate, UsualRate: h.UsualRate, Errors: h.Errors, UsualErrors: h.UsualErrors})
+		all = append(all, doctor.Traffic{
+			Route:       route,
+			Age:         h.Age,
+			Busy:        h.Busy,
+			Rate:        h.Rate,
+			UsualRate:   h.UsualRate,
+			Errors:      h.Errors,
+			UsualErrors: h.UsualErrors,
+		})
 	}
 	slices.SortFunc(all, func(a, b doctor.Traffic) int {
-		return cmp.Or(cmp.Compare(max(b.Rate, b.UsualRate), max(a.Rate, a.UsualRate)), cmp.Compare(a.Route, b.Route))
+		return cmp.Or(
+			cmp.Compare(max(b.Rate, b.UsualRate), max(a.Rate, a.UsualRate)),
+			cmp.Compare(a.Route, b.Route),
+		)
 	})
 	return all[:min(len(all), maxTraffic)]
 }

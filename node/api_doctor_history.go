@@ -44,7 +44,9 @@ func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose fun
 func (h *findingHistory) add(dir *datadir.Dir, d api.Diagnosis) {
 	past := doctor.Remember(*h.past.Load(), d)
 	h.past.Store(&past)
-	same := slices.EqualFunc(past, h.saved, func(a, b doctor.Past) bool { return a.What == b.What && a.Last.Equal(b.Last) })
+	same := slices.EqualFunc(past, h.saved, func(a, b doctor.Past) bool {
+		return a.What == b.What && a.Last.Equal(b.Last)
+	})
 	if same || (len(past) == len(h.saved) && time.Since(h.at) < findingsSaved) {
 		return
 	}

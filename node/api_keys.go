@@ -66,7 +66,11 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 		}
 	}
 	slices.SortFunc(all.Keys, func(a, b api.GossipKey) int {
-		return cmp.Or(cmp.Compare(len(b.Primary), len(a.Primary)), cmp.Compare(len(b.Nodes), len(a.Nodes)), cmp.Compare(a.Fingerprint, b.Fingerprint))
+		return cmp.Or(
+			cmp.Compare(len(b.Primary), len(a.Primary)),
+			cmp.Compare(len(b.Nodes), len(a.Nodes)),
+			cmp.Compare(a.Fingerprint, b.Fingerprint),
+		)
 	})
 	return all, nil
 }

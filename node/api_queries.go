@@ -45,7 +45,8 @@ func summaryOf(u api.Upstream) any {
 			Since:  e.Since.Truncate(time.Second),
 			Reason: e.Reason[:min(len(e.Reason), maxReasonBytes)],
 		})
-		if data, err := json.Marshal(next); err == nil && len(data) <= maxQueryAnswer-len(`,"left_out":1000000`)-len(`0000000`) && short.LeftOut == 0 {
+		const room = maxQueryAnswer - len(`,"left_out":1000000`) - len(`0000000`)
+		if data, err := json.Marshal(next); err == nil && len(data) <= room && short.LeftOut == 0 {
 			short = next
 		} else {
 			short.LeftOut++

@@ -19,7 +19,10 @@ func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services 
 	if g.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{Client: g.meshTLS.StreamClient, Server: g.meshTLS.StreamServer, Prefer: c.Streams == "prefer"}
 	}
-	services[calls.RelayService] = func(q []byte) ([]byte, error) { return calls.ServeRelay(q, g.self.Now, g.mesh.Call) } // for callAll of others
+	// The relay service makes calls on behalf of another node's callAll.
+	services[calls.RelayService] = func(q []byte) ([]byte, error) {
+		return calls.ServeRelay(q, g.self.Now, g.mesh.Call)
+	}
 	return gossip.Config{
 		Name:             g.self.Config.Node.Name,
 		ID:               g.self.Identity.ID,

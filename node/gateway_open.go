@@ -134,7 +134,8 @@ func (g *gateway) loadStates() (err error) {
 	if g.limitState, err = limits.OpenState(self.Dir, self.Now, self.Log); err != nil {
 		return err
 	}
-	if g.bans, err = bans.Open(bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: g.states.Pusher(bansState)}, self.Dir, self.Log); err != nil {
+	bansConfig := bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: g.states.Pusher(bansState)}
+	if g.bans, err = bans.Open(bansConfig, self.Dir, self.Log); err != nil {
 		return err
 	}
 	g.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { g.plane.RefreshEndpoints() })

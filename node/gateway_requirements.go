@@ -118,20 +118,22 @@ func (r *requirements) missingFor() func(*routetable.Rule) []string {
 // has.
 func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 	known := r.members.KnownListeners(r.self.Identity.ID, r.listenerNames())
-	asksClients := r.self.Config.Listen.AsksClients() || slices.ContainsFunc(r.routes.Store().Table().Listeners(), func(l *routetable.Listener) bool {
-		return l.TLS != nil && len(l.TLS.CAs().Files()) > 0
-	})
+	hasClientCAs := func(l *routetable.Listener) bool { return l.TLS != nil && len(l.TLS.CAs().Files()) > 0 }
+	asksClients := r.self.Config.Listen.AsksClients() ||
+		slices.ContainsFunc(r.routes.Store().Table().Listeners(), hasClientCAs)
 	return func(rule *routetable.Rule) (all []string) {
 		for _, a := range rule.Auth {
 			if a.MTLS != nil && !asksClients {
 				all = append(all, "auth by mtls accepts no request, because this node has no listen.https.client_ca")
 			}
 		}
-		if rule.Spec.TLSAsk != "" && !slices.ContainsFunc(r.self.Config.Listen.Automatic, func(word string) bool { return word == "auto" || word == "routes" }) {
+		coversRoutes := func(word string) bool { return word == "auto" || word == "routes" }
+		if rule.Spec.TLSAsk != "" && !slices.ContainsFunc(r.self.Config.Listen.Automatic, coversRoutes) {
 			all = append(all, "tls_ask gets no certificates, because this node has neither --tls auto nor --tls routes")
 		}
 		named := rule.Spec.Listeners
-		if len(named) > 0 && !slices.ContainsFunc(named, func(name string) bool { return slices.Contains(known, name) }) {
+		isKnown := func(name string) bool { return slices.Contains(known, name) }
+		if len(named) > 0 && !slices.ContainsFunc(named, isKnown) {
 			all = append(all, "no node has a listener "+strings.Join(named, " or "))
 		}
 		return all
@@ -142,7 +144,8 @@ func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 func (g *gateway) knownRegions() regions.Known {
 	known := regions.Known{g.self.Config.Node.Region: {}}
 	for _, m := range g.members.All() {
-		if region := cmp.Or(m.Report.Region, m.Member.Region); region != "" && m.Member.Node && m.Member.Status != api.MemberLeft {
+		region := cmp.Or(m.Report.Region, m.Member.Region)
+		if region != "" && m.Member.Node && m.Member.Status != api.MemberLeft {
 			known[region] = struct{}{}
 		}
 	}

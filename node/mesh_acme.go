@@ -62,7 +62,11 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 		nodes := mesh.Synced(nodesState)
 		alone := t.self.isAlone()
 		others.Ready = func() bool {
-			return serves() && (alone || (isClosed(records) && isClosed(nodes)) || t.self.Now().Sub(t.self.Started) >= issuance.Takeover)
+			if !serves() {
+				return false
+			}
+			isSynced := isClosed(records) && isClosed(nodes)
+			return alone || isSynced || t.self.Now().Sub(t.self.Started) >= issuance.Takeover
 		}
 		others.Push = func() { mesh.Push(certificatesState) }
 	}

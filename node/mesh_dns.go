@@ -167,7 +167,8 @@ func (d *meshDNS) followMembers(ctx context.Context) {
 		if current != last {
 			isOutnumbered = d.reachesAtMostHalf(current.All)
 		}
-		if isOutnumbered || d.reachesNoPeer(now, current.All) || (incomplete && d.hasPeers()) {
+		isCutOff := isOutnumbered || d.reachesNoPeer(now, current.All)
+		if isCutOff || (incomplete && d.hasPeers()) {
 			doubtUntil = now.Add(challengeDelay)
 		}
 		doubts := zoneDoubts{incomplete: incomplete, challenges: now.Before(doubtUntil)}
@@ -242,7 +243,12 @@ func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
 		}
 	}
 	if d.members.Roster.Find(cfg.Node.Name) == nil { // this node has not reported yet
-		mesh.Nodes = append(mesh.Nodes, dnszone.Node{Name: cfg.Node.Name, Region: cfg.Node.Region, Addresses: cfg.DNS.PublicAddresses, State: dnszone.NotServing})
+		mesh.Nodes = append(mesh.Nodes, dnszone.Node{
+			Name:      cfg.Node.Name,
+			Region:    cfg.Node.Region,
+			Addresses: cfg.DNS.PublicAddresses,
+			State:     dnszone.NotServing,
+		})
 	}
 	return dnszone.New(dnszone.Settings{Name: cfg.DNS.Zone, NameServers: cfg.DNS.NameServers, TTL: cfg.DNS.TTL}, mesh)
 }

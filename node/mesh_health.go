@@ -130,8 +130,12 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 			x.known = nil
 		}
 	}
-	if x.known != nil && of == x.knownOf && now.Sub(x.knownAt) < max(rttInterval, members.RTTAge(x.living)) && maps.Equal(x.known.Trials, x.trials()) &&
-		!x.hasRefutationTimeEnded(now) {
+	isCurrent := x.known != nil &&
+		of == x.knownOf &&
+		now.Sub(x.knownAt) < max(rttInterval, members.RTTAge(x.living)) &&
+		maps.Equal(x.known.Trials, x.trials()) &&
+		!x.hasRefutationTimeEnded(now)
+	if isCurrent {
 		return false
 	}
 	x.known = x.meshSnapshot(now)

@@ -15,7 +15,9 @@ const refutationTime = 3 * time.Second
 
 // mayRefuteFailure reports whether a member has failed according to gossip, but still counts as a gateway.
 func mayRefuteFailure(now time.Time, info members.Info, ownRegion string) bool {
-	return now.Sub(info.Member.Failed) < refutationTime && info.Report.Listen.Mesh != "" && info.Report.Region != ownRegion
+	return now.Sub(info.Member.Failed) < refutationTime &&
+		info.Report.Listen.Mesh != "" &&
+		info.Report.Region != ownRegion
 }
 
 // hasRefutationTimeEnded reports whether the last snapshot has a doubted gateway that no longer counts.

@@ -36,7 +36,9 @@ func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
 	g.awaitKnown(ctx, limiter, reportsTimeout, func() []string { return append(g.absent.IDs(), g.liveIDs()...) })
 	for _, info := range g.members.All() {
 		m := info.Member
-		if m.Node && !m.Self && info.Report.ID == "" && (info.Alive() || m.Status == api.MemberFailed) {
+		isOtherNode := m.Node && !m.Self
+		isAliveOrFailed := info.Alive() || m.Status == api.MemberFailed
+		if isOtherNode && isAliveOrFailed && info.Report.ID == "" {
 			g.absent.Add(gossip.Peer{Name: m.Name, Addr: m.Addr, Seen: time.Now()})
 		}
 	}

@@ -91,7 +91,8 @@ func (n collector) Collect(ch chan<- prometheus.Metric) {
 	table := n.routes.Table()
 	set("routes_version", float64(table.Version()))
 	set("routes_info", 1, table.Digest(), n.meshID())
-	set("routes_versions_behind", float64(drift.Newest(n.members.ServedTables()).Version-min(table.Version(), drift.Newest(n.members.ServedTables()).Version)))
+	newest := drift.Newest(n.members.ServedTables()).Version
+	set("routes_versions_behind", float64(newest-min(table.Version(), newest)))
 	set("routes_drift_seconds", n.drift.Duration(time.Now()).Seconds())
 	set("routes_conflicts_total", float64(n.routes.ConflictCount()))
 	set("routes_pending", float64(len(n.routes.Pending())))

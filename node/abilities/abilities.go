@@ -125,7 +125,9 @@ func (n Node) addresses(upstreams []*routetable.Service) (problems []api.Mistake
 				continue
 			}
 			isLocal := e.Region == "" || e.Region == n.Region
-			if err != nil && !known[e.Host] && (isLocal || u.Direct) && len(names) < maxCheckedNames {
+			isNewName := err != nil && !known[e.Host]
+			isDialed := isLocal || u.Direct
+			if isNewName && isDialed && len(names) < maxCheckedNames {
 				known[e.Host] = true
 				names = append(names, name{upstream: u, endpoint: e})
 			}
@@ -140,7 +142,12 @@ func (n Node) addresses(upstreams []*routetable.Service) (problems []api.Mistake
 	wg.Wait()
 	for _, name := range names {
 		if name.err != nil {
-			problems = append(problems, api.Mistake{Object: name.upstream.Spec.ID().String(), Field: "endpoints", Detail: fmt.Sprintf("%s: %v", name.endpoint.URL, name.err), Warning: true})
+			problems = append(problems, api.Mistake{
+				Object:  name.upstream.Spec.ID().String(),
+				Field:   "endpoints",
+				Detail:  fmt.Sprintf("%s: %v", name.endpoint.URL, name.err),
+				Warning: true,
+			})
 		}
 	}
 	return problems

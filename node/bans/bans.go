@@ -162,14 +162,27 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "for: %v", err)
 	}
-	banned := ban.Ban{Prefix: p, For: d, Left: d, Reason: ask.Reason, By: by, Node: b.cfg.Node, At: b.cfg.Now().UTC()}
+	banned := ban.Ban{
+		Prefix: p,
+		For:    d,
+		Left:   d,
+		Reason: ask.Reason,
+		By:     by,
+		Node:   b.cfg.Node,
+		At:     b.cfg.Now().UTC(),
+	}
 	switch err := b.commit(p, func() ([]byte, error) { return b.list.PreparePut(time.Now(), banned) }); {
 	case errors.Is(err, ban.ErrFull):
 		return api.Ban{}, api.NewProblem(http.StatusConflict, "%v: %d; to block networks permanently, use access.deny in the route file", err, ban.MaxBans)
 	case err != nil:
 		return api.Ban{}, saved.Problem("ban of "+p.String(), err)
 	}
-	b.log.Info().Stringer("cidr", p).Dur("for_ms", d).Str("reason", ask.Reason).Str("by", by).Msg("banned")
+	b.log.Info().
+		Stringer("cidr", p).
+		Dur("for_ms", d).
+		Str("reason", ask.Reason).
+		Str("by", by).
+		Msg("banned")
 	return apiBan(banned), nil
 }
 

@@ -51,7 +51,9 @@ type relayedResult struct {
 // a number below n.
 func Everywhere(ctx context.Context, nodes []Node, now func() time.Time, random func(n int) int, service string, request []byte, call Call) []Result {
 	direct := func(ctx context.Context, names []string) []Result {
-		return All(ctx, names, now, func(ctx context.Context, node string) ([]byte, error) { return call(ctx, node, service, request) })
+		return All(ctx, names, now, func(ctx context.Context, node string) ([]byte, error) {
+			return call(ctx, node, service, request)
+		})
 	}
 	if len(nodes) <= relayAbove {
 		return direct(ctx, namesOf(nodes))
@@ -148,7 +150,9 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 	if q.Service == RelayService || len(q.Nodes) > relayedNodes {
 		return nil, errors.New("a relay calls other services of a few nodes")
 	}
-	results := All(context.Background(), q.Nodes, now, func(ctx context.Context, node string) ([]byte, error) { return call(ctx, node, q.Service, q.Request) })
+	results := All(context.Background(), q.Nodes, now, func(ctx context.Context, node string) ([]byte, error) {
+		return call(ctx, node, q.Service, q.Request)
+	})
 	answered := now()
 	relayed := make([]relayedResult, len(results))
 	for i, r := range results {

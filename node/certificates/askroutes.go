@@ -89,5 +89,9 @@ func (n *names) wants(name string) bool {
 func isDomainName(name string) bool {
 	dot := strings.LastIndexByte(name, '.')
 	isNumeric := strings.Trim(name[dot+1:], "0123456789") == ""
-	return dot > 0 && !isNumeric && !strings.ContainsAny(name, "_:") && canonical.IsHost(name) && !strings.HasSuffix(name, ".localhost")
+	return dot > 0 &&
+		!isNumeric &&
+		!strings.ContainsAny(name, "_:") &&
+		canonical.IsHost(name) &&
+		!strings.HasSuffix(name, ".localhost")
 }

@@ -124,7 +124,8 @@ func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solv
 		return c, retry, err
 	}
 	order.Profile = profile
-	if previous != nil && directory.RenewalInfo != "" && len(previous.AuthorityKeyId) > 0 && (a.since == nil || previous.NotBefore.After(a.since())) {
+	canReplace := previous != nil && directory.RenewalInfo != "" && len(previous.AuthorityKeyId) > 0
+	if canReplace && (a.since == nil || previous.NotBefore.After(a.since())) {
 		order.Replaces = previous // which an authority refuses for certificates of another account, or if it does not know the field
 	}
 	chains, err := obtain(ctx, client, order)
@@ -180,11 +181,13 @@ func profileOf(directory acme.Directory, wanted, name string) (string, error) {
 // awaitAccount waits until the authority knows the account, but not for long.
 func (a *authority) awaitAccount(ctx context.Context, client *acme.Client, key string) {
 	signer, err := parseKey(key)
-	for end := time.Now().Add(bindingWait); err == nil && !a.isRegistered(key) && time.Now().Before(end); loop.Pause(ctx, bindingLook) {
+	end := time.Now().Add(bindingWait)
+	for err == nil && !a.isRegistered(key) && time.Now().Before(end) {
 		_, missing := client.GetAccount(ctx, acme.Account{PrivateKey: signer})
 		if !isUnknownAccount(missing) {
 			return
 		}
+		loop.Pause(ctx, bindingLook)
 	}
 }
 

@@ -134,7 +134,10 @@ func (c *cloudflareRecords) addAt(ctx context.Context, r txtRecord, at string) e
 		return err
 	}
 	for _, zone := range c.possibleZones(ctx, at) {
-		placed := zoneRecord{zone: strings.TrimSuffix(zone, "."), record: libdns.TXT{Name: libdns.RelativeName(at, zone), TTL: cloudflareTTL, Text: r.value}}
+		placed := zoneRecord{
+			zone:   strings.TrimSuffix(zone, "."),
+			record: libdns.TXT{Name: libdns.RelativeName(at, zone), TTL: cloudflareTTL, Text: r.value},
+		}
 		_, err := provider.AppendRecords(ctx, placed.zone, []libdns.Record{placed.record})
 		if err != nil && strings.HasPrefix(err.Error(), "expected 1 zone, got 0") { // the API hides zones that the token may not read
 			continue
@@ -203,7 +206,8 @@ func (c cloudflareClient) Do(request *http.Request) (*http.Response, error) {
 		response, err := c.send(request, attempt == cloudflareRetries)
 		outage, isOutage := errors.AsType[providerOutageError](err)
 		pause := max(cloudflareBackoff<<attempt, time.Until(outage.retry))
-		if !isOutage || attempt == cloudflareRetries || pause > maxCloudflareWait || !loop.Pause(request.Context(), pause) {
+		mayRetry := isOutage && attempt != cloudflareRetries && pause <= maxCloudflareWait
+		if !mayRetry || !loop.Pause(request.Context(), pause) {
 			return response, err
 		}
 	}
@@ -227,7 +231,8 @@ func (c cloudflareClient) send(request *http.Request, isLast bool) (*http.Respon
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxCloudflareError))
 	answer := fmt.Sprintf("status %d: %s", response.StatusCode, strings.Join(strings.Fields(string(body)), " "))
 	isLimited := response.StatusCode == http.StatusTooManyRequests
-	if isLimited || response.StatusCode == http.StatusRequestTimeout || response.StatusCode >= http.StatusInternalServerError {
+	isUnavailable := response.StatusCode == http.StatusRequestTimeout || response.StatusCode >= http.StatusInternalServerError
+	if isLimited || isUnavailable {
 		outage := providerOutageError{error: errors.New(answer)}
 		if pause, ok := pauseOf(response); ok {
 			outage.retry = time.Now().Add(min(pause, maxBusy))

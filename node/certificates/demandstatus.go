@@ -89,7 +89,9 @@ func countDemand(summary *api.OnDemandCertificates, now time.Time, d issuance.De
 }
 
 func addExample(summary *api.OnDemandCertificates, d issuance.Demand, isValid bool) {
-	at, _ := slices.BinarySearchFunc(summary.Examples, d.Name, func(c api.Certificate, name string) int { return strings.Compare(c.Name, name) })
+	at, _ := slices.BinarySearchFunc(summary.Examples, d.Name, func(c api.Certificate, name string) int {
+		return strings.Compare(c.Name, name)
+	})
 	if at >= maxExamples || d.Order.Problem == "" {
 		return
 	}

@@ -90,7 +90,9 @@ func (s *dnsSolver) Present(ctx context.Context, c acme.Challenge) error {
 	if err == nil {
 		err = s.add(ctx, r)
 	}
-	if update, ok := s.records.(*dnsUpdate); ok && err != nil && r.at != r.name && update.isUnderWildcard(ctx, r.name) {
+	update, isUpdate := s.records.(*dnsUpdate)
+	hasFailedAtAlias := err != nil && r.at != r.name
+	if isUpdate && hasFailedAtAlias && update.isUnderWildcard(ctx, r.name) {
 		r.at = r.name // the wildcard is meant for visitors, and a record at the name itself wins over it
 		return s.add(ctx, r)
 	}
@@ -253,7 +255,8 @@ func (u *dnsUpdate) update(ctx context.Context, r txtRecord, change func(*dns.Ms
 		return err
 	}
 	m := new(dns.Msg).SetUpdate(zone)
-	change(m, []dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: r.at, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60}, Txt: []string{r.value}}})
+	header := dns.RR_Header{Name: r.at, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60}
+	change(m, []dns.RR{&dns.TXT{Hdr: header, Txt: []string{r.value}}})
 	answer, err := u.exchange(ctx, m)
 	if err == nil && answer.Rcode != dns.RcodeSuccess {
 		err = errors.New(dns.RcodeToString[answer.Rcode])

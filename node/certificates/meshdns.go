@@ -36,7 +36,8 @@ func (m meshRecords) remove(ctx context.Context, r txtRecord) error {
 func explainMeshDNS(err error, name, zone string) string {
 	problem, ok := errors.AsType[acme.Problem](err)
 	_, validated := problem.Resource.(acme.Authorization)
-	if !ok || !validated || (problem.Type != acme.ProblemTypeDNS && problem.Type != acme.ProblemTypeUnauthorized) {
+	isAboutRecord := problem.Type == acme.ProblemTypeDNS || problem.Type == acme.ProblemTypeUnauthorized
+	if !ok || !validated || !isAboutRecord {
 		return ""
 	}
 	needs := "the zone " + zone + " must be delegated to the mesh"

@@ -32,7 +32,9 @@ func newNames(setting []string, rules []*routetable.Rule, listeners ...*routetab
 		isAuto[l.Name] = l.TLS != nil && l.TLS.Auto
 	}
 	for _, rule := range rules {
-		atAutoListener := !rule.Passthrough && slices.ContainsFunc(rule.Spec.Listeners, func(name string) bool { return isAuto[name] })
+		atAutoListener := !rule.Passthrough && slices.ContainsFunc(rule.Spec.Listeners, func(name string) bool {
+			return isAuto[name]
+		})
 		if rule.TCP && !atAutoListener { // TLS ends at the endpoint, or at a listener with its own certificates
 			continue
 		}
@@ -46,7 +48,10 @@ func newNames(setting []string, rules []*routetable.Rule, listeners ...*routetab
 		}
 		for _, host := range rule.Spec.Hosts {
 			host = strings.ToLower(host)
-			if canHave(host) && (atAutoListener || !passed.has(host, rule)) && len(n.words[host]) < len(words) {
+			if !canHave(host) || len(n.words[host]) >= len(words) {
+				continue
+			}
+			if atAutoListener || !passed.has(host, rule) {
 				n.words[host] = words
 			}
 		}
@@ -115,7 +120,8 @@ func isServedByHTTPS(rule *routetable.Rule) bool {
 // canHave reports whether certificates are ordered for a host of a route. Addresses are named in
 // the setting, because few authorities issue certificates for them.
 func canHave(host string) bool {
-	return !isAddress(strings.Trim(host, "[]")) && host != "*" && host != "localhost" && !strings.HasSuffix(host, ".localhost")
+	isLocalhost := host == "localhost" || strings.HasSuffix(host, ".localhost")
+	return !isAddress(strings.Trim(host, "[]")) && host != "*" && !isLocalhost
 }
 
 func isWildcard(name string) bool { return strings.HasPrefix(name, "*.") }

@@ -77,7 +77,8 @@ func (a *Automatic) RetryName(ctx context.Context, name string) (api.Certificate
 	name = a.coveringName(n, name)
 	d := a.store.Demand(a.now(), name)
 	address := a.orderURL(n, name)
-	if address != "" && !d.HasCertificate() && !d.Pending && !a.store.Scopes()[a.self].HasFile(name) {
+	isNew := !d.HasCertificate() && !d.Pending
+	if address != "" && isNew && !a.store.Scopes()[a.self].HasFile(name) {
 		if err := a.requestIfAllowed(ctx, address, name); err != nil {
 			return api.CertificateStatus{}, err
 		}

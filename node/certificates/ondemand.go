@@ -45,7 +45,8 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 	defer cancel()
 	end := a.now().Add(handshakeWait)
 	d := a.store.Demand(a.now(), name)
-	if !d.Pending && !d.HasCertificate() && !a.asker.allowsNew(ctx, address, name, func() bool { return a.request(name) }) {
+	isNew := !d.Pending && !d.HasCertificate()
+	if isNew && !a.asker.allowsNew(ctx, address, name, func() bool { return a.request(name) }) {
 		return nil
 	}
 	for !a.stopped.Load() {
@@ -58,7 +59,8 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 			return c
 		}
 		hasBegun := !d.Order.Begun.IsZero() && d.Order.Problem == ""
-		isComing := d.HasCertificate() || (d.Pending && (hasBegun || canBegin))
+		isOrdered := d.Pending && (hasBegun || canBegin)
+		isComing := d.HasCertificate() || isOrdered
 		if !isComing || !loop.Pause(ctx, handshakePoll) {
 			break
 		}
@@ -145,7 +147,8 @@ func (a *Automatic) parseOnDemand(name string) *tls.Certificate {
 	if err == nil {
 		return &pair
 	}
-	if d := a.store.Demand(a.now(), name); d.HasCertificate() && !d.Life.Refused && d.Life.Renew.After(d.Life.From) {
+	d := a.store.Demand(a.now(), name)
+	if d.HasCertificate() && !d.Life.Refused && d.Life.Renew.After(d.Life.From) {
 		a.log.Error().Err(err).Str("name", name).Msg("a certificate of the mesh is damaged and not served")
 		a.store.SetRenewal(name, d.Life, d.Life.From)
 		a.recordsChanged()

@@ -76,7 +76,8 @@ func (a *Automatic) obtain(ctx context.Context, o order) (issuance.Certificate, 
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	c, failure, isChallenge := a.attempt(ctx, o, o.lane.byDNS)
-	if failure == nil || !isChallenge || !o.hasFallback || ctx.Err() != nil {
+	mayFallBack := failure != nil && isChallenge && o.hasFallback
+	if !mayFallBack || ctx.Err() != nil {
 		return c, failure
 	}
 	c, second, _ := a.attempt(ctx, o, !o.lane.byDNS)
@@ -113,7 +114,9 @@ func (a *Automatic) attempt(ctx context.Context, o order, byDNS bool) (c issuanc
 	}
 	problem, isProblem := errors.AsType[acme.Problem](err)
 	_, validated := problem.Resource.(acme.Authorization)
-	return c, &f, f.Refused && !f.Account && (!isProblem || (validated && problem.Type != acme.ProblemTypeCAA))
+	hasFailedValidation := validated && problem.Type != acme.ProblemTypeCAA
+	isAboutChallenge := !isProblem || hasFailedValidation
+	return c, &f, f.Refused && !f.Account && isAboutChallenge
 }
 
 // replaced returns the certificate that the order names as its predecessor, or nil. A CA refuses a predecessor that it

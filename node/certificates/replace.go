@@ -74,7 +74,8 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	if _, err := a.authority.register(ctx, client.Client, key); err != nil {
 		return api.NewProblem(http.StatusBadGateway, "nothing was replaced: the CA did not create a new account: %s", oneLine(err.Error()))
 	}
-	if _, err := a.file.Commit("replace", func() ([]byte, error) { return a.store.PrepareReplace(a.now(), key) }); err != nil {
+	prepare := func() ([]byte, error) { return a.store.PrepareReplace(a.now(), key) }
+	if _, err := a.file.Commit("replace", prepare); err != nil {
 		return api.NewProblem(http.StatusInsufficientStorage, "nothing was replaced: %v", err)
 	}
 	a.store.RetryNow()
@@ -168,7 +169,8 @@ func (r *Replacer) revoke(ctx context.Context, now time.Time) (done, mayClose bo
 		mayClose = mayClose && isOnDemand && now.Sub(old.At) > unusedAfter
 		life, has := lives[name]
 		isDropped := (!has || life.Refused) && isOnDemand // by the operator or the application
-		unused := (view.Owner(name) == "" || isDropped) && now.Sub(old.At) > unusedAfter && now.Sub(view.Since) > unusedAfter
+		hasWaited := now.Sub(old.At) > unusedAfter && now.Sub(view.Since) > unusedAfter
+		unused := (view.Owner(name) == "" || isDropped) && hasWaited
 		if nodes.Owner(name) != a.self || (!hasNew(lives, name, old) && !unused) {
 			continue
 		}
@@ -221,5 +223,6 @@ func (r *Replacer) settle(ctx context.Context, name string, old issuance.Replace
 // isFinal reports whether another try would have the same result.
 func isFinal(err error) bool {
 	problem, refused := errors.AsType[acme.Problem](err)
-	return errors.Is(err, errNoRevocation) || (refused && problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeServerInternal)
+	mayPass := problem.Type == acme.ProblemTypeRateLimited || problem.Type == acme.ProblemTypeServerInternal
+	return errors.Is(err, errNoRevocation) || (refused && !mayPass)
 }

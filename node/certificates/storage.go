@@ -41,7 +41,11 @@ func JoinFiles(dataDir string, keys [][]byte) (path string, err error) {
 	}
 	defer dir.Close()
 	file := newFile(issuance.NewStore("", func() {})) // a store keeps the records of all authorities
-	err = file.Join(saved.Node{Dir: ownedDir{Dir: dir, path: dataDir, info: info}, Keys: &fileKeys{keys: keys}, List: dir.List})
+	err = file.Join(saved.Node{
+		Dir:  ownedDir{Dir: dir, path: dataDir, info: info},
+		Keys: &fileKeys{keys: keys},
+		List: dir.List,
+	})
 	if err != nil {
 		return "", fmt.Errorf("join the certificate files in %s: %w", dataDir, err)
 	}

@@ -86,7 +86,8 @@ func domainName(value, example string) (string, error) {
 func dnsTTL(field *time.Duration) func([]string) error {
 	return parsed(field, "whole seconds from 1s to 1h, such as 30s", func(value string) (time.Duration, bool) {
 		ttl, err := values.ParseDuration(value)
-		return ttl, err == nil && ttl >= time.Second && ttl <= time.Hour && ttl%time.Second == 0
+		isInRange := ttl >= time.Second && ttl <= time.Hour
+		return ttl, err == nil && isInRange && ttl%time.Second == 0
 	})
 }
 
@@ -95,7 +96,8 @@ func (d *draft) publicAddresses(values []string) error {
 	for _, value := range values {
 		a, err := netip.ParseAddr(strings.Trim(value, "[]"))
 		a = a.Unmap()
-		if err != nil || a.Zone() != "" || (!a.IsGlobalUnicast() && !a.IsLoopback()) {
+		isReachable := a.IsGlobalUnicast() || a.IsLoopback()
+		if err != nil || a.Zone() != "" || !isReachable {
 			return fmt.Errorf("%q: want an IP address that clients can connect to, without a port, such as 203.0.113.10", value)
 		}
 		if !slices.Contains(all, a) {

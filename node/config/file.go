@@ -197,7 +197,10 @@ func texts(n *yaml.Node) (all []string) {
 
 // scalar returns the text of a plain value. Each setting parses its own type.
 func scalar(n *yaml.Node) (string, bool) {
-	plain := n.Kind == yaml.ScalarNode && n.Style&yaml.TaggedStyle == 0 && n.Anchor == "" && n.Tag != "!!null"
+	plain := n.Kind == yaml.ScalarNode &&
+		n.Style&yaml.TaggedStyle == 0 &&
+		n.Anchor == "" &&
+		n.Tag != "!!null"
 	return n.Value, plain
 }
 
@@ -247,11 +250,16 @@ func (d *draft) lookUp(key string) (keyKind, Setting) {
 		switch rest, below := strings.CutPrefix(s.Key, key); {
 		case s.Key == key:
 			return settingKey, s
-		case below && (key == "" || strings.HasPrefix(rest, ".") || strings.HasPrefix(rest, "[")):
+		case below && (key == "" || beginsWithLevel(rest)):
 			kind = sectionKey
 		}
 	}
 	return kind, Setting{}
+}
+
+// beginsWithLevel reports whether the rest of a key begins with a nested key or with a list index.
+func beginsWithLevel(rest string) bool {
+	return strings.HasPrefix(rest, ".") || strings.HasPrefix(rest, "[")
 }
 
 // certificateKey splits listen.https.certificates[2].cert into 2 and cert.

@@ -159,8 +159,11 @@ func (d *draft) resolveAutomaticMesh() {
 func (d *draft) resolveMesh() {
 	d.resolveAutomaticMesh()
 	secure := d.MeshTLS != (MeshTLS{})
-	switch t, given := d.MeshTLS, d.Listen.Mesh != ""; {
-	case secure && (t.CA == "" || t.Cert == "" || t.Key == ""):
+	t := d.MeshTLS
+	lacksFile := t.CA == "" || t.Cert == "" || t.Key == ""
+	given := d.Listen.Mesh != ""
+	switch {
+	case secure && lacksFile:
 		d.refuse(d.place("mesh-cert"), "an encrypted mesh link needs --mesh-ca, --mesh-cert and --mesh-key")
 	case secure && !given:
 		d.Listen.Mesh = ":7443"

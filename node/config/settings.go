@@ -57,7 +57,8 @@ func (s Setting) split(value string) []string {
 	if !s.Many {
 		return []string{value}
 	}
-	return slices.DeleteFunc(strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' }), func(s string) bool { return s == "" })
+	items := strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
+	return slices.DeleteFunc(items, func(s string) bool { return s == "" })
 }
 
 // Settings returns every setting that has a flag, in the order of the help.
@@ -265,7 +266,8 @@ func forwardedHeaders(names *[]string) func([]string) error {
 			if err := field(&all[i])(values[i:]); err != nil {
 				return err
 			}
-			if !slices.Contains(allowed, message.Identify([]byte(all[i]))) || all[i] == "x-forwarded-port" || all[i] == "x-forwarded-prefix" {
+			isPortOrPrefix := all[i] == "x-forwarded-port" || all[i] == "x-forwarded-prefix"
+			if !slices.Contains(allowed, message.Identify([]byte(all[i]))) || isPortOrPrefix {
 				return fmt.Errorf("%q: the gateway sets this header itself; see --trusted-proxies, --forwarded-host and --forwarded-prefix", values[i])
 			}
 		}
@@ -418,7 +420,8 @@ func (d *draft) automaticNames(values []string) error {
 			d.Listen.Automatic = append(d.Listen.Automatic, address.Unmap().String())
 			continue
 		}
-		if name := strings.TrimPrefix(value, "*."); checkName(name, 1, 253) != nil || strings.Contains(name, "_") || strings.Trim(name, ".-") != name {
+		name := strings.TrimPrefix(value, "*.")
+		if checkName(name, 1, 253) != nil || strings.Contains(name, "_") || strings.Trim(name, ".-") != name {
 			return fmt.Errorf("%q: want auto, routes, a host name or an IP address", value)
 		}
 		d.Listen.Automatic = append(d.Listen.Automatic, value)
@@ -434,7 +437,9 @@ func checkProfile(value string) error {
 }
 
 func checkDirectory(value string) error {
-	if u, err := url.Parse(value); err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
+	u, err := url.Parse(value)
+	isHTTPS := err == nil && u.Scheme == "https"
+	if !isHTTPS || u.Host == "" || u.User != nil {
 		return errors.New("must be a URL like https://acme.example.com/directory")
 	}
 	return nil
@@ -445,14 +450,17 @@ func checkDNS(value string) error {
 		return nil
 	}
 	kind, target, ok := strings.Cut(value, ":")
-	if !ok || target == "" || (kind != "exec" && kind != "rfc2136") {
+	isKnown := kind == "exec" || kind == "rfc2136"
+	if !ok || target == "" || !isKnown {
 		return fmt.Errorf("%q: want mesh, cloudflare, exec:COMMAND or rfc2136:ADDR", value)
 	}
 	return nil
 }
 
 func checkEmail(value string) error {
-	if user, host, ok := strings.Cut(value, "@"); !ok || user == "" || host == "" || strings.ContainsAny(value, " ,:;<>") {
+	user, host, ok := strings.Cut(value, "@")
+	hasBothParts := ok && user != "" && host != ""
+	if !hasBothParts || strings.ContainsAny(value, " ,:;<>") {
 		return fmt.Errorf("%q: want an address like admin@example.com", value)
 	}
 	return nil
@@ -471,7 +479,9 @@ func (d *draft) upstreamURLs(values []string) error {
 			value = "http://" + value
 			urls[i] = value
 		}
-		if u, err := url.Parse(value); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil {
+		u, err := url.Parse(value)
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+		if !isHTTP || u.Host == "" || u.User != nil {
 			if strings.Contains(value, "@") { // don't quote a password
 				return errors.New("must be a URL like http://127.0.0.1:3000, without user:password@")
 			}

@@ -84,7 +84,13 @@ func (s *Sources) overrides(setting Setting) bool {
 // sameValue reports whether two values of a key mean the same, such as 60s and 1m, or none and the
 // default.
 func sameValue(key string, a, b []string) bool {
-	return slices.Equal(a, b) || (key != moreKey && key != certificateList && reflect.DeepEqual(meaning(key, a), meaning(key, b)))
+	if slices.Equal(a, b) {
+		return true
+	}
+	if key == moreKey || key == certificateList {
+		return false
+	}
+	return reflect.DeepEqual(meaning(key, a), meaning(key, b))
 }
 
 // meaning returns settings of which only that of key is set: to values, or without any to its default.

@@ -96,7 +96,9 @@ func (s *Store) source(added *source) *source {
 		s.reloadIfChanged(added)
 		return added
 	}
-	if u, err := url.Parse(added.location); err == nil && u.Scheme == "http" && !config.Loopback(net.JoinHostPort(u.Hostname(), "80")) {
+	u, err := url.Parse(added.location)
+	isCleartext := err == nil && u.Scheme == "http"
+	if isCleartext && !config.Loopback(net.JoinHostPort(u.Hostname(), "80")) {
 		s.log.Warn().Str("source", added.redacted()).Msg("signing keys are fetched without TLS: an attacker on the network could replace them and forge tokens. Use an https URL")
 	}
 	if data, err := s.dir.Read(added.copyName()); err == nil && data != nil && !s.staleCopies[added.copyName()] {

@@ -67,7 +67,9 @@ func (d *Dir) writeNotes() {
 
 // writeNote writes in place if it can. A new file takes several times the CPU, and its rename waits for the disk.
 func writeNote(path string, data []byte) error {
-	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(data)) && len(data) <= pageSize && writeNow(path, data) == nil {
+	info, err := os.Stat(path)
+	fitsInPlace := err == nil && info.Size() == int64(len(data)) && len(data) <= pageSize
+	if fitsInPlace && writeNow(path, data) == nil {
 		return nil
 	}
 	if err := os.WriteFile(path+".new", data, 0o600); err != nil {

@@ -184,7 +184,11 @@ func (h *State) refresh(now time.Time, key string) {
 // store keeps a report, or removes it if it is empty. The caller holds h.mu.
 func (h *State) store(id string, report Report) {
 	h.revision++
-	if report.Verdicts.Incarnation == 0 && report.Loads.Incarnation == 0 && report.Sum.Incarnation == 0 && report.LastHeartbeat.IsZero() {
+	isEmpty := report.Verdicts.Incarnation == 0 &&
+		report.Loads.Incarnation == 0 &&
+		report.Sum.Incarnation == 0 &&
+		report.LastHeartbeat.IsZero()
+	if isEmpty {
 		delete(h.byNode, id)
 		return
 	}

@@ -53,7 +53,10 @@ func (s *State) isOutranked(r *quota.Record) bool {
 	}
 	largest, ok := all.byKey[r.Key]
 	isCorrection := largest.Home == r.Home && largest.Incarnation == r.Incarnation
-	return all.isVoid(r) || (ok && !isCorrection && largest.Outranks(r))
+	if all.isVoid(r) {
+		return true
+	}
+	return ok && !isCorrection && largest.Outranks(r)
 }
 
 // isSuperseded reports whether a record is no longer needed. It is then also rejected, or the nodes would keep sending

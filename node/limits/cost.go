@@ -70,7 +70,8 @@ func (l *Limiter) recordedUse(limits map[uint64]string) map[uint64]map[quota.Key
 		if all[r.Limit] == nil {
 			all[r.Limit] = map[quota.Key]int64{}
 		}
-		all[r.Limit][r.Key] = max(all[r.Limit][r.Key], int64(math.Round(r.Used(now, q)*q.Burst)))
+		used := int64(math.Round(r.Used(now, q) * q.Burst))
+		all[r.Limit][r.Key] = max(all[r.Limit][r.Key], used)
 	}
 	return all
 }

@@ -65,7 +65,10 @@ func (c *recordCounts) mayExceedBounds(entries int) bool {
 // accepts reports whether a record of another node is worth keeping.
 func (s *State) accepts(r *quota.Record) bool {
 	now := s.now()
-	return s.keeping.all.Load() || (!s.hasEnded(now, r) && !isAhead(now, r) && !s.isSuperseded(now, r))
+	if s.keeping.all.Load() {
+		return true
+	}
+	return !s.hasEnded(now, r) && !isAhead(now, r) && !s.isSuperseded(now, r)
 }
 
 // hasEnded reports whether all that was used has refilled, or the month of a monthly quota is over.
@@ -123,7 +126,9 @@ func (s *State) dropEnded(now time.Time) (resets []quota.Record) {
 		if !ok {
 			return true
 		}
-		keep := !s.hasEnded(now, &r) && (!clockIsSet || !isAhead(now, &r)) && !s.isSuperseded(now, &r)
+		keep := !s.hasEnded(now, &r) &&
+			(!clockIsSet || !isAhead(now, &r)) &&
+			!s.isSuperseded(now, &r)
 		if keep {
 			s.keeping.kept.add(&r)
 		} else if r.IsReset() {
@@ -165,7 +170,12 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 		}
 	}
 	slices.SortFunc(uses, func(a, b use) int { // the same on all nodes
-		return cmp.Or(cmp.Compare(b.part, a.part), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Home, b.Home), cmp.Compare(a.Incarnation, b.Incarnation))
+		return cmp.Or(
+			cmp.Compare(b.part, a.part),
+			cmp.Compare(a.Key, b.Key),
+			cmp.Compare(a.Home, b.Home),
+			cmp.Compare(a.Incarnation, b.Incarnation),
+		)
 	})
 	for i := range uses {
 		records[i] = uses[i].Record

@@ -145,7 +145,9 @@ func (l *Limiter) Configure(all []*quota.Limit) {
 	l.engine.Configure(l.now(), all)
 	l.state.SetQuotas(all)
 	l.mergeRecords()
-	l.state.local.handOver(func(r quota.Record) bool { return l.engine.RestoreLocalRecord(l.now(), l.state.now(), r) })
+	l.state.local.handOver(func(r quota.Record) bool {
+		return l.engine.RestoreLocalRecord(l.now(), l.state.now(), r)
+	})
 	loop.Wake(l.pollNow)
 }
 

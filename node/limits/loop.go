@@ -122,7 +122,12 @@ func (l *Limiter) reviewMembers() []Member {
 	l.peers = l.peers[:0]
 	for _, m := range members {
 		if m.ID != l.self && m.State != quota.Left {
-			l.peers = append(l.peers, reach.Peer{Name: m.Name, Addr: m.Addr, Failed: m.State == quota.Failed, Overdue: slices.Contains(overdue, m.ID)})
+			l.peers = append(l.peers, reach.Peer{
+				Name:    m.Name,
+				Addr:    m.Addr,
+				Failed:  m.State == quota.Failed,
+				Overdue: slices.Contains(overdue, m.ID),
+			})
 		}
 	}
 	l.reach.SetPeers(l.peers)

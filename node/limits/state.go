@@ -219,7 +219,10 @@ func (s *State) showsUse(r *quota.Record) bool {
 		return false
 	}
 	l := (*s.quotas.Load())[r.Limit]
-	return l == nil || r.Monthly || r.IsReset() || r.Used(s.now(), l) > 0
+	if l == nil {
+		return true
+	}
+	return r.Monthly || r.IsReset() || r.Used(s.now(), l) > 0
 }
 
 // replacesUse reports whether r replaces a record that still shows use, as after a refund.

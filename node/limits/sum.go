@@ -110,7 +110,11 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 		l.Rejected = requests.MostRejected(l.Rejected)
 		for _, k := range l.Keys {
 			slices.SortFunc(k.Users, func(a, b api.LimitUser) int {
-				return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Demand, a.Demand), cmp.Compare(a.Node, b.Node))
+				return cmp.Or(
+					cmp.Compare(b.Rate, a.Rate),
+					cmp.Compare(b.Demand, a.Demand),
+					cmp.Compare(a.Node, b.Node),
+				)
 			})
 		}
 	}

@@ -57,7 +57,8 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 		all[i].Of = cmp.Or(all[i].Of, of)
 	}
 	isTenantRate := strings.HasPrefix(limit, asked+"@") // the limit for one of the tenant_rates or plan_rates of asked
-	if asked == "" || asked == limit || isTenantRate || asked == of {
+	namesLimit := asked == limit || isTenantRate || asked == of
+	if asked == "" || namesLimit {
 		return all
 	}
 	all = slices.DeleteFunc(all, func(k api.LimitKey) bool {
@@ -73,7 +74,12 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 // busiest returns the keys to show, ordered by their used cost or else by their measured rate. The demand breaks ties.
 func busiest(keys []api.LimitKey) []api.LimitKey {
 	slices.SortFunc(keys, func(a, b api.LimitKey) int {
-		return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(b.Rate, a.Rate), cmp.Compare(demandOf(b), demandOf(a)), cmp.Compare(a.Key, b.Key))
+		return cmp.Or(
+			cmp.Compare(b.Used, a.Used),
+			cmp.Compare(b.Rate, a.Rate),
+			cmp.Compare(demandOf(b), demandOf(a)),
+			cmp.Compare(a.Key, b.Key),
+		)
 	})
 	return append([]api.LimitKey{}, keys[:min(len(keys), maxShownKeys)]...)
 }

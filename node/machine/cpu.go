@@ -36,7 +36,10 @@ func cgroupQuota(root fs.FS, controllers, group string) (cpus float64, ok bool) 
 	}
 	most, err := strconv.ParseUint(quota, 10, 64) // "max" and -1 mean no quota
 	each, eachErr := strconv.ParseUint(period, 10, 64)
-	if err != nil || eachErr != nil || most == 0 || each == 0 {
+	if err != nil || eachErr != nil {
+		return 0, false
+	}
+	if most == 0 || each == 0 {
 		return 0, false
 	}
 	return float64(most) / float64(each), true

@@ -119,7 +119,11 @@ func (l *Listeners) take(i int) io.Closer {
 func listensAt(ln net.Listener, addr string, sameName bool) bool {
 	want, err := net.ResolveTCPAddr("tcp", addr)
 	got, ok := ln.Addr().(*net.TCPAddr)
-	if err != nil || !ok || (want.Port != got.Port && (want.Port != 0 || !sameName)) {
+	if err != nil || !ok {
+		return false
+	}
+	isKnownByName := want.Port == 0 && sameName
+	if want.Port != got.Port && !isKnownByName {
 		return false
 	}
 	wantsAll := want.IP == nil || want.IP.Equal(net.IPv4zero) // for both, Go opens a socket with the address [::]

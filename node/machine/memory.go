@@ -50,7 +50,8 @@ func CgroupMemory(root fs.FS) (used, limit float64) {
 func lowestLimit(root fs.FS, dir string, names []string) (lowest float64) {
 	for _, name := range names {
 		limit, err := strconv.ParseFloat(readText(root, path.Join(dir, name)), 64) // "max" means no limit
-		if err == nil && limit > 0 && limit < 1<<62 && (lowest == 0 || limit < lowest) {
+		isLimit := err == nil && limit > 0 && limit < 1<<62
+		if isLimit && (lowest == 0 || limit < lowest) {
 			lowest = limit
 		}
 	}

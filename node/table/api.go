@@ -488,7 +488,14 @@ func invalid(subject string, mistakes routetable.Problems) *api.Problem {
 
 func apiMistakes(problems routetable.Problems) (all []api.Mistake) {
 	for _, m := range problems {
-		all = append(all, api.Mistake{Field: m.Path, Object: m.Object, Line: m.Line, Column: m.Column, Detail: m.Message, Name: m.Name})
+		all = append(all, api.Mistake{
+			Field:  m.Path,
+			Object: m.Object,
+			Line:   m.Line,
+			Column: m.Column,
+			Detail: m.Message,
+			Name:   m.Name,
+		})
 	}
 	return all
 }

@@ -67,7 +67,9 @@ func (f *routeFile) deletesElsewhere(r replica.Revision) bool {
 // deletedProblems returns what to do about deletedElsewhere. The caller holds mu.
 func (f *routeFile) deletedProblems(now time.Time) (all []error) {
 	for _, d := range f.deleted {
-		left := slices.DeleteFunc(slices.Clone(d.objects), func(o sourceObject) bool { return f.routes.store.Trace(o.id(), nil).There })
+		left := slices.DeleteFunc(slices.Clone(d.objects), func(o sourceObject) bool {
+			return f.routes.store.Trace(o.id(), nil).There
+		})
 		if len(left) > 0 && now.Sub(d.at) >= rolloutTime {
 			all = append(all, fmt.Errorf("%s was deleted from the mesh, because %s has removed it from its file %s. If it was moved here, run `meshgw routes apply %s`; `meshgw routes diff %s` shows the difference. Otherwise remove it from this file, too",
 				summaryOfNames(left), d.node, d.path, f.path, f.path))

@@ -114,10 +114,15 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 		}
 		version := history[at].Stamp
 		since := began(version.Version)
-		if since.IsZero() || now.Sub(since) > SinceWindow || failed.first.Sub(since) > blameDelay || now.Sub(t.last) > blameDelay {
+		isRecent := !since.IsZero() && now.Sub(since) <= SinceWindow
+		failedSoon := failed.first.Sub(since) <= blameDelay
+		stillFails := now.Sub(t.last) <= blameDelay
+		if !isRecent || !failedSoon || !stillFails {
 			continue
 		}
-		mended := slices.ContainsFunc(history[:at], func(rev replica.Revision) bool { return rev.Stamp.Version > t.newest && affects(rev, t, served) })
+		mended := slices.ContainsFunc(history[:at], func(rev replica.Revision) bool {
+			return rev.Stamp.Version > t.newest && affects(rev, t, served)
+		})
 		if mended || (worst != nil && failed.count <= worst.Failed) {
 			continue
 		}
@@ -141,7 +146,8 @@ func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []repl
 
 // isFailure reports whether the route table can be the cause of a response.
 func isFailure(r *telemetry.Record) bool {
-	return (r.Status >= http.StatusInternalServerError && r.Error != problem.Maintenance.String()) || r.Error == "no_route" || r.Error == "upstream_reset"
+	isServerError := r.Status >= http.StatusInternalServerError && r.Error != problem.Maintenance.String()
+	return isServerError || r.Error == "no_route" || r.Error == "upstream_reset"
 }
 
 // causeOf returns why a request failed. The outcome of the last attempt says more than the
@@ -159,7 +165,8 @@ func affects(rev replica.Revision, t *routeFailures, served map[string]uint64) b
 	for _, c := range rev.Changes {
 		switch {
 		case t.route == "": // the path was served before, so its route was deleted or changed
-			if c.Kind == "route" && c.Action != "added" && served[t.path] > 0 && served[t.path] < rev.Stamp.Version {
+			wasServed := served[t.path] > 0 && served[t.path] < rev.Stamp.Version
+			if c.Kind == "route" && c.Action != "added" && wasServed {
 				return true
 			}
 		case c.Kind == "route" && c.Name == t.route, c.Kind == "upstream" && c.Name == t.upstream:

@@ -80,7 +80,8 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 		e.Upstream = upstreamsOf(hit.Rule)
 	}
 	for _, n := range found.Near {
-		e.Near = append(e.Near, api.NearbyRoute{Route: n.Route, Why: cmp.Or(n.Lost, strings.Join(n.Failed, ", "))})
+		reason := cmp.Or(n.Lost, strings.Join(n.Failed, ", "))
+		e.Near = append(e.Near, api.NearbyRoute{Route: n.Route, Why: reason})
 	}
 	return e, nil
 }

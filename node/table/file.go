@@ -237,11 +237,13 @@ func (f *routeFile) applyIfChanged() error {
 	if err == nil {
 		err = f.recordPromoted()
 	}
-	if err == nil && f.compared && f.applied.Path == f.path && f.applied.SHA256 == read.sum && !f.replacesEarlier() {
+	isApplied := err == nil && f.compared && f.applied.Path == f.path && f.applied.SHA256 == read.sum
+	if isApplied && !f.replacesEarlier() {
 		f.setError(nil)
 		return f.withdrawTrial()
 	}
-	if err == nil && f.rejected.err != nil && f.rejected.sum == read.sum && f.rejected.version == f.routes.Table().Version() {
+	wasRejected := err == nil && f.rejected.err != nil && f.rejected.sum == read.sum
+	if wasRejected && f.rejected.version == f.routes.Table().Version() {
 		return f.rejected.err // parsing a large file again would be expensive
 	}
 	f.sum = read.sum
@@ -315,7 +317,10 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	f.mu.Lock()
 	f.kept = c.kept
 	if len(c.kept) > 0 {
-		f.log.Warn().Str("file", f.path).Str("objects", summaryOfNames(c.kept)).Str("reason", whyKept(c.kept)).
+		f.log.Warn().
+			Str("file", f.path).
+			Str("objects", summaryOfNames(c.kept)).
+			Str("reason", whyKept(c.kept)).
 			Msg("removed from the route file but not deleted")
 	}
 	f.mu.Unlock()

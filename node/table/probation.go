@@ -87,8 +87,10 @@ func (p *probation) Warned(t replica.NewTable) {
 func (p *probation) Taking(t replica.NewTable) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if a := p.record.Aside; a != nil && (t.Replaces(a.writes) || (a.Elsewhere && t.Brings(a.writes))) {
-		p.record.Aside = nil
+	if a := p.record.Aside; a != nil {
+		if t.Replaces(a.writes) || (a.Elsewhere && t.Brings(a.writes)) {
+			p.record.Aside = nil
+		}
 	}
 	p.digest = t.Digest()
 	if len(p.record.Proven) > 0 {

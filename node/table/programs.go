@@ -22,7 +22,9 @@ func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) 
 	table := r.store.Table()
 	for _, rule := range table.Rules() {
 		for _, a := range rule.Auth {
-			isGuarded := (a.Basic != nil && a.Basic.File == file) || (a.JWT != nil && (a.JWT.JWKS == file || a.JWT.Secret == file)) || a.ProviderCA() == file
+			hasUsers := a.Basic != nil && a.Basic.File == file
+			hasKeys := a.JWT != nil && (a.JWT.JWKS == file || a.JWT.Secret == file)
+			isGuarded := hasUsers || hasKeys || a.ProviderCA() == file
 			if isGuarded && r.store.ProgramOf(rule.Spec.ID()) != program {
 				return rule.Spec.ID(), true
 			}
@@ -32,7 +34,9 @@ func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) 
 		if l.TLS == nil {
 			continue
 		}
-		if cas := l.TLS.CAs(); slices.Contains(append(cas.Files(), cas.RevocationFiles()...), file) && r.store.ProgramOf(l.ID()) != program {
+		cas := l.TLS.CAs()
+		isGuarded := slices.Contains(append(cas.Files(), cas.RevocationFiles()...), file)
+		if isGuarded && r.store.ProgramOf(l.ID()) != program {
 			return l.ID(), true
 		}
 	}

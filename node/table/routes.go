@@ -241,8 +241,12 @@ func (r *Routes) serve() {
 	}
 	r.hooks.Served()
 	r.probation.serving(table.Digest())
-	r.log.Info().Uint64("routes_version", table.Version()).Str("by", table.Stamp().Node).Str("digest", table.Digest()).
-		Int("routes", len(table.Rules())).Msg("version applied")
+	r.log.Info().
+		Uint64("routes_version", table.Version()).
+		Str("by", table.Stamp().Node).
+		Str("digest", table.Digest()).
+		Int("routes", len(table.Rules())).
+		Msg("version applied")
 }
 
 // SinceWindow is how long ServedSince knows a version.

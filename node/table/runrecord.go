@@ -57,7 +57,10 @@ func setAsideElsewhere(t replica.NewTable) *asideTable {
 
 // holds reports whether t has to wait. a may be nil.
 func (a *asideTable) holds(t replica.NewTable) bool {
-	return a != nil && t.Brings(a.writes) && (!a.Elsewhere || t.Newest() == a.writes[0].Stamp)
+	if a == nil || !t.Brings(a.writes) {
+		return false
+	}
+	return !a.Elsewhere || t.Newest() == a.writes[0].Stamp
 }
 
 // nextRun returns the record with which a run begins. last is that of the run before, and crash

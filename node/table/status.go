@@ -169,8 +169,12 @@ func (r *Routes) countConflicts() {
 			continue
 		}
 		r.conflictCount.Add(1)
-		r.log.Warn().Str("object", c.Kind+"/"+c.Name).Stringer("winner", c.Winner).Stringer("loser", c.Loser).
-			Str("reason", "two edits changed the same version of the object; the history keeps the one that lost").Msg("conflict")
+		r.log.Warn().
+			Str("object", c.Kind+"/"+c.Name).
+			Stringer("winner", c.Winner).
+			Stringer("loser", c.Loser).
+			Str("reason", "two edits changed the same version of the object; the history keeps the one that lost").
+			Msg("conflict")
 	}
 	r.knownConflicts = now
 }

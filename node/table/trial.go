@@ -90,7 +90,8 @@ func (p *Proposal) KeyChangesBeside(running []trial.Change) (added []trial.Chang
 
 // Covers reports whether the route file says what becomes of all the objects that these changes write.
 func (p *Proposal) Covers(changes []trial.Change) bool {
-	return p.isWhole || !slices.ContainsFunc(changes, func(c trial.Change) bool { return !p.file[routetable.ID{Kind: c.Kind, Name: c.Name}] })
+	isOutside := func(c trial.Change) bool { return !p.file[routetable.ID{Kind: c.Kind, Name: c.Name}] }
+	return p.isWhole || !slices.ContainsFunc(changes, isOutside)
 }
 
 // Propose returns the change that Apply would make, or nil if it is for all clients at once: the table does
@@ -117,7 +118,8 @@ func (r *Routes) propose(p *replica.PreparedEdit, file *routefile.File, isWhole 
 		how = next.Trial()
 	}
 	all := &Proposal{Trial: how, Changes: trialChanges(p), file: map[routetable.ID]bool{}, isWhole: isWhole}
-	isForAll := len(all.Changes) > 0 && !slices.ContainsFunc(all.Changes, func(c trial.Change) bool { return c.Kind != routetable.KindSetting })
+	isNoSetting := func(c trial.Change) bool { return c.Kind != routetable.KindSetting }
+	isForAll := len(all.Changes) > 0 && !slices.ContainsFunc(all.Changes, isNoSetting)
 	if how == nil || now.Version() == 0 || isForAll {
 		return nil
 	}

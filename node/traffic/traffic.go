@@ -200,7 +200,12 @@ func sumOf(counts []nodeCounts, silent []api.Unanswered) api.Traffic {
 			regions[c.Region] = &regionCounts{to: map[string]uint64{}}
 		}
 		regions[c.Region].add(sum, c.Elsewhere)
-		t.Nodes = append(t.Nodes, api.NodeTraffic{Node: c.Node, Region: c.Region, TrafficRates: ratesOf(sum), Routes: []api.RouteTraffic{}})
+		t.Nodes = append(t.Nodes, api.NodeTraffic{
+			Node:         c.Node,
+			Region:       c.Region,
+			TrafficRates: ratesOf(sum),
+			Routes:       []api.RouteTraffic{},
+		})
 	}
 	t.Seconds, t.Total, t.Routes, t.Regions = total.Seconds, ratesOf(total), byRate(routes), byRegion(regions)
 	return t

@@ -285,7 +285,9 @@ func (t *Trials) Serving(inUse *routetable.Table) *Serving {
 		return nil
 	}
 	s := &Serving{Ref: r.Ref(), Table: r.candidate, Split: r.Split(r.Share), Key: r.Key, Preview: r.PreviewSecret(), Counter: r.counter}
-	s.All = slices.ContainsFunc(r.Changes, func(c trial.Change) bool { return c.Kind == routetable.KindTenant || c.Kind == routetable.KindAccess })
+	s.All = slices.ContainsFunc(r.Changes, func(c trial.Change) bool {
+		return c.Kind == routetable.KindTenant || c.Kind == routetable.KindAccess
+	})
 	return s
 }
 

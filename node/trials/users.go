@@ -158,8 +158,10 @@ func (t *Trials) Find(content string) (running, ended *trial.Known) {
 		switch {
 		case k.End == nil && running == nil:
 			running = &k
-		case k.End != nil && k.Content == content && (ended == nil || ended.End.At.Before(k.End.At)):
-			ended = &k
+		case k.End != nil && k.Content == content:
+			if ended == nil || ended.End.At.Before(k.End.At) {
+				ended = &k
+			}
 		}
 	}
 	return running, ended
@@ -324,7 +326,12 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 		s.Candidate, s.Current = apiFigures(e.Candidate), apiFigures(e.Current)
 		s.End = &api.TrialEnd{Kind: string(e.Kind), Reason: e.Reason, Node: e.Node, At: e.At, AfterMillis: e.After.Milliseconds(), Version: e.Version}
 		for _, x := range e.Examples {
-			s.End.Examples = append(s.End.Examples, api.TrialExample{Route: x.Route, Error: x.Error, RequestID: x.RequestID, Count: x.Count})
+			s.End.Examples = append(s.End.Examples, api.TrialExample{
+				Route:     x.Route,
+				Error:     x.Error,
+				RequestID: x.RequestID,
+				Count:     x.Count,
+			})
 		}
 		return s
 	}

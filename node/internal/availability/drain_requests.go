@@ -117,7 +117,8 @@ func (a *Manager) FollowRotationRequests(ctx context.Context) {
 		var due []roster.DrainRequest
 		for from, text := range a.rotation.requests.All() {
 			ask, ok := roster.ParseDrainRequest(string(text))
-			if ok && ask.Of == a.self.Identity.ID && ask.Incarnation == a.self.Identity.Incarnation && a.rotation.markDone(from, ask.Number) {
+			isForThisRun := ok && ask.Of == a.self.Identity.ID && ask.Incarnation == a.self.Identity.Incarnation
+			if isForThisRun && a.rotation.markDone(from, ask.Number) {
 				due = append(due, ask)
 			}
 		}

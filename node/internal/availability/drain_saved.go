@@ -53,7 +53,8 @@ func (a *Manager) keepDrain(by string) error {
 	if since.IsZero() {
 		since = a.self.Now()
 	}
-	if err := a.self.Dir.WriteJSON(keptDrainFile, keptDrain{Node: a.self.Config.Node.Name, Since: since.UTC(), By: by}); err != nil {
+	drain := keptDrain{Node: a.self.Config.Node.Name, Since: since.UTC(), By: by}
+	if err := a.self.Dir.WriteJSON(keptDrainFile, drain); err != nil {
 		err = fmt.Errorf("the drain cannot be saved: %w", err)
 		a.rotation.kept.Store(&keptDrainAnswer{Kept: a.rotation.IsKept(), Error: err.Error()})
 		return err

@@ -87,7 +87,8 @@ type reportPace struct {
 // outdated for ten pauses: else a few requests at each of many nodes would keep gossip full.
 func (p *reportPace) isDue(now time.Time, outdated bool, nodes int, canWait bool) bool {
 	pause := max(time.Second, time.Duration(nodes)*50*time.Millisecond)
-	due := outdated && now.Sub(p.sent) >= pause && (!canWait || now.Sub(p.accurate) >= 10*pause)
+	hasWaited := !canWait || now.Sub(p.accurate) >= 10*pause
+	due := outdated && now.Sub(p.sent) >= pause && hasWaited
 	if due {
 		p.sent = now
 	}

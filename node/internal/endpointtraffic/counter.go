@@ -22,7 +22,11 @@ type key struct {
 }
 
 func (k key) compare(o key) int {
-	return cmp.Or(cmp.Compare(k.Upstream, o.Upstream), cmp.Compare(k.URL, o.URL), cmp.Compare(k.Region, o.Region))
+	return cmp.Or(
+		cmp.Compare(k.Upstream, o.Upstream),
+		cmp.Compare(k.URL, o.URL),
+		cmp.Compare(k.Region, o.Region),
+	)
 }
 
 // count is what one node has sent to an endpoint. All fields but the totals cover the window.

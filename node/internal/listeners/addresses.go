@@ -38,7 +38,8 @@ func NewAddresses(self *local.Node, mesh GossipPorts, ports *FromSettings, added
 
 // ClientListeners returns the names of the listeners for clients, separated by commas.
 func (a *Addresses) ClientListeners() string {
-	return strings.Join(slices.Concat(a.self.Config.Listen.Names(), slices.Sorted(maps.Keys(a.added.addresses()))), ",")
+	fromTable := slices.Sorted(maps.Keys(a.added.addresses()))
+	return strings.Join(slices.Concat(a.self.Config.Listen.Names(), fromTable), ",")
 }
 
 // All returns the addresses that this node listens on. The gossip address may change

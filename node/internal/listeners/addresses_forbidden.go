@@ -21,7 +21,11 @@ func (a *Addresses) IsManagementAddr(to netip.AddrPort) bool {
 		if err != nil || own.Port() != to.Port() {
 			continue
 		}
-		if own.Addr() == to.Addr().Unmap() || ((own.Addr().IsUnspecified() || own.Addr().IsLoopback()) && machine.IsLocalAddr(to.Addr())) {
+		if own.Addr() == to.Addr().Unmap() {
+			return true
+		}
+		isAnyOrLoopback := own.Addr().IsUnspecified() || own.Addr().IsLoopback()
+		if isAnyOrLoopback && machine.IsLocalAddr(to.Addr()) {
 			return true
 		}
 	}

@@ -67,7 +67,8 @@ func (l *FromSettings) Open(self *local.Node, automatic *certificates.Automatic,
 		}
 	}
 	if cfg.Listen.Mesh != "" {
-		if l.Bound.Mesh, err = l.open(dataplane.Listener{Name: "mesh", TLS: meshTLS.LinkServer(), Link: true}, cfg.Listen.Mesh); err != nil {
+		link := dataplane.Listener{Name: "mesh", TLS: meshTLS.LinkServer(), Link: true}
+		if l.Bound.Mesh, err = l.open(link, cfg.Listen.Mesh); err != nil {
 			return err
 		}
 	}

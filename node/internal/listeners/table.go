@@ -142,7 +142,8 @@ func (l *FromTable) wanted() map[string]*routetable.Listener {
 			continue
 		}
 		isHere[spec.Name] = true
-		if slices.Contains(l.self.Config.Listen.Names(), spec.Name) && l.routes.Store().ProgramOf(spec.ID()) != "" {
+		isInSettings := slices.Contains(l.self.Config.Listen.Names(), spec.Name)
+		if isInSettings && l.routes.Store().ProgramOf(spec.ID()) != "" {
 			l.record(spec.Name, errListenerOfSettings)
 		} else {
 			wanted[spec.Name] = spec

@@ -44,7 +44,9 @@ func (l *FromTable) openWanted(wanted map[string]*routetable.Listener) (changed 
 	for _, name := range slices.Sorted(maps.Keys(blocked)) {
 		next := blocked[name]
 		holders := l.holdersOf(next.spec)
-		if last := l.failed[name]; len(holders) > 0 && last.handOver == next.spec && time.Since(last.at) < handOverRetry {
+		last := l.failed[name]
+		hasJustFailed := last.handOver == next.spec && time.Since(last.at) < handOverRetry
+		if len(holders) > 0 && hasJustFailed {
 			continue
 		}
 		err := l.takeOver(next, holders)

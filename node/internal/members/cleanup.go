@@ -91,7 +91,9 @@ func (d GoneMembers) Update(name string, change gossip.Change, known []roster.No
 // they would count as failed for days. One node does it for all.
 func MarkStopped(mesh *gossip.Mesh, members *List, log zerolog.Logger) {
 	for _, info := range members.All() {
-		if m := &info.Member; m.Node && m.Status == api.MemberFailed && info.Report.Phase == roster.Draining && members.HasLowestName() {
+		m := &info.Member
+		wasKilled := m.Node && m.Status == api.MemberFailed && info.Report.Phase == roster.Draining
+		if wasKilled && members.HasLowestName() {
 			if err := mesh.MarkLeft(m.Name); err != nil {
 				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
 			}

@@ -12,7 +12,11 @@ import (
 func (m *List) LinkedNodes() (all []links.Node) {
 	for _, info := range m.All() {
 		if info.Alive() {
-			all = append(all, links.Node{Name: info.Report.Name, Region: info.Report.Region, Link: ListenerAddr(info.Report.Listen.Mesh, info.Member.Addr)})
+			all = append(all, links.Node{
+				Name:   info.Report.Name,
+				Region: info.Report.Region,
+				Link:   ListenerAddr(info.Report.Listen.Mesh, info.Member.Addr),
+			})
 		}
 	}
 	return all

@@ -73,8 +73,11 @@ func (m *List) watchedFiles() map[string]string {
 func (m *List) watchedElsewhere(file string) bool {
 	peers := m.mesh.Peers() // a node that was stopped is one of them for ten minutes
 	return slices.ContainsFunc(m.All(), func(info Info) bool {
-		mayReturn := info.Member.Status != api.MemberLeft || slices.ContainsFunc(peers, func(p gossip.Peer) bool { return p.Name == info.Member.Name })
-		return info.Member.Node && !info.Member.Self && mayReturn && (info.Report.ID == "" || info.Report.Routes.File == file)
+		isThisPeer := func(p gossip.Peer) bool { return p.Name == info.Member.Name }
+		mayReturn := info.Member.Status != api.MemberLeft || slices.ContainsFunc(peers, isThisPeer)
+		isOtherNode := info.Member.Node && !info.Member.Self
+		mayWatch := info.Report.ID == "" || info.Report.Routes.File == file
+		return isOtherNode && mayReturn && mayWatch
 	})
 }
 

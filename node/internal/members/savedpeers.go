@@ -64,6 +64,9 @@ func (p *PeerSaver) Run(ctx context.Context) {
 // the minute.
 func samePeers(a, b []gossip.Peer) bool {
 	return slices.EqualFunc(a, b, func(was, now gossip.Peer) bool {
-		return was.Name == now.Name && was.Addr == now.Addr && was.Left.Equal(now.Left) && now.Seen.Sub(was.Seen) <= time.Minute
+		return was.Name == now.Name &&
+			was.Addr == now.Addr &&
+			was.Left.Equal(now.Left) &&
+			now.Seen.Sub(was.Seen) <= time.Minute
 	})
 }

@@ -54,7 +54,9 @@ func (m *List) seemsRemoved(p gossip.Peer) bool {
 func (m *List) ExpectedNodes() []string {
 	names := m.UnheardPeers()
 	for _, info := range m.All() {
-		if member := &info.Member; member.Node && !member.Self && (info.Alive() || member.Status == api.MemberFailed) {
+		member := &info.Member
+		isOtherNode := member.Node && !member.Self
+		if isOtherNode && (info.Alive() || member.Status == api.MemberFailed) {
 			names = append(names, member.Name)
 		}
 	}

@@ -135,13 +135,14 @@ func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by, why 
 // tryFile tries a change of the route file that this node watches. See table.Hooks.Try.
 func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error {
 	running, ended := m.trials.Find(trial.HashChanges(p.Changes))
+	wasTakenBack := ended != nil && ended.End.Kind != trial.Applied && ended.End.Kind != trial.Overtaken
 	switch {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
 		m.trials.Adopt(running)
 		return table.ErrOnTrial
 	case running != nil && !p.Covers(running.Changes) && !m.trials.IsOfFile(running, author):
 		return fmt.Errorf("the change waits for the end of trial %s", running.ID())
-	case running == nil && ended != nil && ended.End.Kind != trial.Applied && ended.End.Kind != trial.Overtaken:
+	case running == nil && wasTakenBack:
 		return fmt.Errorf("%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE", table.ErrTakenBack, ended.ID(), ended.End.Reason)
 	}
 	if question != nil {
@@ -157,7 +158,10 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 		}
 		plan.Replaces = running.Ref()
 	}
-	if _, err := m.trials.Begin(context.Background(), plan, p.Changes, m.Routes.Table().Version(), author, "route file changed"); err != nil { // it waits a few seconds at most
+	version := m.Routes.Table().Version()
+	// Begin waits a few seconds at most, so it needs no deadline.
+	_, err := m.trials.Begin(context.Background(), plan, p.Changes, version, author, "route file changed")
+	if err != nil {
 		return err
 	}
 	return table.ErrOnTrial

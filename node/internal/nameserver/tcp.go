@@ -58,7 +58,10 @@ func (s *Server) serveTCP(ctx context.Context) {
 // exchange answers the next query of a connection, and reports whether the connection can be used again.
 func (s *Server) exchange(ctx context.Context, conn net.Conn) bool {
 	var length uint16
-	if conn.SetDeadline(time.Now().Add(exchangeTimeout)) != nil || binary.Read(conn, binary.BigEndian, &length) != nil || length > maxQuery {
+	if conn.SetDeadline(time.Now().Add(exchangeTimeout)) != nil {
+		return false
+	}
+	if binary.Read(conn, binary.BigEndian, &length) != nil || length > maxQuery {
 		return false
 	}
 	message := make([]byte, length)

@@ -32,7 +32,8 @@ func (k Known) OfUpstream(u *routetable.Upstream) (all []Reference) {
 		}
 	}
 	f := u.Failover
-	isDirect := f != nil && f.Via == "direct" && (f.Enabled == nil || *f.Enabled)
+	isEnabled := f != nil && (f.Enabled == nil || *f.Enabled)
+	isDirect := isEnabled && f.Via == "direct"
 	for i, e := range u.Endpoints {
 		if isDirect {
 			seen[e.Region] = true

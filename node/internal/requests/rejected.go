@@ -75,7 +75,11 @@ func MostRejected(clients []api.RejectedClient) []api.RejectedClient {
 		sums[c.Subject()] = c
 	}
 	all := slices.SortedFunc(maps.Values(sums), func(a, b api.RejectedClient) int {
-		return cmp.Or(cmp.Compare(b.RPS, a.RPS), cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.ClientIP, b.ClientIP))
+		return cmp.Or(
+			cmp.Compare(b.RPS, a.RPS),
+			cmp.Compare(a.Tenant, b.Tenant),
+			cmp.Compare(a.ClientIP, b.ClientIP),
+		)
 	})
 	return all[:min(len(all), maxRejected)]
 }

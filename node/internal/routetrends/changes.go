@@ -93,13 +93,18 @@ func changesOf(route string, rule *routetable.Rule, changes []*change) (all []tr
 		switch {
 		case len(all) == maxChanges:
 			return all
-		case action != "" || (rule != nil && (c.editsAccess || c.editsPartOf(rule))):
+		case action != "" || c.affects(rule):
 			all = append(all, trend.Change{Version: c.version, Since: c.since, Deletes: action == "deleted"})
 		case c.editsTenants && rule != nil && len(rule.Auth)+len(rule.Tenants) > 0:
 			all = append(all, trend.Change{Version: c.version, Since: c.since, OnlyTenants: true})
 		}
 	}
 	return all
+}
+
+// affects reports whether c edits the access rules, or an object that rule uses. rule may be nil.
+func (c *change) affects(rule *routetable.Rule) bool {
+	return rule != nil && (c.editsAccess || c.editsPartOf(rule))
 }
 
 // editsPartOf reports whether c changes an upstream or a limit that a route uses.

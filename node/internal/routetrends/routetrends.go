@@ -60,7 +60,10 @@ func (r Reporter) Blame(now time.Time) *api.Blame {
 		explained++
 		r.explain(&route, changes, true)
 		h, isHarmed := route.Harm()
-		if isHarmed && !h.IsIntended() && (worst == nil || int(h.Requests) > worst.Failed) {
+		if !isHarmed || h.IsIntended() {
+			continue
+		}
+		if worst == nil || int(h.Requests) > worst.Failed {
 			worst = blameOf(route.Name, h)
 		}
 	}
@@ -101,8 +104,11 @@ func (r Reporter) trends(now time.Time, changes []*change) []trend.Route {
 	}
 	trouble := func(route *trend.Route) float64 { return max(route.Trouble(), trend.MinShare) }
 	slices.SortFunc(routes, func(a, b trend.Route) int {
-		return cmp.Or(cmp.Compare(trouble(&b), trouble(&a)), cmp.Compare(b.Period[trend.All], a.Period[trend.All]),
-			cmp.Compare(a.Name, b.Name))
+		return cmp.Or(
+			cmp.Compare(trouble(&b), trouble(&a)),
+			cmp.Compare(b.Period[trend.All], a.Period[trend.All]),
+			cmp.Compare(a.Name, b.Name),
+		)
 	})
 	return append([]trend.Route{}, routes...)
 }

@@ -43,9 +43,8 @@ const (
 // New returns the secrets of a node. encrypted reports whether gossip is encrypted: without that, no secrets
 // are accepted. tables returns the route tables in service. changed is called after each change.
 func New(encrypted func() bool, now func() time.Time, tables func() []*routetable.Table, changed func()) *Secrets {
-	values := owned.NewMap(owned.Bounds{Entries: maxSecrets, Key: routetable.MaxName, Content: maxContent, Bytes: maxBytes}, func(name string, _ []byte) error {
-		return checkName(name)
-	})
+	bounds := owned.Bounds{Entries: maxSecrets, Key: routetable.MaxName, Content: maxContent, Bytes: maxBytes}
+	values := owned.NewMap(bounds, func(name string, _ []byte) error { return checkName(name) })
 	stored := saved.NewMap(saved.MapConfig{File: "secrets.snapshot", Values: values, Now: now, Changed: changed})
 	return &Secrets{Map: stored, values: values, encrypted: encrypted, now: now, tables: tables}
 }

@@ -129,8 +129,10 @@ func (c *Fetcher) record(state string, results []gossip.FetchResult, ready []str
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.answered = c.answered || got || unknown || failed
-	c.fetched[state] = c.fetched[state] || gotFromReady || ((got || unknown) && !failed)
+	hasAnswer := got || unknown || failed
+	c.answered = c.answered || hasAnswer
+	gotFromAll := (got || unknown) && !failed
+	c.fetched[state] = c.fetched[state] || gotFromReady || gotFromAll
 	c.noFailure[state] = !failed
 }
 
@@ -149,7 +151,8 @@ func (c *Fetcher) missing() string {
 	hasPeer := c.answered
 	c.mu.Unlock()
 	for _, m := range c.mesh.Members() {
-		hasPeer = hasPeer || (m.Node && !m.Self && m.Status == api.MemberAlive)
+		isLivePeer := m.Node && !m.Self && m.Status == api.MemberAlive
+		hasPeer = hasPeer || isLivePeer
 	}
 	if c.alone || !hasPeer {
 		return ""

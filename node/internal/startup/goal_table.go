@@ -132,12 +132,13 @@ func (a *tableGoal) whyUnknown(asked []gossip.FetchResult, waited time.Duration)
 	}
 	refused := len(failures) > 0
 	failures = append(failures, silent...)
+	mayStartAlone := len(others) == 0 || a.hasRouteFile || !a.hasSeeds
 	switch {
 	case len(others) > 0 && len(failures) == 0 && a.hasRouteFile:
 		return "" // all peers have no table
 	case len(others) > 0 && len(failures) == 0:
 		return a.expectedTable(others)
-	case waited >= table.StartTimeout && !refused && (len(others) == 0 || a.hasRouteFile || !a.hasSeeds):
+	case waited >= table.StartTimeout && !refused && mayStartAlone:
 		return "" // there are no peers
 	case len(failures) == 0:
 		return "no other node has been found yet"

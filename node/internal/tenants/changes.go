@@ -46,7 +46,11 @@ func (s *Store) PutTenant(
 		return result, err
 	}
 	result.Created = isNew
-	s.cfg.Log.Info().Str("tenant", name).Str("plan", result.Tenant.Plan).Str("by", o.By.Name).Msg("tenant stored")
+	s.cfg.Log.Info().
+		Str("tenant", name).
+		Str("plan", result.Tenant.Plan).
+		Str("by", o.By.Name).
+		Msg("tenant stored")
 	return result, nil
 }
 

@@ -43,7 +43,13 @@ type record struct {
 
 func (r *record) fields() protofields.Message {
 	return protofields.Message{
-		1: &r.tenant, 2: &r.id, 3: &r.keyName, 4: &r.plan, 5: &r.priority, 6: &r.time, 7: &r.expires,
+		1: &r.tenant,
+		2: &r.id,
+		3: &r.keyName,
+		4: &r.plan,
+		5: &r.priority,
+		6: &r.time,
+		7: &r.expires,
 	}
 }
 

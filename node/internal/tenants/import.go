@@ -38,7 +38,10 @@ func (s *Store) ImportTenants(
 	im.result.Warnings = warnings
 	im.result.Wait = wait
 	if !o.DryRun {
-		s.cfg.Log.Info().Int("count", len(batch.Tenants)).Int("changes", len(im.writes)).Str("by", o.By.Name).
+		s.cfg.Log.Info().
+			Int("count", len(batch.Tenants)).
+			Int("changes", len(im.writes)).
+			Str("by", o.By.Name).
 			Msg("tenants imported")
 	}
 	return im.result, nil
@@ -204,7 +207,8 @@ func (im *importer) putSettings(prefix string, t api.TenantRecord) (ids []uint64
 	case t.Plan == "":
 		return nil, invalid(prefix+"plan", errNoPlan)
 	default:
-		ids = im.create(t.Name, record{plan: t.Plan, priority: t.Priority, time: secondsOf(cmp.Or(t.Created, im.now))})
+		created := secondsOf(cmp.Or(t.Created, im.now))
+		ids = im.create(t.Name, record{plan: t.Plan, priority: t.Priority, time: created})
 		old = settings{plan: t.Plan, priority: t.Priority}
 		im.result.Created++
 	}

@@ -41,7 +41,11 @@ func (s *Store) CreateTenantKey(
 	}
 	result.Key = secret
 	result.KeyName = key.keyName
-	s.cfg.Log.Info().Str("tenant", tenant).Str("name", key.keyName).Str("by", o.By.Name).Msg("API key created")
+	s.cfg.Log.Info().
+		Str("tenant", tenant).
+		Str("name", key.keyName).
+		Str("by", o.By.Name).
+		Msg("API key created")
 	return result, nil
 }
 
