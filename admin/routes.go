@@ -297,7 +297,8 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 				err = errors.New("must be the name of a controller: letters, digits, dots, dashes and underscores")
 			}
 		case "wait":
-			o.Wait, err = value, api.CheckWait(value)
+			o.Wait = value
+			err = api.CheckWait(value)
 		case "timeout":
 			if o.Timeout, err = time.ParseDuration(value); err != nil || o.Timeout < 0 {
 				err = errors.New("must be a duration such as 10s")

@@ -127,7 +127,8 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	f.Maintenance = status.MaintenanceHosts()
 	f.DNS = n.dns.facts(status.Listen)
 	f.HTTP3 = n.tableListeners.HTTP3Facts(maxFailures)
-	f.Sources, f.EmptyRegions = status.Sources, n.emptyRegions()
+	f.Sources = status.Sources
+	f.EmptyRegions = n.emptyRegions()
 	problems := n.features.problems()
 	f.FeatureProblems = problems[:min(len(problems), maxFailures)]
 	unusable := n.secrets.Problems()
@@ -135,9 +136,12 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	f.TenantClashes = n.tenants.Clashes(maxFailures)
 	f.Unverified = unverified(n.routes.Table())
 	f.Keys, f.Sealed = n.keys.keyUsage(n.self.Now().UTC())
-	f.Started, f.Unfinished = n.self.Started.UTC(), n.unfinished()
+	f.Started = n.self.Started.UTC()
+	f.Unfinished = n.unfinished()
 	if e := n.enrollment; e != nil {
-		f.Enrolled, f.RenewalError, f.Unfinished.Revoking = true, e.RenewalError(), e.Revoking()
+		f.Enrolled = true
+		f.RenewalError = e.RenewalError()
+		f.Unfinished.Revoking = e.Revoking()
 	}
 	f.RPC = n.addresses.All().RPC
 	if past := n.findings.past.Load(); past != nil {

@@ -65,7 +65,8 @@ func (n *Node) recentEvents(last int) []api.Event {
 	var all []api.Event
 	for _, line := range n.self.env.Lines.Last(max(0, min(last, maxEvents))) {
 		if e, ok := eventOf(line); ok {
-			e.Node, e.Region = n.self.Config.Node.Name, n.self.Config.Node.Region
+			e.Node = n.self.Config.Node.Name
+			e.Region = n.self.Config.Node.Region
 			all = append(all, e)
 		}
 	}

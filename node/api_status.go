@@ -43,7 +43,8 @@ func (n *Node) Status() api.Status {
 	}
 	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.Pending()...)
 	s.Node.DrainKept = n.rotation.IsKept()
-	s.Node.StartedAt, s.Problems = n.self.Started, n.joinProblems()
+	s.Node.StartedAt = n.self.Started
+	s.Problems = n.joinProblems()
 	if why := n.routes.SaveError(); why != "" {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)
 	}

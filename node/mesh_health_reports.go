@@ -16,7 +16,9 @@ func (x *healthExchange) reportLoads(now time.Time) {
 	if x.living < 2 {
 		return // it may be about to join a large mesh, which needs no loads of single nodes
 	}
-	loads, view, self := x.offeredCapacity(), x.known.View, x.self()
+	loads := x.offeredCapacity()
+	view := x.known.View
+	self := x.self()
 	x.reporting.Update(now, x.members.IsLarge(x.living), view.HasSum())
 	if x.reporting.ToAll {
 		x.health.SetLoads(loads)

@@ -158,7 +158,8 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 	for i, r := range results {
 		relayed[i] = relayedResult{Data: r.Data, Sent: answered.Sub(r.Sent), Received: answered.Sub(r.Received)}
 		if r.Err != nil {
-			relayed[i].Err, relayed[i].Late = r.Err.Error(), errors.Is(r.Err, context.DeadlineExceeded)
+			relayed[i].Err = r.Err.Error()
+			relayed[i].Late = errors.Is(r.Err, context.DeadlineExceeded)
 		}
 	}
 	return json.Marshal(relayed)

@@ -157,8 +157,11 @@ func (r *Replacer) Run(ctx context.Context) {
 // revoke has old certificates revoked. It returns whether none is left, and whether the old account may be closed. Names on
 // demand keep that account open only briefly, because a customer's DNS record may never be repaired.
 func (r *Replacer) revoke(ctx context.Context, now time.Time) (done, mayClose bool) {
-	a, view := r.automatic, r.automatic.lastView()
-	nodes, lives, done := issuance.View{Nodes: view.Nodes, Scopes: view.Scopes}, a.store.Certificates(), true
+	a := r.automatic
+	view := r.automatic.lastView()
+	nodes := issuance.View{Nodes: view.Nodes, Scopes: view.Scopes}
+	lives := a.store.Certificates()
+	done = true
 	mayClose = true
 	for name, old := range a.store.ReplacedCertificates() {
 		if old.IsDone() {

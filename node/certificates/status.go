@@ -15,7 +15,8 @@ const needsDNS = "wildcard certificates need the DNS-01 challenge: set --acme-dn
 // files.
 func (a *Automatic) Status() *api.Certificates {
 	view := a.lastView()
-	own, sum := a.store.Scopes()[a.self], &api.Certificates{Local: a.mesh.Push == nil, OnDemand: a.demandStatus()}
+	own := a.store.Scopes()[a.self]
+	sum := &api.Certificates{Local: a.mesh.Push == nil, OnDemand: a.demandStatus()}
 	if why := a.unreachable.Load(); why != nil {
 		sum.Unreachable = *why
 	}
@@ -50,7 +51,9 @@ func (a *Automatic) Status() *api.Certificates {
 // Lives returns the lives of the certificates by the names that this node serves, expired ones too,
 // except for names with one from a file.
 func (a *Automatic) Lives() map[string]issuance.Life {
-	own, all, lives := a.store.Scopes()[a.self], a.store.Certificates(), map[string]issuance.Life{}
+	own := a.store.Scopes()[a.self]
+	all := a.store.Certificates()
+	lives := map[string]issuance.Life{}
 	for _, name := range a.wanted() {
 		if c, ok := all[name]; ok && !own.HasFile(name) {
 			lives[name] = c

@@ -19,7 +19,8 @@ func Exposed(path string) (advice string) {
 	if !known {
 		return ""
 	}
-	others, group := info.Mode().Perm()&0o007 != 0, info.Mode().Perm()&0o070 != 0
+	others := info.Mode().Perm()&0o007 != 0
+	group := info.Mode().Perm()&0o070 != 0
 	switch {
 	case !others && (!group || owner.Uid == 0): // a file of root is given to services by its group
 		return ""

@@ -19,8 +19,10 @@ const (
 	minRetry       = time.Second      // after the first failure; doubles up to maxRetry
 	maxRetry       = time.Minute
 
-	keysPrefix, usersPrefix = "keys ", "users " // of the names of sources
-	sharedPrefix            = "shared "
+	// These prefixes begin the names of sources.
+	keysPrefix   = "keys "
+	usersPrefix  = "users "
+	sharedPrefix = "shared "
 )
 
 // source is one file or URL. Either keys or users is set.

@@ -160,7 +160,8 @@ func (l *Limiter) refreshMembers() {
 	members := make([]quota.Member, len(all))
 	nodes := make(map[quota.NodeID]string, len(all))
 	for i, m := range all {
-		members[i], nodes[m.ID] = m.Member, m.Name
+		members[i] = m.Member
+		nodes[m.ID] = m.Name
 	}
 	l.engine.SetMembers(l.now(), members)
 	l.mu.Lock()

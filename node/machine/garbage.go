@@ -29,7 +29,8 @@ func ReleaseGarbage(ctx context.Context) {
 		if quiet := (used - cpu).Seconds() < quietCPU*now.Sub(at).Seconds(); quiet && hasGarbage() {
 			debug.FreeOSMemory()
 		}
-		at, cpu = now, CPUTime() // without that of the collection
+		at = now
+		cpu = CPUTime() // read again, so that the collection itself is not counted
 	}
 }
 
@@ -37,6 +38,7 @@ func ReleaseGarbage(ctx context.Context) {
 func hasGarbage() bool {
 	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(samples)
-	held, live := samples[0].Value.Uint64()+samples[1].Value.Uint64(), samples[2].Value.Uint64()
+	held := samples[0].Value.Uint64() + samples[1].Value.Uint64()
+	live := samples[2].Value.Uint64()
 	return held > live+max(minGarbage, live/4)
 }

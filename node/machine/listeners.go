@@ -52,7 +52,8 @@ func PassedListeners() (*Listeners, error) {
 			errs = append(errs, fmt.Errorf("descriptor %d of systemd (%s): %w", firstDescriptor+i, name, err))
 			continue
 		}
-		l.names, l.passed = append(l.names, name), append(l.passed, ln)
+		l.names = append(l.names, name)
+		l.passed = append(l.passed, ln)
 	}
 	return l, errors.Join(errs...)
 }

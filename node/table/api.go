@@ -407,7 +407,8 @@ func apiChanges(diff []replica.Change, texts int, edit func(routetable.Object)) 
 		change := api.Change{Op: ops[c.Action], Kind: c.Kind, Name: c.Name}
 		if i < texts {
 			if edit != nil {
-				c.Before, c.After = edited(c.Kind, c.Before, edit), edited(c.Kind, c.After, edit)
+				c.Before = edited(c.Kind, c.Before, edit)
+				c.After = edited(c.Kind, c.After, edit)
 			}
 			change.Diff = diffOf(c)
 		}

@@ -44,7 +44,8 @@ func (f *routeFile) findDeleted() {
 		delete(mine, o.ID)
 	}
 	for _, r := range history {
-		d, deletes := deletedElsewhere{node: r.Stamp.Node, path: strings.TrimPrefix(r.Author, fileAuthor), at: r.At}, f.deletesElsewhere(r)
+		d := deletedElsewhere{node: r.Stamp.Node, path: strings.TrimPrefix(r.Author, fileAuthor), at: r.At}
+		deletes := f.deletesElsewhere(r)
 		for _, c := range r.Changes {
 			id := c.Kind + "/" + c.Name
 			if o, ok := mine[id]; ok && c.After == nil && deletes {

@@ -74,7 +74,8 @@ func (f *failures) add(o failures) {
 // there is none. began returns when this node began to serve a version, succeeded whether a
 // request to a route was successful with a version before a time.
 func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []replica.Revision, began func(version uint64) time.Time, succeeded func(route string, version uint64, before time.Time) bool) *api.Blame {
-	all, served := map[string]*routeFailures{}, map[string]uint64{} // served: by path, the newest version that answered it successfully
+	all := map[string]*routeFailures{}
+	served := map[string]uint64{} // by path, the newest version that answered it successfully
 	for r := range records {
 		if r.OnTrial {
 			continue // a trial ends by itself

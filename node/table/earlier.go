@@ -20,7 +20,9 @@ type earlierFile struct {
 // earlierFiles returns the earlier files of this node, with the objects that the current file lacks
 // and that nobody has changed since.
 func (f *routeFile) earlierFiles(current []sourceObject) (all []earlierFile) {
-	files, last, isHere := slices.Clone(f.applied.Earlier), &f.applied, idsOf(current)
+	files := slices.Clone(f.applied.Earlier)
+	last := &f.applied
+	isHere := idsOf(current)
 	if last.Path != "" {
 		files = append(files, earlierFile{last.Path, last.Objects, last.Released})
 	}
@@ -109,7 +111,8 @@ func (f *routeFile) release() {
 		return
 	}
 	last := f.applied
-	last.Released, last.Earlier = true, slices.Clone(last.Earlier)
+	last.Released = true
+	last.Earlier = slices.Clone(last.Earlier)
 	for i := range last.Earlier {
 		last.Earlier[i].Released = true
 	}

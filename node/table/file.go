@@ -72,7 +72,8 @@ func newRouteFile(cfg Config, r *Routes) (*routeFile, error) {
 		close(f.settled)
 	})
 	if len(cfg.Upstream) > 0 {
-		f.path, f.content = upstreamFlag, upstreamRoutes(cfg.Upstream)
+		f.path = upstreamFlag
+		f.content = upstreamRoutes(cfg.Upstream)
 	} else if cfg.File != "" {
 		path, err := filepath.Abs(cfg.File)
 		if err != nil {
@@ -342,7 +343,8 @@ func sourceObjects(file *routefile.File) []sourceObject {
 
 // lastApplied returns what was last applied from the file, as far as it is known.
 func (f *routeFile) lastApplied(now fileState) appliedSource {
-	was, isHere := f.applied, idsOf(now.objects)
+	was := f.applied
+	isHere := idsOf(now.objects)
 	if was.Path == "" || was.Files != nil {
 		if was.Path != f.path { // the other file never contained the objects that are missing here
 			was.Objects = slices.DeleteFunc(slices.Clone(was.Objects), func(o sourceObject) bool { return !isHere[o.ID] })

@@ -152,7 +152,9 @@ func (p *probation) observe(now time.Time, inService replica.Checkpoint) (proven
 func (p *probation) setProven(proven, inService replica.Checkpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.proven, p.record.Proven, p.replaced = proven, proven.Changesets(), 0
+	p.proven = proven
+	p.record.Proven = proven.Changesets()
+	p.replaced = 0
 	p.record.New = inService.WritesSince(p.record.Proven).String()
 	if proven == inService {
 		p.record.Deaths = 0

@@ -86,7 +86,8 @@ func diffSource(before appliedSource, now fileState, trace func(routetable.ID, [
 	gone := make(map[string]bool, len(before.Objects))
 	was := make(map[string]*sourceObject, len(before.Objects))
 	for i, o := range before.Objects {
-		was[o.ID], gone[o.ID] = &before.Objects[i], true
+		was[o.ID] = &before.Objects[i]
+		gone[o.ID] = true
 	}
 	for _, o := range now.objects {
 		id := o.id()

@@ -37,7 +37,8 @@ func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, a
 		return nil, applied, api.NewProblem(http.StatusUnprocessableEntity,
 			"nothing was changed: a trial cannot give objects to controllers. Apply a file with owners without --trial")
 	}
-	applied.DryRun, applied.Digest = false, r.store.Table().Digest()
+	applied.DryRun = false
+	applied.Digest = r.store.Table().Digest()
 	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), apiMistakes(warnings[:min(len(warnings), maxDiffs)]))
 	return trialChanges(p), applied, nil
 }
@@ -168,7 +169,8 @@ func (r *Routes) ApplyTrial(changes []trial.Change, author, message string) (api
 
 // prepareTrial adds the changes of a trial to an edit and prepares it.
 func (r *Routes) prepareTrial(changes []trial.Change, e replica.Edit) (*replica.PreparedEdit, error) {
-	e.Spec, e.Part = new(routetable.Spec), true // objects to delete may be gone
+	e.Spec = new(routetable.Spec)
+	e.Part = true // objects to delete may be gone
 	before := make(map[routetable.ID]string, len(changes))
 	for _, c := range changes {
 		id := routetable.ID{Kind: c.Kind, Name: c.Name}

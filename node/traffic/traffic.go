@@ -207,7 +207,10 @@ func sumOf(counts []nodeCounts, silent []api.Unanswered) api.Traffic {
 			Routes:       []api.RouteTraffic{},
 		})
 	}
-	t.Seconds, t.Total, t.Routes, t.Regions = total.Seconds, ratesOf(total), byRate(routes), byRegion(regions)
+	t.Seconds = total.Seconds
+	t.Total = ratesOf(total)
+	t.Routes = byRate(routes)
+	t.Regions = byRegion(regions)
 	return t
 }
 

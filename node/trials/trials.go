@@ -388,7 +388,8 @@ func (t *Trials) decide(now time.Time) {
 	d := r.home.Decide(now, !isolated)
 	if now.Sub(r.told) >= figuresEvery {
 		sum := r.home.Counts()
-		r.told, r.figures = now, [2]trial.Figures{sum.Candidate(), sum.Current()}
+		r.told = now
+		r.figures = [2]trial.Figures{sum.Candidate(), sum.Current()}
 	}
 	known := r.Known
 	t.mu.Unlock()
@@ -433,7 +434,9 @@ func kindOf(problem error) trial.EndKind {
 
 // end ends a trial on all nodes.
 func (t *Trials) end(ref string, e *trial.End) {
-	e.Node, e.At, e.Reason = t.cfg.Node, t.cfg.Now().UTC(), truncate(e.Reason)
+	e.Node = t.cfg.Node
+	e.At = t.cfg.Now().UTC()
+	e.Reason = truncate(e.Reason)
 	if restored := t.restoredKeys(ref); restored != "" && e.Kind != trial.Applied {
 		e.Reason += "; " + truncate(restored)
 	}

@@ -323,7 +323,8 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 		s.Changes = append(s.Changes, change)
 	}
 	if e := k.End; e != nil {
-		s.Candidate, s.Current = apiFigures(e.Candidate), apiFigures(e.Current)
+		s.Candidate = apiFigures(e.Candidate)
+		s.Current = apiFigures(e.Current)
 		s.End = &api.TrialEnd{Kind: string(e.Kind), Reason: e.Reason, Node: e.Node, At: e.At, AfterMillis: e.After.Milliseconds(), Version: e.Version}
 		for _, x := range e.Examples {
 			s.End.Examples = append(s.End.Examples, api.TrialExample{
@@ -344,7 +345,8 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 		s.Nodes = append(s.Nodes, node)
 	}
 	if home, ok := t.home(k); ok {
-		s.Candidate, s.Current = apiFigures(k.Nodes[home.ID].Candidate), apiFigures(k.Nodes[home.ID].Current)
+		s.Candidate = apiFigures(k.Nodes[home.ID].Candidate)
+		s.Current = apiFigures(k.Nodes[home.ID].Current)
 	}
 	return s
 }

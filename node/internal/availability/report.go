@@ -70,7 +70,9 @@ func (r *Report) State() roster.Node {
 	node := r.constant
 	node.Reports = roster.NewestReports
 	node.LimitMessages = roster.LimitPlans
-	node.Weight, node.Phase, node.Load = int(r.weight.Load()), *r.phase.Load(), *r.load.Load()
+	node.Weight = int(r.weight.Load())
+	node.Phase = *r.phase.Load()
+	node.Load = *r.load.Load()
 	return node
 }
 
@@ -93,7 +95,9 @@ func (r *Report) update() {
 // build returns the whole report. The caller holds r.mu.
 func (r *Report) build() roster.Node {
 	node := r.State()
-	node.Listen, node.Listeners, node.Routes = r.listen(), r.listeners(), r.routes()
+	node.Listen = r.listen()
+	node.Listeners = r.listeners()
+	node.Routes = r.routes()
 	return node
 }
 

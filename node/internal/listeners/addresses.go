@@ -46,7 +46,8 @@ func (a *Addresses) ClientListeners() string {
 // while the node runs.
 func (a *Addresses) All() api.Listen {
 	l := a.ports.Bound
-	l.Gossip, l.RPC = a.mesh.Addr(), a.mesh.RPCAddr()
+	l.Gossip = a.mesh.Addr()
+	l.RPC = a.mesh.RPCAddr()
 	if added := a.added.addresses(); len(added) > 0 {
 		maps.Copy(added, l.More)
 		l.More = added

@@ -151,7 +151,8 @@ func (l *FromTable) otherHolder(spec *routetable.Listener) error {
 	port := 0
 	for _, holder := range l.holdersOf(spec) {
 		if at, ok := holder.served.Addr().(*net.TCPAddr); ok {
-			own[at.AddrPort().Addr().Unmap().WithZone("")], port = true, at.Port
+			own[at.AddrPort().Addr().Unmap().WithZone("")] = true
+			port = at.Port
 		}
 	}
 	for _, ip := range machine.ListeningOn(port) {

@@ -87,7 +87,8 @@ func (m *List) All() []Info { return m.Snapshot().All }
 
 // Snapshot returns all members. It rebuilds the result only after a change.
 func (m *List) Snapshot() *Snapshot {
-	now, of := time.Now(), m.Revisions() // before the rest is read, so that no change is missed
+	now := time.Now()
+	of := m.Revisions() // read before the rest, so that no change is missed
 	if last := m.last.Load(); last != nil && last.of == of && now.Sub(last.at) < RTTAge(len(last.All)) {
 		return last
 	}

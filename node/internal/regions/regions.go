@@ -28,7 +28,8 @@ func (k Known) OfUpstream(u *routetable.Upstream) (all []Reference) {
 	seen := map[string]bool{"": true}
 	add := func(region, field, effect string) {
 		if _, hasNodes := k[region]; !hasNodes && !seen[region] {
-			seen[region], all = true, append(all, Reference{region, u.ID(), field, effect})
+			seen[region] = true
+			all = append(all, Reference{region, u.ID(), field, effect})
 		}
 	}
 	f := u.Failover

@@ -94,7 +94,9 @@ type verdict struct {
 func (s *Secrets) Problems() (all []string) {
 	s.verdicts.mu.Lock()
 	defer s.verdicts.mu.Unlock()
-	find, index, now := files.Secrets(s.Find), s.index.of(s.tables()), map[need]verdict{}
+	find := files.Secrets(s.Find)
+	index := s.index.of(s.tables())
+	now := map[need]verdict{}
 	for _, path := range slices.Sorted(maps.Keys(index)) {
 		for _, uses := range byNeed(index[path]) {
 			need := uses[0].need

@@ -160,7 +160,9 @@ func byNeed(uses []use) (groups [][]use) {
 	for _, u := range uses {
 		i, known := place[u.need]
 		if !known {
-			i, place[u.need], groups = len(groups), len(groups), append(groups, nil)
+			i = len(groups)
+			place[u.need] = i
+			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], u)
 	}

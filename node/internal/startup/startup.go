@@ -46,7 +46,8 @@ type Config struct {
 
 // New returns the start-up of a node. A node without a mesh must have applied its route file by then.
 func New(c Config) *Startup {
-	cfg, store := &c.Self.Config, c.Routes.Store()
+	cfg := &c.Self.Config
+	store := c.Routes.Store()
 	s := &Startup{
 		settled:    c.Routes.Settled(),
 		fetch:      c.Fetcher.fetch,
