@@ -17,9 +17,12 @@ import (
 // Local says how programs on the node's own machine authenticate if there are tokens. Without tokens
 // they need none.
 type Local struct {
-	Trusted   bool   // they need no token either, if they do not come through a proxy
-	Token     string // one more token, with the role write; empty = none
-	TokenFile string // where those who may can read it, after the address of the listener and a space
+	// Trusted means that local programs need no token, unless they come through a proxy.
+	Trusted bool
+	// Token is one more token, with the role write. It may be empty.
+	Token string
+	// TokenFile is the path of a file with the listener's address, a space and Token.
+	TokenFile string
 }
 
 // access decides who may use the admin API:
@@ -55,7 +58,8 @@ func requireAuth(a *access, log zerolog.Logger, next http.Handler) http.Handler 
 				w.Header().Set(api.TokenFileHeader, a.local.TokenFile)
 				p.Detail += ". On the node's machine, commands find a token in " + a.local.TokenFile + " if their user may read it: try sudo"
 				if r.Header.Get("Authorization") == "" {
-					level = zerolog.DebugLevel // so each of these commands begins
+					// Each local command first tries without a token, so this is no reason to warn.
+					level = zerolog.DebugLevel
 				}
 			}
 		}
@@ -101,7 +105,8 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 		return shown, nil
 	case isLocal(r) && (!guarded || a.local.Trusted):
 		return Token{Name: "local", Role: RoleWrite}, nil
-	case onLoopback(r) && !guarded: // also if open is set: it may be a page of a stranger in a browser here
+	// This applies even if open is set, because the request may come from a foreign page in a local browser.
+	case onLoopback(r) && !guarded:
 		return Token{}, api.NewProblem(http.StatusForbidden, "this node has no admin tokens: on its own machine it accepts only direct requests to localhost or 127.0.0.1")
 	case a.open && !guarded:
 		return Token{Name: "anybody", Role: RoleWrite}, nil

@@ -15,8 +15,8 @@ import (
 
 // RequestLister is implemented by nodes that can list their recent requests.
 type RequestLister interface {
-	// Requests returns the newest matching requests of this node or of the whole mesh. It blocks until ctx ends at
-	// most. Errors are *api.Problem.
+	// Requests returns the newest matching requests of this node or of the whole mesh. It may block, but
+	// returns when ctx ends. Errors are *api.Problem.
 	Requests(ctx context.Context, f api.RequestFilter, mesh bool) (api.RequestList, error)
 }
 

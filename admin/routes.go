@@ -188,7 +188,8 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, do func(doc []by
 	if err != nil {
 		return nil, err
 	}
-	if o.Wait != "" && applied.Trial != nil { // it may take long until all clients get the change
+	// A trial may take long to reach all clients, so the response does not wait for it.
+	if o.Wait != "" && applied.Trial != nil {
 		applied.Wait = new(s.node.Status().Held(o.Wait, applied.Version+1))
 	} else if o.Wait != "" && !o.DryRun {
 		ctx, cancel := context.WithTimeout(r.Context(), o.Timeout)

@@ -27,23 +27,21 @@ import (
 type Node interface {
 	Status() api.Status
 	Mesh() api.Mesh
-	// Limits returns the use of limits on this node or in the whole mesh. key selects
-	// some of them. It blocks until ctx ends at most.
+	// Limits returns the use of limits on this node or in the whole mesh. key selects some of them. It may
+	// block, but returns when ctx ends.
 	Limits(ctx context.Context, key string, mesh bool) []api.LimitUse
-	// Traffic returns the client requests of this node or of the whole mesh. It blocks
-	// until ctx ends at most.
+	// Traffic returns the client requests of this node or of the whole mesh. It may block, but returns when ctx
+	// ends.
 	Traffic(ctx context.Context, mesh bool) api.Traffic
-	// Request returns the records of a request on this node or in the whole mesh. It
-	// blocks until ctx ends at most. Errors are *api.Problem, with status 404 if no node
-	// has a record.
+	// Request returns the records of a request on this node or in the whole mesh. It may block, but returns
+	// when ctx ends. Errors are *api.Problem, with status 404 if no node has a record.
 	Request(ctx context.Context, id string, mesh bool) (api.RequestTrace, error)
-	// EndpointUse returns the use of an endpoint by all nodes. It blocks until ctx ends
-	// at most.
+	// EndpointUse returns the use of an endpoint by all nodes. It may block, but returns when ctx ends.
 	EndpointUse(ctx context.Context, url string) api.EndpointUse
-	// Events returns recent log lines of this node or of the whole mesh. It blocks until
-	// ctx ends at most.
+	// Events returns recent log lines of this node or of the whole mesh. It may block, but returns when ctx
+	// ends.
 	Events(ctx context.Context, mesh bool) api.Events
-	// Doctor diagnoses the whole mesh. It blocks until ctx ends at most.
+	// Doctor diagnoses the whole mesh. It may block, but returns when ctx ends.
 	Doctor(ctx context.Context) api.Diagnosis
 	Ready() (ok bool, why string) // why is the reason if ok is false
 	Drain()
@@ -77,14 +75,14 @@ type Routes interface {
 	History() []api.Changeset
 	// Explain returns the route that matches a request.
 	Explain(r api.ExplainRequest) (api.Explanation, error)
-	// ExplainMesh calls Explain on all nodes. It blocks until ctx ends at most.
+	// ExplainMesh calls Explain on all nodes. It may block, but returns when ctx ends.
 	ExplainMesh(ctx context.Context, r api.ExplainRequest) (api.MeshExplanation, error)
 }
 
 // RouteChecker is implemented by Routes that can ask the nodes of a mesh about a change.
 type RouteChecker interface {
-	// CheckMesh asks all nodes whether they could serve the table after Apply. It changes
-	// nothing, and blocks until ctx ends at most.
+	// CheckMesh asks all nodes whether they could serve the table after Apply. It changes nothing. It may
+	// block, but returns when ctx ends.
 	CheckMesh(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error)
 }
 
@@ -103,12 +101,15 @@ type RouteUndoer interface {
 }
 
 const (
-	maxHeader       = 64 << 10
-	maxBody         = 16 << 20         // of requests other than route files
-	bodyTimeout     = 30 * time.Second // for a large route file over a slow connection
-	headerTimeout   = 5 * time.Second
-	idleTimeout     = 2 * time.Minute
-	defaultWait     = 30 * time.Second // for other nodes to serve a change
+	maxHeader = 64 << 10
+	// maxBody limits the bodies of requests other than route files.
+	maxBody = 16 << 20
+	// bodyTimeout is long enough for a large route file over a slow connection.
+	bodyTimeout   = 30 * time.Second
+	headerTimeout = 5 * time.Second
+	idleTimeout   = 2 * time.Minute
+	// defaultWait is how long a request waits for other nodes to serve a change.
+	defaultWait     = 30 * time.Second
 	maxWait         = 10 * time.Minute
 	shutdownTimeout = 2 * time.Second // enough for a scrape; requests that wait for other nodes are canceled first
 )

@@ -13,15 +13,15 @@ type TrafficReports interface {
 	// BusiestTraffic is Traffic of the whole mesh. In a large mesh it leaves out the routes with
 	// few requests, so that it can be called every few seconds.
 	BusiestTraffic(ctx context.Context) api.Traffic
-	// TrafficHistory returns the requests of the last hour. It blocks until ctx ends at most.
-	// Errors are *api.Problem.
+	// TrafficHistory returns the requests of the last hour. It may block, but returns when ctx ends. Errors are
+	// *api.Problem.
 	TrafficHistory(ctx context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error)
 }
 
 // EndpointTrafficReports is implemented by nodes that count the requests of each endpoint.
 type EndpointTrafficReports interface {
-	// EndpointTraffic returns what this node or the whole mesh has sent to the endpoints of the given upstreams.
-	// If upstreams is empty, it returns all upstreams. It blocks until ctx ends at most.
+	// EndpointTraffic returns what this node or the whole mesh has sent to the endpoints of the given
+	// upstreams. If upstreams is empty, it returns all upstreams. It may block, but returns when ctx ends.
 	EndpointTraffic(ctx context.Context, mesh bool, upstreams []string) (api.EndpointTraffic, error)
 }
 

@@ -27,7 +27,8 @@ func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 	answers, unanswered := calls.Decode[doctor.Facts](results)
 	for _, a := range answers {
-		if a.Value.Node != a.Node { // for example at a loopback address that each machine has
+		// Another node can answer, for example at a loopback address, which every machine has.
+		if a.Value.Node != a.Node {
 			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
 			continue
 		}

@@ -35,7 +35,8 @@ const (
 // reportedFacts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
 func (n *Node) reportedFacts() (f doctor.Facts) {
-	traffic := trafficHistory(n.observability.traffic) // before the facts, whose clock is read last
+	// The traffic is read before the facts, because their clock must be read last.
+	traffic := trafficHistory(n.observability.traffic)
 	table := n.routes.Table()
 	for i := range traffic {
 		rule := table.Rule(traffic[i].Route)

@@ -23,7 +23,8 @@ const findingsSaved = time.Minute
 type findingHistory struct {
 	past  atomic.Pointer[[]doctor.Past]
 	saved []doctor.Past
-	at    time.Time // when they were saved
+	// at is the time of the last attempt to save the findings.
+	at time.Time
 }
 
 // run diagnoses this node until ctx ends, and keeps what it finds over restarts.
@@ -51,7 +52,8 @@ func (h *findingHistory) add(dir *datadir.Dir, d api.Diagnosis) {
 		return
 	}
 	h.at = time.Now()
-	if dir.WriteJSON(findingsFile, past) == nil { // else that is a finding, too
+	// A failed write needs no log line, because the doctor reports it as a finding.
+	if dir.WriteJSON(findingsFile, past) == nil {
 		h.saved = past
 	}
 }

@@ -18,8 +18,9 @@ const (
 
 // unfinishedWork keeps operations that were started and not completed.
 type unfinishedWork struct {
-	failedReload atomic.Pointer[[]string]  // files that the last reload could not read, and why
-	manyKeys     atomic.Pointer[time.Time] // since when there is more than one gossip key
+	failedReload atomic.Pointer[[]string] // files that the last reload could not read, and why
+	// manyKeys is the time since which there has been more than one gossip key.
+	manyKeys atomic.Pointer[time.Time]
 
 	restartFor  atomic.Pointer[[]string] // keys of settings whose new values wait for a restart
 	badSettings atomic.Pointer[[]string] // mistakes in the settings, as of the last reload
@@ -45,7 +46,8 @@ func (n *Node) unfinished() doctor.Unfinished {
 	}
 	u.InitialKeyring = n.initialKeyringProblem()
 	u.AwaitsRoutes, u.NotReady = n.startup.Overdue()
-	dir, _ := filepath.Abs(n.self.Config.DataDir) // for a command that is typed elsewhere
+	// The path is absolute, because it appears in a command that is typed in another directory.
+	dir, _ := filepath.Abs(n.self.Config.DataDir)
 	if waited := n.self.Dir.Stalled(); waited >= frozenAfter {
 		u.Frozen = &doctor.FrozenDisk{Dir: dir, Since: n.self.Now().Add(-waited).UTC()}
 	}

@@ -21,9 +21,12 @@ type eventsQuery struct {
 }
 
 const (
-	maxEvents      = 200  // of one node, and in the result for all nodes
-	collectsEvents = 2000 // from all nodes together
-	minEvents      = 10   // of each node
+	// maxEvents limits the events of one node, and also the result for the whole mesh.
+	maxEvents = 200
+	// collectsEvents is how many events are requested from all nodes together.
+	collectsEvents = 2000
+	// minEvents is the smallest number of events that is requested from each node.
+	minEvents = 10
 )
 
 // Events returns the recent log events of this node or of the whole mesh, the newest first.

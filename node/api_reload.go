@@ -26,7 +26,8 @@ func (n *Node) Reload() error {
 	n.unfinishedWork.failedReload.Store(errorLines(err))
 	n.self.Log.Info().Msg("reloaded")
 	err = errors.Join(badSettings, err)
-	if fileErr := n.routes.RecheckFile(); fileErr != nil { // it is watched, logged and reported by itself
+	// The route file has its own watcher, which logs and reports its errors.
+	if fileErr := n.routes.RecheckFile(); fileErr != nil {
 		err = errors.Join(err, fmt.Errorf("the route file is not applied; the current routes stay in use: %w", fileErr))
 	}
 	return err
@@ -103,7 +104,8 @@ func (n *Node) useSettings(cfg *config.Config, changed []string) {
 	n.self.Live.Store(cfg)
 	n.self.logs.SetLevel(cfg.Log.Level)
 	n.plane.Reconfigure(n.planeConfig())
-	if slices.Contains(changed, "node.weight") { // else that of meshgw weight stays
+	// Unless the setting has changed, a weight that was set with meshgw weight stays.
+	if slices.Contains(changed, "node.weight") {
 		_ = n.SetWeight(cfg.Node.Weight) // it was checked when the file was read
 	}
 	n.self.Log.Info().Str("settings", strings.Join(changed, ", ")).Msg("changed settings are in use")

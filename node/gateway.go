@@ -53,7 +53,7 @@ type gateway struct {
 	sets        *endpointsets.Sets
 	secrets     *secrets.Secrets
 	tenants     *tenants.Store
-	tickets     *rotating.Keys // of TLS sessions
+	tickets     *rotating.Keys // the keys of TLS session tickets
 	credentials *credentials.Store
 	meshTLS     *credentials.MeshTLS
 	enrollment  *enroll.Node // nil unless the mesh certificate is automatic

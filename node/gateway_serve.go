@@ -46,7 +46,8 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 		case <-ctx.Done():
 			g.availability.DrainForStop(inner)
 			g.limiter.Retire()
-			g.mesh.Leave() // before the plane ends: it takes seconds, in which clients are still accepted
+			// Leaving takes seconds, in which clients must still be accepted. So it comes before the data plane stops.
+			g.mesh.Leave()
 		case <-g.mesh.LeftByCommand():
 			g.drainAfterLeaving(inner)
 		case <-mesh.done:

@@ -48,7 +48,8 @@ func (l *localNode) open() (err error) {
 	if l.Dir, err = datadir.Open(l.Config.DataDir, l.Log); err != nil {
 		return err
 	}
-	l.removeReady() // only now, because a node that holds the directory may still serve
+	// The ready file is removed only now, because a node that holds the directory may still serve.
+	l.removeReady()
 	if err := initialkeyring.Install(&l.Config.Gossip, l.Log); err != nil {
 		return err
 	}

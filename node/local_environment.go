@@ -16,10 +16,11 @@ import (
 // Environment is what a node uses of its machine. The zero value is the real machine; tests
 // replace parts of it.
 type Environment struct {
-	Gossip gossip.Network                          // nil = gossip.Sockets
-	Listen func(addr string) (net.Listener, error) // for requests and the admin API, at host:port; nil = TCP
-	Lines  *telemetry.Lines                        // recent log lines; nil if they are not kept
-	Now    func() time.Time                        // wall clock, used only for dates; nil = time.Now
+	Gossip gossip.Network // nil = gossip.Sockets
+	// Listen opens a listener for requests or for the admin API at host:port. If it is nil, TCP is used.
+	Listen func(addr string) (net.Listener, error)
+	Lines  *telemetry.Lines // recent log lines; nil if they are not kept
+	Now    func() time.Time // wall clock, used only for dates; nil = time.Now
 
 	CPUTime func() time.Duration // returns the CPU time that the node has used; if nil, that of the process
 

@@ -51,7 +51,7 @@ type healthExchange struct {
 	living  int                    // nodes, this one included
 
 	requests uint64    // received until usedAt
-	usedAt   time.Time // when one was last seen
+	usedAt   time.Time // when a request was last seen
 
 	collected, spare []failover.Verdict // see collectVerdicts
 

@@ -14,7 +14,7 @@ const maxToldLoads = 1200
 // reportLoads tells others the loads of this node, and those of its region if it is a reporter.
 func (x *healthExchange) reportLoads(now time.Time) {
 	if x.living < 2 {
-		return // it may be about to join a large mesh, which needs no loads of single nodes
+		return // this node may be about to join a large mesh, which needs no loads of single nodes
 	}
 	loads := x.offeredCapacity()
 	view := x.known.View

@@ -15,7 +15,8 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-const maxAutomaticSeries = 1000 // of certificates by ACME, of which there may be 50,000
+// maxAutomaticSeries limits the series for ACME certificates, of which there may be 50,000.
+const maxAutomaticSeries = 1000
 
 // collector reads the counters of all parts when Prometheus scrapes. The parts do not depend
 // on Prometheus.

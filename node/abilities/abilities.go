@@ -23,11 +23,13 @@ import (
 
 // Node is a node that is to serve a table.
 type Node struct {
-	Region  string
-	Missing func(*routetable.Rule) []string // what the settings of the node lack for a rule
+	Region string
+	// Missing returns what the node's settings lack for a rule.
+	Missing func(*routetable.Rule) []string
 	InUse   *routetable.Table
 
-	Secrets   files.Secrets // of the mesh
+	// Secrets finds the secrets that are stored in the mesh.
+	Secrets   files.Secrets
 	Lookup    discovery.Lookup
 	LookupSRV func(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 

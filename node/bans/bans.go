@@ -22,7 +22,7 @@ const file = "bans.snapshot"
 
 // Config is what the bans need of their node.
 type Config struct {
-	Node string           // its name
+	Node string           // the name of this node
 	Now  func() time.Time // wall clock, for Ban.At; bans end by the clock of the machine
 	Push func()           // sends changes of the list to the other nodes
 }

@@ -20,7 +20,8 @@ const (
 	// relayAbove is the number of nodes above which calls are relayed.
 	relayAbove = 64
 
-	relayedNodes = 32 // at most for one relay, so that the results fit into one answer
+	// relayedNodes is the most nodes that one relay calls, so that the results fit into one answer.
+	relayedNodes = 32
 	relayTimeout = Timeout + time.Second
 )
 
@@ -41,10 +42,11 @@ type relayRequest struct {
 
 // relayedResult is a Result without wall clocks, since those of nodes differ.
 type relayedResult struct {
-	Data           []byte        `json:",omitempty"`
-	Err            string        `json:",omitempty"`
-	Late           bool          `json:",omitempty"` // Err is that of the timeout
-	Sent, Received time.Duration // before the answer to the caller
+	Data []byte `json:",omitempty"`
+	Err  string `json:",omitempty"`
+	Late bool   `json:",omitempty"` // Err is that of the timeout
+	// Sent and Received are counted backwards from the time at which the relay answered the caller.
+	Sent, Received time.Duration
 }
 
 // Everywhere calls a service of all nodes and returns the results in their order. now is the wall clock; random returns
@@ -68,7 +70,8 @@ func Everywhere(ctx context.Context, nodes []Node, now func() time.Time, random 
 		wg.Go(func() {
 			relay := group[random(len(group))]
 			results, err := throughRelay(ctx, relay, group, now, service, request, call)
-			if err != nil { // it has just failed, or the answers are too large
+			// The relay has just failed, or the answers are too large for it.
+			if err != nil {
 				results = direct(ctx, group)
 			}
 			for _, r := range results {

@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	maxAliases   = 8               // that follow one another
-	aliasTimeout = 2 * time.Second // for the answer of one resolver
+	// maxAliases limits the length of a chain of CNAME records.
+	maxAliases = 8
+	// aliasTimeout limits the wait for the answer of one resolver.
+	aliasTimeout = 2 * time.Second
 )
 
 // systemAlias asks the resolvers of the system where a CNAME record leads; empty = name has none.

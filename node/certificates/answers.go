@@ -35,7 +35,8 @@ func (b *boundedAnswers) RoundTrip(request *http.Request) (*http.Response, error
 type boundedBody struct {
 	io.ReadCloser
 
-	read *atomic.Int64 // of all responses
+	// read counts the bytes of all responses together.
+	read *atomic.Int64
 }
 
 // Read implements io.Reader.

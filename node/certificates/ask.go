@@ -17,11 +17,13 @@ import (
 
 const (
 	applicationTimeout = 5 * time.Second // for one call of a tls_ask URL
-	maxApplicationBody = 4 << 10         // is read, so that the connection can be reused
-	callsPerSecond     = 20              // that handshakes may cause at one node
-	refusalMemory      = time.Minute
-	failureMemory      = 5 * time.Second // shorter, because the name may well be allowed
-	problemMemory      = 5 * time.Minute // how long the status reports a problem that does not recur
+	// maxApplicationBody is how much of a response is read, so that the connection can be reused.
+	maxApplicationBody = 4 << 10
+	// callsPerSecond limits the calls that handshakes may cause at one node.
+	callsPerSecond = 20
+	refusalMemory  = time.Minute
+	failureMemory  = 5 * time.Second // shorter, because the name may well be allowed
+	problemMemory  = 5 * time.Minute // how long the status reports a problem that does not recur
 )
 
 // A verdict is the application's answer about a name.
@@ -41,9 +43,11 @@ type asker struct {
 	log    zerolog.Logger
 	calls  singleflight.Group
 
-	mu        sync.Mutex           // guards the fields below
-	declined  map[string]time.Time // until when a URL is not called again; callsPerSecond and refusalMemory bound it
-	second    time.Time            // the start of the second that started counts
+	mu sync.Mutex // guards the fields below
+	// declined has the time until which each URL is not called again. callsPerSecond and refusalMemory bound its
+	// size.
+	declined  map[string]time.Time
+	second    time.Time // the start of the second that started counts
 	started   int
 	problem   string // why the last call has failed; empty after an answer
 	problemAt time.Time

@@ -30,24 +30,31 @@ import (
 )
 
 const (
-	requestTimeout = 45 * time.Second // of one request; smallstep validates for up to 30 s before it answers
-	bindingWait    = 30 * time.Second // for the node that opens an account with a binding, before another one does
-	bindingLook    = 2 * time.Second  // between two questions whether it has
+	// requestTimeout limits one request. Smallstep validates for up to 30 s before it answers.
+	requestTimeout = 45 * time.Second
+	// bindingWait is how long a node waits for the node that opens an account with a binding, before it tries
+	// itself.
+	bindingWait = 30 * time.Second
+	// bindingLook is the pause between two checks whether that account exists.
+	bindingLook = 2 * time.Second
 )
 
 // authority orders certificates from the ACME server of the settings.
 type authority struct {
-	settings  config.ACME
-	profile   string // of the certificates to order; empty = the authority chooses
+	settings config.ACME
+	// profile is the profile of the certificates to order. If it is empty, the CA chooses.
+	profile   string
 	userAgent string
 	transport http.RoundTripper
 	solvers   map[string]acmez.Solver
-	since     func() time.Time // since when certificates belong to the account; nil = always
-	opens     func() bool      // whether this node is the one to open an account with a binding, which can be used once
+	// since returns the time from which certificates belong to the account. If it is nil, all certificates do.
+	since func() time.Time
+	opens func() bool // whether this node is the one to open an account with a binding, which can be used once
 
-	mu         sync.Mutex   // guards the fields below; held while the account is registered
-	account    acme.Account // as the authority knows it; no Location = not registered in this run
-	accountKey string       // PEM key of account
+	mu sync.Mutex // guards the fields below; held while the account is registered
+	// account is the account as the CA knows it. Its Location is empty until it is registered in this run.
+	account    acme.Account
+	accountKey string // PEM key of account
 }
 
 func newAuthority(settings config.ACME, userAgent string, solvers map[string]acmez.Solver) (*authority, error) {
@@ -126,7 +133,8 @@ func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solv
 	order.Profile = profile
 	canReplace := previous != nil && directory.RenewalInfo != "" && len(previous.AuthorityKeyId) > 0
 	if canReplace && (a.since == nil || previous.NotBefore.After(a.since())) {
-		order.Replaces = previous // which an authority refuses for certificates of another account, or if it does not know the field
+		// A CA refuses this field for a certificate of another account, or if it does not know the field.
+		order.Replaces = previous
 	}
 	chains, err := obtain(ctx, client, order)
 	if err != nil {
@@ -145,7 +153,8 @@ func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solv
 func obtain(ctx context.Context, client *acmez.Client, order acmez.OrderParameters) ([]acme.Certificate, error) {
 	chains, err := client.ObtainCertificate(ctx, order)
 	problem, isProblem := errors.AsType[acme.Problem](err)
-	if order.Replaces == nil || !isProblem || problem.Resource != nil { // with a resource, a validation has failed
+	// A problem with a resource means that a validation has failed.
+	if order.Replaces == nil || !isProblem || problem.Resource != nil {
 		return chains, err
 	}
 	switch problem.Type {

@@ -81,7 +81,8 @@ type Automatic struct {
 	names      atomic.Pointer[names]
 	files      func() []*x509.Certificate
 	file       *saved.File
-	full       bool       // as last logged
+	// full is whether the store was full at the last check, so that this is logged only once.
+	full       bool
 	publishing sync.Mutex // held by publish
 
 	places      places
@@ -93,11 +94,13 @@ type Automatic struct {
 	demand  atomic.Pointer[func() api.OnDemandCertificates] // computes the summary once; nil if no route has tls_ask
 	stopped atomic.Bool                                     // Run has ended, so no certificate will arrive
 
-	mu      sync.Mutex // guards the fields below
-	view    issuance.View
-	scopes  map[string]issuance.Scope // of view
-	absent  int                       // nodes of view
-	away    []string                  // the names of the absent nodes
+	mu   sync.Mutex // guards the fields below
+	view issuance.View
+	// scopes are the scopes from which view was made.
+	scopes map[string]issuance.Scope
+	// absent is the number of absent nodes in view.
+	absent  int
+	away    []string // the names of the absent nodes
 	cleaned time.Time
 	asked   map[string]time.Time // when the authority was asked for the renewal of each name
 }
@@ -172,7 +175,8 @@ func (a *Automatic) Open(dir *datadir.Dir, keys Keyring) {
 	}
 	restored := a.store.Certificates()
 	for _, name := range damaged {
-		a.store.SetRenewal(name, restored[name], restored[name].From) // that is, now
+		// A renewal time in the past makes the certificate due now.
+		a.store.SetRenewal(name, restored[name], restored[name].From)
 	}
 }
 
@@ -226,7 +230,8 @@ func (a *Automatic) Certificate(serverName string) *tls.Certificate {
 
 // Run orders certificates when they are due, until ctx ends.
 func (a *Automatic) Run(ctx context.Context) {
-	defer a.file.SaveOrRetry() // what the last orders brought, too
+	// The last save runs after the orders have ended, so it includes their results.
+	defer a.file.SaveOrRetry()
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer a.stopped.Store(true)
@@ -455,7 +460,8 @@ func (a *Automatic) followWindows(ctx context.Context) {
 			if ctx.Err() != nil || c.Refused || !a.askNow(name, c) {
 				continue
 			}
-			if pair, err := a.parse(name); err == nil { // it is not kept, because most names on demand are idle
+			// The parsed certificate is not kept, because most names on demand are idle.
+			if pair, err := a.parse(name); err == nil {
 				from, until, ok := a.authority.renewalWindow(ctx, pair.Leaf)
 				if ok && (c.Renew.Before(from) || c.Renew.After(until)) {
 					a.store.SetRenewal(name, c, from.Add(rand.N(max(until.Sub(from), 1))))

@@ -27,7 +27,9 @@ type challenges struct {
 }
 
 const (
-	maxQuestions   = 32          // to other nodes at once; a node accepts 128 gossip streams from one address
+	// maxQuestions limits the concurrent questions to other nodes. A node accepts 128 gossip streams from one
+	// address.
+	maxQuestions   = 32
 	maxValidations = 8 * maxOpen // requests that wait; Let's Encrypt sends about five for each name
 	maxToken       = 256
 

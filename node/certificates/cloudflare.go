@@ -28,10 +28,14 @@ const (
 	cloudflareTTL      = time.Minute // the shortest that every plan allows
 	maxCloudflareError = 500         // bytes of a response that an error quotes
 
-	cloudflareRetries = 3                      // of a request after a 429, a 5xx or a lost connection
-	cloudflareBackoff = 500 * time.Millisecond // before the first retry, and twice as long before each further retry
-	maxCloudflareWait = 10 * time.Second       // an order does not hold its place for a longer Retry-After
-	cloudflareBlock   = 5 * time.Minute        // for which Cloudflare blocks a token that exceeds the rate limit
+	// cloudflareRetries is how often a request is repeated after a 429, a 5xx or a lost connection.
+	cloudflareRetries = 3
+	// cloudflareBackoff is the pause before the first retry. It doubles with each further retry.
+	cloudflareBackoff = 500 * time.Millisecond
+	// maxCloudflareWait is the longest Retry-After for which an order holds its place.
+	maxCloudflareWait = 10 * time.Second
+	// cloudflareBlock is how long Cloudflare blocks a token that exceeds the rate limit.
+	cloudflareBlock = 5 * time.Minute
 )
 
 // Error codes of Cloudflare's API.
@@ -54,8 +58,9 @@ type cloudflareRecords struct {
 	transport http.RoundTripper
 	resolve   resolver
 
-	mu       sync.Mutex           // guards the field below
-	provider *cloudflare.Provider // for the last token; it remembers the IDs of the zones
+	mu sync.Mutex // guards the field below
+	// provider uses the token that was read last. It remembers the IDs of the zones.
+	provider *cloudflare.Provider
 
 	placed sync.Map // the zoneRecord of each txtRecord, from add until remove
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/meshgw/meshgw/issuance"
 )
 
-const maxExamples = 5 // of failed names in the status
+// maxExamples is the most failed names that the status lists.
+const maxExamples = 5
 
 // demandStatus summarizes the names on demand. It returns nil if no route has tls_ask.
 func (a *Automatic) demandStatus() *api.OnDemandCertificates {

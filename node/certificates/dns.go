@@ -24,8 +24,9 @@ import (
 // That works for wildcards, and if the authority cannot reach the nodes.
 type dnsSolver struct {
 	records txtRecords
-	wait    time.Duration // until the record is on all name servers
-	log     zerolog.Logger
+	// wait is how long a record takes to reach all name servers.
+	wait time.Duration
+	log  zerolog.Logger
 
 	mu    sync.Mutex // guards the field below
 	added map[string]txtRecord
@@ -33,8 +34,10 @@ type dnsSolver struct {
 
 // txtRecord is the record for a challenge. Names end with a dot.
 type txtRecord struct {
-	name  string // that the authority asks for
-	at    string // where a CNAME record of name leads, else name
+	// name is the name that the CA looks up.
+	name string
+	// at is the target of name's CNAME record, or name itself if it has none.
+	at    string
 	value string
 }
 
@@ -134,8 +137,9 @@ func (s *dnsSolver) CleanUp(ctx context.Context, c acme.Challenge) error {
 // dnsCommand is a program of the operator. It is called with present or cleanup, the name and
 // the value of the record, and ends when the name servers have it.
 type dnsCommand struct {
-	path  string
-	alias func(ctx context.Context, name string) (string, error) // where a CNAME record leads; empty = there is none
+	path string
+	// alias returns the target of a name's CNAME record, or the empty string if it has none.
+	alias func(ctx context.Context, name string) (string, error)
 }
 
 // recordVariable tells the command where CNAME records lead. The arguments don't, because commands may know
@@ -306,7 +310,8 @@ func (u *dnsUpdate) exchange(ctx context.Context, m *dns.Msg) (*dns.Msg, error) 
 	if _, isNetwork := errors.AsType[net.Error](err); isNetwork || errors.Is(err, io.EOF) {
 		return nil, providerOutageError{error: err}
 	}
-	if err == nil && answer.Rcode == dns.RcodeServerFailure { // as while the server loads its zones
+	// A server answers SERVFAIL while it loads its zones, for example.
+	if err == nil && answer.Rcode == dns.RcodeServerFailure {
 		return nil, providerOutageError{error: errors.New(dns.RcodeToString[answer.Rcode])}
 	}
 	return answer, err

@@ -59,7 +59,8 @@ func isTemporary(err error) bool {
 	if ofOrder, isOfOrder := errors.AsType[*acme.Problem](err); isOfOrder && ofOrder != nil {
 		problem = *ofOrder
 	} else if !ok {
-		return strings.Contains(err.Error(), "HTTP 404: ") // acmez has no type for a response that is not a problem document
+		// acmez has no type for a response that is not a problem document.
+		return strings.Contains(err.Error(), "HTTP 404: ")
 	}
 	_, validated := problem.Resource.(acme.Authorization)
 	return problem.Type == acme.ProblemTypeServerInternal || (problem.Status == http.StatusNotFound && !validated)
@@ -99,8 +100,10 @@ func describe(err error, name string, retry time.Time) issuance.Failure {
 		f.Problem = oneLine("the certificate request failed: " + reason)
 		return f
 	}
-	f.Refused = problem.Status < http.StatusInternalServerError && problem.Type != acme.ProblemTypeBadNonce // else it is out of order, which soon passes
-	paused := strings.Contains(problem.Detail, "temporarily prevented")                                     // by Let's Encrypt, until somebody opens the address in the text
+	// A server error or a bad nonce is no refusal, because it soon passes.
+	f.Refused = problem.Status < http.StatusInternalServerError && problem.Type != acme.ProblemTypeBadNonce
+	// Let's Encrypt pauses orders until the operator opens the address in the text.
+	paused := strings.Contains(problem.Detail, "temporarily prevented")
 	if problem.Type == acme.ProblemTypeRateLimited && !paused {
 		f.Limit = limitOf(problem.Detail, name)
 	}
@@ -141,7 +144,8 @@ func limitOf(detail, name string) issuance.Limit {
 	switch {
 	case strings.Contains(detail, "exact set"), strings.Contains(detail, "failed authorizations"), name != domain && mentions(detail, name):
 		return issuance.NameLimit
-	case mentions(detail, domain), isAddress(name) && mentions(detail, "/64"): // which is all that Let's Encrypt quotes of an IPv6 network
+	// Of an IPv6 network, Let's Encrypt quotes only the prefix length.
+	case mentions(detail, domain), isAddress(name) && mentions(detail, "/64"):
 		return issuance.DomainLimit
 	}
 	return issuance.AccountLimit
@@ -170,9 +174,11 @@ func oneLine(text string) string {
 }
 
 const (
-	maxBusy = time.Hour        // that an authority out of service is left alone, whatever it asks for
-	minPoll = time.Second      // between two questions about an order,
-	maxPoll = 10 * time.Second // where authorities ask for up to a day
+	// maxBusy is the longest pause after an outage of the CA, whatever the CA asks for.
+	maxBusy = time.Hour
+	// minPoll and maxPoll bound the pause between two polls of an order. Some CAs ask for up to a day.
+	minPoll = time.Second
+	maxPoll = 10 * time.Second
 
 	// pollShare makes the pause between two questions this part of the order's age, because many orders may be waiting.
 	pollShare = 4
@@ -186,7 +192,8 @@ var errOutage = errors.New("the CA is unavailable")
 // report, and bounds how long acmez waits between two questions about an order.
 type retryAfter struct {
 	http.RoundTripper
-	began time.Time // of the order; if zero, acmez keeps its own interval
+	// began is when the order began. If it is zero, acmez keeps its own interval.
+	began time.Time
 
 	mu     sync.Mutex // guards the fields below
 	until  time.Time

@@ -16,12 +16,16 @@ import (
 )
 
 const (
-	handshakeWait = 15 * time.Second // for a first certificate; the order continues afterwards
+	// handshakeWait is how long a handshake waits for a first certificate. The order continues afterwards.
+	handshakeWait = 15 * time.Second
 	handshakePoll = 50 * time.Millisecond
-	maxWaiting    = 256             // handshakes of one node
-	freshRequest  = time.Minute     // for this long, the answer at the handshake also holds for the order
-	accountWait   = 5 * time.Second // for the account key of the responsible node; no order begins earlier anyway
-	maxDemandRest = 2 * time.Second // between two plans, because a handshake at any node may wait for the next plan
+	maxWaiting    = 256 // handshakes of one node
+	// freshRequest is how long the application's answer at the handshake also holds for the order.
+	freshRequest = time.Minute
+	// accountWait limits the wait for the account key of the responsible node. No order begins earlier anyway.
+	accountWait = 5 * time.Second
+	// maxDemandRest is the longest pause between two plans. A handshake at any node may wait for the next plan.
+	maxDemandRest = 2 * time.Second
 )
 
 // AskThrough sets the transport for the calls of tls_ask URLs. It has to be called before the first handshake.

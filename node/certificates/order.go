@@ -20,12 +20,13 @@ const maxQuickRetries = 3
 
 // An order is what this node needs to order the certificate of one name.
 type order struct {
-	name        string
-	key         string          // of the account
-	askURL      string          // empty unless the name is on demand
-	before      issuance.Demand // the state of the name before the order
-	lane        lane
-	hasFallback bool // if the kind of challenge of the lane fails, the other kind is tried
+	name   string
+	key    string          // the PEM key of the account
+	askURL string          // empty unless the name is on demand
+	before issuance.Demand // the state of the name before the order
+	lane   lane
+	// hasFallback means that the other kind of challenge is tried if the lane's own kind fails.
+	hasFallback bool
 }
 
 // newOrder chooses the challenge for a name. With --acme-dns that is DNS-01, unless the name is known to be in a zone of

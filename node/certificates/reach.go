@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	contactTimeout = 30 * time.Second // for the CA's first answer to an order
-	probeInterval  = 15 * time.Second // of a node that cannot reach the CA
+	// contactTimeout limits the wait for the CA's first answer to an order.
+	contactTimeout = 30 * time.Second
+	// probeInterval is how often a node that cannot reach the CA tries again.
+	probeInterval = 15 * time.Second
 )
 
 var errSilent = fmt.Errorf("the CA has not answered within %v", contactTimeout)

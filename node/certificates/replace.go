@@ -18,10 +18,13 @@ import (
 )
 
 const (
-	revokeInterval  = 2 * time.Second    // between two looks for old certificates to revoke
-	revokePause     = time.Minute        // after the authority could not be reached
-	unusedAfter     = time.Minute        // that no node orders a name, until its certificate is revoked without a new one
-	keepReplacement = 7 * 24 * time.Hour // that Status tells of it
+	revokeInterval = 2 * time.Second // between two looks for old certificates to revoke
+	// revokePause is the pause after the CA could not be reached.
+	revokePause = time.Minute
+	// unusedAfter is how long no node must order a name before its certificate is revoked without a successor.
+	unusedAfter = time.Minute
+	// keepReplacement is how long Status reports a replacement.
+	keepReplacement = 7 * 24 * time.Hour
 )
 
 // Replacer replaces all certificates and the account after a theft of their keys, and has the old ones

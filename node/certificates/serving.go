@@ -13,9 +13,11 @@ import (
 // serving has the certificates for TLS handshakes. A new certificate applies to new
 // connections; open ones keep theirs.
 type serving struct {
-	byName sync.Map                        // *tls.Certificate by name
-	first  atomic.Pointer[tls.Certificate] // for clients that send no name: that of the first address or name
-	name   string                          // of first; only publish uses it
+	byName sync.Map // *tls.Certificate by name
+	// first is the certificate of the first address or name. Clients that send no name get it.
+	first atomic.Pointer[tls.Certificate]
+	// name is the name that first belongs to. Only publish uses it.
+	name string
 
 	// onDemand has a func() *tls.Certificate for each name on demand. These certificates are parsed at their first
 	// handshake, because there may be tens of thousands. They belong to customers, so none of them becomes first.

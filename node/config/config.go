@@ -48,7 +48,8 @@ type Config struct {
 	SocketDirs []string // absolute paths of the directories with the unix sockets that routes may reach
 	CacheSize  int64    // bytes of memory for the responses of routes with a cache
 
-	IdleTimeout, ProxyIdleTimeout time.Duration // of connections of clients, and of trusted proxies
+	// IdleTimeout applies to the connections of clients, and ProxyIdleTimeout to those of trusted proxies.
+	IdleTimeout, ProxyIdleTimeout time.Duration
 
 	ShedCPU    float64 // CPU share above which requests are rejected; 0 = never
 	MeshTLS    MeshTLS // for the mesh link; zero = no TLS
@@ -95,7 +96,9 @@ type Listen struct {
 
 	HTTP3           bool // the port of HTTPS is open for UDP too
 	RedirectToHTTPS bool // requests to HTTP are redirected if their host has a certificate
-	RedirectPort    int  // where that redirect leads; zero means 443 for clients of port 80, and the port of HTTPS for other clients
+	// RedirectPort is the port to which that redirect leads. Zero means 443 for clients of port 80, and the HTTPS
+	// port for other clients.
+	RedirectPort int
 }
 
 // Secure reports whether the HTTPS listener has or gets certificates.
@@ -126,16 +129,21 @@ type Certificate struct {
 
 // ACME describes the authority that issues certificates for Listen.Automatic.
 type ACME struct {
-	Directory  string        // URL
-	CA         string        // PEM file with the CAs that verify Directory; empty = those of the system
-	Email      string        // empty for none
-	Profile    string        // of the certificates; empty = the authority chooses
-	DNS        string        // how DNS records are made for challenges: mesh, cloudflare, exec:COMMAND or rfc2136:ADDR; empty = not used
-	DNSKeyFile string        // API token for cloudflare, or TSIG key for rfc2136; empty for none
-	DNSWait    time.Duration // until a new record is on all name servers
-	KeyID      string        // external account binding; empty for none
-	MACKey     Secret        // of KeyID, base64url
-	NewNames   int           // orders for new names on demand in three hours; zero means no limit
+	Directory string // URL
+	CA        string // PEM file with the CAs that verify Directory; empty = those of the system
+	Email     string // empty for none
+	// Profile is the certificate profile to request. If it is empty, the CA chooses.
+	Profile string
+	// DNS says how the records for challenges are made: mesh, cloudflare, exec:COMMAND or rfc2136:ADDR. If it is
+	// empty, the DNS-01 challenge is not used.
+	DNS        string
+	DNSKeyFile string // API token for cloudflare, or TSIG key for rfc2136; empty for none
+	// DNSWait is how long a new record takes to reach all name servers.
+	DNSWait time.Duration
+	KeyID   string // external account binding; empty for none
+	// MACKey is the HMAC key that belongs to KeyID, in base64url.
+	MACKey   Secret
+	NewNames int // orders for new names on demand in three hours; zero means no limit
 }
 
 // MeshTLS names the PEM files that secure the mesh link: the CA of the mesh, and the

@@ -328,7 +328,7 @@ func share(field *float64) func([]string) error {
 
 func parseShare(value string) (float64, bool) {
 	f, err := strconv.ParseFloat(value, 64)
-	return f, err == nil && f >= 0 && f <= 1 // which NaN is not
+	return f, err == nil && f >= 0 && f <= 1 // NaN fails these comparisons
 }
 
 func duration(field *time.Duration) func([]string) error {

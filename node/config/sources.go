@@ -13,7 +13,7 @@ import (
 // the file may change. The methods must not be called at the same time.
 type Sources struct {
 	Flags   map[string][]string // values by flag name, as given
-	Environ []string            // as os.Environ has it
+	Environ []string            // in the format of os.Environ
 	File    string              // empty = named by MESHGW_CONFIG, or none
 
 	inUse map[string][]string // what the file had for the settings that the node uses, by key
@@ -21,8 +21,10 @@ type Sources struct {
 
 // Change has the keys of settings that differ from those in use, in alphabetical order.
 type Change struct {
-	Taken   []string // those that a running node can use at once: see Setting.Live
-	Waiting []string // those that wait for a restart
+	// Taken has the settings that a running node can use at once. See Setting.Live.
+	Taken []string
+	// Waiting has the settings that need a restart.
+	Waiting []string
 }
 
 // Load returns the settings for a node that starts. See the function Load.

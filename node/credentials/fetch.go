@@ -28,8 +28,9 @@ var (
 // fetcher gets key sets from URLs. It asks no blocked address, whatever name has it.
 type fetcher struct {
 	blocked func(netip.AddrPort) bool
-	proxy   func(*url.URL) (*url.URL, error) // of the environment, for a URL; nil = none
-	lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	// proxy returns the proxy that the environment sets for a URL, or nil for a direct request.
+	proxy  func(*url.URL) (*url.URL, error)
+	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
 	direct, proxied http.RoundTripper
 }

@@ -170,7 +170,7 @@ func (m *MeshTLS) StreamClient(node string) *tls.Config {
 	if node != "" {
 		return config
 	}
-	config.ClientSessionCache = nil  // it is kept by server name
+	config.ClientSessionCache = nil  // the cache is keyed by the server name, which is empty here
 	config.InsecureSkipVerify = true // VerifyConnection checks everything except the name
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		options := x509.VerifyOptions{

@@ -63,7 +63,8 @@ func (c *Caller) Post(ctx context.Context, address string) error {
 		return err
 	}
 	defer func() { _ = response.Body.Close() }()
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseHeader)) // it is of no interest
+	// Only the status matters, so the body is discarded.
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseHeader))
 	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("status %d", response.StatusCode)
 	}

@@ -38,11 +38,11 @@ type source struct {
 	waiting  chan struct{} // closed when what is fetched from now on is loaded; nil = nobody waits
 	due      time.Time     // next fetch of a URL
 	failures int
-	err      error      // of the last attempt
+	err      error      // why the last attempt failed
 	unusable error      // keys that were skipped, as logged last
-	weakness string     // of the shared secret
+	weakness string     // why the shared secret is weak
 	seen     files.Seen // the file when it was read
-	version  uint64     // of the secret when it was read
+	version  uint64     // the version of the secret when it was read
 
 	set    *auth.KeySet // loaded last; of whoever loads, like copied
 	copied bool         // the data directory has it

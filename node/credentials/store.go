@@ -36,7 +36,7 @@ type Store struct {
 	fetch  func(ctx context.Context, address string) ([]byte, error)
 	secret [32]byte
 
-	secrets files.Secrets // of the mesh
+	secrets files.Secrets // finds the secrets that are stored in the mesh
 	wakeup  chan struct{}
 
 	staleAdded chan struct{} // staleCopies has new entries

@@ -52,7 +52,8 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	}
 	switch err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
 	case err == nil:
-	case errors.Is(err, syscall.ENOLCK), errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.EINVAL): // as on NFS without a lock service
+	// The file system has no locks, such as NFS without a lock service.
+	case errors.Is(err, syscall.ENOLCK), errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.EINVAL):
 		log.Warn().Err(err).Str("file", lock.Name()).Msg("the file system of the data directory has no locks: make sure that no other node uses this directory")
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		defer func() { _ = lock.Close() }()
@@ -140,7 +141,8 @@ func (d *Dir) write(name string, data []byte) error {
 	defer d.writes.begin()()
 	path := filepath.Join(d.path, name)
 	folder := filepath.Dir(path)
-	if filepath.Dir(name) != "." && os.Mkdir(folder, 0o700) == nil { // after another error, Replace fails too
+	// Other errors of Mkdir need no check, because Replace then fails too.
+	if filepath.Dir(name) != "." && os.Mkdir(folder, 0o700) == nil {
 		if err := syncFolder(d.path); err != nil {
 			return err
 		}
@@ -259,7 +261,8 @@ func writeNow(path string, data []byte) error {
 }
 
 func writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|syscall.O_NONBLOCK, 0o600) // O_NONBLOCK: a pipe with this name must not make it wait
+	// With O_NONBLOCK, a pipe of this name cannot make the call wait.
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
 		return err
 	}

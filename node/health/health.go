@@ -24,9 +24,11 @@ const (
 // State holds what each node reports about endpoints and its spare capacity. It is a
 // gossip.State. failover.View ignores reports of earlier incarnations.
 type State struct {
-	*crdt.Map                       // the reports, encoded
-	Partners    failover.Heartbeats // those that come as datagrams
-	Told        failover.LoadSum    // loads that come as datagrams
+	*crdt.Map // the reports, encoded
+	// Partners has the heartbeats that arrive as datagrams.
+	Partners failover.Heartbeats
+	// Told has the loads that arrive as datagrams.
+	Told        failover.LoadSum
 	self        string
 	incarnation uint32
 	region      string
@@ -41,15 +43,17 @@ type State struct {
 
 // Report is the report of one node.
 type Report struct {
-	Verdicts      failover.Verdicts
-	Loads         failover.Loads
-	Sum           failover.Loads // of all nodes of its region: see SetSum
-	LastHeartbeat time.Time      // when the last heartbeat of the deprecated State.Heartbeat arrived
+	Verdicts failover.Verdicts
+	Loads    failover.Loads
+	// Sum has the loads of all nodes in the node's region. See SetSum.
+	Sum           failover.Loads
+	LastHeartbeat time.Time // when the last heartbeat of the deprecated State.Heartbeat arrived
 }
 
 // New returns the empty state of the node with the given id.
 func New(self string, incarnation uint32, region string) *State {
-	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, OldestGraveFirst: true, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20} // together they fit in one message
+	// With these bounds, all entries together fit in one message.
+	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, OldestGraveFirst: true, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20}
 	return &State{
 		self:        self,
 		incarnation: incarnation,

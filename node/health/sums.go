@@ -29,7 +29,8 @@ func (h *State) SetSum(sum []failover.Load) {
 		value := failover.AppendLoads(nil, failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: part})
 		h.put(sumKey(h.self, i), value)
 	}
-	h.deleteSum(h.self, len(parts)) // those of an earlier start, too
+	// The surplus parts may also be from an earlier start of this node.
+	h.deleteSum(h.self, len(parts))
 }
 
 // deleteSum deletes the parts of a node's sum from the given one on.

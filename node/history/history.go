@@ -34,8 +34,9 @@ func New() *History { return &History{routes: map[string]*series{}} }
 type series [Steps]point
 
 type point struct {
-	step    int64  // steps since 1970; a point of any other step is outdated
-	windows uint32 // that were counted; only of the total
+	step int64 // steps since 1970; a point of any other step is outdated
+	// windows is the number of windows that were counted. Only the series of the total has it.
+	windows uint32
 	classes [telemetry.StatusClasses]uint32
 	errors  uint32
 	cpu     float32

@@ -38,7 +38,8 @@ func (l *Limiter) NameTenants(table *routetable.Table) {
 // A daily budget stays used long after the nodes have dropped its key, and after a restart. Such keys are added from
 // the records of long quotas.
 func (l *Limiter) completeCosts(all []api.Limit, byLimit map[string][]api.LimitKey) {
-	names := map[uint64]string{} // of the limits with a cost, by the ID in their records
+	// names has the names of the limits with a cost, by the ID in their records.
+	names := map[uint64]string{}
 	for _, limit := range all {
 		switch {
 		case limit.Cost != "":

@@ -32,10 +32,14 @@ type keeping struct {
 	all    atomic.Bool // do not reject what has ended
 	opened time.Time   // when the State was opened
 
-	checked time.Time                 // when Sweep last looked for ended usage; used by it only,
-	quotas  *map[uint64]*quota.Limit  // and the quotas that it went by
-	full    atomic.Pointer[time.Time] // when there last was no room for all; nil = never
-	kept    recordCounts              // when Sweep last looked; used by it only
+	// checked is when Sweep last looked for ended usage. Only Sweep uses it.
+	checked time.Time
+	// quotas are the quotas that applied at that time. Only Sweep uses them.
+	quotas *map[uint64]*quota.Limit
+	// full is the last time at which there was no room for all records. It is nil if that has never happened.
+	full atomic.Pointer[time.Time]
+	// kept counts the records that Sweep has kept the last time. Only Sweep uses it.
+	kept recordCounts
 
 	largest atomic.Pointer[largestRecords]                     // as of the last Sweep; nil before the first
 	isFinal atomic.Pointer[func(quota.Record, time.Time) bool] // asks the engine; nil until there is a Limiter
@@ -77,7 +81,8 @@ func (s *State) hasEnded(now time.Time, r *quota.Record) bool {
 	if r.Monthly {
 		return r.HasExpired(now)
 	}
-	if r.IsReset() { // it outlasts the records that it has made void
+	// A reset outlasts the records that it has made void.
+	if r.IsReset() {
 		void := quota.Record{Limit: r.Limit, Home: 1, Taken: -r.Taken, At: r.At}
 		return now.Sub(r.At) > maxRecordAge && s.hasEnded(now, &void)
 	}
@@ -119,7 +124,8 @@ func (s *State) Sweep() (dropped []quota.Record) {
 // dropEnded drops the records that have ended or are superseded, and counts the rest. It returns the resets that it
 // has dropped, because the engine drops other records by itself.
 func (s *State) dropEnded(now time.Time) (resets []quota.Record) {
-	clockIsSet := time.Since(s.keeping.opened) > time.Hour // it may be years behind when a machine starts
+	// The clock may be years behind when a machine starts.
+	clockIsSet := time.Since(s.keeping.opened) > time.Hour
 	s.keeping.kept = recordCounts{}
 	s.Each(func(key string, value []byte) bool {
 		r, ok := recordOf(key, value)
@@ -169,7 +175,8 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 			uses[i].part--
 		}
 	}
-	slices.SortFunc(uses, func(a, b use) int { // the same on all nodes
+	// The order is the same on all nodes.
+	slices.SortFunc(uses, func(a, b use) int {
 		return cmp.Or(
 			cmp.Compare(b.part, a.part),
 			cmp.Compare(a.Key, b.Key),

@@ -31,10 +31,12 @@ type Limiter struct {
 	reach     *reach.Monitor // if nil, Run starts a monitor of its own
 	hasRoutes func() bool    // whether the node has a route table
 
-	members []Member     // that the engine knows; only Run uses it
+	// members are the members that the engine knows. Only Run uses them.
+	members []Member
 	peers   []reach.Peer // a buffer for reviewMembers
 
-	polledAt, pollDue time.Duration // of the last poll, and the latest time for the next one; only Run uses them
+	// polledAt is the time of the last poll, and pollDue the latest time for the next poll. Only Run uses them.
+	polledAt, pollDue time.Duration
 
 	inbox          chan []byte   // datagrams of other nodes; dropped if it is full
 	pollNow        chan struct{} // there is something to send
@@ -87,7 +89,7 @@ func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limi
 
 // Config has the settings of a Limiter. The zero value has the defaults.
 type Config struct {
-	ReclaimAfter time.Duration // as in quota.Config
+	ReclaimAfter time.Duration // see quota.Config.ReclaimAfter
 
 	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
 	Reach *reach.Monitor
@@ -224,8 +226,10 @@ func (l *Limiter) Release(asks []quota.Ask) {
 }
 
 const (
-	clientInterval    = 50 * time.Millisecond // how often a waiting request checks whether its client is still there
-	maxClientInterval = time.Second           // the same for one that has been waiting long
+	// clientInterval is how often a waiting request checks whether its client is still there.
+	clientInterval = 50 * time.Millisecond
+	// maxClientInterval is that interval for a request that has been waiting long.
+	maxClientInterval = time.Second
 )
 
 // Wait implements dataplane.Limiter. If the client has gone, the request is cancelled, but

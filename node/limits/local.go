@@ -25,8 +25,9 @@ type localUsage struct {
 	now   func() time.Time
 	inUse func() []quota.Record // returns the usage that the engine has; New sets it
 
-	mu      sync.Mutex     // guards waiting, and is held while records move to the engine
-	waiting []quota.Record // of the last run, until their limit is configured
+	mu sync.Mutex // guards waiting, and is held while records move to the engine
+	// waiting has the records of the last run, until their limit is configured.
+	waiting []quota.Record
 }
 
 func newLocalUsage(now func() time.Time) *localUsage {

@@ -24,7 +24,8 @@ const (
 func (l *Limiter) Run(ctx context.Context) {
 	defer close(l.ended)
 	defer l.state.file.SaveOrRetry()
-	defer l.publishRecords() // after the leases were given back: what came back unused is not counted
+	// The records are published after the leases were given back, so that unused tokens are not counted.
+	defer l.publishRecords()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	loopCtx, stop := context.WithCancel(ctx)

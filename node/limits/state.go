@@ -55,7 +55,8 @@ func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*Sta
 	if err := errors.Join(s.file.Open(node), s.local.file.Open(node)); err != nil {
 		return nil, err
 	}
-	s.log = log // only now, because loading the node's own secret is no news
+	// The log is set last, because loading the node's own secret is not worth a log line.
+	s.log = log
 	return s, nil
 }
 

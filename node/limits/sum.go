@@ -118,5 +118,5 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 			})
 		}
 	}
-	return append([]api.LimitUse{}, s.all...) // not nil
+	return append([]api.LimitUse{}, s.all...) // the result is never nil
 }

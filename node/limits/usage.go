@@ -51,7 +51,7 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 	all := append([]api.LimitKey{}, keys...)
 	of := ""
 	if tenant, ok := strings.CutPrefix(limit, tenantPrefix); ok {
-		of = "tenant=" + tenant // it has one key, which has no name
+		of = "tenant=" + tenant // a tenant's limit has one key, which has no name
 	}
 	for i := range all {
 		all[i].Of = cmp.Or(all[i].Of, of)

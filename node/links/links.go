@@ -35,7 +35,7 @@ type Node struct {
 
 // Config says what to test.
 type Config struct {
-	Region  string // of this node
+	Region  string // the region of this node
 	Enabled bool   // this node has a mesh link
 	Nodes   func() []Node
 	Table   func() *routetable.Table

@@ -21,7 +21,7 @@ const firstDescriptor = 3
 // opened for it (see sd_listen_fds(3)). A restart or a crash does not close them: clients wait until the
 // next process accepts them. The zero value has none.
 type Listeners struct {
-	names  []string    // of what systemd has passed
+	names  []string    // the names of the sockets in passed
 	passed []io.Closer // each is a net.Listener or a net.PacketConn
 	used   map[string]io.Closer
 }
@@ -32,7 +32,8 @@ func PassedListeners() (*Listeners, error) {
 	count, _ := strconv.Atoi(os.Getenv("LISTEN_FDS"))
 	isMine := os.Getenv("LISTEN_PID") == strconv.Itoa(os.Getpid())
 	names := strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
-	for _, name := range []string{"LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"} { // not for programs that this one starts
+	// Programs that this process starts must not inherit these variables.
+	for _, name := range []string{"LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"} {
 		if err := os.Unsetenv(name); err != nil {
 			return l, err
 		}
@@ -127,7 +128,8 @@ func listensAt(ln net.Listener, addr string, sameName bool) bool {
 	if want.Port != got.Port && !isKnownByName {
 		return false
 	}
-	wantsAll := want.IP == nil || want.IP.Equal(net.IPv4zero) // for both, Go opens a socket with the address [::]
+	// For no address and for 0.0.0.0, Go opens a socket with the address [::].
+	wantsAll := want.IP == nil || want.IP.Equal(net.IPv4zero)
 	return want.IP.Equal(got.IP) || (wantsAll && got.IP.IsUnspecified())
 }
 

@@ -20,8 +20,10 @@ import (
 // compressed with gzip. The answer is a list of api.Mistake.
 
 const (
-	maxCheckProblems = 50       // of one node
-	maxCheckBytes    = 64 << 20 // of a question, uncompressed: three times the largest table
+	// maxCheckProblems limits the problems that one node reports.
+	maxCheckProblems = 50
+	// maxCheckBytes limits the uncompressed size of a question. It is three times the largest table.
+	maxCheckBytes = 64 << 20
 )
 
 // thisVersion names this node's version in messages that operators read at other nodes.

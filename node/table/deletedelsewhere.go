@@ -32,7 +32,8 @@ func (f *routeFile) findDeleted() {
 	defer f.mu.Unlock()
 	f.deleted = nil
 	if !slices.ContainsFunc(history, f.deletesElsewhere) {
-		return // as usual, and the file may have many objects
+		// This is the usual case. It returns early, because the file may have many objects.
+		return
 	}
 	mine := map[string]sourceObject{}
 	for _, o := range f.applied.Objects {

@@ -25,10 +25,12 @@ const (
 type routeFailures struct {
 	route, path string
 	upstream    string
-	byVersion   map[uint64]failures // of the table that served them
-	last        time.Time
-	newest      uint64 // at the last failure
-	cause       string
+	// byVersion has the failures by the version of the table that served them.
+	byVersion map[uint64]failures
+	last      time.Time
+	// newest is the table's version at the last failure.
+	newest uint64
+	cause  string
 }
 
 type failures struct {
@@ -55,7 +57,7 @@ func (t *routeFailures) culprit(history []replica.Revision, served map[string]ui
 			}
 		}
 		if found.count == 0 {
-			break // it worked before the change at
+			break // the requests worked before the change history[at]
 		}
 		since.add(found)
 		at = i

@@ -29,21 +29,22 @@ import (
 // routeFile is the route file of this node. It is one source of edits, like the API: only
 // changes of the file are applied, so that a restart does not undo later edits.
 type routeFile struct {
-	path        string   // empty if there is none
-	content     []byte   // instead of a file on disk, if the node was started with --upstream
-	paths       []string // the file and its includes, as last read
-	size        int64    // of these together
-	routes      *Routes
-	dir         *datadir.Dir
-	log         zerolog.Logger
-	recheck     chan chan<- error // who waits for the result of a check
-	settled     chan struct{}     // closed once this node serves the table of the mesh, or there is none
+	path    string   // empty if there is none
+	content []byte   // instead of a file on disk, if the node was started with --upstream
+	paths   []string // the file and its includes, as last read
+	size    int64    // the total size of these files
+	routes  *Routes
+	dir     *datadir.Dir
+	log     zerolog.Logger
+	// recheck passes a request for a check, as the channel that waits for the result.
+	recheck     chan chan<- error
+	settled     chan struct{} // closed once this node serves the table of the mesh, or there is none
 	markSettled func()
 	applied     appliedSource
 	compared    bool // the file has been compared with the last applied content since this process started
 	rejected    rejectedFile
 	takenBack   rejectedFile // the trial of this content was taken back
-	sum         string       // of the content that is being applied
+	sum         string       // the checksum of the content that is being applied
 	lookedAt    string       // the table and the file that findDeleted has seen
 
 	warnedOfTrial string // the sum of the content whose trial's warnings were logged
@@ -81,7 +82,8 @@ func newRouteFile(cfg Config, r *Routes) (*routeFile, error) {
 		}
 		f.path = path
 	}
-	f.applied, _ = datadir.ReadJSON[appliedSource](r.dir, sourceFile) // if it is missing, the file is applied again
+	// If the saved state is missing, the route file is applied again.
+	f.applied, _ = datadir.ReadJSON[appliedSource](r.dir, sourceFile)
 	if f.path == "" {
 		f.release()
 		return f, nil
@@ -361,7 +363,8 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 		owned[o.String()] = true
 		object := sourceObject{ID: o.String(), File: f.path, Data: o.Content}
 		if o.Node == f.routes.cfg.Node || isHere[object.ID] {
-			was.Objects = append(was.Objects, object) // an object from another node's file may only be deleted by that file
+			// An object from another node's file may only be deleted by that file.
+			was.Objects = append(was.Objects, object)
 		}
 	}
 	for _, o := range now.objects {
@@ -441,7 +444,8 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 	for _, w := range sharedUpstreams(file, p) {
 		f.log.Warn().Str("file", f.path).Msg(w.Message)
 	}
-	if len(warnings) > 0 && f.path != upstreamFlag { // with the flag nobody can heed them
+	// With --upstream, the operator has no file in which to act on the warnings.
+	if len(warnings) > 0 && f.path != upstreamFlag {
 		f.log.Warn().Str("file", f.path).Int("warnings", len(warnings)).Str("reason", redact.Problems(warnings[0].Error())).Msg("route file applied with warnings; meshgw routes validate lists them")
 	}
 	return p, nil

@@ -35,7 +35,7 @@ func (f *routeFile) check(part *routefile.File, edit replica.Edit) error {
 	}
 	if proposal := f.routes.propose(p, part, false); proposal != nil && !proposal.IsImmediate {
 		if hooks.Try == nil {
-			return ErrOnTrial // it begins once the node serves
+			return ErrOnTrial // the trial begins once the node serves
 		}
 		return f.try(proposal, question)
 	}

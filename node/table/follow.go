@@ -34,13 +34,14 @@ func (f *routeFile) watch(ctx context.Context) {
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()
 	for {
-		w := watchFiles(append(f.paths, f.path)) // before they are read, so that no change is missed
+		// The files are watched before they are read, so that no change is missed.
+		w := watchFiles(append(f.paths, f.path))
 		err := f.applyIfChanged()
 		if f.isAwaitingMesh() && errors.Is(err, replica.ErrStale) {
 			f.acceptMeshTable()
 		}
 		if asked != nil {
-			asked <- err // it has room
+			asked <- err // the channel is buffered
 			asked = nil
 		}
 		background.Yield()

@@ -30,7 +30,7 @@ type probation struct {
 
 	mu     sync.Mutex // guards the fields below; taken after the lock of the store, never before
 	record runRecord
-	digest string // of the table that record describes
+	digest string // the digest of the table that record describes
 
 	observed replica.Checkpoint // becomes the proven one when it has served for provenAfter
 	since    time.Time          // when observed was first seen in service
@@ -169,5 +169,6 @@ func (p *probation) save() {
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
 	}
-	p.dir.Note(runFile, fmt.Appendf(nil, "%-1023s\n", data)) // of a constant size, as a rule, so that it is written in place
+	// The padding usually keeps the size constant, so that the file is written in place.
+	p.dir.Note(runFile, fmt.Appendf(nil, "%-1023s\n", data))
 }

@@ -58,9 +58,12 @@ type Config struct {
 	Upstream    []string // URLs of a service that gets all requests, instead of a route file
 	Alone       bool     // there is no mesh to ask for its table
 	Now         func() time.Time
-	Unsupported func(*routetable.Rule) []string                               // settings of a rule that the data plane does not support
-	Lacks       func([]*routetable.Rule, []*routetable.Service) []api.Mistake // as Hooks.Lacks, until Start; nil = nothing
-	Secret      func() *quota.Secret                                          // of the mesh; names of hidden values are derived from it. nil = a random one
+	Unsupported func(*routetable.Rule) []string // settings of a rule that the data plane does not support
+	// Lacks takes the place of Hooks.Lacks until Start. If it is nil, the node lacks nothing.
+	Lacks func([]*routetable.Rule, []*routetable.Service) []api.Mistake
+	// Secret returns the mesh's secret, from which the names of hidden values are derived. If it is nil, a random
+	// secret is used.
+	Secret func() *quota.Secret
 
 	StoredTenants StoredTenants // if nil, there are none
 }
@@ -145,7 +148,8 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		cfg.Secret = func() *quota.Secret { return own }
 	}
 	r := &Routes{cfg: cfg, store: Store{Store: replica.NewStore(cfg.Node)}, dir: dir, log: log, checked: map[string]bool{}}
-	r.hooks = Hooks{ // until Start
+	// These hooks apply until Start.
+	r.hooks = Hooks{
 		UnknownListeners: func([]routetable.Route) routetable.Problems { return nil },
 		WatchedFiles:     func() map[string]string { return nil },
 		Edited:           func() {},
@@ -233,7 +237,8 @@ func (r *Routes) serve() {
 	now := r.cfg.Now().UTC()
 	r.active.Store(&served{table: table, since: now, unserved: r.unservedOf(table)})
 	r.warnExposed(table)
-	if old != nil && (old.table.Version() > 0 || table.Version() == 1) { // otherwise the version is new only to this node
+	// A node's first table is new only to this node, unless it is version 1.
+	if old != nil && (old.table.Version() > 0 || table.Version() == 1) {
 		r.recordVersion(table.Version(), now)
 	}
 	if old == nil || !r.started {

@@ -12,8 +12,8 @@ import (
 type phase string
 
 const (
-	phaseTaking  phase = "taking"  // it is compiled and put into service
-	phaseServing phase = "serving" // for less than provenAfter
+	phaseTaking  phase = "taking"  // the table is being compiled and put into service
+	phaseServing phase = "serving" // the table has served for less than provenAfter
 	phaseServed  phase = "served"
 )
 
@@ -26,7 +26,7 @@ type runRecord struct {
 	// Proven has the newest changeset of each node in the last table that has served for
 	// provenAfter. New has what the present table adds to it.
 	Proven map[string]uint64 `json:"proven,omitempty"`
-	New    string            `json:"new,omitempty"` // as replica.Writes.String
+	New    string            `json:"new,omitempty"` // in the format of replica.Writes.String
 
 	// Deaths counts the runs in a row that died in phaseTaking or phaseServing, while New was
 	// the same. Suspect is that New.
@@ -46,7 +46,7 @@ type asideTable struct {
 	// the newest, because this node may well be able to serve it.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 
-	writes replica.Writes // of New
+	writes replica.Writes // the parsed form of New
 }
 
 // setAsideElsewhere returns t as a table that another node has set aside.
@@ -77,7 +77,7 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 	next.Deaths = last.Deaths
 	next.Suspect = last.Suspect
 	if last.New == "" {
-		return next // it died before it had the new table again
+		return next // the process died before it had the new table again
 	}
 	if last.New != last.Suspect {
 		next.Deaths = 0

@@ -14,7 +14,7 @@ import (
 const (
 	tableFile = "routes.snapshot"
 	saveDelay = time.Second     // collects a burst of changes in one snapshot
-	saveRetry = 5 * time.Second // after a failed write
+	saveRetry = 5 * time.Second // the pause after a failed write
 )
 
 // restore loads the snapshot of the table, or the previous one if it is damaged. If its table is
@@ -48,7 +48,8 @@ func (r *Routes) restore() error {
 // delays no change.
 func (r *Routes) saveLoop(ctx context.Context) {
 	changed := r.store.Changed()
-	save := time.After(saveDelay) // for changes before the start
+	// The first save covers the changes from before the start.
+	save := time.After(saveDelay)
 	for {
 		select {
 		case <-changed:

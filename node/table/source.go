@@ -16,7 +16,7 @@ const sourceFile = "source.json"
 // deleted.
 type appliedSource struct {
 	Path   string `json:"path"`
-	SHA256 string `json:"sha256"` // of the file and its includes
+	SHA256 string `json:"sha256"` // the checksum of the file and its includes
 
 	// Files and Objects are missing if an older version wrote the file.
 	Files   []string       `json:"files,omitempty"`
@@ -67,7 +67,8 @@ type sourceChange struct {
 	kept   []sourceObject // gone from the files but not deleted, because that may be a mistake
 	hidden map[string]bool
 
-	earlier []sourceObject // those of remove that only an earlier file of this node had
+	// earlier has the objects in remove that only an earlier file of this node had.
+	earlier []sourceObject
 }
 
 // fileState is the current content of a route file.

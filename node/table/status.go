@@ -46,7 +46,8 @@ func (s *Store) Merge(data []byte) error {
 // does not support.
 func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 	all := slices.DeleteFunc(r.store.Unserved(), func(u replica.Unserved) bool {
-		return routetable.ParseID(u.Object).Kind == routetable.KindSetting // of a newer release; clients get the same
+		// Such a setting comes from a newer release, and does not change what clients get.
+		return routetable.ParseID(u.Object).Kind == routetable.KindSetting
 	})
 	for rule := range background.InSteps(table.Rules()) {
 		if missing := r.cfg.Unsupported(rule); len(missing) > 0 {

@@ -54,7 +54,7 @@ func trialChanges(p *replica.PreparedEdit) (all []trial.Change) {
 
 // Proposal is a change that the table wants to be tried first.
 type Proposal struct {
-	Trial   *routetable.Trial // how
+	Trial   *routetable.Trial // how the change is tried
 	Changes []trial.Change    // none if the table has the content already
 
 	// IsImmediate means that the change is for all clients at once, as with api.ApplyOptions.Now. Apart from

@@ -11,7 +11,8 @@ import (
 
 const (
 	lookInterval = 200 * time.Millisecond // between two looks at the files, which also finds changes on network file systems
-	readInterval = 5 * time.Second        // after which they are read in any case
+	// readInterval is the time after which the files are read even if they seem unchanged.
+	readInterval = 5 * time.Second
 
 	// quietTime and shrunkQuietTime are how long files must be unchanged before they are read; see
 	// waitQuiet.

@@ -71,7 +71,7 @@ type nodeCounts struct {
 	Routes map[string]telemetry.Count `json:"routes"`
 
 	Elsewhere map[string]uint64 `json:"elsewhere,omitempty"` // requests sent to other regions
-	Total     *telemetry.Count  `json:"total,omitempty"`     // of all routes
+	Total     *telemetry.Count  `json:"total,omitempty"`     // the sum of all routes
 	Omitted   int               `json:"omitted,omitzero"`    // number of routes that Routes leaves out
 }
 

@@ -23,7 +23,7 @@ func requestsOf(c *trial.Counter) map[requestKind]uint64 {
 
 // Stats are the figures of this node for metrics.
 type Stats struct {
-	Share    float64              // of the clients that get the candidate, 0..1
+	Share    float64              // the share of the clients that get the candidate, 0..1
 	Ends     map[string]int       // trials that ended since the start, by the kind of the end
 	Requests map[[2]string]uint64 // compared requests by table and outcome
 }

@@ -55,7 +55,7 @@ type keyReporter interface {
 
 // Config has what New needs. All fields are required.
 type Config struct {
-	Node        string // its name
+	Node        string // the name of this node
 	ID          string
 	Incarnation uint32
 	Routes      Routes
@@ -72,13 +72,15 @@ type Trials struct {
 
 	begin sync.Mutex // held while a user changes a trial, so that two do not begin at this node
 
-	mu      sync.Mutex             // guards the rest
-	running *running               // nil = none
-	adopted string                 // the Trial.Ref of the last call of Adopt
-	ended   map[string]time.Time   // by Trial.Ref: when this node heard of the end
-	strays  map[string]time.Time   // the same of trials that only others know
-	ends    map[trial.EndKind]int  // since the start
-	total   map[requestKind]uint64 // compared requests of earlier steps
+	mu      sync.Mutex           // guards the rest
+	running *running             // nil = none
+	adopted string               // the Trial.Ref of the last call of Adopt
+	ended   map[string]time.Time // by Trial.Ref: when this node heard of the end
+	// strays has the time at which this node heard of each trial that only other nodes know, by Trial.Ref.
+	strays map[string]time.Time
+	// ends counts the trials that have ended since this node started.
+	ends  map[trial.EndKind]int
+	total map[requestKind]uint64 // compared requests of earlier steps
 }
 
 // running is the trial that is running.
@@ -89,10 +91,10 @@ type running struct {
 
 	madeFor   *routetable.Table    // the table in service that candidate was made for
 	candidate *routetable.Table    // nil = this node cannot serve it
-	problem   error                // why
+	problem   error                // why there is no candidate
 	since     time.Time            // since when there is a problem
 	absent    map[string]time.Time // by id: since when a living node has not said that it knows the trial
-	told      time.Time            // when figures were last told to other nodes
+	told      time.Time            // when figures were last sent to other nodes
 	figures   [2]trial.Figures
 }
 
@@ -279,7 +281,8 @@ func (t *Trials) Serving(inUse *routetable.Table) *Serving {
 		} else if r.since.IsZero() {
 			r.since = time.Now()
 		}
-		loop.Wake(t.wakeup) // to tell other nodes
+		// The loop sends the new state to the other nodes.
+		loop.Wake(t.wakeup)
 	}
 	if r.candidate == nil {
 		return nil
@@ -346,7 +349,7 @@ func (t *Trials) report() {
 func (t *Trials) Receive(data []byte) {
 	report, err := trial.DecodeReport(data)
 	if err != nil {
-		return // of a later release
+		return // the report is from a later release
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

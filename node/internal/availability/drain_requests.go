@@ -22,7 +22,8 @@ type rotationRequests struct{ *crdt.Map }
 
 func newRotationRequests() rotationRequests {
 	bounds := crdt.Bounds{Entries: 4096, Graves: 4096, OldestGraveFirst: true, Key: 64, Value: roster.MaxDrainRequest}
-	return rotationRequests{crdt.NewMap(bounds, func(string, []byte) error { return nil })} // ParseDrainRequest ignores what it does not know
+	// Every value is accepted, because ParseDrainRequest ignores what it does not know.
+	return rotationRequests{crdt.NewMap(bounds, func(string, []byte) error { return nil })}
 }
 
 // Merge implements gossip.State.
@@ -33,7 +34,7 @@ func (a rotationRequests) Merge(data []byte) error {
 
 // Rotation keeps which requests this node has handled, and since when it is drained.
 type Rotation struct {
-	requests rotationRequests // of all nodes
+	requests rotationRequests // the requests of all nodes
 
 	requestMu    sync.Mutex // one request at a time
 	requestCount int64      // guarded by requestMu

@@ -17,7 +17,7 @@ import (
 type meter struct {
 	at           time.Time
 	cpu          time.Duration
-	cpus         float64   // that this process may use
+	cpus         float64   // how many CPUs this process may use
 	quotaRead    time.Time // when cpus was read
 	requests     uint64
 	used         float64   // share of the CPU since the last call, not smoothed
@@ -80,7 +80,7 @@ func (a *Manager) ReportLoad(ctx context.Context, differences *drift.Watch) {
 // reportPace decides when a node sends its report again.
 type reportPace struct {
 	sent     time.Time
-	accurate time.Time // when the report was last not outdated
+	accurate time.Time // the last time at which the sent report was up to date
 }
 
 // isDue reports whether to send the report now. Each goes to all nodes, so one that can wait is sent only once it has been

@@ -17,10 +17,11 @@ import (
 
 // Report is the report of this node, which all others receive.
 type Report struct {
-	constant  roster.Node // what does not change while the node runs
-	roster    *roster.Roster
-	listen    func() roster.Listen
-	listeners func() string // for clients, as in roster.Node
+	constant roster.Node // what does not change while the node runs
+	roster   *roster.Roster
+	listen   func() roster.Listen
+	// listeners returns the names of the listeners for clients, in the format of roster.Node.
+	listeners func() string
 	routes    func() roster.Routes
 	push      func() // sends the report to the mesh soon
 

@@ -20,7 +20,7 @@ type Sets struct {
 	*saved.Map
 	sets   *endpointset.Sets
 	node   string
-	region string // of the node
+	region string // the region of this node
 	leases leases
 
 	now     func() time.Time

@@ -24,8 +24,9 @@ import (
 const Service = "endpoint-traffic"
 
 const (
-	maxCounts    = 20_000 // from all nodes together, which is about 3 MB of JSON
-	minNodeShare = 20     // counts that a node may send, however large the mesh is
+	// maxCounts limits the counts from all nodes together, which are then about 3 MB of JSON.
+	maxCounts    = 20_000
+	minNodeShare = 20 // counts that a node may send, however large the mesh is
 )
 
 // Endpoints calls visit for every address of every endpoint of this node. region is empty if the endpoint is in all regions.

@@ -19,7 +19,8 @@ import (
 
 const (
 	resetKeyFile = "http3-reset.json"
-	portAttempts = 10 // to find a port that is free for TCP and UDP
+	// portAttempts is how many ports are tried to find one that is free for both TCP and UDP.
+	portAttempts = 10
 )
 
 var errNoUDP = errors.New("the environment of this node has no UDP")
@@ -79,7 +80,8 @@ func withPortForBoth(addr string) string {
 // syncHTTP3 opens or closes the UDP port of an open listener. If the port cannot be opened, the listener still serves
 // TCP, and the next call tries again. The caller holds l.mu.
 func (l *FromTable) syncHTTP3(open *tableListener, wanted *routetable.ListenerHTTP3) {
-	if wanted == nil || open.spec.TLS == nil || open.spec.IsTCP() { // it may still be open with its previous settings
+	// The UDP port may still be open from the listener's previous settings.
+	if wanted == nil || open.spec.TLS == nil || open.spec.IsTCP() {
 		l.closeHTTP3(open)
 		return
 	}

@@ -30,17 +30,22 @@ const maxAdminConns = 256
 type FromSettings struct {
 	ForRequests []dataplane.Listener // for clients and for other gateways
 	Admin       net.Listener
-	HTTP3       *dataplane.HTTP3Listener // of the listener https; nil without --http3
-	Bound       api.Listen               // the addresses of the open ports
-	Passed      *machine.Listeners       // the sockets that systemd keeps over restarts; nil in a simulated network
+	// HTTP3 is the UDP side of the listener https. It is nil without --http3.
+	HTTP3  *dataplane.HTTP3Listener
+	Bound  api.Listen         // the addresses of the open ports
+	Passed *machine.Listeners // the sockets that systemd keeps over restarts; nil in a simulated network
 
-	listen       func(addr string) (net.Listener, error)
-	now          func() time.Time        // wall clock
-	certificates []*edgetls.Certificates // of all listeners
-	forClients   []*edgetls.Certificates // of the listeners for clients
-	https        *edgetls.Certificates   // of the listener https; nil if it is closed
-	automatic    edgetls.Automatic       // certificates that no file has; may be nil
-	tickets      *rotating.Keys          // of the TLS sessions of clients
+	listen func(addr string) (net.Listener, error)
+	now    func() time.Time // wall clock
+	// certificates has the certificates of all listeners, and forClients only those of the listeners for clients.
+	certificates []*edgetls.Certificates
+	forClients   []*edgetls.Certificates
+	// https has the certificates of the listener https. It is nil if that listener is closed.
+	https *edgetls.Certificates
+	// automatic provides the certificates that no file has. It may be nil.
+	automatic edgetls.Automatic
+	// tickets are the keys of the clients' TLS session tickets.
+	tickets *rotating.Keys
 }
 
 // NewFromSettings returns listeners that are not open yet.

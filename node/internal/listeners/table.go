@@ -29,7 +29,7 @@ import (
 type FromTable struct {
 	self    *local.Node
 	routes  *table.Routes
-	ports   *FromSettings // those of the settings
+	ports   *FromSettings // the listeners that the settings ask for
 	plane   *dataplane.Server
 	secrets files.Secrets
 	tickets *rotating.Keys
@@ -44,7 +44,7 @@ type FromTable struct {
 type listenerFailure struct {
 	reason   string
 	handOver *routetable.Listener // set if it failed to take over a port from another listener of this node
-	at       time.Time            // of that attempt
+	at       time.Time            // when the takeover was attempted
 }
 
 type tableListener struct {
@@ -110,7 +110,8 @@ func (l *FromTable) openAndClose() (changed bool) {
 			if samePort(spec, open.spec) {
 				l.record(name, nil)
 			}
-		default: // also if the listener moves, because its old port may have to stay open
+		// This case includes a listener that moves, because its old port may have to stay open.
+		default:
 			atOldPort := *spec
 			atOldPort.Address = open.spec.Address
 			err := open.setTLS(l, &atOldPort)

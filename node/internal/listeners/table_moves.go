@@ -25,7 +25,8 @@ const handOverRetry = time.Minute
 
 // openWanted opens the wanted listeners that are new or have moved, and closes their old ports. The caller holds l.mu.
 func (l *FromTable) openWanted(wanted map[string]*routetable.Listener) (changed bool) {
-	blocked := map[string]*tableListener{} // their ports are held by other listeners of this node
+	// blocked has the listeners whose ports are held by other listeners of this node.
+	blocked := map[string]*tableListener{}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if old := l.open[name]; old != nil && samePort(wanted[name], old.spec) {
 			continue

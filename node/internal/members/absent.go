@@ -26,7 +26,8 @@ const (
 // It does the same with members that became unreachable before their first report arrived.
 // The list only extends the membership: package reach probes these peers like all other failed nodes.
 type AbsentPeers struct {
-	countFor time.Duration // after a peer was last seen
+	// countFor is how long a peer counts after it was last seen.
+	countFor time.Duration
 
 	mu    sync.Mutex // guards peers
 	peers []gossip.Peer

@@ -64,7 +64,7 @@ type Snapshot struct {
 	All    []Info
 	Served []drift.ServedTable
 
-	ForLimits func() []limits.Member // the same list at each call
+	ForLimits func() []limits.Member // returns the same list at each call
 }
 
 // IsLarge reports whether a mesh with so many live nodes is large. There a few reporters of each region know what only
@@ -97,7 +97,8 @@ func (m *List) Snapshot() *Snapshot {
 	next := &Snapshot{at: now, of: of, All: make([]Info, len(known))}
 	for i, member := range known {
 		next.All[i] = Info{Member: member, Report: cmp.Or(m.Roster.Find(member.Name), noReport)}
-		if member.Self && !m.Roster.IsSelf(next.All[i].Report) { // it is from before this node lost its disk
+		// The report is from before this node lost its disk.
+		if member.Self && !m.Roster.IsSelf(next.All[i].Report) {
 			next.All[i].Report = noReport
 		}
 	}
@@ -182,7 +183,7 @@ func limitMembers(members []Info) []limits.Member {
 	all := make([]limits.Member, 0, len(members))
 	for _, v := range members {
 		if !v.Member.Node || v.Report.ID == "" {
-			continue // its id is in its first report, which arrives soon
+			continue // a node's ID is in its first report, which arrives soon
 		}
 		m := limits.Member{
 			Name: v.Member.Name,

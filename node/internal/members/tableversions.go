@@ -43,7 +43,8 @@ func (t *Tallies) Run(ctx context.Context, id string, members *List, send func(n
 	for {
 		pause := tallyPause
 		if tally.IsSettled() {
-			pause = time.Second // only to notice other nodes
+			// A settled tally only needs to notice other nodes.
+			pause = time.Second
 		}
 		var message []byte
 		select {
@@ -54,7 +55,8 @@ func (t *Tallies) Run(ctx context.Context, id string, members *List, send func(n
 		case message = <-t.inbox:
 		}
 		now := time.Now()
-		isDue := message == nil || now.Sub(updated) >= tallyPause // most messages change the roster, and the tally knows that
+		// Most messages change the roster, and the tally already knows their content.
+		isDue := message == nil || now.Sub(updated) >= tallyPause
 		if current := members.Revisions(); current != of && isDue {
 			of = current
 			updated = now

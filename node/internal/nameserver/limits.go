@@ -29,8 +29,10 @@ type rateLimiter struct {
 }
 
 type rateSlot struct {
-	paidUntil time.Duration // since start; a network may be one second ahead
-	truncated bool          // whether the last query above the limit got a truncated response
+	// paidUntil is the time since the limiter's start up to which the network has used its rate. It may be one
+	// second ahead.
+	paidUntil time.Duration
+	truncated bool // whether the last query above the limit got a truncated response
 }
 
 func newRateLimiter(perSecond int) *rateLimiter {

@@ -28,12 +28,16 @@ const (
 )
 
 const (
-	returnTime = 5 * time.Second // from a node's last missed ping until it is Reachable again
+	// returnTime is the time from a node's last missed ping until it is Reachable again.
+	returnTime = 5 * time.Second
 
-	connectTimeout  = time.Second
-	connectInterval = 10 * time.Second // for each node, unless it is alive and its connections time out
-	maxConnections  = 16               // in one round
-	cutOffAfter     = 2                // timeouts in a row; a single timeout may be a lost packet, or a pause of this process
+	connectTimeout = time.Second
+	// connectInterval is the pause between two connections to a node, unless it is alive and its connections time
+	// out.
+	connectInterval = 10 * time.Second
+	// maxConnections limits the connections of one round.
+	maxConnections = 16
+	cutOffAfter    = 2 // timeouts in a row; a single timeout may be a lost packet, or a pause of this process
 )
 
 // A Peer is another node that is alive or has failed.
@@ -50,7 +54,8 @@ type Table struct {
 	missed    map[string]missedPing // by node name
 	isPinging bool                  // pings are repeated until missed is empty
 
-	ports map[string]port // of the nodes to connect to, by name
+	// ports has the nodes to connect to, by name.
+	ports map[string]port
 }
 
 type missedPing struct {
@@ -64,7 +69,7 @@ type port struct {
 
 	triedAt  time.Time // zero before the first connection
 	refused  bool
-	timeouts int // in a row
+	timeouts int // how many connections in a row have timed out
 }
 
 // PingStates returns the nodes that are Silent or Returning according to the pings alone, by name.

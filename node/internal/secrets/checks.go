@@ -85,7 +85,7 @@ type verdicts struct {
 }
 
 type verdict struct {
-	versions     [2]uint64 // of the secrets that were checked
+	versions     [2]uint64 // the versions of the secrets that were checked
 	err          error
 	hasValidPair bool
 }

@@ -92,7 +92,8 @@ func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, e
 	case ask.Content == "" || len(ask.Content) > maxContent:
 		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "content: a secret has 1 to %d bytes, not %d", maxContent, len(ask.Content))
 	}
-	if err := s.values.MayChange(ask.Name, source); err != nil { // before the checks, which say something about the content
+	// The permission is checked first, because the other checks reveal something about the content.
+	if err := s.values.MayChange(ask.Name, source); err != nil {
 		return api.Secret{}, saved.Problem("secret "+ask.Name, err)
 	}
 	previous, warning, err := s.checkContent(ask.Name, []byte(ask.Content))

@@ -35,7 +35,8 @@ type need struct {
 	content   content
 	path, key string // as in the route file; key is empty for all other content
 
-	upstream *routetable.Service // that sends an upstreamCredential
+	// upstream is the upstream that sends the secret, if content is upstreamCredential.
+	upstream *routetable.Service
 }
 
 // use is the field of an object that has a need.

@@ -63,7 +63,8 @@ func (c *Fetcher) fetch(ctx context.Context) (routes []gossip.FetchResult) {
 	c.mu.Lock()
 	c.answered = false
 	c.mu.Unlock()
-	ready := c.readyNodes() // before the fetch, because a peer can become ready after it has sent an empty state
+	// The ready nodes are read before the fetch, because a peer can become ready after it has sent an empty state.
+	ready := c.readyNodes()
 	var all sync.WaitGroup
 	for _, row := range c.table.Replicated() {
 		if row.BeforeReady && (row.Name == c.routes || !c.has(row.Name)) {

@@ -20,8 +20,9 @@ const (
 
 // statesGoal is the goal of having the states besides the route table that a node needs before it is ready.
 type statesGoal struct {
-	s       *Startup
-	timeout time.Duration // of the next fetch; it doubles up to statesTimeout or longestFetch
+	s *Startup
+	// timeout limits the next fetch. It doubles up to statesTimeout or longestFetch.
+	timeout time.Duration
 }
 
 // plan implements goal.

@@ -14,7 +14,7 @@ import (
 // tableGoal is the goal of knowing which route table the mesh has. Until then the node is not
 // ready: it would answer requests with 404, or by an outdated table.
 type tableGoal struct {
-	version       func() uint64               // of the table on this node
+	version       func() uint64               // returns the version of this node's table
 	changed       func() <-chan struct{}      // closed when the table changes
 	expectedTable func(names []string) string // names a node that may still bring a table; empty if none may
 	forgetStates  func()                      // makes the node fetch the other states again

@@ -87,7 +87,8 @@ func (im *importer) addBatch(batch api.TenantBatch) error {
 		}
 		plans = append(plans, t.Plan)
 	}
-	if len(im.hashes) > api.MaxTenantKeyBatch { // with the keys from the route table
+	// The count now includes the keys from the route table.
+	if len(im.hashes) > api.MaxTenantKeyBatch {
 		return batchTooLarge()
 	}
 	im.warnOfUnlistedPlans(plans...)
@@ -198,7 +199,7 @@ func (im *importer) putSettings(prefix string, t api.TenantRecord) (ids []uint64
 	var old settings
 	switch {
 	case im.find(t.Name) != nil:
-		a, _ := im.existing(t.Name) // it exists
+		a, _ := im.existing(t.Name) // find has shown that the tenant exists
 		ids = a.ids
 		old = im.settingsOf(t.Name, ids)
 		im.result.Existing++

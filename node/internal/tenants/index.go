@@ -40,20 +40,21 @@ type account struct {
 	name   string
 	ids    []uint64     // sorted
 	tenant *live.Tenant // nil if there are no IDs
-	hashes []hash       // also of the keys whose ID does not exist
+	// hashes includes the keys whose ID does not exist.
+	hashes []hash
 }
 
 type keyRef struct {
 	owner   *account
 	id      uint64
-	expires int64 // as in record
+	expires int64 // in the unit of record.expires
 }
 
 type keyName struct{ tenant, key string }
 
 type revocation struct {
 	keyName
-	time int64 // as in record
+	time int64 // in the unit of record.time
 }
 
 // revocationLifetime is how long a revoked key cannot be added again.
@@ -271,7 +272,7 @@ func (x *index) dropIfEmpty(a *account) {
 type settings struct {
 	plan, priority string
 	isSuspended    bool
-	created        int64 // as in record
+	created        int64 // in the unit of record.time
 }
 
 // settingsOf combines the entries of a tenant. Of several plans or priorities, the latest wins.

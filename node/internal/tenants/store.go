@@ -16,9 +16,10 @@ import (
 
 // Bounds of the state. They keep a node's memory within about twice what the benchmark measures.
 const (
-	maxTenants       = 200_000
-	maxKeys          = 500_000 // including revocations
-	maxKeysPerTenant = 100     // so that a tenant fits into a response, and its removal into the tombstones
+	maxTenants = 200_000
+	maxKeys    = 500_000 // including revocations
+	// maxKeysPerTenant lets a tenant fit into a response, and its removal into the tombstones.
+	maxKeysPerTenant = 100
 
 	maxEntries = 4*maxTenants + maxKeys
 	maxEntry   = routetable.MaxName + 32 // bytes of an entry's key
