@@ -211,7 +211,9 @@ func authorize(who Token, r *http.Request) *api.Problem {
 // isForSources reports whether callers with the role source may change what is at this path.
 func isForSources(path string) bool {
 	switch path {
-	case "/v1/endpoint-sets", "/v1/endpoint-sets/remove", renewSetsPath, "/v1/secrets", "/v1/secrets/remove", "/v1/routes", "/v1/routes/check", "/v1/routes/validate":
+	case "/v1/endpoint-sets", "/v1/endpoint-sets/remove", renewSetsPath,
+		"/v1/secrets", "/v1/secrets/remove",
+		"/v1/routes", "/v1/routes/check", "/v1/routes/validate":
 		return true
 	}
 	return false

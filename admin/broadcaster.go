@@ -203,7 +203,8 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request) {
 	mine := from.add()
 	if mine == nil {
 		w.Header().Set("Retry-After", "10")
-		writeError(w, api.NewProblem(http.StatusServiceUnavailable, "too many open status pages (limit %d): close one and try again", maxStreams))
+		const format = "too many open status pages (limit %d): close one and try again"
+		writeError(w, api.NewProblem(http.StatusServiceUnavailable, format, maxStreams))
 		return
 	}
 	defer from.remove(mine)

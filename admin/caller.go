@@ -12,7 +12,8 @@ type callerKey struct{}
 
 // withCaller adds the authenticated caller to the context of r.
 func withCaller(r *http.Request, who Token) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), callerKey{}, api.Caller{Name: callerID(who, r), Role: who.Role}))
+	identity := api.Caller{Name: callerID(who, r), Role: who.Role}
+	return r.WithContext(context.WithValue(r.Context(), callerKey{}, identity))
 }
 
 // callerOf returns the authenticated caller.

@@ -38,17 +38,20 @@ func (s *Server) addCertificates(get, post func(path string, h handler)) {
 		get("/v1/certificates/names/{name}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 			return node.CertificateStatus(r.PathValue("name"))
 		})
-		post("/v1/certificates/retry", withBody(func(r *http.Request, ask api.RetryCertificateRequest) (api.CertificateStatus, error) {
+		retry := func(r *http.Request, ask api.RetryCertificateRequest) (api.CertificateStatus, error) {
 			return node.RetryCertificate(r.Context(), ask.Name)
-		}))
-		post("/v1/certificates/import", withBody(func(_ *http.Request, ask api.ImportCertificatesRequest) ([]api.ImportedCertificate, error) {
+		}
+		post("/v1/certificates/retry", withBody(retry))
+		importAll := func(_ *http.Request, ask api.ImportCertificatesRequest) ([]api.ImportedCertificate, error) {
 			return node.ImportCertificates(ask.Certificates)
-		}))
+		}
+		post("/v1/certificates/import", withBody(importAll))
 	}
 	if node, ok := s.node.(certificateForgetter); ok {
-		post("/v1/certificates/forget", withBody(func(_ *http.Request, ask api.ForgetCertificateRequest) (api.ForgottenCertificate, error) {
+		forget := func(_ *http.Request, ask api.ForgetCertificateRequest) (api.ForgottenCertificate, error) {
 			return node.ForgetCertificate(ask.Name)
-		}))
+		}
+		post("/v1/certificates/forget", withBody(forget))
 	}
 	if node, ok := s.node.(CertificateLister); ok {
 		get("/v1/certificates", show(node.ServedCertificates))
@@ -57,7 +60,9 @@ func (s *Server) addCertificates(get, post func(path string, h handler)) {
 	if !ok {
 		return
 	}
-	get("/v1/certificates/replacement", func(http.ResponseWriter, *http.Request) (any, error) { return node.Replacement() })
+	get("/v1/certificates/replacement", func(http.ResponseWriter, *http.Request) (any, error) {
+		return node.Replacement()
+	})
 	post("/v1/certificates/replacement", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return node.ReplaceCertificates(r.Context())
 	})

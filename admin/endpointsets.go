@@ -39,7 +39,7 @@ func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) 
 			return renewer.RenewEndpointSets(sourceOf(r)), nil
 		})
 	}
-	post("/v1/endpoint-sets/remove", changeBySource(func(ask api.EndpointSetRequest, source string) (api.EndpointSet, error) {
+	remove := func(ask api.EndpointSetRequest, source string) (api.EndpointSet, error) {
 		if len(ask.Addresses) > 0 {
 			return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "addresses: a set is removed as a whole; to keep some, POST them to /v1/endpoint-sets")
 		}
@@ -50,5 +50,6 @@ func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) 
 			return remover.RemoveEndpointSetIn(ask.Name, ask.Region, source)
 		}
 		return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "region: this node removes sets only from its own region")
-	}))
+	}
+	post("/v1/endpoint-sets/remove", changeBySource(remove))
 }

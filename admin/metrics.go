@@ -14,7 +14,9 @@ import (
 // of promhttp these would be too long.
 func metricsHandler(metrics prometheus.Gatherer) http.Handler {
 	plain := promhttp.HandlerFor(metrics, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true})
-	return gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { plain.ServeHTTP(yieldingWriter{w}, r) }))
+	return gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		plain.ServeHTTP(yieldingWriter{w}, r)
+	}))
 }
 
 // yieldingWriter lets requests go first before each write.

@@ -89,8 +89,9 @@ func notFound(m *http.ServeMux) http.HandlerFunc {
 			writeError(w, api.NewProblem(http.StatusNotFound, "no such resource: %s", r.URL.Path))
 			return
 		}
-		w.Header().Set("Allow", strings.Join(allow, ", "))
-		writeError(w, api.NewProblem(http.StatusMethodNotAllowed, "%s supports only %s", r.URL.Path, strings.Join(allow, ", ")))
+		allowed := strings.Join(allow, ", ")
+		w.Header().Set("Allow", allowed)
+		writeError(w, api.NewProblem(http.StatusMethodNotAllowed, "%s supports only %s", r.URL.Path, allowed))
 	}
 }
 

@@ -63,6 +63,7 @@ func missingRoute(routes RouteLister, name string) error {
 func withoutParameter(r *http.Request, name string) *http.Request {
 	r = r.Clone(r.Context())
 	pairs := strings.Split(r.URL.RawQuery, "&") // the other pairs stay as they are, so that their errors are reported
-	r.URL.RawQuery = strings.Join(slices.DeleteFunc(pairs, func(pair string) bool { return strings.HasPrefix(pair, name+"=") }), "&")
+	isNamed := func(pair string) bool { return strings.HasPrefix(pair, name+"=") }
+	r.URL.RawQuery = strings.Join(slices.DeleteFunc(pairs, isNamed), "&")
 	return r
 }

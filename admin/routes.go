@@ -262,7 +262,8 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	if err != nil {
 		return nil, api.NewProblem(http.StatusBadRequest, "read body: %v", err)
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the body is complete, and the response may take longer
+	// The body is complete, and the response may take longer.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	return doc, nil
 }
 

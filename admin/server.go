@@ -245,7 +245,9 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 		return s.node.Events(r.Context(), mesh), nil
 	}))
 	m.HandleFunc("GET /v1/live", s.stream)
-	get("/v1/doctor", func(_ http.ResponseWriter, r *http.Request) (any, error) { return s.node.Doctor(r.Context()), nil })
+	get("/v1/doctor", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return s.node.Doctor(r.Context()), nil
+	})
 
 	post("/v1/drain", s.changeNode(func() error { s.node.Drain(); return nil }))
 	post("/v1/undrain", s.changeNode(func() error { s.node.Undrain(); return nil }))
@@ -319,8 +321,12 @@ func (s *Server) mux(metrics prometheus.Gatherer) *router {
 	if trials, ok := s.routes.(Trials); ok {
 		get("/v1/routes/trial", show(trials.Trials))
 		post("/v1/routes/trial/grow", growTrial(trials))
-		post("/v1/routes/trial/promote", func(_ http.ResponseWriter, r *http.Request) (any, error) { return trials.PromoteTrial(caller(r)) })
-		post("/v1/routes/trial/stop", func(_ http.ResponseWriter, r *http.Request) (any, error) { return trials.StopTrial(caller(r)) })
+		post("/v1/routes/trial/promote", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+			return trials.PromoteTrial(caller(r))
+		})
+		post("/v1/routes/trial/stop", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+			return trials.StopTrial(caller(r))
+		})
 	}
 
 	m.HandleFunc("GET /debug/pprof/", pprof.Index) // without cmdline, which would show secrets of the command line

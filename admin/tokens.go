@@ -86,7 +86,8 @@ func ParseTokens(path string, data []byte, getenv func(string) string) (Tokens, 
 		case len(f) != 3:
 			errs = append(errs, fmt.Errorf("%s:%d: a line must be NAME ROLE TOKEN", path, n))
 		case !slices.Contains([]string{RoleRead, RoleWrite, RoleSource, RolePurge, RoleTenants}, f[1]):
-			errs = append(errs, fmt.Errorf("%s:%d: %s: the role must be read, write, source, purge or tenants", path, n, f[0]))
+			const format = "%s:%d: %s: the role must be read, write, source, purge or tenants"
+			errs = append(errs, fmt.Errorf(format, path, n, f[0]))
 		case names[f[0]]:
 			errs = append(errs, fmt.Errorf("%s:%d: %s: duplicate name", path, n, f[0]))
 		default:

@@ -85,7 +85,11 @@ func pageTopics(node Node) []topic {
 		{name: "events", interval: 3 * time.Second, perNode: 200 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Events(ctx, true) }},
 	}
 	if lister, ok := node.(CertificateLister); ok {
-		all = append(all, topic{name: "certificates", interval: 15 * time.Second, load: func(context.Context) any { return lister.ServedCertificates() }})
+		all = append(all, topic{
+			name:     "certificates",
+			interval: 15 * time.Second,
+			load:     func(context.Context) any { return lister.ServedCertificates() },
+		})
 	}
 	if reports, ok := node.(TrafficReports); ok {
 		all = append(all, topic{

@@ -33,5 +33,6 @@ type ImportedCertificate struct {
 
 // ImportCertificates stores existing certificates on all nodes. It returns a result for each name, ordered by name.
 func (c *Client) ImportCertificates(ctx context.Context, certificates []CertificateWithKey) ([]ImportedCertificate, error) {
-	return post[[]ImportedCertificate](ctx, c, "/v1/certificates/import", ImportCertificatesRequest{Certificates: certificates})
+	request := ImportCertificatesRequest{Certificates: certificates}
+	return post[[]ImportedCertificate](ctx, c, "/v1/certificates/import", request)
 }

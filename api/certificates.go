@@ -76,7 +76,8 @@ type ReplacedCertificate struct {
 
 // Done reports whether nothing more will happen.
 func (r Replacement) Done() bool {
-	return r.Account != AccountOpen && !slices.ContainsFunc(r.Certificates, func(c ReplacedCertificate) bool { return !c.Done() })
+	isOpen := func(c ReplacedCertificate) bool { return !c.Done() }
+	return r.Account != AccountOpen && !slices.ContainsFunc(r.Certificates, isOpen)
 }
 
 // Done reports whether nothing more will happen.

@@ -159,7 +159,8 @@ func (c *Client) Validate(ctx context.Context, doc []byte) error {
 
 // Review is like Validate, but also returns the warnings. Nodes before version 0.6.0 return no warnings.
 func (c *Client) Review(ctx context.Context, doc []byte) (Validation, error) {
-	return decode[Validation](c.do(ctx, http.MethodPost, "/v1/routes/validate", nil, doc, contentType("application/yaml")))
+	header := contentType("application/yaml")
+	return decode[Validation](c.do(ctx, http.MethodPost, "/v1/routes/validate", nil, doc, header))
 }
 
 // Check asks all nodes whether they could serve the table after Apply. Nodes of version 0.1.0
@@ -310,11 +311,13 @@ func (c *Client) unreachable(err error) error {
 // parseProblem reads an error response. The server may be something else than a meshgw node.
 func parseProblem(resp *http.Response, body []byte) *Problem {
 	var p Problem
-	if media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); media == ProblemType && json.Unmarshal(body, &p) == nil {
+	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
+	if media == ProblemType && json.Unmarshal(body, &p) == nil {
 		p.Status = resp.StatusCode
 		p.Title = cmp.Or(p.Title, http.StatusText(p.Status))
 		if resp.Header.Get("X-Meshgw-Error") != "" { // only the proxy sends it
-			p.Detail = strings.TrimSpace(p.Detail + " This is not an admin port: use --admin with the port of the node's --admin (default 9901).")
+			const hint = " This is not an admin port: use --admin with the port of the node's --admin (default 9901)."
+			p.Detail = strings.TrimSpace(p.Detail + hint)
 		}
 		return &p
 	}

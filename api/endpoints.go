@@ -46,7 +46,8 @@ func (u EndpointUse) Blockers(version uint64) (all []string) {
 		case !n.Known:
 			all = append(all, n.Node+" no longer has this endpoint in its route table: its open "+unit+" are unknown")
 		case n.Weight > 0:
-			all = append(all, fmt.Sprintf("%s still sends %s: the endpoint has weight %d there", n.Node, unit, n.Weight))
+			const format = "%s still sends %s: the endpoint has weight %d there"
+			all = append(all, fmt.Sprintf(format, n.Node, unit, n.Weight))
 		case n.KeepsSessions:
 			all = append(all, n.Node+" still sends the requests of sticky sessions")
 		case n.Inflight == 1 && n.TCP:

@@ -34,11 +34,14 @@ func (c OnDemandCertificates) Text() string {
 // Faults describes in sentences what keeps the certificates of all customers from being renewed.
 func (c OnDemandCertificates) Faults() (faults []string) {
 	if c.AccountProblem != "" {
-		faults = append(faults, "the CA refuses the ACME account, so no certificate on demand can be issued or renewed: "+c.AccountProblem)
+		const refusal = "the CA refuses the ACME account, so no certificate on demand can be issued or renewed: "
+		faults = append(faults, refusal+c.AccountProblem)
 	}
 	if c.Stalled > 0 {
-		faults = append(faults, fmt.Sprintf("the last %d renewals of certificates on demand were refused or have failed, and the first of them is valid until %s UTC: "+
-			"check that tls_ask allows your customers' names, and that the CA can reach the nodes", c.Stalled, c.StalledUntil.UTC().Format(time.DateTime)))
+		const format = "the last %d renewals of certificates on demand were refused or have failed, " +
+			"and the first of them is valid until %s UTC: " +
+			"check that tls_ask allows your customers' names, and that the CA can reach the nodes"
+		faults = append(faults, fmt.Sprintf(format, c.Stalled, c.StalledUntil.UTC().Format(time.DateTime)))
 	}
 	return faults
 }

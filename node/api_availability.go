@@ -25,7 +25,8 @@ func (n *Node) Drain() { n.availability.Drain() }
 
 // Undrain puts this node into rotation again.
 func (n *Node) Undrain() {
-	_ = n.availability.Rotate(roster.DrainRequest{}) // the error is logged, and the status shows that the drain is still kept
+	// The error is logged, and the status shows that the drain is still kept.
+	_ = n.availability.Rotate(roster.DrainRequest{})
 }
 
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an

@@ -16,7 +16,12 @@ func (n *Node) ServedCertificates() []api.ServedCertificate {
 	}
 	if n.automatic.certificates != nil {
 		for name, life := range n.automatic.certificates.Lives() {
-			all = append(all, api.ServedCertificate{Names: []string{name}, Automatic: true, Until: life.Until, Renew: life.Renew})
+			all = append(all, api.ServedCertificate{
+				Names:     []string{name},
+				Automatic: true,
+				Until:     life.Until,
+				Renew:     life.Renew,
+			})
 		}
 	}
 	slices.SortFunc(all, func(a, b api.ServedCertificate) int {

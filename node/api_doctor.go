@@ -29,7 +29,8 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 	for _, a := range answers {
 		// Another node can answer, for example at a loopback address, which every machine has.
 		if a.Value.Node != a.Node {
-			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: a.Value.Node + " answers at its address"})
+			reason := a.Value.Node + " answers at its address"
+			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: reason})
 			continue
 		}
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
@@ -38,7 +39,10 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 	for _, u := range unanswered {
 		info := m.Find(u.Node)
 		if info.Alive() && info.Report.IsUnsupported() {
-			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{Name: u.Node, Reason: members.UnsupportedError{Build: info.Report.Build}.Error()})
+			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{
+				Name:   u.Node,
+				Reason: members.UnsupportedError{Build: info.Report.Build}.Error(),
+			})
 			continue
 		}
 		round.Silent = append(round.Silent, doctor.Unreachable{

@@ -48,7 +48,9 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 		f = n.factsWith(nil)
 		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
 	}
-	f.Traffic = slices.DeleteFunc(traffic, func(t doctor.Traffic) bool { return n.features.diverts(table.Rule(t.Route)) })
+	f.Traffic = slices.DeleteFunc(traffic, func(t doctor.Traffic) bool {
+		return n.features.diverts(table.Rule(t.Route))
+	})
 	return f
 }
 
@@ -71,7 +73,12 @@ func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
 		if !ok {
 			i = len(all)
 			place[[2]string{region, effect}] = len(all)
-			all = append(all, doctor.EmptyRegion{Region: region, Kind: kind, Name: name, Reason: known.Explain(region, effect)})
+			all = append(all, doctor.EmptyRegion{
+				Region: region,
+				Kind:   kind,
+				Name:   name,
+				Reason: known.Explain(region, effect),
+			})
 		}
 		all[i].Objects++
 	}
@@ -328,7 +335,13 @@ func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
 		return nil
 	}
 	for name, c := range n.automatic.certificates.Lives() {
-		all = append(all, doctor.Certificate{Use: doctor.ByACME, Names: name, From: c.From, Until: c.Until, Renew: c.Renew})
+		all = append(all, doctor.Certificate{
+			Use:   doctor.ByACME,
+			Names: name,
+			From:  c.From,
+			Until: c.Until,
+			Renew: c.Renew,
+		})
 	}
 	slices.SortFunc(all, func(a, b doctor.Certificate) int {
 		return cmp.Or(a.ReplaceBy().Compare(b.ReplaceBy()), cmp.Compare(a.Names, b.Names))

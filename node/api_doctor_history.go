@@ -36,7 +36,8 @@ func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose fun
 	h.past.Store(&h.saved)
 	loop.Every(ctx, doctor.LookEvery, func(time.Time) { h.add(dir, diagnose()) })
 	last := diagnose()
-	last.Checks = slices.DeleteFunc(last.Checks, func(c api.Check) bool { return c.Name != api.CheckErrors }) // the rest is of a node that has left
+	// The other checks would describe a node that has left the mesh.
+	last.Checks = slices.DeleteFunc(last.Checks, func(c api.Check) bool { return c.Name != api.CheckErrors })
 	h.at = time.Time{}
 	h.add(dir, last)
 }

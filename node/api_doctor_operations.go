@@ -61,7 +61,11 @@ func (n *Node) unfinished() doctor.Unfinished {
 		u.SeedsLost = append(u.SeedsLost, doctor.SeedLost(s))
 	}
 	for _, s := range n.mesh.KeyMismatches() {
-		u.Strangers = append(u.Strangers, doctor.KeyStranger{IP: s.IP, Since: s.Since.UTC(), Certificate: s.Certificate})
+		u.Strangers = append(u.Strangers, doctor.KeyStranger{
+			IP:          s.IP,
+			Since:       s.Since.UTC(),
+			Certificate: s.Certificate,
+		})
 	}
 	for _, e := range n.plane.Unanswered() {
 		u.Unanswered = append(u.Unanswered, doctor.NoAnswer{

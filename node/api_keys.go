@@ -59,7 +59,9 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 		}
 	}
 	answers, unanswered := calls.Decode[[]gossip.HeldKey](g.call(ctx, keysService, nil))
-	all.Unanswered = slices.DeleteFunc(unanswered, func(u api.Unanswered) bool { return slices.Contains(all.Failed, u.Node) })
+	all.Unanswered = slices.DeleteFunc(unanswered, func(u api.Unanswered) bool {
+		return slices.Contains(all.Failed, u.Node)
+	})
 	for _, a := range answers {
 		for _, k := range a.Value {
 			mergeKey(&all, a.Node, k)

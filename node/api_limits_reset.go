@@ -92,7 +92,8 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 		return 0, api.NewProblem(http.StatusUnprocessableEntity, "key: expected 16 hexadecimal digits, as 'meshgw limits show' lists them")
 	}
 	for _, use := range n.Limits(ctx, hash, true) {
-		if use.Name == limit && slices.ContainsFunc(use.Keys, func(k api.LimitKey) bool { return k.Key == hash && k.Kind == "rate" }) {
+		isWanted := func(k api.LimitKey) bool { return k.Key == hash && k.Kind == "rate" }
+		if use.Name == limit && slices.ContainsFunc(use.Keys, isWanted) {
 			return quota.Key(key), nil
 		}
 	}

@@ -55,7 +55,8 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(http.StatusServiceUnavailable, "the removal of %s may not have reached the other nodes: %v", name, err)
 	}
-	if report := n.members.Roster.Find(name); report != nil && slices.Contains(n.members.UnheardPeers(), name) { // no event of Serf deletes it here
+	// No event of Serf deletes the report of a peer that this node has not heard from.
+	if report := n.members.Roster.Find(name); report != nil && slices.Contains(n.members.UnheardPeers(), name) {
 		n.members.Roster.Delete(report.ID)
 	}
 	return member, nil

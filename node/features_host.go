@@ -22,7 +22,8 @@ type featureMesh struct {
 
 func (m featureMesh) Nodes() (all []filter.Node) {
 	for _, info := range m.members.All() {
-		if member := &info.Member; member.Node && (member.Status == api.MemberAlive || member.Status == api.MemberFailed) {
+		member := &info.Member
+		if member.Node && (member.Status == api.MemberAlive || member.Status == api.MemberFailed) {
 			all = append(all, filter.Node{Name: member.Name, Alive: member.Status == api.MemberAlive})
 		}
 	}

@@ -14,7 +14,8 @@ import (
 
 func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services map[string]gossip.Service) gossip.Config {
 	c := g.self.Config.Gossip
-	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.Dir, keyUsageFile) // without it, keys seem to be newer than they are
+	// Without this file, the keys seem to be newer than they are.
+	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.Dir, keyUsageFile)
 	var secure *gossip.StreamTLS
 	if g.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{Client: g.meshTLS.StreamClient, Server: g.meshTLS.StreamServer, Prefer: c.Streams == "prefer"}

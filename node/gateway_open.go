@@ -140,7 +140,12 @@ func (g *gateway) loadStates() (err error) {
 	}
 	g.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { g.plane.RefreshEndpoints() })
 	g.secrets = secrets.New(self.encryptsGossip, self.Now, g.tablesInService, g.secretsChanged)
-	g.tickets = rotating.New(rotating.Config{Name: ticketKeysState, Lifetime: listeners.TicketLifetime, Now: self.Now, Push: g.states.Push})
+	g.tickets = rotating.New(rotating.Config{
+		Name:     ticketKeysState,
+		Lifetime: listeners.TicketLifetime,
+		Now:      self.Now,
+		Push:     g.states.Push,
+	})
 	g.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
 	g.rotation = availability.NewRotation()
 	g.tallies = members.NewTallies()
@@ -203,7 +208,8 @@ func (g *gateway) createMesh(queries map[string]func([]byte) []byte, services ma
 	if err := g.features.join(g.states, services); err != nil {
 		return err
 	}
-	if g.mesh.Mesh, err = gossip.New(g.gossipConfig(queries, services), gossipStates(g.states), g.self.Log); err != nil {
+	gossipConfig := g.gossipConfig(queries, services)
+	if g.mesh.Mesh, err = gossip.New(gossipConfig, gossipStates(g.states), g.self.Log); err != nil {
 		return err
 	}
 	g.states.Connect(g.mesh.Push)

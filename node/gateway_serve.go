@@ -21,7 +21,9 @@ func (g *gateway) serve(ctx context.Context, admin func(context.Context) error, 
 	group, inner := errgroup.WithContext(context.WithoutCancel(ctx))
 	g.releaseRequests = g.limiter.HoldRequests(longestHold)
 	defer g.releaseRequests()
-	plane := startTask(inner, group, func(ctx context.Context) error { return g.plane.Serve(ctx, g.ports.ForRequests...) })
+	plane := startTask(inner, group, func(ctx context.Context) error {
+		return g.plane.Serve(ctx, g.ports.ForRequests...)
+	})
 	limiter := startTask(inner, group, func(ctx context.Context) error { g.limiter.Run(ctx); return nil })
 	mesh := startTask(inner, group, func(ctx context.Context) error {
 		err := g.mesh.Run(ctx)

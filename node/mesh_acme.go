@@ -153,7 +153,8 @@ func (t *automaticTLS) askChallenge(ctx context.Context, question string) string
 		}
 		asked++
 		go func() {
-			answer, _ := t.mesh.Call(ctx, m.Name, acmeService, []byte(question)) // without an answer, another node may have it
+			// If this node does not answer, another node may have the challenge.
+			answer, _ := t.mesh.Call(ctx, m.Name, acmeService, []byte(question))
 			select {
 			case answers <- string(answer):
 			case <-ctx.Done():

@@ -143,7 +143,8 @@ func (d *meshDNS) serve(ctx context.Context) {
 			break
 		}
 	}
-	doubts := zoneDoubts{incomplete: d.isIncomplete(), challenges: d.hasPeers()} // first, so that the members are at least as new
+	// The doubts are read first, so that the members are at least as new.
+	doubts := zoneDoubts{incomplete: d.isIncomplete(), challenges: d.hasPeers()}
 	d.server.SetZone(d.zone(d.members.All(), doubts))
 	var running sync.WaitGroup
 	running.Go(func() { d.followMembers(ctx) })

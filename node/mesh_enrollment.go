@@ -34,7 +34,9 @@ func (g *gateway) sharedSecrets() (all []string) {
 		all = append(all, "the secrets of the mesh, which 'meshgw secret put' replaces: "+strings.Join(names, ", "))
 	}
 	if g.automatic.certificates != nil {
-		all = append(all, "the private keys of the ACME certificates and of the ACME account, which 'meshgw cert replace' replaces")
+		const keys = "the private keys of the ACME certificates and of the ACME account, " +
+			"which 'meshgw cert replace' replaces"
+		all = append(all, keys)
 	}
 	return append(all,
 		"the keys of login cookies and of TLS session tickets, which 'meshgw logout --all' replaces",

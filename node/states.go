@@ -43,7 +43,13 @@ func (g *gateway) stateRows() []states.Row {
 		g.tickets.Row(),
 	}
 	if c := g.automatic.certificates; c != nil {
-		rows = append(rows, states.Row{Name: certificatesState, State: c.Store(), File: c.File(), Encrypted: true, BeforeReady: true})
+		rows = append(rows, states.Row{
+			Name:        certificatesState,
+			State:       c.Store(),
+			File:        c.File(),
+			Encrypted:   true,
+			BeforeReady: true,
+		})
 	}
 	return rows
 }

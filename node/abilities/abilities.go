@@ -47,7 +47,8 @@ func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
 	for _, rule := range rules {
 		object := rule.Spec.ID().String()
 		for _, missing := range n.Missing(rule) {
-			problems = append(problems, api.Mistake{Object: object, Detail: missing, Warning: true}) // other nodes may have it
+			// This is only a warning, because other nodes may have what is missing.
+			problems = append(problems, api.Mistake{Object: object, Detail: missing, Warning: true})
 		}
 		for _, method := range rule.Auth {
 			file, field := credentials.FileOf(method)
@@ -94,7 +95,11 @@ func (n Node) upstreamCredentials(upstreams []*routetable.Service) (problems []a
 			continue
 		}
 		if _, err := boundsecret.Load(n.Secrets, u, u.Endpoints...); err != nil {
-			problems = append(problems, api.Mistake{Object: u.Spec.ID().String(), Field: "credentials.secret", Detail: err.Error()})
+			problems = append(problems, api.Mistake{
+				Object: u.Spec.ID().String(),
+				Field:  "credentials.secret",
+				Detail: err.Error(),
+			})
 		}
 	}
 	return problems

@@ -88,7 +88,9 @@ func (k *asker) mayCall(key string) bool {
 	if now.Sub(k.second).Abs() >= time.Second {
 		k.second = now
 		k.started = 0
-		maps.DeleteFunc(k.declined, func(_ string, until time.Time) bool { return !now.Before(until) || until.Sub(now) > refusalMemory })
+		maps.DeleteFunc(k.declined, func(_ string, until time.Time) bool {
+			return !now.Before(until) || until.Sub(now) > refusalMemory
+		})
 	}
 	if now.Before(k.declined[key]) || k.started >= callsPerSecond {
 		return false
@@ -120,7 +122,8 @@ func (k *asker) ask(ctx context.Context, address, name string) verdict {
 		k.setProblem("")
 		return rejected
 	default:
-		k.setProblem(fmt.Sprintf("the tls_ask URL answered with status %d for %s; expected 2xx, 403 or 404", status, name))
+		const format = "the tls_ask URL answered with status %d for %s; expected 2xx, 403 or 404"
+		k.setProblem(fmt.Sprintf(format, status, name))
 	}
 	return unanswered
 }

@@ -221,7 +221,8 @@ func (a *authority) register(ctx context.Context, client *acme.Client, key strin
 	account, err := client.GetAccount(ctx, known)
 	if _, refused := errors.AsType[acme.Problem](err); refused {
 		if account, err = a.create(ctx, client, signer); err != nil {
-			if opened, missing := client.GetAccount(ctx, known); missing == nil { // another node may have used the binding meanwhile
+			// Another node may have used the binding meanwhile.
+			if opened, missing := client.GetAccount(ctx, known); missing == nil {
 				account = opened
 				err = nil
 			}
@@ -242,7 +243,8 @@ func (a *authority) create(ctx context.Context, client *acme.Client, signer cryp
 		account.Contact = []string{"mailto:" + a.settings.Email}
 	}
 	if a.settings.KeyID != "" {
-		if err := account.SetExternalAccountBinding(ctx, client, acme.EAB{KeyID: a.settings.KeyID, MACKey: string(a.settings.MACKey)}); err != nil {
+		binding := acme.EAB{KeyID: a.settings.KeyID, MACKey: string(a.settings.MACKey)}
+		if err := account.SetExternalAccountBinding(ctx, client, binding); err != nil {
 			return acme.Account{}, fmt.Errorf("bind it: %w", err)
 		}
 	}

@@ -136,7 +136,8 @@ func (a *Automatic) TLSChallenge(ctx context.Context, serverName string) *tls.Ce
 	if isAddress(name) {
 		kind = "ip"
 	}
-	c, err := acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: acme.Identifier{Type: kind, Value: name}, KeyAuthorization: answer})
+	challenge := acme.Challenge{Identifier: acme.Identifier{Type: kind, Value: name}, KeyAuthorization: answer}
+	c, err := acmez.TLSALPN01ChallengeCert(challenge)
 	if err != nil {
 		return nil
 	}

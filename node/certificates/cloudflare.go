@@ -103,7 +103,8 @@ func readCloudflareToken(file string) (string, error) {
 		return "", err
 	}
 	token := strings.TrimSpace(string(text))
-	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`="':`, r) }) {
+	isForeign := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`="':`, r) }
+	if token == "" || strings.ContainsFunc(token, isForeign) {
 		return "", errors.New("the file must contain only the API token, without a name or quotes")
 	}
 	return token, nil
@@ -125,7 +126,8 @@ func (c *cloudflareRecords) alias(ctx context.Context, name string) (string, err
 func (c *cloudflareRecords) add(ctx context.Context, r txtRecord) error {
 	if comesFromWildcard(ctx, r, c.alias) {
 		err := c.addAt(ctx, r, r.name)
-		if !errors.Is(err, errUnknownZone) && !errors.Is(err, errAliasExists) { // otherwise only the target can have the record
+		// After these two errors, only the target can have the record.
+		if !errors.Is(err, errUnknownZone) && !errors.Is(err, errAliasExists) {
 			return err
 		}
 	}
@@ -144,7 +146,8 @@ func (c *cloudflareRecords) addAt(ctx context.Context, r txtRecord, at string) e
 			record: libdns.TXT{Name: libdns.RelativeName(at, zone), TTL: cloudflareTTL, Text: r.value},
 		}
 		_, err := provider.AppendRecords(ctx, placed.zone, []libdns.Record{placed.record})
-		if err != nil && strings.HasPrefix(err.Error(), "expected 1 zone, got 0") { // the API hides zones that the token may not read
+		// The API hides zones that the token may not read.
+		if err != nil && strings.HasPrefix(err.Error(), "expected 1 zone, got 0") {
 			continue
 		}
 		c.placed.Store(r, placed) // even after an error, because only the response may have been lost

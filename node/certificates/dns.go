@@ -288,7 +288,8 @@ func (u *dnsUpdate) zoneOf(ctx context.Context, name string) (string, error) {
 			return "", fmt.Errorf("ask %s for the zone of %s: %w", u.server, name, err)
 		}
 		for _, record := range answer.Answer {
-			if soa, ok := record.(*dns.SOA); ok && dns.IsSubDomain(soa.Hdr.Name, name) { // else a CNAME record led there
+			// The SOA record of another zone means that a CNAME record led there.
+			if soa, ok := record.(*dns.SOA); ok && dns.IsSubDomain(soa.Hdr.Name, name) {
 				return soa.Hdr.Name, nil
 			}
 		}

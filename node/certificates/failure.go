@@ -82,7 +82,9 @@ func concernsAccount(err error) bool {
 // concernsTXT reports whether the failed challenge of a problem is DNS-01.
 func concernsTXT(problem acme.Problem) bool {
 	authorization, _ := problem.Resource.(acme.Authorization)
-	return slices.ContainsFunc(authorization.Challenges, func(c acme.Challenge) bool { return c.Error != nil && c.Type == acme.ChallengeTypeDNS01 })
+	return slices.ContainsFunc(authorization.Challenges, func(c acme.Challenge) bool {
+		return c.Error != nil && c.Type == acme.ChallengeTypeDNS01
+	})
 }
 
 // describe is failureOf for the errors of the CA and of the connection to it.

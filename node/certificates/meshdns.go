@@ -46,5 +46,6 @@ func explainMeshDNS(err error, name, zone string) string {
 	} else if host != zone {
 		needs += ", and has no names other than its own and those of the regions"
 	}
-	return oneLine(fmt.Sprintf("the CA does not find the challenge for %s in DNS: %s (%s)", name, needs, problem.Detail))
+	const format = "the CA does not find the challenge for %s in DNS: %s (%s)"
+	return oneLine(fmt.Sprintf(format, name, needs, problem.Detail))
 }

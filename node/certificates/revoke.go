@@ -49,7 +49,8 @@ func (a *authority) closeAccount(ctx context.Context, key string) error {
 		return nil
 	}
 	if err == nil {
-		_, err = client.UpdateAccount(ctx, acme.Account{PrivateKey: signer, Location: known.Location, Status: acme.StatusDeactivated})
+		closed := acme.Account{PrivateKey: signer, Location: known.Location, Status: acme.StatusDeactivated}
+		_, err = client.UpdateAccount(ctx, closed)
 	}
 	return err
 }

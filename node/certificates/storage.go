@@ -20,7 +20,13 @@ import (
 const stateFile = "certificates.snapshot"
 
 func newFile(store *issuance.Store) *saved.File {
-	file := saved.NewFile(saved.Content{Name: stateFile, Snapshot: store.Snapshot, Merge: store.Restore, Records: store, SameKey: sealed.SameKey})
+	file := saved.NewFile(saved.Content{
+		Name:     stateFile,
+		Snapshot: store.Snapshot,
+		Merge:    store.Restore,
+		Records:  store,
+		SameKey:  sealed.SameKey,
+	})
 	store.Watch(file.Changed)
 	return file
 }

@@ -118,7 +118,8 @@ func (l *Listen) Names() []string {
 
 // AsksClients reports whether a listener requests client certificates.
 func (l *Listen) AsksClients() bool {
-	return l.ClientCA != "" || slices.ContainsFunc(l.More, func(m MoreListener) bool { return m.TLS != nil && m.TLS.ClientCA != "" })
+	hasClientCA := func(m MoreListener) bool { return m.TLS != nil && m.TLS.ClientCA != "" }
+	return l.ClientCA != "" || slices.ContainsFunc(l.More, hasClientCA)
 }
 
 // Certificate names the PEM files of a certificate chain and its key.

@@ -34,12 +34,56 @@ const (
 
 func (d *draft) dnsSettings() []Setting {
 	return []Setting{
-		{Flag: "dns", Key: "listen.dns", Value: "ADDR", Absent: "closed", Help: "listen address for DNS queries, over UDP and TCP; it makes this node a name server of --dns-zone", set: address(&d.Listen.DNS)},
-		{Flag: "dns-zone", Key: "dns.zone", Value: "NAME", Absent: "none", Help: "DNS zone that is delegated to the mesh, and that resolves to the serving nodes", set: d.dnsZone},
-		{Flag: "dns-name-servers", Key: "dns.name_servers", Value: "NAMES", Absent: "none", Many: true, Help: "host names of the zone's name servers, as in the NS records at your DNS provider", set: d.nameServers},
-		{Flag: "dns-ttl", Key: "dns.ttl", Value: "D", Default: "30s", Help: "how long resolvers may cache an answer; --drain must be longer", set: dnsTTL(&d.DNS.TTL)},
-		{Flag: "dns-rate-limit", Key: "dns.rate_limit", Value: "N", Default: "1000", Help: "maximum number of UDP answers per second to one network (/24 for IPv4, /56 for IPv6); 0 turns the limit off", set: number(&d.DNS.RateLimit, 0, 1<<24)},
-		{Flag: "public-addresses", Key: "node.public_addresses", Value: "IPS", Absent: "the node is in no DNS answer", Many: true, Help: "IP addresses at which clients reach this node, for the answers of --dns-zone", set: d.publicAddresses},
+		{
+			Flag:   "dns",
+			Key:    "listen.dns",
+			Value:  "ADDR",
+			Absent: "closed",
+			Help:   "listen address for DNS queries, over UDP and TCP; it makes this node a name server of --dns-zone",
+			set:    address(&d.Listen.DNS),
+		},
+		{
+			Flag:   "dns-zone",
+			Key:    "dns.zone",
+			Value:  "NAME",
+			Absent: "none",
+			Help:   "DNS zone that is delegated to the mesh, and that resolves to the serving nodes",
+			set:    d.dnsZone,
+		},
+		{
+			Flag:   "dns-name-servers",
+			Key:    "dns.name_servers",
+			Value:  "NAMES",
+			Absent: "none",
+			Many:   true,
+			Help:   "host names of the zone's name servers, as in the NS records at your DNS provider",
+			set:    d.nameServers,
+		},
+		{
+			Flag:    "dns-ttl",
+			Key:     "dns.ttl",
+			Value:   "D",
+			Default: "30s",
+			Help:    "how long resolvers may cache an answer; --drain must be longer",
+			set:     dnsTTL(&d.DNS.TTL),
+		},
+		{
+			Flag:    "dns-rate-limit",
+			Key:     "dns.rate_limit",
+			Value:   "N",
+			Default: "1000",
+			Help:    "maximum number of UDP answers per second to one network (/24 for IPv4, /56 for IPv6); 0 turns the limit off",
+			set:     number(&d.DNS.RateLimit, 0, 1<<24),
+		},
+		{
+			Flag:   "public-addresses",
+			Key:    "node.public_addresses",
+			Value:  "IPS",
+			Absent: "the node is in no DNS answer",
+			Many:   true,
+			Help:   "IP addresses at which clients reach this node, for the answers of --dns-zone",
+			set:    d.publicAddresses,
+		},
 	}
 }
 
@@ -134,5 +178,6 @@ func (c Config) dnsWarnings() []string {
 	if c.DNS.Zone == "" || len(c.DNS.PublicAddresses) == 0 || c.Drain.AcceptFor > c.DNS.TTL {
 		return nil
 	}
-	return []string{fmt.Sprintf("resolvers cache this node's address for %v, but it stops accepting requests after %v: set --drain above --dns-ttl", c.DNS.TTL, c.Drain.AcceptFor)}
+	const format = "resolvers cache this node's address for %v, but it stops accepting requests after %v: set --drain above --dns-ttl"
+	return []string{fmt.Sprintf(format, c.DNS.TTL, c.Drain.AcceptFor)}
 }

@@ -24,7 +24,8 @@ func environment(environ []string) map[string]string {
 func bare(value string) string {
 	value = strings.TrimRight(value, "\r")
 	for _, quote := range []string{`"`, "'"} {
-		if inner, quoted := strings.CutPrefix(value, quote); quoted && inner != "" && strings.Index(inner, quote) == len(inner)-1 {
+		inner, quoted := strings.CutPrefix(value, quote)
+		if quoted && inner != "" && strings.Index(inner, quote) == len(inner)-1 {
 			return strings.TrimSuffix(inner, quote)
 		}
 	}
@@ -34,7 +35,8 @@ func bare(value string) string {
 // mistypedVariables returns a warning for each variable that looks like a misspelt one. Others are no
 // mistake: Kubernetes sets some for a service called meshgw, such as MESHGW_SERVICE_HOST.
 func mistypedVariables(env map[string]string) (warnings []string) {
-	known := map[string]struct{}{"CONFIG": {}, "TOKEN": {}, "CA": {}, "CERT": {}, "KEY": {}} // all but the first are for other commands
+	// All of these but CONFIG are for other commands.
+	known := map[string]struct{}{"CONFIG": {}, "TOKEN": {}, "CA": {}, "CERT": {}, "KEY": {}}
 	for _, s := range settings() {
 		known[strings.TrimPrefix(s.Env(), envPrefix)] = struct{}{}
 	}

@@ -183,7 +183,8 @@ func (d *draft) place(flag string) string { return cmp.Or(d.origin[flag], "--"+f
 func (c Config) Warnings() []string {
 	all := slices.Clone(c.mistyped)
 	if c.Gossip.KeyringFile == "" {
-		all = append(all, "gossip on "+c.Gossip.Bind+" is not encrypted: set --keyring to encrypt it and to accept nodes on other machines")
+		const advice = "set --keyring to encrypt it and to accept nodes on other machines"
+		all = append(all, "gossip on "+c.Gossip.Bind+" is not encrypted: "+advice)
 	} else if c.Gossip.RPCAuth == "" {
 		all = append(all, "every local user can read and change the gossip keys over Serf's RPC: set --rpc-auth")
 	}
@@ -191,7 +192,8 @@ func (c Config) Warnings() []string {
 	all = append(all, c.dnsWarnings()...)
 	hasPlainTokens := c.AdminTokensFile != "" && c.AdminTLS.Cert == ""
 	if hasPlainTokens && !Loopback(c.Listen.Admin) && !c.AdminNoTLSWarning {
-		all = append(all, "tokens of the admin API are sent unencrypted to "+c.Listen.Admin+": set --admin-tls-cert and --admin-tls-key")
+		const advice = "set --admin-tls-cert and --admin-tls-key"
+		all = append(all, "tokens of the admin API are sent unencrypted to "+c.Listen.Admin+": "+advice)
 	}
 	if c.Insecure {
 		all = append(all, "--insecure is set: anyone on the network can read and forge unencrypted traffic")

@@ -65,7 +65,9 @@ func (m *MeshTLS) Reload() error {
 		if err != nil {
 			return fmt.Errorf("read mesh CA: %w", err)
 		}
-		external = slices.DeleteFunc(external, func(c *x509.Certificate) bool { return slices.ContainsFunc(trusted, c.Equal) })
+		external = slices.DeleteFunc(external, func(c *x509.Certificate) bool {
+			return slices.ContainsFunc(trusted, c.Equal)
+		})
 		trusted = append(trusted, external...)
 	}
 	roots := pool(trusted)

@@ -162,7 +162,8 @@ func (s *Store) MissingFor(rule *routetable.Rule) []string {
 		source := s.sources[nameOf(a)]
 		s.mu.Unlock()
 		if source != nil && !source.ready() {
-			all = append(all, fmt.Sprintf("auth by %s accepts no request, because it is not loaded: %v", source.redacted(), cmp.Or(source.lastError(), errNotRead)))
+			const format = "auth by %s accepts no request, because it is not loaded: %v"
+			all = append(all, fmt.Sprintf(format, source.redacted(), cmp.Or(source.lastError(), errNotRead)))
 		}
 	}
 	return all

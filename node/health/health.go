@@ -77,7 +77,8 @@ func checkHealthEntry(key string, value []byte) (err error) {
 
 // SetVerdicts replaces the verdicts of this node and returns whether they changed.
 func (h *State) SetVerdicts(verdicts []failover.Verdict) (news bool) {
-	value := failover.AppendVerdicts(nil, failover.Verdicts{Incarnation: h.incarnation, Region: h.region, Verdicts: verdicts})
+	own := failover.Verdicts{Incarnation: h.incarnation, Region: h.region, Verdicts: verdicts}
+	value := failover.AppendVerdicts(nil, own)
 	return h.put(verdictsPrefix+h.self, value)
 }
 
@@ -103,7 +104,8 @@ func (h *State) SetLoads(loads []failover.Load) {
 	if failover.WorthSending(h.reportedLoads, loads) {
 		h.reportedLoads = loads
 	}
-	value := failover.AppendLoads(nil, failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: h.reportedLoads})
+	own := failover.Loads{Incarnation: h.incarnation, Region: h.region, Loads: h.reportedLoads}
+	value := failover.AppendLoads(nil, own)
 	h.mu.Unlock()
 	h.put(key, value)
 }

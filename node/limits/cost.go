@@ -86,7 +86,8 @@ func (l *Limiter) withRecordedUse(keys []api.LimitKey, used map[quota.Key]int64)
 	for key, tokens := range used {
 		switch i, isInUse := index[hexKey(key)]; {
 		case !isInUse && tokens > 0:
-			keys = append(keys, l.describe(quota.KeyStatus{Key: key, Limit: &quota.Limit{}, Mode: "normal", Used: float64(tokens)}))
+			status := quota.KeyStatus{Key: key, Limit: &quota.Limit{}, Mode: "normal", Used: float64(tokens)}
+			keys = append(keys, l.describe(status))
 		case isInUse && keys[i].Pool == nil:
 			keys[i].Used = tokens
 		}

@@ -105,8 +105,12 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 		hasRoutes = c.Routes.HasTable
 	}
 	l := &Limiter{
-		self:           NodeID(id.ID),
-		engine:         quota.New(0, quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}),
+		self: NodeID(id.ID),
+		engine: quota.New(0, quota.Config{
+			Self:         NodeID(id.ID),
+			Incarnation:  id.Incarnation,
+			ReclaimAfter: c.ReclaimAfter,
+		}),
 		epoch:          time.Now(),
 		state:          state,
 		mesh:           mesh,

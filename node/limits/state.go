@@ -65,7 +65,13 @@ func newState(now func() time.Time) *State {
 	s.log = zerolog.Nop()
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*(maxRecords+maxMonthlyRecords) + 1, Key: 64, Value: 128}, s.checkEntry)
-	s.file = saved.NewFile(saved.Content{Name: stateFile, Snapshot: s.Snapshot, Restore: s.restore, Merge: s.Merge, Digest: s.Digest})
+	s.file = saved.NewFile(saved.Content{
+		Name:     stateFile,
+		Snapshot: s.Snapshot,
+		Restore:  s.restore,
+		Merge:    s.Merge,
+		Digest:   s.Digest,
+	})
 	s.quotas.Store(&map[uint64]*quota.Limit{})
 	own := new(quota.Secret)
 	_, _ = rand.Read(own[:]) // never fails, see crypto/rand

@@ -161,5 +161,7 @@ func OnlyOfTenant(uses []api.LimitUse, tenant string) []api.LimitUse {
 	for i := range uses {
 		uses[i].Keys = busiest(slices.DeleteFunc(uses[i].Keys, isOfOther))
 	}
-	return slices.DeleteFunc(uses, func(u api.LimitUse) bool { return len(u.Keys) == 0 && u.Name != tenantPrefix+tenant })
+	return slices.DeleteFunc(uses, func(u api.LimitUse) bool {
+		return len(u.Keys) == 0 && u.Name != tenantPrefix+tenant
+	})
 }

@@ -158,7 +158,10 @@ func (l *Links) Closed() (all []doctor.ClosedRegion) {
 		switch tested := l.closed.Load(); {
 		case live == 0:
 		case !l.cfg.Enabled:
-			all = append(all, doctor.ClosedRegion{Region: region, Reason: "nodes here have no mesh certificates, so no link leads there" + remedy})
+			all = append(all, doctor.ClosedRegion{
+				Region: region,
+				Reason: "nodes here have no mesh certificates, so no link leads there" + remedy,
+			})
 		case len(links) == 0:
 			all = append(all, doctor.ClosedRegion{Region: region, Reason: "no node there has a mesh link" + remedy})
 		case tested != nil && (*tested)[region].Reason != "":

@@ -154,7 +154,9 @@ func (l *Listeners) Store() (kept bool, err error) {
 		}
 		raw, controlErr := socket.SyscallConn()
 		if controlErr == nil {
-			controlErr = raw.Control(func(fd uintptr) { err = errors.Join(err, notify("FDSTORE=1\nFDNAME="+name, int(fd))) })
+			controlErr = raw.Control(func(fd uintptr) {
+				err = errors.Join(err, notify("FDSTORE=1\nFDNAME="+name, int(fd)))
+			})
 		}
 		err = errors.Join(err, controlErr)
 	}

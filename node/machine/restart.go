@@ -45,7 +45,8 @@ func systemdUnit(root fs.FS) string {
 // containerID returns the id of the container that this process runs in, by the files that Docker and Podman
 // mount there; empty if there is none.
 func containerID(root fs.FS) string {
-	id := regexp.MustCompile(`containers/([0-9a-f]{12})[0-9a-f]{52}/`).FindStringSubmatch(readText(root, "proc/self/mountinfo"))
+	mounts := readText(root, "proc/self/mountinfo")
+	id := regexp.MustCompile(`containers/([0-9a-f]{12})[0-9a-f]{52}/`).FindStringSubmatch(mounts)
 	if id == nil {
 		return ""
 	}

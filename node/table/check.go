@@ -114,7 +114,10 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 			return nil, nil, err
 		}
 		if err != nil {
-			problems = append(problems, api.Mistake{Object: id, Detail: "not supported by " + thisVersion + ": " + err.Error()})
+			problems = append(problems, api.Mistake{
+				Object: id,
+				Detail: "not supported by " + thisVersion + ": " + err.Error(),
+			})
 			continue
 		}
 		spec.Add(object)
@@ -127,12 +130,18 @@ func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 	table, mistakes := routetable.Compile(spec)
 	for _, m := range mistakes.Errors() {
 		if !m.CrossObject() { // the other object may be in the table already
-			problems = append(problems, api.Mistake{Object: m.Object, Detail: "not supported by " + thisVersion + ": " + m.Message})
+			problems = append(problems, api.Mistake{
+				Object: m.Object,
+				Detail: "not supported by " + thisVersion + ": " + m.Message,
+			})
 		}
 	}
 	for _, rule := range table.Rules() {
 		for _, missing := range r.cfg.Unsupported(rule) {
-			problems = append(problems, api.Mistake{Object: rule.Spec.ID().String(), Detail: "not supported by " + thisVersion + ": " + missing})
+			problems = append(problems, api.Mistake{
+				Object: rule.Spec.ID().String(),
+				Detail: "not supported by " + thisVersion + ": " + missing,
+			})
 		}
 	}
 	problems = append(problems, r.hooks.Lacks(table.Rules(), table.Services())...)

@@ -53,14 +53,17 @@ func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err erro
 	if next := p.Table(); next != nil && r.hooks.MissingSecrets != nil {
 		warnings = append(warnings, ofChanged(p, r.hooks.MissingSecrets(next))...)
 	}
-	applied.Warnings = slices.Concat(applied.Warnings, restoredKeys(p), apiMistakes(warnings[:min(len(warnings), maxDiffs)]))
+	shown := apiMistakes(warnings[:min(len(warnings), maxDiffs)])
+	applied.Warnings = slices.Concat(applied.Warnings, restoredKeys(p), shown)
 	return applied, nil
 }
 
 // ofChanged drops the warnings about objects that p does not change.
 func ofChanged(p *replica.PreparedEdit, warnings routetable.Problems) routetable.Problems {
 	isChanged := changedBy(p)
-	return slices.DeleteFunc(warnings, func(w routetable.Problem) bool { return !isChanged(routetable.ParseID(w.Object)) })
+	return slices.DeleteFunc(warnings, func(w routetable.Problem) bool {
+		return !isChanged(routetable.ParseID(w.Object))
+	})
 }
 
 // changedBy returns a function that reports whether p changes an object.

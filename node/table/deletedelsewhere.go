@@ -73,8 +73,10 @@ func (f *routeFile) deletedProblems(now time.Time) (all []error) {
 			return f.routes.store.Trace(o.id(), nil).There
 		})
 		if len(left) > 0 && now.Sub(d.at) >= rolloutTime {
-			all = append(all, fmt.Errorf("%s was deleted from the mesh, because %s has removed it from its file %s. If it was moved here, run `meshgw routes apply %s`; `meshgw routes diff %s` shows the difference. Otherwise remove it from this file, too",
-				summaryOfNames(left), d.node, d.path, f.path, f.path))
+			const format = "%s was deleted from the mesh, because %s has removed it from its file %s. " +
+				"If it was moved here, run `meshgw routes apply %s`; `meshgw routes diff %s` shows the difference. " +
+				"Otherwise remove it from this file, too"
+			all = append(all, fmt.Errorf(format, summaryOfNames(left), d.node, d.path, f.path, f.path))
 		}
 	}
 	return all

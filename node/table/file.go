@@ -126,7 +126,8 @@ func (f *routeFile) problems() (all []error) {
 		}
 	}
 	if len(hidden) > 0 {
-		all = append(all, fmt.Errorf("the mesh already had routes, and the file differs in: %s. `meshgw routes diff %s` shows the difference, `meshgw routes apply %s` applies the file", summaryOfNames(hidden), f.path, f.path))
+		const format = "the mesh already had routes, and the file differs in: %s. `meshgw routes diff %s` shows the difference, `meshgw routes apply %s` applies the file"
+		all = append(all, fmt.Errorf(format, summaryOfNames(hidden), f.path, f.path))
 	}
 	if len(f.kept) > 0 {
 		all = append(all, fmt.Errorf("%s: removed from the file but not deleted, because %s",
@@ -349,7 +350,9 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 	isHere := idsOf(now.objects)
 	if was.Path == "" || was.Files != nil {
 		if was.Path != f.path { // the other file never contained the objects that are missing here
-			was.Objects = slices.DeleteFunc(slices.Clone(was.Objects), func(o sourceObject) bool { return !isHere[o.ID] })
+			was.Objects = slices.DeleteFunc(slices.Clone(was.Objects), func(o sourceObject) bool {
+				return !isHere[o.ID]
+			})
 		}
 		return was
 	}

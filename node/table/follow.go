@@ -139,7 +139,8 @@ func (f *routeFile) acceptMeshTable() {
 		f.log.Warn().Str("file", f.path).Int("differences", len(new)).Str("objects", summaryOfNames(new)).
 			Msg("using the routes of the mesh. This node's route file differs and will be applied after its next change")
 	}
-	if err := f.saveApplied(appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: objects}); err != nil {
+	applied := appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: objects}
+	if err := f.saveApplied(applied); err != nil {
 		f.log.Error().Err(err).Msg("could not save the state of the route file")
 	}
 }

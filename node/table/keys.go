@@ -99,8 +99,9 @@ func keysWorkAgain(tenants []string) string {
 func unrevokedKeys(p *replica.PreparedEdit) []api.Mistake {
 	before, after := keysAround(p)
 	if names := before.notIn(after); len(names) > 0 {
-		return []api.Mistake{{Detail: "the removed API keys of these tenants still work during the trial, and after a rollback: " +
-			someNames(names) + ". To revoke a key at once, remove it in a change of its own"}}
+		detail := "the removed API keys of these tenants still work during the trial, and after a rollback: " +
+			someNames(names) + ". To revoke a key at once, remove it in a change of its own"
+		return []api.Mistake{{Detail: detail}}
 	}
 	return nil
 }

@@ -39,14 +39,20 @@ func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, a
 	}
 	applied.DryRun = false
 	applied.Digest = r.store.Table().Digest()
-	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), apiMistakes(warnings[:min(len(warnings), maxDiffs)]))
+	shown := apiMistakes(warnings[:min(len(warnings), maxDiffs)])
+	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), shown)
 	return trialChanges(p), applied, nil
 }
 
 func trialChanges(p *replica.PreparedEdit) (all []trial.Change) {
 	for _, c := range p.Diff() {
 		if c.Before == nil || !bytes.Equal(c.Before, c.After) { // else only the file that owns the object changes
-			all = append(all, trial.Change{Kind: c.Kind, Name: c.Name, Before: trial.HashContent(c.Before), After: c.After})
+			all = append(all, trial.Change{
+				Kind:   c.Kind,
+				Name:   c.Name,
+				Before: trial.HashContent(c.Before),
+				After:  c.After,
+			})
 		}
 	}
 	return all

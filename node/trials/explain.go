@@ -76,7 +76,8 @@ func hashOf(q api.ExplainRequest, client netip.Addr, key trial.Key) (uint64, boo
 // headerOf returns the value of a header of the request to explain, or "".
 func headerOf(q api.ExplainRequest, name string) string {
 	for _, line := range q.Headers {
-		if n, value, _ := strings.Cut(line, ":"); textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(n)) == textproto.CanonicalMIMEHeaderKey(name) {
+		n, value, _ := strings.Cut(line, ":")
+		if textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(n)) == textproto.CanonicalMIMEHeaderKey(name) {
 			return strings.TrimSpace(value)
 		}
 	}

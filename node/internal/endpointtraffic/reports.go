@@ -104,7 +104,8 @@ func sum(nodes []nodeCounts, unanswered []api.Unanswered) api.EndpointTraffic {
 		t.Incomplete = t.Incomplete || n.Omitted > 0
 		for _, c := range n.Endpoints {
 			if sums[c.key] == nil {
-				sums[c.key] = &meshCount{EndpointRates: api.EndpointRates{Upstream: c.Upstream, URL: c.URL, Region: c.Region}}
+				rates := api.EndpointRates{Upstream: c.Upstream, URL: c.URL, Region: c.Region}
+				sums[c.key] = &meshCount{EndpointRates: rates}
 			}
 			sums[c.key].add(c, n.Seconds)
 		}

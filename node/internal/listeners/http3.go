@@ -141,7 +141,9 @@ func (l *FromTable) HTTP3Facts(maxFailures int) *doctor.HTTP3 {
 func receiveBuffer(socket net.PacketConn) (size int) {
 	if conn, ok := socket.(syscall.Conn); ok {
 		if raw, err := conn.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { size, _ = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF) })
+			_ = raw.Control(func(fd uintptr) {
+				size, _ = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF)
+			})
 		}
 	}
 	return max(0, size)

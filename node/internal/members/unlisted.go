@@ -20,7 +20,9 @@ const defaultForgetAfter = 72 * time.Hour
 func (m *List) UnlistedPeers() []gossip.Peer {
 	all := m.All()
 	return slices.DeleteFunc(m.mesh.Peers(), func(p gossip.Peer) bool {
-		_, isListed := slices.BinarySearchFunc(all, p.Name, func(info Info, name string) int { return cmp.Compare(info.Member.Name, name) })
+		_, isListed := slices.BinarySearchFunc(all, p.Name, func(info Info, name string) int {
+			return cmp.Compare(info.Member.Name, name)
+		})
 		return isListed || time.Since(p.Seen) >= cmp.Or(m.forgetAfter, defaultForgetAfter)
 	})
 }

@@ -117,6 +117,7 @@ func (m Routes) takeBack(ctx context.Context, version string, o api.ApplyOptions
 // warnOfRestoredKeys adds a warning if a change ends a trial that has removed API keys.
 func (m Routes) warnOfRestoredKeys(applied *api.Applied, ended *trial.Known) {
 	if restored := m.RestoredKeys(ended.Changes); restored != "" {
-		applied.Warnings = append(applied.Warnings, api.Mistake{Detail: "trial " + ended.ID() + " ends, so " + restored})
+		warning := api.Mistake{Detail: "trial " + ended.ID() + " ends, so " + restored}
+		applied.Warnings = append(applied.Warnings, warning)
 	}
 }

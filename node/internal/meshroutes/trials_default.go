@@ -113,8 +113,9 @@ func (m Routes) applyBeside(
 	}
 	applied.Trial = new(m.trials.ShowTrial(running))
 	applied.Warnings = slices.Concat(whole.Warnings, check.Warnings())
-	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf(
-		"the changes of tenants were applied for all clients as version %s, and trial %s continues with the other changes", applied.ID, running.ID())})
+	const format = "the changes of tenants were applied for all clients as version %s, " +
+		"and trial %s continues with the other changes"
+	applied.Warnings = append(applied.Warnings, api.Mistake{Detail: fmt.Sprintf(format, applied.ID, running.ID())})
 	return applied, nil
 }
 

@@ -31,9 +31,13 @@ func newCounters(queries *prometheus.CounterVec, protocol string) counters {
 	of := func(result string) prometheus.Counter { return queries.WithLabelValues(protocol, result) }
 	return counters{
 		byRcode: map[int]prometheus.Counter{
-			dns.RcodeSuccess: of("noerror"), dns.RcodeNameError: of("nxdomain"), dns.RcodeRefused: of("refused"),
-			dns.RcodeServerFailure: of("servfail"), dns.RcodeFormatError: of("formerr"), dns.RcodeNotImplemented: of("notimp"),
-			dns.RcodeBadVers: of("badvers"),
+			dns.RcodeSuccess:        of("noerror"),
+			dns.RcodeNameError:      of("nxdomain"),
+			dns.RcodeRefused:        of("refused"),
+			dns.RcodeServerFailure:  of("servfail"),
+			dns.RcodeFormatError:    of("formerr"),
+			dns.RcodeNotImplemented: of("notimp"),
+			dns.RcodeBadVers:        of("badvers"),
 		},
 		limited: of("limited"),
 		ignored: of("ignored"),
