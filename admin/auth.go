@@ -100,14 +100,20 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 	shown, certified := tokens.findByCert(r.TLS)
 	switch {
 	case !isSameOrigin(r) || !isSameSite(r):
-		return Token{}, api.NewProblem(http.StatusForbidden, "requests from web pages of another origin are not allowed")
+		return Token{}, api.NewProblem(
+			http.StatusForbidden,
+			"requests from web pages of another origin are not allowed",
+		)
 	case certified:
 		return shown, nil
 	case isLocal(r) && (!guarded || a.local.Trusted):
 		return Token{Name: "local", Role: RoleWrite}, nil
 	// This applies even if open is set, because the request may come from a foreign page in a local browser.
 	case onLoopback(r) && !guarded:
-		return Token{}, api.NewProblem(http.StatusForbidden, "this node has no admin tokens: on its own machine it accepts only direct requests to localhost or 127.0.0.1")
+		return Token{}, api.NewProblem(
+			http.StatusForbidden,
+			"this node has no admin tokens: on its own machine it accepts only direct requests to localhost or 127.0.0.1",
+		)
 	case a.open && !guarded:
 		return Token{Name: "anybody", Role: RoleWrite}, nil
 	case isPage(r) && guarded: // the page then asks its user for a token
@@ -115,7 +121,10 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 	case isProbe(r) || (isLocal(r) && isScrape(r)):
 		return Token{Name: "probe", Role: RoleRead}, nil
 	}
-	return Token{}, api.NewProblem(http.StatusUnauthorized, "authentication required: send a bearer token (MESHGW_TOKEN) or a client certificate")
+	return Token{}, api.NewProblem(
+		http.StatusUnauthorized,
+		"authentication required: send a bearer token (MESHGW_TOKEN) or a client certificate",
+	)
 }
 
 // isProbe reports whether r is a health probe. Orchestrators have no token, and the
@@ -193,19 +202,32 @@ func authorize(who Token, r *http.Request) *api.Problem {
 		if isPurge(r) || isProbe(r) {
 			return nil
 		}
-		return api.NewProblem(http.StatusForbidden, "token %s has the role purge, which may only purge caches", who.Name)
+		return api.NewProblem(
+			http.StatusForbidden,
+			"token %s has the role purge, which may only purge caches",
+			who.Name,
+		)
 	}
 	if who.Role == RoleTenants {
 		if isAboutTenants(r) || isProbe(r) {
 			return nil
 		}
-		return api.NewProblem(http.StatusForbidden, "token %s has the role tenants, which may only manage stored tenants", who.Name)
+		return api.NewProblem(
+			http.StatusForbidden,
+			"token %s has the role tenants, which may only manage stored tenants",
+			who.Name,
+		)
 	}
 	isAllowedForSource := who.Role == RoleSource && isForSources(r.URL.Path)
 	if isRead(r) || who.Role == RoleWrite || isAllowedForSource {
 		return nil
 	}
-	return api.NewProblem(http.StatusForbidden, "token %s has the role %s: this change needs the role write", who.Name, who.Role)
+	return api.NewProblem(
+		http.StatusForbidden,
+		"token %s has the role %s: this change needs the role write",
+		who.Name,
+		who.Role,
+	)
 }
 
 // isForSources reports whether callers with the role source may change what is at this path.
@@ -225,7 +247,10 @@ func isForSources(path string) bool {
 func requireContentType(change handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		if bare := r.ContentLength == 0 && r.Header["Content-Type"] == nil; !bare && !isDocument(r) {
-			return nil, api.NewProblem(http.StatusUnsupportedMediaType, "the content type must be application/json or application/yaml")
+			return nil, api.NewProblem(
+				http.StatusUnsupportedMediaType,
+				"the content type must be application/json or application/yaml",
+			)
 		}
 		return change(w, r)
 	}

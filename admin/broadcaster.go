@@ -41,7 +41,12 @@ type stream struct {
 }
 
 func newBroadcaster(topics []topic) *broadcaster {
-	return &broadcaster{topics: topics, firstStream: make(chan struct{}, 1), streams: map[*stream]struct{}{}, latest: map[string][]byte{}}
+	return &broadcaster{
+		topics:      topics,
+		firstStream: make(chan struct{}, 1),
+		streams:     map[*stream]struct{}{},
+		latest:      map[string][]byte{},
+	}
 }
 
 // run refreshes the data while there are streams, until ctx ends.

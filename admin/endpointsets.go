@@ -41,7 +41,10 @@ func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) 
 	}
 	remove := func(ask api.EndpointSetRequest, source string) (api.EndpointSet, error) {
 		if len(ask.Addresses) > 0 {
-			return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "addresses: a set is removed as a whole; to keep some, POST them to /v1/endpoint-sets")
+			return api.EndpointSet{}, api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"addresses: a set is removed as a whole; to keep some, POST them to /v1/endpoint-sets",
+			)
 		}
 		if ask.Region == "" {
 			return sets.RemoveEndpointSet(ask.Name, source)
@@ -49,7 +52,10 @@ func addEndpointSets(sets EndpointSets, get, post func(path string, h handler)) 
 		if remover, ok := sets.(EndpointSetRemover); ok {
 			return remover.RemoveEndpointSetIn(ask.Name, ask.Region, source)
 		}
-		return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "region: this node removes sets only from its own region")
+		return api.EndpointSet{}, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"region: this node removes sets only from its own region",
+		)
 	}
 	post("/v1/endpoint-sets/remove", changeBySource(remove))
 }

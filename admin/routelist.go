@@ -28,7 +28,10 @@ func (s *Server) deleteRoute(routes RouteLister) handler {
 			return nil, api.NewProblem(http.StatusBadRequest, "expected the name of one route, as in ?name=orders")
 		}
 		if slices.ContainsFunc([]string{"prune", "source", "version"}, query.Has) {
-			return nil, api.NewProblem(http.StatusBadRequest, "?prune, ?source and ?version do not apply to the deletion of a route")
+			return nil, api.NewProblem(
+				http.StatusBadRequest,
+				"?prune, ?source and ?version do not apply to the deletion of a route",
+			)
 		}
 		r = withoutParameter(r, "name")
 		applied, err := s.change(w, r, func(body []byte, o api.ApplyOptions) (api.Applied, error) {

@@ -133,7 +133,10 @@ func (s *Server) applyOrTry(r *http.Request, doc []byte, o api.ApplyOptions) (ap
 }
 
 // takeBack returns the handler of a rollback or an undo.
-func (s *Server) takeBack(what string, do func(ctx context.Context, version string, o api.ApplyOptions) (api.Applied, error)) handler {
+func (s *Server) takeBack(
+	what string,
+	do func(ctx context.Context, version string, o api.ApplyOptions) (api.Applied, error),
+) handler {
 	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		return s.change(w, r, func(doc []byte, o api.ApplyOptions) (api.Applied, error) {
 			version, err := rollbackVersion(r.URL.Query(), doc)
@@ -166,14 +169,21 @@ func rollbackVersion(query url.Values, doc []byte) (string, error) {
 	}
 	version := cmp.Or(query.Get("version"), strings.Trim(string(ask.Version), `"`))
 	if version == "" {
-		return "", api.NewProblem(http.StatusBadRequest, "the version is missing: add ?version=VERSION or ?version=VERSION@NODE")
+		return "", api.NewProblem(
+			http.StatusBadRequest,
+			"the version is missing: add ?version=VERSION or ?version=VERSION@NODE",
+		)
 	}
 	return version, nil
 }
 
 // change makes a change and returns the result. With o.Wait it first waits until enough
 // nodes serve the change, or until o.Timeout.
-func (s *Server) change(w http.ResponseWriter, r *http.Request, do func(doc []byte, o api.ApplyOptions) (api.Applied, error)) (any, error) {
+func (s *Server) change(
+	w http.ResponseWriter,
+	r *http.Request,
+	do func(doc []byte, o api.ApplyOptions) (api.Applied, error),
+) (any, error) {
 	o, err := applyOptions(r)
 	if err != nil {
 		return nil, err
@@ -204,7 +214,12 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, do func(doc []by
 
 func (s *Server) explain(r *http.Request, mesh bool) (any, error) {
 	q := r.URL.Query()
-	asked := api.ExplainRequest{Method: q.Get("method"), URL: q.Get("url"), Headers: q["header"], Client: q.Get("client")}
+	asked := api.ExplainRequest{
+		Method:  q.Get("method"),
+		URL:     q.Get("url"),
+		Headers: q["header"],
+		Client:  q.Get("client"),
+	}
 	if mesh {
 		return s.routes.ExplainMesh(r.Context(), asked)
 	}
@@ -257,7 +272,11 @@ func (s *Server) readRouteFile(w http.ResponseWriter, r *http.Request) (doc []by
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, api.NewProblem(http.StatusRequestEntityTooLarge, "the body is too large: at most %d bytes are allowed", tooLarge.Limit)
+		return nil, api.NewProblem(
+			http.StatusRequestEntityTooLarge,
+			"the body is too large: at most %d bytes are allowed",
+			tooLarge.Limit,
+		)
 	}
 	if err != nil {
 		return nil, api.NewProblem(http.StatusBadRequest, "read body: %v", err)
@@ -274,7 +293,12 @@ func applyOptions(r *http.Request) (api.ApplyOptions, error) {
 	if err != nil {
 		return api.ApplyOptions{}, api.NewProblem(http.StatusBadRequest, "read query: %v", err)
 	}
-	o := api.ApplyOptions{IfMatch: r.Header.Get("If-Match"), By: caller(r), Restricted: isRestricted(r), Timeout: defaultWait}
+	o := api.ApplyOptions{
+		IfMatch:    r.Header.Get("If-Match"),
+		By:         caller(r),
+		Restricted: isRestricted(r),
+		Timeout:    defaultWait,
+	}
 	for name, values := range query {
 		value := values[len(values)-1]
 		switch name {

@@ -24,7 +24,10 @@ func addSecrets(secrets Secrets, get, post func(path string, h handler)) {
 	get("/v1/secrets", show(secrets.Secrets))
 	post("/v1/secrets", changeBySource(func(ask api.SecretRequest, source string) (api.Secret, error) {
 		if ask.Force {
-			return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "force: only the removal of a secret can be forced")
+			return api.Secret{}, api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"force: only the removal of a secret can be forced",
+			)
 		}
 		ask, err := withDecodedContent(ask)
 		if err != nil {
@@ -34,7 +37,10 @@ func addSecrets(secrets Secrets, get, post func(path string, h handler)) {
 	}))
 	post("/v1/secrets/remove", changeBySource(func(ask api.SecretRequest, source string) (api.Secret, error) {
 		if ask.Content != "" || ask.ContentBase64 != "" {
-			return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "content: to remove a secret, send its name only")
+			return api.Secret{}, api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"content: to remove a secret, send its name only",
+			)
 		}
 		if remover, ok := secrets.(SecretRemover); ok && ask.Force {
 			return remover.ForceRemoveSecret(ask.Name, source)

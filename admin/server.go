@@ -130,7 +130,13 @@ type Server struct {
 // New returns a Server. If there are no tokens, it rejects requests from other hosts,
 // unless open is set.
 func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.Gatherer, log zerolog.Logger) *Server {
-	s := &Server{node: node, routes: routes, liveEvents: newBroadcaster(allTopics(node)), pageEvents: newBroadcaster(pageTopics(node)), log: log}
+	s := &Server{
+		node:       node,
+		routes:     routes,
+		liveEvents: newBroadcaster(allTopics(node)),
+		pageEvents: newBroadcaster(pageTopics(node)),
+		log:        log,
+	}
 	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
@@ -151,7 +157,9 @@ func (s *Server) WithLocal(l Local) *Server {
 func (s *Server) SetTokens(tokens Tokens) {
 	for _, t := range tokens {
 		if t.weak {
-			s.log.Warn().Str("by", t.Name).Msgf("admin token is shorter than %d characters: replace it with a longer one", minTokenLength)
+			s.log.Warn().
+				Str("by", t.Name).
+				Msgf("admin token is shorter than %d characters: replace it with a longer one", minTokenLength)
 		}
 	}
 	s.storeTokens(tokens)
@@ -385,7 +393,11 @@ func (s *Server) weight(_ *http.Request, ask api.Weight) (any, error) {
 func (s *Server) clock(_ *http.Request, ask api.Clock) (any, error) {
 	offset, err := time.ParseDuration(ask.Offset)
 	if err != nil {
-		return nil, api.NewProblem(http.StatusUnprocessableEntity, "offset %q: must be a duration such as 90m or -24h", ask.Offset)
+		return nil, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"offset %q: must be a duration such as 90m or -24h",
+			ask.Offset,
+		)
 	}
 	if err := s.node.SetClock(offset); err != nil {
 		return nil, err

@@ -11,15 +11,26 @@ func checkSource(r *http.Request, o *api.ApplyOptions) error {
 	own := sourceOf(r)
 	switch {
 	case own != "" && o.Source != own:
-		return api.NewProblem(http.StatusForbidden, "token %s has the role source: add ?source=%s, which changes only the objects of this controller", own, own)
+		return api.NewProblem(
+			http.StatusForbidden,
+			"token %s has the role source: add ?source=%s, which changes only the objects of this controller",
+			own,
+			own,
+		)
 	case o.Source == "" && o.Partial:
-		return api.NewProblem(http.StatusBadRequest, "?partial: this needs ?source, because other changes already keep the objects that they leave out")
+		return api.NewProblem(
+			http.StatusBadRequest,
+			"?partial: this needs ?source, because other changes already keep the objects that they leave out",
+		)
 	case o.Delete != "" && !o.Partial:
 		return api.NewProblem(http.StatusBadRequest, "?delete: this needs ?source and ?partial=true")
 	case o.Source == "":
 		return nil
 	case o.Prune:
-		return api.NewProblem(http.StatusBadRequest, "?prune: a change with ?source already deletes the controller's objects that it leaves out, and cannot delete other objects")
+		return api.NewProblem(
+			http.StatusBadRequest,
+			"?prune: a change with ?source already deletes the controller's objects that it leaves out, and cannot delete other objects",
+		)
 	case o.Trial != nil:
 		return api.NewProblem(http.StatusBadRequest, "?trial: a change with ?source is for all clients")
 	}

@@ -37,10 +37,34 @@ func allTopics(node Node) []topic {
 	return []topic{
 		{name: "status", interval: time.Second, load: func(context.Context) any { return node.Status() }},
 		{name: "mesh", interval: time.Second, load: func(context.Context) any { return node.Mesh() }},
-		{name: "limits", interval: 2 * time.Second, perNode: 30 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Limits(ctx, "", true) }},
-		{name: "traffic", interval: 2 * time.Second, perNode: 30 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return withoutNodeRoutes(node.Traffic(ctx, true)) }},
-		{name: "events", interval: 2 * time.Second, perNode: 30 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Events(ctx, true) }},
-		{name: "doctor", interval: 10 * time.Second, perNode: 150 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Doctor(ctx) }},
+		{
+			name:     "limits",
+			interval: 2 * time.Second,
+			perNode:  30 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return node.Limits(ctx, "", true) },
+		},
+		{
+			name:     "traffic",
+			interval: 2 * time.Second,
+			perNode:  30 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return withoutNodeRoutes(node.Traffic(ctx, true)) },
+		},
+		{
+			name:     "events",
+			interval: 2 * time.Second,
+			perNode:  30 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return node.Events(ctx, true) },
+		},
+		{
+			name:     "doctor",
+			interval: 10 * time.Second,
+			perNode:  150 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return node.Doctor(ctx) },
+		},
 	}
 }
 
@@ -68,7 +92,14 @@ func pageTopics(node Node) []topic {
 				return s
 			},
 		},
-		{name: "doctor", interval: 5 * time.Second, perNode: 1400 * time.Millisecond, nodes: nodes, early: health.changed, load: func(ctx context.Context) any { return node.Doctor(ctx) }},
+		{
+			name:     "doctor",
+			interval: 5 * time.Second,
+			perNode:  1400 * time.Millisecond,
+			nodes:    nodes,
+			early:    health.changed,
+			load:     func(ctx context.Context) any { return node.Doctor(ctx) },
+		},
 		{
 			name:     "traffic",
 			interval: 2 * time.Second,
@@ -80,9 +111,21 @@ func pageTopics(node Node) []topic {
 				return t
 			},
 		},
-		{name: "limits", interval: 4 * time.Second, perNode: 100 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Limits(ctx, "", true) }},
+		{
+			name:     "limits",
+			interval: 4 * time.Second,
+			perNode:  100 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return node.Limits(ctx, "", true) },
+		},
 		{name: "bans", interval: 5 * time.Second, load: func(context.Context) any { return node.Bans() }},
-		{name: "events", interval: 3 * time.Second, perNode: 200 * time.Millisecond, nodes: nodes, load: func(ctx context.Context) any { return node.Events(ctx, true) }},
+		{
+			name:     "events",
+			interval: 3 * time.Second,
+			perNode:  200 * time.Millisecond,
+			nodes:    nodes,
+			load:     func(ctx context.Context) any { return node.Events(ctx, true) },
+		},
 	}
 	if lister, ok := node.(CertificateLister); ok {
 		all = append(all, topic{

@@ -46,7 +46,10 @@ func (s *Server) beginTrial(ctx context.Context, doc []byte, o api.ApplyOptions)
 	case !ok:
 		return api.Applied{}, api.NewProblem(http.StatusBadRequest, "?trial: this node has no trials")
 	case o.Wait != "":
-		return api.Applied{}, api.NewProblem(http.StatusBadRequest, "?wait: a trial makes no version that nodes could serve")
+		return api.Applied{}, api.NewProblem(
+			http.StatusBadRequest,
+			"?wait: a trial makes no version that nodes could serve",
+		)
 	}
 	return trials.BeginTrial(ctx, doc, o)
 }

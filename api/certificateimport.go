@@ -32,7 +32,10 @@ type ImportedCertificate struct {
 }
 
 // ImportCertificates stores existing certificates on all nodes. It returns a result for each name, ordered by name.
-func (c *Client) ImportCertificates(ctx context.Context, certificates []CertificateWithKey) ([]ImportedCertificate, error) {
+func (c *Client) ImportCertificates(
+	ctx context.Context,
+	certificates []CertificateWithKey,
+) ([]ImportedCertificate, error) {
 	request := ImportCertificatesRequest{Certificates: certificates}
 	return post[[]ImportedCertificate](ctx, c, "/v1/certificates/import", request)
 }

@@ -35,7 +35,12 @@ type Certificate struct {
 func (c Certificate) Text() string {
 	text := c.Name + " has no certificate: " + c.Problem
 	if !c.Until.IsZero() {
-		text = fmt.Sprintf("the certificate of %s, valid until %s, could not be renewed: %s", c.Name, c.Until.UTC().Format(time.DateTime), c.Problem)
+		text = fmt.Sprintf(
+			"the certificate of %s, valid until %s, could not be renewed: %s",
+			c.Name,
+			c.Until.UTC().Format(time.DateTime),
+			c.Problem,
+		)
 	}
 	if !c.Retry.IsZero() {
 		text += "; next try at " + c.Retry.UTC().Format(time.DateTime) + " UTC"

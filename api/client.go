@@ -212,7 +212,13 @@ func (r ExplainRequest) query() url.Values {
 }
 
 // sendChange sends a route file with its options. query may be nil.
-func (c *Client) sendChange(ctx context.Context, path string, doc []byte, o ApplyOptions, query url.Values) (response, error) {
+func (c *Client) sendChange(
+	ctx context.Context,
+	path string,
+	doc []byte,
+	o ApplyOptions,
+	query url.Values,
+) (response, error) {
 	if query == nil {
 		query = url.Values{}
 	}
@@ -260,7 +266,13 @@ func (c *Client) Ready(ctx context.Context) error {
 	return err
 }
 
-func (c *Client) do(ctx context.Context, method, path string, query url.Values, body []byte, header http.Header) (response, error) {
+func (c *Client) do(
+	ctx context.Context,
+	method, path string,
+	query url.Values,
+	body []byte,
+	header http.Header,
+) (response, error) {
 	target := c.base + path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
@@ -321,7 +333,12 @@ func parseProblem(resp *http.Response, body []byte) *Problem {
 		}
 		return &p
 	}
-	return NewProblem(resp.StatusCode, "%s responded %s: is it the admin address of a meshgw node?", resp.Request.URL.Host, resp.Status)
+	return NewProblem(
+		resp.StatusCode,
+		"%s responded %s: is it the admin address of a meshgw node?",
+		resp.Request.URL.Host,
+		resp.Status,
+	)
 }
 
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {

@@ -93,6 +93,10 @@ func (c *Client) explainAge(p *Problem, path string) {
 	}
 	if version != "" {
 		p.Type = typeTooOld
-		p.Detail = fmt.Sprintf("this needs meshgw %s or later, but the node at %s runs an older version: upgrade the node, or use a newer node with --admin", version, c.base)
+		p.Detail = fmt.Sprintf(
+			"this needs meshgw %s or later, but the node at %s runs an older version: upgrade the node, or use a newer node with --admin",
+			version,
+			c.base,
+		)
 	}
 }

@@ -154,12 +154,22 @@ func (c *Client) RemoveTenant(ctx context.Context, name string, o TenantOptions)
 }
 
 // CreateTenantKey gives a stored tenant another API key.
-func (c *Client) CreateTenantKey(ctx context.Context, tenant string, r TenantKeyRequest, o TenantOptions) (TenantChange, error) {
+func (c *Client) CreateTenantKey(
+	ctx context.Context,
+	tenant string,
+	r TenantKeyRequest,
+	o TenantOptions,
+) (TenantChange, error) {
 	return changeTenants[TenantChange](ctx, c, tenantPath(tenant)+"/keys", r, o)
 }
 
 // RevokeTenantKey revokes an API key of a stored tenant.
-func (c *Client) RevokeTenantKey(ctx context.Context, tenant string, r TenantKeyRevocation, o TenantOptions) (TenantChange, error) {
+func (c *Client) RevokeTenantKey(
+	ctx context.Context,
+	tenant string,
+	r TenantKeyRevocation,
+	o TenantOptions,
+) (TenantChange, error) {
 	return changeTenants[TenantChange](ctx, c, tenantPath(tenant)+"/keys/revoke", r, o)
 }
 

@@ -57,7 +57,12 @@ func (s Status) lateNode(m Member, version uint64) DriftNode {
 			return d
 		}
 	}
-	late := DriftNode{Name: m.Name, RoutesVersion: m.RoutesVersion, RoutesDigest: m.RoutesDigest, VersionsBehind: version - min(version, m.RoutesVersion)}
+	late := DriftNode{
+		Name:           m.Name,
+		RoutesVersion:  m.RoutesVersion,
+		RoutesDigest:   m.RoutesDigest,
+		VersionsBehind: version - min(version, m.RoutesVersion),
+	}
 	if m.Status == MemberFailed {
 		late.Reason = "unreachable"
 	}

@@ -59,5 +59,8 @@ func (n *Node) ImportCertificates(certificates []api.CertificateWithKey) ([]api.
 }
 
 func errNoACME() error {
-	return api.NewProblem(http.StatusConflict, "this node does not use ACME: run the command against a node that was started with --tls")
+	return api.NewProblem(
+		http.StatusConflict,
+		"this node does not use ACME: run the command against a node that was started with --tls",
+	)
 }

@@ -106,7 +106,11 @@ func (g *gossipKeys) use(ctx context.Context, fingerprint, by string) (api.KeyCh
 		return api.KeyChange{}, err
 	}
 	if lack := keys.MissingOn(fingerprint, func(k api.GossipKey) []string { return k.Nodes }); len(lack) > 0 {
-		return api.KeyChange{}, api.NewProblem(http.StatusConflict, "some nodes lack the key: %s. Install it first", strings.Join(lack, ", "))
+		return api.KeyChange{}, api.NewProblem(
+			http.StatusConflict,
+			"some nodes lack the key: %s. Install it first",
+			strings.Join(lack, ", "),
+		)
 	}
 	if err := checkAllReachable(keys); err != nil {
 		return api.KeyChange{}, err
@@ -127,10 +131,19 @@ func (g *gossipKeys) remove(ctx context.Context, fingerprint, by string) (api.Ke
 		}
 		holders = k.Nodes
 		if len(k.Primary) > 0 {
-			return api.KeyChange{}, api.NewProblem(http.StatusConflict, "these nodes still encrypt with the key: %s. Make another key primary first", strings.Join(k.Primary, ", "))
+			return api.KeyChange{}, api.NewProblem(
+				http.StatusConflict,
+				"these nodes still encrypt with the key: %s. Make another key primary first",
+				strings.Join(k.Primary, ", "),
+			)
 		}
 		if len(k.Needed) > 0 {
-			return api.KeyChange{}, api.NewProblem(http.StatusConflict, "%s still needs the key: %s", k.Needed[0].Node, k.Needed[0].Reason)
+			return api.KeyChange{}, api.NewProblem(
+				http.StatusConflict,
+				"%s still needs the key: %s",
+				k.Needed[0].Node,
+				k.Needed[0].Reason,
+			)
 		}
 	}
 	if err := checkAllReachable(keys); err != nil {
@@ -150,7 +163,12 @@ func (g *gossipKeys) remove(ctx context.Context, fingerprint, by string) (api.Ke
 func (g *gossipKeys) removeThrough(ctx context.Context, holder, fingerprint string) (gossip.KeyResult, error) {
 	answer, err := g.keyring.Call(ctx, holder, removeKeyService, []byte(fingerprint))
 	if err != nil {
-		return gossip.KeyResult{}, api.NewProblem(http.StatusConflict, "%s still has the key, and this node does not. Run the command there; asking it from here failed: %v", holder, err)
+		return gossip.KeyResult{}, api.NewProblem(
+			http.StatusConflict,
+			"%s still has the key, and this node does not. Run the command there; asking it from here failed: %v",
+			holder,
+			err,
+		)
 	}
 	var change api.KeyChange
 	err = json.Unmarshal(answer, &change)
@@ -166,12 +184,20 @@ func (n *Node) serveRemoveKey(fingerprint []byte) ([]byte, error) {
 	return json.Marshal(api.KeyChange(result))
 }
 
-func (g *gossipKeys) change(what, by, fingerprint string, do func(fingerprint string) (gossip.KeyResult, error)) (api.KeyChange, error) {
+func (g *gossipKeys) change(
+	what, by, fingerprint string,
+	do func(fingerprint string) (gossip.KeyResult, error),
+) (api.KeyChange, error) {
 	a, err := do(fingerprint)
 	if err != nil {
 		return api.KeyChange{}, keyProblem(err)
 	}
-	g.events.Info().Str("key", a.Fingerprint).Str("by", by).Int("members", a.Members).Int("done", a.Done).Msg("gossip key " + what)
+	g.events.Info().
+		Str("key", a.Fingerprint).
+		Str("by", by).
+		Int("members", a.Members).
+		Int("done", a.Done).
+		Msg("gossip key " + what)
 	return api.KeyChange(a), nil
 }
 
@@ -185,7 +211,11 @@ func checkAllReachable(keys api.GossipKeys) error {
 	if len(away) == 0 {
 		return nil
 	}
-	return api.NewProblem(http.StatusConflict, "keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; a stopped node counts as unreachable for a minute. To remove a node that failed and will not come back, run the command that `meshgw doctor` prints", strings.Join(away, ", "))
+	return api.NewProblem(
+		http.StatusConflict,
+		"keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; a stopped node counts as unreachable for a minute. To remove a node that failed and will not come back, run the command that `meshgw doctor` prints",
+		strings.Join(away, ", "),
+	)
 }
 
 func keyProblem(err error) error {
@@ -193,7 +223,11 @@ func keyProblem(err error) error {
 	case errors.Is(err, gossip.ErrNoKeyring):
 		return api.NewProblem(http.StatusConflict, "%v: start its nodes with --keyring", err)
 	case errors.Is(err, gossip.ErrKeysFrozen):
-		return api.NewProblem(http.StatusConflict, "%v: wait for 'meshgw remove NODE --revoke', or run that command again", err)
+		return api.NewProblem(
+			http.StatusConflict,
+			"%v: wait for 'meshgw remove NODE --revoke', or run that command again",
+			err,
+		)
 	case errors.Is(err, gossip.ErrUnknownKey):
 		return api.NewProblem(http.StatusNotFound, "%v", err)
 	}
@@ -224,7 +258,9 @@ func (g *gossipKeys) saveKeyUsage(ctx context.Context, now func() time.Time) {
 		}
 		if _, counts := g.keyUsage(now().UTC()); len(counts) > 0 {
 			if err := g.store.WriteJSON(keyUsageFile, counts); err != nil {
-				g.events.Warn().Err(fmt.Errorf("write %s: %w", keyUsageFile, err)).Msg("could not save how much each gossip key has encrypted")
+				g.events.Warn().
+					Err(fmt.Errorf("write %s: %w", keyUsageFile, err)).
+					Msg("could not save how much each gossip key has encrypted")
 			}
 		}
 	}

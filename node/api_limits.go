@@ -32,7 +32,13 @@ func (n *Node) limitStatus() []api.Limit {
 	}
 	for _, t := range table.Tenants() {
 		if t.N > 0 || t.Concurrency > 0 {
-			l := api.Limit{Name: dataplane.TenantLimit(t.Name), Burst: t.Burst, Concurrency: t.Concurrency, Scope: "mesh", Shadow: t.Shadow}
+			l := api.Limit{
+				Name:        dataplane.TenantLimit(t.Name),
+				Burst:       t.Burst,
+				Concurrency: t.Concurrency,
+				Scope:       "mesh",
+				Shadow:      t.Shadow,
+			}
 			if t.Spec.Limits.Rate != nil {
 				l.Rate = t.Spec.Limits.Rate.String()
 			}
@@ -49,7 +55,14 @@ func (n *Node) limitStatus() []api.Limit {
 }
 
 func describeLimit(r *routetable.LimitRule) api.Limit {
-	l := api.Limit{Name: r.Name, Burst: r.Burst, Concurrency: r.Concurrency, Scope: "mesh", Shadow: r.Shadow, Cost: r.Spec.Cost}
+	l := api.Limit{
+		Name:        r.Name,
+		Burst:       r.Burst,
+		Concurrency: r.Concurrency,
+		Scope:       "mesh",
+		Shadow:      r.Shadow,
+		Cost:        r.Spec.Cost,
+	}
 	l.Weighted = r.Cost.Weights != nil
 	l.ReserveMaxTokens = r.Cost.ReserveMaxTokens
 	l.IncludeUsage = r.Cost.IncludeUsage

@@ -35,8 +35,11 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 		return api.LimitReset{}, err
 	}
 	if older := members.Before(roster.LimitResets, n.members.All()); len(older) > 0 {
-		return api.LimitReset{}, api.NewProblem(http.StatusConflict,
-			"nothing was reset, because these nodes run meshgw 0.5.0 or older: %s. Upgrade or remove them first", strings.Join(older, ", "))
+		return api.LimitReset{}, api.NewProblem(
+			http.StatusConflict,
+			"nothing was reset, because these nodes run meshgw 0.5.0 or older: %s. Upgrade or remove them first",
+			strings.Join(older, ", "),
+		)
 	}
 	hash, err := n.limiter.Reset(limits.RateOf(rule), key)
 	if err != nil {
@@ -47,7 +50,11 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 }
 
 // findRate returns the limit that counts the requests of the client in r, whose tenant may be nil.
-func findRate(table *routetable.Table, tenant *routetable.TenantRule, r api.LimitResetRequest) (*routetable.LimitRule, error) {
+func findRate(
+	table *routetable.Table,
+	tenant *routetable.TenantRule,
+	r api.LimitResetRequest,
+) (*routetable.LimitRule, error) {
 	byName := map[string]*routetable.LimitRule{}
 	for _, rule := range table.Limits() {
 		byName[rule.Name] = rule.For(tenant)
@@ -61,7 +68,11 @@ func findRate(table *routetable.Table, tenant *routetable.TenantRule, r api.Limi
 	}
 	switch rule := byName[r.Limit]; {
 	case rule == nil:
-		return nil, api.NewProblem(http.StatusNotFound, "there is no limit %q; 'meshgw limits show' lists the limits", r.Limit)
+		return nil, api.NewProblem(
+			http.StatusNotFound,
+			"there is no limit %q; 'meshgw limits show' lists the limits",
+			r.Limit,
+		)
 	case rule.N == 0:
 		return nil, api.NewProblem(http.StatusUnprocessableEntity, "limit %s has no rate to reset", rule.Name)
 	default:
@@ -69,14 +80,26 @@ func findRate(table *routetable.Table, tenant *routetable.TenantRule, r api.Limi
 	}
 }
 
-func (n *Node) keyToReset(ctx context.Context, rule *routetable.LimitRule, tenant *routetable.TenantRule, r api.LimitResetRequest) (quota.Key, error) {
+func (n *Node) keyToReset(
+	ctx context.Context,
+	rule *routetable.LimitRule,
+	tenant *routetable.TenantRule,
+	r api.LimitResetRequest,
+) (quota.Key, error) {
 	switch {
 	case r.Key != "" && len(r.Subject) > 0:
-		return 0, api.NewProblem(http.StatusUnprocessableEntity, "name the client either by its subject or by the hash of its key")
+		return 0, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"name the client either by its subject or by the hash of its key",
+		)
 	case r.Key != "":
 		return n.findListedKey(ctx, rule.Name, r.Key)
 	case rule.Spec.Descriptor != nil:
-		return 0, api.NewProblem(http.StatusUnprocessableEntity, "limit %s counts Envoy's descriptors: give the hash of the key, which 'meshgw limits show' lists", rule.Name)
+		return 0, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"limit %s counts Envoy's descriptors: give the hash of the key, which 'meshgw limits show' lists",
+			rule.Name,
+		)
 	}
 	_, key, err := n.limiter.ClientKey(rule, tenant, r.Subject)
 	if err != nil {
@@ -89,7 +112,10 @@ func (n *Node) keyToReset(ctx context.Context, rule *routetable.LimitRule, tenan
 func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key, error) {
 	key, err := strconv.ParseUint(hash, 16, 64)
 	if err != nil {
-		return 0, api.NewProblem(http.StatusUnprocessableEntity, "key: expected 16 hexadecimal digits, as 'meshgw limits show' lists them")
+		return 0, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"key: expected 16 hexadecimal digits, as 'meshgw limits show' lists them",
+		)
 	}
 	for _, use := range n.Limits(ctx, hash, true) {
 		isWanted := func(k api.LimitKey) bool { return k.Key == hash && k.Kind == "rate" }
@@ -97,5 +123,9 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 			return quota.Key(key), nil
 		}
 	}
-	return 0, api.NewProblem(http.StatusNotFound, "limit %s has no active key with that hash; name the client by its subject instead", limit)
+	return 0, api.NewProblem(
+		http.StatusNotFound,
+		"limit %s has no active key with that hash; name the client by its subject instead",
+		limit,
+	)
 }

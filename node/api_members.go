@@ -46,14 +46,26 @@ func (n *Node) ownFailedMembers() []api.Member {
 func (n *Node) RemoveMember(name string) (api.Member, error) {
 	member, ok := n.findMember(name)
 	if !ok {
-		return api.Member{}, api.NewProblem(http.StatusNotFound, "the mesh has no member %q; 'meshgw members' lists the members", name)
+		return api.Member{}, api.NewProblem(
+			http.StatusNotFound,
+			"the mesh has no member %q; 'meshgw members' lists the members",
+			name,
+		)
 	}
 	if member.Status == api.MemberAlive {
-		return api.Member{}, api.NewProblem(http.StatusConflict,
-			"%s is alive: stop it first. If it has just died, wait a few seconds until 'meshgw members' shows it as failed", name)
+		return api.Member{}, api.NewProblem(
+			http.StatusConflict,
+			"%s is alive: stop it first. If it has just died, wait a few seconds until 'meshgw members' shows it as failed",
+			name,
+		)
 	}
 	if err := n.mesh.Forget(name); err != nil {
-		return api.Member{}, api.NewProblem(http.StatusServiceUnavailable, "the removal of %s may not have reached the other nodes: %v", name, err)
+		return api.Member{}, api.NewProblem(
+			http.StatusServiceUnavailable,
+			"the removal of %s may not have reached the other nodes: %v",
+			name,
+			err,
+		)
 	}
 	// No event of Serf deletes the report of a peer that this node has not heard from.
 	if report := n.members.Roster.Find(name); report != nil && slices.Contains(n.members.UnheardPeers(), name) {

@@ -54,7 +54,10 @@ func (g *gateway) reloadFiles() error {
 	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	check(g.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
 	g.automatic.retry()
-	check(g.states.Reseal(), "the certificates on disk are still encrypted with an old gossip key, so a restart would lose them")
+	check(
+		g.states.Reseal(),
+		"the certificates on disk are still encrypted with an old gossip key, so a restart would lose them",
+	)
 	g.credentials.Reload()
 	return errors.Join(errs...)
 }
@@ -86,8 +89,13 @@ func (n *Node) reloadSettings() error {
 	}
 	n.unfinishedWork.badSettings.Store(errorLines(err))
 	if err != nil {
-		n.self.Log.Error().Err(err).Msg("the settings have a mistake, with which this node would not start again; none has changed")
-		return fmt.Errorf("the settings are invalid, and this node would not start again with them; none has changed:\n%w", err)
+		n.self.Log.Error().
+			Err(err).
+			Msg("the settings have a mistake, with which this node would not start again; none has changed")
+		return fmt.Errorf(
+			"the settings are invalid, and this node would not start again with them; none has changed:\n%w",
+			err,
+		)
 	}
 	if len(change.Taken) > 0 {
 		n.useSettings(&cfg, change.Taken)

@@ -15,8 +15,13 @@ func (n *Node) PutSecret(ask api.SecretRequest, source string) (api.Secret, erro
 	}
 	if _, _, exists := n.secrets.Find(ask.Name); source != "" && !exists {
 		if id, found := n.routes.GuardedBy("secret:"+ask.Name, source); found {
-			return api.Secret{}, api.NewProblem(http.StatusForbidden,
-				"secret %s: %s %s belongs to someone else and would authenticate clients by this secret. Creating it needs a token with the role write", ask.Name, id.Kind, id.Name)
+			return api.Secret{}, api.NewProblem(
+				http.StatusForbidden,
+				"secret %s: %s %s belongs to someone else and would authenticate clients by this secret. Creating it needs a token with the role write",
+				ask.Name,
+				id.Kind,
+				id.Name,
+			)
 		}
 	}
 	return n.adminSecrets.PutSecret(ask, source)

@@ -104,7 +104,14 @@ func (n *Node) Mesh() api.Mesh {
 }
 
 func apiNode(r roster.Node) api.Node {
-	node := api.Node{Name: r.Name, Region: r.Region, Zone: r.Zone, Weight: r.Weight, Version: r.Build, State: string(r.Phase)}
+	node := api.Node{
+		Name:    r.Name,
+		Region:  r.Region,
+		Zone:    r.Zone,
+		Weight:  r.Weight,
+		Version: r.Build,
+		State:   string(r.Phase),
+	}
 	if r.StartedAt > 0 {
 		node.StartedAt = time.UnixMilli(r.StartedAt).UTC()
 	}
@@ -123,5 +130,13 @@ func millis(d time.Duration) *float64 {
 }
 
 func apiListen(l roster.Listen) api.Listen {
-	return api.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
+	return api.Listen{
+		HTTP:   l.HTTP,
+		HTTPS:  l.HTTPS,
+		Mesh:   l.Mesh,
+		Admin:  l.Admin,
+		Gossip: l.Gossip,
+		RPC:    l.RPC,
+		DNS:    l.DNS,
+	}
 }

@@ -46,7 +46,11 @@ func (n *Node) serveTenantUsage(name []byte) ([]byte, error) {
 // knownTenantUsage returns a tenant's usage without asking other nodes.
 func (n *Node) knownTenantUsage(name string) (limits.TenantUsage, error) {
 	if err := n.limitState.File().AwaitStart(); err != nil { // keys are hashed with the secret of the mesh
-		return limits.TenantUsage{}, api.NewProblem(http.StatusServiceUnavailable, "the usage is not known yet: %v", err)
+		return limits.TenantUsage{}, api.NewProblem(
+			http.StatusServiceUnavailable,
+			"the usage is not known yet: %v",
+			err,
+		)
 	}
 	tenant := n.findTenant(name)
 	if tenant == nil {

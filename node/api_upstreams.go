@@ -37,7 +37,12 @@ func (n *Node) upstreams() []api.Upstream {
 	splits := n.plane.RegionSplits()
 	all := make([]api.Upstream, 0, len(splits))
 	for _, d := range splits {
-		u := api.Upstream{Name: d.Upstream, Refused: d.Refused, Regions: []api.RegionShare{}, Endpoints: []api.Endpoint{}}
+		u := api.Upstream{
+			Name:      d.Upstream,
+			Refused:   d.Refused,
+			Regions:   []api.RegionShare{},
+			Endpoints: []api.Endpoint{},
+		}
 		for _, r := range d.Regions {
 			u.Regions = append(u.Regions, api.RegionShare(r))
 		}
@@ -191,5 +196,11 @@ func apiVerdict(node string, v failover.Verdict) api.Verdict {
 	if v.Open {
 		breaker = "open"
 	}
-	return api.Verdict{Node: node, Check: v.Check.String(), Breaker: breaker, Since: time.UnixMilli(v.Since).UTC(), Reason: v.Reason}
+	return api.Verdict{
+		Node:    node,
+		Check:   v.Check.String(),
+		Breaker: breaker,
+		Since:   time.UnixMilli(v.Since).UTC(),
+		Reason:  v.Reason,
+	}
 }

@@ -47,7 +47,12 @@ func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
 
 func httpsRedirect(g *gateway) httpsredirect.Config {
 	listen := &g.self.Config.Listen
-	return httpsredirect.Config{On: listen.RedirectToHTTPS, Port: listen.RedirectPort, ListenerPort: g.ports.HTTPSPort, HasCertificate: g.ports.HasCertificate}
+	return httpsredirect.Config{
+		On:             listen.RedirectToHTTPS,
+		Port:           listen.RedirectPort,
+		ListenerPort:   g.ports.HTTPSPort,
+		HasCertificate: g.ports.HasCertificate,
+	}
 }
 
 // features connects the features with the node.
@@ -58,7 +63,12 @@ type features struct {
 
 // create makes the features of g. It opens and starts nothing.
 func (fs *features) create(g *gateway) {
-	fs.host = filter.Host{Node: g.self.Config.Node.Name, Log: g.self.Log, Now: g.self.Now, Mesh: featureMesh{g.mesh, g.members, g.calls}}
+	fs.host = filter.Host{
+		Node: g.self.Config.Node.Name,
+		Log:  g.self.Log,
+		Now:  g.self.Now,
+		Mesh: featureMesh{g.mesh, g.members, g.calls},
+	}
 	fs.all = append(fs.all, listFeatures(&fs.host, g)...)
 }
 

@@ -12,13 +12,20 @@ import (
 	"github.com/meshgw/meshgw/telemetry"
 )
 
-func (g *gateway) gossipConfig(queries map[string]func([]byte) []byte, services map[string]gossip.Service) gossip.Config {
+func (g *gateway) gossipConfig(
+	queries map[string]func([]byte) []byte,
+	services map[string]gossip.Service,
+) gossip.Config {
 	c := g.self.Config.Gossip
 	// Without this file, the keys seem to be newer than they are.
 	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.Dir, keyUsageFile)
 	var secure *gossip.StreamTLS
 	if g.meshTLS.Enabled() {
-		secure = &gossip.StreamTLS{Client: g.meshTLS.StreamClient, Server: g.meshTLS.StreamServer, Prefer: c.Streams == "prefer"}
+		secure = &gossip.StreamTLS{
+			Client: g.meshTLS.StreamClient,
+			Server: g.meshTLS.StreamServer,
+			Prefer: c.Streams == "prefer",
+		}
 	}
 	// The relay service makes calls on behalf of another node's callAll.
 	services[calls.RelayService] = func(q []byte) ([]byte, error) {

@@ -171,7 +171,15 @@ func (g *gateway) createParts() (err error) {
 	g.needs = newRequirements(self, g.routes, g.members, &g.features, g.credentials, g.secrets.Find)
 
 	publicAddresses := formatAddresses(self.Config.DNS.PublicAddresses)
-	g.report = availability.NewReport(&self.Node, g.members.Roster, g.routes, g.addresses, g.automatic.sharedAuthority(), publicAddresses, g.states.Pusher(nodesState))
+	g.report = availability.NewReport(
+		&self.Node,
+		g.members.Roster,
+		g.routes,
+		g.addresses,
+		g.automatic.sharedAuthority(),
+		publicAddresses,
+		g.states.Pusher(nodesState),
+	)
 	if g.observability, err = newObservability(self, g.mesh, g.calls, g.report); err != nil {
 		return err
 	}
@@ -180,7 +188,11 @@ func (g *gateway) createParts() (err error) {
 	g.peers = members.NewPeerSaver(&self.Node, g.mesh)
 	g.dns = newMeshDNS(self, g.mesh, g.members, g.reach, g.report)
 
-	g.limitMesh = limitMesh{gossipPort: gossipPort{self, g.mesh, g.members}, reach: g.reach, absent: members.NewAbsentPeers(self.Config.Gossip)}
+	g.limitMesh = limitMesh{
+		gossipPort: gossipPort{self, g.mesh, g.members},
+		reach:      g.reach,
+		absent:     members.NewAbsentPeers(self.Config.Gossip),
+	}
 	g.limiter = limits.Config{
 		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
 		Reach:        g.reach,
@@ -194,7 +206,12 @@ func (g *gateway) createParts() (err error) {
 		Routes:      g.routes,
 		Now:         self.Now,
 		Log:         self.Log,
-		Mesh:        trialMesh{mesh: g.mesh, members: g.members, requests: g.observability.requests, publish: g.publishTables},
+		Mesh: trialMesh{
+			mesh:     g.mesh,
+			members:  g.members,
+			requests: g.observability.requests,
+			publish:  g.publishTables,
+		},
 	})
 	g.features.create(g)
 	return nil

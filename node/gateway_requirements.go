@@ -28,8 +28,22 @@ type requirements struct {
 	secrets     files.Secrets
 }
 
-func newRequirements(self *localNode, routes *table.Routes, members *members.List, features *features, credentials *credentials.Store, secrets files.Secrets) *requirements {
-	return &requirements{self: self, routes: routes, members: members, features: features, credentials: credentials, secrets: secrets}
+func newRequirements(
+	self *localNode,
+	routes *table.Routes,
+	members *members.List,
+	features *features,
+	credentials *credentials.Store,
+	secrets files.Secrets,
+) *requirements {
+	return &requirements{
+		self:        self,
+		routes:      routes,
+		members:     members,
+		features:    features,
+		credentials: credentials,
+		secrets:     secrets,
+	}
 }
 
 // fillHooks lets the route table check its routes against what this node has.

@@ -30,7 +30,11 @@ type automaticTLS struct {
 
 // newAutomaticTLS prepares the certificates, if the settings ask for any. files returns the certificates that
 // are read from files.
-func newAutomaticTLS(self *localNode, members *members.List, files func() []*x509.Certificate) (t *automaticTLS, err error) {
+func newAutomaticTLS(
+	self *localNode,
+	members *members.List,
+	files func() []*x509.Certificate,
+) (t *automaticTLS, err error) {
 	t = &automaticTLS{self: self, members: members}
 	if len(self.Config.Listen.Automatic) > 0 {
 		t.certificates, err = certificates.New(&self.Config, self.Build, self.Now, files, self.Log)
@@ -56,7 +60,14 @@ func (t *automaticTLS) open(mesh *gossip.Mesh, serves func() bool, txt *nameserv
 	if t.certificates == nil {
 		return
 	}
-	others := certificates.Mesh{Nodes: t.orderingNodes, Absent: t.failedNodes, Ask: t.askChallenge, Ready: serves, AddTXT: txt.Add, RemoveTXT: txt.Remove}
+	others := certificates.Mesh{
+		Nodes:     t.orderingNodes,
+		Absent:    t.failedNodes,
+		Ask:       t.askChallenge,
+		Ready:     serves,
+		AddTXT:    txt.Add,
+		RemoveTXT: txt.Remove,
+	}
 	if t.isShared() {
 		records := mesh.Synced(certificatesState)
 		nodes := mesh.Synced(nodesState)

@@ -35,7 +35,12 @@ func (c *meshCalls) callLive(ctx context.Context, service string, request []byte
 	return c.callByStatus(ctx, service, request, api.MemberAlive)
 }
 
-func (c *meshCalls) callByStatus(ctx context.Context, service string, request []byte, statuses ...string) []calls.Result {
+func (c *meshCalls) callByStatus(
+	ctx context.Context,
+	service string,
+	request []byte,
+	statuses ...string,
+) []calls.Result {
 	var nodes []calls.Node
 	for _, m := range c.mesh.Members() { // sorted by name
 		if m.Node && slices.Contains(statuses, m.Status) {

@@ -61,7 +61,13 @@ type meshDNS struct {
 	server     *nameserver.Server // nil unless this node is a name server
 }
 
-func newMeshDNS(self *localNode, mesh *meshRef, list *members.List, monitor *reach.Monitor, report *availability.Report) *meshDNS {
+func newMeshDNS(
+	self *localNode,
+	mesh *meshRef,
+	list *members.List,
+	monitor *reach.Monitor,
+	report *availability.Report,
+) *meshDNS {
 	d := &meshDNS{
 		self:     self,
 		mesh:     mesh,
@@ -224,7 +230,12 @@ func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
 	for _, info := range all {
 		statuses[info.Member.Name] = info.Member.Status
 	}
-	mesh := dnszone.Mesh{Self: cfg.Node.Name, RTT: d.mesh.RTT, Incomplete: doubts.incomplete, MayMissChallenges: doubts.challenges}
+	mesh := dnszone.Mesh{
+		Self:              cfg.Node.Name,
+		RTT:               d.mesh.RTT,
+		Incomplete:        doubts.incomplete,
+		MayMissChallenges: doubts.challenges,
+	}
 	for _, report := range d.members.Roster.Nodes() {
 		if current := d.members.Roster.Find(report.Name); current == nil || current.ID != report.ID {
 			continue // another machine has taken over the name
@@ -312,7 +323,12 @@ func (d *meshDNS) status() *api.DNS {
 	if cfg.Zone == "" {
 		return nil
 	}
-	s := &api.DNS{Zone: cfg.Zone, NameServers: cfg.NameServers, TTLSeconds: int(cfg.TTL / time.Second), Answers: []api.DNSAnswer{}}
+	s := &api.DNS{
+		Zone:        cfg.Zone,
+		NameServers: cfg.NameServers,
+		TTLSeconds:  int(cfg.TTL / time.Second),
+		Answers:     []api.DNSAnswer{},
+	}
 	doubts := zoneDoubts{incomplete: d.isIncomplete()}
 	for _, a := range d.zone(d.members.All(), doubts).Answers() {
 		shown := api.DNSAnswer{Name: a.Name, Type: a.Type, Region: a.Region, Nodes: len(a.Nodes), Fallback: a.Fallback}

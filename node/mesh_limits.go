@@ -46,7 +46,12 @@ func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
 }
 
 // awaitKnown waits until the limiter knows the nodes with the given ids, or until the timeout.
-func (g limitMesh) awaitKnown(ctx context.Context, limiter *limits.Limiter, timeout time.Duration, ids func() []string) {
+func (g limitMesh) awaitKnown(
+	ctx context.Context,
+	limiter *limits.Limiter,
+	timeout time.Duration,
+	ids func() []string,
+) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	limiter.MembersChanged()

@@ -97,7 +97,13 @@ func (n *Node) Run(ctx context.Context) error {
 
 // createAPIParts creates the parts that only the admin API needs.
 func (n *Node) createAPIParts() {
-	n.keys = &gossipKeys{keyring: n.mesh.Mesh, call: n.calls.callAll, store: n.self.Dir, events: n.self.Log, work: &n.unfinishedWork}
+	n.keys = &gossipKeys{
+		keyring: n.mesh.Mesh,
+		call:    n.calls.callAll,
+		store:   n.self.Dir,
+		events:  n.self.Log,
+		work:    &n.unfinishedWork,
+	}
 	n.adminBans = n.bans
 	n.adminEndpointSets = n.sets
 	n.adminSecrets = n.secrets

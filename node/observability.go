@@ -20,7 +20,12 @@ type observability struct {
 	spans    *tracing.Exporter // nil if tracing is off
 }
 
-func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *availability.Report) (*observability, error) {
+func newObservability(
+	self *localNode,
+	mesh *meshRef,
+	calls *meshCalls,
+	report *availability.Report,
+) (*observability, error) {
 	spans, err := newExporter(&self.Config, self.Build, self.Log)
 	if err != nil {
 		return nil, err
@@ -31,7 +36,10 @@ func newObservability(self *localNode, mesh *meshRef, calls *meshCalls, report *
 		traffic:  telemetry.NewTraffic(),
 		spans:    spans,
 	}
-	o.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	o.registry.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
 	o.traffic.SetYield(background.Yield)
 	o.reports = traffic.New(traffic.Config{
 		Node:    self.Config.Node.Name,

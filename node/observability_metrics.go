@@ -30,43 +30,140 @@ func descriptions() map[string]*prometheus.Desc {
 	}
 	add("build_info", "Version of meshgw and Go; always 1.", "version", "go")
 	add("members", "Members of the mesh by region and status.", "region", "status")
-	add("peer_rtt_seconds", "Estimated round trip time to a peer. In a mesh of more than 64 nodes, only three nodes in each region report this metric.", "peer")
+	add(
+		"peer_rtt_seconds",
+		"Estimated round trip time to a peer. In a mesh of more than 64 nodes, only three nodes in each region report this metric.",
+		"peer",
+	)
 	add("isolated", "1 while this node reaches less than half of the mesh.")
 	add("drained_seconds", "How long this node has been drained; 0 if it is not.")
-	add("region_unreachable", "1 for each region to which this node cannot fail over, because it has no working mesh link to that region.", "region")
+	add(
+		"region_unreachable",
+		"1 for each region to which this node cannot fail over, because it has no working mesh link to that region.",
+		"region",
+	)
 	add("routes_version", "Version of the route table that this node serves.")
-	add("routes_info", "Digest of the route table that this node serves, and an id of its mesh; always 1.", "digest", "mesh")
-	add("routes_versions_behind", "Number of versions by which this node's route table is behind the newest known version.")
-	add("routes_drift_seconds", "How long at least one reachable node has been behind the newest route table; 0 if all nodes are up to date.")
+	add(
+		"routes_info",
+		"Digest of the route table that this node serves, and an id of its mesh; always 1.",
+		"digest",
+		"mesh",
+	)
+	add(
+		"routes_versions_behind",
+		"Number of versions by which this node's route table is behind the newest known version.",
+	)
+	add(
+		"routes_drift_seconds",
+		"How long at least one reachable node has been behind the newest route table; 0 if all nodes are up to date.",
+	)
 	add("routes_conflicts_total", "Edits that were overwritten by concurrent edits.")
 	add("routes_pending", "Objects of the route table that this node cannot serve.")
-	add("routes_trial_share", "Share of this node's clients that get the new route table during a trial (canary rollout), from 0 to 1; 0 if there is no trial.")
-	add("routes_trials_total", "Finished trials (canary rollouts), by result: applied, taken_back, stopped, overtaken, undecided or unservable.", "end")
+	add(
+		"routes_trial_share",
+		"Share of this node's clients that get the new route table during a trial (canary rollout), from 0 to 1; 0 if there is no trial.",
+	)
+	add(
+		"routes_trials_total",
+		"Finished trials (canary rollouts), by result: applied, taken_back, stopped, overtaken, undecided or unservable.",
+		"end",
+	)
 	add("bans", "Number of active bans.")
-	add("gossip_sealed_total", "Packets and streams encrypted with a gossip key, by its fingerprint. Rotate the key before the sum over all nodes reaches 2^31.", "key")
+	add(
+		"gossip_sealed_total",
+		"Packets and streams encrypted with a gossip key, by its fingerprint. Rotate the key before the sum over all nodes reaches 2^31.",
+		"key",
+	)
 	add("cpu_usage_ratio", "Share of the available CPU that this process uses.")
 	add("gossip_bytes_total", "Gossip traffic in bytes.", "direction", "kind")
 	add("gossip_packets_total", "Number of gossip packets.", "direction")
 	add("gossip_dropped_total", "Gossip messages dropped because a queue was full; anti-entropy repairs the data.")
-	add("gossip_syncs_total", "Repairs of replicated data that differed from the data of a peer (anti-entropy).", "result")
-	add("gossip_refused_total", "Rejected messages and connections from other nodes. The label \"what\" is packet, stream, frame, member, serf, limit_report or the name of a state.", "what", "reason")
-	add("limit_overshoot_total", "Requests that the mesh allowed although they exceeded the rate and burst of a limit. Each node counts only the keys for which it is the home node.", "limit")
-	add("limit_keys", "Limit keys, such as client addresses, that this node uses (role user) or is the home node of (role home). The node has room for 200,000 in each role.", "role")
-	add("limit_shortages_total", "Times that the limiter has run out of a resource: its budget for messages to other nodes (traffic), or its room for keys (keys). Limits are less accurate while this grows.", "resource")
+	add(
+		"gossip_syncs_total",
+		"Repairs of replicated data that differed from the data of a peer (anti-entropy).",
+		"result",
+	)
+	add(
+		"gossip_refused_total",
+		"Rejected messages and connections from other nodes. The label \"what\" is packet, stream, frame, member, serf, limit_report or the name of a state.",
+		"what",
+		"reason",
+	)
+	add(
+		"limit_overshoot_total",
+		"Requests that the mesh allowed although they exceeded the rate and burst of a limit. Each node counts only the keys for which it is the home node.",
+		"limit",
+	)
+	add(
+		"limit_keys",
+		"Limit keys, such as client addresses, that this node uses (role user) or is the home node of (role home). The node has room for 200,000 in each role.",
+		"role",
+	)
+	add(
+		"limit_shortages_total",
+		"Times that the limiter has run out of a resource: its budget for messages to other nodes (traffic), or its room for keys (keys). Limits are less accurate while this grows.",
+		"resource",
+	)
 	add("trace_exported_total", "Spans that the collector accepted.")
-	add("trace_dropped_total", "Trace data that was lost: requests that did not fit into the export queue (queue_full), and spans that the collector did not accept (not_taken).", "reason")
-	add("log_dropped_total", "Log lines lost because the buffer was full or writing failed, by kind: request or event.", "kind")
-	add("routes_trial_requests_total", "Requests that are compared during a trial, by the table that served them (candidate or current) and the outcome (ok, failed or refused).", "table", "outcome")
-	add("limit_report_age_seconds", "Histogram: age of the usage reports from other nodes, for limit keys whose home is this node.")
-	add("acme_certificates", "Host names that get certificates by ACME. The state is valid, failing (a certificate exists, but could not be renewed) or missing.", "state")
-	add("acme_on_demand_names", "Host names that get certificates on demand. The state is valid, waiting, failed (the last request to the CA failed) or refused (the application no longer allows the name).", "state")
-	add("acme_on_demand_stalled_renewals", "Renewals of certificates on demand that were refused or have failed in a row. It is 0 unless there are too many for single customers to be the cause.")
-	add("acme_on_demand_stalled_expiry_timestamp_seconds", "Earliest expiry of the certificates whose renewals are stalled, as Unix time. It is absent if no renewals are stalled.")
-	add("acme_on_demand_account_refused", "1 if the CA has refused the mesh's account in the most recent request, otherwise 0.")
+	add(
+		"trace_dropped_total",
+		"Trace data that was lost: requests that did not fit into the export queue (queue_full), and spans that the collector did not accept (not_taken).",
+		"reason",
+	)
+	add(
+		"log_dropped_total",
+		"Log lines lost because the buffer was full or writing failed, by kind: request or event.",
+		"kind",
+	)
+	add(
+		"routes_trial_requests_total",
+		"Requests that are compared during a trial, by the table that served them (candidate or current) and the outcome (ok, failed or refused).",
+		"table",
+		"outcome",
+	)
+	add(
+		"limit_report_age_seconds",
+		"Histogram: age of the usage reports from other nodes, for limit keys whose home is this node.",
+	)
+	add(
+		"acme_certificates",
+		"Host names that get certificates by ACME. The state is valid, failing (a certificate exists, but could not be renewed) or missing.",
+		"state",
+	)
+	add(
+		"acme_on_demand_names",
+		"Host names that get certificates on demand. The state is valid, waiting, failed (the last request to the CA failed) or refused (the application no longer allows the name).",
+		"state",
+	)
+	add(
+		"acme_on_demand_stalled_renewals",
+		"Renewals of certificates on demand that were refused or have failed in a row. It is 0 unless there are too many for single customers to be the cause.",
+	)
+	add(
+		"acme_on_demand_stalled_expiry_timestamp_seconds",
+		"Earliest expiry of the certificates whose renewals are stalled, as Unix time. It is absent if no renewals are stalled.",
+	)
+	add(
+		"acme_on_demand_account_refused",
+		"1 if the CA has refused the mesh's account in the most recent request, otherwise 0.",
+	)
 	add("acme_unreachable", "1 if this node cannot reach the CA, otherwise 0.")
-	add("acme_gossip_received_bytes_total", "Bytes of gossip about ACME certificates that this node has received, without framing and encryption.")
-	add("certificate_expiry_timestamp_seconds", "Earliest expiry of a certificate for these names, as Unix time. The use is https (certificate files, including the admin port's), acme (only the 1000 certificates that are due first), mesh, mesh_ca, upstream NAME (the certificates of its endpoints) or upstream client NAME.", "use", "names")
-	add("certificate_replace_by_timestamp_seconds", "Deadline for replacing the certificate, as Unix time, derived from its lifetime. An ACME certificate is normally renewed well before this time.", "use", "names")
+	add(
+		"acme_gossip_received_bytes_total",
+		"Bytes of gossip about ACME certificates that this node has received, without framing and encryption.",
+	)
+	add(
+		"certificate_expiry_timestamp_seconds",
+		"Earliest expiry of a certificate for these names, as Unix time. The use is https (certificate files, including the admin port's), acme (only the 1000 certificates that are due first), mesh, mesh_ca, upstream NAME (the certificates of its endpoints) or upstream client NAME.",
+		"use",
+		"names",
+	)
+	add(
+		"certificate_replace_by_timestamp_seconds",
+		"Deadline for replacing the certificate, as Unix time, derived from its lifetime. An ACME certificate is normally renewed well before this time.",
+		"use",
+		"names",
+	)
 	return all
 }
 

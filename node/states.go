@@ -35,7 +35,13 @@ func (g *gateway) stateRows() []states.Row {
 		{Name: routesState, State: g.routes.Store(), BeforeReady: true},
 
 		// Without the secret in this state, a new node would count each client under another key than the mesh does.
-		{Name: limitsState, State: g.limitState, File: g.limitState.File(), Receive: g.limiter.Receive, BeforeReady: true},
+		{
+			Name:        limitsState,
+			State:       g.limitState,
+			File:        g.limitState.File(),
+			Receive:     g.limiter.Receive,
+			BeforeReady: true,
+		},
 		{Name: bansState, State: g.bans, File: g.bans.File(), BeforeReady: true},
 		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true},
 		{Name: secretsState, State: g.secrets, File: g.secrets.File, Encrypted: true, BeforeReady: true},

@@ -39,7 +39,13 @@ type Node struct {
 // Lacks returns what the node lacks for rules and upstreams that it does not serve yet: files,
 // listeners, and addresses of host names. It connects to none of them.
 func (n Node) Lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
-	return slices.Concat(n.forRules(rules), n.tlsFiles(upstreams), n.upstreamCredentials(upstreams), n.sockets(upstreams), n.addresses(upstreams))
+	return slices.Concat(
+		n.forRules(rules),
+		n.tlsFiles(upstreams),
+		n.upstreamCredentials(upstreams),
+		n.sockets(upstreams),
+		n.addresses(upstreams),
+	)
 }
 
 func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {

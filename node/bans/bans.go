@@ -173,7 +173,12 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 	}
 	switch err := b.commit(p, func() ([]byte, error) { return b.list.PreparePut(time.Now(), banned) }); {
 	case errors.Is(err, ban.ErrFull):
-		return api.Ban{}, api.NewProblem(http.StatusConflict, "%v: %d; to block networks permanently, use access.deny in the route file", err, ban.MaxBans)
+		return api.Ban{}, api.NewProblem(
+			http.StatusConflict,
+			"%v: %d; to block networks permanently, use access.deny in the route file",
+			err,
+			ban.MaxBans,
+		)
 	case err != nil:
 		return api.Ban{}, saved.Problem("ban of "+p.String(), err)
 	}

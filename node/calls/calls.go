@@ -29,7 +29,12 @@ const maxParallel = 32
 type Caller func(ctx context.Context, service string, request []byte) []Result
 
 // All calls the nodes in parallel and returns the results in their order. now is the wall clock.
-func All(ctx context.Context, nodes []string, now func() time.Time, call func(ctx context.Context, node string) ([]byte, error)) []Result {
+func All(
+	ctx context.Context,
+	nodes []string,
+	now func() time.Time,
+	call func(ctx context.Context, node string) ([]byte, error),
+) []Result {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	all := make([]Result, len(nodes))

@@ -51,7 +51,15 @@ type relayedResult struct {
 
 // Everywhere calls a service of all nodes and returns the results in their order. now is the wall clock; random returns
 // a number below n.
-func Everywhere(ctx context.Context, nodes []Node, now func() time.Time, random func(n int) int, service string, request []byte, call Call) []Result {
+func Everywhere(
+	ctx context.Context,
+	nodes []Node,
+	now func() time.Time,
+	random func(n int) int,
+	service string,
+	request []byte,
+	call Call,
+) []Result {
 	direct := func(ctx context.Context, names []string) []Result {
 		return All(ctx, names, now, func(ctx context.Context, node string) ([]byte, error) {
 			return call(ctx, node, service, request)
@@ -112,7 +120,15 @@ func groupsOf(nodes []Node) (groups [][]string) {
 	return groups
 }
 
-func throughRelay(ctx context.Context, relay string, nodes []string, now func() time.Time, service string, request []byte, call Call) ([]Result, error) {
+func throughRelay(
+	ctx context.Context,
+	relay string,
+	nodes []string,
+	now func() time.Time,
+	service string,
+	request []byte,
+	call Call,
+) ([]Result, error) {
 	if len(nodes) == 1 {
 		return nil, errors.New("nothing to relay")
 	}
@@ -133,7 +149,12 @@ func throughRelay(ctx context.Context, relay string, nodes []string, now func() 
 	received := now()
 	results := make([]Result, len(nodes))
 	for i, r := range relayed {
-		results[i] = Result{Node: nodes[i], Data: r.Data, Sent: received.Add(-r.Sent), Received: received.Add(-r.Received)}
+		results[i] = Result{
+			Node:     nodes[i],
+			Data:     r.Data,
+			Sent:     received.Add(-r.Sent),
+			Received: received.Add(-r.Received),
+		}
 		switch {
 		case r.Late:
 			results[i].Err = context.DeadlineExceeded

@@ -86,7 +86,11 @@ func aliasIn(answer *dns.Msg, name string) string {
 }
 
 // follow calls alias for name, then for where that leads, and so on. It returns the last name.
-func follow(ctx context.Context, name string, alias func(ctx context.Context, name string) (string, error)) (string, error) {
+func follow(
+	ctx context.Context,
+	name string,
+	alias func(ctx context.Context, name string) (string, error),
+) (string, error) {
 	at := name
 	for range maxAliases {
 		next, err := alias(ctx, at)
@@ -100,7 +104,11 @@ func follow(ctx context.Context, name string, alias func(ctx context.Context, na
 
 // comesFromWildcard reports whether a wildcard has led the record to another name. Such a CNAME record is meant for
 // visitors, and the CA may not see it or its target. A TXT record at the challenge's own name wins over the wildcard.
-func comesFromWildcard(ctx context.Context, r txtRecord, alias func(ctx context.Context, name string) (string, error)) bool {
+func comesFromWildcard(
+	ctx context.Context,
+	r txtRecord,
+	alias func(ctx context.Context, name string) (string, error),
+) bool {
 	if r.at == r.name {
 		return false
 	}

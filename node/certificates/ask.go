@@ -55,7 +55,12 @@ type asker struct {
 
 func newAsker(now func() time.Time, log zerolog.Logger) *asker {
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a login page would allow every name
-	return &asker{client: &http.Client{CheckRedirect: noRedirect, Timeout: applicationTimeout}, now: now, log: log, declined: map[string]time.Time{}}
+	return &asker{
+		client:   &http.Client{CheckRedirect: noRedirect, Timeout: applicationTimeout},
+		now:      now,
+		log:      log,
+		declined: map[string]time.Time{},
+	}
 }
 
 // allowsNew reports whether the application allows a name that a handshake asks for. Concurrent handshakes share one

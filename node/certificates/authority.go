@@ -90,7 +90,12 @@ func (a *authority) clientThrough(transport *validations) (*acmez.Client, *retry
 
 // orderWith orders a certificate for name, and proves the name with the given solvers. key is the PEM key of the account.
 // previous is the certificate to replace, or nil.
-func (a *authority) orderWith(ctx context.Context, solvers map[string]acmez.Solver, key, name string, previous *x509.Certificate) (c issuance.Certificate, retry time.Time, err error) {
+func (a *authority) orderWith(
+	ctx context.Context,
+	solvers map[string]acmez.Solver,
+	key, name string,
+	previous *x509.Certificate,
+) (c issuance.Certificate, retry time.Time, err error) {
 	line := &contact{RoundTripper: a.transport}
 	ctx, finish := line.watch(ctx)
 	results := newValidations(line)
@@ -184,7 +189,11 @@ func profileOf(directory acme.Directory, wanted, name string) (string, error) {
 	case len(offered) == 0:
 		return "", fmt.Errorf("the CA offers no profiles, so %q is not available: remove --acme-profile", wanted)
 	}
-	return "", fmt.Errorf("the CA has no profile %q, only %s: change --acme-profile", wanted, strings.Join(slices.Sorted(maps.Keys(offered)), ", "))
+	return "", fmt.Errorf(
+		"the CA has no profile %q, only %s: change --acme-profile",
+		wanted,
+		strings.Join(slices.Sorted(maps.Keys(offered)), ", "),
+	)
 }
 
 // awaitAccount waits until the authority knows the account, but not for long.
@@ -304,7 +313,11 @@ func certificateOf(from *acme.Certificate, key *ecdsa.PrivateKey) (issuance.Cert
 	if err != nil {
 		return issuance.Certificate{}, fmt.Errorf("read the new certificate: %w", err)
 	}
-	c := issuance.Certificate{Chain: string(from.ChainPEM), Key: encoded, Life: issuance.Life{From: pair.Leaf.NotBefore, Until: pair.Leaf.NotAfter}}
+	c := issuance.Certificate{
+		Chain: string(from.ChainPEM),
+		Key:   encoded,
+		Life:  issuance.Life{From: pair.Leaf.NotBefore, Until: pair.Leaf.NotAfter},
+	}
 	life := c.Until.Sub(c.From)
 	c.Renew = usualRenewal(c.Life)
 	if info := from.RenewalInfo; info != nil && info.HasWindow() {

@@ -107,7 +107,13 @@ type Automatic struct {
 
 // New returns an Automatic without certificates. files returns the certificates from files, which
 // are preferred for their names.
-func New(cfg *config.Config, build string, now func() time.Time, files func() []*x509.Certificate, log zerolog.Logger) (*Automatic, error) {
+func New(
+	cfg *config.Config,
+	build string,
+	now func() time.Time,
+	files func() []*x509.Certificate,
+	log zerolog.Logger,
+) (*Automatic, error) {
 	a := &Automatic{
 		settings: cfg.ACME,
 		selected: cfg.Listen.Automatic,
@@ -355,7 +361,9 @@ func (a *Automatic) beginOrders(ctx context.Context, running *sync.WaitGroup) (n
 	if full := a.store.IsFull(); full != a.full {
 		a.full = full
 		if full {
-			a.log.Error().Int("names", issuance.MaxNames).Msg("there is no room for the certificates of more names; those of names that are not used any more go when they expire")
+			a.log.Error().
+				Int("names", issuance.MaxNames).
+				Msg("there is no room for the certificates of more names; those of names that are not used any more go when they expire")
 		}
 	}
 	key := a.accountKey()

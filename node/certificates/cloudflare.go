@@ -47,7 +47,9 @@ const (
 )
 
 var (
-	errUnknownZone  = errors.New("the token sees no zone for this name: it needs the permission Zone / Zone / Read, and the zone must be at Cloudflare")
+	errUnknownZone = errors.New(
+		"the token sees no zone for this name: it needs the permission Zone / Zone / Read, and the zone must be at Cloudflare",
+	)
 	errRecordExists = errors.New("the record exists already")
 	errAliasExists  = errors.New("the name has a CNAME record")
 )
@@ -175,7 +177,12 @@ func (c *cloudflareRecords) remove(ctx context.Context, r txtRecord) error {
 		err = errors.New("the record was not found")
 	}
 	if err != nil {
-		return fmt.Errorf("delete the TXT record %s from the Cloudflare zone %s: %w", placed.record.Name, placed.zone, err)
+		return fmt.Errorf(
+			"delete the TXT record %s from the Cloudflare zone %s: %w",
+			placed.record.Name,
+			placed.zone,
+			err,
+		)
 	}
 	return nil
 }
@@ -239,7 +246,8 @@ func (c cloudflareClient) send(request *http.Request, isLast bool) (*http.Respon
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxCloudflareError))
 	answer := fmt.Sprintf("status %d: %s", response.StatusCode, strings.Join(strings.Fields(string(body)), " "))
 	isLimited := response.StatusCode == http.StatusTooManyRequests
-	isUnavailable := response.StatusCode == http.StatusRequestTimeout || response.StatusCode >= http.StatusInternalServerError
+	isUnavailable := response.StatusCode == http.StatusRequestTimeout ||
+		response.StatusCode >= http.StatusInternalServerError
 	if isLimited || isUnavailable {
 		outage := providerOutageError{error: errors.New(answer)}
 		if pause, ok := pauseOf(response); ok {
@@ -261,7 +269,10 @@ func (c cloudflareClient) send(request *http.Request, isLast bool) (*http.Respon
 	case strings.Contains(request.URL.Path, "/dns_records"):
 		return nil, fmt.Errorf("the token lacks the permission Zone / DNS / Edit (%s)", answer)
 	}
-	return nil, fmt.Errorf("the token is not a valid API token, or it lacks the permission Zone / Zone / Read (%s)", answer)
+	return nil, fmt.Errorf(
+		"the token is not a valid API token, or it lacks the permission Zone / Zone / Read (%s)",
+		answer,
+	)
 }
 
 // errorCode returns the code of the first error in a response of the API, or zero.

@@ -67,7 +67,11 @@ func newDNSSolver(setting, keyFile string, wait time.Duration) (*dnsSolver, erro
 		if err != nil {
 			return nil, fmt.Errorf("find the command for DNS records: %w", err)
 		}
-		return &dnsSolver{records: &dnsCommand{path: path, alias: systemAlias}, wait: wait, added: map[string]txtRecord{}}, nil
+		return &dnsSolver{
+			records: &dnsCommand{path: path, alias: systemAlias},
+			wait:    wait,
+			added:   map[string]txtRecord{},
+		}, nil
 	}
 	update := &dnsUpdate{server: strings.TrimPrefix(setting, UpdateDNS), alias: systemAlias}
 	if _, _, err := net.SplitHostPort(update.server); err != nil {

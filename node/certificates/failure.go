@@ -72,7 +72,10 @@ func concernsAccount(err error) bool {
 	}
 	problem, _ := errors.AsType[acme.Problem](err)
 	switch problem.Type {
-	case acme.ProblemTypeUnauthorized, acme.ProblemTypeAccountDoesNotExist, acme.ProblemTypeExternalAccountRequired, acme.ProblemTypeUserActionRequired:
+	case acme.ProblemTypeUnauthorized,
+		acme.ProblemTypeAccountDoesNotExist,
+		acme.ProblemTypeExternalAccountRequired,
+		acme.ProblemTypeUserActionRequired:
 		_, validated := problem.Resource.(acme.Authorization)
 		return !validated
 	}
@@ -144,7 +147,9 @@ func describe(err error, name string, retry time.Time) issuance.Failure {
 func limitOf(detail, name string) issuance.Limit {
 	domain := issuance.Domain(name)
 	switch {
-	case strings.Contains(detail, "exact set"), strings.Contains(detail, "failed authorizations"), name != domain && mentions(detail, name):
+	case strings.Contains(detail, "exact set"),
+		strings.Contains(detail, "failed authorizations"),
+		name != domain && mentions(detail, name):
 		return issuance.NameLimit
 	// Of an IPv6 network, Let's Encrypt quotes only the prefix length.
 	case mentions(detail, domain), isAddress(name) && mentions(detail, "/64"):

@@ -22,7 +22,12 @@ const maxImported = 1000 // certificates of one call, which are held in memory s
 // returns. If one certificate is damaged, nothing is stored. Errors are *api.Problem.
 func (a *Automatic) Import(offered []api.CertificateWithKey) ([]api.ImportedCertificate, error) {
 	if len(offered) > maxImported {
-		return nil, api.NewProblem(http.StatusUnprocessableEntity, "nothing was imported: the request has %d certificates, and at most %d are allowed", len(offered), maxImported)
+		return nil, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"nothing was imported: the request has %d certificates, and at most %d are allowed",
+			len(offered),
+			maxImported,
+		)
 	}
 	if err := a.file.AwaitStart(); err != nil {
 		return nil, saved.Problem("import", err)
@@ -109,7 +114,12 @@ func (a *Automatic) bestByName(offered []api.CertificateWithKey) (map[string]iss
 	for i, pair := range offered {
 		c, names, err := readImported(pair)
 		if err != nil {
-			return nil, api.NewProblem(http.StatusUnprocessableEntity, "nothing was imported: certificates[%d]: %v", i, err)
+			return nil, api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"nothing was imported: certificates[%d]: %v",
+				i,
+				err,
+			)
 		}
 		for _, name := range names {
 			if other, has := byName[name]; has && !isBetter(a.now(), c, other) {
@@ -141,7 +151,12 @@ func readImported(offered api.CertificateWithKey) (c issuance.Certificate, names
 		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 	}
 	c.Chain = string(chain)
-	c.Life = issuance.Life{From: pair.Leaf.NotBefore, Until: pair.Leaf.NotAfter, Ordered: pair.Leaf.NotBefore, Imported: true}
+	c.Life = issuance.Life{
+		From:     pair.Leaf.NotBefore,
+		Until:    pair.Leaf.NotAfter,
+		Ordered:  pair.Leaf.NotBefore,
+		Imported: true,
+	}
 	c.Key, err = encodeKey(pair.PrivateKey) // a revocation needs PKCS #8
 	return c, names, err
 }

@@ -23,16 +23,34 @@ func (a *Automatic) NameStatus(name string) (api.CertificateStatus, error) {
 	isOnDemand := a.orderURL(n, name) != ""
 	switch {
 	case a.store.Scopes()[a.self].HasFile(name):
-		return api.CertificateStatus{}, api.NewProblem(http.StatusConflict, "%q has a certificate from a file, so this node requests none", name)
+		return api.CertificateStatus{}, api.NewProblem(
+			http.StatusConflict,
+			"%q has a certificate from a file, so this node requests none",
+			name,
+		)
 	case n.wants(name) || d.HasCertificate() || !d.Order.Requested.IsZero():
 	case isOnDemand:
-		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q has no certificate and no request: there was no handshake for it, or the application has refused it", name)
+		return api.CertificateStatus{}, api.NewProblem(
+			http.StatusNotFound,
+			"%q has no certificate and no request: there was no handshake for it, or the application has refused it",
+			name,
+		)
 	case !isAddress(name) && !canonical.IsHost(strings.TrimPrefix(name, "*.")):
-		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q is not a host name: leave out the scheme and the port, and write an international name in Punycode (xn--)", name)
+		return api.CertificateStatus{}, api.NewProblem(
+			http.StatusNotFound,
+			"%q is not a host name: leave out the scheme and the port, and write an international name in Punycode (xn--)",
+			name,
+		)
 	default:
 		return api.CertificateStatus{}, api.NewProblem(http.StatusNotFound, "%q: %s", name, notSelected)
 	}
-	status := api.CertificateStatus{Name: name, State: stateOf(now, d), OnDemand: isOnDemand, Problem: d.Order.Problem, LastAttempt: d.Order.Begun}
+	status := api.CertificateStatus{
+		Name:        name,
+		State:       stateOf(now, d),
+		OnDemand:    isOnDemand,
+		Problem:     d.Order.Problem,
+		LastAttempt: d.Order.Begun,
+	}
 	if now.Before(d.Life.Until) {
 		status.Until = d.Life.Until
 	}
@@ -92,9 +110,18 @@ func (a *Automatic) requestIfAllowed(ctx context.Context, address, name string) 
 	switch a.asker.ask(ctx, address, name) {
 	case allowed:
 	case unanswered:
-		return api.NewProblem(http.StatusBadGateway, "%q: nothing was requested: %s", name, cmp.Or(a.asker.recentProblem(), "the tls_ask URL did not answer"))
+		return api.NewProblem(
+			http.StatusBadGateway,
+			"%q: nothing was requested: %s",
+			name,
+			cmp.Or(a.asker.recentProblem(), "the tls_ask URL did not answer"),
+		)
 	default:
-		return api.NewProblem(http.StatusConflict, "%q: nothing was requested, because the application does not allow this name", name)
+		return api.NewProblem(
+			http.StatusConflict,
+			"%q: nothing was requested, because the application does not allow this name",
+			name,
+		)
 	}
 	if err := a.store.Request(a.now(), name); err != nil {
 		return api.NewProblem(http.StatusConflict, "%q: nothing was requested: %v", name, err)

@@ -166,7 +166,9 @@ func (a *Automatic) isStillAllowed(ctx context.Context, o order) bool {
 	if mustAsk && a.asker.ask(ctx, o.askURL, o.name) == refused {
 		a.store.Refuse(a.now(), o.name)
 		a.recordsChanged()
-		a.log.Info().Str("name", o.name).Msg("the application no longer allows a name, so no certificate is requested for it")
+		a.log.Info().
+			Str("name", o.name).
+			Msg("the application no longer allows a name, so no certificate is requested for it")
 		return false
 	}
 	return ctx.Err() == nil
@@ -177,7 +179,11 @@ func (a *Automatic) isStillAllowed(ctx context.Context, o order) bool {
 func (a *Automatic) Forget(name string) (api.ForgottenCertificate, error) {
 	name = normalName(name)
 	if a.names.Load().wants(name) {
-		return api.ForgottenCertificate{}, api.NewProblem(http.StatusConflict, "%q is a host of a route or of --tls, so it would get a new certificate at once: remove it there first", name)
+		return api.ForgottenCertificate{}, api.NewProblem(
+			http.StatusConflict,
+			"%q is a host of a route or of --tls, so it would get a new certificate at once: remove it there first",
+			name,
+		)
 	}
 	forgotten := api.ForgottenCertificate{Name: name}
 	_, err := a.file.Commit("forget "+name, func() ([]byte, error) {

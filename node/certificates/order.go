@@ -93,7 +93,11 @@ func (a *Automatic) obtain(ctx context.Context, o order) (issuance.Certificate, 
 }
 
 // attempt orders the certificate with one kind of challenge. isChallenge reports whether the failure is due to that kind.
-func (a *Automatic) attempt(ctx context.Context, o order, byDNS bool) (c issuance.Certificate, failure *issuance.Failure, isChallenge bool) {
+func (a *Automatic) attempt(
+	ctx context.Context,
+	o order,
+	byDNS bool,
+) (c issuance.Certificate, failure *issuance.Failure, isChallenge bool) {
 	solvers := a.ownSolvers()
 	if byDNS {
 		solvers = a.authority.solvers

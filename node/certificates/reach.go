@@ -73,7 +73,9 @@ func (c *contact) watch(parent context.Context) (ctx context.Context, finish fun
 // reportUnreachable has other nodes take over this node's names, until probeAuthority reaches the CA again.
 func (a *Automatic) reportUnreachable(why string) {
 	if a.unreachable.CompareAndSwap(nil, &why) {
-		a.log.Warn().Str("reason", why).Msg("this node cannot reach the CA, so it leaves its certificates to nodes that can")
+		a.log.Warn().
+			Str("reason", why).
+			Msg("this node cannot reach the CA, so it leaves its certificates to nodes that can")
 	}
 }
 

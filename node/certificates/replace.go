@@ -63,19 +63,35 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	scopes := a.store.Scopes()
 	for _, node := range a.lastView().Nodes {
 		if !scopes[node].Replaces {
-			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s has not reported that it can change to a new account. Try again once meshgw doctor finds no problem with it", node)
+			return api.NewProblem(
+				http.StatusConflict,
+				"nothing was replaced: node %s has not reported that it can change to a new account. Try again once meshgw doctor finds no problem with it",
+				node,
+			)
 		}
 		if scopes[a.self].OnDemand && !scopes[node].OnDemand {
-			return api.NewProblem(http.StatusConflict, "nothing was replaced: node %s does not know the names on demand, and would revoke their certificates too early. Upgrade it, and give it --tls auto or --tls routes", node)
+			return api.NewProblem(
+				http.StatusConflict,
+				"nothing was replaced: node %s does not know the names on demand, and would revoke their certificates too early. Upgrade it, and give it --tls auto or --tls routes",
+				node,
+			)
 		}
 	}
 	key, err := newAccountKey()
 	if err != nil {
-		return api.NewProblem(http.StatusInternalServerError, "nothing was replaced: make a key for the account: %v", err)
+		return api.NewProblem(
+			http.StatusInternalServerError,
+			"nothing was replaced: make a key for the account: %v",
+			err,
+		)
 	}
 	client, _ := a.authority.client()
 	if _, err := a.authority.register(ctx, client.Client, key); err != nil {
-		return api.NewProblem(http.StatusBadGateway, "nothing was replaced: the CA did not create a new account: %s", oneLine(err.Error()))
+		return api.NewProblem(
+			http.StatusBadGateway,
+			"nothing was replaced: the CA did not create a new account: %s",
+			oneLine(err.Error()),
+		)
 	}
 	prepare := func() ([]byte, error) { return a.store.PrepareReplace(a.now(), key) }
 	if _, err := a.file.Commit("replace", prepare); err != nil {
@@ -84,7 +100,9 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	a.store.RetryNow()
 	a.push()
 	loop.Wake(a.wake)
-	a.log.Warn().Int("names", len(a.store.ReplacedCertificates())).Msg("all certificates are ordered anew with another account")
+	a.log.Warn().
+		Int("names", len(a.store.ReplacedCertificates())).
+		Msg("all certificates are ordered anew with another account")
 	return nil
 }
 
@@ -114,7 +132,13 @@ func (r *Replacer) Status() api.Replacement {
 }
 
 func apiReplaced(s issuance.Status, old issuance.Replaced, lives map[string]issuance.Life) api.ReplacedCertificate {
-	c := api.ReplacedCertificate{Name: s.Name, Node: s.Node, State: api.CertificateWaiting, Problem: s.Problem, Retry: s.Retry}
+	c := api.ReplacedCertificate{
+		Name:    s.Name,
+		Node:    s.Node,
+		State:   api.CertificateWaiting,
+		Problem: s.Problem,
+		Retry:   s.Retry,
+	}
 	if hasNew(lives, s.Name, old) {
 		c.State = api.CertificateReplaced
 		c.Until = s.Until
@@ -212,7 +236,10 @@ func (r *Replacer) settle(ctx context.Context, name string, old issuance.Replace
 	if err != nil && !expired && !isFinal(err) {
 		if ctx.Err() == nil {
 			r.pause = a.now().Add(revokePause)
-			a.log.Warn().Err(err).Str("name", name).Msg("could not revoke an old certificate or close the old account; trying again")
+			a.log.Warn().
+				Err(err).
+				Str("name", name).
+				Msg("could not revoke an old certificate or close the old account; trying again")
 		}
 		return false
 	}

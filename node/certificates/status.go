@@ -63,7 +63,14 @@ func (a *Automatic) Lives() map[string]issuance.Life {
 }
 
 func apiCertificate(s issuance.Status) api.Certificate {
-	return api.Certificate{Name: s.Name, Until: s.Until, Renew: s.Renew, Node: s.Node, Problem: s.Problem, Retry: s.Retry}
+	return api.Certificate{
+		Name:    s.Name,
+		Until:   s.Until,
+		Renew:   s.Renew,
+		Node:    s.Node,
+		Problem: s.Problem,
+		Retry:   s.Retry,
+	}
 }
 
 // first returns the earlier of two times; zero does not count.

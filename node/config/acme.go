@@ -25,13 +25,19 @@ func (d *draft) checkACME() {
 		d.refuse(d.place("acme-dns"), "cloudflare needs an API token: put it into a file, and set --acme-dns-key")
 	}
 	if d.ACME.DNSKeyFile != "" && !isCloudflare && !strings.HasPrefix(d.ACME.DNS, "rfc2136:") {
-		d.refuse(d.place("acme-dns-key"), "the key is for updates of DNS records: set --acme-dns rfc2136:ADDR or --acme-dns cloudflare")
+		d.refuse(
+			d.place("acme-dns-key"),
+			"the key is for updates of DNS records: set --acme-dns rfc2136:ADDR or --acme-dns cloudflare",
+		)
 	}
 	if d.ACME.DNSWait > maxDNSWait {
 		d.refuse(d.place("acme-dns-wait"), "a certificate request cannot wait longer than %v", maxDNSWait)
 	}
 	if len(d.Listen.Automatic) > 0 && d.Gossip.KeyringFile != "" && d.Gossip.RPCAuth == "" {
-		d.refuse(d.place("tls"), "nodes share the keys of certificates by gossip, and every local user could read the gossip keys over Serf's RPC: set --rpc-auth")
+		d.refuse(
+			d.place("tls"),
+			"nodes share the keys of certificates by gossip, and every local user could read the gossip keys over Serf's RPC: set --rpc-auth",
+		)
 	}
 }
 

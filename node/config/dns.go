@@ -121,7 +121,11 @@ func domainName(value, example string) (string, error) {
 	}
 	for label := range strings.SplitSeq(name, ".") {
 		if checkName(label, 1, maxLabel) != nil || strings.Trim(label, "-") != label {
-			return "", fmt.Errorf("%q: want a name such as %s, with international names in their xn-- form", value, example)
+			return "", fmt.Errorf(
+				"%q: want a name such as %s, with international names in their xn-- form",
+				value,
+				example,
+			)
 		}
 	}
 	return name, nil
@@ -142,7 +146,10 @@ func (d *draft) publicAddresses(values []string) error {
 		a = a.Unmap()
 		isReachable := a.IsGlobalUnicast() || a.IsLoopback()
 		if err != nil || a.Zone() != "" || !isReachable {
-			return fmt.Errorf("%q: want an IP address that clients can connect to, without a port, such as 203.0.113.10", value)
+			return fmt.Errorf(
+				"%q: want an IP address that clients can connect to, without a port, such as 203.0.113.10",
+				value,
+			)
 		}
 		if !slices.Contains(all, a) {
 			all = append(all, a)
@@ -168,7 +175,12 @@ func (d *draft) checkDNSZone() {
 	}
 	for _, server := range d.DNS.NameServers {
 		if server == zone || strings.HasSuffix(server, "."+zone) {
-			d.refuse(d.place("dns-name-servers"), "%s is inside the zone %s, which has no records for name servers: use a name outside the zone", server, zone)
+			d.refuse(
+				d.place("dns-name-servers"),
+				"%s is inside the zone %s, which has no records for name servers: use a name outside the zone",
+				server,
+				zone,
+			)
 		}
 	}
 }

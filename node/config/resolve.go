@@ -20,7 +20,11 @@ import (
 // a port to the network without encryption or authentication, unless the user asked for that.
 func (d *draft) resolve() {
 	if d.RoutesFile != "" && len(d.Upstream) > 0 {
-		d.refuse(d.place("upstream"), "use either --upstream or --routes: the route file %s names the upstreams", d.RoutesFile)
+		d.refuse(
+			d.place("upstream"),
+			"use either --upstream or --routes: the route file %s names the upstreams",
+			d.RoutesFile,
+		)
 	}
 	d.resolveGossip()
 	d.resolveHTTPS()
@@ -39,7 +43,11 @@ func (d *draft) checkFilesRoots() {
 	}
 	for _, path := range private {
 		if path != "" && files.Dirs(d.FilesRoots).Expose(path) {
-			d.refuse(d.place("files-root"), "a route could publish %s: choose a directory that only has public files", path)
+			d.refuse(
+				d.place("files-root"),
+				"a route could publish %s: choose a directory that only has public files",
+				path,
+			)
 		}
 	}
 }
@@ -53,7 +61,11 @@ func (d *draft) resolveAdmin() {
 		d.refuse(d.place("admin-client-ca"), "client certificates need TLS: set --admin-tls-cert and --admin-tls-key")
 	}
 	if !Loopback(d.Listen.Admin) && d.AdminTokensFile == "" && !d.Insecure {
-		d.refuse(d.place("admin"), "%s is reachable from other machines, and anyone there could change routes: set --admin-tokens, or --insecure to allow it", d.Listen.Admin)
+		d.refuse(
+			d.place("admin"),
+			"%s is reachable from other machines, and anyone there could change routes: set --admin-tokens, or --insecure to allow it",
+			d.Listen.Admin,
+		)
 	}
 }
 
@@ -67,10 +79,18 @@ func (d *draft) resolveGossip() {
 		}
 	}
 	if !sealed && !d.Insecure && !Loopback(d.Gossip.Bind) {
-		d.refuse(d.place("bind"), "%s is reachable from other machines, and gossip would not be encrypted: set --keyring, or --insecure to allow it", d.Gossip.Bind)
+		d.refuse(
+			d.place("bind"),
+			"%s is reachable from other machines, and gossip would not be encrypted: set --keyring, or --insecure to allow it",
+			d.Gossip.Bind,
+		)
 	}
 	if !Loopback(d.Gossip.RPC) && d.Gossip.RPCAuth == "" && !d.Insecure {
-		d.refuse(d.place("rpc"), "%s is reachable from other machines, and anyone there could control the mesh: set --rpc-auth, or --insecure to allow it", d.Gossip.RPC)
+		d.refuse(
+			d.place("rpc"),
+			"%s is reachable from other machines, and anyone there could control the mesh: set --rpc-auth, or --insecure to allow it",
+			d.Gossip.RPC,
+		)
 	}
 }
 
@@ -111,7 +131,10 @@ func (d *draft) resolveHTTPS() {
 		}
 	}
 	if d.Listen.ClientCA != "" && !d.Listen.Secure() {
-		d.refuse(d.place("tls-client-ca"), "client certificates need HTTPS: set --tls-cert and --tls-key, or --tls auto")
+		d.refuse(
+			d.place("tls-client-ca"),
+			"client certificates need HTTPS: set --tls-cert and --tls-key, or --tls auto",
+		)
 	}
 	if d.Listen.RedirectToHTTPS && !d.Listen.Secure() {
 		d.refuse(d.place("https-redirect"), "the redirect needs HTTPS: set --tls-cert and --tls-key, or --tls auto")
@@ -139,13 +162,19 @@ func (d *draft) resolveAutomaticMesh() {
 	t := &d.MeshTLS
 	switch {
 	case !t.Auto && t.Lifetime != 0:
-		d.refuse(d.place("mesh-cert-lifetime"), "the lifetime applies only to automatic certificates: set up the node with meshgw init or meshgw join")
+		d.refuse(
+			d.place("mesh-cert-lifetime"),
+			"the lifetime applies only to automatic certificates: set up the node with meshgw init or meshgw join",
+		)
 		t.Lifetime = 0
 	case !t.Auto:
 	case t.Cert != "" || t.Key != "":
 		d.refuse(d.place("mesh-auto"), "use either an automatic certificate, or --mesh-cert and --mesh-key")
 	case d.Gossip.KeyringFile == "":
-		d.refuse(d.place("mesh-auto"), "automatic certificates need --keyring, because the gossip key encrypts the CA key")
+		d.refuse(
+			d.place("mesh-auto"),
+			"automatic certificates need --keyring, because the gossip key encrypts the CA key",
+		)
 	}
 	if t.Auto {
 		t.ExternalCA = t.CA
@@ -170,9 +199,16 @@ func (d *draft) resolveMesh() {
 	case !given && d.Insecure:
 		d.Listen.Mesh = "127.0.0.1:7443"
 	case !secure && given && !d.Insecure:
-		d.refuse(d.place("mesh"), "the mesh link would not be encrypted: set --mesh-ca, --mesh-cert and --mesh-key, or --insecure to allow it")
+		d.refuse(
+			d.place("mesh"),
+			"the mesh link would not be encrypted: set --mesh-ca, --mesh-cert and --mesh-key, or --insecure to allow it",
+		)
 	case !secure && given && !Loopback(d.Listen.Mesh):
-		d.refuse(d.place("mesh"), "%s is reachable from other machines, and an unencrypted mesh link trusts every sender: set --mesh-ca, --mesh-cert and --mesh-key", d.Listen.Mesh)
+		d.refuse(
+			d.place("mesh"),
+			"%s is reachable from other machines, and an unencrypted mesh link trusts every sender: set --mesh-ca, --mesh-cert and --mesh-key",
+			d.Listen.Mesh,
+		)
 	}
 }
 

@@ -849,7 +849,10 @@ func forwardedHeaders(names *[]string) func([]string) error {
 			}
 			isPortOrPrefix := all[i] == "x-forwarded-port" || all[i] == "x-forwarded-prefix"
 			if !slices.Contains(allowed, message.Identify([]byte(all[i]))) || isPortOrPrefix {
-				return fmt.Errorf("%q: the gateway sets this header itself; see --trusted-proxies, --forwarded-host and --forwarded-prefix", values[i])
+				return fmt.Errorf(
+					"%q: the gateway sets this header itself; see --trusted-proxies, --forwarded-host and --forwarded-prefix",
+					values[i],
+				)
 			}
 		}
 		*names = all
@@ -1055,7 +1058,11 @@ func (d *draft) upstreamURLs(values []string) error {
 		}
 		if checkAddress(value) == nil && value[0] != ':' && !strings.ContainsAny(value, "/@") {
 			if strings.HasSuffix(value, ":443") {
-				return fmt.Errorf("%q: this service may use TLS: write https://%[2]s, or http://%[2]s for cleartext", value, value)
+				return fmt.Errorf(
+					"%q: this service may use TLS: write https://%[2]s, or http://%[2]s for cleartext",
+					value,
+					value,
+				)
 			}
 			value = "http://" + value
 			urls[i] = value

@@ -21,7 +21,9 @@ const (
 )
 
 var (
-	errBlocked  = errors.New("address not allowed: it is a management port of this gateway, link-local or a cloud metadata service")
+	errBlocked = errors.New(
+		"address not allowed: it is a management port of this gateway, link-local or a cloud metadata service",
+	)
 	errRedirect = errors.New("redirected too often, or to an unencrypted address")
 )
 
@@ -45,7 +47,12 @@ func newFetcher(blocked func(netip.AddrPort) bool) *fetcher {
 	}}
 	proxy := func(to *url.URL) (*url.URL, error) { return http.ProxyFromEnvironment(&http.Request{URL: to}) }
 	f := &fetcher{blocked: blocked, proxy: proxy, lookup: net.DefaultResolver.LookupNetIP}
-	direct := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true, TLSHandshakeTimeout: fetchTimeout, MaxResponseHeaderBytes: maxResponseHeader}
+	direct := &http.Transport{
+		DialContext:            dialer.DialContext,
+		DisableKeepAlives:      true,
+		TLSHandshakeTimeout:    fetchTimeout,
+		MaxResponseHeaderBytes: maxResponseHeader,
+	}
 	proxied := direct.Clone()
 	proxied.DialContext = nil // the proxy itself may have any address
 	proxied.Proxy = func(r *http.Request) (*url.URL, error) { return f.proxy(r.URL) }

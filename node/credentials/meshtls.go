@@ -80,7 +80,12 @@ func (m *MeshTLS) Reload() error {
 		return fmt.Errorf("read mesh certificate: %w", err)
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		options := x509.VerifyOptions{DNSName: m.node, Roots: roots, Intermediates: pool(chain), KeyUsages: []x509.ExtKeyUsage{usage}}
+		options := x509.VerifyOptions{
+			DNSName:       m.node,
+			Roots:         roots,
+			Intermediates: pool(chain),
+			KeyUsages:     []x509.ExtKeyUsage{usage},
+		}
 		if m.files.Auto {
 			options.CurrentTime = m.now() // the clock by which the node issues its certificate
 		}

@@ -47,7 +47,10 @@ func (c *Caller) Post(ctx context.Context, address string) error {
 	if err != nil {
 		return errors.New("the URL is malformed")
 	}
-	client := &http.Client{Transport: c.fetcher.direct, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := &http.Client{
+		Transport:     c.fetcher.direct,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	if c.fetcher.hasProxy(to) {
 		client.Transport = byProxy{c.fetcher}
 	}

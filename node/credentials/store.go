@@ -99,7 +99,9 @@ func (s *Store) source(added *source) *source {
 	u, err := url.Parse(added.location)
 	isCleartext := err == nil && u.Scheme == "http"
 	if isCleartext && !config.Loopback(net.JoinHostPort(u.Hostname(), "80")) {
-		s.log.Warn().Str("source", added.redacted()).Msg("signing keys are fetched without TLS: an attacker on the network could replace them and forge tokens. Use an https URL")
+		s.log.Warn().
+			Str("source", added.redacted()).
+			Msg("signing keys are fetched without TLS: an attacker on the network could replace them and forge tokens. Use an https URL")
 	}
 	if data, err := s.dir.Read(added.copyName()); err == nil && data != nil && !s.staleCopies[added.copyName()] {
 		if _, err := added.load(data, s.secret); err != nil {
@@ -239,7 +241,11 @@ func (s *Store) awaitFetch(source *source) {
 func (s *Store) recordResult(source *source, err error) {
 	switch {
 	case err != nil && (source.err == nil || source.err.Error() != err.Error()):
-		s.log.Error().Err(err).Str("source", source.redacted()).Bool("old_ones_hold", source.ready()).Msg("could not load credentials; the old ones stay in use, if there are any")
+		s.log.Error().
+			Err(err).
+			Str("source", source.redacted()).
+			Bool("old_ones_hold", source.ready()).
+			Msg("could not load credentials; the old ones stay in use, if there are any")
 	case err == nil && source.err != nil:
 		s.log.Info().Str("source", source.redacted()).Msg("credentials loaded again")
 	}
@@ -249,7 +255,10 @@ func (s *Store) recordResult(source *source, err error) {
 	if source.keys != nil && err == nil {
 		unusable := source.keys.Unusable()
 		if unusable != nil && (source.unusable == nil || unusable.Error() != source.unusable.Error()) {
-			s.log.Warn().Err(unusable).Str("source", source.redacted()).Msg("some signing keys cannot be used: their tokens are rejected")
+			s.log.Warn().
+				Err(unusable).
+				Str("source", source.redacted()).
+				Msg("some signing keys cannot be used: their tokens are rejected")
 		}
 		source.unusable = unusable
 	}

@@ -16,7 +16,10 @@ func (d *Dir) CatchCrash() (reason string) {
 	if last, err := os.ReadFile(path); err == nil && len(last) > 0 {
 		reason = crashReason(string(last))
 		_ = os.Rename(path, path+Previous) // the copy is only for operators, so an error does not matter
-		d.log.Error().Str("reason", reason).Str("kept_as", crashFile+Previous).Msg("the last process of this node crashed")
+		d.log.Error().
+			Str("reason", reason).
+			Str("kept_as", crashFile+Previous).
+			Msg("the last process of this node crashed")
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err == nil {

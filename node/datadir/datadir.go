@@ -54,10 +54,17 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	case err == nil:
 	// The file system has no locks, such as NFS without a lock service.
 	case errors.Is(err, syscall.ENOLCK), errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.EINVAL):
-		log.Warn().Err(err).Str("file", lock.Name()).Msg("the file system of the data directory has no locks: make sure that no other node uses this directory")
+		log.Warn().
+			Err(err).
+			Str("file", lock.Name()).
+			Msg("the file system of the data directory has no locks: make sure that no other node uses this directory")
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		defer func() { _ = lock.Close() }()
-		return nil, fmt.Errorf("data dir %s is in use by another meshgw process%s. A node that was stopped uses it until its requests have ended", path, holder(lock))
+		return nil, fmt.Errorf(
+			"data dir %s is in use by another meshgw process%s. A node that was stopped uses it until its requests have ended",
+			path,
+			holder(lock),
+		)
 	default:
 		_ = lock.Close()
 		return nil, fmt.Errorf("lock data dir %s: %w", path, err)

@@ -35,7 +35,9 @@ func (d *Dir) BeginAs(node string) (Identity, error) {
 	id.Incarnation++
 	id.Node = node
 	if err := d.WriteJSON(identityFile, id); err != nil {
-		d.log.Error().Err(err).Msg("the data directory cannot be written: this node starts with what is there, and saves no changes")
+		d.log.Error().
+			Err(err).
+			Msg("the data directory cannot be written: this node starts with what is there, and saves no changes")
 		return Identity{ID: uuid.NewString(), Incarnation: 1, Node: node}, nil
 	}
 	return id, nil

@@ -53,7 +53,14 @@ type Report struct {
 // New returns the empty state of the node with the given id.
 func New(self string, incarnation uint32, region string) *State {
 	// With these bounds, all entries together fit in one message.
-	bounds := crdt.Bounds{Entries: 3 * 4096, Graves: 10_000, OldestGraveFirst: true, Key: 80, Value: failover.MaxEncoded, Bytes: 32 << 20}
+	bounds := crdt.Bounds{
+		Entries:          3 * 4096,
+		Graves:           10_000,
+		OldestGraveFirst: true,
+		Key:              80,
+		Value:            failover.MaxEncoded,
+		Bytes:            32 << 20,
+	}
 	return &State{
 		self:        self,
 		incarnation: incarnation,

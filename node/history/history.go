@@ -140,7 +140,11 @@ func (h *History) read(s *series, now time.Time) api.TrafficHistory {
 	if h.first == 0 || first > last {
 		first = last
 	}
-	t := api.TrafficHistory{Start: time.Unix(0, first*int64(Step)).UTC(), StepSeconds: Step.Seconds(), Points: []api.TrafficPoint{}}
+	t := api.TrafficHistory{
+		Start:       time.Unix(0, first*int64(Step)).UTC(),
+		StepSeconds: Step.Seconds(),
+		Points:      []api.TrafficPoint{},
+	}
 	for step := first; step <= last; step++ {
 		p := s[step%Steps]
 		if p.step != step {

@@ -15,7 +15,11 @@ func Merge(now time.Time, nodes []api.TrafficHistory) api.TrafficHistory {
 	for _, n := range nodes {
 		first = min(first, max(stepOf(n.Start), last-Steps+1))
 	}
-	sum := api.TrafficHistory{Start: time.Unix(0, first*int64(Step)).UTC(), StepSeconds: Step.Seconds(), Points: make([]api.TrafficPoint, last-first+1)}
+	sum := api.TrafficHistory{
+		Start:       time.Unix(0, first*int64(Step)).UTC(),
+		StepSeconds: Step.Seconds(),
+		Points:      make([]api.TrafficPoint, last-first+1),
+	}
 	for _, n := range nodes {
 		for i, p := range n.Points {
 			if at := stepOf(n.Start) + int64(i) - first; at >= 0 && at < int64(len(sum.Points)) {

@@ -107,7 +107,11 @@ func ownLimit(t *routetable.TenantRule) *routetable.LimitRule {
 
 // UsageOfTenant is like Usage, but returns only the keys of one tenant. It computes the keys of the limits that count
 // by tenant alone, so it also finds a key whose name this node has forgotten.
-func (l *Limiter) UsageOfTenant(all []api.Limit, table *routetable.Table, tenant *routetable.TenantRule) []api.LimitUse {
+func (l *Limiter) UsageOfTenant(
+	all []api.Limit,
+	table *routetable.Table,
+	tenant *routetable.TenantRule,
+) []api.LimitUse {
 	byLimit := l.keysByLimit()
 	l.completeCosts(all, byLimit)
 	tracked := make(map[string]int, len(byLimit))

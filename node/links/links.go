@@ -83,7 +83,10 @@ func (l *Links) Run(ctx context.Context) {
 			return
 		}
 		for region, c := range closed {
-			l.log.Warn().Str("to", region).Str("reason", c.Reason).Msg("another region could not take over in an outage")
+			l.log.Warn().
+				Str("to", region).
+				Str("reason", c.Reason).
+				Msg("another region could not take over in an outage")
 		}
 		l.closed.Store(&closed)
 	}
@@ -199,7 +202,11 @@ func (l *Links) testRegion(ctx context.Context, region string, links map[string]
 		failed.err = op.Err // without the address, which the reason has already
 	}
 	host, _, _ := net.SplitHostPort(failed.addr)
-	return doctor.ClosedRegion{Region: region, Host: host, Reason: fmt.Sprintf("the mesh link at %s does not open: %v", failed.addr, failed.err)}
+	return doctor.ClosedRegion{
+		Region: region,
+		Host:   host,
+		Reason: fmt.Sprintf("the mesh link at %s does not open: %v", failed.addr, failed.err),
+	}
 }
 
 // NoFailoverReason returns why no other region can take over the requests of an upstream;

@@ -36,7 +36,11 @@ func ReleaseGarbage(ctx context.Context) {
 
 // hasGarbage reports whether a collection would free much, compared with what it has to look at.
 func hasGarbage() bool {
-	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/heap/live:bytes"},
+	}
 	metrics.Read(samples)
 	held := samples[0].Value.Uint64() + samples[1].Value.Uint64()
 	live := samples[2].Value.Uint64()

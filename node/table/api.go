@@ -29,7 +29,11 @@ func (r *Routes) Document(version string, asJSON bool) (doc []byte, of api.Route
 }
 
 // document is Document with objects that edit has changed; nil = as they are.
-func (r *Routes) document(version string, asJSON bool, edit func(routetable.Object)) (doc []byte, of api.RoutesVersion, err error) {
+func (r *Routes) document(
+	version string,
+	asJSON bool,
+	edit func(routetable.Object),
+) (doc []byte, of api.RoutesVersion, err error) {
 	spec := r.store.Spec()
 	newest, digest := r.store.Newest()
 	of = api.RoutesVersion{Version: newest.Version, Digest: digest}
@@ -163,7 +167,10 @@ func (r *Routes) appliedWith(
 }
 
 // change makes the edit of Apply.
-func (r *Routes) change(doc []byte, o api.ApplyOptions) (p *replica.PreparedEdit, warnings routetable.Problems, err error) {
+func (r *Routes) change(
+	doc []byte,
+	o api.ApplyOptions,
+) (p *replica.PreparedEdit, warnings routetable.Problems, err error) {
 	file, p, err := r.prepareDocument(doc, o, o.DryRun)
 	if err != nil {
 		return nil, nil, err
@@ -210,7 +217,11 @@ func (r *Routes) checkEmptied(file *routefile.File) error {
 	here := r.store.Objects()
 	for o := range here.All {
 		if id := o.ID(); slices.Contains(undeclared, id.Kind) && r.store.ProgramOf(id) == "" {
-			return api.NewProblem(http.StatusUnprocessableEntity, "nothing was changed: %v", routefile.EmptiedError(id.Kind))
+			return api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"nothing was changed: %v",
+				routefile.EmptiedError(id.Kind),
+			)
 		}
 	}
 	return nil
@@ -230,14 +241,21 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 			warnings = append(warnings, api.Mistake{
 				Object: changed[file][0].ID,
 				Detail: fmt.Sprintf(
-					"the controller %s owns %s, and will overwrite this edit with its next update", program, summaryOfNames(changed[file])),
+					"the controller %s owns %s, and will overwrite this edit with its next update",
+					program,
+					summaryOfNames(changed[file]),
+				),
 			})
 		}
 		if node, ok := watched[truncate(file)]; ok {
 			warnings = append(warnings, api.Mistake{
 				Object: changed[file][0].ID,
 				Detail: fmt.Sprintf(
-					"node %s watches the route file %s, which also has %s: make the change there too. Otherwise the next change of an object in the file undoes this edit", node, file, summaryOfNames(changed[file])),
+					"node %s watches the route file %s, which also has %s: make the change there too. Otherwise the next change of an object in the file undoes this edit",
+					node,
+					file,
+					summaryOfNames(changed[file]),
+				),
 			})
 		}
 	}
@@ -246,7 +264,11 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 
 // prepare adds the objects of a route file to the edit and makes the change. Errors and
 // warnings have their positions in the file.
-func (r *Routes) prepare(file *routefile.File, e replica.Edit, dryRun bool) (p *replica.PreparedEdit, warnings routetable.Problems, err error) {
+func (r *Routes) prepare(
+	file *routefile.File,
+	e replica.Edit,
+	dryRun bool,
+) (p *replica.PreparedEdit, warnings routetable.Problems, err error) {
 	if p, err = r.prepareFile(file, e, dryRun); err != nil {
 		return nil, nil, err
 	}
@@ -282,8 +304,18 @@ func (r *Routes) storedRoutes() *routetable.Spec {
 }
 
 // warningsAbout returns the warnings that the edit of a route file causes about the objects that isWanted selects.
-func (r *Routes) warningsAbout(file *routefile.File, p *replica.PreparedEdit, isWanted func(routetable.ID) bool) routetable.Problems {
-	all := slices.Concat(p.Warnings(), r.hooks.UnknownListeners(withKnownListeners(file.Spec)), r.orphanedRoutes(p), r.tenantWarnings(p), file.Warnings())
+func (r *Routes) warningsAbout(
+	file *routefile.File,
+	p *replica.PreparedEdit,
+	isWanted func(routetable.ID) bool,
+) routetable.Problems {
+	all := slices.Concat(
+		p.Warnings(),
+		r.hooks.UnknownListeners(withKnownListeners(file.Spec)),
+		r.orphanedRoutes(p),
+		r.tenantWarnings(p),
+		file.Warnings(),
+	)
 	if r.hooks.UnknownRegions != nil {
 		all = append(all, r.hooks.UnknownRegions(file.Spec)...)
 	}

@@ -35,7 +35,11 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 			warnings = append(warnings, routetable.Problem{
 				Severity: routetable.Warning,
 				Object:   routetable.ID{Kind: routetable.KindListener, Name: name}.String(),
-				Message:  fmt.Sprintf("listener %s is deleted, but is still listed by %s, which can no longer be reached there", name, summaryOfNames(routes)),
+				Message: fmt.Sprintf(
+					"listener %s is deleted, but is still listed by %s, which can no longer be reached there",
+					name,
+					summaryOfNames(routes),
+				),
 			})
 		}
 	}

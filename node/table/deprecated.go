@@ -75,7 +75,13 @@ func (f *failures) add(o failures) {
 // findBlame returns the change of the table after which requests began to fail, or nil if
 // there is none. began returns when this node began to serve a version, succeeded whether a
 // request to a route was successful with a version before a time.
-func findBlame(now time.Time, records iter.Seq[telemetry.Record], history []replica.Revision, began func(version uint64) time.Time, succeeded func(route string, version uint64, before time.Time) bool) *api.Blame {
+func findBlame(
+	now time.Time,
+	records iter.Seq[telemetry.Record],
+	history []replica.Revision,
+	began func(version uint64) time.Time,
+	succeeded func(route string, version uint64, before time.Time) bool,
+) *api.Blame {
 	all := map[string]*routeFailures{}
 	served := map[string]uint64{} // by path, the newest version that answered it successfully
 	for r := range records {
@@ -184,5 +190,11 @@ func affects(rev replica.Revision, t *routeFailures, served map[string]uint64) b
 // Deprecated: It judges single requests, so ordinary errors can make it blame a harmless change. Nodes do not use it.
 // Ask the doctor instead, which compares the shares of failed requests in the whole mesh.
 func (r *Routes) Blame(now time.Time, requests *telemetry.Ring) *api.Blame {
-	return findBlame(now, requests.Notable(now.Add(-SinceWindow)), r.store.Outline(), r.ServedSince, requests.HasSuccess)
+	return findBlame(
+		now,
+		requests.Notable(now.Add(-SinceWindow)),
+		r.store.Outline(),
+		r.ServedSince,
+		requests.HasSuccess,
+	)
 }

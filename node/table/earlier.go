@@ -100,7 +100,11 @@ func (f *routeFile) logEarlier(deleted []sourceObject, kept []earlierFile) {
 		if e.Released {
 			why = "this node has run without a route file since"
 		}
-		f.log.Warn().Str("file", f.path).Str("earlier_file", e.Path).Str("objects", summaryOfNames(e.Objects)).Str("reason", why).
+		f.log.Warn().
+			Str("file", f.path).
+			Str("earlier_file", e.Path).
+			Str("objects", summaryOfNames(e.Objects)).
+			Str("reason", why).
 			Msg("routes of an earlier route file stay; meshgw routes apply --prune FILE deletes what FILE does not have")
 	}
 }

@@ -29,8 +29,12 @@ func sharedUpstreams(file *routefile.File, p *replica.PreparedEdit) (warnings ro
 				Severity: routetable.Warning,
 				Path:     fmt.Sprintf("upstreams[%d].endpoints", i),
 				Object:   u.ID().String(),
-				Message: fmt.Sprintf("the new endpoints of upstream %s also get the requests of routes outside this file: %s. "+
-					"If they belong to another service, use another name", u.Name, someNames(others)),
+				Message: fmt.Sprintf(
+					"the new endpoints of upstream %s also get the requests of routes outside this file: %s. "+
+						"If they belong to another service, use another name",
+					u.Name,
+					someNames(others),
+				),
 			})
 		}
 	}
@@ -112,7 +116,11 @@ func (r *Routes) adminEndpoints(spec *routetable.Spec, next *routetable.Table) (
 				Severity: routetable.Warning,
 				Path:     fmt.Sprintf("upstreams[%d].endpoints[%d].url", i, at),
 				Object:   service.Spec.ID().String(),
-				Message:  fmt.Sprintf("%s is the admin port of node %s, so clients could reach the admin API: check the port", service.Endpoints[at].URL, r.cfg.Node),
+				Message: fmt.Sprintf(
+					"%s is the admin port of node %s, so clients could reach the admin API: check the port",
+					service.Endpoints[at].URL,
+					r.cfg.Node,
+				),
 			})
 		}
 	}

@@ -150,7 +150,11 @@ func requestOf(q api.ExplainRequest) (*routetable.Request, error) {
 		}
 		fields.add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	request := &routetable.Request{Listener: "http", Method: []byte(strings.ToUpper(cmp.Or(q.Method, http.MethodGet))), Fields: fields}
+	request := &routetable.Request{
+		Listener: "http",
+		Method:   []byte(strings.ToUpper(cmp.Or(q.Method, http.MethodGet))),
+		Fields:   fields,
+	}
 	if u.Scheme == "https" {
 		request.Listener = "https"
 	}

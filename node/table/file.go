@@ -67,7 +67,13 @@ type rejectedFile struct {
 
 // newRouteFile returns the route file of the settings, without reading it.
 func newRouteFile(cfg Config, r *Routes) (*routeFile, error) {
-	f := &routeFile{routes: r, dir: r.dir, log: r.log, recheck: make(chan chan<- error, 1), settled: make(chan struct{})}
+	f := &routeFile{
+		routes:  r,
+		dir:     r.dir,
+		log:     r.log,
+		recheck: make(chan chan<- error, 1),
+		settled: make(chan struct{}),
+	}
 	f.markSettled = sync.OnceFunc(func() {
 		r.serve()
 		close(f.settled)
@@ -165,7 +171,10 @@ func (f *routeFile) setError(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil && (f.err == nil || f.err.Error() != err.Error()) {
-		f.log.Error().Str(zerolog.ErrorFieldName, redact.Problems(err.Error())).Str("file", f.path).Msg("route file not applied; the current routes stay in use")
+		f.log.Error().
+			Str(zerolog.ErrorFieldName, redact.Problems(err.Error())).
+			Str("file", f.path).
+			Msg("route file not applied; the current routes stay in use")
 	}
 	f.err = err
 }
@@ -310,7 +319,14 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 		return err
 	}
 	f.logEarlier(c.earlier, earlier)
-	next := appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: now.objects, Alone: f.applied.Alone, Earlier: earlier}
+	next := appliedSource{
+		Path:    f.path,
+		SHA256:  read.sum,
+		Files:   read.paths,
+		Objects: now.objects,
+		Alone:   f.applied.Alone,
+		Earlier: earlier,
+	}
 	next.Unmatched = read.nothing
 	next.Tried = f.applied.Tried
 	if !p.NoChange() && f.applied.Path != "" && !f.routes.hooks.Synced() {
@@ -443,13 +459,21 @@ func (f *routeFile) edit(file *routefile.File, c sourceChange) (*replica.Prepare
 	if err != nil || p.NoChange() {
 		return p, err
 	}
-	f.log.Info().Str("file", f.path).Uint64("routes_version", p.Stamp().Version).Int("changes", len(p.Diff())).Msg("route file applied")
+	f.log.Info().
+		Str("file", f.path).
+		Uint64("routes_version", p.Stamp().Version).
+		Int("changes", len(p.Diff())).
+		Msg("route file applied")
 	for _, w := range sharedUpstreams(file, p) {
 		f.log.Warn().Str("file", f.path).Msg(w.Message)
 	}
 	// With --upstream, the operator has no file in which to act on the warnings.
 	if len(warnings) > 0 && f.path != upstreamFlag {
-		f.log.Warn().Str("file", f.path).Int("warnings", len(warnings)).Str("reason", redact.Problems(warnings[0].Error())).Msg("route file applied with warnings; meshgw routes validate lists them")
+		f.log.Warn().
+			Str("file", f.path).
+			Int("warnings", len(warnings)).
+			Str("reason", redact.Problems(warnings[0].Error())).
+			Msg("route file applied with warnings; meshgw routes validate lists them")
 	}
 	return p, nil
 }

@@ -23,9 +23,14 @@ func (r *Routes) checkMonthlyRates(p *replica.PreparedEdit) error {
 	}
 	for _, c := range p.Diff() {
 		if hasMonthlyRate(c.Kind, c.After) {
-			return api.NewProblem(http.StatusConflict,
+			return api.NewProblem(
+				http.StatusConflict,
 				"nothing was changed, because %s %s has a monthly rate, and these nodes run meshgw 0.6.0 or older: %s. "+
-					"Upgrade or remove them first", c.Kind, c.Name, strings.Join(older, ", "))
+					"Upgrade or remove them first",
+				c.Kind,
+				c.Name,
+				strings.Join(older, ", "),
+			)
 		}
 	}
 	return nil

@@ -147,7 +147,13 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		_, _ = rand.Read(own[:]) // never fails
 		cfg.Secret = func() *quota.Secret { return own }
 	}
-	r := &Routes{cfg: cfg, store: Store{Store: replica.NewStore(cfg.Node)}, dir: dir, log: log, checked: map[string]bool{}}
+	r := &Routes{
+		cfg:     cfg,
+		store:   Store{Store: replica.NewStore(cfg.Node)},
+		dir:     dir,
+		log:     log,
+		checked: map[string]bool{},
+	}
 	// These hooks apply until Start.
 	r.hooks = Hooks{
 		UnknownListeners: func([]routetable.Route) routetable.Problems { return nil },
@@ -311,7 +317,11 @@ func (r *Routes) commitEdit(prepare func() (*replica.PreparedEdit, error), dryRu
 // writeSnapshot saves a snapshot before an edit is committed. Its error is for the user.
 func (r *Routes) writeSnapshot(data []byte) error {
 	if err := r.dir.WriteKeeping(tableFile, data); err != nil {
-		return api.NewProblem(http.StatusInsufficientStorage, "nothing was changed: the table could not be written to disk: %v", err)
+		return api.NewProblem(
+			http.StatusInsufficientStorage,
+			"nothing was changed: the table could not be written to disk: %v",
+			err,
+		)
 	}
 	return nil
 }

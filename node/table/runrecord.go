@@ -52,7 +52,13 @@ type asideTable struct {
 // setAsideElsewhere returns t as a table that another node has set aside.
 func setAsideElsewhere(t replica.NewTable) *asideTable {
 	writes := t.WritesSince(t.Served().Changesets())
-	return &asideTable{New: writes.String(), Since: time.Now().UTC(), Reason: "it crashed another node", Elsewhere: true, writes: writes}
+	return &asideTable{
+		New:       writes.String(),
+		Since:     time.Now().UTC(),
+		Reason:    "it crashed another node",
+		Elsewhere: true,
+		writes:    writes,
+	}
 }
 
 // holds reports whether t has to wait. a may be nil.
@@ -89,7 +95,11 @@ func nextRun(last runRecord, crash, boot string, now time.Time) runRecord {
 	case last.Phase == phaseTaking && crash != "":
 		reason = "this node crashed while loading it: " + crash
 	case next.Deaths > 1:
-		reason = fmt.Sprintf("this node died %d times within a minute of loading it: %s", next.Deaths, cmp.Or(crash, "killed from outside"))
+		reason = fmt.Sprintf(
+			"this node died %d times within a minute of loading it: %s",
+			next.Deaths,
+			cmp.Or(crash, "killed from outside"),
+		)
 	}
 	if reason != "" {
 		next.Aside = &asideTable{New: last.New, Since: now.UTC(), Reason: reason}

@@ -67,7 +67,10 @@ func (r *Routes) restoreProven() error {
 	}
 	if data == nil || err != nil {
 		r.probation.retry()
-		r.log.Error().Err(err).Str("reason", aside.Reason).Msg("using a table that ended the process, because the last one before it cannot be read")
+		r.log.Error().
+			Err(err).
+			Str("reason", aside.Reason).
+			Msg("using a table that ended the process, because the last one before it cannot be read")
 		return nil
 	}
 	r.log.Error().Str("reason", aside.Reason).Uint64("routes_version", r.store.Table().Version()).Msg("table set aside")

@@ -118,5 +118,9 @@ func (r *Routes) saveDropped() {
 	if err == nil {
 		err = r.dir.Write(name, data)
 	}
-	r.log.Error().Err(err).Int("removed", len(lost)).Str("kept_as", name).Msg("removed objects that other nodes deleted while this node was away; the data directory has a copy")
+	r.log.Error().
+		Err(err).
+		Int("removed", len(lost)).
+		Str("kept_as", name).
+		Msg("removed objects that other nodes deleted while this node was away; the data directory has a copy")
 }

@@ -43,5 +43,9 @@ func changedAgain(objects []routetable.ID) *api.Problem {
 	if more := len(objects) - most; more > 0 {
 		list += fmt.Sprintf(" and %d more objects", more)
 	}
-	return api.NewProblem(http.StatusConflict, "nothing was changed: later versions changed %s again. `meshgw routes history` shows them; undo those first, or edit by hand", list)
+	return api.NewProblem(
+		http.StatusConflict,
+		"nothing was changed: later versions changed %s again. `meshgw routes history` shows them; undo those first, or edit by hand",
+		list,
+	)
 }

@@ -88,7 +88,12 @@ func (c *nodeCounts) total() (sum telemetry.Count) {
 }
 
 func (r *Reports) counted() nodeCounts {
-	return nodeCounts{Node: r.cfg.Node, Region: r.cfg.Region, Routes: r.traffic.Routes(), Elsewhere: r.traffic.Elsewhere()}
+	return nodeCounts{
+		Node:      r.cfg.Node,
+		Region:    r.cfg.Region,
+		Routes:    r.traffic.Routes(),
+		Elsewhere: r.traffic.Elsewhere(),
+	}
 }
 
 // Serve answers calls of Service.

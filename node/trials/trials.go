@@ -188,9 +188,18 @@ func (t *Trials) update(now time.Time) (changed bool) {
 		}
 	}
 	if next != nil && t.running == nil {
-		t.running = &running{Known: *next, home: trial.NewHome(now, next.Trial, next.Share), counter: new(trial.Counter)}
+		t.running = &running{
+			Known:   *next,
+			home:    trial.NewHome(now, next.Trial, next.Share),
+			counter: new(trial.Counter),
+		}
 		changed = true
-		t.cfg.Log.Info().Str("trial", next.ID()).Str("by", next.Author).Int("changes", len(next.Changes)).Float64("percent", next.Share.Percent()).Msg("trial began")
+		t.cfg.Log.Info().
+			Str("trial", next.ID()).
+			Str("by", next.Author).
+			Int("changes", len(next.Changes)).
+			Float64("percent", next.Share.Percent()).
+			Msg("trial began")
 	}
 	return changed
 }
@@ -209,7 +218,13 @@ func (t *Trials) noteEnd(now time.Time, k *trial.Known) {
 	if k.End.Kind == trial.TakenBack || k.End.Kind == trial.Unservable {
 		level = zerolog.WarnLevel
 	}
-	t.cfg.Log.WithLevel(level).Str("trial", k.ID()).Str("end", string(k.End.Kind)).Str("reason", k.End.Reason).Str("decided_by", k.End.Node).Dur("after_ms", k.End.After).Msg("trial ended")
+	t.cfg.Log.WithLevel(level).
+		Str("trial", k.ID()).
+		Str("end", string(k.End.Kind)).
+		Str("reason", k.End.Reason).
+		Str("decided_by", k.End.Node).
+		Dur("after_ms", k.End.After).
+		Msg("trial ended")
 }
 
 // publishStates sends the state of each trial at this node to the others, if it has changed.
@@ -233,7 +248,12 @@ func (t *Trials) stateOf(k *trial.Known) trial.NodeState {
 		return state
 	}
 	if r.Ref() != k.Ref() {
-		state.End = &trial.End{Kind: trial.Overtaken, Reason: "trial " + r.ID() + " began first", Node: t.cfg.Node, At: t.cfg.Now().UTC()}
+		state.End = &trial.End{
+			Kind:   trial.Overtaken,
+			Reason: "trial " + r.ID() + " began first",
+			Node:   t.cfg.Node,
+			At:     t.cfg.Now().UTC(),
+		}
 		return state
 	}
 	state.Holds = r.candidate != nil
@@ -287,7 +307,14 @@ func (t *Trials) Serving(inUse *routetable.Table) *Serving {
 	if r.candidate == nil {
 		return nil
 	}
-	s := &Serving{Ref: r.Ref(), Table: r.candidate, Split: r.Split(r.Share), Key: r.Key, Preview: r.PreviewSecret(), Counter: r.counter}
+	s := &Serving{
+		Ref:     r.Ref(),
+		Table:   r.candidate,
+		Split:   r.Split(r.Share),
+		Key:     r.Key,
+		Preview: r.PreviewSecret(),
+		Counter: r.counter,
+	}
 	s.All = slices.ContainsFunc(r.Changes, func(c trial.Change) bool {
 		return c.Kind == routetable.KindTenant || c.Kind == routetable.KindAccess
 	})
@@ -337,7 +364,12 @@ func (t *Trials) report() {
 	if !ok {
 		return
 	}
-	report := trial.Report{Trial: trial.HashRef(r.Ref()), Node: trial.HashRef(t.cfg.ID), Share: r.Share, Counts: r.counter.Counts()}
+	report := trial.Report{
+		Trial:  trial.HashRef(r.Ref()),
+		Node:   trial.HashRef(t.cfg.ID),
+		Share:  r.Share,
+		Counts: r.counter.Counts(),
+	}
 	if home.Self {
 		r.home.Hear(&report)
 	} else {

@@ -66,7 +66,13 @@ const holdTimeout = 2 * time.Second
 
 // Begin begins a trial. Until all living nodes have the new table, or holdTimeout has passed, no
 // client gets it. Errors are of type *api.Problem.
-func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base uint64, by, message string) (api.Trial, error) {
+func (t *Trials) Begin(
+	ctx context.Context,
+	p Plan,
+	changes []trial.Change,
+	base uint64,
+	by, message string,
+) (api.Trial, error) {
 	t.begin.Lock()
 	defer t.begin.Unlock()
 	running := t.current()
@@ -77,7 +83,11 @@ func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base
 		running = t.current()
 	}
 	if running != nil {
-		return api.Trial{}, api.NewProblem(http.StatusConflict, "nothing was changed: trial %s is running. End it first with `meshgw routes trial stop` or `promote`", running.ID())
+		return api.Trial{}, api.NewProblem(
+			http.StatusConflict,
+			"nothing was changed: trial %s is running. End it first with `meshgw routes trial stop` or `promote`",
+			running.ID(),
+		)
 	}
 	next := &trial.Trial{
 		Number:  base + 1,
@@ -106,7 +116,10 @@ func (t *Trials) Begin(ctx context.Context, p Plan, changes []trial.Change, base
 	t.awaitHolders(ctx, next.Ref())
 	running = t.current()
 	if running == nil || running.Ref() != next.Ref() {
-		return api.Trial{}, api.NewProblem(http.StatusConflict, "nothing was changed: another trial began at the same time")
+		return api.Trial{}, api.NewProblem(
+			http.StatusConflict,
+			"nothing was changed: another trial began at the same time",
+		)
 	}
 	if next.Steps[0] > running.Share {
 		t.grow(running, next.Steps[0])
@@ -196,13 +209,29 @@ func (t *Trials) Grow(share, by string) (api.Trial, error) {
 	case err != nil:
 		return api.Trial{}, api.NewProblem(http.StatusUnprocessableEntity, "%v", err)
 	case !ok:
-		return api.Trial{}, api.NewProblem(http.StatusConflict, "%s was the last step: name a share, or apply the change for all with `meshgw routes trial promote`", running.Share)
+		return api.Trial{}, api.NewProblem(
+			http.StatusConflict,
+			"%s was the last step: name a share, or apply the change for all with `meshgw routes trial promote`",
+			running.Share,
+		)
 	case next > trial.MaxShare:
-		return api.Trial{}, api.NewProblem(http.StatusUnprocessableEntity, "a trial can have up to %s of the clients: apply the change for all with `meshgw routes trial promote`", trial.MaxShare)
+		return api.Trial{}, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"a trial can have up to %s of the clients: apply the change for all with `meshgw routes trial promote`",
+			trial.MaxShare,
+		)
 	case next <= running.Share:
-		return api.Trial{}, api.NewProblem(http.StatusConflict, "%s of the clients have the new table already, and a share can only grow", running.Share)
+		return api.Trial{}, api.NewProblem(
+			http.StatusConflict,
+			"%s of the clients have the new table already, and a share can only grow",
+			running.Share,
+		)
 	}
-	t.cfg.Log.Info().Str("trial", running.ID()).Str("by", by).Float64("percent", next.Percent()).Msg("trial grown by a user")
+	t.cfg.Log.Info().
+		Str("trial", running.ID()).
+		Str("by", by).
+		Float64("percent", next.Percent()).
+		Msg("trial grown by a user")
 	t.grow(running, next)
 	return t.ShowTrial(running), nil
 }
@@ -325,7 +354,14 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 	if e := k.End; e != nil {
 		s.Candidate = apiFigures(e.Candidate)
 		s.Current = apiFigures(e.Current)
-		s.End = &api.TrialEnd{Kind: string(e.Kind), Reason: e.Reason, Node: e.Node, At: e.At, AfterMillis: e.After.Milliseconds(), Version: e.Version}
+		s.End = &api.TrialEnd{
+			Kind:        string(e.Kind),
+			Reason:      e.Reason,
+			Node:        e.Node,
+			At:          e.At,
+			AfterMillis: e.After.Milliseconds(),
+			Version:     e.Version,
+		}
 		for _, x := range e.Examples {
 			s.End.Examples = append(s.End.Examples, api.TrialExample{
 				Route:     x.Route,
@@ -352,5 +388,10 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 }
 
 func apiFigures(f trial.Figures) api.TrialFigures {
-	return api.TrialFigures{Requests: f.Requests, Failed: f.Failed, Refused: f.Refused, TypicalMillis: float64(f.Typical.Microseconds()) / 1000}
+	return api.TrialFigures{
+		Requests:      f.Requests,
+		Failed:        f.Failed,
+		Refused:       f.Refused,
+		TypicalMillis: float64(f.Typical.Microseconds()) / 1000,
+	}
 }

@@ -63,13 +63,22 @@ const rotateTimeout = 10 * time.Second
 
 // RequestRotation asks another node to drain or undrain itself. It returns the node's new report, and whether its drain is
 // kept over restarts. Errors for the user are of type *api.Problem.
-func (a *Manager) RequestRotation(ctx context.Context, name string, ask roster.DrainRequest) (report roster.Node, isKept bool, err error) {
+func (a *Manager) RequestRotation(
+	ctx context.Context,
+	name string,
+	ask roster.DrainRequest,
+) (report roster.Node, isKept bool, err error) {
 	to, err := a.members.LiveNode(name, a.self.Config.Node.Name)
 	if err != nil {
 		return roster.Node{}, false, err
 	}
 	if ask.Keep && members.IsBefore060(to.Report.Build) {
-		return roster.Node{}, false, api.NewProblem(http.StatusConflict, "%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep", name, to.Report.Build)
+		return roster.Node{}, false, api.NewProblem(
+			http.StatusConflict,
+			"%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep",
+			name,
+			to.Report.Build,
+		)
 	}
 	a.rotation.requestMu.Lock()
 	defer a.rotation.requestMu.Unlock()
@@ -89,7 +98,11 @@ func (a *Manager) RequestRotation(ctx context.Context, name string, ask roster.D
 
 // awaitRotation waits until another node has carried out a request. The node's report has its phase, but only the node
 // itself knows what it has saved.
-func (a *Manager) awaitRotation(ctx context.Context, name string, ask roster.DrainRequest) (report roster.Node, isKept bool, err error) {
+func (a *Manager) awaitRotation(
+	ctx context.Context,
+	name string,
+	ask roster.DrainRequest,
+) (report roster.Node, isKept bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
 	hint := "Try its own admin port"
@@ -107,7 +120,13 @@ func (a *Manager) awaitRotation(ctx context.Context, name string, ask roster.Dra
 			}
 		}
 		if !loop.Pause(ctx, 50*time.Millisecond) {
-			return roster.Node{}, false, api.NewProblem(http.StatusGatewayTimeout, "%s did not do it within %v, and the request was withdrawn. %s", name, rotateTimeout, hint)
+			return roster.Node{}, false, api.NewProblem(
+				http.StatusGatewayTimeout,
+				"%s did not do it within %v, and the request was withdrawn. %s",
+				name,
+				rotateTimeout,
+				hint,
+			)
 		}
 	}
 }
@@ -158,7 +177,11 @@ func (a *Manager) Rotate(ask roster.DrainRequest) (err error) {
 		a.undrain()
 		err = a.forgetDrain()
 	}
-	a.self.Log.Err(err).Bool("drained", ask.Drain).Bool("kept", a.rotation.IsKept()).Str("by", ask.By).Msg("rotation changed")
+	a.self.Log.Err(err).
+		Bool("drained", ask.Drain).
+		Bool("kept", a.rotation.IsKept()).
+		Str("by", ask.By).
+		Msg("rotation changed")
 	return err
 }
 

@@ -101,7 +101,8 @@ func (p *reportPace) isDue(now time.Time, outdated bool, nodes int, canWait bool
 // differsLittle reports whether two loads differ in no more than some dozen requests.
 func differsLittle(sent, now roster.Load) bool {
 	const few = 50
-	near := math.Abs(sent.RequestsPerSecond-now.RequestsPerSecond) <= few && math.Abs(float64(sent.Inflight-now.Inflight)) <= few
+	near := math.Abs(sent.RequestsPerSecond-now.RequestsPerSecond) <= few &&
+		math.Abs(float64(sent.Inflight-now.Inflight)) <= few
 	sent.RequestsPerSecond = now.RequestsPerSecond
 	sent.Inflight = now.Inflight
 	return near && !worthSending(sent, now)

@@ -37,7 +37,14 @@ type Report struct {
 
 // NewReport returns the report of a starting node. authority is the ACME directory whose certificates the node
 // shares with other nodes, or empty. publicAddresses is the value of roster.Node.PublicAddresses.
-func NewReport(self *local.Node, reports *roster.Roster, routes *table.Routes, addresses *listeners.Addresses, authority, publicAddresses string, push func()) *Report {
+func NewReport(
+	self *local.Node,
+	reports *roster.Roster,
+	routes *table.Routes,
+	addresses *listeners.Addresses,
+	authority, publicAddresses string,
+	push func(),
+) *Report {
 	node := self.Config.Node
 	r := &Report{
 		constant: roster.Node{
@@ -185,5 +192,13 @@ func (r *Report) switchPhase(from, to roster.Phase) bool {
 }
 
 func rosterListen(l api.Listen) roster.Listen {
-	return roster.Listen{HTTP: l.HTTP, HTTPS: l.HTTPS, Mesh: l.Mesh, Admin: l.Admin, Gossip: l.Gossip, RPC: l.RPC, DNS: l.DNS}
+	return roster.Listen{
+		HTTP:   l.HTTP,
+		HTTPS:  l.HTTPS,
+		Mesh:   l.Mesh,
+		Admin:  l.Admin,
+		Gossip: l.Gossip,
+		RPC:    l.RPC,
+		DNS:    l.DNS,
+	}
 }

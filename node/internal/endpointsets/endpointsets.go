@@ -100,7 +100,12 @@ func (s *Sets) EndpointSets() []api.EndpointSet {
 // PutEndpointSet gives a set its addresses in this region. They are on disk when it returns.
 func (s *Sets) PutEndpointSet(ask api.EndpointSetRequest, source string) (api.EndpointSet, error) {
 	if ask.Region != "" && ask.Region != s.region {
-		return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "region: this node writes the addresses of region %s: send those of %s to a node there", s.region, ask.Region)
+		return api.EndpointSet{}, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"region: this node writes the addresses of region %s: send those of %s to a node there",
+			s.region,
+			ask.Region,
+		)
 	}
 	p := endpointset.Part{Region: s.region, Source: source}
 	for _, text := range ask.Addresses {
@@ -113,7 +118,11 @@ func (s *Sets) PutEndpointSet(ask api.EndpointSetRequest, source string) (api.En
 	if ask.Lifetime != "" {
 		lifetime, err := time.ParseDuration(ask.Lifetime)
 		if err != nil || lifetime < endpointset.MinLifetime || lifetime > endpointset.MaxLifetime {
-			return api.EndpointSet{}, api.NewProblem(http.StatusUnprocessableEntity, "lifetime: %q is not a duration from 1s to 24h", ask.Lifetime)
+			return api.EndpointSet{}, api.NewProblem(
+				http.StatusUnprocessableEntity,
+				"lifetime: %q is not a duration from 1s to 24h",
+				ask.Lifetime,
+			)
 		}
 		p.Lifetime = lifetime
 		p.Keeper = s.node
@@ -147,8 +156,13 @@ func (s *Sets) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet
 	removed := s.part(name, region)
 	err := s.Remove(endpointset.Key(name, region), source)
 	if others := s.Regions(name); errors.Is(err, owned.ErrUnknown) && len(others) > 0 {
-		return api.EndpointSet{}, api.NewProblem(http.StatusNotFound, `endpoint set %s is not in region %s, but in %s: name the region with --region, or "region" in the API`,
-			name, region, strings.Join(others, ", "))
+		return api.EndpointSet{}, api.NewProblem(
+			http.StatusNotFound,
+			`endpoint set %s is not in region %s, but in %s: name the region with --region, or "region" in the API`,
+			name,
+			region,
+			strings.Join(others, ", "),
+		)
 	}
 	if err != nil {
 		return api.EndpointSet{}, saved.Problem("endpoint set "+name, err)
@@ -167,7 +181,13 @@ func (s *Sets) part(name, region string) api.EndpointSet {
 }
 
 func apiSet(name string, p endpointset.Part) api.EndpointSet {
-	set := api.EndpointSet{Name: name, Region: p.Region, Addresses: make([]string, len(p.Addresses)), Source: p.Source, Node: p.OnlyFor}
+	set := api.EndpointSet{
+		Name:      name,
+		Region:    p.Region,
+		Addresses: make([]string, len(p.Addresses)),
+		Source:    p.Source,
+		Node:      p.OnlyFor,
+	}
 	for i, a := range p.Addresses {
 		set.Addresses[i] = a.String()
 	}

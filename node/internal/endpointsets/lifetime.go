@@ -47,9 +47,14 @@ func (s *Sets) Run(ctx context.Context, log zerolog.Logger) {
 	loop.Every(ctx, endpointset.MinLifetime, func(time.Time) {
 		switch expired, err := s.expire(); {
 		case err != nil:
-			log.Error().Err(err).Msg("could not save that endpoint sets have expired; this node no longer uses their addresses")
+			log.Error().
+				Err(err).
+				Msg("could not save that endpoint sets have expired; this node no longer uses their addresses")
 		case len(expired) > 0:
-			log.Warn().Int("sets", len(expired)).Str("first", slices.Min(expired)).Msg("endpoint sets have expired, because their controller did not renew them")
+			log.Warn().
+				Int("sets", len(expired)).
+				Str("first", slices.Min(expired)).
+				Msg("endpoint sets have expired, because their controller did not renew them")
 		}
 	})
 }

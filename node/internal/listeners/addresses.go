@@ -59,9 +59,18 @@ func (a *Addresses) All() api.Listen {
 // serving if they can't be told.
 func (a *Addresses) Announce(routesVersion uint64) {
 	l := a.All()
-	a.self.Log.Info().Str("version", a.self.Build).Str("id", a.self.Identity.ID).Str("http", l.HTTP).Str("https", l.HTTPS).Str("mesh", l.Mesh).
-		Str("admin", l.Admin).Str("gossip", l.Gossip).Str("rpc", l.RPC).
-		Uint64("routes_version", routesVersion).Dur("after_ms", a.self.Now().Sub(a.self.Started)).Msg("serving")
+	a.self.Log.Info().
+		Str("version", a.self.Build).
+		Str("id", a.self.Identity.ID).
+		Str("http", l.HTTP).
+		Str("https", l.HTTPS).
+		Str("mesh", l.Mesh).
+		Str("admin", l.Admin).
+		Str("gossip", l.Gossip).
+		Str("rpc", l.RPC).
+		Uint64("routes_version", routesVersion).
+		Dur("after_ms", a.self.Now().Sub(a.self.Started)).
+		Msg("serving")
 	a.Announced.Store(true)
 	if err := errors.Join(machine.NotifySystemd("READY=1"), a.writeReady()); err != nil {
 		a.self.Log.Error().Err(err).Msg("serving, but could not report it")

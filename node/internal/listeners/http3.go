@@ -37,9 +37,16 @@ func listenHTTP3(self *local.Node, secure *dataplane.Listener) (*dataplane.HTTP3
 	}
 	self.Log.Info().Str("listener", secure.Name).Str("address", addr).Msg("UDP port opened for HTTP/3")
 	if len(self.Live.Load().ProxyProtocol) > 0 {
-		self.Log.Warn().Str("listener", secure.Name).Msg("HTTP/3 has no PROXY header, so it is refused from the networks of --proxy-protocol")
+		self.Log.Warn().
+			Str("listener", secure.Name).
+			Msg("HTTP/3 has no PROXY header, so it is refused from the networks of --proxy-protocol")
 	}
-	return &dataplane.HTTP3Listener{Name: secure.Name, Socket: socket, TLS: secure.TLS, ResetKey: resetKey(self, addr)}, nil
+	return &dataplane.HTTP3Listener{
+		Name:     secure.Name,
+		Socket:   socket,
+		TLS:      secure.TLS,
+		ResetKey: resetKey(self, addr),
+	}, nil
 }
 
 // resetKey returns the key for the stateless resets of a socket. Each socket of each node has its own key, because a
@@ -51,7 +58,9 @@ func resetKey(self *local.Node, addr string) [32]byte {
 		err = self.Dir.WriteJSON(resetKeyFile, secret)
 	}
 	if err != nil {
-		self.Log.Warn().Err(err).Msg("could not save the reset key of HTTP/3; after a crash, clients will wait for a timeout")
+		self.Log.Warn().
+			Err(err).
+			Msg("could not save the reset key of HTTP/3; after a crash, clients will wait for a timeout")
 	}
 	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q", secret, self.Config.Node.Name, addr))
 }
@@ -93,7 +102,10 @@ func (l *FromTable) syncHTTP3(open *tableListener, wanted *routetable.ListenerHT
 		if open.http3, err = listenHTTP3(l.self, open.served); err != nil {
 			if open.http3Failure != err.Error() {
 				open.http3Failure = err.Error()
-				l.self.Log.Error().Err(err).Str("listener", open.spec.Name).Msg("could not open the UDP port for HTTP/3, will try again")
+				l.self.Log.Error().
+					Err(err).
+					Str("listener", open.spec.Name).
+					Msg("could not open the UDP port for HTTP/3, will try again")
 			}
 			return
 		}

@@ -54,7 +54,11 @@ func NewFromSettings(self *local.Node, tickets *rotating.Keys) *FromSettings {
 }
 
 // Open opens the ports of the settings. automatic is nil if no name gets a certificate by ACME.
-func (l *FromSettings) Open(self *local.Node, automatic *certificates.Automatic, meshTLS *credentials.MeshTLS) (err error) {
+func (l *FromSettings) Open(
+	self *local.Node,
+	automatic *certificates.Automatic,
+	meshTLS *credentials.MeshTLS,
+) (err error) {
 	cfg := &self.Config
 	if automatic != nil {
 		l.automatic = automatic
@@ -132,7 +136,11 @@ func (l *FromSettings) openForClients(cfg config.Listen) (err error) {
 
 // openForClient opens a listener for clients. It uses TLS if there are certificates, and always
 // for https.
-func (l *FromSettings) openForClient(name, addr string, files []config.Certificate, clientCA string) (bound string, err error) {
+func (l *FromSettings) openForClient(
+	name, addr string,
+	files []config.Certificate,
+	clientCA string,
+) (bound string, err error) {
 	var secure *tls.Config
 	if len(files) > 0 || name == "https" {
 		var certificates *edgetls.Certificates
@@ -192,7 +200,11 @@ func (l *FromSettings) store(log zerolog.Logger) {
 
 // loadTLS reads the certificates of a listener and the CA for client certificates, if there
 // is one. Node.Reload reads them again.
-func (l *FromSettings) loadTLS(files []config.Certificate, clientCA string, automatic edgetls.Automatic) (*edgetls.Certificates, *tls.Config, error) {
+func (l *FromSettings) loadTLS(
+	files []config.Certificate,
+	clientCA string,
+	automatic edgetls.Automatic,
+) (*edgetls.Certificates, *tls.Config, error) {
 	pairs := make([]edgetls.File, len(files))
 	for i, f := range files {
 		pairs[i] = edgetls.File(f)

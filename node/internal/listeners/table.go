@@ -61,12 +61,22 @@ const listenerRetry = 5 * time.Second
 
 // errListenerOfSettings is why a node does not open the listener of a program. The routes that are meant for the listener
 // in the settings would be served at the program's port, too.
-var errListenerOfSettings = errors.New("a controller created this listener, but the settings of this node have a listener of the same name")
+var errListenerOfSettings = errors.New(
+	"a controller created this listener, but the settings of this node have a listener of the same name",
+)
 
-var errNoAutoCertificates = errors.New("tls.auto needs certificates in the settings of this node: start it with --tls, or with --tls-cert and --tls-key")
+var errNoAutoCertificates = errors.New(
+	"tls.auto needs certificates in the settings of this node: start it with --tls, or with --tls-cert and --tls-key",
+)
 
 // NewFromTable returns listeners that Start opens. A listener with tls.auto shares the certificates of ports.
-func NewFromTable(self *local.Node, routes *table.Routes, ports *FromSettings, secrets files.Secrets, tickets *rotating.Keys) *FromTable {
+func NewFromTable(
+	self *local.Node,
+	routes *table.Routes,
+	ports *FromSettings,
+	secrets files.Secrets,
+	tickets *rotating.Keys,
+) *FromTable {
 	return &FromTable{
 		self:    self,
 		routes:  routes,
@@ -161,7 +171,10 @@ func (l *FromTable) record(name string, err error) {
 		delete(l.failed, name)
 	case l.failed[name].reason != err.Error():
 		l.failed[name] = listenerFailure{reason: err.Error()}
-		l.self.Log.Error().Err(err).Str("listener", name).Msg("could not open a listener as the route table has it, will try again")
+		l.self.Log.Error().
+			Err(err).
+			Str("listener", name).
+			Msg("could not open a listener as the route table has it, will try again")
 	}
 }
 

@@ -40,7 +40,11 @@ func NewAbsentPeers(settings config.Gossip) *AbsentPeers {
 }
 
 // Find checks the candidates, and keeps those that were seen recently and whose addresses do not answer.
-func (a *AbsentPeers) Find(ctx context.Context, candidates []gossip.Peer, answers func(ctx context.Context, addr string) bool) {
+func (a *AbsentPeers) Find(
+	ctx context.Context,
+	candidates []gossip.Peer,
+	answers func(ctx context.Context, addr string) bool,
+) {
 	ctx, cancel := context.WithTimeout(ctx, AbsentProbeTimeout)
 	defer cancel()
 	var probes sync.WaitGroup

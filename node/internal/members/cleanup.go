@@ -95,7 +95,10 @@ func MarkStopped(mesh *gossip.Mesh, members *List, log zerolog.Logger) {
 		wasKilled := m.Node && m.Status == api.MemberFailed && info.Report.Phase == roster.Draining
 		if wasKilled && members.HasLowestName() {
 			if err := mesh.MarkLeft(m.Name); err != nil {
-				log.Warn().Err(err).Str("member", m.Name).Msg("member was stopped, but still counts as failed; trying again")
+				log.Warn().
+					Err(err).
+					Str("member", m.Name).
+					Msg("member was stopped, but still counts as failed; trying again")
 			}
 		}
 	}

@@ -20,7 +20,10 @@ func WarnIsolated(ctx context.Context, mesh *gossip.Mesh, log zerolog.Logger) {
 				since = now
 			}
 			warned = now
-			log.Warn().Time("since", since).Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").Msg("isolated")
+			log.Warn().
+				Time("since", since).
+				Str("reason", "this node reaches less than half of the mesh; it keeps serving with the routes it has").
+				Msg("isolated")
 		case !isolated && !since.IsZero():
 			log.Info().Time("since", since).Msg("no longer isolated")
 			since = time.Time{}

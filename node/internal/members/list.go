@@ -48,7 +48,13 @@ type List struct {
 
 // New returns the members as this node sees them.
 func New(c Config) *List {
-	return &List{Roster: roster.New(c.Self.ID, c.Self.Incarnation), mesh: c.Mesh, large: c.Large, forgetAfter: c.ForgetAfter, isSynced: c.IsSynced}
+	return &List{
+		Roster:      roster.New(c.Self.ID, c.Self.Incarnation),
+		mesh:        c.Mesh,
+		large:       c.Large,
+		forgetAfter: c.ForgetAfter,
+		isSynced:    c.IsSynced,
+	}
 }
 
 // Revisions returns numbers that change whenever a member or a report does.
@@ -151,12 +157,23 @@ func (m *List) LiveNode(name, self string) (Info, error) {
 		case info.Member.Name != name:
 			names = append(names, info.Member.Name)
 		case !info.Alive() || info.Report.ID == "":
-			return info, api.NewProblem(http.StatusConflict, "%s cannot be reached from %s (%s)", name, self, info.Member.Status)
+			return info, api.NewProblem(
+				http.StatusConflict,
+				"%s cannot be reached from %s (%s)",
+				name,
+				self,
+				info.Member.Status,
+			)
 		default:
 			return info, nil
 		}
 	}
-	return Info{}, api.NewProblem(http.StatusNotFound, "no node %q in the mesh; there are %s", name, strings.Join(names, ", "))
+	return Info{}, api.NewProblem(
+		http.StatusNotFound,
+		"no node %q in the mesh; there are %s",
+		name,
+		strings.Join(names, ", "),
+	)
 }
 
 // ReadyNames returns the names of the nodes that report that they have finished starting.

@@ -53,7 +53,9 @@ func (p *PeerSaver) Run(ctx context.Context) {
 			continue
 		}
 		if err := p.dir.WriteJSON(peersFile, peers); err != nil {
-			p.log.Error().Err(err).Msg("could not save the known peers; after a restart this node may need --join to find the mesh")
+			p.log.Error().
+				Err(err).
+				Msg("could not save the known peers; after a restart this node may need --join to find the mesh")
 			continue
 		}
 		last = peers

@@ -92,5 +92,10 @@ func servedByLive(all []Info) []roster.Served {
 
 // ServedBy returns which table a node serves, according to its report.
 func ServedBy(n *roster.Node) roster.Served {
-	return roster.Served{ID: n.ID, Name: n.Name, Incarnation: n.Incarnation, Table: roster.Table{Version: n.Routes.Version, Digest: n.Routes.Digest}}
+	return roster.Served{
+		ID:          n.ID,
+		Name:        n.Name,
+		Incarnation: n.Incarnation,
+		Table:       roster.Table{Version: n.Routes.Version, Digest: n.Routes.Digest},
+	}
 }

@@ -22,8 +22,11 @@ type UnsupportedError struct{ Build string }
 
 // Error implements error.
 func (e UnsupportedError) Error() string {
-	return fmt.Sprintf("runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
-		e.Build, roster.OldestRelease)
+	return fmt.Sprintf(
+		"runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
+		e.Build,
+		roster.OldestRelease,
+	)
 }
 
 // RejectUnsupported replaces the answers of unsupported nodes with an UnsupportedError.
@@ -57,7 +60,10 @@ func logNewUnsupported(all []Info, logged map[string]string, log zerolog.Logger)
 			next[name] = build
 		} else if info.Alive() {
 			next[name] = build
-			log.Error().Str("peer", name).Str("version", build).Str("reason", name+" "+UnsupportedError{Build: build}.Error()).
+			log.Error().
+				Str("peer", name).
+				Str("version", build).
+				Str("reason", name+" "+UnsupportedError{Build: build}.Error()).
 				Msg("a node runs an unsupported release")
 		}
 	}

@@ -24,5 +24,9 @@ func (m checkedRoutes) ExplainMesh(ctx context.Context, q api.ExplainRequest) (a
 	}
 	answers, unanswered := calls.Values[api.Explanation](m.callAll(ctx, ExplainService, request))
 	differs := func(e api.Explanation) bool { return !e.SameAs(answers[0]) }
-	return api.MeshExplanation{Agree: !slices.ContainsFunc(answers, differs), Answers: answers, Unanswered: unanswered}, nil
+	return api.MeshExplanation{
+		Agree:      !slices.ContainsFunc(answers, differs),
+		Answers:    answers,
+		Unanswered: unanswered,
+	}, nil
 }

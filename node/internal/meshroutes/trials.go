@@ -92,7 +92,13 @@ func (m Routes) Undo(ctx context.Context, version string, o api.ApplyOptions) (a
 	return m.takeBack(ctx, version, o, m.checkedRoutes.Undo, "an undo of ")
 }
 
-func (m Routes) takeBack(ctx context.Context, version string, o api.ApplyOptions, do func(context.Context, string, api.ApplyOptions) (api.Applied, error), what string) (api.Applied, error) {
+func (m Routes) takeBack(
+	ctx context.Context,
+	version string,
+	o api.ApplyOptions,
+	do func(context.Context, string, api.ApplyOptions) (api.Applied, error),
+	what string,
+) (api.Applied, error) {
 	dry := o
 	dry.DryRun = true
 	applied, err := do(ctx, version, dry)

@@ -53,8 +53,11 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 		applied.Trial = new(m.trials.ShowTrial(running))
 		return applied, err
 	case running != nil && !replaces:
-		return api.Applied{}, api.NewProblem(http.StatusConflict,
-			"nothing was changed: trial %s of other objects is running. Wait for its end, end it with `meshgw routes trial promote` or `stop`, or add --now to apply this change for all clients at once", running.ID())
+		return api.Applied{}, api.NewProblem(
+			http.StatusConflict,
+			"nothing was changed: trial %s of other objects is running. Wait for its end, end it with `meshgw routes trial promote` or `stop`, or add --now to apply this change for all clients at once",
+			running.ID(),
+		)
 	}
 	plan := m.trials.UsualPlan(proposal.Trial)
 	if replaces {
@@ -73,7 +76,12 @@ func (m Routes) applyForAll(ctx context.Context, doc []byte, o api.ApplyOptions)
 	}
 	tenants, err := m.KeysOnlyOnTrial(running.Changes, doc, o.Prune)
 	if tenants != "" {
-		err = m.endReplaced(&applied, running, o.By, "it gave these tenants API keys that this file does not have: "+tenants)
+		err = m.endReplaced(
+			&applied,
+			running,
+			o.By,
+			"it gave these tenants API keys that this file does not have: "+tenants,
+		)
 	}
 	return applied, err
 }
@@ -144,7 +152,12 @@ func (m Routes) tryFile(p *table.Proposal, question []byte, author string) error
 	case running != nil && !p.Covers(running.Changes) && !m.trials.IsOfFile(running, author):
 		return fmt.Errorf("the change waits for the end of trial %s", running.ID())
 	case running == nil && wasTakenBack:
-		return fmt.Errorf("%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE", table.ErrTakenBack, ended.ID(), ended.End.Reason)
+		return fmt.Errorf(
+			"%w: trial %s: %s. Correct the file, or run: meshgw routes apply --now FILE",
+			table.ErrTakenBack,
+			ended.ID(),
+			ended.End.Reason,
+		)
 	}
 	if question != nil {
 		if err := obstacle(m.callAll, question); err != nil {

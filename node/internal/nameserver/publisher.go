@@ -33,7 +33,11 @@ type Publisher struct {
 
 // NewPublisher returns the publisher of the node with the given ID. send must pass a message to Challenges.Receive at
 // every live name server, and return their results.
-func NewPublisher(node string, incarnation uint32, send func(ctx context.Context, message []byte) []calls.Result) *Publisher {
+func NewPublisher(
+	node string,
+	incarnation uint32,
+	send func(ctx context.Context, message []byte) []calls.Result,
+) *Publisher {
 	return &Publisher{node: node, send: send, version: uint64(incarnation) << 32}
 }
 

@@ -39,7 +39,11 @@ func (k Known) OfUpstream(u *routetable.Upstream) (all []Reference) {
 		if isDirect {
 			seen[e.Region] = true
 		}
-		add(e.Region, fmt.Sprintf("endpoints[%d].region", i), "its endpoints get no requests unless the upstream has failover: {via: direct}")
+		add(
+			e.Region,
+			fmt.Sprintf("endpoints[%d].region", i),
+			"its endpoints get no requests unless the upstream has failover: {via: direct}",
+		)
 	}
 	if f != nil {
 		for i, region := range f.Regions {
@@ -98,5 +102,11 @@ func (k Known) Explain(region, effect string) string {
 	if more := len(names) - most; more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("no node is in region %q, so %s. The nodes have --region %s%s", region, effect, list, routetable.DidYouMean(region, k))
+	return fmt.Sprintf(
+		"no node is in region %q, so %s. The nodes have --region %s%s",
+		region,
+		effect,
+		list,
+		routetable.DidYouMean(region, k),
+	)
 }

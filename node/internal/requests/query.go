@@ -26,18 +26,30 @@ func compile(f api.RequestFilter) (*query, error) {
 	switch {
 	case q.Limit < 1 || q.Limit > api.MaxListedRequests:
 		return nil,
-			api.NewProblem(http.StatusBadRequest, "limit %d: want a number from 1 to %d", f.Limit, api.MaxListedRequests)
+			api.NewProblem(
+				http.StatusBadRequest,
+				"limit %d: want a number from 1 to %d",
+				f.Limit,
+				api.MaxListedRequests,
+			)
 	case f.Since < 0 || f.SlowerThan < 0:
 		return nil,
 			api.NewProblem(http.StatusBadRequest, "duration %v: want a positive duration, such as 10m",
 				min(f.Since, f.SlowerThan))
 	case f.Status != "" && !q.parseStatus(strings.ToLower(f.Status)):
 		return nil,
-			api.NewProblem(http.StatusBadRequest, "status %q: want a status such as 429, a class such as 5xx, or failed",
-				f.Status)
+			api.NewProblem(
+				http.StatusBadRequest,
+				"status %q: want a status such as 429, a class such as 5xx, or failed",
+				f.Status,
+			)
 	case f.Client != "" && !q.parseClient(f.Client):
 		return nil,
-			api.NewProblem(http.StatusBadRequest, "client %q: want an IP address, or a network such as 192.0.2.0/24", f.Client)
+			api.NewProblem(
+				http.StatusBadRequest,
+				"client %q: want an IP address, or a network such as 192.0.2.0/24",
+				f.Client,
+			)
 	}
 	return q, nil
 }

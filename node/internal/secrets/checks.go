@@ -21,8 +21,13 @@ func (s *Secrets) usesOf(name string) []use { return s.index.of(s.tables())[file
 // checkRemoval rejects the removal of a secret that is in use.
 func (s *Secrets) checkRemoval(name string) error {
 	if uses := s.usesOf(name); len(uses) > 0 {
-		return api.NewProblem(http.StatusConflict, `secret %s is in use by %s, which would fail at the next start of a node. `+
-			`Change the route table first. To remove the secret anyway, add --force, or "force": true in the API`, name, usersOf(uses))
+		return api.NewProblem(
+			http.StatusConflict,
+			`secret %s is in use by %s, which would fail at the next start of a node. `+
+				`Change the route table first. To remove the secret anyway, add --force, or "force": true in the API`,
+			name,
+			usersOf(uses),
+		)
 	}
 	return nil
 }
@@ -44,7 +49,13 @@ func (s *Secrets) checkContent(name string, content []byte) (previous []byte, wa
 		case why == nil:
 		case need.content != certificateAndKey:
 			if need.check(s.Find) == nil { // an object that is broken anyway must not block the others
-				return nil, "", api.NewProblem(http.StatusConflict, "secret %s was not changed, because %s could not use it: %v", name, usersOf(uses), why)
+				return nil, "", api.NewProblem(
+					http.StatusConflict,
+					"secret %s was not changed, because %s could not use it: %v",
+					name,
+					usersOf(uses),
+					why,
+				)
 			}
 		case previous == nil:
 			previous = s.lastValid(name, need)

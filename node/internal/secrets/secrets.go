@@ -86,11 +86,19 @@ func (s *Secrets) Secrets() []api.Secret {
 func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, error) {
 	switch {
 	case !s.encrypted():
-		return api.Secret{}, api.NewProblem(http.StatusConflict, "this node has no gossip key, so secrets would be sent as plain text: set --keyring on all nodes")
+		return api.Secret{}, api.NewProblem(
+			http.StatusConflict,
+			"this node has no gossip key, so secrets would be sent as plain text: set --keyring on all nodes",
+		)
 	case checkName(ask.Name) != nil:
 		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "name: %v", checkName(ask.Name))
 	case ask.Content == "" || len(ask.Content) > maxContent:
-		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "content: a secret has 1 to %d bytes, not %d", maxContent, len(ask.Content))
+		return api.Secret{}, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"content: a secret has 1 to %d bytes, not %d",
+			maxContent,
+			len(ask.Content),
+		)
 	}
 	// The permission is checked first, because the other checks reveal something about the content.
 	if err := s.values.MayChange(ask.Name, source); err != nil {

@@ -34,7 +34,9 @@ func (g *statesGoal) plan(waited time.Duration) (timeout time.Duration, isReache
 	g.s.reason.Store(new("fetching from the mesh: " + missing))
 	if waited >= statesTimeout {
 		if g.s.restarted {
-			g.s.log.Warn().Str("reason", "could not fetch from the mesh: "+missing).Msg("serving what this node has on its disk")
+			g.s.log.Warn().
+				Str("reason", "could not fetch from the mesh: "+missing).
+				Msg("serving what this node has on its disk")
 			return 0, true
 		}
 		g.s.markDelayed()
