@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 )
 
 // CertificateReplacer is implemented by a Node that gets certificates by ACME. Errors are *api.Problem.
@@ -21,17 +22,11 @@ type CertificateLister interface {
 	ServedCertificates() []api.ServedCertificate
 }
 
-// certificateForgetter is implemented by a Node that can delete an ACME certificate. Errors are *api.Problem.
-type certificateForgetter interface {
-	ForgetCertificate(name string) (api.ForgottenCertificate, error)
-}
+// certificateForgetter is implemented by a Node that can delete an ACME certificate.
+type certificateForgetter = admincalls.CertificateForgetter
 
-// certificateKeeper is implemented by a Node that can show, retry and import ACME certificates. Errors are *api.Problem.
-type certificateKeeper interface {
-	CertificateStatus(name string) (api.CertificateStatus, error)
-	RetryCertificate(ctx context.Context, name string) (api.CertificateStatus, error)
-	ImportCertificates(certificates []api.CertificateWithKey) ([]api.ImportedCertificate, error)
-}
+// certificateKeeper is implemented by a Node that can show, retry and import ACME certificates.
+type certificateKeeper = admincalls.CertificateKeeper
 
 func (s *Server) addCertificates(get, post func(path string, h handler)) {
 	if node, ok := s.node.(certificateKeeper); ok {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 )
 
 // EndpointSets is implemented by a Node that keeps endpoint sets. It must be safe for concurrent use.
@@ -20,9 +21,7 @@ type EndpointSetRemover interface {
 }
 
 // endpointSetRenewer is implemented by EndpointSets that support lifetimes.
-type endpointSetRenewer interface {
-	RenewEndpointSets(source string) api.RenewedEndpointSets
-}
+type endpointSetRenewer = admincalls.EndpointSetRenewer
 
 const renewSetsPath = "/v1/endpoint-sets/renew"
 

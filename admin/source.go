@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 )
 
 // checkSource checks the options of a change by a program, which is never a trial.
@@ -39,10 +40,7 @@ func checkSource(r *http.Request, o *api.ApplyOptions) error {
 }
 
 // routesAwaiter is implemented by a Node that can be without the route table of its mesh.
-type routesAwaiter interface {
-	// AwaitsRoutes returns why the node does not have the table yet, or "" if it is not waiting.
-	AwaitsRoutes() string
-}
+type routesAwaiter = admincalls.RoutesAwaiter
 
 // holdBackSources answers a controller's writes with 503 while the node waits for the route table of its mesh. A write
 // would make the node ready as a mesh of its own, and the real mesh would never get it. Operators may still write.

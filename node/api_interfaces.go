@@ -1,0 +1,44 @@
+package node
+
+import (
+	"github.com/meshgw/meshgw/admin"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/node/internal/meshroutes"
+)
+
+// Package admin finds its optional interfaces by type assertions, which fail silently. A method that stopped
+// matching would remove a call from the API, and without SecretiveRoutes every role would see secrets. So the
+// compiler checks each interface against the types that adminPort.serve passes to admin.New.
+var (
+	_ admin.CertificateLister      = (*Node)(nil)
+	_ admin.CertificateReplacer    = (*Node)(nil)
+	_ admin.DrainKeeper            = (*Node)(nil)
+	_ admin.EndpointSetRemover     = (*Node)(nil)
+	_ admin.EndpointSets           = (*Node)(nil)
+	_ admin.EndpointTrafficReports = (*Node)(nil)
+	_ admin.FailedMemberLister     = (*Node)(nil)
+	_ admin.Features               = (*Node)(nil)
+	_ admin.LimitResetter          = (*Node)(nil)
+	_ admin.MemberRemover          = (*Node)(nil)
+	_ admin.RequestLister          = (*Node)(nil)
+	_ admin.Rotation               = (*Node)(nil)
+	_ admin.SecretRemover          = (*Node)(nil)
+	_ admin.Secrets                = (*Node)(nil)
+	_ admin.TenantQuotas           = (*Node)(nil)
+	_ admin.Tenants                = (*Node)(nil)
+	_ admin.TrafficReports         = (*Node)(nil)
+
+	_ admincalls.CertificateForgetter = (*Node)(nil)
+	_ admincalls.CertificateKeeper    = (*Node)(nil)
+	_ admincalls.EndpointSetRenewer   = (*Node)(nil)
+	_ admincalls.RoutesAwaiter        = (*Node)(nil)
+
+	_ admin.RouteChecker    = meshroutes.Routes{}
+	_ admin.RouteExporter   = meshroutes.Routes{}
+	_ admin.RouteLister     = meshroutes.Routes{}
+	_ admin.RouteRetrier    = meshroutes.Routes{}
+	_ admin.RouteReviewer   = meshroutes.Routes{}
+	_ admin.RouteUndoer     = meshroutes.Routes{}
+	_ admin.SecretiveRoutes = meshroutes.Routes{}
+	_ admin.Trials          = meshroutes.Routes{}
+)
