@@ -18,7 +18,9 @@ import (
 // while the connection is idle: a node may have a million. What serving takes is in servedConn.
 type clientConn struct {
 	net.Conn
-	tcp              socket.Conn // Conn, or what is below TLS. An object of its own would lie among garbage, whose pages it would hold
+	// tcp is Conn, or the connection below TLS. As a separate object it would lie among garbage, and hold on to those
+	// pages.
+	tcp              socket.Conn
 	server           *Server
 	listener         *Listener
 	peer             netip.Addr
@@ -27,7 +29,7 @@ type clientConn struct {
 	idleTimeout      time.Duration     // between requests
 	secure           bool
 	secureAtBalancer bool // TLS ends at the load balancer in front of this node
-	isLink           bool // from another gateway
+	isLink           bool // the peer is another gateway
 	isWatched        bool // see checkDelivery
 	paidInAdvance    bool // see newConnCost
 	isFinished       bool // the client has announced the end of its input
@@ -37,8 +39,11 @@ type clientConn struct {
 	isParkedNow  atomic.Bool  // the IdlePoller waits for the next request
 	allowedPause atomic.Int64 // see maxPause
 	private      exchange.PrivateConn
-	state        atomic.Int64 // connActive, connClosed, connLingering, or since when it has been idle, as a moment
-	waitingSince atomic.Int64 // since when the client has been slow to send a first request, the rest of a head or more of a body, as a moment; 0 = it is not awaited
+	// state is connActive, connClosed, connLingering, or the moment at which the connection became idle.
+	state atomic.Int64
+	// waitingSince is the moment since which the node has waited for a first request, the rest of a head or more of a
+	// body. Zero means that it is not waiting.
+	waitingSince atomic.Int64
 	progress     sendProgress
 	h2           atomic.Pointer[h2Conn]         // nil = HTTP/1.1
 	webSocket    atomic.Pointer[webSocket]      // nil = the connection is no WebSocket
@@ -55,7 +60,8 @@ const (
 func newClientConn(s *Server, ln *Listener, accepted net.Conn) *clientConn {
 	c := &clientConn{Conn: accepted, server: s, listener: ln, peer: remoteIP(accepted), secure: ln.TLS != nil, isLink: ln.Link}
 	if tcp, ok := socket.Wrap(accepted).(*socket.Conn); ok {
-		c.tcp, c.Conn = *tcp, &c.tcp
+		c.tcp = *tcp
+		c.Conn = &c.tcp
 	}
 	if c.secure {
 		c.Conn = tls.Server(&tlsSocket{Conn: c.Conn}, ln.TLS)
@@ -86,7 +92,9 @@ func (c *clientConn) run(serve func(*servedConn)) {
 		served.handOver()
 		return
 	}
-	if served.isParked && c.SetDeadline(time.Time{}) == nil && c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
+	if served.isParked &&
+		c.SetDeadline(time.Time{}) == nil &&
+		c.server.clients.idle.Add(served.parkable, &c.parkedAt, c.resume) {
 		return // resume may be running already
 	}
 	served.end()

@@ -33,14 +33,14 @@ type clientCounts struct {
 // countedClient has the connections that count for one client.
 type countedClient struct {
 	conns     []trackedConn
-	quic      []*h3Conn // they are in conns too
+	quic      []*h3Conn // the QUIC connections among conns
 	nextCheck int64     // the moment from which suspectsOf returns its connections again
 }
 
 // countedAt is the place of a connection in clientCounts.
 type countedAt struct {
 	network netip.Addr
-	index   int // in countedClient.conns
+	index   int // position in countedClient.conns
 }
 
 func (c *clientCounts) init() {

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	lingerTime    = 30 * time.Second      // for a client to finish an upload that was answered early
-	lingerSilence = 2 * time.Second       // after which a client that has everything is not waited for
+	lingerTime    = 30 * time.Second      // how long a client may continue an upload that was answered early
+	lingerSilence = 2 * time.Second       // silence after which the node stops waiting for a client that has everything
 	lingerBytes   = 64 << 20              // most clients send the whole body before they read the response
 	lingerPoll    = 50 * time.Millisecond // between looks at a client that sends nothing more
-	firstRequest  = 2 * time.Second       // for a client that connects to a node which stops
+	firstRequest  = 2 * time.Second       // how long a stopping node waits for a new client's first request
 	farewell      = 64                    // most bytes that end a connection: close_notify of TLS, and one for the end itself
 	maxCorked     = 8 << 10               // bytes of a body; a larger response might have to wait for room in the socket
 )
@@ -71,14 +71,15 @@ func (c *clientConn) linger() {
 	conn := socket.Unwrap(c.Conn)
 	raw := socket.Raw(conn)
 	start := time.Now()
-	c.waitingSince.Store(moment(start)) // the evictor may close it
-	unacked, accepted := 0, start       // as of the last look, and when that was less than before
+	c.waitingSince.Store(moment(start)) // the evictor may close the connection
+	unacked := 0                        // bytes that were unacknowledged at the last look
+	accepted := start                   // when unacked last decreased
 	for now, budget := start, int64(lingerBytes); conn.SetReadDeadline(now.Add(c.server.lingerSilence())) == nil; {
 		n, err := io.CopyN(io.Discard, conn, budget)
 		ended := errors.Is(err, io.EOF)
 		silent := n == 0
 		if !ended && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return // it has reset the connection, or sends too much
+			return // the client has reset the connection, or sends too much
 		}
 		budget -= n
 		now = time.Now()
@@ -206,7 +207,10 @@ func (c *clientConn) leave(now time.Time, unused bool) (closed, busy bool) {
 	since := c.waitingSince.Load()
 	if h := c.h2.Load(); h != nil {
 		h.conn.Leave()
-	} else if age := now.Sub(timeOf(since)); since != 0 && c.state.Load() > 0 && !unused && age < firstRequest {
+	} else if age := now.Sub(timeOf(since)); since != 0 &&
+		c.state.Load() > 0 &&
+		!unused &&
+		age < firstRequest {
 		return false, age < doorClosed
 	} else if w := c.webSocket.Load(); w == nil {
 		c.closeIfIdle()
@@ -234,6 +238,6 @@ func (c *clientConn) closeNow() {
 		c.stopRelay(relay, net.ErrClosed)
 	}
 	if idle := c.server.clients.idle; idle != nil && idle.Remove(&c.parkedAt) {
-		c.server.spawn(c.unregister) // not here, since clients.mu may be held
+		c.server.spawn(c.unregister) // in the background, since clients.mu may be held
 	}
 }

@@ -19,13 +19,15 @@ import (
 
 const (
 	reserveShare   = 16                     // keep 1/16 of the file descriptors free
-	minReserve     = 16                     // but at least 16, and at most half of the limit
+	minReserve     = 16                     // keep at least 16 free, but at most half of the limit
 	maxEvictions   = 128                    // connections closed by one scan; it is repeated after as many new ones
 	slowAfter      = time.Second            // a client that the node has waited for this long is slow
 	slowScanEvery  = 200 * time.Millisecond // between scans for slow clients
 	descriptorPoll = 20 * time.Millisecond  // between checks for free file descriptors
 	warnEvery      = 10 * time.Second       // between warnings in the log
-	descriptorWait = 5 * time.Second        // that a connection to an endpoint waits for a file descriptor; slow clients are closed sooner
+	// descriptorWait is how long a connection to an endpoint waits for a file descriptor. Slow clients are closed
+	// sooner.
+	descriptorWait = 5 * time.Second
 )
 
 // evictor closes connections to free file descriptors and connection slots.
@@ -123,7 +125,8 @@ func (e *evictor) evictConns(limit int, candidates func() []trackedConn) int {
 	slow := 0
 	if now.Sub(e.scannedAt) >= slowScanEvery {
 		e.scannedAt = now
-		slow = e.closeSlow(candidates(), max(want, clientReserve(limit))-idle, now) // more than needed, since the next clients may be slow too
+		// Close more than needed, since the next clients may be slow too.
+		slow = e.closeSlow(candidates(), max(want, clientReserve(limit))-idle, now)
 	}
 	idle += closeIdle(candidates, want-idle-slow, now, now)
 	e.metrics.countEvicted(idle, slow)
@@ -215,7 +218,7 @@ func (c *clientConn) slowSince(now time.Time) int64 {
 	case since != 0 && socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))): // this node has not read it yet
 		return 0
 	}
-	return c.waitingSince.Load() // not since: the node may have read the request meanwhile
+	return c.waitingSince.Load() // load it again, since the node may have read the request meanwhile
 }
 
 // closeUnused closes the connection if no request is in progress, also in HTTP/2, and reports
@@ -240,7 +243,7 @@ func (c *clientConn) closeUnused(now time.Time) bool {
 // not safe for concurrent use.
 type sendProgress struct {
 	acked uint64 // bytes acknowledged at since
-	since int64  // as a moment; 0 = everything is acknowledged
+	since int64  // the moment of the last progress; zero if everything is acknowledged
 }
 
 // stalledSince returns since when the peer of c has acknowledged nothing, as a moment; 0 if it does,
@@ -251,7 +254,8 @@ func (t *sendProgress) stalledSince(c net.Conn, now time.Time) int64 {
 	case !left:
 		t.since = 0
 	case t.since == 0 || taken != t.acked:
-		t.acked, t.since = taken, moment(now)
+		t.acked = taken
+		t.since = moment(now)
 	}
 	return t.since
 }

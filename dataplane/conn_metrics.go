@@ -19,7 +19,10 @@ func newConnMetrics(reg prometheus.Registerer) *connMetrics {
 	m := &connMetrics{
 		connsClosed: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_connections_closed_total",
-			Help: "Client connections that the node closed, by reason: idle or slow (to free resources), full (too many connections), per_client (too many from one client), unresponsive (an HTTP/3 connection that made room for another connection of its client) or proxy_header (the PROXY protocol header was missing).",
+			Help: "Client connections that the node closed, by reason: idle or slow (to free resources), " +
+				"full (too many connections), per_client (too many from one client), " +
+				"unresponsive (an HTTP/3 connection that made room for another connection of its client) " +
+				"or proxy_header (the PROXY protocol header was missing).",
 		}, []string{"reason"}),
 		h2Errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_http2_errors_total",
@@ -27,7 +30,8 @@ func newConnMetrics(reg prometheus.Registerer) *connMetrics {
 		}, []string{"error"}),
 		h3Handshakes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_http3_handshakes_total",
-			Help: "QUIC handshakes of clients, by result: completed, failed (a TLS error or a timeout) or refused (because of a limit, or because the port is closing).",
+			Help: "QUIC handshakes of clients, by result: completed, failed (a TLS error or a timeout) " +
+				"or refused (because of a limit, or because the port is closing).",
 		}, []string{"result"}),
 	}
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{

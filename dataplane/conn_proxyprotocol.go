@@ -13,7 +13,8 @@ import (
 // readProxyHeader reads the PROXY header with which a connection from a load balancer
 // begins, and nothing after it. It reports whether the connection may be served.
 func (c *servedConn) readProxyHeader() bool {
-	s, conn := c.server, socket.Unwrap(c.Conn)
+	s := c.server
+	conn := socket.Unwrap(c.Conn)
 	err := conn.SetReadDeadline(time.Now().Add(headTimeout))
 	var from proxyproto.Client
 	if err == nil {
@@ -26,9 +27,11 @@ func (c *servedConn) readProxyHeader() bool {
 		s.metrics.connsClosed.WithLabelValues("proxy_header").Inc()
 		now := moment(time.Now())
 		warned := s.clients.proxyWarnedAt.Load()
-		if errors.Is(err, proxyproto.ErrHeader) && now-warned >= int64(warnEvery) && s.clients.proxyWarnedAt.CompareAndSwap(warned, now) {
+		isWarningDue := errors.Is(err, proxyproto.ErrHeader) && now-warned >= int64(warnEvery)
+		if isWarningDue && s.clients.proxyWarnedAt.CompareAndSwap(warned, now) {
 			s.log.Warn().Stringer("from", c.peer).Str("listener", c.listener.Name).Err(err).
-				Msg("connection closed: no PROXY protocol header. Turn it on at the load balancer, or remove its network from proxy_protocol")
+				Msg("connection closed: no PROXY protocol header. " +
+					"Turn it on at the load balancer, or remove its network from proxy_protocol")
 		}
 		return false
 	}

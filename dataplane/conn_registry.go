@@ -69,9 +69,9 @@ type clientConns struct {
 	finished finishedConns
 
 	memory          *budget.Budget // may be nil
-	cost            int64          // what the connections count for in memory; guarded by mu
+	cost            int64          // the connections' share of the memory budget; guarded by mu
 	reportsProgress atomic.Bool    // the kernel is known to report what clients acknowledge
-	cooldown        cooldown       // for clients that abused HTTP/2
+	cooldown        cooldown       // slows down clients that abused HTTP/2
 	caChanges       atomic.Int64   // calls of Server.RecheckClientCertificates
 	crlWarnedAt     atomic.Int64   // Unix time of the last warning about a revocation list
 	proxyWarnedAt   atomic.Int64   // when a missing PROXY header was last logged, as a moment

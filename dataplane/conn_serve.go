@@ -34,31 +34,34 @@ type servedConn struct {
 	serverName string // TLS server name (SNI); empty = none
 	forwarded  []byte // see headers.ForwardedPeer
 
-	proxied  *proxyproto.Client // what the PROXY header has said; nil without one
-	handOver func()             // if set, it takes over the connection for a relay, which closes it later
-	isTCP    atomic.Bool        // the connection belongs to a TCP route
-	hasInput atomic.Bool        // the client of a TCP route may have sent data that is no longer in the socket
+	proxied *proxyproto.Client // what the PROXY header has said; nil without one
+	// If handOver is set, it passes the connection to a relay, which closes it later.
+	handOver func()
+	isTCP    atomic.Bool // the connection belongs to a TCP route
+	hasInput atomic.Bool // the client of a TCP route may have sent data that is no longer in the socket
 
-	disconnect   exchange.DisconnectWatcher
-	inMessage    atomic.Bool  // an EOF now means that the message is incomplete
-	readingHead  bool         // a head is being read; no deadline is set for it yet
-	readDeadline time.Time    // read deadline that awaitRequest has set; zero = none, or another one was set since
+	disconnect  exchange.DisconnectWatcher
+	inMessage   atomic.Bool // an EOF now means that the message is incomplete
+	readingHead bool        // a head is being read; no deadline is set for it yet
+	// readDeadline is the deadline that awaitRequest has set. It is zero if there is none, or if it was replaced since.
+	readDeadline time.Time
 	delivery     sendProgress // see checkDelivery
 	checkedAt    time.Time    // when checkDelivery last asked the kernel
 	excusedUntil int64        // when retryAfterPause last made up for pauses, as a moment
 	chargedHead  bool         // the buffer of an incomplete head counts against the memory budget
 
 	callbackRead
-	awaitedSince time.Time       // since when the next request has been awaited
-	isHTTP1      bool            // known since the first request
-	isNew        bool            // it has not been parked, nor in use for parkNewAfter
-	parkable     syscall.RawConn // the socket, also under TLS, if the IdlePoller can wait for it; else nil
-	isParked     bool            // the IdlePoller is to wait for the next request
-	peeked       []byte
+	awaitedSince time.Time // since when the next request has been awaited
+	isHTTP1      bool      // known since the first request
+	// isNew says that the connection has never been parked, and has been in use for less than parkNewAfter.
+	isNew    bool
+	parkable syscall.RawConn // the socket, also under TLS, if the IdlePoller can wait for it; else nil
+	isParked bool            // the IdlePoller is to wait for the next request
+	peeked   []byte
 
 	lastMu          sync.Mutex // guards lastRequest against streams of HTTP/2; HTTP/1.1 has one goroutine
 	lastRequest     []byte     // id of the last request that has ended; empty if its response was cut off
-	lastRequestRoom [36]byte   // for a UUID
+	lastRequestRoom [36]byte   // storage for lastRequest, large enough for a UUID
 
 	bodyMu         sync.Mutex // guards the rest
 	readingStopped bool       // reads of the body fail
@@ -67,7 +70,7 @@ type servedConn struct {
 // callbackRead is for reading within the callback in which the runtime's poller reports that a
 // socket is readable.
 type callbackRead struct {
-	rawConn      syscall.RawConn // of a socket without TLS; else nil
+	rawConn      syscall.RawConn // the socket; nil with TLS
 	readCallback func(fd uintptr) bool
 	fd           int           // file descriptor while readCallback runs, else -1
 	downstream   *downstreamH1 // result of readCallback: holds what was read
@@ -76,7 +79,8 @@ type callbackRead struct {
 
 // serve runs the connection to its end, or until it has been idle for a while.
 func (c *servedConn) serve() {
-	if (c.listener.TCP || (c.secure && !c.isLink)) && c.routeTCP() {
+	mayBeTCPRoute := c.listener.TCP || (c.secure && !c.isLink)
+	if mayBeTCPRoute && c.routeTCP() {
 		return
 	}
 	c.forwarded = headers.ForwardedPeer(c.peer, c.secure || c.secureAtBalancer)
@@ -133,7 +137,11 @@ func (c *servedConn) handshake() (protocol string, ok bool) {
 	defer func() { below.retryRead = nil }()
 	now := time.Now()
 	caChanges := c.server.clients.caChanges.Load()
-	if errors.Join(conn.SetReadDeadline(now.Add(handshakeTimeout)), conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause))) != nil {
+	err := errors.Join(
+		conn.SetReadDeadline(now.Add(handshakeTimeout)),
+		conn.SetWriteDeadline(now.Add(exchange.DefaultClientPause)),
+	)
+	if err != nil {
 		return "", false
 	}
 	c.refundAdvance()
@@ -192,7 +200,8 @@ func (c *servedConn) serveInPlace() bool {
 	goesOn := c.markIdle()
 	if done && goesOn {
 		c.server.h1Pool.Put(f)
-		c.downstream, c.awaitedSince = nil, c.server.pauses.Now()
+		c.downstream = nil
+		c.awaitedSince = c.server.pauses.Now()
 		return true
 	}
 	f.closeAfter = f.closeAfter || done
@@ -202,7 +211,9 @@ func (c *servedConn) serveInPlace() bool {
 // awaitRequest waits for a request without holding a buffer. It returns the Downstream that holds
 // the first bytes; nil if none arrive in time, or if the connection is to be parked.
 func (c *servedConn) awaitRequest(within time.Duration) *downstreamH1 {
-	c.awaitedSince = time.Now() // exact: if the deadline below had passed already, a parked connection would be parked again unread
+	// The time must be exact. If the deadline below had already passed, a parked connection would be parked again
+	// without being read.
+	c.awaitedSince = time.Now()
 	mayPark := c.isHTTP1 && c.parkable != nil
 	for ; ; c.isNew = false {
 		if mayPark && c.isNew {
@@ -234,7 +245,7 @@ func (c *servedConn) awaitRequest(within time.Duration) *downstreamH1 {
 		case mayPark && c.isAcknowledged():
 			c.isParked = true
 			return nil
-		case mayPark, c.server.pauses.Since(c.awaitedSince): // after a pause it may have arrived meanwhile
+		case mayPark, c.server.pauses.Since(c.awaitedSince): // the request may have arrived during a pause
 			c.awaitedSince = now
 		default:
 			return nil

@@ -44,7 +44,8 @@ func (c *servedConn) checkDelivery(now time.Time) {
 		return
 	}
 	c.checkedAt = now
-	if since := c.delivery.stalledSince(socket.Unwrap(c.Conn), now); since != 0 && c.server.pauses.Running(timeOf(since)) >= limit {
+	since := c.delivery.stalledSince(socket.Unwrap(c.Conn), now)
+	if since != 0 && c.server.pauses.Running(timeOf(since)) >= limit {
 		c.server.spawn(c.reset)
 	}
 }

@@ -82,7 +82,10 @@ func (f *downstreamH1) hasWholeHead() bool {
 // hasNoBody reports whether the request is valid and has no body.
 func (f *downstreamH1) hasNoBody() bool {
 	x := &f.x
-	return x.Result.Problem == nil && x.Length == 0 && x.Upgrade == nil && !f.expectsContinue()
+	return x.Result.Problem == nil &&
+		x.Length == 0 &&
+		x.Upgrade == nil &&
+		!f.expectsContinue()
 }
 
 // readHead reads the head of a request. It reports whether to call serveParsed.
@@ -109,7 +112,8 @@ var errBareLF = errors.New("the header lines end in LF without CR")
 
 // checkLineEnds rejects a head that ends in two LF: fasthttp would wait for more.
 func (f *downstreamH1) checkLineEnds() error {
-	if b, _ := f.in.Peek(f.in.Buffered()); bytes.HasSuffix(b, []byte("\n\n")) && !bytes.Contains(b, []byte("\r\n\r\n")) {
+	b, _ := f.in.Peek(f.in.Buffered())
+	if bytes.HasSuffix(b, []byte("\n\n")) && !bytes.Contains(b, []byte("\r\n\r\n")) {
 		return errBareLF
 	}
 	return nil

@@ -63,7 +63,8 @@ func (f *downstreamH1) expectsContinue() bool {
 }
 
 func (f *downstreamH1) checkFields() *problem.Error {
-	x, raw := &f.x, f.header.RawHeaders()
+	x := &f.x
+	raw := f.header.RawHeaders()
 	if len(raw) > 0 {
 		var err error
 		x.Fields, err = message.ParseFields(x.Scratch.Fields[:0], raw)
@@ -79,7 +80,9 @@ func (f *downstreamH1) checkFields() *problem.Error {
 		}
 	}
 	http10 := x.Protocol == "HTTP/1.0"
-	if expect, n := x.Find(message.Expect); n > 1 || (n == 1 && !http10 && !message.EqualFold(expect, "100-continue")) {
+	expect, n := x.Find(message.Expect)
+	isUnsupported := n == 1 && !http10 && !message.EqualFold(expect, "100-continue")
+	if n > 1 || isUnsupported {
 		return problem.Invalid(417, "The only supported value of Expect is 100-continue.")
 	}
 	if !http10 && x.FieldIDs.Has(message.Upgrade) {

@@ -76,7 +76,16 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 // isLastInput reports whether the client will send nothing after the current request. Some clients send an empty line
 // after a body, and close_notify may still follow over TLS.
 func (f *downstreamH1) isLastInput() bool {
-	return f.header.ConnectionClose() && f.x.Length == 0 && f.x.Result.Problem == nil && f.in.Buffered() == 0 && !f.conn.secure
+	return f.header.ConnectionClose() &&
+		f.x.Length == 0 &&
+		f.x.Result.Problem == nil &&
+		f.in.Buffered() == 0 &&
+		!f.conn.secure
+}
+
+// sendsLength reports whether the head of r has a Content-Length.
+func sendsLength(r *exchange.Response) bool {
+	return r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0))
 }
 
 // appendHead appends the head with its framing.
@@ -84,7 +93,7 @@ func (f *downstreamH1) appendHead(b []byte, r *exchange.Response, closeAfter boo
 	b = f.appendFields(message.AppendStatusLineReason(b, r.Status, r.Reason), r)
 	http10 := f.x.Protocol == "HTTP/1.0"
 	switch {
-	case r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)):
+	case sendsLength(r):
 		b = append(b, "content-length: "...)
 		b = append(strconv.AppendInt(b, r.Length, 10), "\r\n"...)
 	case r.Stream != nil && !http10:
@@ -126,10 +135,10 @@ func (f *downstreamH1) sendStream(head []byte, r *exchange.Response) ([]byte, er
 			break
 		}
 		if err != nil && f.x.Disconnect.HasClosed() {
-			return b, exchange.ErrClientClosed // that ended the exchange with the endpoint
+			return b, exchange.ErrClientClosed // the disconnect has ended the exchange with the endpoint
 		}
 		if err != nil {
-			_ = f.conn.send(b) // what arrived before the error
+			_ = f.conn.send(b) // deliver what arrived before the error
 			return b, &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
 		}
 		f.x.Result.BytesOut += int64(len(piece))

@@ -53,7 +53,7 @@ type downstreamH2 struct {
 	disconnect      exchange.DisconnectWatcher
 	setClosed       func() // disconnect.SetClosed, made once
 	pace            bodyPace
-	grpcMessages    grpc.MessageBuffer // in the response to a gRPC call
+	grpcMessages    grpc.MessageBuffer // buffers the response messages of a gRPC call
 	expectsContinue bool               // 100 Continue must be sent before the body is read
 	body            h2Body
 	x               exchange.Exchange
@@ -84,7 +84,9 @@ func (h *h2Conn) Serve(stream *http2.Stream) {
 	f.grpcMessages = grpc.MessageBuffer{}
 	stream.Watch(f.setClosed, http2.Limits{Read: exchange.DefaultClientPause, Write: exchange.DefaultClientPause})
 	f.serve()
-	if f.x.Body != nil && !f.x.GRPC && !f.expectsContinue && !s.load.Memory.IsExhausted() { // the service did not read all, and some clients read the response only once they have sent all
+	// The service may not have read the whole body, and some clients read the response only once they have sent it all.
+	mayStillSend := f.x.Body != nil && !f.x.GRPC && !f.expectsContinue
+	if mayStillSend && !s.load.Memory.IsExhausted() {
 		s.load.Memory.Add(lingerCost)
 		stream.Drain(lingerBytes, lingerSilence, time.Now().Add(s.lingerLimit()))
 		s.load.Memory.Add(-lingerCost)

@@ -17,9 +17,11 @@ import (
 // right after the head: then its length is known, and the request can be retried.
 const (
 	bodyBeginTimeout = 50 * time.Millisecond
-	emptyBodyTimeout = 500 * time.Millisecond // for methods that usually have no body
+	emptyBodyTimeout = 500 * time.Millisecond // replaces bodyBeginTimeout for methods that usually have no body
 	bodyEndTimeout   = 20 * time.Millisecond  // many clients send the end in a frame of its own
-	smallBodyTimeout = 200 * time.Millisecond // for the rest of a small body: the client may wait for the response before it sends that
+	// smallBodyTimeout is the wait for the rest of a small body. The client may hold that back until it has the
+	// response.
+	smallBodyTimeout = 200 * time.Millisecond
 )
 
 // h2Body is the streamed body of an HTTP/2 request.
@@ -41,7 +43,8 @@ func (f *downstreamH2) prepareBody() *problem.Error {
 		}
 		n, whole = s.Waiting()
 	}
-	if n > 0 && n <= maxBufferedBody && !whole && !x.GRPC {
+	isSmallSoFar := n > 0 && n <= maxBufferedBody
+	if isSmallSoFar && !whole && !x.GRPC {
 		if x.Length < 0 {
 			s.AwaitEnd(maxBufferedBody, bodyEndTimeout)
 		} else if x.Length <= maxBufferedBody {

@@ -27,7 +27,9 @@ func (f *downstreamH2) parseRequest() (r *problem.Error) {
 
 // useFields gives x the method and the headers of an HTTP/2 or HTTP/3 request.
 func (s *Server) useFields(x *exchange.Exchange, head *http2.Head) *problem.Error {
-	x.Method, x.Fields, x.FieldIDs = head.Method, head.Fields, message.IDsOf(head.Fields)
+	x.Method = head.Method
+	x.Fields = head.Fields
+	x.FieldIDs = message.IDsOf(head.Fields)
 	x.DetectGRPC()
 	if head.TooLarge || len(x.Fields) > message.MaxFields {
 		return &problem.Error{Code: problem.TooLarge, Status: 431, Detail: fmt.Sprintf("The request has more than 100 header fields, or %d bytes of them.", s.cfg.MaxHeader)}
@@ -81,7 +83,9 @@ func (f *downstreamH2) checkLength() *problem.Error {
 	declared, err := message.ParseLength(digits)
 	arrived, whole := f.stream.Waiting()
 	switch {
-	case count > 1 || (count == 1 && (err != nil || (whole && declared != int64(arrived)))):
+	case count > 1,
+		count == 1 && err != nil,
+		count == 1 && whole && declared != int64(arrived):
 		return wrongLength()
 	case whole && arrived == 0 && len(f.stream.Trailers()) == 0:
 		x.Length = 0

@@ -100,7 +100,8 @@ func (c *cooldown) add(addr netip.Addr, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.next) >= maxCooldowns {
-		maps.DeleteFunc(c.next, func(_ netip.Addr, next time.Time) bool { return next.Before(now) }) // their cooldown is over
+		// Forget the addresses whose cooldown is over.
+		maps.DeleteFunc(c.next, func(_ netip.Addr, next time.Time) bool { return next.Before(now) })
 	}
 	from := exchange.ClientNetwork(addr)
 	next := now.Add(cooldownInterval)
@@ -116,7 +117,7 @@ func (c *cooldown) wait(addr netip.Addr, now time.Time) (time.Duration, bool) {
 	from := exchange.ClientNetwork(addr)
 	next := c.next[from]
 	switch {
-	case next.Before(now): // also if there is none
+	case next.Before(now): // also if the address has no cooldown
 		delete(c.next, from)
 		return 0, true
 	case next.Sub(now) > maxCooldown:

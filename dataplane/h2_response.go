@@ -25,7 +25,7 @@ func (f *downstreamH2) Send(x *exchange.Exchange, r *exchange.Response) {
 		f.finish(exchange.ErrClientClosed)
 		return
 	}
-	if r.WantsConnLogin() { // which HTTP/2 does not have; browsers and curl ask again over HTTP/1.1
+	if r.WantsConnLogin() { // HTTP/2 has no connection logins; browsers and curl ask again over HTTP/1.1
 		f.finish(nil)
 		f.stream.Reset(http2.HTTP11Required)
 		return
@@ -55,7 +55,8 @@ func (f *downstreamH2) Send(x *exchange.Exchange, r *exchange.Response) {
 	case len(body) > 0:
 		err = f.stream.WriteLast(body)
 	}
-	if f.stream.Head.Forbidden { // the client has the error response; RFC 9113, section 8.1.1, also requires a stream error
+	// The client has the error response; RFC 9113, section 8.1.1, also requires a stream error.
+	if f.stream.Head.Forbidden {
 		f.stream.Violated()
 	}
 	f.finish(err)
@@ -66,7 +67,8 @@ func (f *downstreamH2) sendHead(r *exchange.Response, end bool) error {
 	b := http2.AppendStatus(f.x.Scratch.Output[:0], r.Status)
 	for i := range r.Fields {
 		switch field := &r.Fields[i]; field.ID {
-		case message.Connection, message.TransferEncoding, message.Upgrade, message.HopByHop: // of HTTP/1.1
+		// Only HTTP/1.1 has these fields.
+		case message.Connection, message.TransferEncoding, message.Upgrade, message.HopByHop:
 		default:
 			b = http2.AppendField(b, field.Name, field.Value)
 		}
@@ -74,7 +76,7 @@ func (f *downstreamH2) sendHead(r *exchange.Response, end bool) error {
 	if r.Prepared != nil {
 		b = http2.AppendValue(append(b, r.Prepared.Block...), f.x.RequestID)
 	}
-	if r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)) {
+	if sendsLength(r) {
 		b = http2.AppendLength(b, r.Length)
 	}
 	f.x.Scratch.Output = b
@@ -99,7 +101,9 @@ func (f *downstreamH2) sendStream(r *exchange.Response) error {
 		case err != nil && f.disconnect.HasClosed():
 			return exchange.ErrClientClosed // the upstream exchange was ended because of that
 		case err != nil && f.x.GRPC: // the status tells gRPC clients whether to retry
-			_ = f.sendTrailers(exchange.GRPCStatusFields(exchange.IncompleteGRPCStatus(err), "The upstream's response ended early.")) // the response is incomplete even if this fails
+			const text = "The upstream's response ended early."
+			// The response is incomplete even if this fails.
+			_ = f.sendTrailers(exchange.GRPCStatusFields(exchange.IncompleteGRPCStatus(err), text))
 			return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
 		case err != nil:
 			return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}

@@ -27,7 +27,7 @@ type downstreamH3 struct {
 	disconnect      exchange.DisconnectWatcher
 	setClosed       func() // disconnect.SetClosed, made once
 	pace            bodyPace
-	grpcMessages    grpc.MessageBuffer // in the response to a gRPC call
+	grpcMessages    grpc.MessageBuffer // buffers the response messages of a gRPC call
 	expectsContinue atomic.Bool        // 100 Continue must be sent before the body is read
 	x               exchange.Exchange
 }

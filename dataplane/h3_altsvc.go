@@ -25,7 +25,10 @@ type altServices map[string]int
 // announce adds Alt-Svc to a response, in place of the upstream's header, unless the route decides about that header.
 func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 	port, isOpen := (*a)[x.Listener]
-	if !isOpen || x.Link || (x.Rule != nil && decidesAltSvc(x.Rule.Rule)) {
+	if !isOpen || x.Link {
+		return
+	}
+	if x.Rule != nil && decidesAltSvc(x.Rule.Rule) {
 		return
 	}
 	value := append(make([]byte, 0, 32), altSvcClear...)
@@ -57,5 +60,10 @@ func decidesAltSvc(rule *routetable.Rule) bool {
 		return true
 	}
 	edit := rule.ResponseHeaders
-	return edit != nil && (slices.Contains(edit.Remove, altSvc) || slices.ContainsFunc(edit.Set, isAltSvc) || slices.ContainsFunc(edit.Add, isAltSvc))
+	if edit == nil {
+		return false
+	}
+	return slices.Contains(edit.Remove, altSvc) ||
+		slices.ContainsFunc(edit.Set, isAltSvc) ||
+		slices.ContainsFunc(edit.Add, isAltSvc)
 }

@@ -92,7 +92,7 @@ func (h *h3Conn) requestEnded(id []byte, err error) {
 // Serve implements http3.Handler.
 func (h *h3Conn) Serve(stream *http3.Stream) {
 	s := h.port.server
-	peer := h.conn.Peer() // for each request, because a client can move to another address
+	peer := h.conn.Peer() // read for each request, because a client can move to another address
 	switch {
 	case s.hidesClients(peer):
 		h.conn.Abort()

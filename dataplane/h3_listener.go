@@ -16,9 +16,9 @@ import (
 
 // HTTP3Listener is a UDP socket at which clients speak HTTP/3.
 type HTTP3Listener struct {
-	Name   string         // of the Listener whose routes it serves, and whose responses announce it
+	Name   string         // names the Listener whose routes it serves, and whose responses announce it
 	Socket net.PacketConn // the Server closes it
-	TLS    *tls.Config    // that of the Listener
+	TLS    *tls.Config    // the TLS settings of that Listener
 
 	// ResetKey lets the Server end the connections of an earlier process at this socket. It must be secret, stay the
 	// same after a restart, and differ from the key of every other socket.
@@ -196,7 +196,8 @@ var errPassthrough = errors.New("the host has tls: passthrough, which needs TCP"
 // SecureFor implements http3.Acceptor. It returns the listener's current settings, with HTTP/3 as the
 // only protocol.
 func (p *h3Port) SecureFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	if rule := p.server.table.Load().Compiled.MatchTCP(p.Name, bytes.ToLower([]byte(hello.ServerName))); rule != nil && rule.Passthrough {
+	rule := p.server.table.Load().Compiled.MatchTCP(p.Name, bytes.ToLower([]byte(hello.ServerName)))
+	if rule != nil && rule.Passthrough {
 		return nil, errPassthrough
 	}
 	config := p.TLS

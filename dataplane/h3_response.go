@@ -15,7 +15,8 @@ import (
 
 // Inform implements Downstream.
 func (f *downstreamH3) Inform(status int, fields []message.Field) {
-	_ = f.stream.Inform(status, eachField(f.server.headers.InterimFields(fields))) // an error shows again with the response
+	// An error shows again with the final response.
+	_ = f.stream.Inform(status, eachField(f.server.headers.InterimFields(fields)))
 }
 
 // Send implements Downstream.
@@ -24,18 +25,20 @@ func (f *downstreamH3) Send(x *exchange.Exchange, r *exchange.Response) {
 		f.finish(exchange.ErrClientClosed)
 		return
 	}
-	if r.WantsConnLogin() { // which HTTP/3 does not have
+	if r.WantsConnLogin() { // HTTP/3 has no connection logins
 		f.fallBack()
 		return
 	}
 	if f.server.draining.Load() {
 		f.conn.conn.GoAway()
 	}
-	if services := f.server.http3.announced.Load(); services != nil { // this renews what the client has learned over TCP
+	// This renews what the client has learned over TCP.
+	if services := f.server.http3.announced.Load(); services != nil {
 		services.announce(x, r)
 	}
 	f.stream.LimitWrites(x.ClientPause())
-	if r.Stream != nil && x.Attempt.IsUploading() { // an early response shows that the client may take its time with the body
+	// An early response shows that the client may take its time with the body.
+	if r.Stream != nil && x.Attempt.IsUploading() {
 		f.stream.LimitReads(0)
 	}
 	f.stream.WriteHead(r.Status, f.headFields(r))
@@ -71,7 +74,8 @@ func (f *downstreamH3) headFields(r *exchange.Response) http3.Fields {
 	return func(yield func(name, value []byte) bool) {
 		for i := range r.Fields {
 			switch field := &r.Fields[i]; field.ID {
-			case message.Connection, message.TransferEncoding, message.Upgrade, message.HopByHop: // of HTTP/1.1
+			// Only HTTP/1.1 has these fields.
+			case message.Connection, message.TransferEncoding, message.Upgrade, message.HopByHop:
 			default:
 				if !yield(field.Name, field.Value) {
 					return
@@ -81,7 +85,7 @@ func (f *downstreamH3) headFields(r *exchange.Response) http3.Fields {
 		if r.Prepared != nil && !yieldPrepared(r.Prepared, f.x.RequestID, yield) {
 			return
 		}
-		if r.Length >= 0 && (message.HasBody(r.Status) || (r.Status == 304 && r.Length > 0)) {
+		if sendsLength(r) {
 			yield(message.UnsafeBytes("content-length"), strconv.AppendInt(f.x.Scratch.Output[:0], r.Length, 10))
 		}
 	}
@@ -151,7 +155,9 @@ func (f *downstreamH3) endStream(r *exchange.Response, err error) error {
 	case f.disconnect.HasClosed(), f.isUploadCancelled():
 		return exchange.ErrClientClosed // the upstream exchange was ended because of that
 	case f.x.GRPC: // the status tells gRPC clients whether to retry
-		_ = f.sendTrailers(exchange.GRPCStatusFields(exchange.IncompleteGRPCStatus(err), "The upstream's response ended early.")) // the response is incomplete even if this fails
+		const text = "The upstream's response ended early."
+		// The response is incomplete even if this fails.
+		_ = f.sendTrailers(exchange.GRPCStatusFields(exchange.IncompleteGRPCStatus(err), text))
 	default:
 		f.stream.CutOff()
 	}

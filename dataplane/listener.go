@@ -196,5 +196,6 @@ func (s *Server) refuse(conn *clientConn, reason string) {
 
 func isTemporary(err error) bool {
 	t, ok := errors.AsType[net.Error](err)
-	return ok && (t.Timeout() || t.Temporary()) //nolint:staticcheck // deprecated, but just this is meant: accept may be called again
+	// Temporary is deprecated, but it means just this: accept may be called again.
+	return ok && (t.Timeout() || t.Temporary()) //nolint:staticcheck // see above
 }

@@ -27,7 +27,7 @@ const (
 	newConnCost = servedCost + requestCost
 
 	smallHead  = 2 << 10 // bytes of a head and a buffered body that requestCost includes
-	headCopies = 3       // as received, as parsed, and as sent to the endpoint
+	headCopies = 3       // a head is held as received, as parsed, and as sent to the endpoint
 )
 
 const (
@@ -106,7 +106,8 @@ func (s *Server) reclaimMemory(stop <-chan struct{}) {
 			s.evictor.freeMemory(excess)
 		}
 		s.load.Memory.Tick(wait)
-		wait = min(max(reclaimEvery, 4*time.Since(began)), slowAfter) // a scan of very many connections must not take all of the CPU
+		// A scan of very many connections must not take all of the CPU.
+		wait = min(max(reclaimEvery, 4*time.Since(began)), slowAfter)
 	}
 }
 
@@ -166,7 +167,10 @@ func (c *clientConn) dropSlow(now, then time.Time) (freed int64, closed bool) {
 	requests := 0
 	if h := c.h2.Load(); h != nil {
 		reset, left := h.conn.ResetStalled(then)
-		if since := c.slowSince(now); (left > 0 || c.isLink) && (since == 0 || since > moment(then)) {
+		since := c.slowSince(now)
+		isNeeded := left > 0 || c.isLink
+		isStalled := since != 0 && since <= moment(then)
+		if isNeeded && !isStalled {
 			return int64(reset) * perRequest, false
 		}
 		requests = reset + left

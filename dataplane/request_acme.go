@@ -27,6 +27,7 @@ func (s *Server) answerChallenge(x *exchange.Exchange) bool {
 	}
 	s.settings.Load().identity.Identify(x)
 	x.BeginResponse(&s.responsePool)
-	s.responder.SendLocal(x, 200, message.Append(nil, "content-type", []byte("application/octet-stream")), []byte(answer))
+	fields := message.Append(nil, "content-type", []byte("application/octet-stream"))
+	s.responder.SendLocal(x, 200, fields, []byte(answer))
 	return true
 }

@@ -70,9 +70,15 @@ func (s *Server) checkURL(x *exchange.Exchange) (*filter.Response, filter.Hook) 
 	origin := s.headers.Origin(x)
 	switch err := x.Rule.CheckURL(origin); {
 	case err != nil:
-		x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The request has no valid new URL: " + err.Error() + "."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Detail: "The request has no valid new URL: " + err.Error() + ".",
+		})
 	case x.Rule.Redirect != nil && x.Rule.LeadsBack(origin):
-		x.Result.Reject(problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to the URL that was requested."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.RedirectLoop,
+			Detail: "The route redirects to the URL that was requested.",
+		})
 	}
 	return nil, nil
 }
@@ -80,7 +86,10 @@ func (s *Server) checkURL(x *exchange.Exchange) (*filter.Response, filter.Hook) 
 // rejectUnanswered is the last filter of a route whose action is a feature. Such a route has no upstream
 // to which a request could pass.
 func rejectUnanswered(x *exchange.Exchange) (*filter.Response, filter.Hook) {
-	x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "No feature of this gateway answers the route."})
+	x.Result.Reject(problem.Error{
+		Code:   problem.NoHealthyUpstream,
+		Detail: "No feature of this gateway answers the route.",
+	})
 	return nil, nil
 }
 

@@ -34,7 +34,8 @@ import (
 // Server is the data plane of one node. It is safe for concurrent use; Serve may be called once. It
 // has many fields: the parts that New makes and connects.
 type Server struct {
-	cfg            Config                   // what New was called with; settings has what may have changed since
+	// cfg is the configuration at the start. The values that can change later are in settings.
+	cfg            Config
 	settings       atomic.Pointer[settings] // read when a request begins and when it ends
 	log            zerolog.Logger
 	via            []byte // this node's name in Via
@@ -63,7 +64,8 @@ type Server struct {
 	h3Pool          sync.Pool // *downstreamH3
 	http3           h3Ports
 	draining        atomic.Bool
-	finishBy        atomic.Int64 // when the last requests have to end, as a moment; 0 = the node is not stopping
+	// finishBy is the moment by which the last requests have to end. It is zero unless the node is stopping.
+	finishBy        atomic.Int64
 	publishMu       sync.Mutex
 	background      sync.WaitGroup
 	cancelLookups   func() // cancels DNS lookups in progress
@@ -80,7 +82,9 @@ type Server struct {
 	regions         *live.Planner
 	wanted          chan []string // see AwaitWanted
 
-	keepsEndedTraffic bool // counts of removed routes may be left, since they had recent requests; guarded by publishMu
+	// keepsEndedTraffic says that the counts of removed routes may remain, because those routes had recent requests.
+	// publishMu guards it.
+	keepsEndedTraffic bool
 }
 
 // New returns a Server with an empty table, and registers its metrics with reg. Serve starts it.
@@ -93,7 +97,8 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.pauses.Start(time.Now())
 	s.initMemory()
 	s.upstreamConns.Pauses = &s.pauses
-	s.metrics, s.requestMetrics = newConnMetrics(reg), metrics.New(cfg.Region, reg)
+	s.metrics = newConnMetrics(reg)
+	s.requestMetrics = metrics.New(cfg.Region, reg)
 	s.registerStatus(reg)
 	s.responseBuffers.New = func() any { return new(make([]byte, upstream.BufferSize)) }
 	s.responsePool.New = func() any { return new(exchange.ResponseScratch) }
@@ -156,7 +161,8 @@ func (s *Server) initSteps() {
 	s.limits.Limiter = s.cfg.Limiter
 	s.limits.Pending = &s.background
 	s.sticky.Secret = s.cfg.Secret
-	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, s.cfg.Traced != nil, &s.sticky, &s.table, &s.pauses)
+	isTraced := s.cfg.Traced != nil
+	s.headers = headers.NewWriter(s.cfg.Node, s.cfg.Region, s.via, isTraced, &s.sticky, &s.table, &s.pauses)
 	s.tokens = newTokenCache(s.Proxy())
 	s.authn = admit.Authentication{
 		Now:             s.cfg.Now,
@@ -215,7 +221,7 @@ func (s *Server) SetDraining(on bool) { s.draining.Store(on) }
 // handle runs the steps of a request. A step that returns false has set x.Result.Problem, or returns the
 // response of a feature. The response goes through Downstream.Send, which calls finish at the end.
 func (s *Server) handle(x *exchange.Exchange) {
-	s.load.Inflight.Add(1) // until finish
+	s.load.Inflight.Add(1) // finish subtracts it again
 	x.Memory.Open(s.load.Memory)
 	if s.answerChallenge(x) {
 		return

@@ -75,11 +75,13 @@ func (s *Server) SetCause(upstream, cause string) {
 	s.eachOnDemand(upstream, func(u *live.Upstream) { u.Shared.Gate.SetCause(cause) })
 }
 
-// Rest notes that an upstream which is started on demand can be stopped, if it has not been used for idle. It returns how long
-// ago that was. After Rest was successful, the next request waits for the start.
+// Rest notes that an upstream which is started on demand can be stopped, if it has not been used for idle. It returns
+// the time since the last use. After Rest was successful, the next request waits for the start.
 func (s *Server) Rest(upstream string, idle time.Duration) (used time.Duration, rests bool) {
 	now := time.Now()
-	used, rests = math.MaxInt64, true // unless the upstream is known here
+	// These results apply if this node does not know the upstream.
+	used = math.MaxInt64
+	rests = true
 	s.eachOnDemand(upstream, func(u *live.Upstream) {
 		usedHere, restsHere := u.Rest(now, idle)
 		used = min(used, usedHere)
@@ -104,9 +106,9 @@ func (s *Server) eachOnDemand(name string, do func(*live.Upstream)) {
 // The states of an upstream that is started on demand.
 const (
 	Running  = "running"
-	Asleep   = "asleep" // it does not run, and nobody needs it
+	Asleep   = "asleep" // it does not run, and no request needs it
 	Starting = "starting"
-	Failing  = "failing" // to start
+	Failing  = "failing" // it fails to start
 )
 
 // OnDemandStatus is the state of an upstream that is started on demand.

@@ -53,7 +53,7 @@ func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 		return
 	}
 	s.tunnels.RoutesChanged(func(name string) bool { return next.Rule(name) != nil })
-	hasEnded := !old.NamesStayIn(next) // to look up all series takes longer than the rest of an edit
+	hasEnded := !old.NamesStayIn(next) // looking up all series would take longer than the rest of an edit
 	s.pruneTraffic(next, hasEnded || s.keepsEndedTraffic)
 	old.Retire(next)
 	if hasEnded {

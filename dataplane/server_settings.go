@@ -8,7 +8,7 @@ import (
 
 // settings are what Reconfigure replaces while requests are served. They are immutable.
 type settings struct {
-	Config   // with the defaults
+	Config   // the defaults are filled in
 	identity match.Identifier
 	recorder observe.Recorder
 }

@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	drainPoll    = 20 * time.Millisecond  // between looks at whether the last requests have ended
-	doorClosed   = 500 * time.Millisecond // that new clients wait at most while a stopping node lets its last requests end
-	lastRequests = 6                      // of Config.DrainFinish, the last sixth is for requests that came meanwhile
+	drainPoll = 20 * time.Millisecond // between looks at whether the last requests have ended
+	// doorClosed is the longest time that new clients wait while a stopping node lets its last requests end.
+	doorClosed = 500 * time.Millisecond
+	// lastRequests divides Config.DrainFinish: its last sixth is for the requests that arrived during the stop.
+	lastRequests = 6
 )
 
 // FinishRequests waits for the requests in progress, and makes their clients use other connections. Until
@@ -26,9 +28,9 @@ func (s *Server) lastRequestsFrom() time.Time {
 	return timeOf(s.finishBy.Load()).Add(-s.settings.Load().DrainFinish / lastRequests)
 }
 
-// stopAccepting closes the listeners at a moment when no request is in progress. There is one soon, unless
-// there are always long ones: then it comes shortly before Config.DrainFinish is over. It returns when
-// that is.
+// stopAccepting closes the listeners at a moment when no request is in progress. Such a moment comes soon, unless long
+// requests keep arriving: then it comes shortly before Config.DrainFinish is over. The result is the end of
+// Config.DrainFinish.
 func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
 	awaitDeferred := stopDeferring(lns)
 	for {
@@ -45,12 +47,12 @@ func (s *Server) stopAccepting(lns []Listener) (by time.Time) {
 		if s.clients.finish(wait, false) || !time.Now().Before(by) {
 			break
 		}
-		setAccepting(lns, true) // one of those that came meanwhile takes long
+		setAccepting(lns, true) // a request that arrived meanwhile takes long
 		s.http3.isRefusing.Store(false)
 	}
 	earlier := s.clients.all()
 	if left := slices.DeleteFunc(slices.Clone(lns), func(ln Listener) bool { return ln.Kept }); len(left) > 0 {
-		setAccepting(left, true) // to close it would disconnect those who wait
+		setAccepting(left, true) // closing these listeners now would disconnect the waiting clients
 		time.Sleep(2 * drainPoll)
 	}
 	for _, ln := range lns {

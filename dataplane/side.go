@@ -14,7 +14,7 @@ import (
 type stage int
 
 const (
-	stageReceived   stage = iota // it passes all steps, like a client's request
+	stageReceived   stage = iota // the request passes all steps, like a client's request
 	stageIdentified              // it has the client of its parent, and the caller gives it a route
 	stageRouted                  // it also has the path, the route and the credentials of its parent
 )

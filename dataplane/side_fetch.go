@@ -38,7 +38,8 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	if u == nil || u.Protocol == routetable.TCP {
 		return nil
 	}
-	from.AuthHeaders = from.Rule.Auth.CopiedHeaders // also if the request was rejected before its authentication
+	// Set this even if the request was rejected before its authentication.
+	from.AuthHeaders = from.Rule.Auth.CopiedHeaders
 	fields, _ := p.server.inheritedFields(from)
 	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Rule, &f) })
 	sub := p.server.derive(from, stageIdentified, fields)
@@ -49,7 +50,9 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	rule.Rule = &routetable.Rule{Name: from.Rule.Name, RequestHeaders: p.expand(from, edit)}
 	target.Timeouts.Request = exchange.Shorter(target.Timeouts.Request, fetchTimeout)
 	target.Timeouts.Idle = fetchTimeout
-	x.Rule, x.Target, x.ReplacedHeaders = &rule, &target, live.ReplacedGatewayHeaders(rule.RequestHeaders)
+	x.Rule = &rule
+	x.Target = &target
+	x.ReplacedHeaders = live.ReplacedGatewayHeaders(rule.RequestHeaders)
 
 	var response *filter.Response
 	sub.forward(func(x *exchange.Exchange) (err error) {

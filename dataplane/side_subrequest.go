@@ -44,7 +44,7 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) b
 		defer close(done)
 		all.Wait()
 	}()
-	x.Scratch.Request = x.Scratch.Request[:0] // of an earlier request
+	x.Scratch.Request = x.Scratch.Request[:0] // drop the bytes of an earlier request
 	x.Disconnect.Start(p.server.pauses.Now())
 	select {
 	case <-done:
@@ -94,7 +94,9 @@ func (s *Server) inheritedFields(from *exchange.Exchange) (fields []message.Fiel
 	isReplaced := func(f *message.Field) bool { return from.IsReplacedByAuth(f.Name) && !describesClient(identity, f) }
 	for _, f := range from.Fields {
 		switch {
-		case f.ID == message.RequestID, f.ID == message.Connection, isTraced && f.ID == message.Traceparent, isOfBody(&f), isReplaced(&f):
+		case f.ID == message.RequestID, f.ID == message.Connection:
+		case isTraced && f.ID == message.Traceparent:
+		case isOfBody(&f), isReplaced(&f):
 		case f.ID == message.Tracestate && isTraced && !from.Trace.Continued: // it belongs to another trace
 		case f.ID == message.Other && message.ContainsToken(hopByHop, f.Name):
 			f.ID = message.HopByHop // without Connection, which could also name the headers of the auth service
@@ -112,7 +114,8 @@ func (s *Server) inheritedFields(from *exchange.Exchange) (fields []message.Fiel
 	fields = append(fields, message.Field{Name: []byte("x-request-id"), Value: from.RequestID, ID: message.RequestID})
 	if isTraced {
 		trace := from.Trace
-		fields = append(fields, message.Field{Name: []byte("traceparent"), Value: trace.AppendTraceparent(nil), ID: message.Traceparent})
+		traceparent := trace.AppendTraceparent(nil)
+		fields = append(fields, message.Field{Name: []byte("traceparent"), Value: traceparent, ID: message.Traceparent})
 		span = trace.Span
 	}
 	return fields, span
@@ -122,16 +125,24 @@ func (s *Server) inheritedFields(from *exchange.Exchange) (fields []message.Fiel
 // A subrequest has the same client as its parent, so an auth service does not replace such a field.
 func describesClient(id *match.Identifier, f *message.Field) bool {
 	name := strings.ToLower(string(f.Name))
-	return live.GatewayHeader(name) != 0 || name == id.ForwardedHost || name == id.ForwardedPrefix || name == id.ForwardedCert
+	return live.GatewayHeader(name) != 0 ||
+		name == id.ForwardedHost ||
+		name == id.ForwardedPrefix ||
+		name == id.ForwardedCert
 }
 
 // isOfBody reports whether a field is about the body of the client's request, or asks for a certain form of the response.
 func isOfBody(f *message.Field) bool {
 	switch f.ID {
-	case message.ContentLength, message.ContentType, message.TransferEncoding, message.Trailer, message.TE, message.Expect, message.Upgrade:
+	case message.ContentLength, message.ContentType, message.TransferEncoding, message.Trailer,
+		message.TE, message.Expect, message.Upgrade:
 		return true
 	}
-	for _, name := range [...]string{"accept-encoding", "content-encoding", "range", "if-range", "if-match", "if-none-match", "if-modified-since", "if-unmodified-since"} {
+	names := [...]string{
+		"accept-encoding", "content-encoding", "range", "if-range",
+		"if-match", "if-none-match", "if-modified-since", "if-unmodified-since",
+	}
+	for _, name := range names {
 		if message.EqualFold(f.Name, name) {
 			return true
 		}

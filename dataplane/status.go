@@ -15,7 +15,7 @@ type Load struct {
 	Inflight int                         // requests in progress
 	Clients  int                         // open connections
 	Requests uint64                      // received since the start
-	Arrived  [failover.Priorities]uint64 // the same by priority; requests without a route are normal
+	Arrived  [failover.Priorities]uint64 // Requests by priority; requests without a route are normal
 }
 
 // Load returns the current load.
@@ -58,7 +58,8 @@ func (s *Server) Upstreams() []UpstreamStatus {
 	for _, u := range upstreams {
 		endpoints += len(u.Endpoints)
 	}
-	all := slices.Grow([]UpstreamStatus(nil), endpoints) // to grow a list of thousands takes longer than to fill it
+	// Growing a list of thousands takes longer than filling it.
+	all := slices.Grow([]UpstreamStatus(nil), endpoints)
 	for _, u := range upstreams {
 		all = appendStatuses(all, u, now, s.regions.Mesh.Load().LostRegions)
 	}
@@ -288,7 +289,7 @@ type UnansweredStatus struct {
 	Region   string
 	Clients  int // requests that were abandoned
 	Since    time.Time
-	InUse    bool // it still gets requests
+	InUse    bool // the endpoint still gets requests
 }
 
 // TenantLimit returns the name of a tenant's limit, as in LimitStatus and in responses.

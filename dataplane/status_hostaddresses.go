@@ -25,7 +25,13 @@ func (s *Server) HostAddresses() []HostAddress {
 		for _, e := range u.Endpoints {
 			if e.IP.IsValid() && e.Sharing > 0 {
 				healthy := e.Status(now).Status == failover.Closed && !e.NeverReached()
-				all = append(all, HostAddress{Upstream: u.Name, Endpoint: e.Address.URL, Region: e.Address.Region, IP: e.IP, Healthy: healthy})
+				all = append(all, HostAddress{
+					Upstream: u.Name,
+					Endpoint: e.Address.URL,
+					Region:   e.Address.Region,
+					IP:       e.IP,
+					Healthy:  healthy,
+				})
 			}
 		}
 	}

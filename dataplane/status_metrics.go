@@ -15,7 +15,10 @@ import (
 // calls it when there are such. If requests in flight create them again, the next call deletes them.
 func (s *Server) EndMetrics() {
 	t := s.table.Load()
-	s.requestMetrics.DeleteEnded(func(route string) bool { return t.Rule(route) != nil }, func(upstream string) bool { return t.Service(upstream) != nil })
+	s.requestMetrics.DeleteEnded(
+		func(route string) bool { return t.Rule(route) != nil },
+		func(upstream string) bool { return t.Service(upstream) != nil },
+	)
 }
 
 // registerStatus registers the metrics of what the server knows at the moment.
@@ -29,7 +32,8 @@ func (s *Server) registerStatus(reg prometheus.Registerer) {
 		Help: "Size of the memory budget for connections and requests.",
 	}, func() float64 { return float64(s.load.Memory.Limit()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meshgw_memory_budget_used_bytes",
-		Help: "Bytes of the memory budget that are in use: what connections and requests have reserved, plus the measured memory beyond that.",
+		Help: "Bytes of the memory budget that are in use: " +
+			"what connections and requests have reserved, plus the measured memory beyond that.",
 	}, func() float64 { return float64(s.load.Memory.Used()) }))
 }
 
@@ -110,8 +114,20 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 type limitCollector struct{ server *Server }
 
 func (c *limitCollector) descriptions() (decisions, rate *prometheus.Desc) {
-	return prometheus.NewDesc("meshgw_limit_decisions_total", "Requests that a limit allowed (allow) or rejected (deny) on this node. A limit with shadow counts the requests that it would have rejected as would_deny.", []string{"limit", "decision"}, nil),
-		prometheus.NewDesc("meshgw_limit_rate", "Configured rate of a limit, in requests per second for each key.", []string{"limit"}, nil)
+	decisions = prometheus.NewDesc(
+		"meshgw_limit_decisions_total",
+		"Requests that a limit allowed (allow) or rejected (deny) on this node. "+
+			"A limit with shadow counts the requests that it would have rejected as would_deny.",
+		[]string{"limit", "decision"},
+		nil,
+	)
+	rate = prometheus.NewDesc(
+		"meshgw_limit_rate",
+		"Configured rate of a limit, in requests per second for each key.",
+		[]string{"limit"},
+		nil,
+	)
+	return decisions, rate
 }
 
 // Describe implements prometheus.Collector.
@@ -125,10 +141,13 @@ func (c *limitCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c *limitCollector) Collect(ch chan<- prometheus.Metric) {
 	decisions, rate := c.descriptions()
 	for _, l := range c.server.Limits() {
-		ch <- prometheus.MustNewConstMetric(decisions, prometheus.CounterValue, float64(l.Allowed), l.Name, quota.Allow.String())
-		ch <- prometheus.MustNewConstMetric(decisions, prometheus.CounterValue, float64(l.Refused), l.Name, quota.Deny.String())
+		count := func(n uint64, decision string) {
+			ch <- prometheus.MustNewConstMetric(decisions, prometheus.CounterValue, float64(n), l.Name, decision)
+		}
+		count(l.Allowed, quota.Allow.String())
+		count(l.Refused, quota.Deny.String())
 		if l.WouldRefuse > 0 {
-			ch <- prometheus.MustNewConstMetric(decisions, prometheus.CounterValue, float64(l.WouldRefuse), l.Name, "would_deny")
+			count(l.WouldRefuse, "would_deny")
 		}
 		if l.Rate > 0 {
 			ch <- prometheus.MustNewConstMetric(rate, prometheus.GaugeValue, l.Rate, l.Name)

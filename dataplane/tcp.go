@@ -30,7 +30,8 @@ import (
 
 const (
 	protocolTCP = "TCP"
-	relayCost   = 8 << 10 // in the memory budget: the exchange, the relay and the connection to the endpoint
+	// relayCost is what the exchange, the relay and the connection to the endpoint count for in the memory budget.
+	relayCost = 8 << 10
 )
 
 // routeTCP serves a new connection if it belongs to a TCP route, and reports whether it did. Otherwise the connection
@@ -108,8 +109,11 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 	c.clearWaiting()
 	c.refundAdvance()
 	c.isTCP.Store(true)
-	c.hasInput.Store(client != socket.Unwrap(client) || (len(received) > 0 && (rule == nil || !rule.Passthrough)))
-	s, d := c.server, newDownstreamTCP(c)
+	isWrapped := client != socket.Unwrap(client)
+	isPassthrough := rule != nil && rule.Passthrough
+	c.hasInput.Store(isWrapped || (len(received) > 0 && !isPassthrough))
+	s := c.server
+	d := newDownstreamTCP(c)
 	x := &d.x
 	s.load.Inflight.Add(1)
 	x.Memory.Open(s.load.Memory)
@@ -121,7 +125,8 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 		s.load.Tarpit(x)
 		x.Result.Status = x.Result.Problem.StatusCode()
 		d.finish(nil)
-		if socket.HasUnread(socket.Raw(socket.Unwrap(client))) { // a regular end would suggest that the data was delivered
+		// A regular end would suggest that the data was delivered.
+		if socket.HasUnread(socket.Raw(socket.Unwrap(client))) {
 			c.resetOnClose(true)
 		}
 		return
@@ -162,7 +167,10 @@ func (c *servedConn) waitingState() (ended, broken bool) {
 		return ended, broken
 	}
 	isClosedHere := c.state.Load() == connClosed
-	return false, isClosedHere || (broken && !c.hasInput.Load() && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))))
+	if isClosedHere {
+		return false, true
+	}
+	return false, broken && !c.hasInput.Load() && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn)))
 }
 
 // downstreamTCP is the Downstream of a TCP connection.
@@ -210,13 +218,16 @@ func (d *downstreamTCP) Addresses() (from, to netip.AddrPort) {
 	conn := socket.Unwrap(c.Conn)
 	from = addrPortOf(conn.RemoteAddr())
 	to = addrPortOf(conn.LocalAddr())
-	return netip.AddrPortFrom(c.peer, from.Port()), netip.AddrPortFrom(to.Addr().WithZone(""), cmp.Or(d.publicPort(), to.Port()))
+	port := cmp.Or(d.publicPort(), to.Port())
+	return netip.AddrPortFrom(c.peer, from.Port()), netip.AddrPortFrom(to.Addr().WithZone(""), port)
 }
 
 // publicPort returns the public_port of the connection's listener, or zero if it has none.
 func (d *downstreamTCP) publicPort() uint16 {
 	all := d.x.Table.Compiled.Listeners()
-	i, found := slices.BinarySearchFunc(all, d.x.Listener, func(l *routetable.Listener, name string) int { return cmp.Compare(l.Name, name) })
+	i, found := slices.BinarySearchFunc(all, d.x.Listener, func(l *routetable.Listener, name string) int {
+		return cmp.Compare(l.Name, name)
+	})
 	if !found {
 		return 0
 	}

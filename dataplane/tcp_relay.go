@@ -49,7 +49,7 @@ func (c *servedConn) handOverToRelay(x *exchange.Exchange, client net.Conn, rece
 	)
 	forgetResponseHead(x)
 	c.handOver = func() {
-		c.handOver = nil // or received would stay in memory
+		c.handOver = nil // otherwise received would stay in memory
 		c.startRelay(x, path, cfg, finish)
 	}
 }
@@ -193,20 +193,34 @@ func forgetTable(x *exchange.Exchange) {
 func relayError(x *exchange.Exchange, result tcpproxy.Result) error {
 	err := result.Err
 	if errors.Is(err, tcpproxy.ErrEndpointFailed) {
-		x.Attempt.Endpoint.NoteError(err) // in TLS 1.3, the endpoint rejects a client certificate after the handshake
+		// In TLS 1.3, the endpoint rejects a client certificate after the handshake.
+		x.Attempt.Endpoint.NoteError(err)
 	}
 	switch {
 	case err == nil, result.ClientHadFinished: // PostgreSQL, for example, ends every TLS session with a reset
 	case errors.Is(err, tcpproxy.ErrIdle):
-		x.Result.Reject(problem.Error{Code: problem.UpstreamTimeout, Detail: "The connection was closed after timeouts.idle without any data."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.UpstreamTimeout,
+			Detail: "The connection was closed after timeouts.idle without any data.",
+		})
 	case errors.Is(err, tcpproxy.ErrUnhealthy):
-		x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The connection was reset because its endpoint failed a strict health check."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.NoHealthyUpstream,
+			Detail: "The connection was reset because its endpoint failed a strict health check.",
+		})
 	case errors.Is(err, tcpproxy.ErrGatewayLost):
-		x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The connection was reset because its upstream is strict and the other region's gateway was lost."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.NoHealthyUpstream,
+			Detail: "The connection was reset because its upstream is strict and the other region's gateway was lost.",
+		})
 	case errors.Is(err, errRouteDeleted):
-		x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "The connection was reset because its route was deleted."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.NoRoute,
+			Detail: "The connection was reset because its route was deleted.",
+		})
 	case errors.Is(err, tcpproxy.ErrEndpointFailed):
-		return &exchange.IncompleteError{Kind: failover.Canceled, Err: err} // a client can cause a reset, so it opens no breaker
+		// A client can cause a reset, so it opens no breaker.
+		return &exchange.IncompleteError{Kind: failover.Canceled, Err: err}
 	default:
 		return exchange.ErrClientClosed
 	}

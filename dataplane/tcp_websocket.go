@@ -17,12 +17,12 @@ type webSocket struct {
 
 	mu     sync.Mutex // guards the rest
 	frames frameEnds
-	toldAt time.Time // when the client was told; zero = it was not
+	toldAt time.Time // when the Close frame was sent to the client; zero before that
 }
 
 const (
 	goingAway    = "\x88\x02\x03\xe9" // a Close frame with the status 1001
-	goodbyeReply = 5 * time.Second    // for the client to reply to it
+	goodbyeReply = 5 * time.Second    // how long the client has to reply to that frame
 )
 
 // Write implements net.Conn.

@@ -95,7 +95,8 @@ func isStillTrusted(listener *tls.Config, state tls.ConnectionState, now time.Ti
 // configFor returns the settings that a new connection to serverName would get.
 func configFor(config *tls.Config, serverName string) *tls.Config {
 	if config.GetConfigForClient != nil {
-		if own, err := config.GetConfigForClient(&tls.ClientHelloInfo{ServerName: serverName}); err == nil && own != nil {
+		own, err := config.GetConfigForClient(&tls.ClientHelloInfo{ServerName: serverName})
+		if err == nil && own != nil {
 			return own
 		}
 	}

@@ -20,9 +20,11 @@ import (
 type tlsSocket struct {
 	net.Conn
 	retryRead func(err error) bool // whether to repeat a read that failed; nil = never
-	to        netip.AddrPort       // which a load balancer says that the client has connected to; invalid = this socket
-	unread    []byte               // the ClientHello, if it was read to choose a route
-	neverWait bool                 // Read times out at once if nothing has arrived
+	// to is the address that the client has connected to, as a load balancer reports it. If it is invalid, the socket's
+	// own address applies.
+	to        netip.AddrPort
+	unread    []byte // the ClientHello, if it was read to choose a route
+	neverWait bool   // Read times out at once if nothing has arrived
 
 	writeMu sync.Mutex   // guards batch, and is held during a write
 	batch   *recordBatch // nil unless records are being collected
@@ -64,7 +66,10 @@ func (t *tlsSocket) write(p []byte) (written int, err error) {
 	for {
 		n, err := t.Conn.Write(p[written:])
 		written += n
-		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) || t.SetWriteDeadline(time.Now().Add(exchange.DefaultClientPause)) != nil {
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return written, err
+		}
+		if t.SetWriteDeadline(time.Now().Add(exchange.DefaultClientPause)) != nil {
 			return written, err
 		}
 	}
@@ -82,14 +87,21 @@ func shakeHands(conn *tls.Conn) error {
 		done <- conn.Handshake()
 	}()
 	err := <-done
-	if plain := (tls.RecordHeaderError{}); errors.As(err, &plain) && plain.Conn != nil && beginsRequest(plain.RecordHeader) {
+	var plain tls.RecordHeaderError
+	if errors.As(err, &plain) && plain.Conn != nil && beginsRequest(plain.RecordHeader) {
 		_, _ = io.WriteString(socket.Unwrap(plain.Conn), httpsNeeded) // the connection is closed in any case
 	}
 	return err
 }
 
 // httpsNeeded is the response to HTTP without TLS.
-const httpsNeeded = "HTTP/1.1 400 Bad Request\r\nx-meshgw-error: bad_request\r\ncache-control: no-store\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\nThis port needs HTTPS.\n"
+const httpsNeeded = "HTTP/1.1 400 Bad Request\r\n" +
+	"x-meshgw-error: bad_request\r\n" +
+	"cache-control: no-store\r\n" +
+	"content-type: text/plain\r\n" +
+	"connection: close\r\n" +
+	"\r\n" +
+	"This port needs HTTPS.\n"
 
 // beginsRequest reports whether what came in place of TLS can be a method of HTTP.
 func beginsRequest(first [5]byte) bool {
@@ -102,7 +114,7 @@ func beginsRequest(first [5]byte) bool {
 //
 //go:noinline
 func growStack(conn *tls.Conn) {
-	if conn == nil { // it never is, so that the room is not cleared
+	if conn == nil { // never true, so no time is spent on clearing room
 		var room [14 << 10]byte
 		runtime.KeepAlive(&room)
 	}

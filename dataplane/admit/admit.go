@@ -23,7 +23,7 @@ func (a *Access) Admit(x *exchange.Exchange) bool {
 		return x.Result.Reject(problem.BodyTooLarge())
 	case !a.Authn.authenticate(x, a.Load):
 		return false
-	case x.Preflight: // it has no credentials
+	case x.Preflight: // a preflight has no credentials
 		return true
 	}
 	refusal, isRefused := tenantRefusal(x)

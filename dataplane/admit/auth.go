@@ -30,7 +30,7 @@ type Authentication struct {
 	PasswordChecks chan struct{}   // semaphore
 	Tokens         auth.TokenCache // if nil, each key set has a small cache
 
-	Conns           *upstream.Registry // of connections to auth services
+	Conns           *upstream.Registry // registers the connections to auth services
 	ResponseBuffers *sync.Pool
 }
 
@@ -77,7 +77,9 @@ func withoutRepeated(fields []message.Field, earlier int) []message.Field {
 	if earlier == 0 {
 		return fields
 	}
-	kept := slices.DeleteFunc(fields[earlier:], func(f message.Field) bool { return headers.HasField(fields[:earlier], f.Name) })
+	kept := slices.DeleteFunc(fields[earlier:], func(f message.Field) bool {
+		return headers.HasField(fields[:earlier], f.Name)
+	})
 	return fields[:earlier+len(kept)]
 }
 
@@ -175,7 +177,7 @@ func checkAPIKey(x *exchange.Exchange, header string) *authError {
 func authorization(x *exchange.Exchange) []byte {
 	value, count := message.Named(x.FieldsFor("authorization"), "authorization")
 	if count != 1 {
-		return nil // with two, an upstream might use the other one
+		return nil // with two headers, an upstream might use the unchecked value
 	}
 	return value
 }
@@ -188,7 +190,7 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	}
 	t, err := m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
 	if errors.Is(err, auth.ErrUnknownKey) {
-		load.waiting.Add(1) // or invented tokens could use up the limit
+		load.waiting.Add(1) // otherwise invented tokens could use up the limit of requests in flight
 		if m.Keys.Reload() {
 			t, err = m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
 		}
@@ -198,7 +200,8 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	case err == nil:
 		return admitToken(x, m.JWT, t)
 	case errors.Is(err, auth.ErrTooLarge):
-		return invalidCredentials(x, fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10))
+		detail := fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10)
+		return invalidCredentials(x, detail)
 	case errors.Is(err, auth.ErrNoKeys):
 		return authUnavailable("The keys that verify tokens are not loaded yet. Try again in a few seconds.")
 	case errors.Is(err, auth.ErrExpired):

@@ -71,7 +71,8 @@ func copyAuthHeaders(x *exchange.Exchange, from *routetable.ForwardAuth, fields 
 				x.ReplacedHeaders |= live.GatewayHeader(name)
 			}
 		}
-		if message.EqualFold(f.Name, "set-cookie") || slices.ContainsFunc(from.ClientHeaders, func(name string) bool { return message.EqualFold(f.Name, name) }) {
+		isThisField := func(name string) bool { return message.EqualFold(f.Name, name) }
+		if message.EqualFold(f.Name, "set-cookie") || slices.ContainsFunc(from.ClientHeaders, isThisField) {
 			x.AuthClientFields = append(x.AuthClientFields, *f)
 		}
 	}

@@ -28,7 +28,7 @@ type Limiter interface {
 // Limits applies the limits of the table to requests.
 type Limits struct {
 	Limiter Limiter
-	Pending *sync.WaitGroup // of decisions that no request waits for
+	Pending *sync.WaitGroup // counts the decisions that no request waits for
 }
 
 // Check rejects the request if a limit of its route or tenant is exceeded.
@@ -56,7 +56,10 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 		checker.countShadows(x)
 		return true
 	case d.Limit != nil && d.Limit.Slots > 0:
-		return x.Result.Reject(problem.Error{Code: problem.ConcurrencyExceeded, Detail: "Too many concurrent requests."})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.ConcurrencyExceeded,
+			Detail: "Too many concurrent requests.",
+		})
 	}
 	return x.Result.Reject(problem.Error{Code: problem.QuotaExceeded, Detail: "Rate limit exceeded: see Retry-After."})
 }

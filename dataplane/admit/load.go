@@ -20,26 +20,34 @@ const tarpitTime = 500 * time.Millisecond
 
 // Load counts requests, and rejects some if the node is overloaded.
 type Load struct {
-	MaxInflight int64 // more are rejected; 0 = no limit. SetMaxInflight changes it while requests are served
+	// MaxInflight is the number of requests above which more are rejected. Zero means no limit. SetMaxInflight changes
+	// it while requests are served.
+	MaxInflight int64
 	Metrics     *metrics.Requests
 	Pauses      *pause.Detector
 	Memory      *budget.Budget
 
 	Shed     atomic.Pointer[failover.Mix] // share of requests to reject, by priority; nil = none
 	Inflight atomic.Int64
-	waiting  atomic.Int64 // those of Inflight that only wait, and do not count against the limit
+	// waiting counts the requests in flight that only wait. They do not count against MaxInflight.
+	waiting  atomic.Int64
 	Received [failover.Priorities]atomic.Uint64
 }
 
 // SetMaxInflight sets how many requests may be in flight; 0 = no limit.
 func (lc *Load) SetMaxInflight(n int) { atomic.StoreInt64(&lc.MaxInflight, int64(n)) }
 
+// mustLeaveRoom reports whether x may not use the memory that is kept for small requests.
+func mustLeaveRoom(x *exchange.Exchange) bool {
+	return x.Memory.Surplus || (x.Body != nil && !x.GRPC)
+}
+
 // HasCapacity rejects the request if this node has no capacity for it.
 func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 	switch shed, limit := lc.Shed.Load(), atomic.LoadInt64(&lc.MaxInflight); {
 	case limit > 0 && lc.Inflight.Load()-lc.waiting.Load() > limit:
 		return x.RejectOverloaded(lc.Metrics, "inflight", "The gateway has too many requests in flight.")
-	case (x.Memory.Surplus || (x.Body != nil && !x.GRPC)) && !x.Memory.Take(0, x.Priority), // these leave room for small requests
+	case mustLeaveRoom(x) && !x.Memory.Take(0, x.Priority),
 		!lc.Memory.Admits(x.Priority) && !lc.awaitMemory(x):
 		return x.Result.Reject(exchange.OutOfMemory())
 	case shed != nil && shed[x.Priority] > 0 && rand.Float64() < shed[x.Priority]:
@@ -51,7 +59,8 @@ func (lc *Load) HasCapacity(x *exchange.Exchange) bool {
 // isRefusable reports whether x cannot end up holding large socket buffers while memory is short. A large response to
 // GET is refused when it begins. Other responses are always delivered, because the request may have changed something.
 func isRefusable(x *exchange.Exchange) bool {
-	return (string(x.Method) == "GET" || x.IsHead()) && x.Body == nil && x.Upgrade == nil
+	onlyReads := string(x.Method) == "GET" || x.IsHead()
+	return onlyReads && x.Body == nil && x.Upgrade == nil
 }
 
 // awaitMemory waits while slow clients may still give way to x, and reports whether there is room for x.
@@ -85,7 +94,11 @@ func (lc *Load) awaitMemory(x *exchange.Exchange) bool {
 // can try elsewhere.
 func (lc *Load) Tarpit(x *exchange.Exchange) {
 	shed := lc.Shed.Load()
-	if shed == nil || shed[x.Priority] == 0 || x.Link || x.Target != nil || lc.Memory.IsTight() { // a request that waits holds memory
+	isShedding := shed != nil && shed[x.Priority] != 0
+	if !isShedding || x.Link || x.Target != nil {
+		return
+	}
+	if lc.Memory.IsTight() { // a request that waits holds memory
 		return
 	}
 	lc.waiting.Add(1)

@@ -27,7 +27,9 @@ func NewLoan(x *exchange.Exchange) *Loan {
 }
 
 func (l *Loan) covers(ask quota.Ask) bool {
-	return slices.ContainsFunc(l.slots, func(held quota.Ask) bool { return held.Key == ask.Key && held.Limit.Name == ask.Limit.Name })
+	return slices.ContainsFunc(l.slots, func(held quota.Ask) bool {
+		return held.Key == ask.Key && held.Limit.Name == ask.Limit.Name
+	})
 }
 
 // Borrower is embedded in the Downstream of a subrequest.
@@ -102,8 +104,12 @@ func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b 
 	if d.Verdict == quota.Wait {
 		d = checker.waitOrBorrow(x, d.Ticket, b)
 	}
-	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, func(held quota.Ask) bool { return held.Limit == d.Limit })
-	if d.Verdict == quota.Allow || isGone(x) || (!b.borrowed && !lacksLentSlot) {
+	isLimiting := func(held quota.Ask) bool { return held.Limit == d.Limit }
+	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, isLimiting)
+	if d.Verdict == quota.Allow || isGone(x) {
+		return d, true
+	}
+	if !b.borrowed && !lacksLentSlot {
 		return d, true
 	}
 	if !b.borrowed {

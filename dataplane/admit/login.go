@@ -23,7 +23,8 @@ func loginRedirect(x *exchange.Exchange, loginURL string, said *problem.AuthResp
 	if x.HasQuery {
 		asked = append(append(asked, '?'), x.Query...)
 	}
-	r := &problem.AuthResponse{Status: 302, Fields: message.Append(nil, "location", []byte(loginURL+url.QueryEscape(string(asked))))}
+	location := loginURL + url.QueryEscape(string(asked))
+	r := &problem.AuthResponse{Status: 302, Fields: message.Append(nil, "location", []byte(location))}
 	for _, f := range said.Fields {
 		if message.EqualFold(f.Name, "set-cookie") { // services protect the login by it
 			r.Fields = append(r.Fields, f)

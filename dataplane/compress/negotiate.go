@@ -13,7 +13,11 @@ import (
 // that of its body; negative if unknown.
 func Compressible(c *routetable.Compress, status int, length int64, fields []message.Field) bool {
 	media, free := compressibleType(fields)
-	return free && message.HasBody(status) && status != 206 && (length < 0 || length >= int64(c.MinBytes)) && matchesType(media, c.Types)
+	if !free || !message.HasBody(status) || status == 206 {
+		return false
+	}
+	isLargeEnough := length < 0 || length >= int64(c.MinBytes)
+	return isLargeEnough && matchesType(media, c.Types)
 }
 
 // compressibleType returns the media type of a response, nil if it has none, and whether its
@@ -30,7 +34,8 @@ func compressibleType(fields []message.Field) (media []byte, free bool) {
 		case f.ID != message.Other:
 		case message.EqualFold(f.Name, "content-encoding"), message.EqualFold(f.Name, "content-range"),
 			// Digests are computed from the bytes that the origin sent.
-			message.EqualFold(f.Name, "content-digest"), message.EqualFold(f.Name, "repr-digest"), message.EqualFold(f.Name, "digest"), message.EqualFold(f.Name, "content-md5"):
+			message.EqualFold(f.Name, "content-digest"), message.EqualFold(f.Name, "repr-digest"),
+			message.EqualFold(f.Name, "digest"), message.EqualFold(f.Name, "content-md5"):
 			return nil, false
 		}
 	}
@@ -76,7 +81,10 @@ func matchesType(media []byte, types []string) bool {
 		if !pattern && message.EqualFold(media, t) {
 			return true
 		}
-		if pattern && len(media) > len(start)+len(end) && message.HasPrefixFold(media, start) && message.EqualFold(media[len(media)-len(end):], end) {
+		if !pattern || len(media) <= len(start)+len(end) {
+			continue
+		}
+		if message.HasPrefixFold(media, start) && message.EqualFold(media[len(media)-len(end):], end) {
 			return true
 		}
 	}

@@ -98,11 +98,13 @@ func AppendPreflight(fields []message.Field, c *routetable.CORSRule, request []m
 	if len(headers) > 0 {
 		fields = message.Append(fields, "access-control-allow-headers", headers)
 	}
-	if c.ExposeHeaders != "" && (c.ExposeHeaders != "*" || !c.Credentials) { // browsers read it in the response, but some clients look for it here
+	// Browsers read this header in the actual response, but some clients look for it here.
+	if c.ExposeHeaders != "" && (c.ExposeHeaders != "*" || !c.Credentials) {
 		fields = message.Append(fields, "access-control-expose-headers", []byte(c.ExposeHeaders))
 	}
 	if c.MaxAge >= 0 {
-		fields = message.Append(fields, "access-control-max-age", strconv.AppendInt(nil, int64(c.MaxAge/time.Second), 10))
+		seconds := int64(c.MaxAge / time.Second)
+		fields = message.Append(fields, "access-control-max-age", strconv.AppendInt(nil, seconds, 10))
 	}
 	return fields
 }
@@ -116,7 +118,9 @@ func allowsOrigin(c *routetable.CORSRule, origin []byte) bool {
 	}
 	for _, s := range c.Suffixes {
 		host := len(origin) - len(s.Suffix)
-		if host > len(s.Scheme) && message.HasPrefixFold(origin, s.Scheme) && message.EqualFold(origin[host:], s.Suffix) {
+		if host > len(s.Scheme) &&
+			message.HasPrefixFold(origin, s.Scheme) &&
+			message.EqualFold(origin[host:], s.Suffix) {
 			return true
 		}
 	}

@@ -32,11 +32,14 @@ func ErrorText(err error) (text string, mismatch bool) {
 		return "it ended the TLS handshake: " + alert, false
 	}
 	e, ok := errors.AsType[net.Error](err)
-	late := (ok && e.Timeout()) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	late := (ok && e.Timeout()) ||
+		errors.Is(err, os.ErrDeadlineExceeded) ||
+		errors.Is(err, context.DeadlineExceeded)
+	wasClosed := isEOF(err) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 	switch shaking := errors.Is(err, errHandshake); {
 	case shaking && late:
 		return "no response to the TLS handshake in time", false
-	case shaking && (isEOF(err) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)):
+	case shaking && wasClosed:
 		return "it closed the connection during the TLS handshake", false
 	case late:
 		return "no connection in time", false
@@ -60,7 +63,7 @@ func ErrorText(err error) (text string, mismatch bool) {
 // requires a certificate; empty if err is none. In TLS 1.3 it may arrive after the handshake,
 // instead of a response.
 func TLSAlert(err error) string {
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // as in crypto/tls
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // crypto/tls gives alerts this Op
 		return op.Err.Error()
 	}
 	return ""
@@ -96,7 +99,8 @@ func isEOF(err error) bool {
 // IsLocalFailure reports whether this process or its machine has run out of a resource,
 // which says nothing about the endpoint.
 func IsLocalFailure(err error) bool {
-	for _, local := range []error{syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM} {
+	shortages := []error{syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM}
+	for _, local := range shortages {
 		if errors.Is(err, local) {
 			return true
 		}

@@ -18,7 +18,8 @@ func pinSocket(path string) (address string, release func(), err error) {
 	if err != nil {
 		return "", nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
-	address, release = "/proc/self/fd/"+strconv.Itoa(fd), func() { _ = unix.Close(fd) }
+	address = "/proc/self/fd/" + strconv.Itoa(fd)
+	release = func() { _ = unix.Close(fd) }
 	switch opened, err := os.Readlink(address); {
 	case err != nil:
 		release()

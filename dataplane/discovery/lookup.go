@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	serverTimeout = 2 * time.Second // for the response of one server
-	maxRecords    = 1024            // of one name; more are ignored
+	serverTimeout = 2 * time.Second // how long one server has to respond
+	maxRecords    = 1024            // records per name; more are ignored
 	packetSize    = 1232            // bytes that no network fragments (DNS flag day 2020)
 )
 
-// lookupSRV queries the servers one after the other until one responds. servers = nil
-// means those of the system.
+// lookupSRV queries the servers one after the other until one responds. If servers is nil,
+// it queries the system's servers.
 func lookupSRV(ctx context.Context, servers *dns.ClientConfig, name string) (records []dns.SRV, ttl time.Duration, err error) {
 	if servers == nil {
 		if servers, err = dns.ClientConfigFromFile("/etc/resolv.conf"); err != nil {
@@ -78,7 +78,8 @@ func readSRV(answer *dns.Msg) (records []dns.SRV, ttl time.Duration, err error) 
 	if answer.Rcode != dns.RcodeSuccess {
 		return nil, 0, errNoName
 	}
-	ttl, offered := 24*time.Hour, true
+	ttl = 24 * time.Hour
+	offered := true
 	for _, rr := range answer.Answer {
 		ttl = min(ttl, time.Duration(rr.Header().Ttl)*time.Second) // aliases count too
 		r, ok := rr.(*dns.SRV)
@@ -91,14 +92,24 @@ func readSRV(answer *dns.Msg) (records []dns.SRV, ttl time.Duration, err error) 
 		case r.Target == ".":
 			offered = false
 		case err == nil && r.Port != 0 && len(records) < maxRecords:
-			records = append(records, dns.SRV{Target: string(host), Port: r.Port, Priority: r.Priority, Weight: r.Weight})
+			records = append(records, dns.SRV{
+				Target:   string(host),
+				Port:     r.Port,
+				Priority: r.Priority,
+				Weight:   r.Weight,
+			})
 		}
 	}
 	if len(records) == 0 && offered {
 		return nil, 0, errors.New("no SRV record")
 	}
 	slices.SortFunc(records, func(a, b dns.SRV) int {
-		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Priority, b.Priority))
+		return cmp.Or(
+			cmp.Compare(a.Target, b.Target),
+			cmp.Compare(a.Port, b.Port),
+			cmp.Compare(a.Priority, b.Priority),
+		)
 	})
-	return slices.CompactFunc(records, func(a, b dns.SRV) bool { return a.Target == b.Target && a.Port == b.Port }), ttl, nil
+	isDuplicate := func(a, b dns.SRV) bool { return a.Target == b.Target && a.Port == b.Port }
+	return slices.CompactFunc(records, isDuplicate), ttl, nil
 }

@@ -18,7 +18,7 @@ const (
 // a lookup fails, the last good result stays in use, for 30 s if the name does not exist any more. It is safe for concurrent use.
 type names[T comparable] struct {
 	find    func(name string) (found []T, validFor time.Duration, err error)
-	log     func(name string, now result[T], before error, changed bool) // before is the error of the lookup before
+	log     func(name string, now result[T], before error, changed bool) // before is the previous lookup's error
 	spawn   func(func())                                                 // runs a lookup in the background
 	changed func()                                                       // called without any lock after a result has changed
 
@@ -31,8 +31,8 @@ type names[T comparable] struct {
 
 // result is what is known of one name.
 type result[T comparable] struct {
-	found   []T   // of the last successful lookup; the slice is never modified
-	err     error // of the last lookup
+	found   []T   // the answer of the last successful lookup; the slice is never modified
+	err     error // the error of the last lookup
 	absence absence
 	gone    bool // the name has not existed for 30 s
 	endedAt time.Time
@@ -41,7 +41,8 @@ type result[T comparable] struct {
 }
 
 func (n *names[T]) init() {
-	n.slots, n.known = make(chan struct{}, lookupsAtOnce), map[string]*result[T]{}
+	n.slots = make(chan struct{}, lookupsAtOnce)
+	n.known = map[string]*result[T]{}
 }
 
 // set sets the names to look up. It waits up to 0.5 s for the results of new ones.

@@ -42,7 +42,7 @@ type Resolver struct {
 	rotation  int
 	absence   absence
 	endedAt   time.Time // when the last query ended
-	query     *query    // in progress, or nil
+	query     *query    // the query in progress, or nil
 }
 
 // query is a lookup in progress.
@@ -120,6 +120,8 @@ func (r *Resolver) run(q *query) {
 			r.addresses = append(r.addresses, netip.AddrPortFrom(ip, r.port))
 		}
 	}
-	r.endedAt, r.query, q.err = time.Now(), nil, err // also after a failure, so that the next query does not follow immediately
+	r.endedAt = time.Now() // also after a failure, so that the next query does not follow immediately
+	r.query = nil
+	q.err = err
 	close(q.done)
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	minTTL        = time.Second     // lower values are treated like this one
-	lookupTimeout = 5 * time.Second // of a lookup
+	lookupTimeout = 5 * time.Second // how long a whole lookup may take
 )
 
 // SRV has the SRV records of service names. A name is looked up again when its records

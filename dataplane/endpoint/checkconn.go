@@ -16,7 +16,10 @@ import (
 // checksApart reports whether the health check connects differently from requests: to another port, or with TLS to an
 // endpoint that has none. Its errors then say nothing about the connections for requests. spec may be nil.
 func (e *Endpoint) checksApart(spec *routetable.HealthCheck) bool {
-	return spec != nil && (e.Address.CheckPort != 0 || (spec.TLS && !e.Address.TLS))
+	if spec == nil {
+		return false
+	}
+	return e.Address.CheckPort != 0 || (spec.TLS && !e.Address.TLS)
 }
 
 // checkDialer returns the dialer of a health check; spec may be nil. Another port may belong to another program, so it

@@ -97,7 +97,8 @@ func (e *Endpoint) exchangeHTTP2(ctx context.Context, spec *routetable.HealthChe
 // checkGRPC does a health check by gRPC's health protocol, for the service that spec names
 // or for the whole server. It returns HTTP status 200 or 503, with the same meaning.
 func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) (status int, err error) {
-	pool, scheme := e.HTTP2, e.Scheme()
+	pool := e.HTTP2
+	scheme := e.Scheme()
 	if e.checksApart(spec) {
 		pool = upstream.NewHTTP2Pool(e.checkDialer(spec), e.connectTimeout, e.node.Conns, e.node.Spawn, nil)
 		scheme = "http"
@@ -112,11 +113,12 @@ func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) 
 	defer func() { _ = c.Close() }()
 	at := e.checkAddress()
 	body := grpc.HealthRequest(spec.GRPC.Service)
+	header := http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {checkAgent}}
 	req := &http.Request{
 		Method:        http.MethodPost,
 		URL:           &url.URL{Scheme: scheme, Host: at.HostPort, Path: at.BasePath + grpc.HealthMethod},
 		Host:          e.checkHost(spec),
-		Header:        checkFields(spec, http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {checkAgent}}),
+		Header:        checkFields(spec, header),
 		Body:          io.NopCloser(bytes.NewReader(body)),
 		ContentLength: int64(len(body)),
 	}
@@ -133,7 +135,8 @@ func (e *Endpoint) checkGRPC(ctx context.Context, spec *routetable.HealthCheck) 
 	if resp.StatusCode != http.StatusOK {
 		return resp.StatusCode, nil
 	}
-	code := cmp.Or(resp.Trailer.Get("Grpc-Status"), resp.Header.Get("Grpc-Status")) // a response without a body has it in the header
+	// A response without a body has the status in its header.
+	code := cmp.Or(resp.Trailer.Get("Grpc-Status"), resp.Header.Get("Grpc-Status"))
 	if code != "0" {
 		return 0, fmt.Errorf("health check returned grpc-status %q", code)
 	}

@@ -16,7 +16,7 @@ import (
 type connectivity struct {
 	fault   atomic.Pointer[fault] // why the last connection failed; nil if it did not, or there was none
 	reached atomic.Bool           // a connection was opened at least once
-	took    atomic.Int64          // how long the last one needed, in ns
+	took    atomic.Int64          // how long the last connection took to open, in ns
 
 	logged     string    // reason of the fault that was logged last; health.mu guards this and the rest
 	okSince    time.Time // zero while there is a fault

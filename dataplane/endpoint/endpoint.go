@@ -26,11 +26,11 @@ import (
 type Node struct {
 	Region  string
 	Dialer  *dial.Dialer
-	Conns   *upstream.Registry // of all connections to endpoints
-	Buffers *sync.Pool         // of *[]byte with upstream.BufferSize bytes
+	Conns   *upstream.Registry // registers all connections to endpoints
+	Buffers *sync.Pool         // holds *[]byte with upstream.BufferSize bytes
 	Pauses  *pause.Detector
 	Spawn   func(func())  // runs background work
-	Secrets files.Secrets // of the mesh
+	Secrets files.Secrets // the secrets that the mesh stores
 	Log     zerolog.Logger
 
 	// SharingChanged is called when Share would give another result for an endpoint.
@@ -45,24 +45,27 @@ type Endpoint struct {
 	Pool     *upstream.Pool      // slots, and connections for HTTP/1.1
 	HTTP2    *upstream.HTTP2Pool // connections for HTTP/2; nil if the upstream uses HTTP/1.1
 	Created  time.Time
-	Local    bool   // in this node's region
+	Local    bool   // the endpoint is in this node's region
 	Gateway  string // the node, if this is a gateway of another region
 	Unusable string // why no connection can be opened, such as bad TLS settings
 
 	HostHeader string      // the Host of all requests to the endpoint; if it is empty, the request decides
 	Credential *Credential // nil unless the endpoint gets the credential of its upstream
 
-	node           *Node
-	tls            routetable.UpstreamTLS // as dialed
-	secrets        secretVersions         // the same
-	hasTLSCheck    bool                   // the upstream's health check had tls when the endpoint was made
-	checkTLS       *tls.Config            // for that check; nil if the TLS files could not be loaded
-	outside        outsideSettings        // from which HostHeader and Credential were made
-	protocol       routetable.Protocol
-	proxyProtocol  int             // see routetable.Service; zero for a gateway
-	http1          upstream.Dialer // for WebSockets, if an HTTP/2 endpoint does not accept them over HTTP/2; nil = that of Pool
-	dialProbe      upstream.Dialer // its connections can only be closed
-	connectTimeout *atomic.Int64   // in ns
+	node          *Node
+	tls           routetable.UpstreamTLS // the TLS settings with which the endpoint was created
+	secrets       secretVersions         // the versions of the TLS secrets at that time
+	hasTLSCheck   bool                   // the upstream's health check had tls when the endpoint was made
+	checkTLS      *tls.Config            // the TLS settings for that check; nil if the TLS files could not be loaded
+	outside       outsideSettings        // the settings from which HostHeader and Credential were made
+	protocol      routetable.Protocol
+	proxyProtocol int // see routetable.Service; zero for a gateway
+	// http1 opens the connections for WebSockets if an HTTP/2 endpoint does not accept them over HTTP/2. If it is nil,
+	// Pool's dialer is used.
+	http1 upstream.Dialer
+	// dialProbe opens the connections of probes, which can only be closed.
+	dialProbe      upstream.Dialer
+	connectTimeout *atomic.Int64 // in ns
 	certs          *certificates
 	health         *health
 	link           *Link // has the connections of a gateway; nil for other endpoints
@@ -72,7 +75,9 @@ type Endpoint struct {
 // whole upstream.
 func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) *Endpoint {
 	e := n.newEndpoint(p, cmp.Or(p.Address.Region, n.Region), service, pending)
-	e.Local, e.tls, e.secrets = n.IsLocal(p.Address), service.TLS, versionsOf(service.TLS, n.Secrets)
+	e.Local = n.IsLocal(p.Address)
+	e.tls = service.TLS
+	e.secrets = versionsOf(service.TLS, n.Secrets)
 	if socket := p.Address.Socket; socket != "" && e.Local && !files.Dirs(n.Dialer.SocketDirs).Contain(socket) {
 		e.Unusable = dial.ErrSocketNotAllowed.Error()
 		n.Log.Error().Err(dial.ErrSocketNotAllowed).Str("upstream", service.Name).Str("endpoint", p.Address.URL).Msg("endpoint disabled")
@@ -143,7 +148,8 @@ func (e *Endpoint) connect(dial func(routetable.Protocol) upstream.Dialer) {
 		return e.node.Dialer.Bounded(dial(protocol), e.connectTimeout)
 	}
 	connect := bounded(e.protocol)
-	e.Pool.Dial, e.dialProbe = e.observed(connect), e.observed(withTLSVerdict(connect))
+	e.Pool.Dial = e.observed(connect)
+	e.dialProbe = e.observed(withTLSVerdict(connect))
 	if e.protocol.IsHTTP2() {
 		e.HTTP2 = upstream.NewHTTP2Pool(e.Pool.Dial, e.connectTimeout, e.node.Conns, e.node.Spawn, nil)
 		e.http1 = e.observed(bounded(routetable.HTTP1))
@@ -164,7 +170,8 @@ func (n *Node) dialer(p Place, secure *tls.Config) upstream.Dialer {
 			})
 		}
 	}
-	return n.Dialer.Host(discovery.NewResolver(p.Address.Host, uint16(p.Address.Port), n.Dialer.Resolve, n.Spawn), secure)
+	resolver := discovery.NewResolver(p.Address.Host, uint16(p.Address.Port), n.Dialer.Resolve, n.Spawn)
+	return n.Dialer.Host(resolver, secure)
 }
 
 // DialHTTP1 opens a connection that speaks HTTP/1.1.
@@ -178,9 +185,17 @@ func (e *Endpoint) DialHTTP1(ctx context.Context) (net.Conn, error) {
 // Fits reports whether the endpoint can be kept for a service, because it was made for the
 // same protocol, TLS settings, Host header and credential.
 func (e *Endpoint) Fits(service *routetable.Service) bool {
-	return e.protocol == service.Protocol && (e.Gateway != "" || (e.proxyProtocol == service.ProxyProtocol &&
+	if e.protocol != service.Protocol {
+		return false
+	}
+	if e.Gateway != "" {
+		return true
+	}
+	return e.proxyProtocol == service.ProxyProtocol &&
 		e.outside == outsideSettingsOf(service, e.node.Secrets) &&
-		e.hasTLSCheck == checksWithTLS(service) && e.tls.Equal(service.TLS) && e.secrets == versionsOf(service.TLS, e.node.Secrets)))
+		e.hasTLSCheck == checksWithTLS(service) &&
+		e.tls.Equal(service.TLS) &&
+		e.secrets == versionsOf(service.TLS, e.node.Secrets)
 }
 
 // At returns the endpoint with a Place that differs from its own only in weight and the
@@ -263,7 +278,9 @@ func (e *Endpoint) Protocol() routetable.Protocol { return e.protocol }
 func (e *Endpoint) Fork() *Endpoint {
 	f := *e
 	now := time.Now()
-	f.Created, f.health, f.State = now, &health{}, e.newState(now, e.State.Region())
+	f.Created = now
+	f.health = &health{}
+	f.State = e.newState(now, e.State.Region())
 	if e.State.IsNew() {
 		f.State.AwaitFirstCheck(now)
 		f.State.SetUnchecked(e.State.OnlyUnchecked())

@@ -12,9 +12,10 @@ import (
 // An upstream's settings are chosen for nearby endpoints, and the gateway next to those endpoints enforces them. The
 // link to that gateway is slower and serves many endpoints, so it has these bounds of its own.
 const (
-	linkSlots          = 512             // for each endpoint, for the requests that are on their way or wait at the gateway
-	linkConnectTimeout = 5 * time.Second // at least
-	linkFailures       = 5               // that open the gateway's breaker, at least
+	// linkSlots is the number of extra slots per endpoint, for requests that are on their way or wait at the gateway.
+	linkSlots          = 512
+	linkConnectTimeout = 5 * time.Second // the shortest connect timeout
+	linkFailures       = 5               // the fewest failures that open the gateway's breaker
 	linkOpenFor        = 30 * time.Second
 )
 
@@ -32,7 +33,8 @@ func (n *Node) NewGateway(service *routetable.Service, name, hostPort, region st
 // ConfigureGateway is Configure for a gateway in front of the given number of endpoints. hasQueue says that the gateway
 // lets forwarded requests wait for max_connections. Otherwise they have to wait at this node.
 func (e *Endpoint) ConfigureGateway(service *routetable.Service, endpoints int, hasQueue bool) {
-	slots, streams := service.MaxConnections, MaxStreams(service)
+	slots := service.MaxConnections
+	streams := MaxStreams(service)
 	if hasQueue && service.Spec.MaxConnections > 0 {
 		slots += linkSlots
 		streams = maxStreams

@@ -71,7 +71,10 @@ func (e *Endpoint) IsHealthDue(now time.Time) bool {
 	h := e.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return !h.evaluation.holds(now, h.check.Verdict) || (h.assigned && !h.checking && h.check.Due(now))
+	if !h.evaluation.holds(now, h.check.Verdict) {
+		return true
+	}
+	return h.assigned && !h.checking && h.check.Due(now)
 }
 
 // UpdateHealth applies what the nodes of the region report on the endpoint, and starts a
@@ -153,7 +156,7 @@ func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool 
 		return false
 	case h.check.Run < 0: // the last check has failed, and waiting requests depend on the verdict
 		return e.State.PilesUp(now)
-	case now.Sub(h.earlyAt) >= interval && e.State.PilesUp(now): // so a slow service gets at most twice as many checks
+	case now.Sub(h.earlyAt) >= interval && e.State.PilesUp(now): // a slow service gets at most twice the checks
 		h.earlyAt = now
 		return true
 	}
@@ -164,13 +167,17 @@ func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool 
 // own breaker, or because the others report nothing on a new endpoint. They may not know the same addresses.
 func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bool {
 	overdue := now.Sub(e.Created) > time.Duration(spec.Interval+spec.Timeout)
-	return e.State.CheckClosesBreaker() || (e.State.IsNew() && e.health.unreported && overdue)
+	if e.State.CheckClosesBreaker() {
+		return true
+	}
+	return e.State.IsNew() && e.health.unreported && overdue
 }
 
 // reports returns what the nodes of the region report on the endpoint. This node's own
 // report gets the result of its latest check, which the mesh may not know yet.
 func (e *Endpoint) reports(now time.Time, service *routetable.Service, view *failover.View, check failover.Check) failover.EndpointReports {
-	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), CheckInterval(service))
+	interval := CheckInterval(service)
+	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), interval)
 	if alone := view.IfCutOffFrom(reports.Checkers); alone != nil && service.Check != nil && e.isUsedDirectly(service) {
 		return e.reports(now, service, alone, check)
 	}
@@ -270,7 +277,7 @@ func failureOf(err error) string {
 func (e *Endpoint) forgetFault(outdated bool) {
 	if outdated && !e.Local {
 		e.health.connectivity.fault.Store(nil)
-		e.health.connectivity.logged = "" // it was not reached again
+		e.health.connectivity.logged = "" // so that no recovery is logged: the endpoint was not reached again
 	}
 }
 
@@ -278,7 +285,8 @@ func (e *Endpoint) forgetFault(outdated bool) {
 // breaker is neither, and nor is the wait for the first health check.
 func (e *Endpoint) LogState(now time.Time, upstream string) {
 	state := e.State.State(now)
-	if state.Status == failover.HalfOpen || e.State.OnlyNew() || e.State.OnlyUnreachable() { // LogConnectivity logs the last case
+	// LogConnectivity logs the endpoints that are only unreachable.
+	if state.Status == failover.HalfOpen || e.State.OnlyNew() || e.State.OnlyUnreachable() {
 		return
 	}
 	h := e.health

@@ -20,7 +20,7 @@ type Link struct {
 	http1     upstream.Pool
 	http2     *upstream.HTTP2Pool
 	isRetired atomic.Bool
-	dialTook  atomic.Int64 // how long the last connection needed, in ns
+	dialTook  atomic.Int64 // how long the last connection took to open, in ns
 }
 
 // NewLink returns a link without connections. dial connects to the gateway by the given protocol.

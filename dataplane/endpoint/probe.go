@@ -66,7 +66,9 @@ func withTLSVerdict(connect upstream.Dialer) upstream.Dialer {
 		if deadline, ok := ctx.Deadline(); ok {
 			wait = min(wait, time.Until(deadline))
 		}
-		_, _ = secure.CloseWrite(), secure.SetReadDeadline(time.Now().Add(wait)) // the alert may have arrived before an error
+		// Errors are ignored, because the alert may have arrived before them.
+		_ = secure.CloseWrite()
+		_ = secure.SetReadDeadline(time.Now().Add(wait))
 		if _, err = secure.Read(make([]byte, 1)); dial.TLSAlert(err) != "" {
 			_ = c.Close()
 			return nil, err

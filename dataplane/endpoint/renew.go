@@ -34,7 +34,10 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 func (e *Endpoint) IsStarted(spec *routetable.HealthCheck) bool {
 	if spec != nil && !e.Address.SkipCheck {
 		status, err := e.sendCheck(spec)
-		return err == nil && spec.IsGood(status) && (spec.GRPC == nil || status == http.StatusOK)
+		if err != nil || !spec.IsGood(status) {
+			return false
+		}
+		return spec.GRPC == nil || status == http.StatusOK
 	}
 	return e.keepsConn()
 }

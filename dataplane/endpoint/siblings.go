@@ -35,7 +35,10 @@ func GroupSiblings(endpoints []*Endpoint) (groups []Siblings) {
 
 // IsSibling reports whether both are addresses of the same host name, URL and region.
 func (e *Endpoint) IsSibling(o *Endpoint) bool {
-	return e != o && e.IP.IsValid() && o.IP.IsValid() && e.Address.URL == o.Address.URL && e.Address.Region == o.Address.Region
+	return e != o &&
+		e.IP.IsValid() && o.IP.IsValid() &&
+		e.Address.URL == o.Address.URL &&
+		e.Address.Region == o.Address.Region
 }
 
 // UpdateReachable takes addresses that cannot be reached out of use while another one can

@@ -71,8 +71,10 @@ func verifyNames(chain []*x509.Certificate, roots *x509.CertPool, names []string
 		return err
 	}
 	for _, name := range names {
-		if server.VerifyHostname(name) == nil || slices.Contains(server.DNSNames, name) || // for a name with a wildcard
-			slices.ContainsFunc(server.URIs, func(u *url.URL) bool { return u.String() == name }) {
+		isURI := func(u *url.URL) bool { return u.String() == name }
+		if server.VerifyHostname(name) == nil ||
+			slices.Contains(server.DNSNames, name) || // finds a name that has a wildcard itself
+			slices.ContainsFunc(server.URIs, isURI) {
 			return nil
 		}
 	}

@@ -13,12 +13,14 @@ import (
 // Attempt is the state of forwarding: what all attempts share, and then what belongs to the latest
 // one.
 type Attempt struct {
-	Count        int           // attempts so far
-	Unsent       int           // attempts that reached no endpoint, which don't count against retries.attempts
-	Timeout      time.Duration // from Exchange.Start to the response head; 0 = none
-	Paused       time.Duration // the part of Timeout that makes up for pauses of this process
-	Upload       *Upload
-	StartBy      time.Time     // until when the request waits for an upstream that is started on demand; zero = it has not had to
+	Count   int           // attempts so far
+	Unsent  int           // attempts that reached no endpoint, which don't count against retries.attempts
+	Timeout time.Duration // from Exchange.Start to the response head; 0 = none
+	Paused  time.Duration // the part of Timeout that makes up for pauses of this process
+	Upload  *Upload
+	// StartBy is the end of the request's wait for an upstream that is started on demand. It is zero if the request has
+	// not had to wait.
+	StartBy      time.Time
 	ContinueSent bool          // 100 Continue was sent for a body that the client had withheld
 	GRPCMessages grpc.Messages // message sizes in a gRPC request body
 	Hash         uint64        // the request's key for consistent_hash; zero if it has none
@@ -30,7 +32,7 @@ type Attempt struct {
 	HTTP2    HTTP2Exchange // used instead of Conn if the endpoint speaks HTTP/2; else nil
 	Response upstream.Response
 	Body     ResponseBody
-	Duration time.Duration // until the response head
+	Duration time.Duration // time until the response head arrived
 	Outcome  failover.Outcome
 	Relayed  time.Duration // how long a TCP connection was open, which is no latency
 

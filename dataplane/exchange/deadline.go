@@ -31,7 +31,8 @@ func (x *Exchange) IdleTimeout() (idle time.Duration, isSet bool) {
 	case x.Target != nil:
 		idle = x.Target.Timeouts.Idle
 		isSet = x.Target.Timeouts.HasIdle
-	case x.Rule != nil && x.Rule.Spec != nil && x.Rule.Spec.Timeouts != nil && x.Rule.Spec.Timeouts.Idle != nil:
+	case x.Rule == nil || x.Rule.Spec == nil:
+	case x.Rule.Spec.Timeouts != nil && x.Rule.Spec.Timeouts.Idle != nil:
 		idle = time.Duration(*x.Rule.Spec.Timeouts.Idle)
 		isSet = true
 	}

@@ -7,7 +7,8 @@ import "time"
 //
 // Deprecated: whatever the client still sends is read before its connection is closed.
 func (x *Exchange) HasUnreadBody(closeAfter bool) bool {
-	return (x.Body != nil && (x.Attempt.Upload == nil || x.Attempt.IsUploading())) || (x.Result.Problem != nil && closeAfter)
+	hasBodyLeft := x.Body != nil && (x.Attempt.Upload == nil || x.Attempt.IsUploading())
+	return hasBodyLeft || (x.Result.Problem != nil && closeAfter)
 }
 
 // HadShortGRPCDeadline reports whether the deadline of the call passed within a second of the attempt's start.

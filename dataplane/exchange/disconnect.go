@@ -30,7 +30,7 @@ type DisconnectWatcher struct {
 
 	mu           sync.Mutex // guards the rest
 	waitingSince time.Time  // zero = the client does not wait
-	conn         io.Closer  // to the endpoint
+	conn         io.Closer  // the connection to the endpoint
 	upload       *Upload    // an upload in progress notices a disconnect itself
 	halfClosedAt time.Time  // when the end of the client's input was noticed
 	isStreaming  bool       // see WatchStream
@@ -147,7 +147,9 @@ func (p *DisconnectWatcher) Check(now time.Time, state func() (ended, broken boo
 	if ended && p.halfClosedAt.IsZero() {
 		p.halfClosedAt = now
 	}
-	if !broken && (!ended || (!p.isStreaming && now.Sub(p.halfClosedAt) < halfCloseWait) || (!p.isStreaming && now.Sub(p.waitingSince) < halfCloseWait)) {
+	isWithinWait := now.Sub(p.halfClosedAt) < halfCloseWait || now.Sub(p.waitingSince) < halfCloseWait
+	mayStillListen := !ended || (!p.isStreaming && isWithinWait)
+	if !broken && mayStillListen {
 		return
 	}
 	p.setClosedLocked()

@@ -64,15 +64,15 @@ type Exchange struct {
 	Query        []byte // raw, without "?"
 	HasQuery     bool
 	Fields       []message.Field
-	FieldIDs     message.IDSet // of Fields
-	Length       int64         // of the body in bytes, or message.Chunked; 0 = no body
+	FieldIDs     message.IDSet // the IDs that occur in Fields
+	Length       int64         // body length in bytes, or message.Chunked; zero without a body
 	Buffered     []byte        // the whole body if it is small; Body is nil then
 	Body         io.Reader     // a streamed body; io.EOF means that it is complete
 	Upgrade      []byte        // protocols that the client asks to switch to, as a list; nil = none
 	Start        time.Time
 	GRPCCall
 	Disconnect *DisconnectWatcher // notices when the client disconnects
-	Private    *PrivateConn       // of the client's connection; nil over HTTP/2 and HTTP/3
+	Private    *PrivateConn       // belongs to the client's connection; nil over HTTP/2 and HTTP/3
 
 	// Who has sent the request: by the connection, and by the headers of trusted proxies or of the
 	// gateway that forwarded it.
@@ -80,13 +80,16 @@ type Exchange struct {
 	Peer        netip.Addr
 	PeerHeaders []byte            // see headers.ForwardedPeer
 	Link        bool              // received on a mesh link, so from another gateway
-	Certificate *x509.Certificate // of the other gateway, verified; nil = a link without TLS
+	Certificate *x509.Certificate // the other gateway's verified certificate; nil on a link without TLS
 	Secure      bool              // TLS ends at this node, or at a TCP load balancer in front of it
-	ClientCert  *auth.Certificate // verified certificate of the client, if it counts for the host and route of the request
+	// ClientCert is the client's verified certificate, if it counts for the host and route of the request.
+	ClientCert  *auth.Certificate
 	ConnCert    *auth.Certificate // certificate that the TLS handshake verified, whether or not it counts
 	ForeignCert bool              // the client's certificate was verified for a host with other CAs, so ClientCert is nil
 	ParentAuth  bool              // a subrequest of a route with auth, whose credentials and identity headers it has
-	SNI         string            // TLS server name of an HTTP/2 or HTTP/3 connection, which clients may reuse for other hosts; empty = that of the request
+	// SNI is the TLS server name of an HTTP/2 or HTTP/3 connection, which clients may reuse for other hosts. If it is
+	// empty, the request's host applies.
+	SNI string
 
 	Client    netip.Addr // address of the client: the peer, or what trusted proxies report
 	RequestID []byte
@@ -102,27 +105,35 @@ type Exchange struct {
 
 // Decision is the route of the request, and what its settings and the limits have decided.
 type Decision struct {
-	Table              *live.Table // that serves the request
-	Trial              *live.Trial // if the request is on trial; else nil
-	TrialBucket        int         // of its client; -1 = the request is not compared with others
-	Rule               *live.Rule
-	Target             *live.Target
-	MatchedPrefix      int
-	Preflight          bool                 // CORS preflight, which the gateway answers itself
-	InterceptedCORS    *routetable.CORSRule // of the route that would have matched, if a feature has rejected the request before that
-	Priority           failover.Priority
-	Tenant             *live.Tenant           // nil = unknown
-	StickyEndpoint     *endpoint.Endpoint     // from the client's cookie or session id; nil = none
-	SessionHeader      string                 // the request header that has a wrapped session id, if any
-	ReplacedHeaders    live.GatewayHeaders    // gateway headers that the route's request_headers replace
-	ForwarderRule      *routetable.Rule       // the route that the forwarding gateway has matched; nil if this table lacks it
-	ForwarderEdits     *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
-	Claims             Claims                 // verified by authentication; nil if no method has supplied claims
-	User               []byte                 // who has authenticated, for the access log; the request may still be denied
-	AuthHeaders        []string               // names of the headers that Header reads from AuthUpstreamFields, and not from the client
-	AuthUpstreamFields []message.Field        // headers for the upstream from the auth service
-	AuthClientFields   []message.Field        // headers for the client from authentication; a Set-Cookie among them makes the response private
-	HiddenCookies      string                 // upstreams do not get the cookies whose names begin with this, or with __Host- and this
+	Table         *live.Table // the table that serves the request
+	Trial         *live.Trial // nil unless the request is on trial
+	TrialBucket   int         // the client's bucket; -1 if the request is not compared with others
+	Rule          *live.Rule
+	Target        *live.Target
+	MatchedPrefix int
+	Preflight     bool // CORS preflight, which the gateway answers itself
+	// InterceptedCORS has the CORS settings of the route that would have matched, if a feature has rejected the request
+	// before matching.
+	InterceptedCORS *routetable.CORSRule
+	Priority        failover.Priority
+	Tenant          *live.Tenant // nil = unknown
+	// StickyEndpoint is the endpoint that the client's cookie or session id names, or nil.
+	StickyEndpoint  *endpoint.Endpoint
+	SessionHeader   string                 // the request header that has a wrapped session id, if any
+	ReplacedHeaders live.GatewayHeaders    // gateway headers that the route's request_headers replace
+	ForwarderRule   *routetable.Rule       // the route that the forwarding gateway has matched; nil if this table lacks it
+	ForwarderEdits  *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
+	Claims          Claims                 // verified by authentication; nil if no method has supplied claims
+	// User is the authenticated user, for the access log. The request may still be denied.
+	User []byte
+	// AuthHeaders names the headers that Header reads from AuthUpstreamFields, and not from the client.
+	AuthHeaders        []string
+	AuthUpstreamFields []message.Field // headers for the upstream from the auth service
+	// AuthClientFields are the headers that authentication adds to the response. A Set-Cookie among them makes the
+	// response private.
+	AuthClientFields []message.Field
+	// Upstreams do not get the cookies whose names begin with HiddenCookies, or with __Host- and HiddenCookies.
+	HiddenCookies string
 
 	LimitDecision  quota.Decision // Limit is nil if no limit applied
 	CostLimit      *live.Limit    // set if LimitDecision is about a limit with a cost
@@ -139,13 +150,14 @@ type Result struct {
 	Response          Response
 	Compressor        *compress.Compressor // compresses the response; released by finish; nil = no compression
 	Status            int
-	GRPCStatus        grpc.Status     // Unset = unknown, or no gRPC call
-	BytesIn, BytesOut int64           // of request and response body
-	StickyCookies     []message.Field // the Set-Cookie headers of sticky sessions, which the route's response_headers can only remove
-	VariesByEncoding  bool            // a feature has chosen the response's encoding by Accept-Encoding
-	Cache             string          // what the route's cache has done, such as hit; empty if no cache has seen the request
-	WasCached         bool            // a cache of either table of a trial had the URL, so the latency cannot be compared
-	Usage             *Usage          // nil unless a limit with a cost has counted the request
+	GRPCStatus        grpc.Status // Unset = unknown, or no gRPC call
+	BytesIn, BytesOut int64       // sizes of the request body and the response body
+	// StickyCookies are the Set-Cookie headers of sticky sessions. The route's response_headers can only remove them.
+	StickyCookies    []message.Field
+	VariesByEncoding bool   // a feature has chosen the response's encoding by Accept-Encoding
+	Cache            string // what the route's cache has done, such as hit; empty if no cache has seen the request
+	WasCached        bool   // a cache of either table of a trial had the URL, so the latency cannot be compared
+	Usage            *Usage // nil unless a limit with a cost has counted the request
 }
 
 // Usage is what a request has cost.
@@ -153,13 +165,17 @@ type Usage struct {
 	HasTokens                 bool // a limit has counted the tokens of a language model
 	InputTokens, OutputTokens int64
 	HasCost                   bool  // a limit has taken the cost from a header
-	Cost                      int64 // of the first such limit
+	Cost                      int64 // the cost at the first such limit
 	Estimated                 bool  // the response did not report some of these numbers
 
 	// These fields are set only if HasTokens is true.
-	Model                          string // from the response, or else from the request; empty if it is unknown
-	CachedTokens, CacheWriteTokens int64  // the parts of InputTokens that were read from and written to the provider's cache
-	Charged                        int64  // at the first limit with weights, or else at the first limit that counts tokens
+	// Model is the model that the response names, or else the request. It is empty if it is unknown.
+	Model string
+	// CachedTokens and CacheWriteTokens are the parts of InputTokens that were read from and written to the provider's
+	// cache.
+	CachedTokens, CacheWriteTokens int64
+	// Charged is the amount charged to the first limit with weights, or else to the first limit that counts tokens.
+	Charged int64
 }
 
 // Reject sets the error response and returns false.
@@ -175,13 +191,13 @@ type Scratch struct {
 	Request           []byte // request for the endpoint: head and small body
 	path              []byte // canonical path
 	host              []byte // canonical form of authority
-	authority         []byte // of the previous request
+	authority         []byte // the previous request's authority
 	RequestID         [128]byte
 	Small             []byte // short-lived values
 	body              []byte // small request body
 	ConnectionOptions [][]byte
 	Fields            []message.Field
-	ResponseMemory    upstream.ResponseMemory // of a response over HTTP/1.1
+	ResponseMemory    upstream.ResponseMemory // holds a response that arrives over HTTP/1.1
 	Tried             []*failover.Endpoint
 	Attempts          []telemetry.Attempt
 	Match             routetable.Request
@@ -199,7 +215,7 @@ type ResponseScratch struct {
 	Output         []byte // response for the client
 	ResponseFields []message.Field
 	Record         telemetry.Record
-	AccessLine     []byte // of the access log
+	AccessLine     []byte // the line for the access log
 	ErrorBody      []byte
 	Location       []byte
 	LimitPolicy    []byte // value of RateLimit-Policy
@@ -248,10 +264,10 @@ type Downstream interface {
 // Response is the response for the client.
 type Response struct {
 	Status   int
-	Reason   []byte           // of the endpoint, for clients of HTTP/1.1; empty = the usual one
+	Reason   []byte           // the endpoint's reason phrase, for HTTP/1.1 clients; if empty, the usual phrase
 	Fields   []message.Field  // without those for framing, and those in prepared
 	Prepared *PreparedHeaders // nil = none
-	Length   int64            // of the body in bytes, or message.Chunked or message.UntilClose
+	Length   int64            // body length in bytes, or message.Chunked or message.UntilClose
 	Body     []byte           // the whole body if stream is nil
 	Stream   message.Stream   // the body as it arrives
 	Tunnel   bool             // after the head, the connection becomes a tunnel
@@ -306,7 +322,9 @@ func appendUnescaped(dst, b []byte) []byte {
 		switch c := b[i]; {
 		case c == '+':
 			dst = append(dst, ' ')
-		case c == '%' && i+2 < len(b) && canonical.Unhex(b[i+1]) >= 0 && canonical.Unhex(b[i+2]) >= 0:
+		case c == '%' && i+2 < len(b) &&
+			canonical.Unhex(b[i+1]) >= 0 &&
+			canonical.Unhex(b[i+2]) >= 0:
 			dst = append(dst, byte(canonical.Unhex(b[i+1])<<4|canonical.Unhex(b[i+2])))
 			i += 2
 		default:
@@ -386,7 +404,7 @@ type Identity struct {
 	HTTPS     bool // the client uses TLS, to this node or to a trusted proxy
 	Proxied   proxyInfo
 	Trace     ids.Trace
-	Forwarded *link.Header // from the gateway that forwarded the request; nil = it came from a client
+	Forwarded *link.Header // sent by the gateway that forwarded the request; nil if it came from a client
 }
 
 // Limits yields the limits that apply to the request: the route's, then the tenant's. Of the limits with a cost, it
@@ -446,7 +464,8 @@ func (x *Exchange) Rank() upstream.Rank {
 	p := upstream.Rank{Priority: x.Priority}
 	switch {
 	case x.Forwarded != nil:
-		p.Tenant = "forwarded:" + string(x.Forwarded.Tenant) // takes turns with this node's own clients; no name has a colon
+		// Forwarded requests take turns with this node's own clients. No tenant's name has a colon.
+		p.Tenant = "forwarded:" + string(x.Forwarded.Tenant)
 	case x.Tenant != nil:
 		p.Tenant = x.Tenant.Name
 	}

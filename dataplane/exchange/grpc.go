@@ -17,7 +17,7 @@ import (
 type GRPCCall struct {
 	GRPC         bool
 	GRPCDeadline time.Time      // zero = none
-	GrpcWeb      grpc.WebFormat // of the client, if its call was translated; grpc is false then
+	GrpcWeb      grpc.WebFormat // the client's format, if its call was translated; GRPC is false then
 }
 
 // DetectGRPC sets whether the request is a gRPC call, and its deadline.
@@ -35,7 +35,10 @@ func (x *Exchange) DetectGRPC() {
 
 // IsStatusInTrailers reports whether the status of the call will follow in the trailers.
 func (x *Exchange) IsStatusInTrailers(kind failover.Kind) bool {
-	return x.GRPC && kind == failover.OK && x.Result.GRPCStatus == grpc.Unset && x.Attempt.Endpoint.Gateway == ""
+	return x.GRPC &&
+		kind == failover.OK &&
+		x.Result.GRPCStatus == grpc.Unset &&
+		x.Attempt.Endpoint.Gateway == ""
 }
 
 // IsGRPCDeadline reports whether err means that the deadline of the call has passed.

@@ -33,7 +33,9 @@ func (x *Exchange) FieldsFor(name string) []message.Field {
 
 // IsReplacedByAuth reports whether an auth service replaces the client's header called name.
 func (x *Exchange) IsReplacedByAuth(name []byte) bool {
-	return slices.ContainsFunc(x.AuthHeaders, func(replaced string) bool { return message.SharesVariable(name, replaced) })
+	return slices.ContainsFunc(x.AuthHeaders, func(replaced string) bool {
+		return message.SharesVariable(name, replaced)
+	})
 }
 
 // Cookie returns the value of the cookie called name. Like Header, it prefers the auth service to the client.
@@ -46,7 +48,8 @@ func (x *Exchange) StickyCookie(name string) []byte { return cookieIn(x.Fields, 
 // StickyCookies is like StickyCookie, but yields the values of all cookies of that name.
 func (x *Exchange) StickyCookies(name string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if x.Forwarded != nil && len(x.Forwarded.Session) > 0 { // the forwarding gateway has not passed the client's cookies on
+		// With a session, the forwarding gateway has not passed the client's cookies on.
+		if x.Forwarded != nil && len(x.Forwarded.Session) > 0 {
 			yield(x.Forwarded.Session)
 			return
 		}

@@ -19,10 +19,10 @@ type MirrorCopy struct {
 	IsHead   bool
 	Chunked  bool
 	Head     []byte // followed by a small body
-	Body     []byte // of a streamed body, so far
+	Body     []byte // the part of a streamed body that has arrived
 	TooLarge bool
 	Cost     int64       // bytes of the memory budget that the copy holds, also after its request has ended
-	Next     *MirrorCopy // for another mirror, without a Body until that is complete; nil = none
+	Next     *MirrorCopy // the copy for another mirror, or nil; it gets its Body when that is complete
 }
 
 // Add adds a piece of the body, up to MaxMirrorBody bytes in all.

@@ -9,7 +9,9 @@ import (
 var ErrOutOfMemory = errors.New("the body does not fit into the memory budget")
 
 const (
-	bodyCopies = 4       // of a body that is read whole: as it arrives in pieces, as a whole, decoded, and as it is sent on
+	// bodyCopies is how often a body that is read whole is in memory: in the pieces that arrive, as a whole, decoded,
+	// and as it is sent on.
+	bodyCopies = 4
 	smallBody  = 8 << 10 // a body up to this size is never refused, like a body that arrives with its head
 )
 

@@ -31,13 +31,15 @@ func (x *Exchange) SetTarget(raw []byte) (scheme string, authority []byte, r *pr
 // is valid.
 func (x *Exchange) SetHost(authority []byte) bool {
 	previous := x.Scratch
-	if len(previous.host) == 0 || !bytes.Equal(authority, previous.authority) { // else it is that of the request before
+	// The canonical host of the previous request is reused if the authority is the same.
+	if len(previous.host) == 0 || !bytes.Equal(authority, previous.authority) {
 		host, _, err := canonical.ParseHost(previous.host[:0], authority)
 		if err != nil {
 			previous.host = previous.host[:0]
 			return false
 		}
-		previous.host, previous.authority = host, append(previous.authority[:0], authority...)
+		previous.host = host
+		previous.authority = append(previous.authority[:0], authority...)
 	}
 	x.Host = previous.host
 	x.Authority = authority

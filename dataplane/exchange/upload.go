@@ -19,7 +19,7 @@ type Upload struct {
 	BodyErr      *problem.Error // error in the body; valid when done
 	Complete     bool           // the whole body was sent; valid when done
 	keepForRetry bool           // continues in the next attempt
-	Resender     Resender       // if the body is sent over HTTP/2; else nil
+	Resender     Resender       // nil unless the body is sent over HTTP/2
 	BodyRead     atomic.Bool    // the whole body was read; set before the end is sent, since the response may follow at once
 
 	mu          sync.Mutex // guards the rest

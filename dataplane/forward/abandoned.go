@@ -19,7 +19,10 @@ func isAbandoned(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
 
 // hasGivenUp is like isAbandoned, but includes the requests that were sent to a gateway.
 func hasGivenUp(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
-	if !f.sent || (x.GRPCDeadline.IsZero() && (x.Body != nil || x.GRPC)) {
+	if !f.sent {
+		return false
+	}
+	if x.GRPCDeadline.IsZero() && (x.Body != nil || x.GRPC) {
 		return false
 	}
 	gaveUp, at := x.Disconnect.CloseTime()

@@ -119,7 +119,8 @@ func (fw *Forwarder) recordAttempt(x *exchange.Exchange, e *endpoint.Endpoint, b
 func (fw *Forwarder) discardResponse(x *exchange.Exchange) {
 	fw.closeUpstream(x)
 	now := time.Now()
-	x.Attempt.Endpoint.State.End(now, failover.Outcome{Kind: failover.OK, Answered: true, Stream: x.Attempt.Outcome.Stream})
+	outcome := failover.Outcome{Kind: failover.OK, Answered: true, Stream: x.Attempt.Outcome.Stream}
+	x.Attempt.Endpoint.State.End(now, outcome)
 	x.Attempt.End(now)
 }
 
@@ -139,7 +140,11 @@ func (fw *Forwarder) closeUpstream(x *exchange.Exchange) {
 
 // ReleaseUpstream returns the connection and the slot, and reports the outcome for the endpoint.
 func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err error) {
-	clean := err == nil && x.Attempt.Conn != nil && x.Attempt.Response.Reusable() && x.Attempt.FinishUpload() && !x.IsBodyUnsent()
+	clean := err == nil &&
+		x.Attempt.Conn != nil &&
+		x.Attempt.Response.Reusable() &&
+		x.Attempt.FinishUpload() &&
+		!x.IsBodyUnsent()
 	switch isOpen := x.Disconnect.ReleaseConn(); {
 	case !clean || !isOpen:
 		fw.closeUpstream(x)
@@ -150,8 +155,9 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 		x.Attempt.KeepPrivate(x.Private, now)
 	}
 	outcome := x.Attempt.Outcome
-	outcome.Kind = failover.OK                                                                                                // the status was already reported; this reports only whether the body completed
-	if x.Result.GRPCStatus == grpc.Unavailable && x.Attempt.Outcome.Kind == failover.OK && x.Attempt.Endpoint.Gateway == "" { // in the trailers
+	outcome.Kind = failover.OK // the status was already reported; this reports only whether the body completed
+	isUnavailableInTrailers := x.Result.GRPCStatus == grpc.Unavailable && x.Attempt.Outcome.Kind == failover.OK
+	if isUnavailableInTrailers && x.Attempt.Endpoint.Gateway == "" {
 		outcome.Kind = failover.Unavailable
 	}
 	outcome.ServerError = outcome.Later && isServerError(x)

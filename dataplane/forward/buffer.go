@@ -20,7 +20,10 @@ const (
 // needsLength reports whether the route's buffer_body applies to a request whose length is unknown. gRPC calls and
 // upgrades are never buffered, because their clients may wait for the response before they send more.
 func needsLength(x *exchange.Exchange) bool {
-	return x.Rule.BufferBody > 0 && x.Body != nil && !x.MayStaySilent() && x.Upgrade == nil
+	return x.Rule.BufferBody > 0 &&
+		x.Body != nil &&
+		!x.MayStaySilent() &&
+		x.Upgrade == nil
 }
 
 // bufferBody reads a body of unknown length, so that the endpoint gets a Content-Length. If the body exceeds buffer_body

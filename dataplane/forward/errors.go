@@ -17,18 +17,20 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// attemptError is why an attempt got no response, or one that may be worth a retry.
+// attemptError is why an attempt got no response, or got a response that may be worth a retry.
 type attemptError struct {
 	problem.Error
-	retryReason       routetable.RetryOn // 0 = never retried
-	sent              bool               // the endpoint may have received part of the request
-	outcome           failover.Kind      // of the attempt, if sent is set
-	unprocessed       bool               // the endpoint has not begun to process the request
-	crowdedOut        bool               // it is unprocessed because other requests have used up the connection
-	dismissed         bool               // the endpoint became unhealthy while the request waited for a slot
-	overloaded        bool               // a remote gateway had no capacity for the request
-	exhausted         string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
-	unreachableRegion string             // its remote gateway cannot reach the endpoints: try no other one there; empty = none
+	retryReason routetable.RetryOn // 0 = never retried
+	sent        bool               // the endpoint may have received part of the request
+	outcome     failover.Kind      // the attempt's outcome, if sent is set
+	unprocessed bool               // the endpoint has not begun to process the request
+	crowdedOut  bool               // the request is unprocessed because others have used up the connection
+	dismissed   bool               // the endpoint became unhealthy while the request waited for a slot
+	overloaded  bool               // a remote gateway had no capacity for the request
+	exhausted   string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
+	// unreachableRegion names a region whose gateway cannot reach the endpoints, so that no other gateway there is
+	// tried. It is empty otherwise.
+	unreachableRegion string
 	otherAddress      *endpoint.Endpoint // another address of the same name, which can be reached; nil = none
 	result            failover.Result    // what the attempt says about the endpoint's region
 }
@@ -59,18 +61,79 @@ var failures = [...]struct {
 	sent        bool               // the endpoint may have received part of the request
 	outcome     failover.Kind
 }{
-	noLocalPort:       {problem.Overloaded, "The gateway has no free local port for a connection to the upstream.", routetable.RetryConnectFailure, false, failover.Canceled},
-	noDescriptor:      {problem.Overloaded, "The gateway is out of file descriptors or memory for upstream connections.", 0, false, failover.Canceled},
-	connectTimedOut:   {problem.UpstreamTimeout, "No connection to the upstream was established in time.", 0, false, failover.TimedOut},
-	dialOutlasted:     {problem.UpstreamTimeout, "No connection to the upstream was established in time.", routetable.RetryConnectFailure, false, failover.ConnectFailed},
-	unreachable:       {problem.ConnectFailure, "The upstream could not be reached.", routetable.RetryConnectFailure, false, failover.ConnectFailed},
-	unprocessed:       {problem.UpstreamReset, "The upstream refused to process the request.", 0, false, failover.Reset},
-	otherProtocol:     {problem.UpstreamReset, "The upstream's response is in another protocol.", routetable.RetryReset, true, failover.Reset},
-	responseTimedOut:  {problem.UpstreamTimeout, "The upstream did not respond in time.", routetable.RetryStalled, true, failover.TimedOut},
-	endpointStalled:   {problem.UpstreamTimeout, "The upstream did not respond in time.", routetable.RetryStalled, true, failover.Stalled},
-	unexpectedUpgrade: {problem.UpstreamReset, "The upstream switched to a protocol that the client did not ask for.", 0, true, failover.Reset},
-	closedEarly:       {problem.UpstreamReset, "The upstream closed the connection before it responded.", routetable.RetryReset, true, failover.Reset},
-	invalidResponse:   {problem.UpstreamReset, "The upstream's response is not valid HTTP.", 0, true, failover.Reset},
+	noLocalPort: {
+		code:        problem.Overloaded,
+		detail:      "The gateway has no free local port for a connection to the upstream.",
+		retryReason: routetable.RetryConnectFailure,
+		outcome:     failover.Canceled,
+	},
+	noDescriptor: {
+		code:    problem.Overloaded,
+		detail:  "The gateway is out of file descriptors or memory for upstream connections.",
+		outcome: failover.Canceled,
+	},
+	connectTimedOut: {
+		code:    problem.UpstreamTimeout,
+		detail:  "No connection to the upstream was established in time.",
+		outcome: failover.TimedOut,
+	},
+	dialOutlasted: {
+		code:        problem.UpstreamTimeout,
+		detail:      "No connection to the upstream was established in time.",
+		retryReason: routetable.RetryConnectFailure,
+		outcome:     failover.ConnectFailed,
+	},
+	unreachable: {
+		code:        problem.ConnectFailure,
+		detail:      "The upstream could not be reached.",
+		retryReason: routetable.RetryConnectFailure,
+		outcome:     failover.ConnectFailed,
+	},
+	unprocessed: {
+		code:    problem.UpstreamReset,
+		detail:  "The upstream refused to process the request.",
+		outcome: failover.Reset,
+	},
+	otherProtocol: {
+		code:        problem.UpstreamReset,
+		detail:      "The upstream's response is in another protocol.",
+		retryReason: routetable.RetryReset,
+		sent:        true,
+		outcome:     failover.Reset,
+	},
+	responseTimedOut: {
+		code:        problem.UpstreamTimeout,
+		detail:      "The upstream did not respond in time.",
+		retryReason: routetable.RetryStalled,
+		sent:        true,
+		outcome:     failover.TimedOut,
+	},
+	endpointStalled: {
+		code:        problem.UpstreamTimeout,
+		detail:      "The upstream did not respond in time.",
+		retryReason: routetable.RetryStalled,
+		sent:        true,
+		outcome:     failover.Stalled,
+	},
+	unexpectedUpgrade: {
+		code:    problem.UpstreamReset,
+		detail:  "The upstream switched to a protocol that the client did not ask for.",
+		sent:    true,
+		outcome: failover.Reset,
+	},
+	closedEarly: {
+		code:        problem.UpstreamReset,
+		detail:      "The upstream closed the connection before it responded.",
+		retryReason: routetable.RetryReset,
+		sent:        true,
+		outcome:     failover.Reset,
+	},
+	invalidResponse: {
+		code:    problem.UpstreamReset,
+		detail:  "The upstream's response is not valid HTTP.",
+		sent:    true,
+		outcome: failover.Reset,
+	},
 }
 
 // error returns the error for f, with a note after its detail.
@@ -154,7 +217,9 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 		if x.Attempt.Upload != nil {
 			x.Attempt.Upload.AllowRetry()
 		}
-		failed.Status, failed.unprocessed, outcome = 503, true, exchange.IncompleteOutcome(err)
+		failed.Status = 503
+		failed.unprocessed = true
+		outcome = exchange.IncompleteOutcome(err)
 		failed.crowdedOut = isCrowdedOut(err)
 	case closedEarly:
 		outcome = exchange.IncompleteOutcome(err)
@@ -175,11 +240,14 @@ func responseFailure(x *exchange.Exchange, err error, mismatch bool) failure {
 		return otherProtocol
 	case errors.Is(err, errStalled):
 		return endpointStalled
-	case errors.Is(err, os.ErrDeadlineExceeded), x.IsPastGRPCDeadline(time.Now()): // the endpoint resets such a call as well
+	// The endpoint, too, resets a gRPC call at its deadline.
+	case errors.Is(err, os.ErrDeadlineExceeded), x.IsPastGRPCDeadline(time.Now()):
 		return responseTimedOut
 	case errors.Is(err, errUnexpectedUpgrade):
 		return unexpectedUpgrade
-	case network || errors.Is(err, syscall.EPIPE) || isEOF(err) || (x.Attempt.HTTP2 != nil && !errors.Is(err, message.ErrResponse)):
+	case network, errors.Is(err, syscall.EPIPE), isEOF(err):
+		return closedEarly
+	case x.Attempt.HTTP2 != nil && !errors.Is(err, message.ErrResponse):
 		return closedEarly
 	}
 	return invalidResponse
@@ -213,7 +281,10 @@ func remoteTimeout(x *exchange.Exchange) *attemptError {
 	}
 	region := x.Attempt.Endpoint.State.Region()
 	code, _ := message.Named(x.Attempt.Response.Fields, "x-meshgw-error")
-	if problem.ParseCode(code) != problem.UpstreamTimeout || !x.Target.Upstream.RegionPlan.Load().HasAvailableOutside(region) {
+	if problem.ParseCode(code) != problem.UpstreamTimeout {
+		return nil
+	}
+	if !x.Target.Upstream.RegionPlan.Load().HasAvailableOutside(region) {
 		return nil
 	}
 	f := responseTimedOut.error("")
@@ -245,12 +316,19 @@ func statusError(status int) *attemptError {
 // shows that the request was not processed; else NoError. After others, such as UpstreamTimeout, an
 // endpoint may have processed it.
 func remoteGatewayError(x *exchange.Exchange) problem.Code {
-	if x.Attempt.Endpoint.Gateway == "" || (x.Attempt.Response.Status != 502 && x.Attempt.Response.Status != 503 && !x.GRPC) {
+	if x.Attempt.Endpoint.Gateway == "" {
+		return problem.NoError
+	}
+	if status := x.Attempt.Response.Status; status != 502 && status != 503 && !x.GRPC {
 		return problem.NoError
 	}
 	for i := range x.Attempt.Response.Fields {
 		if f := &x.Attempt.Response.Fields[i]; message.EqualFold(f.Name, "x-meshgw-error") {
-			for _, code := range []problem.Code{problem.Overloaded, problem.NoHealthyUpstream, problem.CircuitOpen, problem.PendingFull, problem.ConnectFailure} {
+			unprocessedCodes := []problem.Code{
+				problem.Overloaded, problem.NoHealthyUpstream, problem.CircuitOpen,
+				problem.PendingFull, problem.ConnectFailure,
+			}
+			for _, code := range unprocessedCodes {
 				if string(f.Value) == code.String() {
 					return code
 				}

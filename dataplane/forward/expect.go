@@ -101,7 +101,8 @@ func (fw *Forwarder) awaitContinue(x *exchange.Exchange, c upstreamExchange, tim
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded), err == nil && r.Status == 100:
 			x.Attempt.ContinueSent = true
-			if x.Attempt.HTTP2 == nil && !body.AwaitBody(continueTimeout) { // over HTTP/2 it holds a stream, not a connection
+			// Over HTTP/2, the request holds only a stream, not a connection.
+			if x.Attempt.HTTP2 == nil && !body.AwaitBody(continueTimeout) {
 				return false, errBodyWithheld
 			}
 			return false, nil

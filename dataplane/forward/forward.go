@@ -50,7 +50,10 @@ type Forwarder struct {
 // Forward gets the response of an endpoint, and retries as the upstream allows. There is nothing to
 // do if the rule has a response of its own.
 func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
-	if x.Preflight || x.IsFinalHop() || x.Rule.Respond != nil || x.Rule.Redirect != nil {
+	if x.Preflight ||
+		x.IsFinalHop() ||
+		x.Rule.Respond != nil ||
+		x.Rule.Redirect != nil {
 		return true
 	}
 	if x.Target == nil {
@@ -88,11 +91,14 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	}
 	u.Shared.Budget.Request(x.Start)
 	fw.mirror(x)
-	if own := x.Target.Rule; own != nil && x.Forwarded == nil { // else the gateway that has forwarded it made the changes
+	// The gateway that has forwarded a request has already made the target's changes.
+	if own := x.Target.Rule; own != nil && x.Forwarded == nil {
 		x.Rule = own
 		x.ReplacedHeaders |= own.ReplacedHeaders
 	}
-	now := time.Now() // not x.Start: the wait for the client, for credentials or for a filter is not the endpoint's latency
+	// x.Start would be too early: the wait for the client, for credentials or for a filter is not the endpoint's
+	// latency.
+	now := time.Now()
 	e, err := fw.pick(x, now)
 	if err != nil {
 		e = fw.awaitFirst(x)

@@ -22,7 +22,9 @@ func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Dura
 		a.ClaimConn(a.Endpoint, x.Private, begun)
 	}
 	if a.Conn == nil {
-		conn, err := fw.dial(a.Endpoint, exchange.DeadlineAfter(begun, timeout), x.Disconnect.Done, x.Target.Upstream.OtherAddresses(a.Endpoint, x.Scratch.Tried))
+		deadline := exchange.DeadlineAfter(begun, timeout)
+		others := x.Target.Upstream.OtherAddresses(a.Endpoint, x.Scratch.Tried)
+		conn, err := fw.dial(a.Endpoint, deadline, x.Disconnect.Done, others)
 		if err != nil {
 			// If a connection has become idle meanwhile, the endpoint is healthy and this node was slow.
 			conn = a.Endpoint.Pool.TakeIdle(time.Now())
@@ -118,9 +120,13 @@ func (c http1Exchange) checkConn() error {
 	return nil
 }
 
-// mayResend implements upstreamExchange. There is no limit to times: each idle connection is used once.
+// mayResend implements upstreamExchange. It needs no limit, because each idle connection is used only once.
 func (c http1Exchange) mayResend(err error, begun time.Time, _ int) bool {
 	conn := c.x.Attempt.Conn
 	wasLost := time.Since(begun) < lateAfter || errors.Is(err, errForgotten) // else the endpoint has worked on it
-	return wasLost && conn.ClosedWhileIdle() && upstream.IsClosed(err) && (c.x.IsIdempotent() || !conn.Wrote()) && c.x.Attempt.Upload == nil
+	if !wasLost || !conn.ClosedWhileIdle() || !upstream.IsClosed(err) {
+		return false
+	}
+	isRepeatable := c.x.IsIdempotent() || !conn.Wrote()
+	return isRepeatable && c.x.Attempt.Upload == nil
 }

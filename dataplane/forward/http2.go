@@ -22,7 +22,7 @@ type http2Exchange struct {
 	conn        *upstream.HTTP2Conn
 	stream      *http2.Stream
 	readsBefore uint64 // conn.Reads when the request was sent
-	length      int64  // of the body; -1 = unknown
+	length      int64  // body length; -1 if it is unknown
 	isNewConn   bool   // conn was opened for this request
 	gotInterim  bool   // an interim response has arrived
 	hasRead     bool   // part of the body has been read
@@ -152,7 +152,8 @@ func (c *http2Exchange) readHead() error {
 		c.done = arrived == 0
 	}
 	c.length = length
-	c.x.Attempt.Response, c.x.Attempt.Body = upstream.Response{Status: h.Status, Fields: h.Fields, Length: length}, c
+	c.x.Attempt.Response = upstream.Response{Status: h.Status, Fields: h.Fields, Length: length}
+	c.x.Attempt.Body = c
 	return nil
 }
 
@@ -185,7 +186,8 @@ func (c *http2Exchange) mayResend(err error, _ time.Time, times int) bool {
 		}
 		return upload == nil || upload.CanResend()
 	}
-	return !c.isNewConn && !c.gotInterim && upload == nil && c.x.IsIdempotent()
+	mayHaveBeenStale := !c.isNewConn && !c.gotInterim
+	return mayHaveBeenStale && upload == nil && c.x.IsIdempotent()
 }
 
 // cause returns the error of abort if that was called: err may only be its consequence.
@@ -225,7 +227,7 @@ func requestBlock(head []byte, e *endpoint.Endpoint, protocol string) []byte {
 	line, rest := message.CutByte(head, '\n')
 	method, target := message.CutByte(line, ' ')
 	target = target[:len(target)-len(" HTTP/1.1\r")]
-	host, fields := message.CutByte(rest, '\n') // as BuildRequest begins
+	host, fields := message.CutByte(rest, '\n') // BuildRequest writes Host first
 	host = host[len("host: ") : len(host)-1]
 	if protocol != "" {
 		method = []byte("CONNECT")
@@ -305,8 +307,8 @@ func (c *http2Exchange) Release() {
 // wasCanceledInSilence reports whether the client gave up after a wait in which nothing arrived over the connection.
 // As after a timeout, later requests then open a new connection, whose handshake fails if the endpoint hangs.
 func (c *http2Exchange) wasCanceledInSilence() bool {
-	return c.stream != nil && c.conn.Reads() == c.readsBefore && c.x.Attempt.Duration >= lateAfter &&
-		errors.Is(c.cause(nil), exchange.ErrClientClosed)
+	wasSilent := c.stream != nil && c.conn.Reads() == c.readsBefore
+	return wasSilent && c.x.Attempt.Duration >= lateAfter && errors.Is(c.cause(nil), exchange.ErrClientClosed)
 }
 
 // isUnprocessed reports whether err means that the endpoint has not begun to process the request.

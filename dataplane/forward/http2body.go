@@ -128,7 +128,8 @@ func (b *http2Upload) send(piece []byte, final bool) error {
 
 // makeRoom reports whether size bytes may be kept for resumeOn. b.sendMu is held.
 func (b *http2Upload) makeRoom(size int) bool {
-	if size > freeResend && size <= maxResend && b.charged == 0 && b.x.Memory.TakeOptional(maxResend) {
+	needsCharge := size > freeResend && size <= maxResend && b.charged == 0
+	if needsCharge && b.x.Memory.TakeOptional(maxResend) {
 		b.charged = maxResend
 	}
 	return size <= max(freeResend, int(b.charged))

@@ -31,7 +31,8 @@ func reserveForUpload(x *exchange.Exchange) bool {
 func reserveForResponse(x *exchange.Exchange) bool {
 	r := &x.Attempt.Response
 	stream, isHTTP2 := x.Attempt.HTTP2.(*http2Exchange)
-	cost, perPiece := int64(0), int64(streamCost) // perPiece is held only while a piece is sent to the client
+	cost := int64(0)
+	perPiece := int64(streamCost) // held only while a piece is sent to the client
 	switch {
 	case r.Status == 101 && x.Target.Upstream.Protocol == routetable.TCP: // its relay is counted separately
 		return true

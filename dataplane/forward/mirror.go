@@ -21,14 +21,17 @@ import (
 
 const (
 	maxMirrors        = 64      // requests to one mirror that wait or are in progress; others are dropped
-	maxMirrorResponse = 1 << 20 // of the response is read and discarded, so that the connection can be reused
+	maxMirrorResponse = 1 << 20 // bytes of a response that are discarded so that the connection can be reused
 	mirrorTimeout     = 30 * time.Second
 )
 
 // mirror copies the request for each mirror of the rule if it is in its percentage, and sends the copies: now, or when a
 // streamed body is complete. The request never waits for them.
 func (fw *Forwarder) mirror(x *exchange.Exchange) {
-	if x.Rule.Mirror == nil || x.Forwarded != nil || x.Upgrade != nil || x.AuthenticatesConn() {
+	if x.Rule.Mirror == nil ||
+		x.Forwarded != nil ||
+		x.Upgrade != nil ||
+		x.AuthenticatesConn() {
 		return
 	}
 	for m := x.Rule.Mirror; m != nil; m = m.Next {
@@ -214,7 +217,9 @@ func (fw *Forwarder) deliverHTTP2(m *exchange.MirrorCopy, call *upstream.Call, a
 	head, small, _ := bytes.Cut(m.Head, []byte("\r\n\r\n"))
 	body := append(bytes.Clone(small), m.Body...)
 	by := deadline.From.Add(deadline.Timeout)
-	stream, err := c.Open(requestBlock(append(head, "\r\n\r\n"...), m.Endpoint, ""), len(body) == 0, m.IsHead, http2.Limits{ReadBy: by, WriteBy: by, Since: deadline.From})
+	block := requestBlock(append(head, "\r\n\r\n"...), m.Endpoint, "")
+	limits := http2.Limits{ReadBy: by, WriteBy: by, Since: deadline.From}
+	stream, err := c.Open(block, len(body) == 0, m.IsHead, limits)
 	if err != nil {
 		return err
 	}

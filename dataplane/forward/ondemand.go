@@ -24,13 +24,17 @@ func (fw *Forwarder) awaitFirst(x *exchange.Exchange) *endpoint.Endpoint {
 	return e
 }
 
-// awaitStart waits until an upstream that is started on demand takes requests, and returns an endpoint. f is why the request
-// has found none so far. It returns nil if it does not wait, or in vain: then f has the reason.
+// awaitStart waits until an upstream that is started on demand takes requests, and returns an endpoint. f is why the
+// request has found no endpoint so far. The result is nil if the request does not wait, or waits in vain. f then has
+// the reason.
 func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	if x.Target.Upstream.Protocol == routetable.TCP {
 		return fw.pickAfterEdit(x, f)
 	}
-	if x.Target.Upstream.OnDemand == nil || !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
+	if x.Target.Upstream.OnDemand == nil || !f.foundNone() {
+		return nil
+	}
+	if x.Forwarded != nil || x.Attempt.Upload != nil {
 		return nil
 	}
 	began := time.Now()
@@ -110,18 +114,25 @@ func (fw *Forwarder) followUpstream(x *exchange.Exchange) bool {
 // retarget sends a request to u instead of the upstream of its target.
 func (fw *Forwarder) retarget(x *exchange.Exchange, u *live.Upstream) {
 	target := *x.Target
-	target.Upstream, target.Series = u, slices.Clip(target.Series)
+	target.Upstream = u
+	target.Series = slices.Clip(target.Series)
 	for _, e := range u.Endpoints {
 		if region := e.State.Region(); target.Series.ForRegion(region) == nil {
 			target.Series = append(target.Series, fw.Metrics.Series(x.Rule.Name, u.Name, region))
 		}
 	}
-	x.Target, x.StickyEndpoint = &target, fw.sessionEndpoint(x, u)
+	x.StickyEndpoint = fw.sessionEndpoint(x, u)
+	x.Target = &target
 }
 
 // foundNone reports whether the request has reached no endpoint, because none takes connections.
 func (f *attemptError) foundNone() bool {
-	return !f.sent && f.exhausted == "" && (f.retryReason == routetable.RetryConnectFailure || f.Code == problem.NoHealthyUpstream || f.Code == problem.CircuitOpen)
+	if f.sent || f.exhausted != "" {
+		return false
+	}
+	return f.retryReason == routetable.RetryConnectFailure ||
+		f.Code == problem.NoHealthyUpstream ||
+		f.Code == problem.CircuitOpen
 }
 
 func (fw *Forwarder) waitedInVain(x *exchange.Exchange, err error) problem.Error {

@@ -33,7 +33,8 @@ func (fw *Forwarder) responseOutcome(x *exchange.Exchange) failover.Kind {
 func isServerError(x *exchange.Exchange) bool {
 	status := x.Result.GRPCStatus
 	return x.Attempt.Endpoint.Gateway == "" &&
-		(x.Attempt.Response.Status == 500 || (x.GRPC && (status == grpc.Internal || status == grpc.Unknown || status == grpc.DataLoss)))
+		(x.Attempt.Response.Status == 500 ||
+			(x.GRPC && (status == grpc.Internal || status == grpc.Unknown || status == grpc.DataLoss)))
 }
 
 // isBusy reports whether an endpoint has answered with status 503 and Retry-After.
@@ -44,5 +45,6 @@ func isBusy(x *exchange.Exchange) bool {
 
 // isThrottled reports whether an endpoint has answered with status 429, or with the gRPC status of the same meaning.
 func isThrottled(x *exchange.Exchange) bool {
-	return x.Attempt.Endpoint.Gateway == "" && (x.Attempt.Response.Status == 429 || (x.GRPC && x.Result.GRPCStatus == grpc.ResourceExhausted))
+	return x.Attempt.Endpoint.Gateway == "" &&
+		(x.Attempt.Response.Status == 429 || (x.GRPC && x.Result.GRPCStatus == grpc.ResourceExhausted))
 }

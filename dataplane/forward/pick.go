@@ -76,8 +76,11 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 	}
 	plan := u.RegionPlan.Load()
 	for _, e := range u.Endpoints {
-		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && plan.IsPassedOver(e.State.Region()) &&
-			!u.IsIdleBackup(e) && e.State.ClaimRequestProbe(now) {
+		isReachedDirectly := e.Local || u.Direct
+		if !isReachedDirectly || e.Unusable != "" || e.Address.Weight <= 0 {
+			continue
+		}
+		if plan.IsPassedOver(e.State.Region()) && !u.IsIdleBackup(e) && e.State.ClaimRequestProbe(now) {
 			return e
 		}
 	}
@@ -160,8 +163,10 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 func mayHaveDied(x *exchange.Exchange, f *attemptError) bool {
 	u := x.Target.Upstream
 	e := x.Attempt.Endpoint
-	return f.retryReason == routetable.RetryReset && e.Local &&
-		u.LocalBalancer.AnyUsable(x.Scratch.Tried) && !u.LocalBalancer.AnyUsable(excluded(x))
+	if f.retryReason != routetable.RetryReset || !e.Local {
+		return false
+	}
+	return u.LocalBalancer.AnyUsable(x.Scratch.Tried) && !u.LocalBalancer.AnyUsable(excluded(x))
 }
 
 // maxRetryPicks is how many local endpoints a retry considers besides the first.
@@ -175,7 +180,10 @@ func worthRetrying(x *exchange.Exchange, e *endpoint.Endpoint, f *attemptError) 
 	if !b.OpenedAt.IsZero() {
 		return !b.ProbedAt.IsZero()
 	}
-	return b.Failures == 0 && (f.retryReason != routetable.RetryStalled || e.State.AnsweredSince(time.Now().Add(-x.Attempt.Duration)))
+	if b.Failures != 0 {
+		return false
+	}
+	return f.retryReason != routetable.RetryStalled || e.State.AnsweredSince(time.Now().Add(-x.Attempt.Duration))
 }
 
 // hashKey returns the hash of a request for consistent_hash; a random number for other policies.

@@ -65,7 +65,10 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) (*end
 func (fw *Forwarder) awaitLease(x *exchange.Exchange, e *endpoint.Endpoint, by time.Time) (at *endpoint.Endpoint, err error) {
 	at = e
 	u := x.Target.Upstream
-	if !e.Local || u.Spec.MaxConnections == 0 || e == x.StickyEndpoint || e == x.Private.EndpointOf(u) {
+	if !e.Local ||
+		u.Spec.MaxConnections == 0 ||
+		e == x.StickyEndpoint ||
+		e == x.Private.EndpointOf(u) {
 		x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done)
 		return at, err
 	}

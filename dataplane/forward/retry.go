@@ -39,8 +39,13 @@ const maxUnsent = 64
 // isUnsent reports whether the request has reached no endpoint in this attempt and may go on to the next one. That
 // uses up neither a retry nor the retry budget, because no endpoint has done any work.
 func isUnsent(x *exchange.Exchange, f *attemptError) bool {
-	unreached := f.retryReason == routetable.RetryConnectFailure && !f.overloaded && x.Target.Retries.On.Has(f.retryReason)
-	return (unreached || f.dismissed) && x.Attempt.Upload == nil && x.Attempt.Unsent < maxUnsent && hasTimeFor(x, 0)
+	unreached := f.retryReason == routetable.RetryConnectFailure &&
+		!f.overloaded &&
+		x.Target.Retries.On.Has(f.retryReason)
+	if !unreached && !f.dismissed {
+		return false
+	}
+	return x.Attempt.Upload == nil && x.Attempt.Unsent < maxUnsent && hasTimeFor(x, 0)
 }
 
 // hasTimeFor reports whether the deadline of the request is more than d away.
@@ -55,11 +60,15 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 	u := x.Target.Upstream
 	retries := &x.Target.Retries
 	used := x.Attempt.Count - x.Attempt.Unsent
+	mayResendUnprocessed := f.unprocessed && used < retries.Attempts+maxUnprocessed
 	switch {
-	case f.unprocessed && used < retries.Attempts+maxUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
+	case mayResendUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
 		// Allowed even if the request is not idempotent, since nothing was processed.
-	case f.retryReason == 0, !x.HasRetryLeft(), !retries.On.Has(f.retryReason),
-		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn), x.Attempt.Upload != nil:
+	case f.retryReason == 0,
+		!x.HasRetryLeft(),
+		!retries.On.Has(f.retryReason),
+		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn),
+		x.Attempt.Upload != nil:
 		return nil
 	}
 	pause := backoff(max(1, used))

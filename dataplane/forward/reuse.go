@@ -18,7 +18,7 @@ func (fw *Forwarder) noteReuseFailure(x *exchange.Exchange, err error, begun tim
 		return
 	case !isEOF(err) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE):
 		return
-	case x.Disconnect.HasClosed(), now.Sub(begun) >= lateAfter: // after that time, the endpoint has worked on the request
+	case x.Disconnect.HasClosed(), now.Sub(begun) >= lateAfter: // by then, the endpoint has worked on the request
 		return
 	}
 	if u := x.Target.Upstream; u.Shared.ReuseFailures.Add(begun, now) {

@@ -185,7 +185,8 @@ func restartTimeout(x *exchange.Exchange, c upstreamExchange, now time.Time) (ti
 	if x.Attempt.Timeout > 0 && !timeouts.HasRequest && !x.MayStaySilent() {
 		x.Attempt.Timeout = now.Sub(x.Start) + timeouts.Request
 	}
-	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsUploading() { // awaitHead leaves this timeout to the upload
+	// awaitHead leaves this timeout to the upload.
+	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsUploading() {
 		return x.AttemptTimeout(), c.setReadTimeout(now, x.AttemptTimeout())
 	}
 	return x.HeadTimeout(now), nil

@@ -46,7 +46,8 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 			return err
 		}
 		waited := fw.Pauses.Running(from)
-		if (last && (waited >= timeout || !fw.Pauses.Since(from))) || x.IsPastGRPCDeadline(time.Now()) {
+		hasTimedOut := last && (waited >= timeout || !fw.Pauses.Since(from))
+		if hasTimedOut || x.IsPastGRPCDeadline(time.Now()) {
 			return err
 		}
 		if x.Attempt.Endpoint.State.HangsSince(begun) && mayRetryStall(x) && hasAlternative(x) {
@@ -73,7 +74,11 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 func isOverdueAtLostGateway(x *exchange.Exchange, waited time.Duration) bool {
 	e := x.Attempt.Endpoint
 	timeout := x.Target.Timeouts.Response
-	return e.Gateway != "" && !x.MayStaySilent() && timeout > 0 && waited >= timeout && e.State.IsStalled()
+	if e.Gateway == "" || x.MayStaySilent() {
+		return false
+	}
+	isOverdue := timeout > 0 && waited >= timeout
+	return isOverdue && e.State.IsStalled()
 }
 
 // mayRetryStall reports whether the route allows a retry of the request if its endpoint hangs.
@@ -86,12 +91,15 @@ func mayRetryStall(x *exchange.Exchange) bool {
 // hasLostLastGateway reports whether the last retry of a request has gone to a gateway that can't be reached any more.
 // That attempt does not count, because the gateways of a lost region are not all found at the same moment.
 func hasLostLastGateway(x *exchange.Exchange) bool {
-	return !x.HasRetryLeft() && x.Target.Retries.Attempts > 1 && x.Attempt.Unsent < maxUnsent && x.Attempt.Endpoint.State.IsStalled()
+	isLastRetry := !x.HasRetryLeft() && x.Target.Retries.Attempts > 1
+	return isLastRetry && x.Attempt.Unsent < maxUnsent && x.Attempt.Endpoint.State.IsStalled()
 }
 
 // hasAlternative reports whether the request may leave its current endpoint, and a healthy endpoint could take it.
 func hasAlternative(x *exchange.Exchange) bool {
-	if e := x.StickyEndpoint; e != nil && e.State == x.Scratch.Tried[len(x.Scratch.Tried)-1] && !e.State.FailsChecks() {
+	e := x.StickyEndpoint
+	isAtStickyEndpoint := e != nil && e.State == x.Scratch.Tried[len(x.Scratch.Tried)-1]
+	if isAtStickyEndpoint && !e.State.FailsChecks() {
 		return false
 	}
 	return x.Target.Upstream.HasUsable(x.Scratch.Tried, x.Forwarded != nil)

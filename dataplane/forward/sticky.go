@@ -53,7 +53,11 @@ func endpointOfCookies(x *exchange.Exchange, u *live.Upstream, cookies *live.Sti
 	for _, name := range cookies.Names {
 		for value := range x.StickyCookies(name) {
 			e := cookies.Find(value)
-			if e != nil && !e.Address.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections() && !u.IsIdleBackup(e) {
+			if e == nil {
+				continue
+			}
+			works := !e.Address.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
+			if works && !u.IsIdleBackup(e) {
 				return e
 			}
 			first = cmp.Or(first, e)
@@ -91,7 +95,10 @@ func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 // moving would not help.
 func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	u := x.Target.Upstream
-	return !e.Address.IsDrained() && !u.IsIdleBackup(e) && (!e.State.FailsChecks() || !u.HasUsable(nil, x.Forwarded != nil))
+	if e.Address.IsDrained() || u.IsIdleBackup(e) {
+		return false
+	}
+	return !e.State.FailsChecks() || !u.HasUsable(nil, x.Forwarded != nil)
 }
 
 // staysInSession reports whether the attempt that failed with f was meant for the endpoint of the client's session, and
@@ -99,10 +106,12 @@ func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 func staysInSession(x *exchange.Exchange, f *attemptError) bool {
 	e := x.StickyEndpoint
 	at := x.Attempt.Endpoint
-	if e == nil || (!f.sent && !f.unprocessed && !f.overloaded) || f.outcome == failover.Stalled {
+	wasReached := f.sent || f.unprocessed || f.overloaded
+	if e == nil || !wasReached || f.outcome == failover.Stalled {
 		return false
 	}
-	return (at == e || (at.Gateway != "" && at.Address.Region == e.Address.Region)) && keepsSessions(x, e)
+	wasForSession := at == e || (at.Gateway != "" && at.Address.Region == e.Address.Region)
+	return wasForSession && keepsSessions(x, e)
 }
 
 // retryInSession returns the endpoint of the session for a retry, or another gateway that leads to it. If the endpoint

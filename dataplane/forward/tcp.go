@@ -34,7 +34,8 @@ func (fw *Forwarder) roundTripUpgrade(x *exchange.Exchange, e *endpoint.Endpoint
 // connectTCP opens a new connection to a TCP endpoint, and makes up the response that begins a tunnel. None of the
 // client's data has been sent when an attempt fails, so another endpoint can always be tried.
 func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*attemptError, failover.Kind) {
-	if (x.Target.Upstream.IsStrict() && e.State.FailsChecks()) || fw.isReplaced(x, e) { // since it was picked
+	// The endpoint may have failed or been replaced since it was picked.
+	if (x.Target.Upstream.IsStrict() && e.State.FailsChecks()) || fw.isReplaced(x, e) {
 		return &attemptError{Error: noEndpoint(x.Target.Upstream), dismissed: true}, failover.Canceled
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -63,7 +64,8 @@ func (cancel canceler) Close() error {
 // connectThroughGateway asks a gateway of another region to connect to a TCP endpoint there. The request is an
 // upgrade on the mesh link.
 func (fw *Forwarder) connectThroughGateway(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (*attemptError, failover.Kind) {
-	c, timeout := http1Exchange{x}, x.HeadTimeout(begun)
+	c := http1Exchange{x}
+	timeout := x.HeadTimeout(begun)
 	fw.Headers.BuildTCPRequest(x, e)
 	for {
 		if err := c.connect(fw, begun, timeout); err != nil {

@@ -29,7 +29,8 @@ func (fw *Forwarder) awaitFirstCheck(x *exchange.Exchange) {
 	x.Disconnect.Start(fw.Pauses.Now())
 	defer x.Disconnect.Stop()
 	deadline := exchange.DeadlineAfter(x.Start, x.ResponseTimeout())
-	for lacksFirstCheck(x.Target.Upstream) && !x.Disconnect.HasClosed() && (deadline.IsZero() || time.Now().Before(deadline)) {
+	hasTimeLeft := func() bool { return deadline.IsZero() || time.Now().Before(deadline) }
+	for lacksFirstCheck(x.Target.Upstream) && !x.Disconnect.HasClosed() && hasTimeLeft() {
 		time.Sleep(firstCheckPoll)
 		if !fw.followRoute(x) {
 			return
@@ -48,7 +49,8 @@ func lacksFirstCheck(u *live.Upstream) bool {
 		return true
 	}
 	return !u.LocalBalancer.AnyUsable(nil) && slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
-		return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.IsUnchecked()
+		mayGetRequests := e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
+		return mayGetRequests && e.IsUnchecked()
 	})
 }
 
@@ -56,7 +58,10 @@ func lacksFirstCheck(u *live.Upstream) bool {
 // connection waited. Otherwise it returns nil.
 func (fw *Forwarder) pickAfterEdit(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	before := x.Target.Upstream
-	if !f.foundNone() || !hasTimeFor(x, 0) || !fw.followRoute(x) || x.Target.Upstream == before {
+	if !f.foundNone() || !hasTimeFor(x, 0) {
+		return nil
+	}
+	if !fw.followRoute(x) || x.Target.Upstream == before {
 		return nil
 	}
 	fw.awaitFirstCheck(x)

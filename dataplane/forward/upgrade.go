@@ -28,10 +28,15 @@ func checkUpgrade(x *exchange.Exchange) error {
 func (fw *Forwarder) Tunnel(x *exchange.Exchange, client net.Conn) (err error) {
 	// A timer may call shut after the tunnel has ended, when x already serves another client.
 	conn := x.Attempt.Conn
-	shut := func() { _, _ = client.Close(), conn.Close() } // may be closed already
+	shut := func() { // either connection may be closed already
+		_ = client.Close()
+		_ = conn.Close()
+	}
 	defer shut()
 	if x.Forwarded == nil {
-		defer fw.Tunnels.Add(x.Rule.Name, shut, func(route string) bool { return fw.Table.Load().Rule(route) != nil })()
+		hasRoute := func(route string) bool { return fw.Table.Load().Rule(route) != nil }
+		remove := fw.Tunnels.Add(x.Rule.Name, shut, hasRoute)
+		defer remove()
 	}
 	if u := x.Attempt.Upload; u != nil {
 		<-u.Done

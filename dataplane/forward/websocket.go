@@ -22,7 +22,8 @@ func (fw *Forwarder) roundTripWebSocket(x *exchange.Exchange, e *endpoint.Endpoi
 	if !x.WantsWebSocket() || len(key) == 0 || x.Length != 0 {
 		return nil, failover.OK, false
 	}
-	c, timeout := &http2Exchange{x: x}, x.HeadTimeout(begun)
+	c := &http2Exchange{x: x}
+	timeout := x.HeadTimeout(begun)
 	if c.connect(fw, begun, timeout) != nil || !c.conn.Extended() {
 		if c.conn != nil {
 			c.conn.CancelReserve()
@@ -54,7 +55,9 @@ func (fw *Forwarder) switchToWebSocket(x *exchange.Exchange, stream *http2.Strea
 	sum := sha1.Sum(append(append([]byte(nil), key...), "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"...))
 	// An endpoint that is a proxy itself, such as HAProxy, may pass on the answer to a key of its own.
 	const accept = "sec-websocket-accept"
-	fields := slices.DeleteFunc(x.Attempt.Response.Fields, func(f message.Field) bool { return message.EqualFold(f.Name, accept) })
+	fields := slices.DeleteFunc(x.Attempt.Response.Fields, func(f message.Field) bool {
+		return message.EqualFold(f.Name, accept)
+	})
 	fields = message.Append(fields, accept, []byte(base64.StdEncoding.EncodeToString(sum[:])))
 	x.Attempt.Conn = conn
 	x.Attempt.Response = upstream.Response{Status: 101, Fields: fields}

@@ -37,9 +37,9 @@ func (s Status) String() string {
 		return ""
 	}
 	names := [statuses]string{
-		"", "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED",
-		"RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS",
-		"UNAUTHENTICATED",
+		"", "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",
+		"PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED",
+		"INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
 	}
 	return names[s]
 }
@@ -70,6 +70,8 @@ func ParseStatus(value []byte) Status {
 // format or parameters.
 func IsContentType(contentType []byte) bool {
 	const name = "application/grpc"
-	return len(contentType) >= len(name) && bytes.EqualFold(contentType[:len(name)], []byte(name)) &&
-		(len(contentType) == len(name) || contentType[len(name)] == '+' || contentType[len(name)] == ';')
+	if len(contentType) < len(name) || !bytes.EqualFold(contentType[:len(name)], []byte(name)) {
+		return false
+	}
+	return len(contentType) == len(name) || contentType[len(name)] == '+' || contentType[len(name)] == ';'
 }

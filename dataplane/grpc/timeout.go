@@ -10,7 +10,9 @@ import (
 // limit; false if the value is malformed.
 func ParseTimeout(value []byte, limit time.Duration) (time.Duration, bool) {
 	const letters = "HMSmun"
-	units := [len(letters)]time.Duration{time.Hour, time.Minute, time.Second, time.Millisecond, time.Microsecond, time.Nanosecond}
+	units := [len(letters)]time.Duration{
+		time.Hour, time.Minute, time.Second, time.Millisecond, time.Microsecond, time.Nanosecond,
+	}
 	if len(value) < 2 || len(value) > 9 {
 		return 0, false
 	}

@@ -24,8 +24,9 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	if x.HasQuery {
 		b = append(append(b, '?'), x.Query...)
 	}
-	b = append(append(append(b, "\r\nx-original-method: "...), x.Method...), "\r\nx-original-url: "...)
-	b = append(append(append(b, SchemeOf(x.HTTPS)...), "://"...), x.PublicAuthority(x.Authority)...)
+	b = append(append(b, "\r\nx-original-method: "...), x.Method...)
+	b = append(append(b, "\r\nx-original-url: "...), SchemeOf(x.HTTPS)...)
+	b = append(append(b, "://"...), x.PublicAuthority(x.Authority)...)
 	b = append(append(b, x.Proxied.Prefix...), x.Path...)
 	if x.HasQuery {
 		b = append(append(b, '?'), x.Query...)
@@ -35,11 +36,18 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 	b = h.appendForwardedToAuth(b, x)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
-		if f := &x.Fields[i]; (h.sentToAuthService(x, f) || isUnderscoredForAuth(x, f)) && !isReplacedCertHeader(x, f.Name) && !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !x.IsReplacedByAuth(f.Name) {
+		f := &x.Fields[i]
+		if !h.sentToAuthService(x, f) && !isUnderscoredForAuth(x, f) {
+			continue
+		}
+		isWithheld := isReplacedCertHeader(x, f.Name) ||
+			message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) ||
+			x.IsReplacedByAuth(f.Name)
+		if !isWithheld {
 			b = f.AppendTo(b)
 		}
 	}
-	for i := range x.AuthUpstreamFields { // from an earlier auth service of the route
+	for i := range x.AuthUpstreamFields { // an earlier auth service of the route has set these
 		if f := &x.AuthUpstreamFields[i]; h.sentToAuthService(x, f) {
 			b = f.AppendTo(b)
 		}
@@ -53,7 +61,10 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 // removeEditedLines removes the headers that edit sets or removes from the lines at head[from:], in place.
 func removeEditedLines(head []byte, from int, edit *routetable.HeaderEdit) []byte {
 	return removeLines(head, from, func(name []byte) bool {
-		return live.IsEdited(edit, name) || (bytes.IndexByte(name, '_') >= 0 && live.IsEdited(edit, message.AppendWithDashes(nil, name)))
+		if live.IsEdited(edit, name) {
+			return true
+		}
+		return bytes.IndexByte(name, '_') >= 0 && live.IsEdited(edit, message.AppendWithDashes(nil, name))
 	})
 }
 
@@ -83,7 +94,9 @@ func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange) []byte {
 	var set live.GatewayHeaders
 	if edit := x.Rule.RequestHeaders; edit != nil {
 		for i := range edit.Set {
-			if f := &edit.Set[i]; (strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0) || strings.HasPrefix(f.Name, certHeaderPrefix) {
+			f := &edit.Set[i]
+			isForwarded := strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0
+			if isForwarded || strings.HasPrefix(f.Name, certHeaderPrefix) {
 				set |= live.GatewayHeader(f.Name)
 				b = append(append(b, f.Name...), ": "...)
 				b = append(h.appendValue(b, x, f), "\r\n"...)
@@ -107,7 +120,10 @@ func (h *Writer) sentToAuthService(x *exchange.Exchange, f *message.Field) bool 
 
 // isUnderscoredForAuth reports whether an auth service gets f although its name has an underscore.
 func isUnderscoredForAuth(x *exchange.Exchange, f *message.Field) bool {
-	return f.ID == message.Underscored && x.Rule.UnderscoresInHeaders && !isWithheldFromAuth(f.Name) && !isImitation(x, f.Name)
+	if f.ID != message.Underscored || !x.Rule.UnderscoresInHeaders {
+		return false
+	}
+	return !isWithheldFromAuth(f.Name) && !isImitation(x, f.Name)
 }
 
 func isWithheldFromAuth(name []byte) bool {

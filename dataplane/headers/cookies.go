@@ -16,7 +16,8 @@ func appendVisibleCookies(b []byte, f *message.Field, prefix string) []byte {
 		var pair []byte
 		pair, rest, _ = bytes.Cut(rest, []byte(";"))
 		trimmed := bytes.TrimLeft(pair, " \t")
-		if name := bytes.TrimPrefix(trimmed, []byte("__Host-")); len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix {
+		name := bytes.TrimPrefix(trimmed, []byte("__Host-"))
+		if len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix {
 			continue
 		}
 		if len(b) == first {

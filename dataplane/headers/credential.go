@@ -12,7 +12,8 @@ import (
 // goesToCredentialedUpstream reports whether a client's request is for an upstream with credentials. That includes a
 // request that goes through the gateway of another region, because only this node knows the route's API key headers.
 func goesToCredentialedUpstream(x *exchange.Exchange, e *endpoint.Endpoint) bool {
-	return (e.Credential != nil || (e.Gateway != "" && x.Target.Upstream.Spec.Credentials != nil)) && x.Forwarded == nil
+	hasCredentials := e.Credential != nil || (e.Gateway != "" && x.Target.Upstream.Spec.Credentials != nil)
+	return hasCredentials && x.Forwarded == nil
 }
 
 // removeClientCredentials removes Authorization and the route's API key headers from the lines at head[from:].

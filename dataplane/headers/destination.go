@@ -58,7 +58,9 @@ func (h *Writer) clientFields(x *exchange.Exchange, e *endpoint.Endpoint) (field
 		fields[i].Value = appendPath(x, append(value, e.Address.BasePath...), to.Sent)
 	}
 	if port != "" { // a request from another gateway has that gateway's header
-		fields = slices.DeleteFunc(fields, func(f message.Field) bool { return message.EqualFold(f.Name, "x-forwarded-port") })
+		fields = slices.DeleteFunc(fields, func(f message.Field) bool {
+			return message.EqualFold(f.Name, "x-forwarded-port")
+		})
 	}
 	return fields, port
 }
@@ -122,5 +124,8 @@ func inMatchedPrefix(x *exchange.Exchange, path []byte) bool {
 		return false
 	}
 	rest, found := bytes.CutPrefix(path, x.Path[:x.MatchedPrefix])
-	return found && (x.MatchedPrefix == 0 || len(rest) == 0 || rest[0] == '/')
+	if !found {
+		return false
+	}
+	return x.MatchedPrefix == 0 || len(rest) == 0 || rest[0] == '/'
 }

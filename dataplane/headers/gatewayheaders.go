@@ -10,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
-// GatewayHeaders are the headers that the gateway adds to responses, made once.
+// gatewayHeaders are the headers that the gateway adds to responses, made once.
 type gatewayHeaders struct {
 	requestID []byte
 	node      []message.Field // x-meshgw-node and x-meshgw-region
@@ -19,7 +19,7 @@ type gatewayHeaders struct {
 	xRateLimit                  [3][]byte     // X-RateLimit-Limit, -Remaining and -Reset
 	via                         message.Field // x-meshgw-via
 
-	undated exchange.PreparedHeaders // of responses that have a Date
+	undated exchange.PreparedHeaders // added to responses that already have a Date
 	stamp   atomic.Pointer[dateStamp]
 }
 

@@ -200,7 +200,9 @@ func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.
 				continue
 			}
 		}
-		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) && !live.IsWithheld(x.Rule.RequestHeaders, f) && !x.IsReplacedByAuth(f.Name) {
+		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) &&
+			!live.IsWithheld(x.Rule.RequestHeaders, f) &&
+			!x.IsReplacedByAuth(f.Name) {
 			if x.HiddenCookies != "" && message.EqualFold(f.Name, "cookie") {
 				b = appendVisibleCookies(b, f, x.HiddenCookies)
 			} else {
@@ -300,7 +302,10 @@ func MayOmitLength(method []byte) bool {
 // are prepared, unless the rule may change them or another gateway has sent some.
 func (h *Writer) RelayedFields(x *exchange.Exchange) ([]message.Field, *exchange.PreparedHeaders) {
 	from := x.Attempt.Response.Fields
-	if x.Rule.CORS != nil || x.Rule.ResponseHeaders != nil || x.Rule.ResponseCookies != nil || x.Attempt.Endpoint.Gateway != "" {
+	if x.Rule.CORS != nil ||
+		x.Rule.ResponseHeaders != nil ||
+		x.Rule.ResponseCookies != nil ||
+		x.Attempt.Endpoint.Gateway != "" {
 		return h.ResponseFields(x, nil, from), nil
 	}
 	older := sendsXRateLimit(x)
@@ -332,7 +337,8 @@ func (h *Writer) ResponseFields(x *exchange.Exchange, own, from []message.Field)
 	if cors != nil {
 		fields = appendCORS(x, cors, fields)
 	}
-	if len(own) > 0 && x.Result.Problem == nil { // a fixed response of the route may replace the headers that every response gets
+	// A fixed response of the route may replace the headers that every response gets.
+	if len(own) > 0 && x.Result.Problem == nil {
 		every := slices.DeleteFunc(fields[len(own):], func(f message.Field) bool { return HasField(own, f.Name) })
 		fields = fields[:len(own)+len(every)]
 	}
@@ -350,8 +356,8 @@ func appendRelayed(fields []message.Field, x *exchange.Exchange, from []message.
 	for i := range from {
 		f := &from[i]
 		switch f.ID {
-		case message.HopByHop, message.Internal, message.Connection, message.ContentLength, message.TransferEncoding, message.Upgrade,
-			message.Trailer, message.TE, message.RequestID:
+		case message.HopByHop, message.Internal, message.Connection, message.ContentLength,
+			message.TransferEncoding, message.Upgrade, message.Trailer, message.TE, message.RequestID:
 			continue
 		case message.Date:
 			dated = true

@@ -49,8 +49,10 @@ func sendsXRateLimit(x *exchange.Exchange) bool {
 
 // isXRateLimit reports whether appendXRateLimit writes a header of that name.
 func isXRateLimit(x *exchange.Exchange, name []byte) bool {
-	return message.EqualFold(name, "x-ratelimit-limit") || message.EqualFold(name, "x-ratelimit-remaining") ||
-		(message.EqualFold(name, "x-ratelimit-reset") && x.LimitDecision.Limit.Slots == 0)
+	if message.EqualFold(name, "x-ratelimit-reset") {
+		return x.LimitDecision.Limit.Slots == 0
+	}
+	return message.EqualFold(name, "x-ratelimit-limit") || message.EqualFold(name, "x-ratelimit-remaining")
 }
 
 // appendXRateLimit appends the limit as X-RateLimit headers. There is no standard for them: as in

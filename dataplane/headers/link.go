@@ -12,7 +12,8 @@ import (
 
 // BuildTCPRequest writes to x.Scratch.Request the request that asks the remote gateway e for a connection to a TCP upstream.
 func (h *Writer) BuildTCPRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
-	b := append(x.Scratch.Request[:0], "GET / HTTP/1.1\r\nconnection: upgrade\r\nupgrade: "+link.TCPUpgrade+"\r\nhost: "...)
+	const start = "GET / HTTP/1.1\r\nconnection: upgrade\r\nupgrade: " + link.TCPUpgrade + "\r\nhost: "
+	b := append(x.Scratch.Request[:0], start...)
 	b = append(append(b, e.Address.HostPort...), "\r\nx-request-id: "...)
 	b = append(append(b, x.RequestID...), "\r\n"...)
 	x.Scratch.Request = append(h.appendLink(b, x, e), "\r\n"...)
@@ -33,7 +34,8 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 		Hash:      x.Attempt.Hash,
 		Endpoints: x.Target.Upstream.Digest(e.Address.Region),
 	}
-	if cookie := []byte("cookie"); x.StickyEndpoint != nil && (live.IsEdited(x.Rule.RequestHeaders, cookie) || x.IsReplacedByAuth(cookie)) {
+	cookie := []byte("cookie")
+	if x.StickyEndpoint != nil && (live.IsEdited(x.Rule.RequestHeaders, cookie) || x.IsReplacedByAuth(cookie)) {
 		l.Session = []byte(h.sticky.Cookies(x.Target.Upstream).Values[x.StickyEndpoint])
 	}
 	if u := x.Target.Upstream; u.Trial != "" {

@@ -95,10 +95,11 @@ func pathChange(c *routetable.CookieChange, path string) attributeChange {
 		return attributeChange{}
 	}
 	rest, hasPrefix := strings.CutPrefix(path, strings.TrimSuffix(c.From, "/"))
+	endsWithinSegment := rest != "" && rest[0] != '/'
 	switch {
 	case c.From == "" || path == c.From:
 		rest = ""
-	case path == "" || !hasPrefix || (rest != "" && rest[0] != '/'):
+	case path == "" || !hasPrefix || endsWithinSegment:
 		return attributeChange{}
 	}
 	if rest == "" {
@@ -108,7 +109,10 @@ func pathChange(c *routetable.CookieChange, path string) attributeChange {
 }
 
 func domainChange(c *routetable.CookieChange, domain string) attributeChange {
-	if c == nil || (c.From != "" && !strings.EqualFold(strings.TrimPrefix(c.From, "."), strings.TrimPrefix(domain, "."))) {
+	if c == nil {
+		return attributeChange{}
+	}
+	if c.From != "" && !strings.EqualFold(strings.TrimPrefix(c.From, "."), strings.TrimPrefix(domain, ".")) {
 		return attributeChange{}
 	}
 	return attributeChange{name: "Domain", value: c.To, isRemoved: c.To == ""}

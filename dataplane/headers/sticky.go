@@ -46,7 +46,8 @@ func (h *Writer) markSession(fields []message.Field, x *exchange.Exchange) []mes
 func (h *Writer) wrapSessionID(fields []message.Field, x *exchange.Exchange, header string) {
 	name := h.sticky.Cookies(x.Target.Upstream).Values[x.Attempt.Endpoint]
 	if x.Attempt.Endpoint == x.StickyEndpoint {
-		name = string(x.SessionEndpointName(header)) // an endpoint may have two names, and the client's id must not change
+		// An endpoint may have two names, and the client's id must not change.
+		name = string(x.SessionEndpointName(header))
 	}
 	for i := range fields {
 		if f := &fields[i]; len(f.Value) > 0 && message.EqualFold(f.Name, header) {
@@ -75,7 +76,10 @@ func (h *Writer) appendCookie(fields []message.Field, x *exchange.Exchange) []me
 func (h *Writer) endOtherSessions(x *exchange.Exchange) {
 	for i := range x.Rule.Spec.Split {
 		u := x.Rule.Table.UpstreamByName[x.Rule.Spec.Split[i].Upstream]
-		if u == nil || u.Name == x.Target.Upstream.Name || u.Sticky == nil || u.Spec.Balance.Sticky.Cookie != "" {
+		if u == nil || u.Name == x.Target.Upstream.Name {
+			continue
+		}
+		if u.Sticky == nil || u.Spec.Balance.Sticky.Cookie != "" {
 			continue
 		}
 		cookies := h.sticky.Cookies(u)

@@ -38,7 +38,8 @@ func (h *Writer) AppendParts(b []byte, x *exchange.Exchange, parts []routetable.
 	for i := range parts {
 		if p := &parts[i]; p.Variable == routetable.RequestParameter {
 			value, _ := x.Scratch.View.Query(p.Text)
-			b = canonical.AppendEscaped(b, value) // so that it can end neither the header, nor a quoted text or a parameter in it
+			// Escaped, the value can end neither the header, nor a quoted text or a parameter in it.
+			b = canonical.AppendEscaped(b, value)
 		} else {
 			b = h.appendPart(b, x, p)
 		}
@@ -84,7 +85,8 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 			b = append(append(b, '?'), x.Query...)
 		}
 		return b
-	case routetable.ClientCertVerify, routetable.ClientCertSubject, routetable.ClientCertIssuer, routetable.ClientCertSerial, routetable.ClientCertPEM:
+	case routetable.ClientCertVerify, routetable.ClientCertSubject, routetable.ClientCertIssuer,
+		routetable.ClientCertSerial, routetable.ClientCertPEM:
 		return append(b, certificateValue(x, p.Variable)...)
 	case routetable.RequestAttempt:
 		return strconv.AppendInt(b, int64(x.AttemptNumber()), 10)

@@ -16,7 +16,8 @@ func keepsUnderscored(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoi
 		return false
 	}
 	isMetadata := x.GRPC && e.Protocol() != routetable.HTTP1
-	return (x.Rule.UnderscoresInHeaders || isMetadata) && !isImitation(x, f.Name) && !imitatesCredential(x, f.Name, e)
+	mayKeep := x.Rule.UnderscoresInHeaders || isMetadata
+	return mayKeep && !isImitation(x, f.Name) && !imitatesCredential(x, f.Name, e)
 }
 
 // isImitation reports whether a server that reads "_" as "-" would take name for a header that the gateway, the route or
@@ -24,15 +25,24 @@ func keepsUnderscored(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoi
 func isImitation(x *exchange.Exchange, name []byte) bool {
 	alias := message.AppendWithDashes(x.Scratch.Small[:0], name)
 	x.Scratch.Small = alias
-	if message.Identify(alias) != message.Other || message.ContainsToken(x.Scratch.ConnectionOptions, alias) ||
-		x.IsReplacedByAuth(alias) || HasField(x.AuthUpstreamFields, alias) || message.SharesVariable(name, x.SessionHeader) {
+	if message.Identify(alias) != message.Other ||
+		message.ContainsToken(x.Scratch.ConnectionOptions, alias) ||
+		x.IsReplacedByAuth(alias) ||
+		HasField(x.AuthUpstreamFields, alias) ||
+		message.SharesVariable(name, x.SessionHeader) {
 		return true
 	}
 	edit := x.Rule.RequestHeaders
+	if edit == nil {
+		return false
+	}
 	isNamed := func(edited string) bool { return message.SharesVariable(name, edited) }
 	isSet := func(f routetable.Field) bool { return isNamed(f.Name) }
-	isAdded := func(f routetable.Field) bool { return isSet(f) && !message.EqualFold(name, f.Name) } // add keeps the same name
-	return edit != nil && (slices.ContainsFunc(edit.Remove, isNamed) || slices.ContainsFunc(edit.Set, isSet) || slices.ContainsFunc(edit.Add, isAdded))
+	// add keeps a client's header of the same name.
+	isAdded := func(f routetable.Field) bool { return isSet(f) && !message.EqualFold(name, f.Name) }
+	return slices.ContainsFunc(edit.Remove, isNamed) ||
+		slices.ContainsFunc(edit.Set, isSet) ||
+		slices.ContainsFunc(edit.Add, isAdded)
 }
 
 // imitatesCredential reports whether name imitates a header that an upstream with credentials must not get from a client.
@@ -40,7 +50,9 @@ func imitatesCredential(x *exchange.Exchange, name []byte, e *endpoint.Endpoint)
 	if !goesToCredentialedUpstream(x, e) {
 		return false
 	}
-	carriesKey := func(a routetable.Auth) bool { return a.APIKey != nil && message.SharesVariable(name, a.APIKey.Header) }
+	carriesKey := func(a routetable.Auth) bool {
+		return a.APIKey != nil && message.SharesVariable(name, a.APIKey.Header)
+	}
 	own := x.Target.Upstream.Spec.Credentials
 	return slices.ContainsFunc(x.Rule.Rule.Auth, carriesKey) ||
 		(own != nil && message.SharesVariable(name, string(message.AppendLower(nil, []byte(own.Header)))))

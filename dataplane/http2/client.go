@@ -42,7 +42,10 @@ func (c *Conn) GotGoAway() bool {
 func (c *Conn) Reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err != nil || c.draining || len(c.streams)+c.reserved >= c.peerStreams || (!c.windowEmptyAt.IsZero() && time.Since(c.windowEmptyAt) > stalledAfter) {
+	if c.err != nil || c.draining || len(c.streams)+c.reserved >= c.peerStreams {
+		return false
+	}
+	if !c.windowEmptyAt.IsZero() && time.Since(c.windowEmptyAt) > stalledAfter {
 		return false
 	}
 	c.reserved++
@@ -65,7 +68,8 @@ func (c *Conn) Request(block []byte, end, bodyless bool, limits Limits) (*Stream
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reserved--
-	if c.err != nil || c.draining || len(c.streams) >= c.peerStreams || c.lastStream >= maxWindow-2 {
+	isFull := len(c.streams) >= c.peerStreams || c.lastStream >= maxWindow-2
+	if c.err != nil || c.draining || isFull {
 		c.closeIfDrained()
 		return nil, c.leftOut()
 	}
@@ -94,7 +98,8 @@ func (c *Conn) handleResponseHead(s *Stream, f frame, h *Head) error {
 		return streamError{ProtocolError, "pseudo-header"}
 	case h.Status == 102 && !f.has(flagEndStream) && len(s.responseHeads) >= maxInterimHeads/2:
 		return nil // the unread responses report the same progress
-	case h.Status < 200 && (f.has(flagEndStream) || h.Status == 101 || len(s.responseHeads) >= maxInterimHeads):
+	case h.Status < 200 &&
+		(f.has(flagEndStream) || h.Status == 101 || len(s.responseHeads) >= maxInterimHeads):
 		return streamError{ProtocolError, "interim"}
 	}
 	own := *h

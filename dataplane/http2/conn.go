@@ -36,7 +36,7 @@ type Config struct {
 	// It may be nil.
 	ReadsWhole func(path []byte) bool
 
-	Streams int // that a client may open concurrently; 0 for connections to endpoints
+	Streams int // how many streams a client may open concurrently; 0 for connections to endpoints
 
 	Pauses *pause.Detector // extends the timeouts; may be nil
 	Memory *budget.Budget  // counts unread data and queued output; may be nil
@@ -51,14 +51,21 @@ type PatientHandler interface {
 
 // Handler serves the requests of a client's connection.
 type Handler interface {
-	Serve(s *Stream)             // serves a request, in a goroutine of its own
-	Ended(s *Stream, reset bool) // called after each request, as the last use of s; reset: the client has reset it early
-	Full()                       // called when the maximum number of streams is open
-	Violated(what string)        // called for each protocol violation of the client
+	// Serve serves a request, in a goroutine of its own.
+	Serve(s *Stream)
+
+	// Ended is called after each request, as the last use of s. reset says that the client has reset it early.
+	Ended(s *Stream, reset bool)
+
+	// Full is called when the maximum number of streams is open.
+	Full()
+
+	// Violated is called for each protocol violation of the client.
+	Violated(what string)
 }
 
 const (
-	connWindow         = 1 << 30  // of a connection; the limits are those of its streams
+	connWindow         = 1 << 30  // the connection's window; the limits are those of its streams
 	maxExtraWindow     = 16 << 20 // sum by which the windows of a group of streams may grow: see Stream.SetGroup
 	maxStreamWindow    = 1 << 20  // largest window of one stream
 	maxOutput          = 69 << 10 // queued output above which streams wait; the frames of one read from an endpoint fit
@@ -75,7 +82,7 @@ const (
 // them and their many methods are of one type.
 type Conn struct {
 	cfg     *Config
-	handler Handler // for connections of clients; else nil
+	handler Handler // nil unless the peer is a client
 	conn    net.Conn
 	owner   io.Closer // closes conn; nil = Run does
 	server  bool      // this side is the server
@@ -87,7 +94,7 @@ type Conn struct {
 	mu              sync.Mutex // guards the rest, and out
 	streams         map[uint32]*Stream
 	waiters         []*waiter       // unused ones
-	waiting         []*Stream       // with data to send, for which the connection has no capacity
+	waiting         []*Stream       // streams with data to send, for which the connection has no capacity
 	handlers        int             // running handlers and delayed streams, also of streams that were reset
 	delayed         []delayedStream // oldest first
 	pollsMemory     bool            // a timer will run startDelayed
@@ -97,12 +104,12 @@ type Conn struct {
 	err             error          // why the connection has ended; nil = it is open
 	draining        bool           // no new streams are allowed
 	gotGoAway       bool           // the endpoint has sent GOAWAY
-	acceptedSome    bool           // its GOAWAY includes at least one stream
+	acceptedSome    bool           // the endpoint's GOAWAY includes at least one stream
 	lastStream      uint32         // id of the last stream that was opened
 	goAwaySent      bool           // the first of two GOAWAY frames was sent
 	window          int64          // bytes that may be sent on all streams
-	windowEmptyAt   time.Time      // since when window is 0; zero = it is not
-	received        int64          // since the last WINDOW_UPDATE
+	windowEmptyAt   time.Time      // when window became 0; zero while it has room
+	received        int64          // bytes received since the last WINDOW_UPDATE
 	extraWindow     map[string]int // sum by which the windows of each group of streams have grown
 	skipsIDs        bool           // the client skips stream ids
 	wasUsed         bool           // a stream or a PING of the peer since the last read timeout
@@ -124,7 +131,7 @@ type readState struct {
 	reads            atomic.Uint64
 	pingSent         bool          // no reply to our PING yet
 	pingWaitExtended bool          // the wait for the reply was extended once
-	interval         time.Duration // until the current read timeout, since the last one
+	interval         time.Duration // the time from the last read timeout to the next
 	unusedFor        time.Duration // for how long there was no stream, as of the last read timeout
 	silentFor        time.Duration // for how long nothing has arrived, as of the last read timeout
 	acked            uint64        // bytes that the peer had acknowledged at the last read timeout
@@ -135,7 +142,7 @@ type peerSettings struct {
 	ready       chan struct{} // closed when they have arrived
 	peerWindow  int64
 	peerStreams int
-	extended    bool // it accepts extended CONNECTs
+	extended    bool // the peer accepts extended CONNECTs
 	reserved    int  // streams that Reserve has promised
 }
 
@@ -590,7 +597,7 @@ func (c *Conn) handleClosedStream(stream uint32, sends bool) error {
 			return streamError{StreamClosed, "closed_stream"}
 		}
 	}
-	return nil // it was in transit when the stream ended
+	return nil // the frame was in transit when the stream ended
 }
 
 // removeStream removes a stream that has ended. c.mu is held.
@@ -624,7 +631,12 @@ func (c *Conn) fail(err error, gently bool) {
 		c.err = err
 		another := false
 		for _, s := range c.streams {
-			s.fail(&LostError{Another: another, err: err, notBegun: !c.server && s.headOffset >= c.out.sent, announced: c.gotGoAway})
+			s.fail(&LostError{
+				Another:   another,
+				err:       err,
+				notBegun:  !c.server && s.headOffset >= c.out.sent,
+				announced: c.gotGoAway,
+			})
 			another = true
 		}
 		clear(c.streams)

@@ -10,9 +10,9 @@ import (
 
 // Head has the fields of a request, a response or a trailer section. Its bytes are read-only.
 type Head struct {
-	Method, Scheme, Authority, Path []byte // of a request
-	Protocol                        []byte // of an extended CONNECT; nil = none
-	Status                          int    // of a response
+	Method, Scheme, Authority, Path []byte // set in a request
+	Protocol                        []byte // set in an extended CONNECT; otherwise nil
+	Status                          int    // set in a response
 	Fields                          []message.Field
 	TooLarge                        bool // there were more fields than allowed
 	Forbidden                       bool // there are fields that HTTP/2 forbids, such as Connection
@@ -23,7 +23,7 @@ type headDecoder struct {
 	hpack *hpack.Decoder
 	limit int // bytes of a head
 
-	head         Head // of the current block; its Fields are reused for the next one
+	head         Head // the current block's head; its Fields are reused for the next block
 	size         int
 	malformed    string // reason; empty = it is valid
 	cookieAt     int    // index in Fields of Cookie, plus 1; 0 = there is none
@@ -115,7 +115,8 @@ func (d *headDecoder) joinCookie(value []byte) bool {
 	cookie := &d.head.Fields[d.cookieAt-1].Value
 	if !d.cookieCopied {
 		d.cookieCopied = true
-		*cookie = append(make([]byte, 0, 2*(len(*cookie)+len(value)+2)), *cookie...) // it was the decoder's string
+		// The value is still the decoder's string, so it has to be copied.
+		*cookie = append(make([]byte, 0, 2*(len(*cookie)+len(value)+2)), *cookie...)
 	}
 	*cookie = append(append(*cookie, "; "...), value...)
 	return true
@@ -150,7 +151,8 @@ func (d *headDecoder) addPseudo(name, value string) {
 			h.Status = 10*h.Status + int(c-'0')
 		}
 	}
-	if bit == 0 || d.pseudoFields&bit != 0 || len(h.Fields) > 0 || !message.IsFieldValue(unsafeBytes(value)) {
+	isMisplaced := d.pseudoFields&bit != 0 || len(h.Fields) > 0 // repeated, or after a regular field
+	if bit == 0 || isMisplaced || !message.IsFieldValue(unsafeBytes(value)) {
 		d.malformed = "pseudo-header"
 	}
 	d.pseudoFields |= bit

@@ -26,7 +26,8 @@ type delayedStream struct {
 // even room for it to wait. c.mu is held.
 func (c *Conn) startOrDelay(s *Stream) {
 	memory := c.cfg.Memory
-	if c.handlers == 0 || c.cfg.NeverDelay || (len(c.delayed) == 0 && !memory.IsCrowded()) {
+	neverWaits := c.handlers == 0 || c.cfg.NeverDelay
+	if neverWaits || (len(c.delayed) == 0 && !memory.IsCrowded()) {
 		c.handlers++
 		c.startHandler(s)
 		return
@@ -61,7 +62,8 @@ func (c *Conn) startDelayed() {
 	for len(c.delayed) > 0 && c.err == nil && !memory.IsCrowded() {
 		c.startHandler(c.takeDelayed())
 	}
-	if len(c.delayed) > 0 && c.err == nil && !memory.ShouldWait(c.delayed[0].since) && !memory.IsExhausted() && !c.hasBlockedWriter() {
+	hasWaitedInVain := len(c.delayed) > 0 && c.err == nil && !memory.ShouldWait(c.delayed[0].since)
+	if hasWaitedInVain && !memory.IsExhausted() && !c.hasBlockedWriter() {
 		c.startHandler(c.takeDelayed())
 	}
 	c.pollsMemory = len(c.delayed) > 0 && c.err == nil

@@ -27,8 +27,9 @@ const (
 
 // Sizes in bytes.
 const (
-	frameHead     = 9
-	maxFrame      = 16 << 10 // of a payload: the smallest limit that HTTP/2 allows, since a large frame delays others
+	frameHead = 9
+	// maxFrame is the largest payload. It is the smallest limit that HTTP/2 allows, since a large frame delays others.
+	maxFrame      = 16 << 10
 	defaultWindow = 65535
 	maxWindow     = 1<<31 - 1
 )
@@ -68,8 +69,9 @@ const (
 // String returns the code's name in lower case.
 func (c Code) String() string {
 	names := [...]string{
-		"no_error", "protocol_error", "internal_error", "flow_control_error", "settings_timeout", "stream_closed", "frame_size_error",
-		"refused_stream", "cancel", "compression_error", "connect_error", "enhance_your_calm", "inadequate_security", "http_1_1_required",
+		"no_error", "protocol_error", "internal_error", "flow_control_error", "settings_timeout", "stream_closed",
+		"frame_size_error", "refused_stream", "cancel", "compression_error", "connect_error", "enhance_your_calm",
+		"inadequate_security", "http_1_1_required",
 	}
 	if int(c) < len(names) {
 		return names[c]

@@ -11,7 +11,7 @@ import (
 // to grow its stack first, which takes a tenth of the work for a small request.
 const (
 	handlerIdle     = time.Second // a handler that was not needed for this long ends, and its stack is free
-	maxIdleHandlers = 64          // of a connection: few clients send more requests at once
+	maxIdleHandlers = 64          // per connection; few clients send more requests at once
 )
 
 // idleHandlers are the handlers of a connection that wait for a request, guarded by its mu. One timer
@@ -20,13 +20,14 @@ type idleHandlers struct {
 	waiting []*idleHandler // the last one gets the next request
 	unused  int            // the first ones of waiting, which were not needed since the timer was set
 	timer   *time.Timer    // runs endUnusedHandlers while a handler waits; nil = none has waited yet
-	streams []*Stream      // that have ended, to be used again: they would be most of the garbage of a request
+	streams []*Stream      // ended streams, kept for reuse: they would be most of a request's garbage
 }
 
-// keepStream keeps the memory of a stream whose handler has returned. Only one without a body is kept, and only if it has
-// ended well: then nobody else has waited for it.
+// keepStream keeps the memory of a stream whose handler has returned. It keeps only a stream that had no body and
+// has ended well, because no other goroutine has waited for such a stream.
 func (i *idleHandlers) keepStream(s *Stream) {
-	if s.err == nil && s.peerDone && s.received == 0 && len(i.streams) < maxIdleHandlers {
+	endedWell := s.err == nil && s.peerDone
+	if endedWell && s.received == 0 && len(i.streams) < maxIdleHandlers {
 		fields := s.Head.Fields[:0]
 		*s = Stream{}
 		s.Head.Fields = fields
@@ -41,7 +42,8 @@ func (i *idleHandlers) takeStream() *Stream {
 		return new(Stream)
 	}
 	s := i.streams[n]
-	i.streams[n], i.streams = nil, i.streams[:n]
+	i.streams[n] = nil
+	i.streams = i.streams[:n]
 	return s
 }
 

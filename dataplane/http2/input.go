@@ -22,7 +22,7 @@ func takeBuffer() *[]byte { return buffers.Get().(*[]byte) }
 // input reads from a connection. It holds a buffer only while there is something in it.
 type input struct {
 	conn         net.Conn
-	raw          syscall.RawConn // of a socket without TLS; else nil
+	raw          syscall.RawConn // the socket; nil with TLS
 	readCallback func(fd uintptr) bool
 	firstByte    [1]byte // first byte, if there is no raw
 
@@ -35,7 +35,8 @@ type input struct {
 }
 
 func (in *input) init(conn net.Conn, already []byte) {
-	in.conn, in.raw = conn, socket.Raw(conn)
+	in.conn = conn
+	in.raw = socket.Raw(conn)
 	in.readCallback = func(fd uintptr) bool {
 		in.buf = takeBuffer()
 		in.n, in.err = socket.TryRead(int(fd), *in.buf)

@@ -21,7 +21,7 @@ var outputBuffers = sync.Pool{New: func() any { return new([outputSize]byte) }}
 // output is the queued output of a connection, whose mu guards it.
 type output struct {
 	conn          *Conn
-	raw           syscall.RawConn // of a plain socket; else nil
+	raw           syscall.RawConn // nil unless the connection is a plain socket
 	writeCallback func(fd uintptr) bool
 	parts         [3][]byte // input of writeCallback
 	n             int       // result of writeCallback
@@ -36,7 +36,8 @@ type output struct {
 }
 
 func (o *output) init(c *Conn) {
-	o.conn, o.raw = c, socket.Raw(c.conn)
+	o.conn = c
+	o.raw = socket.Raw(c.conn)
 	o.writeCallback = func(fd uintptr) bool {
 		o.n, o.err = socket.TryWrite(int(fd), &o.parts)
 		return true
@@ -192,7 +193,11 @@ func (o *output) write(b []byte, n int) (taken int, err error) {
 		}
 		n, err = conn.Write(b)
 		taken += n
-		if err != nil && (o.raw == nil || !errors.Is(err, os.ErrDeadlineExceeded) || (n == 0 && cfg.Pauses.Excused(began) == 0)) {
+		if err == nil {
+			continue
+		}
+		isResumable := o.raw != nil && errors.Is(err, os.ErrDeadlineExceeded)
+		if !isResumable || (n == 0 && cfg.Pauses.Excused(began) == 0) {
 			return taken, err
 		}
 	}

@@ -17,7 +17,7 @@ func (c *Conn) handleData(f frame, p []byte) error {
 	defer c.mu.Unlock()
 	c.received += int64(f.length)
 	if c.received >= connWindow/2 {
-		c.out.buf = appendWindowUpdate(c.out.buf, 0, uint32(c.received)) // at most a frame more
+		c.out.buf = appendWindowUpdate(c.out.buf, 0, uint32(c.received)) // at most connWindow/2 plus a frame
 		c.received = 0
 	}
 	s := c.streams[f.stream]
@@ -142,7 +142,8 @@ func (c *Conn) handleHead(f frame, block []byte) error {
 
 // handleTrailers stores the trailer fields. c.mu is held.
 func (c *Conn) handleTrailers(s *Stream, f frame, h *Head) error {
-	if !f.has(flagEndStream) || c.decoder.malformed != "" || c.decoder.pseudoFields != 0 || h.TooLarge {
+	isMalformed := c.decoder.malformed != "" || c.decoder.pseudoFields != 0
+	if !f.has(flagEndStream) || isMalformed || h.TooLarge {
 		return streamError{ProtocolError, "trailers"}
 	}
 	s.trailers = slices.Clone(h.Fields)

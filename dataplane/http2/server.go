@@ -144,7 +144,8 @@ func (c *Conn) Leave() {
 	c.out.buf = appendGoAway(c.out.buf, maxWindow, NoError)
 	c.out.buf = appendPing(c.out.buf, false, []byte("leaving!"))
 	c.out.flushSoon()
-	_ = c.conn.SetReadDeadline(time.Now().Add(closeTimeout)) // in case it does not reply; an error shows in the next read
+	// The deadline is for a client that does not reply. An error in setting it shows in the next read.
+	_ = c.conn.SetReadDeadline(time.Now().Add(closeTimeout))
 }
 
 // sendLastGoAway sends the second GOAWAY, with the last stream that is served. c.mu is held.

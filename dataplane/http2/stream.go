@@ -48,7 +48,8 @@ func (e *LostError) Unwrap() error { return e.err }
 
 // Is implements the interface of errors.Is.
 func (e *LostError) Is(target error) bool {
-	return (e.notBegun && target == ErrNotBegun) || (e.announced && target == ErrLeaving)
+	return (e.notBegun && target == ErrNotBegun) ||
+		(e.announced && target == ErrLeaving)
 }
 
 var errPeerStopped = errors.New("the peer wants no more of the body")
@@ -81,14 +82,14 @@ type Stream struct {
 
 	charged    int       // bytes of the memory budget that the stream holds
 	readWaits  time.Time // since when the reader has waited under Limits.Read; zero if it is not waiting
-	writeWaits time.Time // the same for the writer
+	writeWaits time.Time // since when the writer has waited under Limits.Write; zero if it is not waiting
 
 	readingStopped bool   // StopReading was called
 	readWhole      bool   // see Config.ReadsWhole
 	body           pieces // received, not read yet
 	group          string // see SetGroup
 	windowSize     int    // receive window
-	windowLeft     int    // of the receive window, as the peer knows it
+	windowLeft     int    // what is left of the receive window, as the peer knows it
 	windowOwed     int    // read bytes that were not returned to the receive window yet
 	length         int64  // by Content-Length; -1 = unknown
 	received       int64
@@ -127,10 +128,10 @@ func (c *Conn) newStream(id uint32) *Stream {
 
 // Limits are the timeouts of a stream.
 type Limits struct {
-	Read  time.Duration // for Next and Answer, while no data is sent or received; 0 = none
-	Write time.Duration // the same for Write
+	Read  time.Duration // how long Next and Answer wait while no data is sent or received; zero means no limit
+	Write time.Duration // how long Write waits while no data is sent or received; zero means no limit
 
-	ReadBy, WriteBy time.Time // deadlines for the same; zero = none
+	ReadBy, WriteBy time.Time // deadlines for reading and writing; zero means none
 	Since           time.Time // if not zero, pauses of the process since then extend the deadlines
 }
 
@@ -346,7 +347,7 @@ func (s *Stream) grantWindow(more int) {
 		return
 	}
 	s.windowLeft += more
-	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) // at most maxStream
+	s.conn.out.buf = appendWindowUpdate(s.conn.out.buf, s.id, uint32(more)) // more is at most maxStreamWindow
 }
 
 // AwaitReset waits until the stream has ended early, up to the given time.
@@ -504,7 +505,10 @@ func (s *Stream) send(p []byte, last bool) (left int, err error) {
 		if err = s.sendErr(); err != nil {
 			break
 		}
-		if room := c.sendCapacity(); len(p) == 0 || (s.sendWindow > 0 && room > 0 && (turn || len(c.waiting) == 0)) {
+		room := c.sendCapacity()
+		isNext := turn || len(c.waiting) == 0
+		maySend := s.sendWindow > 0 && room > 0 && isNext
+		if len(p) == 0 || maySend {
 			n := min(len(p), maxFrame, int(min(s.sendWindow, maxFrame)), max(room, 0))
 			c.sendData(s, p[:n], last && n == len(p))
 			p = p[n:]

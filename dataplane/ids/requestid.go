@@ -8,7 +8,8 @@ import (
 // AppendRequestID appends a UUIDv7 (RFC 9562, section 5.7), which sorts by time: by milliseconds,
 // and then by 1/4096 of them (section 6.2, method 3).
 func AppendRequestID(dst []byte, now time.Time) []byte {
-	ns, b := uint64(now.UnixNano()), rand.Uint64()
+	ns := uint64(now.UnixNano())
+	b := rand.Uint64()
 	ms := ns / 1e6
 	a := ns % 1e6 << 12 / 1e6
 	const version, variant = 0x7000, 0x80000000

@@ -40,12 +40,28 @@ func ReadTrace(traceparent []byte, below uint64) (t Trace) {
 	return t
 }
 
+// isTraceparent reports whether p is a valid traceparent: version, trace id, parent id and flags.
+func isTraceparent(p []byte) bool {
+	if len(p) < 55 || p[2] != '-' || p[35] != '-' || p[52] != '-' {
+		return false
+	}
+	version := p[:2]
+	parent := p[36:52]
+	flags := p[53:55]
+	if !isLowerHex(version) || !isLowerHex(parent) || !isLowerHex(flags) {
+		return false
+	}
+	// Only later versions may have more fields.
+	endsProperly := len(p) == 55 || (string(version) != "00" && p[55] == '-')
+	if string(version) == "ff" || !endsProperly {
+		return false
+	}
+	return IsTraceID(p[3:35]) && !allZero(parent)
+}
+
 // Read is ReadTrace in place. t must be zero.
 func (t *Trace) Read(traceparent []byte, below uint64) {
-	if p := traceparent; len(p) >= 55 && p[2] == '-' && p[35] == '-' && p[52] == '-' &&
-		isLowerHex(p[:2]) && isLowerHex(p[36:52]) && isLowerHex(p[53:55]) &&
-		string(p[:2]) != "ff" && (len(p) == 55 || (string(p[:2]) != "00" && p[55] == '-')) &&
-		IsTraceID(p[3:35]) && !allZero(p[36:52]) {
+	if p := traceparent; len(p) > 0 && isTraceparent(p) {
 		copy(t.ID[:], p[3:35])
 		t.Parent = p[36:52]
 		flags := canonical.Unhex(p[54])
@@ -54,7 +70,8 @@ func (t *Trace) Read(traceparent []byte, below uint64) {
 		t.Continued = true
 		return
 	}
-	high, low := rand.Uint64(), rand.Uint64()|1 // never all zero
+	high := rand.Uint64()
+	low := rand.Uint64() | 1 // the id is never all zero
 	putHex(t.ID[:], uint32(high>>32))
 	putHex(t.ID[8:], uint32(high))
 	putHex(t.ID[16:], uint32(low>>32))

@@ -23,7 +23,7 @@ type Header struct {
 	Endpoints    uint64 // live.Upstream.Digest for the receiver's region; zero if the sender is older than 0.6.0
 	Route        []byte
 	Tenant       []byte // empty = unknown
-	Version      uint64 // of the sender's table
+	Version      uint64 // the version of the sender's table
 	Priority     failover.Priority
 	Attempt      int
 	Deadline     time.Duration // 0 = none
@@ -37,7 +37,7 @@ type Header struct {
 
 	TCP         bool           // the request asks for a connection to a TCP upstream
 	ClientPort  uint16         // only for TCP
-	Destination netip.AddrPort // to which the client has connected; only for TCP
+	Destination netip.AddrPort // the address that the client has connected to; only for TCP
 }
 
 // TCPUpgrade is the value of Upgrade in the request for a connection to a TCP upstream.
@@ -106,7 +106,8 @@ func Parse(value []byte) (Header, error) {
 			return Header{}, err
 		}
 	}
-	if l.Hop < 1 || len(l.Node) == 0 || len(l.Region) == 0 || len(l.Upstream) == 0 {
+	lacksName := len(l.Node) == 0 || len(l.Region) == 0 || len(l.Upstream) == 0
+	if l.Hop < 1 || lacksName {
 		return Header{}, errHeader
 	}
 	return l, nil

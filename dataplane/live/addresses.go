@@ -37,7 +37,7 @@ type AddressBook struct {
 }
 
 // NewAddressBook returns an address book for the endpoints of node. resolve looks up host names,
-// and servers are those for SRV lookups; nil = the system's.
+// and servers answer SRV lookups. If servers is nil, the system's servers are used.
 func NewAddressBook(node *endpoint.Node, resolve discovery.Lookup, servers *dns.ClientConfig, log zerolog.Logger) *AddressBook {
 	a := &AddressBook{node: node}
 	node.SharingChanged = a.markOutdated
@@ -63,7 +63,7 @@ func (a *AddressBook) setHosts(services []*routetable.Service, old *Table) {
 	names := map[string]bool{}
 	for _, service := range services {
 		if old != nil && a.hasCurrentPlaces(old.UpstreamByName[service.Name], service) {
-			continue // it has no host names
+			continue // the service has no host names
 		}
 		for _, address := range a.expand(service.Endpoints, service.Direct) {
 			if a.resolves(service, address) {
@@ -135,7 +135,8 @@ func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nod
 		if !address.Set && address.Region == region {
 			return nil
 		}
-		if !address.Set || a.EndpointSets == nil || (address.Region != "" && address.Region != region) {
+		isElsewhere := address.Region != "" && address.Region != region
+		if !address.Set || a.EndpointSets == nil || isElsewhere {
 			continue
 		}
 		for _, part := range a.EndpointSets.Find(address.Host) {
@@ -164,7 +165,10 @@ func (a *AddressBook) whyEmpty(address routetable.Address) string {
 
 // resolves reports whether an endpoint has a host name whose addresses are looked up.
 func (a *AddressBook) resolves(service *routetable.Service, address routetable.Address) bool {
-	if address.SRV || address.Set || address.Socket != "" || (!a.node.IsLocal(address) && !service.Direct) {
+	if address.SRV || address.Set || address.Socket != "" {
+		return false
+	}
+	if !a.node.IsLocal(address) && !service.Direct {
 		return false
 	}
 	_, err := netip.ParseAddr(address.Host)
@@ -194,7 +198,9 @@ func (a *AddressBook) hasCurrentPlaces(u *Upstream, service *routetable.Service)
 	})
 }
 
-func isSameSlice[E any](a, b []E) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+func isSameSlice[E any](a, b []E) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
+}
 
 // places returns the places of a service's endpoints, and their sources. previous is the upstream of the previous
 // table, or nil.

@@ -12,7 +12,7 @@ import (
 type keyAffinity struct {
 	region    int                  // the index in RegionPlan.Regions of the first region that gets requests
 	ring      *failover.Balancer   // over that region's endpoints
-	displaced failover.RegionSplit // for the keys whose endpoint is out of service
+	displaced failover.RegionSplit // splits the keys whose endpoint is out of service
 }
 
 // newKeyAffinity returns nil if the shares alone decide: when the upstream does not hash keys, when the region lacks

@@ -37,12 +37,12 @@ type AuthMethod struct {
 // AuthBuilder makes the authentication of rules.
 type AuthBuilder struct {
 	Keys  func(source string) *auth.Keys // see Credentials; nil = there are none
-	Users func(file string) *auth.Users  // the same
+	Users func(file string) *auth.Users  // see Credentials; if nil, there are no users
 
 	SharedSecret func(location string) *auth.Keys // see SharedSecrets; if nil, no such token is accepted
 
 	Resolve discovery.Lookup
-	Dialer  *dial.Dialer // to auth services
+	Dialer  *dial.Dialer // connects to auth services
 	Spawn   func(func())
 	Table   *atomic.Pointer[Table]
 
@@ -61,7 +61,8 @@ func (b *AuthBuilder) build(r *routetable.Rule, p *Table) (*Auth, error) {
 			if err != nil {
 				return a, err
 			}
-			m.Feature, a.CopiedHeaders = feature, append(a.CopiedHeaders, headers...)
+			m.Feature = feature
+			a.CopiedHeaders = append(a.CopiedHeaders, headers...)
 		}
 		a.Methods = append(a.Methods, m)
 		a.MissingChallenge = appendChallenge(a.MissingChallenge, m.challenge(false))
@@ -88,7 +89,7 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 		m.Policy = auth.Policy{Issuer: a.JWT.Issuer, Audience: a.JWT.Audience, AdditionalTypes: &a.JWT.AdditionalTypes}
 		var err error
 		if m.Policy.Algorithms, err = auth.ParseAlgorithms(a.JWT.Algorithms); err != nil {
-			m.Policy.Algorithms = 0 // from a newer version: accept no token
+			m.Policy.Algorithms = 0 // a newer version has written the list, so accept no token
 		}
 		switch {
 		case a.JWT.Secret != "" && b.SharedSecret != nil:
@@ -98,7 +99,8 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 		}
 	case a.Basic != nil:
 		m.Users = new(auth.Users)
-		m.basicChallenge = `Basic realm="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(cmp.Or(a.Basic.Realm, "meshgw")) + `", charset="UTF-8"`
+		realm := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(cmp.Or(a.Basic.Realm, "meshgw"))
+		m.basicChallenge = `Basic realm="` + realm + `", charset="UTF-8"`
 		if b.Users != nil {
 			m.Users = b.Users(a.Basic.File)
 		}

@@ -77,7 +77,8 @@ func (b *AuthBuilder) newService(address string) *AuthService {
 		a.Pool.Dial = func(context.Context) (net.Conn, error) { return nil, err }
 		return a
 	}
-	a.Host, a.Target = []byte(u.Host), []byte(u.RequestURI())
+	a.Host = []byte(u.Host)
+	a.Target = []byte(u.RequestURI())
 	port := uint64(80)
 	secure := (*tls.Config)(nil)
 	if u.Scheme == "https" {

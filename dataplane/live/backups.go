@@ -22,14 +22,16 @@ func (u *Upstream) IsIdleBackup(e *endpoint.Endpoint) bool {
 // isServedByBackup reports whether this node sends the requests for a region to a backup there.
 func (u *Upstream) isServedByBackup(region string) bool {
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
-		return e.Address.Backup > 0 && e.State.Region() == region && works(e) && !u.IsIdleBackup(e)
+		isBackupThere := e.Address.Backup > 0 && e.State.Region() == region
+		return isBackupThere && works(e) && !u.IsIdleBackup(e)
 	})
 }
 
 // works reports whether an endpoint is in service or has not been checked yet, and accepted the last connection. A failed
 // connection counts at once, so that requests do not fail while the breaker or the health check still collects failures.
 func works(e *endpoint.Endpoint) bool {
-	return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0 && e.State.HasNotFailed() && !e.CannotConnect()
+	mayGetRequests := e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
+	return mayGetRequests && e.State.HasNotFailed() && !e.CannotConnect()
 }
 
 // WithIdleBackups returns the tried endpoints together with the idle backups. It does not modify tried.

@@ -98,7 +98,9 @@ func IsWithheld(edit *routetable.HeaderEdit, f *message.Field) bool {
 
 // IsAdded reports whether edit adds a header called name.
 func IsAdded(edit *routetable.HeaderEdit, name []byte) bool {
-	return edit != nil && slices.ContainsFunc(edit.Add, func(f routetable.Field) bool { return message.EqualFold(name, f.Name) })
+	return edit != nil && slices.ContainsFunc(edit.Add, func(f routetable.Field) bool {
+		return message.EqualFold(name, f.Name)
+	})
 }
 
 // WithoutEdited removes the headers that edit removes or replaces, in place.

@@ -33,7 +33,7 @@ type Gate struct {
 
 	probedAt   time.Time
 	probeOnce  bool      // the endpoints are probed even if no request waits
-	probeUntil time.Time // the same, repeatedly
+	probeUntil time.Time // until then, the endpoints are probed repeatedly even if no request waits
 	usage
 }
 
@@ -152,7 +152,10 @@ func (g *Gate) Watch(now time.Time, isStopping bool) bool {
 
 func (g *Gate) needsProbe(now time.Time, isStopping bool) bool {
 	expected := g.probeOnce || now.Before(g.wantedUntil) || now.Before(g.probeUntil)
-	return g.IsClosed() && (g.queue.Queued.Load() > 0 || (!isStopping && expected))
+	if !g.IsClosed() {
+		return false
+	}
+	return g.queue.Queued.Load() > 0 || (!isStopping && expected)
 }
 
 // claimProbe reports whether a round of probes is due, and if so notes that it takes place.

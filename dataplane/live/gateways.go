@@ -55,9 +55,11 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	var offers []failover.Gateway
 	if g.planner.link != nil {
 		only := g.planner.addresses.onlyNodes(u.Service, g.region)
-		names, offers = mesh.viewFor(u).UsableGateways(u.Name, g.region, u.idleCapacity(g.region), func(node string) bool {
-			return mesh.Links[node] != "" && (u.Trial == "" || mesh.Trials[node] == u.Trial) && (only == nil || slices.Contains(only, node))
-		})
+		mayServe := func(node string) bool {
+			hasTable := u.Trial == "" || mesh.Trials[node] == u.Trial
+			return mesh.Links[node] != "" && hasTable && (only == nil || slices.Contains(only, node))
+		}
+		names, offers = mesh.viewFor(u).UsableGateways(u.Name, g.region, u.idleCapacity(g.region), mayServe)
 	}
 	var returning []string
 	for i, name := range names {
@@ -176,7 +178,9 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 	for _, e := range g.endpointOf {
 		before[e.Gateway] = e
 	}
-	g.names, g.weights, g.endpointOf = names, weights, map[*failover.Endpoint]*endpoint.Endpoint{}
+	g.names = names
+	g.weights = weights
+	g.endpointOf = map[*failover.Endpoint]*endpoint.Endpoint{}
 	g.configuredFor = linkConfiguration{}
 	var candidates []failover.Candidate
 	for i, name := range names {

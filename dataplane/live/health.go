@@ -55,7 +55,9 @@ func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
 func (u *Upstream) canWait(now time.Time, revision uint64) bool {
 	plan := u.RegionPlan.Load()
 	switch {
-	case plan == nil || !plan.isRecent(now, revision) || u.OnDemand != nil || !u.Shared.Traffic.isIdle():
+	case plan == nil, !plan.isRecent(now, revision):
+		return false
+	case u.OnDemand != nil, !u.Shared.Traffic.isIdle():
 		return false
 	case !plan.steady:
 		return u.isOnlyElsewhere(plan)
@@ -63,12 +65,14 @@ func (u *Upstream) canWait(now time.Time, revision uint64) bool {
 		return true
 	}
 	health, _ := u.LocalBalancer.Health()
-	return health == 1 && !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.IsHealthDue(now) })
+	isDue := func(e *endpoint.Endpoint) bool { return e.IsHealthDue(now) }
+	return health == 1 && !slices.ContainsFunc(u.Endpoints, isDue)
 }
 
 // isOnlyElsewhere reports whether this node connects to no endpoint of u itself, and waits for no gateway or region to recover.
 func (u *Upstream) isOnlyElsewhere(plan *RegionPlan) bool {
-	if u.Direct || slices.Contains(plan.Split.Held, true) || slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.Local }) {
+	isLocal := func(e *endpoint.Endpoint) bool { return e.Local }
+	if u.Direct || slices.Contains(plan.Split.Held, true) || slices.ContainsFunc(u.Endpoints, isLocal) {
 		return false
 	}
 	return !plan.Split.Dark || len(u.allGateways()) == 0
@@ -93,7 +97,8 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	}
 	wantsRequest := false
 	for _, e := range u.Endpoints {
-		if e.Unusable != "" || (e.Address.IsDrained() && !u.IsStrict()) { // a drained endpoint may still have connections to close
+		// A drained endpoint may still have connections to close.
+		if e.Unusable != "" || (e.Address.IsDrained() && !u.IsStrict()) {
 			continue
 		}
 		p.checkEndpoint(now, u, e, mesh, plan.probeReason(e.State.Region()))
@@ -103,7 +108,7 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	p.checkGateways(now, u, plan)
 }
 
-// checkEndpoint is checkEndpoints for one of them. reason is why it may have to be probed.
+// checkEndpoint is checkEndpoints for a single endpoint. reason is why e may have to be probed.
 func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint, mesh *Mesh, reason failover.ProbeReason) {
 	e.Reconnect(now)
 	if u.OnDemand == nil { // else it may just be stopped
@@ -175,7 +180,10 @@ func (p *RegionPlan) probeReason(region string) failover.ProbeReason {
 // IsPassedOver reports whether the plan sends all requests to regions that come after the given one.
 func (p *RegionPlan) IsPassedOver(region string) bool {
 	i := slices.IndexFunc(p.Regions, func(r PlannedRegion) bool { return r.Region == region })
-	return i >= 0 && !p.Split.Dark && !slices.ContainsFunc(p.Split.Shares[:i+1], func(share float64) bool { return share > 0 })
+	if i < 0 || p.Split.Dark {
+		return false
+	}
+	return !slices.ContainsFunc(p.Split.Shares[:i+1], func(share float64) bool { return share > 0 })
 }
 
 // Verdicts returns what this node reports on the endpoints of u: results of health checks,

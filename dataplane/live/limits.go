@@ -16,9 +16,9 @@ type Limit struct {
 	Quotas     []*quota.Limit // one for the rate, one for the concurrency, or either
 	Key        []routetable.KeyPart
 	Policy     []byte        // its part of RateLimit-Policy
-	XRateLimit bool          // also sent in X-RateLimit headers
+	XRateLimit bool          // the limit is also sent in X-RateLimit headers
 	Shadow     bool          // nothing is refused
-	Blocked    bool          // everything is
+	Blocked    bool          // everything is refused
 	Per        time.Duration // the unit of its rate
 	Replaces   []string      // limits that do not apply to a call of the rate limit service if this limit does
 	Counts     *limitCounts
@@ -27,7 +27,7 @@ type Limit struct {
 	ByTenant map[string]*Limit // the limits that replace this limit for the tenants in tenant_rates; see For
 
 	rule     *routetable.LimitRule
-	ownRates map[*routetable.LimitRule]*Limit // for each of rule.OwnRates
+	ownRates map[*routetable.LimitRule]*Limit // the limit for each of rule.OwnRates
 }
 
 // For returns the limit that counts the requests of a tenant in place of l, as routetable.LimitRule.For selects it.
@@ -42,7 +42,7 @@ func (l *Limit) For(t *Tenant) *Limit {
 // limitCounts is what a limit keeps when the table changes.
 type limitCounts struct {
 	Allowed, Refused atomic.Uint64
-	WouldRefuse      atomic.Uint64 // while it was a shadow
+	WouldRefuse      atomic.Uint64 // requests that the limit would have refused while it was a shadow
 
 	// Deprecated: ChargedLater is never set, because a limit no longer remembers how it is charged.
 	ChargedLater atomic.Bool
@@ -52,7 +52,7 @@ type limitCounts struct {
 type Tenant struct {
 	*routetable.TenantRule
 	Limit       *Limit // nil = none
-	ShadowLimit *Limit // the same
+	ShadowLimit *Limit // nil unless the tenant's limit is a shadow
 }
 
 // tenantIsolated is the when_isolated of tenants' limits: the same as the default of others.
@@ -82,8 +82,15 @@ func (p *Table) addLimits(old *Table, trial string) {
 		live := &Tenant{TenantRule: t}
 		if t.N > 0 || t.Concurrency > 0 {
 			name := TenantLimit(t.Name)
-			limit := newLimit(before[name], nil, quota.Limit{Name: name, Hold: quota.HoldAuto, Isolated: tenantIsolated, Trial: trial},
-				&routetable.LimitRule{N: t.N, Per: t.Per, Burst: t.Burst, Concurrency: t.Concurrency, XHeaders: true, Shadow: t.Shadow})
+			base := quota.Limit{Name: name, Hold: quota.HoldAuto, Isolated: tenantIsolated, Trial: trial}
+			limit := newLimit(before[name], nil, base, &routetable.LimitRule{
+				N:           t.N,
+				Per:         t.Per,
+				Burst:       t.Burst,
+				Concurrency: t.Concurrency,
+				XHeaders:    true,
+				Shadow:      t.Shadow,
+			})
 			p.Limits = append(p.Limits, limit)
 			if t.Shadow {
 				live.ShadowLimit = limit

@@ -103,7 +103,10 @@ func (p *Table) formerAt(now time.Time) formerUpstreams {
 // this order, the upstream with the request's name, the other upstreams of its route, and the upstreams of recent tables.
 func (p *Table) Linked(l *link.Header) *Upstream {
 	fits := func(u *Upstream) bool {
-		return u != nil && (u.Protocol == routetable.TCP) == l.TCP && (l.Endpoints == 0 || u.Digest(p.region) == l.Endpoints)
+		if u == nil || (u.Protocol == routetable.TCP) != l.TCP {
+			return false
+		}
+		return l.Endpoints == 0 || u.Digest(p.region) == l.Endpoints
 	}
 	if p.HasTrial(l.Trial) {
 		if u := p.Trial.Live.UpstreamByName[string(l.Upstream)]; fits(u) {

@@ -9,11 +9,12 @@ import (
 // Mesh is what this node knows of the other nodes at one moment. It is never modified.
 type Mesh struct {
 	View      *failover.View           // nodes are identified by name
-	RoundTrip map[string]time.Duration // to the nearest node of each other region
+	RoundTrip map[string]time.Duration // the round-trip time to the nearest node of each other region
 	Links     map[string]string        // by node: host:port of the listener for other gateways, if it has one
 	Trials    map[string]string        // by node: Trial.Ref of the table on trial that it has, if any
 	Older     map[string]bool          // the nodes before version 0.6.0, which rely on the sender to queue forwarded requests
-	Words     uint64                   // only compared: it has another value after nodes or their reports on endpoints have changed
+	// Words changes whenever the nodes or their reports on endpoints change. It is only compared.
+	Words uint64
 
 	// Doubted has the gateways that gossip has just marked as failed, with the time of that failure. They may still
 	// refute it, so Links and ViewWithDoubted include them. ViewWithDoubted is nil if there are none.

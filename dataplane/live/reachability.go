@@ -74,7 +74,8 @@ func (p *Planner) applyReachability(now time.Time, e *endpoint.Endpoint) {
 // watchLinks has the links to an upstream's remote gateways watched while requests leave this region. The links
 // to all its regions are watched together, so a request never has to try one lost gateway after another.
 func (p *Planner) watchLinks(now time.Time, plan *RegionPlan, gateways []*endpoint.Endpoint) {
-	isInUse := !plan.steady || slices.ContainsFunc(gateways, func(e *endpoint.Endpoint) bool { return e.State.HasWaiting() })
+	hasWaiting := func(e *endpoint.Endpoint) bool { return e.State.HasWaiting() }
+	isInUse := !plan.steady || slices.ContainsFunc(gateways, hasWaiting)
 	if !isInUse {
 		return
 	}

@@ -28,7 +28,7 @@ import (
 type Planner struct {
 	region    string // this node's
 	Mesh      atomic.Pointer[Mesh]
-	alone     *failover.View // for endpoints that no other node reports on
+	alone     *failover.View // the view for endpoints that no other node reports on
 	node      *endpoint.Node
 	addresses *AddressBook
 	link      func(node string) *tls.Config // see dataplane.Config.Link
@@ -41,7 +41,11 @@ type Planner struct {
 // NewPlanner returns the planner of a node that knows no other.
 func NewPlanner(name string, node *endpoint.Node, addresses *AddressBook, link func(node string) *tls.Config, log zerolog.Logger) *Planner {
 	p := &Planner{region: node.Region, node: node, addresses: addresses, link: link, log: log}
-	p.standby = standby{wanted: make(chan struct{}, 1), held: map[string]bool{}, probing: map[*failover.Endpoint]bool{}}
+	p.standby = standby{
+		wanted:  make(chan struct{}, 1),
+		held:    map[string]bool{},
+		probing: map[*failover.Endpoint]bool{},
+	}
 	p.links = p.newMonitor()
 	p.alone = failover.NewView(failover.Peer{ID: name, Region: node.Region, Ready: true}, nil)
 	p.Mesh.Store(&Mesh{View: p.alone})
@@ -71,7 +75,7 @@ type PlannedRegion struct {
 	Region       string
 	Available    bool               // healthy, reachable, and with free capacity
 	isLastResort bool               // like Available, but its nodes are draining, overloaded or lost
-	FreeCapacity float64            // of its remote gateways, in requests/s; 0 if it is reached directly
+	FreeCapacity float64            // requests/s that its gateways can take; 0 if it is reached directly
 	balancer     *failover.Balancer // over its endpoints, or over its remote gateways
 	endpointOf   map[*failover.Endpoint]*endpoint.Endpoint
 
@@ -124,7 +128,8 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 		plan.Regions = append(plan.Regions, planned)
 		regions = append(regions, state)
 	}
-	plan.Split, u.Shared.recoveries = failover.SplitByRegion(now, mesh.View.Demand(u.Name, rates.demand()), regions, u.Shared.recoveries)
+	demand := mesh.View.Demand(u.Name, rates.demand())
+	plan.Split, u.Shared.recoveries = failover.SplitByRegion(now, demand, regions, u.Shared.recoveries)
 	// If no region is usable, reject nothing: requests then test whether endpoints have recovered.
 	if !plan.Split.Dark {
 		plan.rejectShares = failover.Refuse(plan.Split.Refused, rates.fromClients)
@@ -165,7 +170,8 @@ func (p *Planner) updateRegion(
 	case name == p.region:
 		planned.balancer = u.LocalBalancer
 		state.Health, state.Unchecked = planned.balancer.Health()
-		state.New, state.Intact = !planned.balancer.HasServed(), !planned.balancer.HasLostEndpoint()
+		state.New = !planned.balancer.HasServed()
+		state.Intact = !planned.balancer.HasLostEndpoint()
 		state.Answers = u.hasLocal((*failover.Endpoint).NeedsRequestProbe)
 		if u.hasLocal((*failover.Endpoint).SeemsRecovered) {
 			state.Unchecked = 1 // like an endpoint that only fails its check, it is better than one that fails requests
@@ -372,9 +378,12 @@ func (p *RegionPlan) HasOtherRegion() bool { return p.HasAvailableOutside(p.Regi
 // HasUsable reports whether an endpoint that is in service and not in tried could take a request. With localOnly,
 // other regions don't count.
 func (u *Upstream) HasUsable(tried []*failover.Endpoint, localOnly bool) bool {
-	return u.LocalBalancer.AnyUsable(tried) || (!localOnly && slices.ContainsFunc(u.RegionPlan.Load().Regions, func(r PlannedRegion) bool {
+	if u.LocalBalancer.AnyUsable(tried) {
+		return true
+	}
+	return !localOnly && slices.ContainsFunc(u.RegionPlan.Load().Regions, func(r PlannedRegion) bool {
 		return r.Available && r.balancer != nil && r.balancer.AnyUsable(tried)
-	}))
+	})
 }
 
 // Rejects reports whether a request of priority p must be rejected. If all regions together

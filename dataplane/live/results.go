@@ -57,7 +57,8 @@ func (p *RegionPlan) PickToTestRegion(now time.Time, key, client uint64) *endpoi
 	}
 	for i, move := range p.Split.Moves {
 		r := &p.Regions[i]
-		if move.Probe && r.results != nil && !p.isHopeless(client) && r.results.judge.ClaimProbe(now) {
+		needsTest := move.Probe && r.results != nil
+		if needsTest && !p.isHopeless(client) && r.results.judge.ClaimProbe(now) {
 			return r.Pick(now, key, nil)
 		}
 	}

@@ -124,7 +124,9 @@ func (p *Planner) startCandidates(u *Upstream) (all []*endpoint.Endpoint) {
 	}
 	for _, e := range u.Endpoints {
 		p.addresses.hosts.Hurry(e.Address.Host)
-		if (e.Local || u.Direct) && e.Unusable == "" && e.Address.Weight > 0 && listed[e.Address.HostPort] {
+		isReachedDirectly := e.Local || u.Direct
+		mayGetRequests := e.Unusable == "" && e.Address.Weight > 0
+		if isReachedDirectly && mayGetRequests && listed[e.Address.HostPort] {
 			all = append(all, e)
 		}
 	}

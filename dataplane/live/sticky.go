@@ -28,7 +28,8 @@ type StickyCookies struct {
 }
 
 const (
-	stickyBytes = 16 // of the HMAC; the secret has as many
+	// stickyBytes is the length of the truncated HMAC, and of its key.
+	stickyBytes = 16
 
 	// urlPart is how many characters all addresses of a host name share in a session id. Nodes of other regions don't
 	// know the addresses, and find the region by this part. Only session ids in a header have it.
@@ -77,7 +78,8 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 	byHeader := u.Sticky != nil && u.Sticky.Header != ""
 	for _, e := range u.Endpoints {
 		name := stickyValue(secret, u.Name, e.Address.URL)
-		t.Endpoints[name], t.Values[e] = e, name
+		t.Endpoints[name] = e
+		t.Values[e] = name
 		if byHeader && !e.Local && !u.Direct {
 			t.remote[name[:urlPart]] = e
 		}
@@ -89,7 +91,8 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 			if byHeader {
 				name = t.Values[e][:urlPart] + name[urlPart:]
 			}
-			t.Endpoints[name], t.Values[e] = e, name
+			t.Endpoints[name] = e
+			t.Values[e] = name
 			if e.Created.Before(oldest.Created) {
 				oldest = e
 			}

@@ -33,7 +33,7 @@ type Table struct {
 	authServices   map[string]*AuthService // by URL
 	Trial          *Trial                  // a table on trial beside this one; nil = none
 
-	region  string        // of this node
+	region  string        // this node's region
 	stored  StoredTenants // may be nil
 	former  atomic.Pointer[formerUpstreams]
 	retired chan struct{}
@@ -65,7 +65,9 @@ type Target struct {
 	weight   int
 	Series   metrics.SeriesByRegion
 	Latency  *failover.TypicalLatency
-	Rule     *Rule // with the header changes of this upstream, or the response if there is none; nil = it has neither
+	// Rule is the rule with this upstream's header changes, or with the response if the target has no upstream. It is
+	// nil if the target has neither.
+	Rule *Rule
 }
 
 // Retire closes what p has and the next table has not.
@@ -114,7 +116,7 @@ func (p *Table) differingFrom(other *Table) (differing []*Upstream) {
 
 // Builder adds the live state to route tables.
 type Builder struct {
-	Region          string // of this node
+	Region          string // this node's region
 	Metrics         *metrics.Requests
 	Auth            AuthBuilder
 	Regions         *Planner
@@ -192,7 +194,13 @@ func (b *Builder) completeUpstream(u *Upstream) {
 		Rule:             &routetable.Rule{},
 		NoUpstreamSeries: b.Metrics.Unrouted,
 		Traffic:          b.UnroutedTraffic,
-		Targets:          []*Target{{Upstream: u, Timeouts: u.Timeouts, Retries: u.RetryPolicy(nil), Series: b.seriesOf("", u), Latency: u.Shared.latencies.of("")}},
+		Targets: []*Target{{
+			Upstream: u,
+			Timeouts: u.Timeouts,
+			Retries:  u.RetryPolicy(nil),
+			Series:   b.seriesOf("", u),
+			Latency:  u.Shared.latencies.of(""),
+		}},
 	}
 	b.Regions.UpdatePlan(time.Now(), u)
 }
@@ -233,7 +241,8 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 	case !b.HasLimiter && len(p.Limits) > 0:
 		live.Unservable = "The route table has limits, but this node has no rate limiter."
 	case len(missing) > 0:
-		live.Unservable = "The route has settings that this gateway does not support: " + strings.Join(missing, ", ") + "."
+		names := strings.Join(missing, ", ")
+		live.Unservable = "The route has settings that this gateway does not support: " + names + "."
 	}
 	for m, at := r.Mirror, &live.Mirror; m != nil; m, at = m.Next, &(*at).Next {
 		*at = &Mirror{Upstream: p.UpstreamByName[m.Upstream.Name], Percent: m.Percent}
@@ -256,7 +265,8 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 	for i, target := range slices.Concat(r.Targets, r.Answers) {
 		if target.Rule != nil {
 			own := *live
-			own.Rule, own.ReplacedHeaders = target.Rule, ReplacedGatewayHeaders(target.Rule.RequestHeaders)
+			own.Rule = target.Rule
+			own.ReplacedHeaders = ReplacedGatewayHeaders(target.Rule.RequestHeaders)
 			live.shares[i].Rule = &own
 		}
 	}

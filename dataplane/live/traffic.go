@@ -18,7 +18,7 @@ import (
 type Traffic struct {
 	FromClients     [failover.Priorities]atomic.Uint64 // requests of this node's own clients
 	ForwardedIn     atomic.Uint64                      // requests forwarded by nodes of other regions, except those that found no endpoint
-	ForwardedServed atomic.Uint64                      // of these, the ones that got a connection slot
+	ForwardedServed atomic.Uint64                      // the requests in ForwardedIn that got a connection slot
 
 	mu       sync.Mutex // guards the rest
 	at       time.Time
@@ -167,7 +167,8 @@ func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
 	standby := 0
 	for _, e := range u.Endpoints {
 		switch {
-		case !e.Local || e.Unusable != "" || e.Sharing <= 0 || e.Address.Weight <= 0 || u.IsIdleBackup(e):
+		case !e.Local, e.Unusable != "":
+		case e.Sharing <= 0, e.Address.Weight <= 0, u.IsIdleBackup(e):
 		case e.State.State(now).Status == failover.Closed, e.State.OnlyNew(), withLastResort && e.State.IsLastResort():
 			sum += e.Connections(u.MaxConnections)
 		case u.IsStrict() && e.State.FailsChecks():
@@ -191,7 +192,10 @@ func (p *Planner) capacityInAdvance(u *Upstream, mesh *Mesh) int {
 	isHere := func(e *endpoint.Endpoint) bool {
 		return e.Address.Region == p.region && (!e.Address.Set || len(mesh.Older) > 0)
 	}
-	if !u.Failover || u.Direct || slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.Service, p.region) != nil {
+	if !u.Failover || u.Direct {
+		return 0
+	}
+	if slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.Service, p.region) != nil {
 		return 0
 	}
 	return u.MaxConnections

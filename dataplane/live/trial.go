@@ -31,7 +31,7 @@ func servicesOf(table *routetable.Table, t *TrialTable) []*routetable.Service {
 type Trial struct {
 	*TrialTable
 	Live       *Table      // has only the upstreams of rules that differ
-	maintained []*Upstream // of both tables
+	maintained []*Upstream // the upstreams of both tables
 }
 
 // buildTrial returns the live state of a trial beside the live table p. It takes over from old, the
@@ -196,8 +196,13 @@ func (p *Table) NamesStayIn(next *Table) bool {
 	}
 	was := p.Compiled
 	is := next.Compiled
-	return was == is || (isSubsequence(was.Rules(), is.Rules(), func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }) &&
-		isSubsequence(was.Services(), is.Services(), func(a, b *routetable.Service) bool { return a.Name == b.Name }))
+	if was == is {
+		return true
+	}
+	isSameRule := func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }
+	isSameService := func(a, b *routetable.Service) bool { return a.Name == b.Name }
+	return isSubsequence(was.Rules(), is.Rules(), isSameRule) &&
+		isSubsequence(was.Services(), is.Services(), isSameService)
 }
 
 // isSubsequence reports whether all has the elements of part, in the same order.
@@ -218,5 +223,7 @@ func (p *Table) HasUpstreams(r *routetable.Rule) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(r.Targets, func(t routetable.Target) bool { return p.UpstreamByName[t.Upstream.Name] == nil })
+	return !slices.ContainsFunc(r.Targets, func(t routetable.Target) bool {
+		return p.UpstreamByName[t.Upstream.Name] == nil
+	})
 }

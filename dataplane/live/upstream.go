@@ -17,17 +17,17 @@ import (
 type Upstream struct {
 	*routetable.Service
 	places          []endpoint.Place
-	sources         placeSources         // of places; only Builder.Build uses it
+	sources         placeSources         // where places came from; only Builder.Build uses it
 	Endpoints       []*endpoint.Endpoint // one for each of places
 	siblings        []endpoint.Siblings
 	EndpointOf      map[*failover.Endpoint]*endpoint.Endpoint
 	LocalBalancer   *failover.Balancer            // over the endpoints of this region
 	remoteBalancers map[string]*failover.Balancer // by region, if the upstream is reached directly or hashes keys
-	otherRegions    []string                      // that have endpoints
+	otherRegions    []string                      // the other regions that have endpoints
 	digests         map[string]uint64             // by region; see Digest
 	RegionPlan      atomic.Pointer[RegionPlan]
 	stickyCookies   atomic.Pointer[StickyCookies]
-	ForwardedRule   *Rule // for requests that gateways of other regions forward
+	ForwardedRule   *Rule // the rule for requests that other regions forward
 	Shared          *UpstreamState
 
 	Trial        string // the trial that it belongs to; empty = the table in use
@@ -68,7 +68,8 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 		return previous
 	}
 	places, sources := p.addresses.places(service, previous)
-	if previous != nil && previous.Service == service && slices.Equal(previous.places, places) && previous.fits(service) {
+	isSameService := previous != nil && previous.Service == service
+	if isSameService && slices.Equal(previous.places, places) && previous.fits(service) {
 		previous.sources = sources
 		return previous
 	}
@@ -150,7 +151,8 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 func (p *Planner) newEndpoint(u *Upstream, place endpoint.Place, replaced *endpoint.Endpoint) *endpoint.Endpoint {
 	e := p.node.New(u.Service, place, u.Shared.Pending)
 	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
-	if u.Check != nil && (e.Local || u.Direct) && (replaced == nil || replaced.State.IsNew() || replaced.State.FailsChecks()) {
+	isCheckedHere := u.Check != nil && (e.Local || u.Direct)
+	if isCheckedHere && (replaced == nil || replaced.State.IsNew() || replaced.State.FailsChecks()) {
 		e.State.AwaitFirstCheck(e.Created) // Configure undoes this for an endpoint that skips the check
 		e.State.SetUnchecked(u.OnDemand == nil && (replaced == nil || replaced.State.OnlyUnchecked()))
 	}

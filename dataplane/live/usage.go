@@ -4,8 +4,9 @@ import "time"
 
 // usage is when the upstream was last used. It is found by looking at counters, so that it costs requests nothing.
 type usage struct {
-	usedAt   time.Time
-	requests uint64 // that there were then
+	usedAt time.Time
+	// requests is the upstream's total number of requests at usedAt.
+	requests uint64
 }
 
 // look notes how many requests there were in all, and whether some are in progress.

@@ -17,13 +17,19 @@ func (m *Matcher) CheckCertificate(x *exchange.Exchange) bool {
 		return true
 	}
 	table := m.Table.Load().Compiled
-	if x.Secure && table.MatchTCP(x.Listener, x.Host) != nil { // browsers reuse a connection for all names in its certificate
+	// Browsers reuse a connection for all names in its certificate.
+	if x.Secure && table.MatchTCP(x.Listener, x.Host) != nil {
 		return x.Result.Reject(exchange.Misdirected())
 	}
 	if table.RequiresCertificate(x.Listener) {
 		switch {
 		case x.ConnCert == nil: // the connection is older than the requirement
-			return x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 421, Detail: "This port requires a client certificate: open a new connection.", Close: true})
+			return x.Result.Reject(problem.Error{
+				Code:   problem.BadRequest,
+				Status: 421,
+				Detail: "This port requires a client certificate: open a new connection.",
+				Close:  true,
+			})
 		case !table.TrustsCertificate(x.Listener, x.ConnCert.ServerName(), x.Host):
 			return x.Result.Reject(exchange.Misdirected())
 		}
@@ -38,7 +44,10 @@ func (m *Matcher) CheckCertificate(x *exchange.Exchange) bool {
 // limitCertificateToOwner removes a certificate that the listener of a program has verified, if the
 // route does not trust that listener's CAs.
 func (m *Matcher) limitCertificateToOwner(x *exchange.Exchange) {
-	if x.ClientCert != nil && x.ClientCert == x.ConnCert && !m.Table.Load().Compiled.TrustsListener(x.Rule.Rule, x.Listener) {
+	if x.ClientCert == nil || x.ClientCert != x.ConnCert {
+		return
+	}
+	if !m.Table.Load().Compiled.TrustsListener(x.Rule.Rule, x.Listener) {
 		x.ClientCert = nil
 	}
 }

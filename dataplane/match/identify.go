@@ -16,9 +16,10 @@ import (
 
 // Identifier determines who has sent a request, and its ids.
 type Identifier struct {
-	TrustedProxies                                []netip.Prefix // see dataplane.Config
-	ForwardedHost, ForwardedPrefix, ForwardedCert string         // the same
-	ForwardedHeaders                              []string       // the same
+	// These fields are copies of the fields in dataplane.Config.
+	TrustedProxies                                []netip.Prefix
+	ForwardedHost, ForwardedPrefix, ForwardedCert string
+	ForwardedHeaders                              []string
 
 	Via          []byte // this node's name in Via
 	SampledBelow uint64 // traces started by this node are sampled if their id is below this
@@ -74,7 +75,10 @@ func (id *Identifier) checkLoop(x *exchange.Exchange) bool {
 	if passes < maxVisits {
 		return true
 	}
-	return x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "Routing loop: the request has passed this node 10 times."})
+	return x.Result.Reject(problem.Error{
+		Code:   problem.ForwardLoop,
+		Detail: "Routing loop: the request has passed this node 10 times.",
+	})
 }
 
 // IsTrustedProxy reports whether ip is that of a trusted proxy.
@@ -91,11 +95,22 @@ func (id *Identifier) IdentifyLinked(x *exchange.Exchange) bool {
 	l, err := link.Parse(value)
 	switch {
 	case count != 1 || err != nil:
-		return x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "This port is for other gateways only: the x-meshgw-link header is missing or malformed.", Close: true})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Detail: "This port is for other gateways only: the x-meshgw-link header is missing or malformed.",
+			Close:  true,
+		})
 	case !isLinkFrom(l.Node, x.Certificate):
-		return x.Result.Reject(problem.Error{Code: problem.Denied, Detail: "The certificate of the mesh link belongs to another node.", Close: true})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.Denied,
+			Detail: "The certificate of the mesh link belongs to another node.",
+			Close:  true,
+		})
 	case l.Hop > 1:
-		return x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "The request was already forwarded by another gateway."})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.ForwardLoop,
+			Detail: "The request was already forwarded by another gateway.",
+		})
 	case !id.checkLoop(x):
 		return false
 	}

@@ -19,7 +19,9 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 		x.Path = path // the upstream still gets the parameters
 		return m.Match(x)
 	}
-	return x.Result.Reject(*problem.Invalid(400, "The path has a semicolon or ends with a line break. Some servers ignore that part, and would serve a path that is protected."))
+	const detail = "The path has a semicolon or ends with a line break. " +
+		"Some servers ignore that part, and would serve a path that is protected."
+	return x.Result.Reject(*problem.Invalid(400, detail))
 }
 
 // protectedPath calls routetable.Table.ProtectedPath if a lenient server would ignore a part of the path. An escaped

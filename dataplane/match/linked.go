@@ -33,7 +33,10 @@ func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
 	}
 	x.Table = p
 	if u == nil || (l.TCP && x.Upgrade == nil) {
-		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: "The route table of this gateway does not have the upstream with these endpoints."})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.NoHealthyUpstream,
+			Detail: "The route table of this gateway does not have the upstream with these endpoints.",
+		})
 	}
 	x.Rule = u.ForwardedRule
 	x.Target = u.ForwardedRule.Targets[0]

@@ -36,14 +36,22 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 	case http.StatusMisdirectedRequest:
 		return x.Result.Reject(exchange.Misdirected())
 	default:
-		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This port does not serve the host of the request."})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.NoRoute,
+			Detail: "This port does not serve the host of the request.",
+		})
 	}
 	hit, ok := m.find(x, p)
 	switch {
 	case ok:
 	case len(p.Compiled.Rules()) == 0:
 		again := message.Append(nil, "retry-after", []byte("1"))
-		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Status: 503, Detail: "This gateway has no routes yet.", Fields: again})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.NoRoute,
+			Status: 503,
+			Detail: "This gateway has no routes yet.",
+			Fields: again,
+		})
 	default:
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the request."})
 	}
@@ -56,23 +64,33 @@ func (m *Matcher) Match(x *exchange.Exchange) bool {
 		}
 	}
 	if !hit.Rule.AcceptsPath(x.Path) {
-		detail := "The path has an encoded slash or backslash (%2F, %5C). The route allows them if it has encoded_slashes: same_route or keep."
+		detail := "The path has an encoded slash or backslash (%2F, %5C). " +
+			"The route allows them if it has encoded_slashes: same_route or keep."
 		if !canonical.HasEscapedSlash(x.Path) {
 			detail = "The path_template of the route would make a path with dot segments of this one."
 		}
 		return x.Result.Reject(*problem.Invalid(400, detail))
 	}
 	if !x.Preflight && !p.Compiled.AcceptsEncodedSlashes(request, hit.Rule) {
-		return x.Result.Reject(*problem.Invalid(400, "The path has an encoded slash or backslash (%2F, %5C). Read as a slash, it makes a path that does not belong to this route."))
+		const detail = "The path has an encoded slash or backslash (%2F, %5C). " +
+			"Read as a slash, it makes a path that does not belong to this route."
+		return x.Result.Reject(*problem.Invalid(400, detail))
 	}
 	if x.Upgrade != nil && !hit.Rule.AcceptsUpgrade(x.Upgrade) {
-		return x.Result.Reject(problem.Error{Code: problem.Denied, Detail: "The route does not allow the protocol that Upgrade names."})
+		return x.Result.Reject(problem.Error{
+			Code:   problem.Denied,
+			Detail: "The route does not allow the protocol that Upgrade names.",
+		})
 	}
-	if len(x.UpstreamPath) > 1 && x.UpstreamPath[1] == '/' && !x.Preflight && !isSafeDoubleSlash(p, request, hit.Rule) {
+	hasDoubleSlash := len(x.UpstreamPath) > 1 && x.UpstreamPath[1] == '/'
+	if hasDoubleSlash && !x.Preflight && !isSafeDoubleSlash(p, request, hit.Rule) {
 		if hit.Rule.Spec.LeadingSlashes != "merge" {
-			return x.Result.Reject(*problem.Invalid(400, "The path begins with two slashes. Some servers read a host name there, and would serve a path that belongs to another route."))
+			const detail = "The path begins with two slashes. " +
+				"Some servers read a host name there, and would serve a path that belongs to another route."
+			return x.Result.Reject(*problem.Invalid(400, detail))
 		}
-		x.UpstreamPath = x.UpstreamPath[len(x.UpstreamPath)-len(bytes.TrimLeft(x.UpstreamPath, "/"))-1:]
+		slashes := len(x.UpstreamPath) - len(bytes.TrimLeft(x.UpstreamPath, "/"))
+		x.UpstreamPath = x.UpstreamPath[slashes-1:]
 	}
 	x.Priority = failover.Priority(x.Rule.Priority)
 	x.ReplacedHeaders = x.Rule.ReplacedHeaders

@@ -19,7 +19,8 @@ const (
 // are then matched as those of the HTTPS listener. The listeners of a route table have no such counterpart.
 func (m *Matcher) find(x *exchange.Exchange, p *live.Table) (hit routetable.Hit, ok bool) {
 	hit, ok = m.findOnce(x, p)
-	if ok && x.HTTPS && x.Scratch.Match.Listener == httpListener && leadsBack(x, hit, true) {
+	isHTTPSAtProxy := x.HTTPS && x.Scratch.Match.Listener == httpListener
+	if ok && isHTTPSAtProxy && leadsBack(x, hit, true) {
 		x.Scratch.Match.Listener = httpsListener
 		return m.findOnce(x, p)
 	}
@@ -53,8 +54,12 @@ func redirectLoop(x *exchange.Exchange, hit routetable.Hit) *problem.Error {
 	if leadsBack(x, hit, x.HTTPS) {
 		return &problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to the URL that was requested."}
 	}
-	if scheme, _ := x.Find(message.XForwardedProto); !x.Trusted && !x.HTTPS && message.EqualFold(scheme, "https") && leadsBack(x, hit, true) {
-		return &problem.Error{Code: problem.RedirectLoop, Detail: "The route redirects to HTTPS. A proxy reports that the client already uses HTTPS, but that proxy is not in --trusted-proxies."}
+	scheme, _ := x.Find(message.XForwardedProto)
+	hasUntrustedClaim := !x.Trusted && !x.HTTPS && message.EqualFold(scheme, "https")
+	if hasUntrustedClaim && leadsBack(x, hit, true) {
+		const detail = "The route redirects to HTTPS. " +
+			"A proxy reports that the client already uses HTTPS, but that proxy is not in --trusted-proxies."
+		return &problem.Error{Code: problem.RedirectLoop, Detail: detail}
 	}
 	return nil
 }

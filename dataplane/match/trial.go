@@ -32,7 +32,10 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
 	bucket := t.Split.Bucket(m.trialKey(x, p))
 	previewed := isPreview(t, x)
-	if (bucket < 0 && !previewed) || (!t.All && m.routingIn(x, t.Live) == m.routingIn(x, p)) {
+	if bucket < 0 && !previewed {
+		return
+	}
+	if !t.All && m.routingIn(x, t.Live) == m.routingIn(x, p) {
 		return
 	}
 	x.Trial = t

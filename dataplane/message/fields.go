@@ -84,7 +84,9 @@ func (f *Field) parse(b []byte) (size int) {
 	if !hasLineEnd(b[end:]) {
 		return 0
 	}
-	if text := b[colon+1 : end]; len(text) > 1 && text[0] == ' ' && text[1] > ' ' && text[len(text)-1] > ' ' {
+	text := b[colon+1 : end]
+	// Usually, one space precedes the value and no blank follows it.
+	if len(text) > 1 && text[0] == ' ' && text[1] > ' ' && text[len(text)-1] > ' ' {
 		f.Value = text[1:]
 		f.line = uint32(end + 2)
 	} else {

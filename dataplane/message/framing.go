@@ -4,8 +4,8 @@ import "errors"
 
 // Values for the length of a body that is not known in advance.
 const (
-	Chunked    = -1 // until the last chunk
-	UntilClose = -2 // until the connection ends; responses only
+	Chunked    = -1 // the body ends with the last chunk
+	UntilClose = -2 // the body ends with the connection; responses only
 )
 
 // Errors of Framing.

@@ -63,7 +63,8 @@ func identifyUsual(name []byte) (id ID, found bool) {
 		return XForwardedOther, true
 	case "connection", "Connection":
 		return Connection, true
-	case "keep-alive", "Keep-Alive", "http2-settings", "HTTP2-Settings", "proxy-connection", "Proxy-Connection", "proxy-authenticate", "Proxy-Authenticate", "proxy-authorization", "Proxy-Authorization":
+	case "keep-alive", "Keep-Alive", "http2-settings", "HTTP2-Settings", "proxy-connection", "Proxy-Connection",
+		"proxy-authenticate", "Proxy-Authenticate", "proxy-authorization", "Proxy-Authorization":
 		return HopByHop, true
 	case "tracestate", "Tracestate":
 		return Tracestate, true
@@ -87,16 +88,22 @@ func identifyUsual(name []byte) (id ID, found bool) {
 		return TransferEncoding, true
 	case "x-forwarded-proto", "X-Forwarded-Proto":
 		return XForwardedProto, true
-	case "accept", "Accept", "accept-encoding", "Accept-Encoding", "accept-language", "Accept-Language", "accept-ranges", "Accept-Ranges",
-		"access-control-allow-origin", "Access-Control-Allow-Origin", "age", "Age", "authorization", "Authorization", "cache-control", "Cache-Control",
-		"content-disposition", "Content-Disposition", "content-encoding", "Content-Encoding", "content-language", "Content-Language",
-		"content-security-policy", "Content-Security-Policy", "cookie", "Cookie", "dnt", "DNT", "etag", "ETag", "expires", "Expires", "if-modified-since",
-		"If-Modified-Since", "if-none-match", "If-None-Match", "last-modified", "Last-Modified", "link", "Link", "location", "Location", "origin", "Origin",
-		"pragma", "Pragma", "priority", "Priority", "range", "Range", "referer", "Referer", "sec-ch-ua", "Sec-Ch-Ua", "sec-ch-ua-mobile", "Sec-Ch-Ua-Mobile",
-		"sec-ch-ua-platform", "Sec-Ch-Ua-Platform", "sec-fetch-dest", "Sec-Fetch-Dest", "sec-fetch-mode", "Sec-Fetch-Mode", "sec-fetch-site", "Sec-Fetch-Site",
-		"sec-fetch-user", "Sec-Fetch-User", "server", "Server", "set-cookie", "Set-Cookie", "strict-transport-security", "Strict-Transport-Security",
-		"upgrade-insecure-requests", "Upgrade-Insecure-Requests", "user-agent", "User-Agent", "vary", "Vary", "x-content-type-options",
-		"X-Content-Type-Options", "x-frame-options", "X-Frame-Options", "x-powered-by", "X-Powered-By", "x-requested-with", "X-Requested-With":
+	case "accept", "Accept", "accept-encoding", "Accept-Encoding", "accept-language", "Accept-Language",
+		"accept-ranges", "Accept-Ranges", "access-control-allow-origin", "Access-Control-Allow-Origin",
+		"age", "Age", "authorization", "Authorization", "cache-control", "Cache-Control",
+		"content-disposition", "Content-Disposition", "content-encoding", "Content-Encoding",
+		"content-language", "Content-Language", "content-security-policy", "Content-Security-Policy",
+		"cookie", "Cookie", "dnt", "DNT", "etag", "ETag", "expires", "Expires",
+		"if-modified-since", "If-Modified-Since", "if-none-match", "If-None-Match",
+		"last-modified", "Last-Modified", "link", "Link", "location", "Location", "origin", "Origin",
+		"pragma", "Pragma", "priority", "Priority", "range", "Range", "referer", "Referer",
+		"sec-ch-ua", "Sec-Ch-Ua", "sec-ch-ua-mobile", "Sec-Ch-Ua-Mobile", "sec-ch-ua-platform", "Sec-Ch-Ua-Platform",
+		"sec-fetch-dest", "Sec-Fetch-Dest", "sec-fetch-mode", "Sec-Fetch-Mode",
+		"sec-fetch-site", "Sec-Fetch-Site", "sec-fetch-user", "Sec-Fetch-User",
+		"server", "Server", "set-cookie", "Set-Cookie", "strict-transport-security", "Strict-Transport-Security",
+		"upgrade-insecure-requests", "Upgrade-Insecure-Requests", "user-agent", "User-Agent", "vary", "Vary",
+		"x-content-type-options", "X-Content-Type-Options", "x-frame-options", "X-Frame-Options",
+		"x-powered-by", "X-Powered-By", "x-requested-with", "X-Requested-With":
 		return Other, true
 	}
 	return Other, false
@@ -143,4 +150,6 @@ func identifyUnusual(name []byte) ID {
 
 // identityPrefixes begin the names in which proxies send what they have verified of a client, such as
 // its certificate: Traefik, RFC 9440, nginx, AWS and Azure.
-var identityPrefixes = [...]string{"x-forwarded-", "client-cert", "ssl-client-", "x-ssl-client-", "x-amzn-mtls-", "x-arr-clientcert"}
+var identityPrefixes = [...]string{
+	"x-forwarded-", "client-cert", "ssl-client-", "x-ssl-client-", "x-amzn-mtls-", "x-arr-clientcert",
+}

@@ -46,7 +46,11 @@ func RepairHead(head []byte) []byte {
 
 // isVersion reports whether b names a version of HTTP that has status lines.
 func isVersion(b []byte) bool {
-	return len(b) == len("HTTP/1.1") && string(b[:5]) == "HTTP/" && '1' <= b[5] && b[5] <= '9' && b[6] == '.' && '0' <= b[7] && b[7] <= '9'
+	return len(b) == len("HTTP/1.1") &&
+		string(b[:5]) == "HTTP/" &&
+		'1' <= b[5] && b[5] <= '9' &&
+		b[6] == '.' &&
+		'0' <= b[7] && b[7] <= '9'
 }
 
 // cutLine cuts b after the first LF, and returns the line without its end.

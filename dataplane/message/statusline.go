@@ -24,8 +24,12 @@ func ParseStatusLine(block []byte) (status int, http10 bool, rest []byte, err er
 		return 0, false, nil, ErrResponse
 	}
 	line := block[:end-1]
-	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.")) || (line[7] != '0' && line[7] != '1') ||
-		line[8] != ' ' || (len(line) > 12 && line[12] != ' ') {
+	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
+		return 0, false, nil, ErrResponse
+	}
+	isKnownVersion := line[7] == '0' || line[7] == '1'
+	isStatusDelimited := line[8] == ' ' && (len(line) == 12 || line[12] == ' ')
+	if !isKnownVersion || !isStatusDelimited {
 		return 0, false, nil, ErrResponse
 	}
 	for _, c := range line[9:12] {

@@ -10,7 +10,7 @@ func RequestedUpgrade(fields []Field) []byte {
 		return nil
 	}
 	asked, count := Find(fields, Upgrade)
-	if IsToken(asked) && count == 1 && !isHTTPOrTLS(asked) { // as almost always
+	if IsToken(asked) && count == 1 && !isHTTPOrTLS(asked) { // the usual case
 		return asked
 	}
 	var list []byte

@@ -22,7 +22,8 @@ func SharesVariable(name []byte, lower string) bool {
 // ReadsAs is like SharesVariable, but it tells names apart if name has no punctuation other than dashes and underscores.
 // A route may copy X-User to X_User on purpose.
 func ReadsAs(name []byte, lower string) bool {
-	return len(name) == len(lower) && (EqualFold(name, lower) || (SharesVariable(name, lower) && hasUnusualPunctuation(name)))
+	return len(name) == len(lower) &&
+		(EqualFold(name, lower) || (SharesVariable(name, lower) && hasUnusualPunctuation(name)))
 }
 
 // AppendWithDashes appends name with a dash in place of all its punctuation.

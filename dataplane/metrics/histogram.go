@@ -46,7 +46,8 @@ func (h *Histogram) metric(desc *prometheus.Desc, label string) prometheus.Metri
 			exemplars = append(exemplars, *e)
 		}
 	}
-	m := prometheus.MustNewConstHistogramWithCreatedTimestamp(desc, total, float64(h.sum.Load())/1e6, below, h.created, label)
+	seconds := float64(h.sum.Load()) / 1e6
+	m := prometheus.MustNewConstHistogramWithCreatedTimestamp(desc, total, seconds, below, h.created, label)
 	if with, err := prometheus.NewMetricWithExemplars(m, exemplars...); err == nil {
 		return with
 	}
@@ -56,7 +57,7 @@ func (h *Histogram) metric(desc *prometheus.Desc, label string) prometheus.Metri
 // histograms are those of one metric, by the value of its label. It is a prometheus.Collector.
 type histograms struct {
 	desc *prometheus.Desc
-	all  sync.Map // of *Histogram
+	all  sync.Map // the values are *Histogram
 }
 
 func newHistograms(name, help, label string) *histograms {

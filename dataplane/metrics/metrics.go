@@ -26,7 +26,7 @@ type Requests struct {
 	Mirrored         *prometheus.CounterVec // by upstream and outcome
 	Denied           AddressDenials
 	Unrouted         *Series
-	byName           []*prometheus.CounterVec // those with the label route or upstream
+	byName           []*prometheus.CounterVec // the counters that have the label route or upstream
 }
 
 // AddressDenials counts requests rejected by client address, by the setting that rejected them.
@@ -45,21 +45,71 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		return h
 	}
 	m := &Requests{
-		requests:         counters("meshgw_requests_total", "Client requests, by response status.", "route", "upstream", "code", "region_served"),
-		duration:         durations("meshgw_request_duration_seconds", "Histogram: time from the first byte of a request to the last byte of the response.", "route"),
-		upstreamDuration: durations("meshgw_upstream_duration_seconds", "Histogram: time to the response header in the last attempt.", "upstream"),
-		Retries:          counters("meshgw_retries_total", "Retries, which are all attempts of a request except the first.").WithLabelValues(),
-		Failovers:        counters("meshgw_failover_requests_total", "Requests sent to another region.", "upstream", "from", "to"),
-		Forwarded:        counters("meshgw_forwarded_requests_total", "Requests forwarded to this node by gateways of another region.", "upstream", "from"),
-		Shed:             counters("meshgw_shed_total", "Requests rejected because the node or an upstream is overloaded, by reason: cpu, memory (the memory budget), inflight (--max-inflight), no_room (no region has capacity left), pending_full (max_pending), descriptors or ports (the machine has run out of file descriptors or local ports).", "priority", "reason"),
-		Calls:            counters("meshgw_grpc_calls_total", "gRPC calls by status. The status is empty if the response was incomplete or not gRPC.", "route", "upstream", "grpc_status"),
-		Unanswered:       counters("meshgw_unanswered_requests_total", "Requests that got no response before their clients disconnected. A request counts only if it waited far longer than the route usually takes.", "upstream"),
-		Mirrored:         counters("meshgw_mirrored_requests_total", "Copies of requests to mirrors: sent (any status), failed, or dropped (too many at the same time, too little memory, or a body that is too large or incomplete).", "upstream", "outcome"),
+		requests: counters(
+			"meshgw_requests_total",
+			"Client requests, by response status.",
+			"route", "upstream", "code", "region_served",
+		),
+		duration: durations(
+			"meshgw_request_duration_seconds",
+			"Histogram: time from the first byte of a request to the last byte of the response.",
+			"route",
+		),
+		upstreamDuration: durations(
+			"meshgw_upstream_duration_seconds",
+			"Histogram: time to the response header in the last attempt.",
+			"upstream",
+		),
+		Retries: counters(
+			"meshgw_retries_total",
+			"Retries, which are all attempts of a request except the first.",
+		).WithLabelValues(),
+		Failovers: counters(
+			"meshgw_failover_requests_total",
+			"Requests sent to another region.",
+			"upstream", "from", "to",
+		),
+		Forwarded: counters(
+			"meshgw_forwarded_requests_total",
+			"Requests forwarded to this node by gateways of another region.",
+			"upstream", "from",
+		),
+		Shed: counters(
+			"meshgw_shed_total",
+			"Requests rejected because the node or an upstream is overloaded, by reason: cpu, "+
+				"memory (the memory budget), inflight (--max-inflight), no_room (no region has capacity left), "+
+				"pending_full (max_pending), "+
+				"descriptors or ports (the machine has run out of file descriptors or local ports).",
+			"priority", "reason",
+		),
+		Calls: counters(
+			"meshgw_grpc_calls_total",
+			"gRPC calls by status. The status is empty if the response was incomplete or not gRPC.",
+			"route", "upstream", "grpc_status",
+		),
+		Unanswered: counters(
+			"meshgw_unanswered_requests_total",
+			"Requests that got no response before their clients disconnected. "+
+				"A request counts only if it waited far longer than the route usually takes.",
+			"upstream",
+		),
+		Mirrored: counters(
+			"meshgw_mirrored_requests_total",
+			"Copies of requests to mirrors: sent (any status), failed, or dropped "+
+				"(too many at the same time, too little memory, or a body that is too large or incomplete).",
+			"upstream", "outcome",
+		),
 	}
 	m.byName = []*prometheus.CounterVec{m.requests, m.Failovers, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored}
-	denied := counters("meshgw_denied_total", "Requests rejected because of the client's address. The cause is a ban, a top-level access rule, or the route's allow and deny lists.", "by")
+	denied := counters(
+		"meshgw_denied_total",
+		"Requests rejected because of the client's address. "+
+			"The cause is a ban, a top-level access rule, or the route's allow and deny lists.",
+		"by",
+	)
 	m.Denied = AddressDenials{Ban: denied.WithLabelValues("ban"), Access: denied.WithLabelValues("access"), Route: denied.WithLabelValues("route")}
-	for p := range failover.Priority(failover.Priorities) { // start at 0, so that rate() sees the first one as an increase
+	// The counters start at 0, so that rate() sees the first rejection as an increase.
+	for p := range failover.Priority(failover.Priorities) {
 		for _, reason := range []string{"cpu", "memory", "inflight", "no_room", "pending_full", "descriptors", "ports"} {
 			m.Shed.WithLabelValues(p.String(), reason)
 		}
@@ -110,7 +160,10 @@ func (m *Requests) Series(route, upstream, region string) *Series {
 func (s *Series) Durations() *Durations {
 	d := s.observed.Load()
 	if d == nil {
-		d = &Durations{request: s.metrics.duration.of(s.Labels[0]), Upstream: s.metrics.upstreamDuration.of(s.Labels[1])}
+		d = &Durations{
+			request:  s.metrics.duration.of(s.Labels[0]),
+			Upstream: s.metrics.upstreamDuration.of(s.Labels[1]),
+		}
 		s.observed.Store(d)
 	}
 	return d
@@ -124,7 +177,8 @@ func (d *Durations) Observe(now time.Time, took time.Duration, traceID, requestI
 		return
 	}
 	if was := last.Load(); was == nil || was.Timestamp.Unix() != now.Unix() {
-		last.CompareAndSwap(was, &prometheus.Exemplar{Value: took.Seconds(), Labels: exemplar(traceID, requestID), Timestamp: now})
+		next := &prometheus.Exemplar{Value: took.Seconds(), Labels: exemplar(traceID, requestID), Timestamp: now}
+		last.CompareAndSwap(was, next)
 	}
 }
 

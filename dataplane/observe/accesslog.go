@@ -19,8 +19,10 @@ import (
 
 // AccessLog selects the requests that are written to the access log. The zero value selects all.
 type AccessLog struct {
-	Off        bool          // no requests
-	ErrorsOnly bool          // only requests with a status of 500 or more, an error of the gateway, or an incomplete response
+	Off bool // no requests
+	// ErrorsOnly selects only the requests with a status of 500 or more, an error of the gateway, or an incomplete
+	// response.
+	ErrorsOnly bool
 	Ratio      float64       // share of the other requests, besides errors and slow ones; 0 = all
 	Slow       time.Duration // requests that take longer are slow, and kept longer among the records; 0 = 1 s
 
@@ -71,9 +73,20 @@ func (rec *Recorder) WriteLoss(requestID []byte, client netip.Addr, unacked int)
 			r = found[len(found)-1]
 		}
 	}
-	rec.AccessLog.Info().Bytes("request_id", requestID).Bytes("trace_id", r.TraceID).Bytes("route", r.Route).
-		Bytes("method", r.Method).Bytes("host", r.Host).Bytes("path", r.Path).Int("status", r.Status).Str("error", clientClosedCode).
-		Str("protocol", r.Protocol).Int64("bytes_out", r.Out).Int("unacknowledged", unacked).Stringer("client_ip", r.Client).Msg("response lost")
+	rec.AccessLog.Info().
+		Bytes("request_id", requestID).
+		Bytes("trace_id", r.TraceID).
+		Bytes("route", r.Route).
+		Bytes("method", r.Method).
+		Bytes("host", r.Host).
+		Bytes("path", r.Path).
+		Int("status", r.Status).
+		Str("error", clientClosedCode).
+		Str("protocol", r.Protocol).
+		Int64("bytes_out", r.Out).
+		Int("unacknowledged", unacked).
+		Stringer("client_ip", r.Client).
+		Msg("response lost")
 }
 
 // appendLine appends the value of request_id and all fields after it. Names that do not apply are

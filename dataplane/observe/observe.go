@@ -20,7 +20,7 @@ import (
 
 // Recorder writes the access log, metrics and records of requests.
 type Recorder struct {
-	Region          string // of this node
+	Region          string // this node's region
 	Selection       AccessLog
 	AccessLog       zerolog.Logger
 	Requests        *telemetry.Ring         // see dataplane.Config.Requests
@@ -44,7 +44,8 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if rec.Selection.selects(failed, slow) && (failed || !isSkipped(x)) {
 		rec.writeAccessLine(x, err, took)
 	}
-	traced := rec.Traced != nil && (x.Trace.Sampled || err != nil || serverError)
+	traced := rec.Traced != nil &&
+		(x.Trace.Sampled || err != nil || serverError)
 	_, cut := exchange.IsIncomplete(err)
 	counted := telemetry.Request{Took: latency, Failed: cut || serverError, Status: x.Result.Status, In: x.Result.BytesIn, Out: x.Result.BytesOut}
 	counted.Rejected = isRejected(x)
@@ -147,11 +148,15 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 	r.Host = x.Host
 	r.Path = x.Path
 	r.Client = x.Client
-	r.Version, r.Priority, r.Attempts = rec.Table.Load().Compiled.Version(), x.Priority.String(), x.Scratch.Attempts
+	r.Version = rec.Table.Load().Compiled.Version()
+	r.Priority = x.Priority.String()
+	r.Attempts = x.Scratch.Attempts
 	if x.Trial != nil {
 		r.OnTrial = x.Table == x.Trial.Live
 	}
-	r.Status, r.GRPCStatus, r.Error = x.Result.Status, x.Result.GRPCStatus.String(), errorName(x, err)
+	r.Status = x.Result.Status
+	r.GRPCStatus = x.Result.GRPCStatus.String()
+	r.Error = errorName(x, err)
 	r.In = x.Result.BytesIn
 	r.Out = x.Result.BytesOut
 	r.Took = took

@@ -19,9 +19,12 @@ const abandonedAfter = time.Second
 func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 	t := x.Trial
 	_, cut := exchange.IsIncomplete(err)
-	isGone := errors.Is(err, exchange.ErrClientClosed) || (err != nil && !cut) || x.Result.Status == exchange.StatusClientClosed
+	isGone := errors.Is(err, exchange.ErrClientClosed) ||
+		(err != nil && !cut) ||
+		x.Result.Status == exchange.StatusClientClosed
 	isAbandoned := x.Result.Status == exchange.StatusClientClosed && took >= abandonedAfter
-	if x.TrialBucket < 0 || t.Counter == nil || (isGone && !isAbandoned) {
+	isCompared := x.TrialBucket >= 0 && t.Counter != nil
+	if !isCompared || (isGone && !isAbandoned) {
 		return
 	}
 	if p := x.Result.Problem; p != nil && p.Code == problem.Maintenance {

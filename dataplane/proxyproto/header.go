@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	shortestHeader = 15      // "PROXY UNKNOWN\r\n"
-	longestLine    = 107     // of version 1, including CRLF
-	longestBlock   = 4 << 10 // of version 2, after its 16 bytes: addresses, and extensions of load balancers
-	signature      = "\r\n\r\n\x00\r\nQUIT\n"
+	shortestHeader = 15  // "PROXY UNKNOWN\r\n"
+	longestLine    = 107 // the longest header of version 1, including CRLF
+	// longestBlock limits what follows the first 16 bytes of a version 2 header: the addresses, and the extensions of
+	// load balancers.
+	longestBlock = 4 << 10
+	signature    = "\r\n\r\n\x00\r\nQUIT\n"
 )
 
 // ErrHeader means that there is no valid PROXY protocol header.
@@ -27,9 +29,9 @@ var ErrHeader = errors.New("no header of the PROXY protocol")
 type Client struct {
 	Addr netip.Addr
 	TLS  bool       // the client uses TLS to the load balancer
-	To   netip.Addr // to which the client has connected; invalid like Addr
+	To   netip.Addr // the address that the client has connected to; invalid like Addr
 
-	Port, ToPort uint16 // of Addr and To; zero if unknown
+	Port, ToPort uint16 // the ports of Addr and To; zero if unknown
 }
 
 // ReadClient reads a header of either version from r, and not one byte more.
@@ -82,7 +84,9 @@ func readBlock(r io.Reader, head []byte) (Client, error) {
 	if _, err := io.ReadFull(r, head[shortestHeader:]); err != nil {
 		return Client{}, err
 	}
-	command, family, length := head[12], head[13], binary.BigEndian.Uint16(head[14:])
+	command := head[12]
+	family := head[13]
+	length := binary.BigEndian.Uint16(head[14:])
 	if command>>4 != 2 || length > longestBlock {
 		return Client{}, ErrHeader
 	}
@@ -102,7 +106,7 @@ func readBlock(r io.Reader, head []byte) (Client, error) {
 	case family == 0x11, family == 0x21:
 		return Client{}, ErrHeader
 	}
-	return Client{}, nil // of an address family that HTTP clients do not have
+	return Client{}, nil // HTTP clients have no other address family
 }
 
 // clientIn parses a block that begins with two addresses of size bytes and their ports.
@@ -117,7 +121,8 @@ func clientIn(block []byte, size int) Client {
 func hasTLS(extensions []byte) bool {
 	const ofTLS, overTLS = 0x20, 1
 	for len(extensions) >= 3 {
-		kind, length := extensions[0], int(binary.BigEndian.Uint16(extensions[1:]))
+		kind := extensions[0]
+		length := int(binary.BigEndian.Uint16(extensions[1:]))
 		extensions = extensions[3:]
 		if length > len(extensions) {
 			return false

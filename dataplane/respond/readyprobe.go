@@ -10,7 +10,11 @@ import (
 // to a route that always returns success for /ready or /readyz. Without it, a load
 // balancer that cannot reach the admin port would send requests until the node stops.
 func (rs *Responder) sendDraining(x *exchange.Exchange, route *routetable.Response) bool {
-	if !rs.Draining.Load() || route.Status < 200 || route.Status > 299 || (string(x.Path) != "/ready" && string(x.Path) != "/readyz") {
+	isSuccess := route.Status >= 200 && route.Status <= 299
+	if !rs.Draining.Load() || !isSuccess {
+		return false
+	}
+	if string(x.Path) != "/ready" && string(x.Path) != "/readyz" {
 		return false
 	}
 	fields := message.Append(nil, "content-type", []byte("text/plain; charset=utf-8"))

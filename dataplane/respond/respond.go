@@ -129,12 +129,16 @@ func (rs *Responder) SendError(x *exchange.Exchange) {
 	r := x.Result.Problem
 	x.Result.Status = r.StatusCode()
 	p := x.ErrorPage(r)
-	if r.AuthResponse != nil && !x.GRPC && (p == nil || len(r.AuthResponse.Body) > 0 || r.AuthResponse.Status/100 == 3) {
-		rs.sendAuthResponse(x, r)
-		return
+	if said := r.AuthResponse; said != nil && !x.GRPC {
+		isSelfContained := len(said.Body) > 0 || said.Status/100 == 3
+		if p == nil || isSelfContained {
+			rs.sendAuthResponse(x, r)
+			return
+		}
 	}
 	fields, body := rs.errorBody(x, p)
-	if p != nil && p.Status != 0 && x.Forwarded == nil && x.Result.Status != exchange.StatusClientClosed {
+	hasPageStatus := p != nil && p.Status != 0
+	if hasPageStatus && x.Forwarded == nil && x.Result.Status != exchange.StatusClientClosed {
 		x.Result.Status = p.Status
 	}
 	if x.GRPC && x.Result.Status != exchange.StatusClientClosed {
@@ -168,7 +172,8 @@ func (rs *Responder) errorBody(x *exchange.Exchange, page *routetable.PageRule) 
 	}
 	kind := "application/problem+json"
 	if page != nil && page.Upstream == "" {
-		kind, x.Scratch.ErrorBody = page.ContentType, rs.Headers.AppendParts(x.Scratch.ErrorBody[:0], x, page.Body)
+		kind = page.ContentType
+		x.Scratch.ErrorBody = rs.Headers.AppendParts(x.Scratch.ErrorBody[:0], x, page.Body)
 	} else {
 		x.Scratch.ErrorBody = x.Result.Problem.AppendBody(x.Scratch.ErrorBody[:0], x.RequestID)
 	}

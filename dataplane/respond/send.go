@@ -85,7 +85,9 @@ func varyBy(fields []message.Field, name string) []message.Field {
 
 // notStorable changes fields so that no cache stores the response.
 func notStorable(fields []message.Field) []message.Field {
-	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return controlsCaches(f) || message.EqualFold(f.Name, "expires") })
+	fields = slices.DeleteFunc(fields, func(f message.Field) bool {
+		return controlsCaches(f) || message.EqualFold(f.Name, "expires")
+	})
 	return message.Append(fields, "cache-control", message.UnsafeBytes("no-store"))
 }
 
@@ -109,14 +111,21 @@ func private(fields []message.Field) []message.Field {
 // header names, such as no-cache="a, b", arrives in pieces and is left out.
 func isForPrivateCaches(directive []byte) bool {
 	name, argument := message.CutByte(directive, '=')
-	known := [...]string{"max-age", "no-cache", "no-store", "no-transform", "must-revalidate", "immutable", "stale-while-revalidate", "stale-if-error"}
-	return bytes.Count(argument, []byte(`"`))%2 == 0 && slices.ContainsFunc(known[:], func(k string) bool { return message.EqualFold(name, k) })
+	known := [...]string{
+		"max-age", "no-cache", "no-store", "no-transform",
+		"must-revalidate", "immutable", "stale-while-revalidate", "stale-if-error",
+	}
+	isWhole := bytes.Count(argument, []byte(`"`))%2 == 0
+	return isWhole && slices.ContainsFunc(known[:], func(k string) bool { return message.EqualFold(name, k) })
 }
 
 // controlsCaches reports whether f is Cache-Control, or a header that overrides Cache-Control in a CDN or a proxy. The
 // names of targeted headers end in -Cache-Control by convention (RFC 9213).
 func controlsCaches(f message.Field) bool {
 	const general = "cache-control"
-	return message.EqualFold(f.Name[max(0, len(f.Name)-len(general)):], general) ||
-		message.EqualFold(f.Name, "surrogate-control") || message.EqualFold(f.Name, "edge-control") || message.EqualFold(f.Name, "x-accel-expires")
+	suffix := f.Name[max(0, len(f.Name)-len(general)):]
+	return message.EqualFold(suffix, general) ||
+		message.EqualFold(f.Name, "surrogate-control") ||
+		message.EqualFold(f.Name, "edge-control") ||
+		message.EqualFold(f.Name, "x-accel-expires")
 }

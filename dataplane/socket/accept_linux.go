@@ -63,7 +63,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	err := l.raw.Read(func(fd uintptr) bool {
 		errno = s.acceptFrom(fd)
 		if errno == 0 && !l.inherited {
-			_ = setClientOptions(uintptr(s.fd)) // they have worked for the listener
+			_ = setClientOptions(uintptr(s.fd)) // the same options have worked for the listener
 		}
 		l.inherited = l.inherited || errno == syscall.EAGAIN
 		return errno != syscall.EAGAIN
@@ -85,7 +85,11 @@ func (l *Listener) Accept() (net.Conn, error) {
 func (s *lazySocket) acceptFrom(listener uintptr) syscall.Errno {
 	for isReadable(listener) {
 		size := uint32(unsafe.Sizeof(s.peer))
-		fd, _, errno := syscall.RawSyscall6(unix.SYS_ACCEPT4, listener, uintptr(unsafe.Pointer(&s.peer)), uintptr(unsafe.Pointer(&size)), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
+		fd, _, errno := syscall.RawSyscall6(
+			unix.SYS_ACCEPT4,
+			listener, uintptr(unsafe.Pointer(&s.peer)), uintptr(unsafe.Pointer(&size)),
+			unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0,
+		)
 		if errno != syscall.EINTR && errno != syscall.ECONNABORTED {
 			s.fd = int32(fd)
 			return errno
@@ -98,7 +102,10 @@ func (s *lazySocket) acceptFrom(listener uintptr) syscall.Errno {
 func isReadable(fd uintptr) bool {
 	poll := unix.PollFd{Fd: int32(fd), Events: unix.POLLIN}
 	var noWait unix.Timespec
-	n, _, _ := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+	n, _, _ := syscall.RawSyscall6(
+		unix.SYS_PPOLL,
+		uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0,
+	)
 	return n != 0
 }
 

@@ -12,7 +12,10 @@ import (
 
 // setOption sets an integer option of a socket. It ignores errors.
 func setOption(fd uintptr, level, name int, value int32) {
-	_, _, _ = syscall.RawSyscall6(syscall.SYS_SETSOCKOPT, fd, uintptr(level), uintptr(name), uintptr(unsafe.Pointer(&value)), unsafe.Sizeof(value), 0)
+	_, _, _ = syscall.RawSyscall6(
+		syscall.SYS_SETSOCKOPT,
+		fd, uintptr(level), uintptr(name), uintptr(unsafe.Pointer(&value)), unsafe.Sizeof(value), 0,
+	)
 }
 
 // queueLength returns the bytes in the queue of a socket that request names, such as SIOCOUTQ. It returns 0 after an error.

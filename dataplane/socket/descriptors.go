@@ -26,9 +26,10 @@ const maxPrepared = 1 << 16
 func PrepareDescriptors() {
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM, 0)
 	if err != nil {
-		return // it grows later
+		return // the table then grows later
 	}
-	if high, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, min(DescriptorLimit(), maxPrepared)-1); err == nil {
+	highest := min(DescriptorLimit(), maxPrepared) - 1
+	if high, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, highest); err == nil {
 		_ = syscall.Close(high)
 	}
 	_ = syscall.Close(fd)

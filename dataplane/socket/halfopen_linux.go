@@ -10,7 +10,7 @@ import (
 // The layout of the messages of sock_diag(7).
 const (
 	diagRequestSize = 56 // struct inet_diag_req_v2
-	diagStatesAt    = 4  // in the request
+	diagStatesAt    = 4  // the offset of the states in the request
 	diagPortAt      = 4  // the local port in struct inet_diag_msg
 )
 

@@ -14,9 +14,10 @@ import (
 // The connections are in an epoll instance, which the runtime's poller watches like a
 // socket.
 type IdlePoller struct {
-	epoll     *os.File
-	fd        int              // of epoll
-	watchFunc func(fd uintptr) // watch; a closure for each socket would leave holes between the objects that stay
+	epoll *os.File
+	fd    int // the descriptor of epoll
+	// watchFunc is the method watch. A closure for each socket would leave holes between the objects that stay.
+	watchFunc func(fd uintptr)
 
 	mu       sync.Mutex // guards the rest, and all Tickets
 	last     Ticket
@@ -77,7 +78,8 @@ func (p *IdlePoller) Add(raw syscall.RawConn, at *Ticket, resume func()) bool {
 	if raw.Control(p.watchFunc) != nil || p.watchErr != nil {
 		return false
 	}
-	*at, p.resume[p.last] = p.last, resume
+	*at = p.last
+	p.resume[p.last] = resume
 	return true
 }
 

@@ -18,7 +18,10 @@ import (
 // syscall.EAGAIN if nothing has, and io.EOF if the peer has closed its side.
 func TryRead(fd int, p []byte) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall6(syscall.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0)
+		n, _, errno := syscall.RawSyscall6(
+			syscall.SYS_RECVFROM,
+			uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0,
+		)
 		switch {
 		case errno == syscall.EINTR:
 		case errno != 0:
@@ -67,6 +70,9 @@ func write(call uintptr, fd int, from unsafe.Pointer, count int) (int, error) {
 // IsIdle reports whether a socket is open and nothing has arrived.
 func IsIdle(fd int) bool {
 	var b [1]byte
-	_, _, errno := syscall.RawSyscall6(syscall.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&b)), 1, syscall.MSG_PEEK|syscall.MSG_DONTWAIT, 0, 0)
+	_, _, errno := syscall.RawSyscall6(
+		syscall.SYS_RECVFROM,
+		uintptr(fd), uintptr(unsafe.Pointer(&b)), 1, syscall.MSG_PEEK|syscall.MSG_DONTWAIT, 0, 0,
+	)
 	return errno == syscall.EAGAIN
 }

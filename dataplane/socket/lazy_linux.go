@@ -17,9 +17,9 @@ import (
 // small request never does, which saves several system calls and a wake-up. It implements syscall.RawConn with the
 // guarantees of package net, and is safe for concurrent use.
 type lazySocket struct {
-	unopened net.TCPConn // for Conn.TCPConn
+	unopened net.TCPConn // Conn.TCPConn points to it
 	fd       int32
-	peer     unix.RawSockaddrInet6 // or the shorter address of IPv4
+	peer     unix.RawSockaddrInet6 // may also hold the shorter IPv4 address
 
 	reading, writing direction
 	users            sync.WaitGroup // the calls that use fd
@@ -27,13 +27,13 @@ type lazySocket struct {
 	mu     sync.Mutex // guards the rest, and the deadlines
 	closed bool
 	file   *os.File        // nil until the socket has joined the poller; then it owns fd
-	polled syscall.RawConn // of file
+	polled syscall.RawConn // the raw connection of file
 }
 
 // direction is the reading or the writing side of a lazySocket.
 type direction struct {
 	turn     sync.Mutex // held during a call, so that the parts of two writes do not mix
-	deadline time.Time  // while file is nil
+	deadline time.Time  // applies while file is nil
 }
 
 // asLazy returns raw if it is a lazySocket, and otherwise nil.
@@ -91,7 +91,8 @@ func (s *lazySocket) use(d *direction) (polled syscall.RawConn, err error) {
 	switch {
 	case s.closed:
 		return nil, net.ErrClosed
-	case s.file == nil && d != nil && !d.deadline.IsZero() && time.Until(d.deadline) <= 0:
+	case s.file != nil || d == nil: // there is no deadline to check here
+	case !d.deadline.IsZero() && time.Until(d.deadline) <= 0:
 		return nil, os.ErrDeadlineExceeded
 	}
 	s.users.Add(1)
@@ -135,7 +136,8 @@ func (s *lazySocket) Close() error {
 		return file.Close()
 	}
 	s.users.Wait()
-	_, _, _ = syscall.RawSyscall(unix.SYS_CLOSE, uintptr(s.fd), 0, 0) // it does not block, because SO_LINGER is off or zero
+	// The call does not block, because SO_LINGER is off or zero.
+	_, _, _ = syscall.RawSyscall(unix.SYS_CLOSE, uintptr(s.fd), 0, 0)
 	return nil
 }
 
@@ -169,7 +171,9 @@ func (s *lazySocket) SetLinger(seconds int) (err error) {
 	if seconds >= 0 {
 		linger = unix.Linger{Onoff: 1, Linger: int32(seconds)}
 	}
-	closed := s.Control(func(fd uintptr) { err = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
+	closed := s.Control(func(fd uintptr) {
+		err = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &linger)
+	})
 	return errors.Join(closed, err)
 }
 
@@ -180,7 +184,10 @@ func (s *lazySocket) LocalAddr() net.Addr {
 	var own unix.RawSockaddrInet6
 	_ = s.Control(func(fd uintptr) {
 		size := uint32(unsafe.Sizeof(own))
-		_, _, _ = syscall.RawSyscall(unix.SYS_GETSOCKNAME, fd, uintptr(unsafe.Pointer(&own)), uintptr(unsafe.Pointer(&size)))
+		_, _, _ = syscall.RawSyscall(
+			unix.SYS_GETSOCKNAME,
+			fd, uintptr(unsafe.Pointer(&own)), uintptr(unsafe.Pointer(&size)),
+		)
 	})
 	return tcpAddr(&own)
 }

@@ -25,7 +25,7 @@ const (
 	untriedBytes  = 1 << 20   // the kernel may take a shorter response whole, which frees the endpoint's connection
 	untriedRoom   = 64 << 10  // the most that BulkRoom returns for an untried peer
 	slowUnsent    = 128 << 10 // bytes that may wait in the kernel for a slow peer; data in flight does not count
-	fastUnsent    = 512 << 10 // the same for a fast peer
+	fastUnsent    = 512 << 10 // replaces slowUnsent for a fast peer
 	boostedRoom   = 1 << 20   // what BulkRoom returns for a boosted peer
 
 	// A slow peer becomes fast at 10 MiB/s, and a fast peer becomes slow at 4 MiB/s.

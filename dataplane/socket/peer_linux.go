@@ -63,13 +63,17 @@ func ReportsProgress(raw syscall.RawConn) (reports bool) {
 // LimitUnsent makes the kernel accept writes only while fewer than n bytes wait to be sent.
 func LimitUnsent(raw syscall.RawConn, n int) {
 	if raw != nil {
-		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) }) // only saves memory
+		// Errors are ignored, because the limit only saves memory.
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
+		})
 	}
 }
 
 // Cork makes the kernel hold back a packet that is not full, until the sending side is closed or for up to 200 ms.
 func Cork(raw syscall.RawConn) {
 	if raw != nil {
-		_ = raw.Control(func(fd uintptr) { setOption(fd, unix.IPPROTO_TCP, unix.TCP_CORK, 1) }) // only saves packets
+		// Errors are ignored, because the option only saves packets.
+		_ = raw.Control(func(fd uintptr) { setOption(fd, unix.IPPROTO_TCP, unix.TCP_CORK, 1) })
 	}
 }

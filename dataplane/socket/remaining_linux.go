@@ -10,7 +10,8 @@ import (
 
 // ReportRemaining makes the kernel tell TryReadAll whether more input is waiting. It works for TCP sockets.
 func ReportRemaining(raw syscall.RawConn) {
-	_ = raw.Control(func(fd uintptr) { setOption(fd, unix.IPPROTO_TCP, unix.TCP_INQ, 1) }) // only saves system calls
+	// Errors are ignored, because the option only saves system calls.
+	_ = raw.Control(func(fd uintptr) { setOption(fd, unix.IPPROTO_TCP, unix.TCP_INQ, 1) })
 }
 
 // TryReadAll is TryRead that also reports whether the socket is known to be drained: neither more data nor the end of
@@ -33,7 +34,8 @@ func TryReadAll(fd int, p []byte) (n int, drained bool, err error) {
 		case read == 0:
 			return 0, false, io.EOF
 		default:
-			return int(read), control.header.Level == unix.IPPROTO_TCP && control.header.Type == unix.TCP_CM_INQ && control.remaining == 0, nil
+			isReported := control.header.Level == unix.IPPROTO_TCP && control.header.Type == unix.TCP_CM_INQ
+			return int(read), isReported && control.remaining == 0, nil
 		}
 	}
 }

@@ -40,8 +40,9 @@ func LimitUnread(raw syscall.RawConn, n int) (isNear bool) {
 			return
 		}
 		isNear = true
-		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, n/2)       // the kernel doubles it
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, n) // or the window keeps its first limit
+		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, n/2) // the kernel doubles it
+		// Without this option, the window would keep its first limit.
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, n)
 	})
 	return isNear
 }
@@ -75,7 +76,10 @@ func memoryInfo(raw syscall.RawConn) (info memInfo) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		size := uint32(unsafe.Sizeof(info))
-		_, _, _ = syscall.RawSyscall6(syscall.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, unix.SO_MEMINFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+		_, _, _ = syscall.RawSyscall6(
+			syscall.SYS_GETSOCKOPT,
+			fd, unix.SOL_SOCKET, unix.SO_MEMINFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0,
+		)
 	})
 	return info
 }

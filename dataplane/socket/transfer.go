@@ -10,7 +10,7 @@ import (
 type transfer struct {
 	readReady, writeReady func(fd uintptr) bool
 
-	parts [3][]byte // to read into, or what remains to be written
+	parts [3][]byte // the buffer to read into, or what remains to be written
 	n     int       // bytes so far
 	err   error
 }

@@ -14,8 +14,8 @@ import (
 
 // Timeouts are the timeouts of a tunnel. The zero value has the defaults.
 type Timeouts struct {
-	Idle   time.Duration   // while nothing is sent in either direction; the default is an hour
-	Write  time.Duration   // for either side to accept some bytes; the default is a minute
+	Idle   time.Duration   // how long both directions may be silent; the default is an hour
+	Write  time.Duration   // how long either side may accept nothing; the default is a minute
 	Pauses *pause.Detector // extends the timeouts; may be nil
 	Memory *budget.Account // pays for buffers; may be nil
 

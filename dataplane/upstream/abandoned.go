@@ -42,7 +42,8 @@ func (c *Conn) Canceler(pool *Pool, begun time.Time, timeout time.Duration) io.C
 type canceler struct{ conn *Conn }
 
 func (c canceler) Close() error {
-	r, fd := c.conn.request, duplicate(socket.Raw(socket.Unwrap(c.conn.Conn)))
+	r := c.conn.request
+	fd := duplicate(socket.Raw(socket.Unwrap(c.conn.Conn)))
 	err := c.conn.Close()
 	if fd >= 0 {
 		_ = syscall.Shutdown(fd, syscall.SHUT_WR) // the endpoint sees the same as after a close

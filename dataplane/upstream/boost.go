@@ -12,7 +12,7 @@ import (
 
 const (
 	usualUnread   = 512 << 10 // bytes in the receive buffer of a connection to a near endpoint
-	boostedUnread = 4 << 20   // the same for a boosted download
+	boostedUnread = 4 << 20   // replaces usualUnread for a boosted download
 
 	maxBoosted     = 4
 	budgetPerBoost = 64 << 20 // eight times what the two sockets of a boosted download hold

@@ -16,14 +16,14 @@ const tlsCost = 8<<10 + SmallBufferSize
 
 // Sizes of the buffer into which crypto/tls reads.
 const (
-	smallTLSInput = 8 << 10  // what a request is not charged for
-	usualTLSInput = 48 << 10 // once a response has arrived fast
+	smallTLSInput = 8 << 10  // up to this size, a request is not charged for the buffer
+	usualTLSInput = 48 << 10 // the size once a response has arrived fast
 )
 
 // tlsInput is what an exchange has paid for the buffer into which crypto/tls reads.
 type tlsInput struct {
 	covered int64 // the size of the buffer, or smallTLSInput
-	advance int64 // for growth that is expected
+	advance int64 // paid in advance for expected growth
 }
 
 var smallBuffers = sync.Pool{New: func() any { return new(make([]byte, SmallBufferSize)) }}
@@ -77,7 +77,8 @@ func (c *Conn) awaitPiece() error {
 func (c *Conn) takeBuffer() {
 	pool := c.buffers
 	// The first read is large, so that most responses take one system call. TLS returns one record at a time anyway.
-	if c.account != nil && !c.isBulk && (c.received || c.tls != nil || c.account.IsTight()) {
+	mayBeSmall := c.account != nil && !c.isBulk
+	if mayBeSmall && (c.received || c.tls != nil || c.account.IsTight()) {
 		pool = &smallBuffers
 	}
 	c.buf = pool.Get().(*[]byte) // the pools hold nothing else

@@ -29,7 +29,7 @@ type Call struct {
 	IsIdempotent bool // the request may be sent again even if the endpoint may have received it
 
 	Idle    time.Duration // the longest pause in the response body; zero means no limit
-	Buffers *sync.Pool    // of *[]byte with BufferSize bytes
+	Buffers *sync.Pool    // holds *[]byte with BufferSize bytes
 	Memory  *ResponseMemory
 }
 
@@ -83,7 +83,8 @@ func (c *Call) send(lease *Lease) (Response, error) {
 		if err == nil {
 			return response, nil
 		}
-		mayResend := conn.ClosedWhileIdle() && (!conn.Wrote() || (c.IsIdempotent && IsClosed(err)))
+		mayResend := conn.ClosedWhileIdle() &&
+			(!conn.Wrote() || (c.IsIdempotent && IsClosed(err)))
 		lease.Drop()
 		if !mayResend {
 			return Response{}, err

@@ -9,5 +9,7 @@ import (
 
 // IsClosed reports whether err means that the connection was closed.
 func IsClosed(err error) bool {
-	return !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, message.ErrResponse) && !errors.Is(err, message.ErrField)
+	return !errors.Is(err, os.ErrDeadlineExceeded) &&
+		!errors.Is(err, message.ErrResponse) &&
+		!errors.Is(err, message.ErrField)
 }

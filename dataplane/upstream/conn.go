@@ -29,12 +29,12 @@ const (
 type Conn struct {
 	net.Conn
 	registry  *Registry
-	raw       syscall.RawConn // of a plain TCP connection, else nil
+	raw       syscall.RawConn // nil unless the connection is plain TCP
 	tls       *tls.Conn       // nil without TLS
 	expires   time.Time
 	idleSince time.Time
 	maxIdle   time.Duration // MaxIdle, or less if the endpoint closes idle connections earlier
-	wasIdle   bool          // before the exchange
+	wasIdle   bool          // the connection was idle before this exchange
 	unchecked bool          // has been idle, and was not checked by isIdle since
 	isNear    bool          // the receive buffer has a fixed size
 
@@ -47,7 +47,7 @@ type Conn struct {
 	refund   int64           // see RefundWhileWaiting
 	tlsInput tlsInput
 	boosted  *socket.Conn // the client of a boosted download, else nil
-	buffers  *sync.Pool   // of *[]byte with BufferSize bytes
+	buffers  *sync.Pool   // holds *[]byte with BufferSize bytes
 	buf      *[]byte      // nil if nothing is buffered
 	r, w     int          // (*buf)[r:w] was read from the network, but not taken yet
 	received bool         // a byte has arrived in this exchange
@@ -173,7 +173,8 @@ func (c *Conn) setWriteDeadline(from time.Time, after time.Duration) error {
 	case !from.IsZero():
 		from = from.Add(after)
 	}
-	return c.Conn.SetWriteDeadline(from) // not by deadline.move: a TLS connection is unusable once its deadline has passed
+	// deadline.move does not work here, because a TLS connection is unusable once its deadline has passed.
+	return c.Conn.SetWriteDeadline(from)
 }
 
 // SetDeadline sets both deadlines.
@@ -229,7 +230,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 // writeDeadlineMoved is deadlineMoved for the error of a write.
 func (c *Conn) writeDeadlineMoved(err error) bool {
-	return c.raw != nil && errors.Is(err, os.ErrDeadlineExceeded) && c.writing.extend(time.Now(), c.registry.pauses(), c.Conn.SetWriteDeadline)
+	return c.raw != nil &&
+		errors.Is(err, os.ErrDeadlineExceeded) &&
+		c.writing.extend(time.Now(), c.registry.pauses(), c.Conn.SetWriteDeadline)
 }
 
 // Close closes the connection.
@@ -264,7 +267,9 @@ func (c *Conn) MarkIdle(now time.Time) {
 	c.wasIdle = true
 	c.unchecked = true
 	c.endBulk()
-	c.account, c.outgoing = nil, nil // they would keep the last exchange and its buffers in memory
+	// These fields would keep the last exchange and its buffers in memory.
+	c.account = nil
+	c.outgoing = nil
 }
 
 // Lifetime returns how long a connection that is opened at now may be reused.

@@ -21,7 +21,7 @@ type deadline struct {
 	mu    sync.Mutex // guards the rest
 	from  time.Time  // zero = no deadline
 	after time.Duration
-	set   time.Time // as last set on the connection; never later than the deadline
+	set   time.Time // the time last set on the connection; never later than the deadline
 }
 
 // move moves the deadline to some time after from. set sets it on the connection.

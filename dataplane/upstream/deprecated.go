@@ -142,7 +142,7 @@ func (p *HTTP2Pool) DialOnce(ctx context.Context) (*http.ClientConn, error) {
 		MaxResponseHeaderBytes: maxHead,
 		HTTP2:                  p.cfg,
 	}
-	c, err := transport.NewClientConn(ctx, "https", "endpoint:443") // that is, raw
+	c, err := transport.NewClientConn(ctx, "https", "endpoint:443") // the transport returns raw for any address
 	if err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}

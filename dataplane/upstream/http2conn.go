@@ -76,5 +76,8 @@ func (c *HTTP2Conn) Close() error { return c.conn.Close() }
 
 // expired reports whether the connection should get no more exchanges.
 func (c *HTTP2Conn) expired(now time.Time) bool {
-	return c.conn.Err() != nil || now.After(c.expires) || (c.conn.Open() == 0 && now.Sub(c.opened)-time.Duration(c.used.Load()) > MaxIdle)
+	if c.conn.Err() != nil || now.After(c.expires) {
+		return true
+	}
+	return c.conn.Open() == 0 && now.Sub(c.opened)-time.Duration(c.used.Load()) > MaxIdle
 }

@@ -34,23 +34,23 @@ const http2DialAttempts = 3
 // Pool.
 type HTTP2Pool struct {
 	connects Dialer
-	timeout  *atomic.Int64 // for opening a connection, in ns
+	timeout  *atomic.Int64 // the time limit for opening a connection, in ns
 	registry *Registry
 	spawn    func(func())
-	cfg      *http.HTTP2Config // for DialOnce
+	cfg      *http.HTTP2Config // only DialOnce uses it
 
 	open    atomic.Pointer[[]*HTTP2Conn] // connections that accept exchanges; the slice is never modified
 	retired atomic.Bool
 
 	mu      sync.Mutex // guards the rest, and changes of open
-	opening *opening   // in progress, or nil
+	opening *opening   // the connection that is being opened, or nil
 }
 
 // opening is a connection that is being opened. Several exchanges may wait for it.
 type opening struct {
 	done chan struct{}
 	conn *HTTP2Conn // reserved for the exchange that started opening it; valid when done is closed
-	err  error      // likewise
+	err  error      // valid when done is closed
 }
 
 // NewHTTP2Pool returns a pool that dials with connects. timeout, in ns, limits the

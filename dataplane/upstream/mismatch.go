@@ -29,9 +29,15 @@ func (m ProtocolMismatch) Error() string { return string(m) }
 // Expected is an HTTP/2 frame if http2 is set, else an HTTP/1.1 response.
 func detectMismatch(first []byte, http2 bool) error {
 	const record, frame = 7, 9 // sizes of a TLS alert and of an HTTP/2 frame header
-	settings := len(first) >= frame && first[3] == 4 && first[4] == 0 && !bytes.ContainsFunc(first[5:frame], notZero)
+	settings := len(first) >= frame &&
+		first[3] == 4 && // the frame type
+		first[4] == 0 && // the flags
+		!bytes.ContainsFunc(first[5:frame], notZero) // the stream id
+	isTLSRecord := len(first) >= record &&
+		(first[0] == 21 || first[0] == 22) && // an alert or a handshake
+		first[1] == 3 && first[2] <= 4 // the version
 	switch {
-	case len(first) >= record && (first[0] == 21 || first[0] == 22) && first[1] == 3 && first[2] <= 4: // TLS alert or handshake
+	case isTLSRecord:
 		return needsTLS
 	case http2 && len(first) >= frame && !settings: // HTTP/1.1; some servers reject version 2.0 that way
 		return needsHTTP1

@@ -41,7 +41,7 @@ type Pool struct {
 	mu           sync.Mutex // guards the rest
 	idle         []*Conn
 	maxIdle      time.Duration // zero means MaxIdle
-	slots        int           // in use
+	slots        int           // how many slots are in use
 	limit        int
 	streams      int // exchanges that have no slot any more: see Lease.MakeStream
 	maxStreams   int

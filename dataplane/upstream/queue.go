@@ -60,7 +60,9 @@ func (q *queue) pop() *waiter {
 		f := class[0]
 		w := f.waiters[0]
 		q.length--
-		f.waiters[0], class[0] = nil, nil // the arrays outlive the request
+		// The arrays outlive the request.
+		f.waiters[0] = nil
+		class[0] = nil
 		f.waiters = f.waiters[1:]
 		q.classes[i] = class[1:]
 		if len(f.waiters) > 0 {

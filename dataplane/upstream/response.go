@@ -19,9 +19,9 @@ var (
 // then the body piece by piece, without copying it out of the connection's buffer.
 type Response struct {
 	Status int
-	Reason []byte // of the status; valid until the body is read, as are Fields
+	Reason []byte // the reason phrase; like Fields, it is valid until the body is read
 	Fields []message.Field
-	Length int64 // of the body; see message.ResponseLength for special values
+	Length int64 // body length; see message.ResponseLength for special values
 
 	conn      *Conn
 	memory    *ResponseMemory
@@ -222,7 +222,10 @@ func (r *Response) line() ([]byte, error) {
 // Reusable reports whether the connection can serve another exchange: the body was read
 // completely, no bytes follow it, and neither side closes the connection.
 func (r *Response) Reusable() bool {
-	return r.complete && r.keepAlive && r.Length != message.UntilClose && r.conn.buffered() == 0
+	return r.complete &&
+		r.keepAlive &&
+		r.Length != message.UntilClose &&
+		r.conn.buffered() == 0
 }
 
 // keepsAlive reports whether the endpoint leaves the connection open after this
@@ -272,11 +275,14 @@ const MaxInterimResponses = 100
 func (r *Response) RoundTrip(request []byte, head bool, deadline time.Time) error {
 	from := deadline
 	after := time.Duration(0)
-	if now := time.Now(); deadline.After(now) { // as a timeout from now, pauses of the process extend it
+	// The deadline becomes a timeout from now, so that pauses of the process extend it.
+	if now := time.Now(); deadline.After(now) {
 		from = now
 		after = deadline.Sub(now)
 	}
-	if err := errors.Join(r.conn.reading.move(from, after, r.conn.Conn.SetReadDeadline), r.conn.setWriteDeadline(from, after)); err != nil {
+	readErr := r.conn.reading.move(from, after, r.conn.Conn.SetReadDeadline)
+	writeErr := r.conn.setWriteDeadline(from, after)
+	if err := errors.Join(readErr, writeErr); err != nil {
 		return err
 	}
 	if _, err := r.conn.Write(request); err != nil {

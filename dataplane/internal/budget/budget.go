@@ -37,7 +37,12 @@ const (
 )
 
 // rejectFrom is the percentage of the budget at which requests of each priority are rejected.
-var rejectFrom = [failover.Priorities]int64{failover.Critical: 98, failover.High: 95, failover.Normal: 90, failover.Low: 75}
+var rejectFrom = [failover.Priorities]int64{
+	failover.Critical: 98,
+	failover.High:     95,
+	failover.Normal:   90,
+	failover.Low:      75,
+}
 
 // Budget is the memory budget of a node. It is safe for concurrent use. A nil Budget has no limit.
 type Budget struct {

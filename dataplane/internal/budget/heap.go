@@ -5,8 +5,8 @@ import "runtime/metrics"
 // Heap is the memory of the Go runtime at one moment. Sizes are in bytes, and include stacks and the runtime's own
 // structures. They leave out free memory, which the runtime reuses or returns to the system.
 type Heap struct {
-	Live        int64 // with the objects that the last garbage collection found to be in use
-	Allocated   int64 // with all objects, of which some are garbage
+	Live        int64 // counts the objects that the last garbage collection found to be in use
+	Allocated   int64 // counts all objects, of which some are garbage
 	Collections uint64
 }
 

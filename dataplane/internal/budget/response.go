@@ -29,7 +29,7 @@ const (
 // responseWaits is the part of a Budget that counts the responses which wait for room.
 type responseWaits struct {
 	count  atomic.Int64
-	bytes  atomic.Int64                      // what they hold
+	bytes  atomic.Int64                      // the memory that the waiting responses hold
 	roomAt [failover.Priorities]atomic.Int64 // the last Moment at which a response of each priority had room
 }
 
@@ -37,7 +37,7 @@ type responseWaits struct {
 type Response struct {
 	Cost     int64 // the bytes to count
 	Priority failover.Priority
-	Length   int64        // of its body; negative if it is unknown
+	Length   int64        // body length; negative if it is unknown
 	Buffered func() int64 // how many bytes its endpoint's socket holds; may be nil
 	HasLeft  func() bool  // whether its client has disconnected
 }
@@ -51,7 +51,7 @@ func (a *Account) Await(r Response) bool {
 	}
 	buffered := r.buffered()
 	if b.waitersExceed(r.waitsUpTo()) && (r.Length > DownloadSize || buffered > smallBacklog) {
-		return false // at once, or each response of a flood would first fill its socket
+		return false // refuse at once, or each response of a flood would first fill its socket
 	}
 	w := &b.responses
 	var held int64

@@ -29,7 +29,7 @@ type Moment time.Duration
 type waits struct {
 	clock        atomic.Int64 // a Moment
 	roomAt       atomic.Int64 // the last Moment at which the budget was not crowded
-	socketRoomAt atomic.Int64 // the same if the socket buffers count too
+	socketRoomAt atomic.Int64 // like roomAt, but the socket buffers count too
 	queued       atomic.Int64 // requests between Enqueue and Dequeue
 }
 

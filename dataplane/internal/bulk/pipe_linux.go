@@ -88,7 +88,10 @@ func closePipe(ends [2]int) {
 	pipes.open.Add(-1)
 }
 
-func closeEnds(ends [2]int) { _, _ = unix.Close(ends[0]), unix.Close(ends[1]) }
+func closeEnds(ends [2]int) {
+	_ = unix.Close(ends[0])
+	_ = unix.Close(ends[1])
+}
 
 // fill moves up to most bytes from the socket into the pipe, without waiting. It returns 0 after an error, and
 // after the socket's read deadline.
@@ -120,7 +123,10 @@ func (p *kernelPipe) drain(to syscall.RawConn, size int) (sent int, err error) {
 // the reads and writes of package socket.
 func splice(to, from, most int) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall6(syscall.SYS_SPLICE, uintptr(from), 0, uintptr(to), 0, uintptr(most), unix.SPLICE_F_NONBLOCK)
+		n, _, errno := syscall.RawSyscall6(
+			syscall.SYS_SPLICE,
+			uintptr(from), 0, uintptr(to), 0, uintptr(most), unix.SPLICE_F_NONBLOCK,
+		)
 		switch {
 		case errno == syscall.EINTR:
 		case errno != 0:

@@ -89,7 +89,9 @@ func (n *Name) Dial(ctx context.Context, to netip.Addr, connect func(netip.Addr)
 func (n *Name) isConnected(to netip.Addr) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.ContainsFunc(n.watched, func(w connection) bool { return w.to == to && isAlive(w.socket, n.maxSilence) })
+	return slices.ContainsFunc(n.watched, func(w connection) bool {
+		return w.to == to && isAlive(w.socket, n.maxSilence)
+	})
 }
 
 // addresses returns the result of a fresh lookup, which is not empty. Concurrent calls share a lookup.
@@ -121,7 +123,9 @@ func choose(found []netip.Addr, wanted netip.Addr) netip.Addr {
 	if slices.ContainsFunc(found, func(ip netip.Addr) bool { return ip.Unmap() == wanted }) {
 		return wanted
 	}
-	alike := slices.DeleteFunc(slices.Clone(found), func(ip netip.Addr) bool { return ip.Unmap().Is4() != wanted.Is4() })
+	alike := slices.DeleteFunc(slices.Clone(found), func(ip netip.Addr) bool {
+		return ip.Unmap().Is4() != wanted.Is4()
+	})
 	if len(alike) > 0 {
 		found = alike
 	}

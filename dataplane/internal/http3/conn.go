@@ -26,7 +26,7 @@ type Conn struct {
 	streams     map[*Stream]struct{}
 	nextStream  quic.StreamID
 	idleSince   time.Time // when the last request ended
-	leftAt      time.Time // of the first GOAWAY; zero before that
+	leftAt      time.Time // when the first GOAWAY was sent; zero before that
 	isRejecting bool      // the second GOAWAY was sent
 	answeredAt  time.Time // see AnsweredAt
 	delivery    delivery

@@ -29,12 +29,15 @@ func (c *Conn) sendSettings() (err error) {
 	if c.control, err = c.quic.OpenUniStream(); err != nil {
 		return err
 	}
-	return c.control.TryWriteAll(appendFrame([]byte{controlStream}, frameSettings, settingMaxFieldSectionSize, uint64(c.listener.cfg.HeadLimit)))
+	headLimit := uint64(c.listener.cfg.HeadLimit)
+	settings := appendFrame([]byte{controlStream}, frameSettings, settingMaxFieldSectionSize, headLimit)
+	return c.control.TryWriteAll(settings)
 }
 
 // sendGoAway announces that the requests from the given stream on will not be served.
 func (c *Conn) sendGoAway(from quic.StreamID) {
-	_ = c.control.TryWriteAll(appendFrame(nil, frameGoAway, uint64(from))) // a client that accepts no data only sees the close
+	// A client that accepts no data only sees the close.
+	_ = c.control.TryWriteAll(appendFrame(nil, frameGoAway, uint64(from)))
 }
 
 // acceptUnidirectional reads the client's unidirectional streams until the connection ends.
@@ -173,7 +176,8 @@ func readSettings(r *frameReader) error {
 		if err != nil {
 			return connError(frameError)
 		}
-		if isName && (number == 0 || (2 <= number && number <= 5)) { // reserved, because HTTP/2 uses them
+		isReserved := number == 0 || (2 <= number && number <= 5) // HTTP/2 uses these settings
+		if isName && isReserved {
 			return connError(settingsError)
 		}
 		payload = payload[size:]

@@ -5,13 +5,14 @@ import "time"
 // QUIC says neither what a client has acknowledged nor what it has read. The node can see only whether packets arrive,
 // so it estimates the rest.
 const (
-	settleTime  = 100 * time.Millisecond // in addition to four round trips, for a lost packet to be sent again and be processed
-	readAtOnce  = 64 << 10               // bytes of a response that a client is assumed to read as they arrive
-	minReadRate = 16 << 10               // bytes per second at which it is assumed to read the rest
+	// settleTime is added to four round trips, so that a lost packet can be sent again and be processed.
+	settleTime  = 100 * time.Millisecond
+	readAtOnce  = 64 << 10 // bytes of a response that a client is assumed to read as they arrive
+	minReadRate = 16 << 10 // bytes per second at which it is assumed to read the rest
 
 	maxChatter = 512 // bytes of pings and acknowledgements that a connection sends while it has no data to send
 
-	pingTimeout = 2 * time.Second // for the answer that precedes the reset of a response
+	pingTimeout = 2 * time.Second // the longest wait for the answer that precedes the reset of a response
 	pingPoll    = 10 * time.Millisecond
 	probeEvery  = 100 * time.Millisecond // an answer to a probe is valid for this long
 )
@@ -19,7 +20,7 @@ const (
 // delivery is what is known about the complete responses of a connection.
 type delivery struct {
 	readBy   time.Time // when a slow client will have read them
-	size     int64     // of the last response; zero if there was none
+	size     int64     // the size of the last response; zero if there was none
 	received uint64    // the number of packets from the client before the last response ended
 
 	check      arrivalCheck
@@ -38,7 +39,8 @@ type arrivalCheck struct {
 func (c *Conn) responseEnds(size int64) {
 	now := time.Now()
 	stats := c.quic.ConnectionStats()
-	reading := time.Duration(min(closeAfter.Seconds(), float64(max(0, size-readAtOnce))/minReadRate) * float64(time.Second))
+	readingSeconds := float64(max(0, size-readAtOnce)) / minReadRate
+	reading := time.Duration(min(closeAfter.Seconds(), readingSeconds) * float64(time.Second))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	left := max(c.delivery.readBy.Sub(now), settleTime+4*stats.SmoothedRTT) + reading

@@ -73,7 +73,7 @@ func appendFrame(b []byte, kind uint64, numbers ...uint64) []byte {
 // frameReader reads the frames of a stream. After a timeout, each method can be called again.
 type frameReader struct {
 	in        *bufio.Reader
-	kind      uint64 // of the current frame
+	kind      uint64 // the type of the current frame
 	remaining uint64 // bytes of its payload that have not been read
 	payload   []byte // what readPayload has collected
 }

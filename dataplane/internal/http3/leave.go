@@ -13,10 +13,11 @@ import (
 const (
 	lastStreamID = quic.StreamID(quicvarint.Max - 3)
 
-	goAwayGrace = time.Second            // between the two GOAWAY frames
-	leaveGrace  = 250 * time.Millisecond // the same for Leave, during which new clients of a stopping node may be waiting
-	closeAfter  = 30 * time.Second       // from the end of the last request
-	closeQuiet  = 2 * time.Second        // the same for Leave, if the client seems to have read everything
+	goAwayGrace = time.Second // between the two GOAWAY frames
+	// leaveGrace replaces goAwayGrace for Leave, during which new clients of a stopping node may be waiting.
+	leaveGrace = 250 * time.Millisecond
+	closeAfter = 30 * time.Second // from the end of the last request until the node closes the connection
+	closeQuiet = 2 * time.Second  // replaces closeAfter for Leave, if the client seems to have read everything
 )
 
 // Progress is how far a connection has come towards its end.
@@ -83,7 +84,8 @@ func (c *Conn) leave(now time.Time) Progress {
 func (c *Conn) Abandon() {
 	now := time.Now()
 	c.mu.Lock()
-	mayBeReading := len(c.streams) == 0 && c.delivery.size > 0 && (c.isDeliveringLocked(now) || c.mayBeReadingLocked(now))
+	hasOnlyResponded := len(c.streams) == 0 && c.delivery.size > 0
+	mayBeReading := hasOnlyResponded && (c.isDeliveringLocked(now) || c.mayBeReadingLocked(now))
 	c.mu.Unlock()
 	if !mayBeReading {
 		c.close(noError)

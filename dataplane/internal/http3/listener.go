@@ -41,7 +41,7 @@ const (
 
 	handshakeSilence = 5 * time.Second // the whole handshake may take twice as long
 	pingAfter        = 15 * time.Second
-	maxSilence       = 3 * pingAfter // after which a client counts as gone
+	maxSilence       = 3 * pingAfter // a client that is silent for this long counts as gone
 
 	connIDBytes = 8
 
@@ -110,14 +110,17 @@ func Listen(socket net.PacketConn, acceptor Acceptor, cfg Config) (*Listener, er
 	l.SetAcceptor(acceptor)
 	l.encoders.New = func() any { return newEncoder() }
 	l.transport = &quic.Transport{
-		Conn:                socket,
-		ConnectionIDLength:  connIDBytes,
-		StatelessResetKey:   (*quic.StatelessResetKey)(&cfg.ResetKey),
-		ConnContext:         l.beginHandshake,
-		VerifySourceAddress: func(net.Addr) bool { return l.handshakes.Load() >= unverifiedHandshakes || cfg.Memory.IsTight() },
+		Conn:               socket,
+		ConnectionIDLength: connIDBytes,
+		StatelessResetKey:  (*quic.StatelessResetKey)(&cfg.ResetKey),
+		ConnContext:        l.beginHandshake,
+		VerifySourceAddress: func(net.Addr) bool {
+			return l.handshakes.Load() >= unverifiedHandshakes || cfg.Memory.IsTight()
+		},
 	}
 	var err error
-	l.accepted, err = l.transport.Listen(&tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: secureFor}, quicConfig())
+	secure := &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: secureFor}
+	l.accepted, err = l.transport.Listen(secure, quicConfig())
 	return l, err
 }
 
@@ -183,7 +186,8 @@ func handshakeOf(ctx context.Context) *handshake {
 // beginHandshake counts a handshake, or refuses it.
 func (l *Listener) beginHandshake(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
 	h := &handshake{listener: l, acceptor: *l.acceptor.Load()}
-	if l.handshakes.Load() >= maxHandshakes || l.cfg.Memory.IsCrowded() || !h.acceptor.Admit(addrOf(client.RemoteAddr)) {
+	isBusy := l.handshakes.Load() >= maxHandshakes || l.cfg.Memory.IsCrowded()
+	if isBusy || !h.acceptor.Admit(addrOf(client.RemoteAddr)) {
 		l.cfg.CountHandshake(Refused)
 		return nil, errRefused
 	}

@@ -117,7 +117,7 @@ func (s *Stream) flushAllLocked() error {
 	if err == nil {
 		err = s.writeTailLocked(tail)
 	}
-	if isPadding && isByClient(err) { // it may stop reading once it has all bytes
+	if isPadding && isByClient(err) { // the client may stop reading once it has all bytes
 		return nil
 	}
 	return err
@@ -205,7 +205,8 @@ func (e *encoder) add(name, value []byte) {
 		}
 		e.name = append(e.name, c)
 	}
-	_ = e.qpack.WriteField(qpack.HeaderField{Name: borrow(e.name), Value: borrow(value)}) // a bytes.Buffer accepts every write
+	// A bytes.Buffer accepts every write.
+	_ = e.qpack.WriteField(qpack.HeaderField{Name: borrow(e.name), Value: borrow(value)})
 }
 
 // borrow returns b as a string without a copy. QPACK's encoder does not keep it.

@@ -210,6 +210,8 @@ type wait struct {
 	since atomic.Int64 // nanoseconds after Stream.openedAt, at least 1; zero if the stream is not waiting
 }
 
-func (s *Stream) beginWait(w *wait, now time.Time) { w.since.Store(max(1, int64(now.Sub(s.openedAt)))) }
+func (s *Stream) beginWait(w *wait, now time.Time) {
+	w.since.Store(max(1, int64(now.Sub(s.openedAt))))
+}
 
 func (w *wait) end() { w.since.Store(0) }

@@ -30,7 +30,7 @@ type window struct {
 	mu       sync.Mutex // guards the rest
 	counted  int64
 	consumed int64
-	size     int64 // of the whole stream; negative until it has ended
+	size     int64 // the size of the whole stream; negative until it has ended
 }
 
 // openWindow begins to count the window of a stream. The caller must call close.

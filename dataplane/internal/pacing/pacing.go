@@ -28,7 +28,7 @@ const (
 
 // Pacer decides when requests begin. It is safe for concurrent use. A nil Pacer lets all begin at once.
 type Pacer struct {
-	size       int64 // of a batch
+	size       int64 // requests per batch
 	inProgress *atomic.Int64
 	polls      *netpoll.Waiter
 	left       atomic.Int64 // requests that may begin without a poll; negative while some wait

@@ -22,7 +22,7 @@ type Entry = struct{ Key, Value []byte }
 
 // level has what may follow in a descriptor.
 type level[L any] struct {
-	limit    *L                     // for a descriptor that ends here; may be nil
+	limit    *L                     // the limit for a descriptor that ends here; may be nil
 	counted  []int                  // positions of the entries whose values limit counts separately
 	values   map[keyValue]*level[L] // by key and value
 	patterns []*pattern[L]          // in the order in which they are tried
@@ -64,16 +64,25 @@ func (t *Tree[L]) Add(d *routetable.Descriptor, limit *L) {
 
 // addPattern returns the level that follows a pattern, and keeps the patterns sorted.
 func (v *level[L]) addPattern(key, value string, order int) *level[L] {
-	p := &pattern[L]{key: key, value: value, parts: strings.Split(value, "*"), order: order, next: &level[L]{}}
-	if i := slices.IndexFunc(v.patterns, func(o *pattern[L]) bool { return o.key == key && o.value == value }); i >= 0 {
+	p := &pattern[L]{
+		key:   key,
+		value: value,
+		parts: strings.Split(value, "*"),
+		order: order,
+		next:  &level[L]{},
+	}
+	isSame := func(o *pattern[L]) bool { return o.key == key && o.value == value }
+	if i := slices.IndexFunc(v.patterns, isSame); i >= 0 {
 		p = v.patterns[i]
 		if p.order <= order {
 			return p.next
 		}
-		p.order, v.patterns = order, slices.Delete(v.patterns, i, i+1)
+		p.order = order
+		v.patterns = slices.Delete(v.patterns, i, i+1)
 	}
 	i := sort.Search(len(v.patterns), func(i int) bool {
-		return cmp.Or(cmp.Compare(p.order, v.patterns[i].order), cmp.Compare(v.patterns[i].length(), p.length())) < 0
+		other := v.patterns[i]
+		return cmp.Or(cmp.Compare(p.order, other.order), cmp.Compare(other.length(), p.length())) < 0
 	})
 	v.patterns = slices.Insert(v.patterns, i, p)
 	return p.next

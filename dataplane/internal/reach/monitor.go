@@ -53,7 +53,7 @@ type Monitor struct {
 
 	mu        sync.Mutex        // guards the fields below and what they point to
 	links     map[Gateway]*link // the gateways that are in the mesh or are watched
-	addresses map[string]string // of the gateways in the mesh, by name
+	addresses map[string]string // the addresses of the gateways in the mesh, by name
 }
 
 // NewMonitor returns a Monitor that watches no gateway yet.
@@ -98,7 +98,9 @@ func (m *Monitor) SetGateways(now time.Time, addresses map[string]string) {
 		}
 	}
 	m.addresses = addresses
-	maps.DeleteFunc(m.links, func(g Gateway, l *link) bool { return l.wantedAt.IsZero() && addresses[g.Name] != g.Address })
+	maps.DeleteFunc(m.links, func(g Gateway, l *link) bool {
+		return l.wantedAt.IsZero() && addresses[g.Name] != g.Address
+	})
 }
 
 func (m *Monitor) linkTo(g Gateway) *link {
@@ -241,7 +243,10 @@ func (m *Monitor) fail(g Gateway, l *link, began time.Time, err error) {
 	m.mu.Lock()
 	wasHeard := time.Since(l.heardAt) < time.Since(began)/2
 	m.mu.Unlock()
-	if !wasHeard && m.ctx.Err() == nil && !dial.IsLocalFailure(err) && !m.cfg.Pauses.Since(began) {
+	if wasHeard || m.ctx.Err() != nil {
+		return
+	}
+	if !dial.IsLocalFailure(err) && !m.cfg.Pauses.Since(began) {
 		m.setFault(g, l, err)
 	}
 }

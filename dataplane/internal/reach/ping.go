@@ -53,7 +53,9 @@ func (p *pinger) idle(until time.Time) error {
 
 func (p *pinger) queue(kind, flags byte, payload []byte) {
 	size := len(payload)
-	p.out = append(p.out, byte(size>>16), byte(size>>8), byte(size), kind, flags, 0, 0, 0, 0)
+	p.out = append(p.out, byte(size>>16), byte(size>>8), byte(size))
+	p.out = append(p.out, kind, flags)
+	p.out = append(p.out, 0, 0, 0, 0) // the stream id
 	p.out = append(p.out, payload...)
 }
 
@@ -100,7 +102,8 @@ func (p *pinger) readFrame() (kind, flags byte, payload []byte, err error) {
 	if err != nil {
 		return 0, 0, nil, err
 	}
-	frame, err := p.in.Peek(headerSize + (int(header[0])<<16 | int(header[1])<<8 | int(header[2])))
+	size := int(header[0])<<16 | int(header[1])<<8 | int(header[2])
+	frame, err := p.in.Peek(headerSize + size)
 	if err != nil {
 		return 0, 0, nil, err
 	}

@@ -6,7 +6,7 @@ import "bytes"
 
 const (
 	prefix         = "mg."
-	endpointLength = 22 // of a value in live.StickyCookies
+	endpointLength = 22 // the length of a value in live.StickyCookies
 )
 
 // Wrap returns the id for the client.

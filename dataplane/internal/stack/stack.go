@@ -9,7 +9,7 @@ func Grow() { reserve(false) }
 
 //go:noinline
 func reserve(isUsed bool) {
-	if isUsed { // it never is, so that the room is not cleared
+	if isUsed { // never true, so no time is spent on clearing room
 		var room [6 << 10]byte
 		runtime.KeepAlive(&room)
 	}

@@ -27,7 +27,8 @@ type buffer struct {
 }
 
 func newBuffer(memory *budget.Account, owesRecord *bool) buffer {
-	return buffer{small: smallBuffers.Get().(*[smallSize]byte), memory: memory, owesRecord: owesRecord} // the pool holds nothing else
+	small := smallBuffers.Get().(*[smallSize]byte) // the pool holds nothing else
+	return buffer{small: small, memory: memory, owesRecord: owesRecord}
 }
 
 // readFrom returns the next piece of src, which is valid until the next call.

@@ -23,10 +23,10 @@ const (
 	parkSoon = 20 * time.Millisecond
 
 	stackCost  = 8 << 10
-	activeCost = stackCost + smallSize // of a direction that copies
+	activeCost = stackCost + smallSize // the cost of a direction that copies
 
 	silentSize = 512                    // the buffer of a silent direction that cannot be parked
-	silentCost = stackCost + silentSize // of such a direction
+	silentCost = stackCost + silentSize // the cost of such a direction
 )
 
 // direction copies from src to dst.
@@ -40,7 +40,7 @@ type direction struct {
 	hasFinished bool // src has ended its input in the regular way
 
 	writing  sync.Mutex // guards writeErr, and is held during each write to dst
-	writeErr error      // of the first write that has failed
+	writeErr error      // the error of the first write that has failed
 
 	// These fields are guarded by the relay's lock.
 	ticket       socket.Ticket

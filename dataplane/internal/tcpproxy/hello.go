@@ -25,7 +25,7 @@ const (
 const (
 	maxHello    = 72 << 10 // the longest ClientHello that crypto/tls accepts, with room for its record headers
 	usualHello  = 2 << 10  // enough for a ClientHello with a post-quantum key
-	helloCopies = 2        // as records, and as a message
+	helloCopies = 2        // a ClientHello is held as records, and as a message
 )
 
 // ReadServerName reads a TLS ClientHello from c, however many packets and records it spans. It returns the server name
@@ -61,7 +61,8 @@ func (r *recorder) readHello() cryptobyte.String {
 		start = end
 		var kind uint8
 		var body cryptobyte.String
-		if s := cryptobyte.String(message); s.ReadUint8(&kind) && (kind != clientHello || s.ReadUint24LengthPrefixed(&body)) {
+		s := cryptobyte.String(message)
+		if s.ReadUint8(&kind) && (kind != clientHello || s.ReadUint24LengthPrefixed(&body)) {
 			return body
 		}
 	}
@@ -71,7 +72,9 @@ func (r *recorder) readHello() cryptobyte.String {
 // beginsHandshakeRecord reads the header of the record at an offset. It stops at the first byte that does not fit,
 // because the client of another protocol may now be waiting for a response.
 func (r *recorder) beginsHandshakeRecord(at int) bool {
-	return r.fill(at+1) && r.read[at] == handshakeRecord && r.fill(at+2) && r.read[at+1] == majorVersion && r.fill(at+recordHeaderSize)
+	return r.fill(at+1) && r.read[at] == handshakeRecord &&
+		r.fill(at+2) && r.read[at+1] == majorVersion &&
+		r.fill(at+recordHeaderSize)
 }
 
 // fill reads until at least size bytes have been recorded, and reports whether it has succeeded.
@@ -89,16 +92,21 @@ func (r *recorder) fill(size int) bool {
 // serverNameIn returns the host name in the body of a ClientHello, or "" if there is none.
 func serverNameIn(hello cryptobyte.String) string {
 	var session, ciphers, compression, extensions cryptobyte.String
-	if !hello.Skip(versionAndRandom) || !hello.ReadUint8LengthPrefixed(&session) || !hello.ReadUint16LengthPrefixed(&ciphers) ||
-		!hello.ReadUint8LengthPrefixed(&compression) || !hello.ReadUint16LengthPrefixed(&extensions) {
+	if !hello.Skip(versionAndRandom) ||
+		!hello.ReadUint8LengthPrefixed(&session) ||
+		!hello.ReadUint16LengthPrefixed(&ciphers) ||
+		!hello.ReadUint8LengthPrefixed(&compression) ||
+		!hello.ReadUint16LengthPrefixed(&extensions) {
 		return ""
 	}
 	var extension uint16
 	var kind uint8
 	var data, names, name cryptobyte.String
 	for extensions.ReadUint16(&extension) && extensions.ReadUint16LengthPrefixed(&data) {
-		if extension == serverNameExtension && data.ReadUint16LengthPrefixed(&names) &&
-			names.ReadUint8(&kind) && kind == hostName && names.ReadUint16LengthPrefixed(&name) {
+		if extension != serverNameExtension || !data.ReadUint16LengthPrefixed(&names) {
+			continue
+		}
+		if names.ReadUint8(&kind) && kind == hostName && names.ReadUint16LengthPrefixed(&name) {
 			return string(name)
 		}
 	}

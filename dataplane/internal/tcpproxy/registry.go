@@ -43,7 +43,7 @@ type Path struct {
 	// empty without a link.
 	Gateway string
 
-	Remote RemoteEndpoint // only if Server is empty; zero if the gateway has not reported it
+	Remote RemoteEndpoint // set only if Server is empty; zero if the gateway has not reported it
 }
 
 // RemoteEndpoint is the endpoint that a gateway of another region has connected to.

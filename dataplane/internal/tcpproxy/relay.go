@@ -213,7 +213,7 @@ func (r *Relay) reset(dropsAll bool) {
 // isFencedOff reports whether the client's data must be dropped because of Config.IsFenced. If this process was
 // paused, the other gateway may have given it up and reset the connection while the data waited in the kernel.
 func (r *Relay) isFencedOff() bool {
-	const backlogTime = 10 * time.Second // for working off what has arrived during the pause
+	const backlogTime = 10 * time.Second // how long it may take to process what has arrived during the pause
 	if !r.cfg.Pauses.Since(time.Now().Add(-backlogTime)) {
 		return false
 	}

@@ -63,7 +63,8 @@ func (r *Relay) findEnd() func() {
 	hasUndelivered := false
 	for _, d := range [...]*direction{&r.up, &r.down} {
 		// The reset of a peer goes unnoticed while nothing reads from it: after its half-close, or during a blocked write.
-		if !d.isParked && !d.opposite.isHalfClosed && !isUnix(d.src.Conn) && isBroken(d.src.Conn) {
+		mayMissReset := !d.isParked && !d.opposite.isHalfClosed && !isUnix(d.src.Conn)
+		if mayMissReset && isBroken(d.src.Conn) {
 			return func() { r.noteReset(d, syscall.ECONNRESET) }
 		}
 		isWaiting := d.checkDelivery()

@@ -53,7 +53,7 @@ type transport struct {
 	net.Conn
 	raw   syscall.RawConn // nil for a connection without a descriptor
 	never bool            // Read never waits
-	one   [1]byte         // for IsIdle
+	one   [1]byte         // the buffer that IsIdle reads into
 
 	largestRead int // the most that Read was asked for
 
@@ -64,7 +64,7 @@ type transport struct {
 	n       int
 	err     error
 
-	head     [5]byte // of the current record: its last two bytes are the length of the rest
+	head     [5]byte // the current record's header, whose last two bytes are the length of the rest
 	headRead int     // bytes of head that were read
 	restLeft int     // bytes of the rest that were not read
 }
