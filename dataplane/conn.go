@@ -58,7 +58,14 @@ const (
 )
 
 func newClientConn(s *Server, ln *Listener, accepted net.Conn) *clientConn {
-	c := &clientConn{Conn: accepted, server: s, listener: ln, peer: remoteIP(accepted), secure: ln.TLS != nil, isLink: ln.Link}
+	c := &clientConn{
+		Conn:     accepted,
+		server:   s,
+		listener: ln,
+		peer:     remoteIP(accepted),
+		secure:   ln.TLS != nil,
+		isLink:   ln.Link,
+	}
 	if tcp, ok := socket.Wrap(accepted).(*socket.Conn); ok {
 		c.tcp = *tcp
 		c.Conn = &c.tcp

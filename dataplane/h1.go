@@ -185,7 +185,12 @@ func (f *downstreamH1) headFailed(err error) {
 	f.initExchange()
 	switch {
 	case isHeadTooLarge(err):
-		f.x.Result.Problem = &problem.Error{Code: problem.TooLarge, Status: 431, Detail: fmt.Sprintf("The request header is larger than %d bytes.", f.server.cfg.MaxHeader), Close: true}
+		f.x.Result.Problem = &problem.Error{
+			Code:   problem.TooLarge,
+			Status: 431,
+			Detail: fmt.Sprintf("The request header is larger than %d bytes.", f.server.cfg.MaxHeader),
+			Close:  true,
+		}
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		f.x.Result.Problem = problem.Invalid(408, "The request header did not arrive in time.")
 	default:

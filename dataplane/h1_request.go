@@ -54,7 +54,12 @@ func checkMethod(method []byte) *problem.Error {
 }
 
 func (s *Server) targetTooLong() *problem.Error {
-	return &problem.Error{Code: problem.TooLarge, Status: 414, Detail: fmt.Sprintf("The request target is longer than %d bytes.", s.cfg.MaxRequestLine), Close: true}
+	return &problem.Error{
+		Code:   problem.TooLarge,
+		Status: 414,
+		Detail: fmt.Sprintf("The request target is longer than %d bytes.", s.cfg.MaxRequestLine),
+		Close:  true,
+	}
 }
 
 // expectsContinue reports whether the client waits for 100 Continue before it sends the body.
@@ -96,7 +101,12 @@ func (f *downstreamH1) checkFields() *problem.Error {
 
 func malformedFields(err error) *problem.Error {
 	if errors.Is(err, message.ErrTooManyFields) {
-		return &problem.Error{Code: problem.TooLarge, Status: 431, Detail: "The request has more than 100 header fields.", Close: true}
+		return &problem.Error{
+			Code:   problem.TooLarge,
+			Status: 431,
+			Detail: "The request has more than 100 header fields.",
+			Close:  true,
+		}
 	}
 	return problem.Invalid(400, "A header field is malformed.")
 }
@@ -110,7 +120,10 @@ func (f *downstreamH1) checkFraming() *problem.Error {
 	case errors.Is(err, message.ErrTransferCoding):
 		return problem.Invalid(501, "The transfer coding is not supported: use chunked.")
 	case err != nil:
-		return problem.Invalid(400, "The length of the request body is ambiguous: send either Content-Length or Transfer-Encoding, once.")
+		return problem.Invalid(
+			400,
+			"The length of the request body is ambiguous: send either Content-Length or Transfer-Encoding, once.",
+		)
 	}
 	return nil
 }

@@ -11,7 +11,12 @@ import (
 )
 
 // sendFile is sendStream for a file and a connection without TLS, where the kernel can send the file by itself.
-func (f *downstreamH1) sendFile(head []byte, r *exchange.Response, body message.FileStream, conn *socket.Conn) ([]byte, error) {
+func (f *downstreamH1) sendFile(
+	head []byte,
+	r *exchange.Response,
+	body message.FileStream,
+	conn *socket.Conn,
+) ([]byte, error) {
 	if err := f.conn.send(head); err != nil {
 		return head, err
 	}

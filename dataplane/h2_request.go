@@ -32,7 +32,11 @@ func (s *Server) useFields(x *exchange.Exchange, head *http2.Head) *problem.Erro
 	x.FieldIDs = message.IDsOf(head.Fields)
 	x.DetectGRPC()
 	if head.TooLarge || len(x.Fields) > message.MaxFields {
-		return &problem.Error{Code: problem.TooLarge, Status: 431, Detail: fmt.Sprintf("The request has more than 100 header fields, or %d bytes of them.", s.cfg.MaxHeader)}
+		return &problem.Error{
+			Code:   problem.TooLarge,
+			Status: 431,
+			Detail: fmt.Sprintf("The request has more than 100 header fields, or %d bytes of them.", s.cfg.MaxHeader),
+		}
 	}
 	if head.Forbidden {
 		return problem.Invalid(400, "The request has a header field that "+x.Protocol+" does not allow.")

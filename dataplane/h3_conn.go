@@ -50,7 +50,13 @@ func (p *h3Port) Open(conn *http3.Conn) http3.Handler {
 	s := p.server
 	state := conn.TLS()
 	settings := s.settings.Load()
-	h := &h3Conn{port: p, conn: conn, serverName: state.ServerName, clientCert: clientCertificate(state), idleTimeout: settings.IdleTimeout}
+	h := &h3Conn{
+		port:        p,
+		conn:        conn,
+		serverName:  state.ServerName,
+		clientCert:  clientCertificate(state),
+		idleTimeout: settings.IdleTimeout,
+	}
 	peer := conn.Peer()
 	if settings.identity.IsTrustedProxy(peer) {
 		h.idleTimeout = settings.ProxyIdleTimeout

@@ -223,5 +223,8 @@ func (p *h3Port) SecureFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 }
 
 func (p *h3Port) logFailure(err error) {
-	p.server.log.Error().Err(err).Str("listener", p.Name).Msg("the UDP port of the listener has failed, so clients cannot use HTTP/3")
+	p.server.log.Error().
+		Err(err).
+		Str("listener", p.Name).
+		Msg("the UDP port of the listener has failed, so clients cannot use HTTP/3")
 }

@@ -139,7 +139,11 @@ func (e *evictor) freeMemory(excess int64) {
 	e.metrics.countEvicted(idle, slow)
 	if idle+slow > 0 && now.Sub(e.warnedAt) >= warnEvery {
 		e.warnedAt = now
-		e.log.Warn().Int("idle", idle).Int("slow", slow).Int64("limit", e.clients.memory.Limit()).Msg("connections closed to free memory")
+		e.log.Warn().
+			Int("idle", idle).
+			Int("slow", slow).
+			Int64("limit", e.clients.memory.Limit()).
+			Msg("connections closed to free memory")
 	}
 }
 

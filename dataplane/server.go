@@ -199,7 +199,13 @@ func (s *Server) initSteps() {
 		HasLimiter:      s.cfg.Limiter != nil,
 		Filters:         s.features.build,
 		StoredTenants:   s.cfg.StoredTenants,
-		Auth:            live.AuthBuilder{Resolve: s.cfg.Resolve, Dialer: s.dialer, Spawn: s.spawn, Table: &s.table, Feature: s.features.buildAuth},
+		Auth: live.AuthBuilder{
+			Resolve: s.cfg.Resolve,
+			Dialer:  s.dialer,
+			Spawn:   s.spawn,
+			Table:   &s.table,
+			Feature: s.features.buildAuth,
+		},
 	}
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys = c.Keys

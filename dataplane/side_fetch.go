@@ -77,7 +77,12 @@ func (p proxy) expand(x *exchange.Exchange, edit *routetable.HeaderEdit) *routet
 	if edit == nil {
 		return nil
 	}
-	out := &routetable.HeaderEdit{Set: slices.Clone(edit.Set), Add: slices.Clone(edit.Add), Remove: edit.Remove, Aliases: edit.Aliases}
+	out := &routetable.HeaderEdit{
+		Set:     slices.Clone(edit.Set),
+		Add:     slices.Clone(edit.Add),
+		Remove:  edit.Remove,
+		Aliases: edit.Aliases,
+	}
 	for _, fields := range [][]routetable.Field{out.Set, out.Add} {
 		for i := range fields {
 			if f := &fields[i]; f.Parts != nil {

@@ -273,7 +273,12 @@ func (s *Server) Limits() []LimitStatus {
 	p := s.table.Load()
 	all := make([]LimitStatus, len(p.Limits))
 	for i, l := range p.Limits {
-		all[i] = LimitStatus{Name: l.Name, Allowed: l.Counts.Allowed.Load(), Refused: l.Counts.Refused.Load(), WouldRefuse: l.Counts.WouldRefuse.Load()}
+		all[i] = LimitStatus{
+			Name:        l.Name,
+			Allowed:     l.Counts.Allowed.Load(),
+			Refused:     l.Counts.Refused.Load(),
+			WouldRefuse: l.Counts.WouldRefuse.Load(),
+		}
 		for _, q := range l.Quotas {
 			all[i].Rate += q.Rate // at most one of them has a rate
 		}

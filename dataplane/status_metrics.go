@@ -54,8 +54,18 @@ func (c *collector) descriptions() (pending, limit, endpoints, open, away, tcp *
 		describe("upstream_pending_limit", "Maximum number of requests that wait for a connection.", "upstream"),
 		describe("upstream_endpoints", "Endpoints by state.", "upstream", "region", "state"),
 		describe("circuit_open", "1 while the circuit breaker of the endpoint is open.", "upstream", "endpoint"),
-		describe("failover_ratio", "Share of this node's requests that goes to another region, 0 to 1.", "upstream", "from", "to"),
-		describe("tcp_connections", "Open connections of TCP routes, including those that other regions have forwarded to this node.", "upstream")
+		describe(
+			"failover_ratio",
+			"Share of this node's requests that goes to another region, 0 to 1.",
+			"upstream",
+			"from",
+			"to",
+		),
+		describe(
+			"tcp_connections",
+			"Open connections of TCP routes, including those that other regions have forwarded to this node.",
+			"upstream",
+		)
 }
 
 // Describe implements prometheus.Collector.

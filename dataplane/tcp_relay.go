@@ -92,7 +92,14 @@ func isTCP(x *exchange.Exchange) bool { return x.Target.Upstream.Protocol == rou
 // relayConfig returns the settings of the relay for x.
 func (c *clientConn) relayConfig(x *exchange.Exchange, client, endpoint tcpproxy.Side) tcpproxy.Config {
 	s := c.server
-	cfg := tcpproxy.Config{Client: client, Endpoint: endpoint, Idle: tcpproxy.DefaultIdle, Poller: s.clients.idle, Pauses: &s.pauses, Memory: &x.Memory}
+	cfg := tcpproxy.Config{
+		Client:   client,
+		Endpoint: endpoint,
+		Idle:     tcpproxy.DefaultIdle,
+		Poller:   s.clients.idle,
+		Pauses:   &s.pauses,
+		Memory:   &x.Memory,
+	}
 	idle, hasIdle := x.IdleTimeout()
 	if hasIdle {
 		cfg.Idle = idle

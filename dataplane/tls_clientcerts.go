@@ -37,7 +37,9 @@ func (s *Server) RecheckClientCertificates() {
 		}
 	}
 	if closed > 0 {
-		s.log.Info().Int("connections", closed).Msg("closed the connections of clients whose certificate is no longer trusted")
+		s.log.Info().
+			Int("connections", closed).
+			Msg("closed the connections of clients whose certificate is no longer trusted")
 	}
 }
 
@@ -77,7 +79,11 @@ func isStillTrusted(listener *tls.Config, state tls.ConnectionState, now time.Ti
 	if config.ClientCAs == nil {
 		return false
 	}
-	options := x509.VerifyOptions{Roots: config.ClientCAs, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	options := x509.VerifyOptions{
+		Roots:       config.ClientCAs,
+		CurrentTime: now,
+		KeyUsages:   []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
 	chain := state.VerifiedChains[0]
 	if _, err := chain[len(chain)-1].Verify(options); err != nil { // checks no signature if the CA is still in the pool
 		options.Intermediates = x509.NewCertPool()

@@ -137,17 +137,35 @@ func (e *authError) outranks(earlier *authError, x *exchange.Exchange) bool {
 
 // missingCredentials is the error for a request without credentials.
 func missingCredentials(x *exchange.Exchange) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: "The route requires credentials.", Fields: x.Rule.Auth.MissingChallenge}, filter.NoCredentials}
+	return &authError{
+		problem.Error{
+			Code:   problem.Unauthenticated,
+			Detail: "The route requires credentials.",
+			Fields: x.Rule.Auth.MissingChallenge,
+		},
+		filter.NoCredentials,
+	}
 }
 
 // invalidCredentials is the error for a request with wrong credentials.
 func invalidCredentials(x *exchange.Exchange, detail string) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge}, filter.BadCredentials}
+	return &authError{
+		problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge},
+		filter.BadCredentials,
+	}
 }
 
 // authUnavailable is the error for a request whose credentials cannot be checked now.
 func authUnavailable(detail string) *authError {
-	return &authError{problem.Error{Code: problem.Unauthenticated, Status: 503, Detail: detail, Fields: message.Append(nil, "retry-after", []byte("1"))}, filter.Undecided}
+	return &authError{
+		problem.Error{
+			Code:   problem.Unauthenticated,
+			Status: 503,
+			Detail: detail,
+			Fields: message.Append(nil, "retry-after", []byte("1")),
+		},
+		filter.Undecided,
+	}
 }
 
 // checkAPIKey accepts the API keys of tenants.
@@ -211,7 +229,10 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	case errors.Is(err, auth.ErrNoExpiry):
 		return invalidCredentials(x, "The token has no expiration time. The claim exp is required.")
 	case errors.Is(err, auth.ErrTokenType):
-		return invalidCredentials(x, "The type of the token (typ) is not JWT or at+jwt, and the route does not list it in additional_types.")
+		return invalidCredentials(
+			x,
+			"The type of the token (typ) is not JWT or at+jwt, and the route does not list it in additional_types.",
+		)
 	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience):
 		return invalidCredentials(x, "The issuer or audience of the token does not match this route.")
 	}
@@ -255,7 +276,13 @@ func (an *Authentication) checkPassword(x *exchange.Exchange, users *auth.Users)
 	verdict := users.Cached(login)
 	if verdict == auth.NotCached {
 		if !an.acquirePasswordCheck() {
-			return &authError{problem.Error{Code: problem.Overloaded, Detail: "Too many password checks are waiting. Try again in a few seconds."}, filter.Undecided}
+			return &authError{
+				problem.Error{
+					Code:   problem.Overloaded,
+					Detail: "Too many password checks are waiting. Try again in a few seconds.",
+				},
+				filter.Undecided,
+			}
 		}
 		defer func() { <-an.PasswordChecks }()
 		verdict = users.Cached(login)

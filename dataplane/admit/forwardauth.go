@@ -48,9 +48,25 @@ func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMet
 		r.AuthResponse = said
 		return r
 	case said.Status/100 == 3:
-		return &authError{problem.Error{Code: problem.Unauthenticated, Status: said.Status, Detail: "Login required: see the Location header.", AuthResponse: said}, filter.BadCredentials}
+		return &authError{
+			problem.Error{
+				Code:         problem.Unauthenticated,
+				Status:       said.Status,
+				Detail:       "Login required: see the Location header.",
+				AuthResponse: said,
+			},
+			filter.BadCredentials,
+		}
 	case said.Status/100 == 4:
-		return &authError{problem.Error{Code: problem.Denied, Status: said.Status, Detail: "The auth service rejected the request.", AuthResponse: said}, filter.NotAllowed}
+		return &authError{
+			problem.Error{
+				Code:         problem.Denied,
+				Status:       said.Status,
+				Detail:       "The auth service rejected the request.",
+				AuthResponse: said,
+			},
+			filter.NotAllowed,
+		}
 	}
 	return authUnavailable("The auth service failed to decide about the request.")
 }
@@ -108,7 +124,10 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 }
 
 // callAuthService returns the response of an auth service.
-func (an *Authentication) callAuthService(x *exchange.Exchange, to *live.AuthService) (got *problem.AuthResponse, err error) {
+func (an *Authentication) callAuthService(
+	x *exchange.Exchange,
+	to *live.AuthService,
+) (got *problem.AuthResponse, err error) {
 	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, to)
 	call := upstream.Call{
 		Pool:         to.Pool,

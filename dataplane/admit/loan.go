@@ -99,7 +99,11 @@ func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *B
 }
 
 // takeUnlessLent returns true with the decision on all asks, or false after it has borrowed the parent's slots.
-func (checker *Limits) takeUnlessLent(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (d quota.Decision, own bool) {
+func (checker *Limits) takeUnlessLent(
+	x *exchange.Exchange,
+	asks []quota.Ask,
+	b *Borrower,
+) (d quota.Decision, own bool) {
 	d = checker.Limiter.Take(asks)
 	if d.Verdict == quota.Wait {
 		d = checker.waitOrBorrow(x, d.Ticket, b)

@@ -30,7 +30,15 @@ func loginRedirect(x *exchange.Exchange, loginURL string, said *problem.AuthResp
 			r.Fields = append(r.Fields, f)
 		}
 	}
-	return &authError{problem.Error{Code: problem.Unauthenticated, Status: r.Status, Detail: "Login required: see the Location header.", AuthResponse: r}, filter.BadCredentials}
+	return &authError{
+		problem.Error{
+			Code:         problem.Unauthenticated,
+			Status:       r.Status,
+			Detail:       "Login required: see the Location header.",
+			AuthResponse: r,
+		},
+		filter.BadCredentials,
+	}
 }
 
 // askedURL returns the URL that the client has asked for, without its query: the whole, or the path alone. Login

@@ -58,7 +58,12 @@ func (p *Pool) Get(encoding string) (*Compressor, error) {
 
 func newEncoder(encoding string) (encoder, error) {
 	if encoding == "zstd" {
-		return zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(zstdWindow), zstd.WithLowerEncoderMem(true))
+		return zstd.NewWriter(
+			nil,
+			zstd.WithEncoderConcurrency(1),
+			zstd.WithWindowSize(zstdWindow),
+			zstd.WithLowerEncoderMem(true),
+		)
 	}
 	return gzip.NewWriterLevel(nil, gzipLevel)
 }

@@ -39,7 +39,11 @@ func AppendResponse(fields []message.Field, c *routetable.CORSRule, request []me
 // appendOrigin appends the headers that preflights and other requests get, and reports whether the rule
 // allows the origin. A cache may use the response for a request with another Origin, or with none. The response
 // therefore either has Vary, or is the same for all requests (Fetch, "CORS protocol and HTTP caches").
-func appendOrigin(fields []message.Field, c *routetable.CORSRule, request []message.Field) (all []message.Field, allowed bool) {
+func appendOrigin(
+	fields []message.Field,
+	c *routetable.CORSRule,
+	request []message.Field,
+) (all []message.Field, allowed bool) {
 	if c.AnyOrigin && !c.Credentials {
 		return message.Append(fields, "access-control-allow-origin", message.UnsafeBytes("*")), true
 	}
@@ -77,7 +81,12 @@ func exposedFields(c *routetable.CORSRule, fields []message.Field) []byte {
 // AppendPreflight is AppendResponse for a preflight that asks about a method. With credentials "*" is
 // not a wildcard for browsers, and it never includes Authorization (Fetch, section 3.3.3), so the
 // requested names are listed.
-func AppendPreflight(fields []message.Field, c *routetable.CORSRule, request []message.Field, method []byte) []message.Field {
+func AppendPreflight(
+	fields []message.Field,
+	c *routetable.CORSRule,
+	request []message.Field,
+	method []byte,
+) []message.Field {
 	fields, allowed := appendOrigin(fields, c, request)
 	if !allowed {
 		return fields

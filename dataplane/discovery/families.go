@@ -30,7 +30,11 @@ func lookupWith(resolver *net.Resolver) Lookup {
 }
 
 // lookupFamilies looks up the addresses of both families at the same time.
-func lookupFamilies(ctx context.Context, host string, lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)) ([]netip.Addr, error) {
+func lookupFamilies(
+	ctx context.Context,
+	host string,
+	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error),
+) ([]netip.Addr, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	type answer struct {
 		found []netip.Addr

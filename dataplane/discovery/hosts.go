@@ -35,7 +35,11 @@ func NewHosts(lookup Lookup, log zerolog.Logger, spawn func(func()), changed fun
 		case now.gone && changed:
 			log.Warn().Str("name", name).Err(now.err).Msg("name does not exist any more")
 		case now.err != nil && before == nil:
-			log.Warn().Str("name", name).Stringers("addresses", zerolog.AsStringers(now.found)).Err(now.err).Msg("addresses not found; the last ones stay")
+			log.Warn().
+				Str("name", name).
+				Stringers("addresses", zerolog.AsStringers(now.found)).
+				Err(now.err).
+				Msg("addresses not found; the last ones stay")
 		case now.err == nil && (changed || before != nil):
 			log.Info().Str("name", name).Stringers("addresses", zerolog.AsStringers(now.found)).Msg("addresses found")
 		}

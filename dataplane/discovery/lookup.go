@@ -23,7 +23,11 @@ const (
 
 // lookupSRV queries the servers one after the other until one responds. If servers is nil,
 // it queries the system's servers.
-func lookupSRV(ctx context.Context, servers *dns.ClientConfig, name string) (records []dns.SRV, ttl time.Duration, err error) {
+func lookupSRV(
+	ctx context.Context,
+	servers *dns.ClientConfig,
+	name string,
+) (records []dns.SRV, ttl time.Duration, err error) {
 	if servers == nil {
 		if servers, err = dns.ClientConfigFromFile("/etc/resolv.conf"); err != nil {
 			return nil, 0, err

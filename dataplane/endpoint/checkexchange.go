@@ -35,7 +35,11 @@ func (e *Endpoint) sendCheck(spec *routetable.HealthCheck) (status int, err erro
 }
 
 // exchange sends a request over a new connection; spec may be nil.
-func (e *Endpoint) exchange(ctx context.Context, spec *routetable.HealthCheck, method, target string) (status int, err error) {
+func (e *Endpoint) exchange(
+	ctx context.Context,
+	spec *routetable.HealthCheck,
+	method, target string,
+) (status int, err error) {
 	if e.HTTP2 != nil && !e.checksApart(spec) {
 		return e.exchangeHTTP2(ctx, spec, method, target)
 	}
@@ -71,7 +75,11 @@ func needsBody(spec *routetable.HealthCheck, status int) bool {
 }
 
 // exchangeHTTP2 is exchange over HTTP/2.
-func (e *Endpoint) exchangeHTTP2(ctx context.Context, spec *routetable.HealthCheck, method, target string) (status int, err error) {
+func (e *Endpoint) exchangeHTTP2(
+	ctx context.Context,
+	spec *routetable.HealthCheck,
+	method, target string,
+) (status int, err error) {
 	c, err := e.HTTP2.Dial(ctx)
 	if err != nil {
 		return 0, err

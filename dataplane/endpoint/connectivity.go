@@ -116,11 +116,16 @@ func (e *Endpoint) LogConnectivity(now time.Time, upstream string) {
 		level = zerolog.InfoLevel
 		event = "address left out, since others of the name can be reached"
 	}
-	e.node.Log.WithLevel(level).Str("upstream", upstream).Str("endpoint", e.Address.URL).Func(e.logAddress).Func(func(line *zerolog.Event) {
-		if f != nil {
-			line.Str("reason", f.reason)
-		}
-	}).Msg(event)
+	e.node.Log.WithLevel(level).
+		Str("upstream", upstream).
+		Str("endpoint", e.Address.URL).
+		Func(e.logAddress).
+		Func(func(line *zerolog.Event) {
+			if f != nil {
+				line.Str("reason", f.reason)
+			}
+		}).
+		Msg(event)
 }
 
 // logAddress adds the address to a log line, if the endpoint has a host name.

@@ -80,14 +80,22 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 	e.secrets = versionsOf(service.TLS, n.Secrets)
 	if socket := p.Address.Socket; socket != "" && e.Local && !files.Dirs(n.Dialer.SocketDirs).Contain(socket) {
 		e.Unusable = dial.ErrSocketNotAllowed.Error()
-		n.Log.Error().Err(dial.ErrSocketNotAllowed).Str("upstream", service.Name).Str("endpoint", p.Address.URL).Msg("endpoint disabled")
+		n.Log.Error().
+			Err(dial.ErrSocketNotAllowed).
+			Str("upstream", service.Name).
+			Str("endpoint", p.Address.URL).
+			Msg("endpoint disabled")
 	}
 	e.proxyProtocol = service.ProxyProtocol
 	e.hasTLSCheck = checksWithTLS(service)
 	secure, err := e.loadTLS(service)
 	if err != nil {
 		e.Unusable = err.Error()
-		n.Log.Error().Err(err).Str("upstream", service.Name).Str("endpoint", p.Address.URL).Msg("endpoint disabled: cannot load its TLS files")
+		n.Log.Error().
+			Err(err).
+			Str("upstream", service.Name).
+			Str("endpoint", p.Address.URL).
+			Msg("endpoint disabled: cannot load its TLS files")
 	}
 	e.configureOutside(service)
 	e.connect(func(protocol routetable.Protocol) upstream.Dialer {

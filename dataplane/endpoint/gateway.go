@@ -21,8 +21,16 @@ const (
 
 // NewGateway returns the gateway called name in another region as an endpoint of a
 // service. dial connects to it by the given protocol.
-func (n *Node) NewGateway(service *routetable.Service, name, hostPort, region string, pending *atomic.Int64, dial func(routetable.Protocol) upstream.Dialer) *Endpoint {
-	p := Place{Address: routetable.Address{URL: "mesh://" + name, HostPort: hostPort, Region: region, Weight: 1}, Sharing: 1}
+func (n *Node) NewGateway(
+	service *routetable.Service,
+	name, hostPort, region string,
+	pending *atomic.Int64,
+	dial func(routetable.Protocol) upstream.Dialer,
+) *Endpoint {
+	p := Place{
+		Address: routetable.Address{URL: "mesh://" + name, HostPort: hostPort, Region: region, Weight: 1},
+		Sharing: 1,
+	}
 	e := n.newEndpoint(p, region, service, pending)
 	e.Gateway = name
 	e.ConfigureGateway(service, 1, true)

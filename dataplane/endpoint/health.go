@@ -115,7 +115,12 @@ func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view
 
 // keepFailure keeps an unhealthy endpoint out of use while other nodes take over its checks and have no result yet.
 // health.mu is held.
-func (h *health) keepFailure(now time.Time, spec *routetable.HealthCheck, reports failover.EndpointReports, d failover.Decision) failover.Decision {
+func (h *health) keepFailure(
+	now time.Time,
+	spec *routetable.HealthCheck,
+	reports failover.EndpointReports,
+	d failover.Decision,
+) failover.Decision {
 	if h.wasFailing { // the last evaluation may be long ago if the process was paused
 		h.failedAt = now
 	}
@@ -175,7 +180,12 @@ func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bo
 
 // reports returns what the nodes of the region report on the endpoint. This node's own
 // report gets the result of its latest check, which the mesh may not know yet.
-func (e *Endpoint) reports(now time.Time, service *routetable.Service, view *failover.View, check failover.Check) failover.EndpointReports {
+func (e *Endpoint) reports(
+	now time.Time,
+	service *routetable.Service,
+	view *failover.View,
+	check failover.Check,
+) failover.EndpointReports {
 	interval := CheckInterval(service)
 	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), interval)
 	if alone := view.IfCutOffFrom(reports.Checkers); alone != nil && service.Check != nil && e.isUsedDirectly(service) {
@@ -246,7 +256,11 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	if dial.IsLocalFailure(err) || (err != nil && e.node.Pauses.Since(begun)) {
 		return // the fault is this node's; the next check will tell
 	}
-	config := failover.CheckConfig{Interval: time.Duration(spec.Interval), Rise: spec.HealthyAfter, Fall: spec.UnhealthyAfter}
+	config := failover.CheckConfig{
+		Interval: time.Duration(spec.Interval),
+		Rise:     spec.HealthyAfter,
+		Fall:     spec.UnhealthyAfter,
+	}
 	if e.State.IsNew() {
 		config.Rise = 1
 	}

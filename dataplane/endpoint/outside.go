@@ -24,7 +24,8 @@ const shortestDistinctSecret = 12
 
 // IsRevealedBy reports whether a header of a response repeats the credential.
 func (c *Credential) IsRevealedBy(f message.Field) bool {
-	return bytes.Contains(f.Value, c.secret) && (len(c.secret) >= shortestDistinctSecret || message.EqualFold(f.Name, c.Name))
+	return bytes.Contains(f.Value, c.secret) &&
+		(len(c.secret) >= shortestDistinctSecret || message.EqualFold(f.Name, c.Name))
 }
 
 // outsideSettings are an upstream's host_header and credentials, with the version of the secret.
@@ -60,8 +61,16 @@ func (e *Endpoint) configureOutside(service *routetable.Service) {
 	credential, err := boundsecret.Load(e.node.Secrets, service, e.Address)
 	if err != nil {
 		e.Unusable = err.Error()
-		e.node.Log.Error().Err(err).Str("upstream", service.Name).Str("endpoint", e.Address.URL).Msg("endpoint disabled: cannot load its credential")
+		e.node.Log.Error().
+			Err(err).
+			Str("upstream", service.Name).
+			Str("endpoint", e.Address.URL).
+			Msg("endpoint disabled: cannot load its credential")
 		return
 	}
-	e.Credential = &Credential{Name: strings.ToLower(c.Header), Value: c.Prefix + credential, secret: []byte(credential)}
+	e.Credential = &Credential{
+		Name:   strings.ToLower(c.Header),
+		Value:  c.Prefix + credential,
+		secret: []byte(credential),
+	}
 }

@@ -22,7 +22,10 @@ func (e *Endpoint) NoteError(err error) string {
 		return ""
 	}
 	if last := e.health.mismatch.Swap(&m); last == nil || *last != m {
-		e.node.Log.Warn().Str("endpoint", e.Address.URL).Str("reason", string(m)).Msg("endpoint speaks another protocol")
+		e.node.Log.Warn().
+			Str("endpoint", e.Address.URL).
+			Str("reason", string(m)).
+			Msg("endpoint speaks another protocol")
 	}
 	return " I" + string(m[1:]) + "."
 }

@@ -153,7 +153,10 @@ type reservation struct {
 
 // ReserveHTTP2 reserves an exchange on an HTTP/2 connection. It uses the alternatives as
 // Dial does.
-func (e *Endpoint) ReserveHTTP2(ctx context.Context, alternatives []*Endpoint) (c *upstream.HTTP2Conn, fresh bool, err error) {
+func (e *Endpoint) ReserveHTTP2(
+	ctx context.Context,
+	alternatives []*Endpoint,
+) (c *upstream.HTTP2Conn, fresh bool, err error) {
 	if len(alternatives) == 0 {
 		return e.HTTP2.Reserve(ctx)
 	}

@@ -21,7 +21,12 @@ func TLSConfig(spec routetable.UpstreamTLS, host string, protocol routetable.Pro
 }
 
 // TLSConfigWith is TLSConfig for settings that may name secrets of the mesh instead of files.
-func TLSConfigWith(spec routetable.UpstreamTLS, host string, protocol routetable.Protocol, secrets files.Secrets) (*tls.Config, error) {
+func TLSConfigWith(
+	spec routetable.UpstreamTLS,
+	host string,
+	protocol routetable.Protocol,
+	secrets files.Secrets,
+) (*tls.Config, error) {
 	readPEM := func(path string) ([]byte, error) { return secrets.Read(path, maxPEM) }
 	cfg := &tls.Config{
 		MinVersion:         tls.VersionTLS12,

@@ -45,7 +45,11 @@ func (r *Result) IsOutOfMemory() bool { return r.Problem != nil && r.Problem.Det
 
 // Misdirected is the error for a request that must not use a connection that was opened for another host.
 func Misdirected() problem.Error {
-	return problem.Error{Code: problem.BadRequest, Status: 421, Detail: "The connection was opened for another host: open a new one for this request."}
+	return problem.Error{
+		Code:   problem.BadRequest,
+		Status: 421,
+		Detail: "The connection was opened for another host: open a new one for this request.",
+	}
 }
 
 // Exchange is one request with its response. Fields are grouped by the step that mainly sets them:

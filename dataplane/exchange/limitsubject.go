@@ -16,7 +16,12 @@ import (
 //
 // Different subjects never have the same bytes: addresses have 16 bytes, claims are length-prefixed, and other parts
 // contain no 0.
-func appendSubject(dst []byte, key []routetable.KeyPart, tenant *routetable.TenantRule, appendPart partAppender) []byte {
+func appendSubject(
+	dst []byte,
+	key []routetable.KeyPart,
+	tenant *routetable.TenantRule,
+	appendPart partAppender,
+) []byte {
 	for i, part := range key {
 		if i > 0 {
 			dst = append(dst, 0)

@@ -99,7 +99,13 @@ func isStream(r *upstream.Response) bool {
 }
 
 // recordAttempt adds an attempt to the record of the request.
-func (fw *Forwarder) recordAttempt(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time, took time.Duration, outcome string) {
+func (fw *Forwarder) recordAttempt(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	begun time.Time,
+	took time.Duration,
+	outcome string,
+) {
 	status := 0
 	if outcome == failover.OK.String() || outcome == failover.Unavailable.String() {
 		status = x.Attempt.Response.Status

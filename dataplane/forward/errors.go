@@ -139,7 +139,12 @@ var failures = [...]struct {
 // error returns the error for f, with a note after its detail.
 func (f failure) error(note string) *attemptError {
 	row := &failures[f]
-	return &attemptError{Error: problem.Error{Code: row.code, Detail: row.detail + note}, retryReason: row.retryReason, sent: row.sent, outcome: row.outcome}
+	return &attemptError{
+		Error:       problem.Error{Code: row.code, Detail: row.detail + note},
+		retryReason: row.retryReason,
+		sent:        row.sent,
+		outcome:     row.outcome,
+	}
 }
 
 // connectError returns the error, and the outcome for the endpoint, if no connection could be
@@ -194,7 +199,11 @@ func connectTimeout(x *exchange.Exchange) time.Duration {
 // host name, or nil if err is no endpoint.OtherReachedError.
 func otherAddressOf(err error) *attemptError {
 	if r, ok := errors.AsType[*endpoint.OtherReachedError](err); ok {
-		return &attemptError{Error: problem.Error{Code: problem.ConnectFailure, Detail: "The upstream could not be reached."}, retryReason: routetable.RetryConnectFailure, otherAddress: r.Endpoint}
+		return &attemptError{
+			Error:        problem.Error{Code: problem.ConnectFailure, Detail: "The upstream could not be reached."},
+			retryReason:  routetable.RetryConnectFailure,
+			otherAddress: r.Endpoint,
+		}
 	}
 	return nil
 }
@@ -224,7 +233,10 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 	case closedEarly:
 		outcome = exchange.IncompleteOutcome(err)
 	case invalidResponse:
-		fw.Log.Warn().Err(err).Str("endpoint", x.Attempt.Endpoint.Address.URL).Msg("endpoint sent an invalid HTTP response")
+		fw.Log.Warn().
+			Err(err).
+			Str("endpoint", x.Attempt.Endpoint.Address.URL).
+			Msg("endpoint sent an invalid HTTP response")
 	}
 	return failed, outcome
 }
@@ -268,7 +280,10 @@ func responseError(x *exchange.Exchange) *attemptError {
 	case problem.NoError:
 		return remoteTimeout(x)
 	case problem.ConnectFailure, problem.CircuitOpen, problem.NoHealthyUpstream:
-		return &attemptError{retryReason: routetable.RetryConnectFailure, unreachableRegion: x.Attempt.Endpoint.State.Region()}
+		return &attemptError{
+			retryReason:       routetable.RetryConnectFailure,
+			unreachableRegion: x.Attempt.Endpoint.State.Region(),
+		}
 	}
 	return &attemptError{retryReason: routetable.RetryConnectFailure, overloaded: true}
 }

@@ -84,7 +84,11 @@ func wantsBody(x *exchange.Exchange, hasEnded bool) bool {
 
 // awaitContinue waits for 100 Continue from the endpoint, if the client withholds the body until then. If responded is
 // true, x.Attempt.Response is the endpoint's final response.
-func (fw *Forwarder) awaitContinue(x *exchange.Exchange, c upstreamExchange, timeout time.Duration) (responded bool, err error) {
+func (fw *Forwarder) awaitContinue(
+	x *exchange.Exchange,
+	c upstreamExchange,
+	timeout time.Duration,
+) (responded bool, err error) {
 	body := withheldBodyOf(x)
 	if body == nil {
 		return false, nil

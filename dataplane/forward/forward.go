@@ -144,7 +144,10 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 func noEndpoint(u *live.Upstream) problem.Error {
 	for _, e := range u.Endpoints {
 		if e.State.State(time.Now()).Status == failover.Open {
-			return problem.Error{Code: problem.CircuitOpen, Detail: "The upstream has no usable endpoint, and a circuit breaker is open."}
+			return problem.Error{
+				Code:   problem.CircuitOpen,
+				Detail: "The upstream has no usable endpoint, and a circuit breaker is open.",
+			}
 		}
 	}
 	return problem.Error{Code: problem.NoHealthyUpstream, Detail: "The upstream has no usable endpoint."}
@@ -171,7 +174,11 @@ func (fw *Forwarder) replaceWithErrorPage(x *exchange.Exchange) bool {
 	}
 	for i := range x.Attempt.Response.Fields {
 		if f := &x.Attempt.Response.Fields[i]; message.EqualFold(f.Name, "x-meshgw-error") {
-			r := problem.Error{Code: problem.ParseCode(f.Value), Status: x.Attempt.Response.Status, Detail: "Another gateway could not serve the request."}
+			r := problem.Error{
+				Code:   problem.ParseCode(f.Value),
+				Status: x.Attempt.Response.Status,
+				Detail: "Another gateway could not serve the request.",
+			}
 			if r.Code != problem.NoError && x.ErrorPage(&r) != nil {
 				fw.discardResponse(x)
 				x.Result.Problem = &r

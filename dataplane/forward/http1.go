@@ -42,7 +42,12 @@ func (c http1Exchange) connect(fw *Forwarder, begun time.Time, timeout time.Dura
 
 // dial opens a connection to e until deadline, or takes one that becomes idle first. It stops when
 // left is closed. If e cannot be reached but one of others can, the error is an endpoint.OtherReachedError.
-func (fw *Forwarder) dial(e *endpoint.Endpoint, deadline time.Time, left <-chan struct{}, others []*endpoint.Endpoint) (*upstream.Conn, error) {
+func (fw *Forwarder) dial(
+	e *endpoint.Endpoint,
+	deadline time.Time,
+	left <-chan struct{},
+	others []*endpoint.Endpoint,
+) (*upstream.Conn, error) {
 	ctx := context.Background()
 	cancel := func() {}
 	if !deadline.IsZero() {

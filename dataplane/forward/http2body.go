@@ -45,7 +45,13 @@ func (fw *Forwarder) sendBodyHTTP2(c *http2Exchange, responded bool) {
 		x.Attempt.Upload.Resender.(*http2Upload).resumeOn(c) // nothing else resends
 		return
 	}
-	b := &http2Upload{Upload: &exchange.Upload{Done: make(chan struct{})}, forwarder: fw, x: x, upstream: c, stream: c.stream}
+	b := &http2Upload{
+		Upload:    &exchange.Upload{Done: make(chan struct{})},
+		forwarder: fw,
+		x:         x,
+		upstream:  c,
+		stream:    c.stream,
+	}
 	if !x.GRPC {
 		b.responseTimeout = x.AttemptTimeout()
 	}

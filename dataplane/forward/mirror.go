@@ -148,10 +148,14 @@ func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, 
 		Pool:       m.Endpoint.Pool,
 		MaxPending: m.Upstream.MaxPending,
 		Rank:       upstream.Rank{Priority: failover.Low},
-		Deadline:   pause.Deadline{Pauses: fw.Pauses, From: begun, Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout))},
-		IsHead:     m.IsHead,
-		Idle:       m.Upstream.Timeouts.Idle,
-		Buffers:    fw.ResponseBuffers,
+		Deadline: pause.Deadline{
+			Pauses:  fw.Pauses,
+			From:    begun,
+			Timeout: min(mirrorTimeout, cmp.Or(m.Upstream.Timeouts.Request, mirrorTimeout)),
+		},
+		IsHead:  m.IsHead,
+		Idle:    m.Upstream.Timeouts.Idle,
+		Buffers: fw.ResponseBuffers,
 	}
 	deliver := fw.deliverHTTP1
 	if m.Endpoint.HTTP2 != nil {

@@ -53,7 +53,10 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 			return nil
 		}
 		if !fw.followUpstream(x) {
-			f.Error = problem.Error{Code: problem.NoHealthyUpstream, Detail: "The upstream was removed from the route table while the request waited for it."}
+			f.Error = problem.Error{
+				Code:   problem.NoHealthyUpstream,
+				Detail: "The upstream was removed from the route table while the request waited for it.",
+			}
 			return nil
 		}
 		failed = time.Now()

@@ -62,7 +62,11 @@ func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) (*end
 
 // awaitLease waits in the queue of e until by, and sets x.Attempt.Lease. A request that is not bound to e moves to
 // another endpoint that has room earlier. The result is the endpoint of the lease.
-func (fw *Forwarder) awaitLease(x *exchange.Exchange, e *endpoint.Endpoint, by time.Time) (at *endpoint.Endpoint, err error) {
+func (fw *Forwarder) awaitLease(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	by time.Time,
+) (at *endpoint.Endpoint, err error) {
 	at = e
 	u := x.Target.Upstream
 	if !e.Local ||
@@ -84,7 +88,10 @@ func (fw *Forwarder) awaitLease(x *exchange.Exchange, e *endpoint.Endpoint, by t
 
 // leaseElsewhere moves the attempt from full to an endpoint that has room, and returns that endpoint with a lease. The
 // endpoint is nil if there is none. It uses the current route table, in which endpoints may be new or drained.
-func (fw *Forwarder) leaseElsewhere(x *exchange.Exchange, full *endpoint.Endpoint) (*endpoint.Endpoint, upstream.Lease) {
+func (fw *Forwarder) leaseElsewhere(
+	x *exchange.Exchange,
+	full *endpoint.Endpoint,
+) (*endpoint.Endpoint, upstream.Lease) {
 	u := currentUpstream(fw.Table.Load(), x)
 	if u == nil || u.Protocol != x.Target.Upstream.Protocol {
 		return nil, upstream.Lease{}
@@ -128,14 +135,23 @@ func (fw *Forwarder) queueError(x *exchange.Exchange, e *endpoint.Endpoint, bega
 	case errors.Is(err, upstream.ErrPendingFull):
 		fw.recordAttempt(x, e, now, 0, problem.PendingFull.String())
 		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), "pending_full").Inc()
-		return &attemptError{Error: problem.Error{Code: problem.PendingFull, Detail: "Too many requests are waiting for the upstream."}}
+		return &attemptError{
+			Error: problem.Error{Code: problem.PendingFull, Detail: "Too many requests are waiting for the upstream."},
+		}
 	case x.GRPC && !x.IsPastGRPCDeadline(now):
 		fw.recordAttempt(x, e, now, 0, problem.PendingFull.String())
 		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), "pending_full").Inc()
-		return &attemptError{Error: problem.Error{Code: problem.PendingFull, Detail: "The upstream has reached its limit of concurrent calls, and none ended in time."}}
+		return &attemptError{
+			Error: problem.Error{
+				Code:   problem.PendingFull,
+				Detail: "The upstream has reached its limit of concurrent calls, and none ended in time.",
+			},
+		}
 	default:
 		fw.recordAttempt(x, e, now, 0, failover.TimedOut.String())
-		return &attemptError{Error: problem.Error{Code: problem.UpstreamTimeout, Detail: "No upstream connection became free in time."}}
+		return &attemptError{
+			Error: problem.Error{Code: problem.UpstreamTimeout, Detail: "No upstream connection became free in time."},
+		}
 	}
 }
 

@@ -52,7 +52,11 @@ func newExchange(x *exchange.Exchange, e *endpoint.Endpoint) upstreamExchange {
 }
 
 // roundTrip sends the request to e and reads the response head.
-func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (*attemptError, failover.Kind) {
+func (fw *Forwarder) roundTrip(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	begun time.Time,
+) (*attemptError, failover.Kind) {
 	if x.Upgrade != nil {
 		if f, kind, done := fw.roundTripUpgrade(x, e, begun); done {
 			return f, kind
@@ -108,7 +112,12 @@ func (fw *Forwarder) mayRedial(x *exchange.Exchange, err error, begun *time.Time
 
 // exchangeHeads sends the request over a connection, and waits for the head of the final response. A small body is sent
 // with the head, a streamed one concurrently with the response, which may begin early.
-func (fw *Forwarder) exchangeHeads(x *exchange.Exchange, c upstreamExchange, begun time.Time, timeout time.Duration) error {
+func (fw *Forwarder) exchangeHeads(
+	x *exchange.Exchange,
+	c upstreamExchange,
+	begun time.Time,
+	timeout time.Duration,
+) error {
 	if err := c.send(fw, begun, timeout); err != nil {
 		return err
 	}
@@ -125,7 +134,12 @@ func (fw *Forwarder) exchangeHeads(x *exchange.Exchange, c upstreamExchange, beg
 }
 
 // awaitResponse waits for the head of the final response, and forwards interim ones before it.
-func (fw *Forwarder) awaitResponse(x *exchange.Exchange, c upstreamExchange, begun time.Time, timeout time.Duration) error {
+func (fw *Forwarder) awaitResponse(
+	x *exchange.Exchange,
+	c upstreamExchange,
+	begun time.Time,
+	timeout time.Duration,
+) error {
 	r := &x.Attempt.Response
 	for interim, late := 0, false; ; {
 		err := fw.awaitHead(x, c, begun, timeout)

@@ -17,7 +17,11 @@ import (
 
 // roundTripUpgrade is roundTrip for the exchanges that may become a tunnel. It returns false if the exchange is an
 // ordinary upgrade of HTTP/1.1.
-func (fw *Forwarder) roundTripUpgrade(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (f *attemptError, kind failover.Kind, done bool) {
+func (fw *Forwarder) roundTripUpgrade(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	begun time.Time,
+) (f *attemptError, kind failover.Kind, done bool) {
 	switch {
 	case e.HTTP2 != nil:
 		return fw.roundTripWebSocket(x, e, begun)
@@ -63,7 +67,11 @@ func (cancel canceler) Close() error {
 
 // connectThroughGateway asks a gateway of another region to connect to a TCP endpoint there. The request is an
 // upgrade on the mesh link.
-func (fw *Forwarder) connectThroughGateway(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (*attemptError, failover.Kind) {
+func (fw *Forwarder) connectThroughGateway(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	begun time.Time,
+) (*attemptError, failover.Kind) {
 	c := http1Exchange{x}
 	timeout := x.HeadTimeout(begun)
 	fw.Headers.BuildTCPRequest(x, e)

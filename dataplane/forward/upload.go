@@ -95,7 +95,11 @@ func (fw *Forwarder) readPiece(x *exchange.Exchange, p []byte) (n int, trailers 
 }
 
 // checkPiece counts and checks a piece of x.Body whose read has returned readErr. Its results are those of readPiece.
-func (fw *Forwarder) checkPiece(x *exchange.Exchange, piece []byte, readErr error) (trailers []message.Field, err error) {
+func (fw *Forwarder) checkPiece(
+	x *exchange.Exchange,
+	piece []byte,
+	readErr error,
+) (trailers []message.Field, err error) {
 	x.Result.BytesIn += int64(len(piece))
 	x.Attempt.Mirror.Add(piece)
 	ended := errors.Is(readErr, io.EOF)

@@ -17,7 +17,11 @@ import (
 // roundTripWebSocket is roundTrip for a WebSocket of an HTTP/1.1 client, if the endpoint accepts
 // those over HTTP/2, by an extended CONNECT (RFC 8441). It returns false if the endpoint does not, or
 // if the client asks for another protocol: then HTTP/1.1 is used.
-func (fw *Forwarder) roundTripWebSocket(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) (*attemptError, failover.Kind, bool) {
+func (fw *Forwarder) roundTripWebSocket(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	begun time.Time,
+) (*attemptError, failover.Kind, bool) {
 	key, _ := x.Header("sec-websocket-key")
 	if !x.WantsWebSocket() || len(key) == 0 || x.Length != 0 {
 		return nil, failover.OK, false

@@ -36,7 +36,10 @@ func (n *gatewayHeaders) init(node, region string) {
 	n.limitPolicy = []byte("ratelimit-policy")
 	n.limitRemaining = []byte("ratelimit")
 	n.xRateLimit = [3][]byte{[]byte("x-ratelimit-limit"), []byte("x-ratelimit-remaining"), []byte("x-ratelimit-reset")}
-	n.node = []message.Field{newField("x-meshgw-node", SanitizeToken(node)), newField("x-meshgw-region", SanitizeToken(region))}
+	n.node = []message.Field{
+		newField("x-meshgw-node", SanitizeToken(node)),
+		newField("x-meshgw-region", SanitizeToken(region)),
+	}
 	n.undated = n.prepare()
 }
 

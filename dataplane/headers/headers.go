@@ -41,8 +41,23 @@ type Writer struct {
 
 // NewWriter returns the Writer of a node. via is the node's name in Via. If tracing is false, the headers
 // of traces are forwarded unchanged.
-func NewWriter(node, region string, via []byte, tracing bool, sticky *live.StickySessions, table *atomic.Pointer[live.Table], pauses *pause.Detector) *Writer {
-	h := &Writer{node: node, region: region, tracing: tracing, via: newViaLines(via), sticky: sticky, table: table, pauses: pauses}
+func NewWriter(
+	node, region string,
+	via []byte,
+	tracing bool,
+	sticky *live.StickySessions,
+	table *atomic.Pointer[live.Table],
+	pauses *pause.Detector,
+) *Writer {
+	h := &Writer{
+		node:    node,
+		region:  region,
+		tracing: tracing,
+		via:     newViaLines(via),
+		sticky:  sticky,
+		table:   table,
+		pauses:  pauses,
+	}
 	h.gatewayHeaders.init(node, region)
 	return h
 }
@@ -155,7 +170,12 @@ func PrefixIn(x *exchange.Exchange, received []byte) int {
 }
 
 // appendClientFields appends the client's headers that are forwarded.
-func (h *Writer) appendClientFields(b []byte, x *exchange.Exchange, e *endpoint.Endpoint, fields []message.Field) []byte {
+func (h *Writer) appendClientFields(
+	b []byte,
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	fields []message.Field,
+) []byte {
 	x.Scratch.ConnectionOptions = x.Scratch.ConnectionOptions[:0]
 	if x.FieldIDs.Has(message.Connection) {
 		x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions, x.Fields)
@@ -351,7 +371,12 @@ func (h *Writer) ResponseFields(x *exchange.Exchange, own, from []message.Field)
 
 // appendRelayed appends those headers of a response that are forwarded, and reports whether Date is
 // one of them. If cors is set, the route decides about CORS; if older is, about X-RateLimit.
-func appendRelayed(fields []message.Field, x *exchange.Exchange, from []message.Field, cors, older bool) (all []message.Field, dated bool) {
+func appendRelayed(
+	fields []message.Field,
+	x *exchange.Exchange,
+	from []message.Field,
+	cors, older bool,
+) (all []message.Field, dated bool) {
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], from)
 	for i := range from {
 		f := &from[i]

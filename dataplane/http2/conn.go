@@ -154,14 +154,18 @@ type closedStream struct {
 
 func newConn(conn net.Conn, cfg *Config, server bool, already []byte) *Conn {
 	c := &Conn{
-		cfg:          cfg,
-		conn:         conn,
-		server:       server,
-		readState:    readState{decoder: newHeadDecoder(cfg.HeadLimit)},
-		streams:      map[uint32]*Stream{},
-		window:       defaultWindow,
-		peerSettings: peerSettings{peerWindow: defaultWindow, peerStreams: defaultPeerStreams, ready: make(chan struct{})},
-		done:         make(chan struct{}),
+		cfg:       cfg,
+		conn:      conn,
+		server:    server,
+		readState: readState{decoder: newHeadDecoder(cfg.HeadLimit)},
+		streams:   map[uint32]*Stream{},
+		window:    defaultWindow,
+		peerSettings: peerSettings{
+			peerWindow:  defaultWindow,
+			peerStreams: defaultPeerStreams,
+			ready:       make(chan struct{}),
+		},
+		done: make(chan struct{}),
 	}
 	c.in.init(conn, already)
 	c.out.init(c)
@@ -331,7 +335,11 @@ func (c *Conn) preface() error {
 		return c.checkFirstBytes()
 	}
 	c.mu.Lock()
-	c.out.buf = appendSettings(c.out.buf, setting{settingStreams, uint32(c.cfg.Streams)}, setting{settingHeadLimit, uint32(c.cfg.HeadLimit)})
+	c.out.buf = appendSettings(
+		c.out.buf,
+		setting{settingStreams, uint32(c.cfg.Streams)},
+		setting{settingHeadLimit, uint32(c.cfg.HeadLimit)},
+	)
 	c.out.buf = appendWindowUpdate(c.out.buf, 0, connWindow-defaultWindow)
 	c.mu.Unlock()
 	for {

@@ -38,7 +38,12 @@ type AddressBook struct {
 
 // NewAddressBook returns an address book for the endpoints of node. resolve looks up host names,
 // and servers answer SRV lookups. If servers is nil, the system's servers are used.
-func NewAddressBook(node *endpoint.Node, resolve discovery.Lookup, servers *dns.ClientConfig, log zerolog.Logger) *AddressBook {
+func NewAddressBook(
+	node *endpoint.Node,
+	resolve discovery.Lookup,
+	servers *dns.ClientConfig,
+	log zerolog.Logger,
+) *AddressBook {
 	a := &AddressBook{node: node}
 	node.SharingChanged = a.markOutdated
 	a.srv = discovery.NewSRV(servers, log, node.Spawn, a.markOutdated)

@@ -210,5 +210,11 @@ type GateStatus struct {
 func (g *Gate) Status(now time.Time) GateStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return GateStatus{Closed: g.IsClosed(), Since: g.since, Wanted: g.isWanted(now), Waiting: int(g.queue.Queued.Load()), Cause: g.cause}
+	return GateStatus{
+		Closed:  g.IsClosed(),
+		Since:   g.since,
+		Wanted:  g.isWanted(now),
+		Waiting: int(g.queue.Queued.Load()),
+		Cause:   g.cause,
+	}
 }

@@ -109,7 +109,13 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 }
 
 // checkEndpoint is checkEndpoints for a single endpoint. reason is why e may have to be probed.
-func (p *Planner) checkEndpoint(now time.Time, u *Upstream, e *endpoint.Endpoint, mesh *Mesh, reason failover.ProbeReason) {
+func (p *Planner) checkEndpoint(
+	now time.Time,
+	u *Upstream,
+	e *endpoint.Endpoint,
+	mesh *Mesh,
+	reason failover.ProbeReason,
+) {
 	e.Reconnect(now)
 	if u.OnDemand == nil { // else it may just be stopped
 		e.LogConnectivity(now, u.label())

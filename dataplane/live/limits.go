@@ -125,7 +125,14 @@ func (p *Table) addOwnRates(before map[string]*Limit, trial string) {
 
 // quotaSettings returns the settings of a limit's quotas, without their amounts.
 func quotaSettings(r *routetable.LimitRule, trial string) quota.Limit {
-	return quota.Limit{Name: r.Name, Hold: waitTime(r), Local: r.PerNode, Isolated: r.Isolated, Open: r.OpenAlone, Trial: trial}
+	return quota.Limit{
+		Name:     r.Name,
+		Hold:     waitTime(r),
+		Local:    r.PerNode,
+		Isolated: r.Isolated,
+		Open:     r.OpenAlone,
+		Trial:    trial,
+	}
 }
 
 // Quotas returns the limits of p, and of the table on trial, for the limiter.
@@ -155,7 +162,16 @@ func waitTime(r *routetable.LimitRule) time.Duration {
 // newLimit makes a limit with the amounts of r and the other settings of base. It keeps the
 // counters and the unchanged quotas of old, which may be nil.
 func newLimit(old *Limit, key []routetable.KeyPart, base quota.Limit, r *routetable.LimitRule) *Limit {
-	l := &Limit{Name: base.Name, Key: key, Counts: &limitCounts{}, XRateLimit: r.XHeaders, Shadow: r.Shadow, Blocked: r.Blocked, Per: r.Per, Cost: r.Cost}
+	l := &Limit{
+		Name:       base.Name,
+		Key:        key,
+		Counts:     &limitCounts{},
+		XRateLimit: r.XHeaders,
+		Shadow:     r.Shadow,
+		Blocked:    r.Blocked,
+		Per:        r.Per,
+		Cost:       r.Cost,
+	}
 	if old != nil {
 		l.Counts = old.Counts
 	}

@@ -39,7 +39,13 @@ type Planner struct {
 }
 
 // NewPlanner returns the planner of a node that knows no other.
-func NewPlanner(name string, node *endpoint.Node, addresses *AddressBook, link func(node string) *tls.Config, log zerolog.Logger) *Planner {
+func NewPlanner(
+	name string,
+	node *endpoint.Node,
+	addresses *AddressBook,
+	link func(node string) *tls.Config,
+	log zerolog.Logger,
+) *Planner {
 	p := &Planner{region: node.Region, node: node, addresses: addresses, link: link, log: log}
 	p.standby = standby{
 		wanted:  make(chan struct{}, 1),
@@ -329,7 +335,12 @@ func (p *RegionPlan) PickOtherRegion(now time.Time, key uint64, tried []*failove
 }
 
 // PickOutside chooses in the first available region except the given one. Failing regions come last.
-func (p *RegionPlan) PickOutside(region string, now time.Time, key uint64, tried []*failover.Endpoint) *endpoint.Endpoint {
+func (p *RegionPlan) PickOutside(
+	region string,
+	now time.Time,
+	key uint64,
+	tried []*failover.Endpoint,
+) *endpoint.Endpoint {
 	for _, isFailing := range [...]bool{false, true} {
 		for i := range p.Regions {
 			r := &p.Regions[i]

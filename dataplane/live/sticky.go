@@ -72,7 +72,11 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 	if t := u.stickyCookies.Load(); t != nil && t.secret == secret {
 		return t
 	}
-	t := &StickyCookies{secret: secret, Endpoints: map[string]*endpoint.Endpoint{}, Values: map[*endpoint.Endpoint]string{}}
+	t := &StickyCookies{
+		secret:    secret,
+		Endpoints: map[string]*endpoint.Endpoint{},
+		Values:    map[*endpoint.Endpoint]string{},
+	}
 	t.Names = cookieNames(secret, u)
 	t.remote = map[string]*endpoint.Endpoint{}
 	byHeader := u.Sticky != nil && u.Sticky.Header != ""

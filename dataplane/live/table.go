@@ -217,7 +217,12 @@ func (b *Builder) Rule(r *routetable.Rule, p *Table) *Rule {
 }
 
 func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
-	live := &Rule{Rule: r, Table: p, NoUpstreamSeries: b.Metrics.Series(r.Name, "", b.Region), Traffic: b.Traffic.Series(r.Name)}
+	live := &Rule{
+		Rule:             r,
+		Table:            p,
+		NoUpstreamSeries: b.Metrics.Series(r.Name, "", b.Region),
+		Traffic:          b.Traffic.Series(r.Name),
+	}
 	for _, l := range r.Limits {
 		switch {
 		case l.HasCost():

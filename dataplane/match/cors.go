@@ -11,7 +11,13 @@ import (
 // matched. The error gets the CORS headers of the route that would have matched. If that route answers x as a preflight,
 // the error is withdrawn, because a browser sends the actual request only after a successful preflight.
 func (m *Matcher) MatchCORS(x *exchange.Exchange) {
-	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
+	x.Scratch.Match = routetable.Request{
+		Listener: x.Listener,
+		Method:   x.Method,
+		Host:     x.Host,
+		Path:     x.Path,
+		Fields:   &x.Scratch.View,
+	}
 	switch hit, ok := m.find(x, x.Table); {
 	case x.Preflight:
 		x.Result.Problem = nil

@@ -30,7 +30,13 @@ type Matcher struct {
 func (m *Matcher) Match(x *exchange.Exchange) bool {
 	p := x.Table
 	request := &x.Scratch.Match
-	*request = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
+	*request = routetable.Request{
+		Listener: x.Listener,
+		Method:   x.Method,
+		Host:     x.Host,
+		Path:     x.Path,
+		Fields:   &x.Scratch.View,
+	}
 	switch p.Compiled.Refusal(x.Listener, x.SNI, x.Host) {
 	case 0:
 	case http.StatusMisdirectedRequest:

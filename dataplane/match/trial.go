@@ -29,7 +29,13 @@ func (m *Matcher) ChooseTable(x *exchange.Exchange) {
 func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	p := x.Table
 	t := p.Trial
-	x.Scratch.Match = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
+	x.Scratch.Match = routetable.Request{
+		Listener: x.Listener,
+		Method:   x.Method,
+		Host:     x.Host,
+		Path:     x.Path,
+		Fields:   &x.Scratch.View,
+	}
 	bucket := t.Split.Bucket(m.trialKey(x, p))
 	previewed := isPreview(t, x)
 	if bucket < 0 && !previewed {

@@ -107,7 +107,11 @@ func New(region string, reg prometheus.Registerer) *Requests {
 			"The cause is a ban, a top-level access rule, or the route's allow and deny lists.",
 		"by",
 	)
-	m.Denied = AddressDenials{Ban: denied.WithLabelValues("ban"), Access: denied.WithLabelValues("access"), Route: denied.WithLabelValues("route")}
+	m.Denied = AddressDenials{
+		Ban:    denied.WithLabelValues("ban"),
+		Access: denied.WithLabelValues("access"),
+		Route:  denied.WithLabelValues("route"),
+	}
 	// The counters start at 0, so that rate() sees the first rejection as an increase.
 	for p := range failover.Priority(failover.Priorities) {
 		for _, reason := range []string{"cpu", "memory", "inflight", "no_room", "pending_full", "descriptors", "ports"} {

@@ -47,7 +47,13 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	traced := rec.Traced != nil &&
 		(x.Trace.Sampled || err != nil || serverError)
 	_, cut := exchange.IsIncomplete(err)
-	counted := telemetry.Request{Took: latency, Failed: cut || serverError, Status: x.Result.Status, In: x.Result.BytesIn, Out: x.Result.BytesOut}
+	counted := telemetry.Request{
+		Took:   latency,
+		Failed: cut || serverError,
+		Status: x.Result.Status,
+		In:     x.Result.BytesIn,
+		Out:    x.Result.BytesOut,
+	}
 	counted.Rejected = isRejected(x)
 	counted.Waited = upstreamWait(x)
 	isIntended := (counted.Failed || counted.Rejected) && isAsConfigured(x)

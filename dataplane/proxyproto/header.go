@@ -114,7 +114,13 @@ func clientIn(block []byte, size int) Client {
 	from, _ := netip.AddrFromSlice(block[:size])
 	to, _ := netip.AddrFromSlice(block[size : 2*size])
 	rest := block[2*size:]
-	return Client{Addr: from.Unmap(), To: to.Unmap(), Port: binary.BigEndian.Uint16(rest), ToPort: binary.BigEndian.Uint16(rest[2:]), TLS: hasTLS(rest[4:])}
+	return Client{
+		Addr:   from.Unmap(),
+		To:     to.Unmap(),
+		Port:   binary.BigEndian.Uint16(rest),
+		ToPort: binary.BigEndian.Uint16(rest[2:]),
+		TLS:    hasTLS(rest[4:]),
+	}
 }
 
 // hasTLS reports whether the extensions after the addresses say that the client uses TLS.

@@ -85,7 +85,11 @@ func (p *IdlePoller) Add(raw syscall.RawConn, at *Ticket, resume func()) bool {
 
 // watch adds a socket to the epoll instance, with the last ticket. p.mu is held.
 func (p *IdlePoller) watch(fd uintptr) {
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT, Fd: int32(p.last), Pad: int32(p.last >> 32)}
+	event := unix.EpollEvent{
+		Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLONESHOT,
+		Fd:     int32(p.last),
+		Pad:    int32(p.last >> 32),
+	}
 	p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, int(fd), &event)
 	if p.watchErr == syscall.EEXIST { //nolint:errorlint // a bare errno
 		p.watchErr = unix.EpollCtl(p.fd, unix.EPOLL_CTL_MOD, int(fd), &event)

@@ -62,7 +62,11 @@ func (s *lazySocket) Write(f func(fd uintptr) bool) error {
 }
 
 // repeat calls f until it returns true. If the first call does not, the socket joins the poller, and poll takes over.
-func (s *lazySocket) repeat(d *direction, poll func(syscall.RawConn, func(uintptr) bool) error, f func(fd uintptr) bool) error {
+func (s *lazySocket) repeat(
+	d *direction,
+	poll func(syscall.RawConn, func(uintptr) bool) error,
+	f func(fd uintptr) bool,
+) error {
 	d.turn.Lock()
 	defer d.turn.Unlock()
 	polled, err := s.use(d)

@@ -36,7 +36,12 @@ func Join(client, endpoint net.Conn, received []byte, shut func(), spawn func(fu
 // are idle for too long. received was read from the endpoint before. If one side ends, the other
 // is half-closed, so that it can finish. shut closes both connections, and is called after an error.
 // The last argument is not used. up and down are bytes.
-func (t Timeouts) Join(client, endpoint net.Conn, received []byte, shut func(), _ func(func())) (up, down int64, err error) {
+func (t Timeouts) Join(
+	client, endpoint net.Conn,
+	received []byte,
+	shut func(),
+	_ func(func()),
+) (up, down int64, err error) {
 	ended := make(chan tcpproxy.Result, 1)
 	maxStall := cmp.Or(t.Write, tcpproxy.DefaultMaxStall)
 	cfg := tcpproxy.Config{

@@ -201,7 +201,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 // deadlineMoved reports whether err is due to a deadline that has been moved to a later
 // time since.
 func (c *Conn) deadlineMoved(err error) bool {
-	return errors.Is(err, os.ErrDeadlineExceeded) && c.reading.extend(time.Now(), c.registry.pauses(), c.Conn.SetReadDeadline)
+	return errors.Is(err, os.ErrDeadlineExceeded) &&
+		c.reading.extend(time.Now(), c.registry.pauses(), c.Conn.SetReadDeadline)
 }
 
 // Write writes until the deadline. The first one after the connection was idle writes nothing and

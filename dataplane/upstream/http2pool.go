@@ -56,7 +56,13 @@ type opening struct {
 // NewHTTP2Pool returns a pool that dials with connects. timeout, in ns, limits the
 // HTTP/2 handshake. Connections are registered until they are closed. spawn runs
 // goroutines that may outlast a request. cfg is used by DialOnce only, and may be nil.
-func NewHTTP2Pool(connects Dialer, timeout *atomic.Int64, registry *Registry, spawn func(func()), cfg *http.HTTP2Config) *HTTP2Pool {
+func NewHTTP2Pool(
+	connects Dialer,
+	timeout *atomic.Int64,
+	registry *Registry,
+	spawn func(func()),
+	cfg *http.HTTP2Config,
+) *HTTP2Pool {
 	p := &HTTP2Pool{connects: connects, timeout: timeout, registry: registry, spawn: spawn, cfg: cfg}
 	p.open.Store(new([]*HTTP2Conn))
 	return p

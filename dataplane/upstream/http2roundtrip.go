@@ -58,7 +58,14 @@ func readResponse(s *http2.Stream, req *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if h.Status >= 200 {
-			return &http.Response{StatusCode: h.Status, Proto: "HTTP/2.0", ProtoMajor: 2, Header: headerOf(h.Fields), Trailer: http.Header{}, Request: req}, nil
+			return &http.Response{
+				StatusCode: h.Status,
+				Proto:      "HTTP/2.0",
+				ProtoMajor: 2,
+				Header:     headerOf(h.Fields),
+				Trailer:    http.Header{},
+				Request:    req,
+			}, nil
 		}
 	}
 	return nil, message.ErrResponse

@@ -39,7 +39,13 @@ func (p *Pool) AwaitLease(maxPending int, as Ranked, deadline time.Time, left <-
 
 // AwaitLeaseOr is AwaitLease for a request that another pool can serve too. While the request waits, it calls
 // elsewhere from time to time. As soon as that reports true, the request leaves the queue with the lease from there.
-func (p *Pool) AwaitLeaseOr(maxPending int, as Ranked, deadline time.Time, left <-chan struct{}, elsewhere func() (Lease, bool)) (Lease, error) {
+func (p *Pool) AwaitLeaseOr(
+	maxPending int,
+	as Ranked,
+	deadline time.Time,
+	left <-chan struct{},
+	elsewhere func() (Lease, bool),
+) (Lease, error) {
 	var other Lease
 	err := p.acquire(maxPending, as, deadline, left, func() (found bool) {
 		other, found = elsewhere()

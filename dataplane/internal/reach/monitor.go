@@ -137,7 +137,11 @@ func (m *Monitor) Heard(now time.Time, g Gateway) {
 }
 
 // Connect calls connect, and cancels that call as soon as the gateway turns out to be unreachable.
-func (m *Monitor) Connect(ctx context.Context, g Gateway, connect func(context.Context) (net.Conn, error)) (net.Conn, error) {
+func (m *Monitor) Connect(
+	ctx context.Context,
+	g Gateway,
+	connect func(context.Context) (net.Conn, error),
+) (net.Conn, error) {
 	m.mu.Lock()
 	l := m.watch(time.Now(), g)
 	fault := l.fault
@@ -264,5 +268,9 @@ func (m *Monitor) setFault(g Gateway, l *link, fault error) {
 		return
 	}
 	reason, _ := dial.ErrorText(fault)
-	m.cfg.Log.Warn().Str("gateway", g.Name).Str("address", g.Address).Str("reason", reason).Msg("gateway cannot be reached")
+	m.cfg.Log.Warn().
+		Str("gateway", g.Name).
+		Str("address", g.Address).
+		Str("reason", reason).
+		Msg("gateway cannot be reached")
 }

@@ -293,7 +293,12 @@ func isSameCheck(a, b *routetable.HealthCheck) bool {
 
 // needsNewLease reports whether a connection needs another lease when it moves from one endpoint to another. Whether
 // max_connections is set decides whether a connection takes a slot.
-func needsNewLease(before *routetable.Service, from *endpoint.Endpoint, after *routetable.Service, to *endpoint.Endpoint) bool {
+func needsNewLease(
+	before *routetable.Service,
+	from *endpoint.Endpoint,
+	after *routetable.Service,
+	to *endpoint.Endpoint,
+) bool {
 	return from.Pool != to.Pool || endpoint.MaxStreams(before) != endpoint.MaxStreams(after)
 }
 
