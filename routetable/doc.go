@@ -1,7 +1,8 @@
 // Package routetable holds the objects of a route file, their validation, and the compiled table that requests are
 // matched against. The prefix of a file says which part it belongs to:
 //
-//   - spec: the objects as users write them and nodes store them. Start with spec.go, which has every key.
+//   - spec: the objects as users write them and nodes store them. Start with spec.go. The keys are in files
+//     named after their subjects, such as spec_route.go, spec_upstream.go and spec_listener.go.
 //   - validate: the checks of objects, and the problems that they report.
 //   - warn: the checks that only find valid settings which probably don't do what the user means.
 //   - compile: turning valid objects into a Table.

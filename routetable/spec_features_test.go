@@ -3,11 +3,18 @@ package routetable_test
 import (
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
 )
+
+// specFiles are the files of this package whose comments become the schema and the reference.
+var specFiles = []string{
+	"spec.go", "spec_access.go", "spec_action.go", "spec_failover.go", "spec_limit.go", "spec_listener.go",
+	"spec_route.go", "spec_tenant.go", "spec_transform.go", "spec_upstream.go",
+}
 
 // specComments returns the comments of all types of a route file, including those of features.
 func specComments(t *testing.T) map[string]string {
@@ -16,8 +23,8 @@ func specComments(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := commentsOf(t, "spec.go")
-	for _, file := range files {
+	all := map[string]string{}
+	for _, file := range slices.Concat(specFiles, files) {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}

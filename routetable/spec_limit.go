@@ -1,0 +1,141 @@
+package routetable
+
+// Users read the comments in this file. See spec.go for how to write them.
+
+// Limit is a rate limit, a concurrency limit, or both. It applies to the routes that list it in `limits`. A request
+// over the limit gets 429.
+type Limit struct {
+	// The name by which routes refer to the limit.
+	Name string `json:"name"`
+
+	// The sustained rate of requests for each key. A limit needs `rate`, `concurrency` or both. Only a limit with a
+	// `descriptor` can have a rate of zero, which rejects every request. `N/month` is a quota for each calendar month in
+	// UTC, which does not refill during the month.
+	Rate *Rate `json:"rate,omitempty"`
+
+	// The number of requests that may arrive at once. It requires `rate`, and is an error with a rate per month.
+	// Allowed: at least `1`.
+	// Default: the rate per second, but at least 1; N for a rate of `N/h` or `N/d`, or with `cost`.
+	Burst *int64 `json:"burst,omitempty"`
+
+	// What the limit counts by. Each combination of the listed values has its own count. `claim:NAME` is a claim of a
+	// verified JWT. `[none]` is the same as no key.
+	// Allowed: `client_ip`, `tenant`, `route`, `header:NAME`, `claim:NAME` or `none`.
+	// Default: one count for all requests.
+	Key []string `json:"key,omitempty"`
+
+	// The maximum number of requests in progress for each key.
+	// Allowed: `1` to `1073741824`.
+	// Default: no concurrency limit.
+	Concurrency int `json:"concurrency,omitempty"`
+
+	// Whether the limit is enforced across the whole mesh or by each node separately.
+	// Default: `mesh`.
+	Scope string `json:"scope,omitempty"`
+
+	// How long a request may wait for a decision instead of being rejected. With `auto`, a request waits for one round
+	// trip to another node if the limit is too small to divide between nodes. A limit that has only `concurrency` can
+	// wait up to `1m`, which queues the requests.
+	// Allowed: `auto`, or a duration from `0` to `500ms`.
+	// Default: `auto`.
+	Wait string `json:"wait,omitempty"`
+
+	// The fraction of its share of the limit that a node may use while it is cut off from most of the mesh. With `open`, such a
+	// node does not enforce the limit.
+	// Allowed: a number from `0` to `1`, or `open`.
+	// Default: `0.5`.
+	WhenIsolated string `json:"when_isolated,omitempty"`
+
+	// Sends the headers X-RateLimit-Limit, X-RateLimit-Remaining and X-RateLimit-Reset in addition to RateLimit and
+	// RateLimit-Policy.
+	// Default: `true`.
+	XHeaders *bool `json:"x_ratelimit_headers,omitempty"`
+
+	// Makes the limit a dry run: it counts the requests that it would reject, but rejects none.
+	Shadow bool `json:"shadow,omitempty"`
+
+	// Applies the limit to calls from Envoy to a route with `rate_limits`. It cannot be combined with `key` or
+	// `concurrency`, and routes do not list such a limit.
+	Descriptor *Descriptor `json:"descriptor,omitempty"`
+
+	// The names of the warnings about this limit that are not reported. A warning shows its name in brackets.
+	IgnoreWarnings []string `json:"ignore_warnings,omitempty"`
+
+	// What `rate` and `burst` count instead of requests: the tokens that a language model reports, or the number in a
+	// header of the response. It cannot be combined with `concurrency`, `wait` or `descriptor`.
+	// Allowed: `llm_tokens`, `llm_input_tokens`, `llm_output_tokens` or `header:NAME`.
+	// Default: each request costs 1.
+	Cost string `json:"cost,omitempty"`
+
+	// The rates of particular tenants in route files, by name, instead of `rate` and `plan_rates`. Their bursts change
+	// in proportion. It requires `rate`, and `tenant` in `key`.
+	TenantRates map[string]Rate `json:"tenant_rates,omitempty"`
+
+	// What one token costs, by model and by kind of token. The first entry that matches the model applies. A model that
+	// is unknown or matches no entry gets the highest weight of each kind. It requires a `cost` that counts tokens.
+	// Default: each token costs 1.
+	Weights []Weight `json:"weights,omitempty"`
+
+	// Reserves the output that the request allows with `max_tokens` or an equivalent, instead of
+	// `reserve_output_tokens`. Such a request is rejected if its reservation exceeds `burst`. It requires a `cost` that
+	// counts output tokens.
+	ReserveMaxTokens bool `json:"reserve_max_tokens,omitempty"`
+
+	// Adds `stream_options.include_usage` to streamed requests for OpenAI's completions, so that they report their usage.
+	// A client that has not asked for the usage does not get the extra event. It requires a `cost` that counts tokens.
+	IncludeUsage bool `json:"include_usage,omitempty"`
+
+	// The rates of the tenants that have particular plans, by plan, instead of `rate`. Their bursts change in
+	// proportion. It requires `rate`, and `tenant` in `key`.
+	PlanRates map[string]Rate `json:"plan_rates,omitempty"`
+
+	// The tokens of output that a request reserves. With `reserve_max_tokens`, it applies only to requests that set no
+	// `max_tokens` or an equivalent. It requires a `cost` that counts output tokens.
+	// Allowed: `1` to `1073741824`.
+	// Default: `1000`.
+	ReserveOutputTokens *int64 `json:"reserve_output_tokens,omitempty"`
+}
+
+// Weight says what one token of a language model costs. If the weights are prices in dollars per million tokens, the
+// limit counts millionths of a dollar. A weight is a number from 0 to 1000000 with at most six decimals.
+type Weight struct {
+	// The name of the model. Each `*` matches any text.
+	Model string `json:"model"`
+
+	// The weight of an input token that is neither read from the provider's cache nor written to it. It is required
+	// if the limit counts input tokens.
+	Input *float64 `json:"input,omitempty"`
+
+	// The weight of an input token that is read from the provider's cache.
+	// Default: the same as `input`.
+	CachedInput *float64 `json:"cached_input,omitempty"`
+
+	// The weight of an input token that is written to the provider's cache.
+	// Default: the same as `input`.
+	CacheWrite *float64 `json:"cache_write,omitempty"`
+
+	// The weight of an output token, including reasoning. It is required if the limit counts output tokens.
+	Output *float64 `json:"output,omitempty"`
+}
+
+// Descriptor selects the descriptors in Envoy's rate limit calls that a limit applies to.
+type Descriptor struct {
+	// The `domain` of Envoy's rate limit filter.
+	Domain string `json:"domain"`
+
+	// The entries that a descriptor must have. `KEY` matches any value, and `*` in a value matches any text. Each
+	// value has its own count.
+	// Allowed: `KEY` or `KEY=VALUE`.
+	Entries []string `json:"entries"`
+
+	// The elements of `entries` whose values all share one count. Write each element exactly as in `entries`.
+	Shared []string `json:"shared,omitempty"`
+
+	// If a value matches the patterns of several limits, the limit with the lowest order wins.
+	// Allowed: `1` to `1073741824`.
+	// Default: after all limits with an order, the longest pattern first.
+	Order int `json:"order,omitempty"`
+
+	// The names of other limits with a descriptor. They are skipped in every call to which this limit applies.
+	Replaces []string `json:"replaces,omitempty"`
+}
