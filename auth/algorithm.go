@@ -36,7 +36,14 @@ const (
 
 // algorithmNames returns the names of the algorithms as tokens have them, in the order of the constants.
 func algorithmNames() []string {
-	return []string{"unknown", "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512"}
+	return []string{
+		"unknown",
+		"RS256", "RS384", "RS512",
+		"PS256", "PS384", "PS512",
+		"ES256", "ES384", "ES512",
+		"EdDSA",
+		"HS256", "HS384", "HS512",
+	}
 }
 
 // algorithmOf returns the algorithm with exactly this name, or 0.
@@ -135,7 +142,8 @@ func (a Algorithm) verify(key crypto.PublicKey, message, signature []byte) bool 
 	case *rsa.PublicKey:
 		if PS256 <= a && a <= PS512 {
 			// The salt is as long as the hash (RFC 7518, section 3.5).
-			return rsa.VerifyPSS(k, hash, sum, signature, &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash}) == nil
+			options := &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash}
+			return rsa.VerifyPSS(k, hash, sum, signature, options) == nil
 		}
 		return rsa.VerifyPKCS1v15(k, hash, sum, signature) == nil
 	case *ecdsa.PublicKey:

@@ -55,7 +55,9 @@ func (h *argonHash) check() error {
 	switch {
 	case h.passes == 0 || h.lanes == 0 || h.memory < minArgonMemory*uint32(h.lanes):
 		return errHash
-	case len(h.salt) < minArgonSize || len(h.salt) > maxArgonSize || len(h.sum) < minArgonSize || len(h.sum) > maxArgonSize:
+	case len(h.salt) < minArgonSize || len(h.salt) > maxArgonSize:
+		return errHash
+	case len(h.sum) < minArgonSize || len(h.sum) > maxArgonSize:
 		return errHash
 	case h.memory > maxArgonMemory || h.passes > maxArgonPasses || h.lanes > maxArgonLanes:
 		return fmt.Errorf("the cost of the argon2id hash is too high: the maximum is m=%d,t=%d,p=%d", maxArgonMemory, maxArgonPasses, maxArgonLanes)

@@ -142,6 +142,7 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 // mayHaveSigned reports whether the key matches the token's kid, alg and key type. A
 // missing kid or alg matches everything.
 func (k *key) mayHaveSigned(s *unverifiedToken) bool {
-	return (k.id == "" || s.keyID == "" || k.id == s.keyID) &&
-		(k.algorithm == 0 || k.algorithm == s.algorithm) && s.algorithm.fits(k.public)
+	idFits := k.id == "" || s.keyID == "" || k.id == s.keyID
+	algorithmFits := k.algorithm == 0 || k.algorithm == s.algorithm
+	return idFits && algorithmFits && s.algorithm.fits(k.public)
 }

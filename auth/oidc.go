@@ -16,7 +16,8 @@ func ParseClaims(data []byte) (map[string][]string, error) {
 		return nil, err
 	}
 	claims := make(map[string][]string, len(all))
-	visitClaims("", all, func(string) bool { return true }, func(path string, value json.RawMessage) { claims[path] = claimValues(value) })
+	wantsAll := func(string) bool { return true }
+	visitClaims("", all, wantsAll, func(path string, value json.RawMessage) { claims[path] = claimValues(value) })
 	return claims, nil
 }
 
@@ -24,7 +25,8 @@ func ParseClaims(data []byte) (map[string][]string, error) {
 // private keys, key sets and password files, so that a route cannot have them sent to a provider.
 func ParseClientSecret(content []byte) (string, error) {
 	secret := strings.TrimSpace(strings.TrimPrefix(string(content), "\uFEFF"))
-	if secret == "" || len(secret) > maxClientSecret || strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }) {
+	isUnprintable := func(r rune) bool { return r < ' ' || r > '~' }
+	if secret == "" || len(secret) > maxClientSecret || strings.ContainsFunc(secret, isUnprintable) {
 		return "", errors.New("expected a client secret, which is one line of up to 1024 ASCII characters")
 	}
 	if _, err := ParsePasswords([]byte(secret)); err == nil && strings.Contains(secret, ":") {

@@ -74,7 +74,8 @@ func (s SharedSecret) check() error {
 // isPublicKey recognizes the forms in which keys are published: PEM, JSON Web Keys, OpenSSH and DER.
 func isPublicKey(data []byte) bool {
 	has := func(mark string) bool { return bytes.Contains(data, []byte(mark)) }
-	if slices.ContainsFunc([]string{"-----BEGIN ", "---- BEGIN ", `"kty"`, "ssh-rsa ", "ssh-ed25519 ", "ecdsa-sha2-"}, has) {
+	marks := []string{"-----BEGIN ", "---- BEGIN ", `"kty"`, "ssh-rsa ", "ssh-ed25519 ", "ecdsa-sha2-"}
+	if slices.ContainsFunc(marks, has) {
 		return true
 	}
 	_, keyErr := x509.ParsePKIXPublicKey(data)

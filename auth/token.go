@@ -56,7 +56,8 @@ func (t *Token) Claim(name string) []string {
 	}
 	c := &decodedClaim{name: strings.Clone(name), next: first}
 	all, _ := parseObject(t.claims) // parseClaims has accepted them
-	visitClaims("", all, func(path string) bool { return strings.HasPrefix(c.name, path) }, func(path string, value json.RawMessage) {
+	leadsToClaim := func(path string) bool { return strings.HasPrefix(c.name, path) }
+	visitClaims("", all, leadsToClaim, func(path string, value json.RawMessage) {
 		if path == c.name {
 			c.values = claimValues(value)
 		}
@@ -220,7 +221,10 @@ func parseAudience(value json.RawMessage) ([]string, error) {
 // parseNumericDate parses a NumericDate, which may have a fraction.
 func parseNumericDate(value json.RawMessage) (int64, error) {
 	var n *float64
-	if json.Unmarshal(value, &n) != nil || n == nil || !(*n >= 0 && *n <= maxTime) { // false for NaN, too
+	if json.Unmarshal(value, &n) != nil || n == nil {
+		return 0, ErrMalformed
+	}
+	if inRange := *n >= 0 && *n <= maxTime; !inRange { // NaN is not in range either
 		return 0, ErrMalformed
 	}
 	return int64(math.Floor(*n)), nil

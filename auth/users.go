@@ -143,7 +143,12 @@ func (u *Users) Set(p *Passwords, secret [32]byte) {
 	for name := range p.hashes {
 		accepted[name] = new(atomic.Pointer[[32]byte])
 	}
-	u.current.Store(&logins{Passwords: p, secret: secret, accepted: accepted, rejected: newCache[struct{}](cachedLogins)})
+	u.current.Store(&logins{
+		Passwords: p,
+		secret:    secret,
+		accepted:  accepted,
+		rejected:  newCache[struct{}](cachedLogins),
+	})
 }
 
 // Ready reports whether a password file is loaded.

@@ -183,7 +183,8 @@ func (m *Map) Put(key string, floor uint64, value []byte) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	old, ok := m.entries[key]
-	if ok && !old.deleted && old.version > floor && bytes.Equal(old.value, value) {
+	isCurrent := ok && !old.deleted && old.version > floor
+	if isCurrent && bytes.Equal(old.value, value) {
 		return false
 	}
 	m.write(key, newEntry(m.nextVersion(key, floor), value))
@@ -397,7 +398,9 @@ func (m *Map) Delta(digest []byte) ([]byte, error) {
 		e := m.entries[key]
 		t, ok := theirs[key]
 		same := t.version == e.version && t.deleted == e.deleted && t.sum == e.sum
-		if (!ok && (!e.deleted || digest == nil)) || (ok && e.version >= t.version && !same) {
+		isMissing := !ok && (!e.deleted || digest == nil)
+		isOutdated := ok && e.version >= t.version && !same
+		if isMissing || isOutdated {
 			b = appendRecord(b, e.record(key))
 		}
 	}
@@ -426,7 +429,9 @@ func (m *Map) Changes(limit int) (data []byte, oversized bool) {
 		m.unsent = m.unsent[1:]
 		delete(m.isUnsent, key)
 	}
-	m.unsent, m.isUnsent = nil, map[string]struct{}{} // both may have been large
+	// Both may have been large, so their memory is released.
+	m.unsent = nil
+	m.isUnsent = map[string]struct{}{}
 	return data, oversized
 }
 

@@ -91,7 +91,8 @@ func (m *Map) versionLimit() uint64 {
 func (in *incoming) skipAbove(limit uint64) {
 	for key, e := range in.entries {
 		if e.version > limit {
-			in.skip(key, e.id, fmt.Errorf("version %d of %q, at most %d is accepted: %w", e.version, key, limit, ErrTooFarAhead))
+			err := fmt.Errorf("version %d of %q, at most %d is accepted: %w", e.version, key, limit, ErrTooFarAhead)
+			in.skip(key, e.id, err)
 			delete(in.entries, key)
 		}
 	}

@@ -100,7 +100,9 @@ func parseRecord(data []byte) (r record, err error) {
 			r.id.number = f.Number
 		}
 	}
-	if r.key == "" || !utf8.ValidString(r.key) || r.version == 0 || (r.id.writer == 0) != (r.id.number == 0) || r.id.number > maxNumber {
+	isValidKey := r.key != "" && utf8.ValidString(r.key)
+	isValidID := (r.id.writer == 0) == (r.id.number == 0) && r.id.number <= maxNumber
+	if !isValidKey || r.version == 0 || !isValidID {
 		return r, ErrMalformed
 	}
 	return r, nil

@@ -82,7 +82,8 @@ func (s seenWrites) remove(id writeID) {
 	log := s[id.writer]
 	i := log.find(id.number)
 	rest := []span{{log.spans[i].first, id.number - 1}, {id.number + 1, log.spans[i].last}}
-	log.spans = slices.Replace(log.spans, i, i+1, slices.DeleteFunc(rest, func(r span) bool { return r.first > r.last })...)
+	rest = slices.DeleteFunc(rest, func(r span) bool { return r.first > r.last })
+	log.spans = slices.Replace(log.spans, i, i+1, rest...)
 	s[id.writer] = log
 	if len(log.spans) == 0 {
 		delete(s, id.writer)
@@ -207,7 +208,9 @@ func (s seenWrites) read(message []byte) error {
 	for len(spans) > 0 {
 		first, n := protowire.ConsumeVarint(spans)
 		last, m := protowire.ConsumeVarint(spans[max(n, 0):])
-		if n < 0 || m < 0 || writer == 0 || first == 0 || first > last || last > maxNumber {
+		isTruncated := n < 0 || m < 0
+		isValidSpan := first != 0 && first <= last && last <= maxNumber
+		if isTruncated || writer == 0 || !isValidSpan {
 			return ErrMalformed
 		}
 		s.add(writer, newest, newest+lasts, span{first, last})

@@ -46,7 +46,8 @@ func (m *Map) ShortDigest() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.shortDigest == nil { // peers compare it all the time, also when nothing changes
-		m.shortDigest = protowire.AppendBytes(protowire.AppendTag(nil, fieldSummary, protowire.BytesType), m.encodeGroups())
+		tag := protowire.AppendTag(nil, fieldSummary, protowire.BytesType)
+		m.shortDigest = protowire.AppendBytes(tag, m.encodeGroups())
 		m.shortDigest = m.appendSeenHashes(m.shortDigest)
 	}
 	return m.shortDigest
@@ -209,7 +210,9 @@ func (m *Map) entriesOf(groups []byte, limit int) (data []byte, partial bool) {
 	if missing == nil {
 		return nil, partial
 	}
-	slices.SortFunc(missing, func(a, b member) int { return cmp.Or(a.group-b.group, cmp.Compare(a.key, b.key)) })
+	slices.SortFunc(missing, func(a, b member) int {
+		return cmp.Or(a.group-b.group, cmp.Compare(a.key, b.key))
+	})
 	if limit > 0 {
 		size = min(size, limit+limit/8)
 	}

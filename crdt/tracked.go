@@ -100,13 +100,15 @@ func (m *Map) appendSeenHashes(digest []byte) []byte {
 		return digest
 	}
 	m.seen.trim()
-	return protowire.AppendBytes(protowire.AppendTag(digest, fieldSeenHashes, protowire.BytesType), m.seen.hashes(m.seen.writerGroups()))
+	digest = protowire.AppendTag(digest, fieldSeenHashes, protowire.BytesType)
+	return protowire.AppendBytes(digest, m.seen.hashes(m.seen.writerGroups()))
 }
 
 // seenHashesIn returns the hashes in a message. It returns nil if the sender does not track writes.
 func seenHashesIn(data []byte) seenHashes {
 	for f, err := range protofields.All(data) {
-		if err == nil && f.Num == fieldSeenHashes && f.Type == protowire.BytesType && seenHashes(f.Bytes).isValid() {
+		hasHashes := err == nil && f.Num == fieldSeenHashes && f.Type == protowire.BytesType
+		if hasHashes && seenHashes(f.Bytes).isValid() {
 			return f.Bytes
 		}
 	}
@@ -150,7 +152,8 @@ type peerKnowledge struct {
 }
 
 func readPeerKnowledge(data []byte) (p peerKnowledge, err error) {
-	p.seen, p.hashes = seenWrites{}, seenHashesIn(data)
+	p.seen = seenWrites{}
+	p.hashes = seenHashesIn(data)
 	partial := false
 	for f, err := range protofields.All(data) {
 		switch {

@@ -79,5 +79,6 @@ func (e *Endpoint) Abandonments(now time.Time) (Abandonments, bool) {
 	if abandoned == nil || now.Sub(abandoned.Last) > abandonWindow {
 		return Abandonments{}, false
 	}
-	return *abandoned, abandoned.Conclusive(e.settings.Load().Breaker.withDefaults().Failures, e.ResponseCount(), e.recentClients())
+	failures := e.settings.Load().Breaker.withDefaults().Failures
+	return *abandoned, abandoned.Conclusive(failures, e.ResponseCount(), e.recentClients())
 }

@@ -243,7 +243,8 @@ func (b *Balancer) pick(ch *choice) *Endpoint {
 	if e != nil || b.nextPriority == nil {
 		return e
 	}
-	if !slices.ContainsFunc(b.candidates, func(c candidate) bool { return c.endpoint.HasNotFailed() && !slices.Contains(ch.tried, c.endpoint) }) {
+	mayServe := func(c candidate) bool { return c.endpoint.HasNotFailed() && !slices.Contains(ch.tried, c.endpoint) }
+	if !slices.ContainsFunc(b.candidates, mayServe) {
 		return b.nextPriority.pick(ch)
 	}
 	ch.takesUnchecked = true
@@ -334,7 +335,9 @@ func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
 	for i := range b.candidates {
 		c := &b.candidates[i]
 		cost := b.cost(ch.now, c)
-		if cost > least || (cost == least && best == drawn) || !b.mayReplace(ch.now, c, drawn) {
+		if cost > least ||
+			(cost == least && best == drawn) ||
+			!b.mayReplace(ch.now, c, drawn) {
 			continue
 		}
 		if ok, probe := ch.admits(c.endpoint); !ok || probe {
@@ -354,7 +357,11 @@ func (b *Balancer) leastLoaded(ch *choice, drawn *candidate) *candidate {
 
 // pickRoundRobin returns the next usable candidate of the schedule.
 func (b *Balancer) pickRoundRobin(ch *choice) *Endpoint {
-	if !slices.ContainsFunc(b.candidates, func(c candidate) bool { share, _ := ch.share(c.endpoint); return share > 0 }) {
+	hasShare := func(c candidate) bool {
+		share, _ := ch.share(c.endpoint)
+		return share > 0
+	}
+	if !slices.ContainsFunc(b.candidates, hasShare) {
 		return nil // without using up turns, since a last resort may follow
 	}
 	for range 2 * maxDraws {

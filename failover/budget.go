@@ -68,7 +68,8 @@ func (b *RetryBudget) add(second, n uint64) {
 		if old>>(requestBits+retryBits) != second {
 			next = second << (requestBits + retryBits)
 		}
-		if (n == 1 && next&maxSlotRetries == maxSlotRetries) || (n > 1 && next>>retryBits&maxSlotRequest == maxSlotRequest) {
+		if (n == 1 && next&maxSlotRetries == maxSlotRetries) ||
+			(n > 1 && next>>retryBits&maxSlotRequest == maxSlotRequest) {
 			return // counters are full, at millions of requests per second
 		}
 		if slot.CompareAndSwap(old, next+n) {

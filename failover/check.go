@@ -118,7 +118,10 @@ func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
 	for i, hash := range hashes {
 		weight := scramble(key ^ hash)
 		place := len(top)
-		for place > 0 && (weight > weights[place-1] || (weight == weights[place-1] && nodes[i] < nodes[top[place-1]])) {
+		outranks := func(other int) bool {
+			return weight > weights[other] || (weight == weights[other] && nodes[i] < nodes[top[other]])
+		}
+		for place > 0 && outranks(place-1) {
 			place--
 		}
 		if place == MaxCheckers {
@@ -127,7 +130,8 @@ func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
 		top = top[:min(len(top)+1, MaxCheckers)]
 		copy(top[place+1:], top[place:])
 		copy(weights[place+1:], weights[place:])
-		top[place], weights[place] = i, weight
+		top[place] = i
+		weights[place] = weight
 	}
 	return top
 }
@@ -136,5 +140,8 @@ func firstByHash(nodes []string, hashes []uint64, key uint64) []int {
 // disagree or one of them is silent. The third checker also checks an endpoint that is down, so
 // that the endpoint stays out of service when one of the first two leaves.
 func ThirdNeeded(first, second NodeReport) bool {
-	return first.Silent || second.Silent || first.Check != second.Check || first.Check == CheckDown
+	return first.Silent ||
+		second.Silent ||
+		first.Check != second.Check ||
+		first.Check == CheckDown
 }

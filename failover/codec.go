@@ -25,7 +25,15 @@ const (
 )
 
 func (v *Verdict) fields() protofields.Message {
-	return protofields.Message{1: &v.Upstream, 2: &v.URL, 3: (*uint8)(&v.Check), 4: &v.Open, 5: &v.Since, 6: &v.Reason, 7: &v.Address}
+	return protofields.Message{
+		1: &v.Upstream,
+		2: &v.URL,
+		3: (*uint8)(&v.Check),
+		4: &v.Open,
+		5: &v.Since,
+		6: &v.Reason,
+		7: &v.Address,
+	}
 }
 
 func (l *Load) fields() protofields.Message {
@@ -100,7 +108,8 @@ func DecodeLoads(b []byte) (l Loads, err error) {
 
 func decodeReport[T any](b []byte, fieldsOf func(*T) protofields.Message) (incarnation uint32, region string, items []T, err error) {
 	var item T
-	head, fields := protofields.Message{1: &incarnation, 2: &region}, fieldsOf(&item)
+	head := protofields.Message{1: &incarnation, 2: &region}
+	fields := fieldsOf(&item)
 	for f, err := range protofields.All(b) {
 		switch {
 		case err != nil:

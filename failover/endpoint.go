@@ -108,7 +108,8 @@ func NewEndpoint(now time.Time, url, region string) *Endpoint {
 // resolves to.
 func NewEndpointAt(now time.Time, url, address, region string) *Endpoint {
 	e := NewEndpoint(now, url, region)
-	e.address, e.addressHash = address, xxhash.Sum64String(address)
+	e.address = address
+	e.addressHash = xxhash.Sum64String(address)
 	return e
 }
 
@@ -226,7 +227,8 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 	if failed := o.Kind.Failed() || o.ServerError || o.Throttled; o.Kind != Canceled && failed != e.failedLast.Load() {
 		e.failedLast.Store(failed)
 	}
-	if o.Latency > 0 && ((o.Kind == OK && !o.ServerError && !o.Throttled) || o.Kind == TimedOut || o.Kind == Stalled) {
+	isSuccess := o.Kind == OK && !o.ServerError && !o.Throttled
+	if o.Latency > 0 && (isSuccess || o.Kind == TimedOut || o.Kind == Stalled) {
 		e.peak.observe(at, o.Latency) // not for error responses, which are often quick
 	}
 	if !o.Later || e.gate.Load()&gateBreaker != 0 {
@@ -254,7 +256,8 @@ func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 	if o.Kind.Failed() && gate&gateBreaker == 0 && !isFault(o.Kind, answered) {
 		return
 	}
-	next := e.breaker.Report(now, now.Add(-o.Latency), o.Kind, e.settings.Load().Breaker, e.jitter(now))
+	began := now.Add(-o.Latency)
+	next := e.breaker.Report(now, began, o.Kind, e.settings.Load().Breaker, e.jitter(now))
 	if o.Busy && next.OpenedAt.After(e.breaker.OpenedAt) && e.pause(now) {
 		return
 	}

@@ -55,8 +55,11 @@ func (v *View) ReportsOnAddress(now time.Time, upstream, url, address, region st
 
 // silent reports whether a node has stopped to check endpoints, as far as this node has to know.
 func (v *View) silent(now time.Time, p *Peer, interval time.Duration) bool {
-	return p.ID != v.self.ID && interval > 0 && now.Sub(p.Heard) > heartbeatTimeout(interval) &&
-		(v.heartbeats == nil || v.heartbeats.silent(now, p.ID, interval))
+	if p.ID == v.self.ID || interval <= 0 {
+		return false
+	}
+	isOverdue := now.Sub(p.Heard) > heartbeatTimeout(interval)
+	return isOverdue && (v.heartbeats == nil || v.heartbeats.silent(now, p.ID, interval))
 }
 
 // Partners returns the other nodes that check the endpoint, if this one does too.

@@ -69,7 +69,8 @@ func (b *Balancer) errorOutliers() (found []outlier) {
 // two-proportion z-test).
 func (c errorCounts) exceeds(peers errorCounts) (deviation float64, far bool) {
 	gap := c.rate() - peers.rate()
-	if c.errors < minErrors || gap < minErrorGap || (gap < clearErrorGap && c.rate() < minErrorRatio*peers.rate()) {
+	isSimilar := gap < clearErrorGap && c.rate() < minErrorRatio*peers.rate()
+	if c.errors < minErrors || gap < minErrorGap || isSimilar {
 		return 0, false
 	}
 	pooled := (c.errors + peers.errors) / (c.responses + peers.responses)

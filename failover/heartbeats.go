@@ -87,7 +87,9 @@ func AppendHeartbeat(b []byte, node string) []byte {
 
 // AppendToldLoads appends the datagram by which a node tells loads to a reporter. It is a heartbeat, too.
 func AppendToldLoads(b []byte, node string, loads Loads) []byte {
-	return protowire.AppendBytes(protowire.AppendTag(AppendHeartbeat(b, node), fieldLoads, protowire.BytesType), AppendLoads(nil, loads))
+	b = AppendHeartbeat(b, node)
+	b = protowire.AppendTag(b, fieldLoads, protowire.BytesType)
+	return protowire.AppendBytes(b, AppendLoads(nil, loads))
 }
 
 // DecodeHeartbeat returns the node that has sent a heartbeat, and the loads that it tells. The error is ErrMalformed.

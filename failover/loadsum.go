@@ -180,7 +180,9 @@ func (l *Load) add(o Load) {
 // dropOutdated drops loads that were not told again: the node has gone, or its table has no such upstream any more.
 func (s *LoadSum) dropOutdated(now time.Time) {
 	for node, told := range s.nodes {
-		maps.DeleteFunc(told.byUpstream, func(_ string, load toldLoad) bool { return now.Sub(load.at) > 3*repeatInterval })
+		maps.DeleteFunc(told.byUpstream, func(_ string, load toldLoad) bool {
+			return now.Sub(load.at) > 3*repeatInterval
+		})
 		if len(told.byUpstream) == 0 {
 			delete(s.nodes, node)
 		}

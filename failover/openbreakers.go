@@ -37,7 +37,10 @@ func (o *OpenBreakers) Filter(now time.Time, v *View, verdicts []Verdict, random
 		if !known {
 			breaker.due = now.Add(random(min(spread, maxReportSpread)))
 		}
-		breaker.reported = breaker.reported || o.All || (!now.Before(breaker.due) && v.othersWithOpen(key) < 2)
+		if !breaker.reported {
+			isDue := !now.Before(breaker.due)
+			breaker.reported = o.All || (isDue && v.othersWithOpen(key) < 2)
+		}
 		next[key] = breaker
 		if breaker.reported {
 			reported = append(reported, verdict)

@@ -94,7 +94,8 @@ func (b *Balancer) samples(now time.Time) []sample {
 		failures := min(c.failures, c.answers)
 		e.addRecent(c.answers-failures, c.errors)
 		breaker := e.Breaker()
-		if e.updateEjection(now) || c.answers < minOutlierResponses || !breaker.OpenedAt.IsZero() || now.Sub(breaker.ClosedAt) < OutlierInterval {
+		breakerHasActed := !breaker.OpenedAt.IsZero() || now.Sub(breaker.ClosedAt) < OutlierInterval
+		if e.updateEjection(now) || c.answers < minOutlierResponses || breakerHasActed {
 			continue
 		}
 		s := sample{endpoint: e, success: 1 - float64(failures)/float64(c.answers)}

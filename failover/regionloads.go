@@ -60,7 +60,8 @@ func drawn(self string, nodes []string) []int {
 	all := make([]int, len(nodes))
 	scores := make([]uint64, len(nodes))
 	for i, id := range nodes {
-		all[i], scores[i] = i, scramble(key^xxhash.Sum64String(id))
+		all[i] = i
+		scores[i] = scramble(key ^ xxhash.Sum64String(id))
 	}
 	slices.SortFunc(all, func(a, b int) int { return cmp.Compare(scores[a], scores[b]) })
 	return all
@@ -77,7 +78,8 @@ func (v *View) Reporters() []string {
 // Demand returns the rate of client requests for an upstream in this node's region. own
 // is the rate at the node itself. Both are in requests/s.
 func (v *View) Demand(upstream string, own float64) Demand {
-	d, region := Demand{Own: own}, v.nodesOf(v.self.Region)
+	d := Demand{Own: own}
+	region := v.nodesOf(v.self.Region)
 	if load, ok := region.sumOf(upstream); ok {
 		d.Siblings = max(0, load.Demand-own)
 		return d
@@ -131,7 +133,8 @@ func (r *regionNodes) drawGateways(sum Load, usable func(node string) bool) (nam
 				break
 			}
 			if p := &r.peers[i]; p.Ready == ready && usable(p.ID) {
-				names, gateways = append(names, p.ID), append(gateways, Gateway{Weight: p.Weight, Ready: ready})
+				names = append(names, p.ID)
+				gateways = append(gateways, Gateway{Weight: p.Weight, Ready: ready})
 			}
 		}
 		if len(names) > 0 {

@@ -51,7 +51,8 @@ func (s *RegionSplit) moveFromFailing(regions []Region, effective []float64, dem
 // region may have afterwards. The result is the share that no region has taken.
 func (s *RegionSplit) move(regions []Region, from int, left float64, demand Demand, most func(int) float64) float64 {
 	for i, r := range regions {
-		if i == from || r.Fault != NoFault || r.Barred || (i > 0 && r.Room <= 0) {
+		isFull := i > 0 && r.Room <= 0
+		if i == from || r.Fault != NoFault || r.Barred || isFull {
 			continue
 		}
 		limit := most(i)

@@ -112,7 +112,8 @@ func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries ma
 	for i, r := range regions {
 		h := recoveries[r.Name]
 		othersServe := otherRegionServes(regions, effective, recoveries, i)
-		if r.New || (h.New && (r.Intact || effective[i] >= h.Level)) {
+		staysNew := h.New && (r.Intact || effective[i] >= h.Level)
+		if r.New || staysNew {
 			h = RegionRecovery{Seen: true, Level: effective[i], New: true}
 		} else {
 			h = h.next(now, effective[i], othersServe)
@@ -177,7 +178,8 @@ func effectiveHealth(regions []Region) []float64 {
 func otherRegionServes(regions []Region, effective []float64, recoveries map[string]RegionRecovery, i int) bool {
 	for j, r := range regions {
 		h := recoveries[r.Name]
-		isUsable := effective[j] > 0 && (j == 0 || r.Room > 0) && r.Fault == NoFault
+		hasRoom := j == 0 || r.Room > 0
+		isUsable := effective[j] > 0 && hasRoom && r.Fault == NoFault
 		isHeld := (h.Seen && h.Level == 0) || r.Delayed >= 1
 		if j != i && isUsable && !isHeld {
 			return true
@@ -221,7 +223,8 @@ func (s *RegionSplit) splitByHealth(regions []Region, levels []float64, demand D
 			if i > 0 {
 				share = min(share, s.capacityShare(r, demand))
 			}
-			s.Shares[i], left = share, left-share
+			s.Shares[i] = share
+			left -= share
 		}
 		if i == 0 {
 			s.Wanted = left * demand.Own
@@ -239,7 +242,8 @@ func (s *RegionSplit) spillOver(regions []Region, effective []float64, demand De
 			limit = min(limit, s.capacityShare(r, demand))
 		}
 		more := min(left, max(0, limit-s.Shares[i]))
-		s.Shares[i], left = s.Shares[i]+more, left-more
+		s.Shares[i] += more
+		left -= more
 	}
 	return left
 }

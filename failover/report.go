@@ -55,7 +55,9 @@ func (v Verdict) compare(upstream, url string) int {
 // on returns the report on an address of a URL, or on the whole URL if address is empty. The report
 // on a URL also covers its addresses if the node does not distinguish them. v must be sorted.
 func (v Verdicts) on(upstream, url, address string) Verdict {
-	i, _ := slices.BinarySearchFunc(v.Verdicts, upstream, func(v Verdict, upstream string) int { return v.compare(upstream, url) })
+	i, _ := slices.BinarySearchFunc(v.Verdicts, upstream, func(v Verdict, upstream string) int {
+		return v.compare(upstream, url)
+	})
 	var exact, last Verdict // the last report on an address counts
 	for _, verdict := range v.Verdicts[i:] {
 		if verdict.compare(upstream, url) != 0 {
@@ -139,7 +141,9 @@ func (l Loads) Sorted() Loads {
 
 // on returns the report on an upstream, or false if there is none. l must be sorted.
 func (l Loads) on(upstream string) (Load, bool) {
-	i, found := slices.BinarySearchFunc(l.Loads, upstream, func(l Load, upstream string) int { return strings.Compare(l.Upstream, upstream) })
+	i, found := slices.BinarySearchFunc(l.Loads, upstream, func(l Load, upstream string) int {
+		return strings.Compare(l.Upstream, upstream)
+	})
 	if !found {
 		return Load{}, false
 	}
@@ -152,9 +156,13 @@ func (l Loads) on(upstream string) (Load, bool) {
 // regulates itself by it. So is every change of the level.
 func WorthSending(told, now []Load) bool {
 	return !slices.EqualFunc(told, now, func(a, b Load) bool {
-		return a.Upstream == b.Upstream && a.Level == b.Level && a.Questioned == b.Questioned &&
-			similarRate(a.Demand, b.Demand) && similarRate(a.Headroom, b.Headroom) &&
-			sameOrIdle(a.Foreign, b.Foreign) && sameOrIdle(a.Wanted, b.Wanted)
+		return a.Upstream == b.Upstream &&
+			a.Level == b.Level &&
+			a.Questioned == b.Questioned &&
+			similarRate(a.Demand, b.Demand) &&
+			similarRate(a.Headroom, b.Headroom) &&
+			sameOrIdle(a.Foreign, b.Foreign) &&
+			sameOrIdle(a.Wanted, b.Wanted)
 	})
 }
 

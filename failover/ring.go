@@ -118,7 +118,9 @@ func (b *Balancer) pickByHash(ch *choice) *Endpoint {
 		c := &b.candidates[uint32(b.ring.points[i])]
 		i++
 		share, probe := ch.share(c.endpoint)
-		if share == 0 || (bounded && !b.belowLoadBound(ch.now, c)) || (probe && !c.endpoint.claim(ch.now)) {
+		if share == 0 ||
+			(bounded && !b.belowLoadBound(ch.now, c)) ||
+			(probe && !c.endpoint.claim(ch.now)) {
 			continue
 		}
 		if bounded {

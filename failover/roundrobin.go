@@ -24,7 +24,9 @@ func buildSchedule(candidates []candidate) []int32 {
 			turns = append(turns, turn{(float64(n) + 0.5) / float64(w), int32(i)})
 		}
 	}
-	slices.SortFunc(turns, func(a, b turn) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.candidate, b.candidate)) })
+	slices.SortFunc(turns, func(a, b turn) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.candidate, b.candidate))
+	})
 	schedule := make([]int32, total)
 	for i, t := range turns {
 		schedule[i] = t.candidate

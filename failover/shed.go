@@ -30,7 +30,8 @@ type Shedding struct {
 func (s Shedding) Observe(now time.Time, cpu, threshold float64) Shedding {
 	next := Shedding{CPU: cpu, At: now}
 	if !s.At.IsZero() {
-		next.CPU += (s.CPU - cpu) * math.Exp(-max(0, now.Sub(s.At).Seconds())/shedOver.Seconds())
+		elapsed := max(0, now.Sub(s.At).Seconds())
+		next.CPU += (s.CPU - cpu) * math.Exp(-elapsed/shedOver.Seconds())
 	}
 	if threshold <= 0 {
 		return next

@@ -55,7 +55,8 @@ func NewView(self Peer, peers []Peer) *View {
 		v.add(peers[i])
 	}
 	for name, region := range v.regions {
-		region.hashes, region.reporting = hashesOf(region.ids), indexReports(region.peers)
+		region.hashes = hashesOf(region.ids)
+		region.reporting = indexReports(region.peers)
 		v.addLoads(name, region)
 	}
 	return v
@@ -104,9 +105,12 @@ func (v *View) add(p Peer) {
 	if p.Sum.Incarnation != p.Incarnation {
 		p.Sum = Loads{}
 	}
-	p.Verdicts, p.Loads, p.Sum = p.Verdicts.Sorted(), p.Loads.Sorted(), p.Sum.Sorted()
+	p.Verdicts = p.Verdicts.Sorted()
+	p.Loads = p.Loads.Sorted()
+	p.Sum = p.Sum.Sorted()
 	region := v.regions[p.Region]
-	region.peers, region.ids = append(region.peers, p), append(region.ids, p.ID)
+	region.peers = append(region.peers, p)
+	region.ids = append(region.ids, p.ID)
 }
 
 // nodesOf returns the live nodes of a region; none if it has none.

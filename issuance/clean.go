@@ -48,7 +48,8 @@ func (s *Store) Clean(now time.Time, used []string) {
 		}
 	}
 	// A Go map never shrinks.
-	s.certificates, s.orders = maps.Collect(maps.All(s.certificates)), maps.Collect(maps.All(s.orders))
+	s.certificates = maps.Collect(maps.All(s.certificates))
+	s.orders = maps.Collect(maps.All(s.orders))
 	s.agenda = agenda{}
 	s.recent.orders = maps.Collect(maps.All(s.recent.orders))
 }

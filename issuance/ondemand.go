@@ -231,7 +231,8 @@ func (s *Store) PrepareForget(now time.Time, name string) (change []byte, err er
 	}
 	for _, kind := range []string{certificateKind, orderKind} {
 		key := s.key(kind, name)
-		change = append(change, s.records.PrepareDelete(key, max(s.records.Version(key), unixVersion(now))+forgetLead)...)
+		version := max(s.records.Version(key), unixVersion(now)) + forgetLead
+		change = append(change, s.records.PrepareDelete(key, version)...)
 	}
 	return change, nil
 }

@@ -53,7 +53,9 @@ func (v View) Owner(name string) (owner string) {
 	if !v.Scopes[owner].Unreachable {
 		return owner
 	}
-	substitute := v.first(name, func(node string) bool { return v.Scopes[node].TakesOver && !v.Scopes[node].Unreachable })
+	substitute := v.first(name, func(node string) bool {
+		return v.Scopes[node].TakesOver && !v.Scopes[node].Unreachable
+	})
 	return cmp.Or(substitute, owner)
 }
 
@@ -62,7 +64,8 @@ func (v View) first(name string, isEligible func(node string) bool) (owner strin
 	var best uint64
 	for _, node := range v.Nodes {
 		weight := xxhash.Sum64String(node + "\x00" + name)
-		first := owner == "" || weight > best || (weight == best && node < owner)
+		isHeavier := weight > best || (weight == best && node < owner)
+		first := owner == "" || isHeavier
 		if first && isEligible(node) && (v.Orders == nil || v.Orders(node, name)) {
 			owner = node
 			best = weight

@@ -47,7 +47,10 @@ func (s *Store) PrepareReplace(now time.Time, account string) (change []byte, er
 		room  = 2 << 10 // bytes for a certificate without its chain, and its key
 		spare = 4096    // records that other nodes may write at the same time
 	)
-	if entries, bytes := s.records.Size(); entries+len(s.certificates) > 3*MaxNames-spare || bytes+len(s.certificates)*room > maxBytes/10*9 {
+	entries, bytes := s.records.Size()
+	hasTooManyEntries := entries+len(s.certificates) > 3*MaxNames-spare
+	hasTooManyBytes := bytes+len(s.certificates)*room > maxBytes/10*9
+	if hasTooManyEntries || hasTooManyBytes {
 		return nil, ErrTooMany
 	}
 	put := func(kind, name string, value []byte) {

@@ -26,7 +26,8 @@ type Scope struct {
 // that select it from the route table.
 func (s Scope) Includes(name string, words []string) bool {
 	selected := has(s.Select, name) || slices.ContainsFunc(words, func(word string) bool { return has(s.Select, word) })
-	return selected && !s.HasFile(name) && (s.DNS || !strings.HasPrefix(name, "*."))
+	canValidate := s.DNS || !strings.HasPrefix(name, "*.")
+	return selected && !s.HasFile(name) && canValidate
 }
 
 // HasFile reports whether the node has a certificate from a file for name.

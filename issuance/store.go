@@ -275,7 +275,8 @@ func (s *Store) Abandon(self string, inProgress func(name string) bool) (changed
 	defer s.mu.Unlock()
 	for name, o := range s.recent.orders {
 		if o.Running && o.Node == self && !inProgress(name) {
-			s.put(orderKind, name, encode(Order{Node: self, Failures: o.Failures, Unreached: o.Unreached, Requested: o.Requested}))
+			ended := Order{Node: self, Failures: o.Failures, Unreached: o.Unreached, Requested: o.Requested}
+			s.put(orderKind, name, encode(ended))
 			changed = true
 		}
 	}

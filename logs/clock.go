@@ -33,6 +33,7 @@ func (c *clock) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
 	}
 	ms := now.Nanosecond() / int(time.Millisecond)
 	var room [48]byte
-	text := append(append(room[:0], s.head...), '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10))
+	text := append(room[:0], s.head...)
+	text = append(text, '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10))
 	e.RawJSON(zerolog.TimestampFieldName, append(text, s.tail...))
 }

@@ -25,7 +25,12 @@ type writer struct {
 }
 
 func newWriter(out io.Writer, size int) *writer {
-	w := &writer{out: out, hasLines: make(chan struct{}, 1), halfFull: make(chan struct{}, 1), spare: make([]byte, size)}
+	w := &writer{
+		out:      out,
+		hasLines: make(chan struct{}, 1),
+		halfFull: make(chan struct{}, 1),
+		spare:    make([]byte, size),
+	}
 	w.buffer.Store(&appendBuffer{data: make([]byte, size)})
 	return w
 }

@@ -53,7 +53,8 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 	if pool == nil {
 		return wire.Answer{Key: call.Key, ID: call.ID, Declined: true}
 	}
-	charged, wasOverdrawn := pool.charged, pool.overdrawn(now) > 0
+	charged := pool.charged
+	wasOverdrawn := pool.overdrawn(now) > 0
 	answer := pool.applyCall(now, call, &mesh)
 	hs.watchIfBusy(now, pool)
 	if pool.charged != charged && pool.limit.durable() {
@@ -74,8 +75,12 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 // poolOfCall returns the pool that decides on a call, or nil if this node has to decline the call.
 func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*keyPool, meshState) {
 	key := Key(call.Key)
-	l, mesh := hs.limits[limitID(call.Limit)], hs.meshState(now, key)
-	if l == nil || l.Local || l.kind() == concurrencyLimit || mesh.standIn {
+	l := hs.limits[limitID(call.Limit)]
+	mesh := hs.meshState(now, key)
+	if l == nil || mesh.standIn {
+		return nil, mesh
+	}
+	if l.Local || l.kind() == concurrencyLimit {
 		return nil, mesh
 	}
 	pool := hs.poolOf(now, key, l, 0, &mesh)
@@ -101,7 +106,8 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 		pool.startRecovery().open.apply(now, call, &answer, pool.bucket.tokens-o.at(now))
 	}
 	pool.charged += int64(max(0, taken))
-	if (taken < 0 || (taken == 0 && o.at(now) != overdrawn)) && pool.limit.durable() {
+	hasUncountedChange := taken < 0 || (taken == 0 && o.at(now) != overdrawn)
+	if hasUncountedChange && pool.limit.durable() {
 		pool.charged++ // the change needs a new record, and a record replaces another only if its count is higher
 	}
 	return answer

@@ -40,7 +40,10 @@ func (e *Engine) receiveLateAnswer(now time.Duration, from *peers.Peer, answer *
 	late := e.lateCalls[i]
 	e.lateCalls = slices.Delete(e.lateCalls, i, i+1)
 	late.ask.Limit = e.homes.limits[late.ask.Limit.id()] // it may have been edited since
-	if late.ask.Limit == nil || late.ask.Limit.Local || (late.ask.isFreeIfDenied() && !answer.Allowed) {
+	if late.ask.Limit == nil || late.ask.Limit.Local {
+		return
+	}
+	if late.ask.isFreeIfDenied() && !answer.Allowed {
 		return
 	}
 	en, _ := e.lockForCall(now, late.ask, e.membership.Load())

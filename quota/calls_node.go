@@ -42,7 +42,8 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
 	d, decided := en.decideCall(now, &ask)
-	isHot := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.Known > 1 && en.calls().countPlainCall(now)
+	mayUseLease := ask.isPlainCall() && ask.Limit.Rate > MaxCallRate && members.Known > 1
+	isHot := mayUseLease && en.calls().countPlainCall(now)
 	ask.Key = en.key // it is the shared key if the table is full
 	en.mu.Unlock()
 	if !decided && !isHot {
@@ -93,7 +94,8 @@ func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *ove
 	if a.Allowed {
 		a.Remaining = int64(max(0, b.tokens-o.at(now)+epsilon))
 	} else {
-		a.RetryAfter, a.NextToken = o.timeUntil(now, l, b.tokens, cost), o.timeUntil(now, l, b.tokens, 1)
+		a.RetryAfter = o.timeUntil(now, l, b.tokens, cost)
+		a.NextToken = o.timeUntil(now, l, b.tokens, 1)
 	}
 	return a, taken
 }
@@ -192,10 +194,15 @@ func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
 	gap := max(minCallGap, w.asked.RoundTrip.Mean()+minWait)
 	isOverdue := now >= max(w.askedAt, w.repeatedAt)+gap
-	if (w.isDeclined || (isOverdue && w.asked.State == peers.Left)) && e.askNewHome(now, w) {
+	needsNewHome := w.isDeclined || (isOverdue && w.asked.State == peers.Left)
+	if needsNewHome && e.askNewHome(now, w) {
 		return
 	}
-	if !isOverdue || w.asked == e.self || lastTicket-w.ticket >= peers.MaxRecentCalls || !e.outbox.hasRoomForCall(now) {
+	if !isOverdue || w.asked == e.self {
+		return
+	}
+	mayBeForgotten := lastTicket-w.ticket >= peers.MaxRecentCalls
+	if mayBeForgotten || !e.outbox.hasRoomForCall(now) {
 		return
 	}
 	call := w.asks[0].asCall()
@@ -304,9 +311,13 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
-	o, left := &en.calls().overdraft, float64(en.remaining())
+	o := &en.calls().overdraft
+	left := float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
-	isTrusted := now >= en.denyUntil && (ask.Cost == 0 || (!en.homeUnreachable(now) && members.FractionInForce(now) == 1))
+	isTrusted := now >= en.denyUntil
+	if isTrusted && ask.Cost != 0 {
+		isTrusted = !en.homeUnreachable(now) && members.FractionInForce(now) == 1
+	}
 	isTrusted = isTrusted && !en.exceedsShare(ask.Cost, members)
 	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isFreeIfDenied())
 	switch {
@@ -315,7 +326,8 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 	case taken < 0:
 		en.refund(int64(-taken))
 	}
-	if ask.Cost >= 0 && !en.failsOpen(now, members) && (!allowed || !isTrusted || left < 1) {
+	isCovered := allowed && isTrusted
+	if ask.Cost >= 0 && !en.failsOpen(now, members) && (!isCovered || left < 1) {
 		d.Verdict = Deny
 	}
 	en.lastRequest = now
@@ -333,7 +345,8 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	ask := w.asks[0]
 	missedMove := w.timedOut && !w.isAbandoned && e.waitsForMove(now, w, &ask)
-	if w.asked != nil && w.asked != e.self && w.timedOut && !missedMove {
+	askedOtherNode := w.asked != nil && w.asked != e.self
+	if askedOtherNode && w.timedOut && !missedMove {
 		w.asked.NoteMissedCall() // further calls use leases
 	}
 	var charged int64

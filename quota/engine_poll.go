@@ -169,7 +169,9 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	en.skipPrepaid(now, to, members)
 	r := en.makeReport(now, to)
 	e.tellSuccessors(now, en, members)
-	hasFewTokens := en.slots == nil && len(members.Live) > 1 && en.limit.Rate/float64(members.Known)*members.period.Seconds() < 0.5
+	hasFewTokens := en.slots == nil &&
+		len(members.Live) > 1 &&
+		en.limit.Rate/float64(members.Known)*members.period.Seconds() < 0.5
 	if to != e.self { // to check whether it was answered
 		e.schedule(en, now+idlePeriods*members.period)
 	}

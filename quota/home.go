@@ -126,7 +126,9 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 	hs.received.expire(now)
 	hs.most = max(hs.most, len(hs.byKey))
 	if len(hs.byKey) < hs.most/8 { // a Go map never shrinks
-		hs.most, hs.byKey, hs.records = 0, maps.Collect(maps.All(hs.byKey)), maps.Collect(maps.All(hs.records))
+		hs.most = 0
+		hs.byKey = maps.Collect(maps.All(hs.byKey))
+		hs.records = maps.Collect(maps.All(hs.records))
 	}
 	n := hs.poolSearch.size(most)
 	before := len(hs.byKey)
@@ -149,13 +151,15 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 // isLikeNew reports whether a pool is full, and a new pool would be too. The records of a long quota can still
 // contain an overdraft that the pool has forgiven.
 func (hs *homes) isLikeNew(now time.Duration, k Key, pool *keyPool) bool {
-	return pool.bucket.tokens >= pool.capacity() && (!pool.limit.durable() || hs.mostUnused(now, k, pool.limit) > pool.limit.Burst-1)
+	return pool.bucket.tokens >= pool.capacity() &&
+		(!pool.limit.durable() || hs.mostUnused(now, k, pool.limit) > pool.limit.Burst-1)
 }
 
 // hasStoodIn reports whether an idle pool is left over from a time in which the home did not answer. Such a pool
 // refills slowly, and a later handover would be charged to its few tokens.
 func (pool *keyPool) hasStoodIn(mesh *meshState) bool {
-	return mesh.standIn && mesh.liveFraction == 1 && mesh.noRecentChange && pool.limit.kind() == rateLimit
+	isMeshStable := mesh.liveFraction == 1 && mesh.noRecentChange
+	return mesh.standIn && isMeshStable && pool.limit.kind() == rateLimit
 }
 
 // makeRoom makes room for one more key. Of a small sample of unused keys it deletes the

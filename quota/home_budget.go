@@ -15,7 +15,8 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 	if !l.Open {
 		r = min(whole, l.sideBudget(mesh.liveFraction)+rec.healingRate)
 	}
-	if !l.Open && (mesh.standIn || (mesh.maybePartition && rec.adoptedRate > 0)) {
+	mayHaveOtherHome := mesh.standIn || (mesh.maybePartition && rec.adoptedRate > 0)
+	if !l.Open && mayHaveOtherHome {
 		standing := l.standingShare(mesh.known) * int64(len(mesh.live)) // the other home reserves these too
 		r = min(r, pool.standInBudget(whole, mesh)+float64(standing))
 	}

@@ -60,6 +60,7 @@ func (pool *keyPool) grantLease(holder *leaseholder, r *wire.Report, alloc *allo
 	holder.rate = alloc.rate
 	pool.leasedRate += alloc.rate
 
+	getsMostOfWanted := alloc.rate > 0.8*alloc.wantedRate && alloc.rate > 0
 	g := wire.Grant{
 		Key:       r.Key,
 		Seq:       r.Seq,
@@ -67,16 +68,20 @@ func (pool *keyPool) grantLease(holder *leaseholder, r *wire.Report, alloc *allo
 		Tokens:    tokens,
 		Rate:      alloc.rate,
 		Level:     min(max(0, (pool.bucket.tokens+tokens)/pool.limit.Burst), 1),
-		Saturated: pool.usedUp && alloc.saturated && alloc.rate > 0.8*alloc.wantedRate && alloc.rate > 0,
+		Saturated: pool.usedUp && alloc.saturated && getsMostOfWanted,
 	}
+	tookLastToken := tokens >= 1-epsilon && pool.bucket.tokens < 1-epsilon
+	hasSteadyShare := alloc.fair >= 1 && holder.steadyReports >= 2
 	switch {
 	case !pool.usedUp: // other nodes hold unused tokens, and are recalled
 	case tokens < 1-epsilon && alloc.rate == 0 && r.Starving:
 		g.Deny = 5 * period
 		if alloc.budget > 0 {
-			g.Deny = min(fromSeconds(max(0, 1-pool.bucket.tokens)/alloc.budget), g.Deny+fromSeconds(min(0.5/alloc.budget, maxDenySeconds)))
+			untilNextToken := fromSeconds(max(0, 1-pool.bucket.tokens) / alloc.budget)
+			longest := g.Deny + fromSeconds(min(0.5/alloc.budget, maxDenySeconds))
+			g.Deny = min(untilNextToken, longest)
 		}
-	case alloc.perRequest && alloc.saturated && tokens >= 1-epsilon && pool.bucket.tokens < 1-epsilon && alloc.fair >= 1 && holder.steadyReports >= 2:
+	case alloc.perRequest && alloc.saturated && tookLastToken && hasSteadyShare:
 		// Pacing: while tokens are scarce, no node may request much more than its share.
 		g.Deny = min(fromSeconds(0.7*tokens/alloc.fair), 5*period)
 	}

@@ -69,9 +69,17 @@ type recovery struct {
 // isOver reports whether nothing in rec matters any more.
 func (rec *recovery) isOver(now time.Duration) bool {
 	return now >= max(rec.oldLeasesUntil, rec.handoversUntil, rec.learningUntil, rec.nextInquiry) &&
-		!rec.needsRecords && rec.adoptedRate == 0 && rec.healingRate == 0 && rec.reserved == 0 && rec.localShare == 1 &&
-		rec.othersPart == 0 && rec.shortSince == 0 && !rec.overdraft.matters(now) && !rec.surplus.matters(now) &&
-		!rec.open.matters(now) && rec.sharedCount == 0
+		!rec.needsRecords &&
+		rec.adoptedRate == 0 &&
+		rec.healingRate == 0 &&
+		rec.reserved == 0 &&
+		rec.localShare == 1 &&
+		rec.othersPart == 0 &&
+		rec.shortSince == 0 &&
+		!rec.overdraft.matters(now) &&
+		!rec.surplus.matters(now) &&
+		!rec.open.matters(now) &&
+		rec.sharedCount == 0
 }
 
 // startRecovery returns the recovery state for writing, and creates it if there is none.
@@ -160,7 +168,9 @@ func fullKeyPool(now time.Duration, l *Limit) *keyPool {
 
 // findHolder returns the leaseholder of a node. created is true if it is new.
 func (pool *keyPool) findHolder(node peers.ID) (holder *leaseholder, created bool) {
-	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int { return cmp.Compare(holder.node, n) })
+	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int {
+		return cmp.Compare(holder.node, n)
+	})
 	if !ok {
 		pool.holders = slices.Insert(pool.holders, i, leaseholder{node: node})
 	}
@@ -289,7 +299,8 @@ func (pool *keyPool) rescale(now time.Duration, to *Limit, mesh *meshState) {
 	after := unused + change*rec.localShare - rec.surplus.at(now)
 	kept := max(after, min(unused, 0))
 	if surplus := kept - after; surplus > 0 || pool.recovering != nil {
-		pool.startRecovery().surplus = overdraft{tokens: surplus, until: now + timeToFill(surplus, max(from.Rate, to.Rate))}
+		until := now + timeToFill(surplus, max(from.Rate, to.Rate))
+		pool.startRecovery().surplus = overdraft{tokens: surplus, until: until}
 	}
 	pool.bucket.tokens = kept - leased
 	pool.auditBucket.tokens = max(0, pool.auditBucket.tokens+change)

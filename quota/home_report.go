@@ -38,8 +38,11 @@ func (hs *homes) answerTokenReport(now time.Duration, from *peers.Peer, l *Limit
 	if pool.charged != charged && l.durable() {
 		hs.noteCharge(key, pool)
 	}
-	keepsInitialTokens := pool.phaseAt(now) == learning && !r.Starving && initialTokens(l, mesh.known) >= minInitialTokens
-	if (mesh.standIn || keepsInitialTokens) && g.Tokens < 1 && g.Rate == 0 && !g.Released {
+	keepsInitialTokens := pool.phaseAt(now) == learning &&
+		!r.Starving &&
+		initialTokens(l, mesh.known) >= minInitialTokens
+	grantsNothing := g.Tokens < 1 && g.Rate == 0 && !g.Released
+	if (mesh.standIn || keepsInitialTokens) && grantsNothing {
 		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
@@ -108,10 +111,13 @@ func (pool *keyPool) acceptReport(now time.Duration, from peers.Process, r *wire
 	}
 	holder, created := pool.findHolder(from.ID)
 	entryID := uint16(r.EntryID)
+	isOldProcess := from.Incarnation < holder.incarnation
+	isOldReport := from.Incarnation == holder.incarnation && r.Seq <= holder.seq
+	isNewEntry := r.EntryID != 0 && entryID != holder.entryID
 	switch {
-	case !created && (from.Incarnation < holder.incarnation || (from.Incarnation == holder.incarnation && r.Seq <= holder.seq)):
+	case !created && (isOldProcess || isOldReport):
 		return nil, 0
-	case created || from.Incarnation > holder.incarnation || (r.EntryID != 0 && entryID != holder.entryID):
+	case created || from.Incarnation > holder.incarnation || isNewEntry:
 		// The node or its entry is new: what the previous one had leased counts as
 		// spent, and the counter starts at Base.
 		*holder = leaseholder{node: from.ID, incarnation: from.Incarnation, charged: r.Base, entryID: entryID, reportedAt: now}
@@ -206,7 +212,8 @@ func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, b
 	for i := range pool.holders {
 		holder := &pool.holders[i]
 		excess := holder.rate - budget*float64(holder.demand)/pool.demand
-		if holder.leased && holder != starving && !holder.recalled && now-holder.reportedAt > 5*time.Millisecond && excess > maxExcess {
+		mayRecall := holder.leased && holder != starving && !holder.recalled
+		if mayRecall && now-holder.reportedAt > 5*time.Millisecond && excess > maxExcess {
 			candidate = holder
 			maxExcess = excess
 		}

@@ -94,7 +94,14 @@ func decodeInquiry(m *wire.Inquiry, limits map[limitID]*Limit) any {
 // decodeHandover returns a pong, a census, a rateCount, a quotaCount or a slotCount. It returns nil if the limit is unknown.
 func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 	l := limits[limitID(m.Limit)]
-	u := usage{key: Key(m.Key), limit: l, seq: m.Seq, missing: m.Missing, refunded: m.Refunded, isPartial: m.IsPartial}
+	u := usage{
+		key:       Key(m.Key),
+		limit:     l,
+		seq:       m.Seq,
+		missing:   m.Missing,
+		refunded:  m.Refunded,
+		isPartial: m.IsPartial,
+	}
 	switch {
 	case m.Key == 0 && m.Limit != 0:
 		return pong{m.Limit}
@@ -180,7 +187,12 @@ func (m formerRecord) to(node peers.ID) pendingHandover {
 }
 
 func (m slotCount) to(node peers.ID) pendingHandover {
-	return pendingHandover{node, wire.Handover{Key: uint64(m.key), Limit: uint64(m.limit.id()), Seq: m.seq, Missing: float64(m.slots)}}
+	return pendingHandover{node, wire.Handover{
+		Key:     uint64(m.key),
+		Limit:   uint64(m.limit.id()),
+		Seq:     m.seq,
+		Missing: float64(m.slots),
+	}}
 }
 
 func (m slotHolding) to(node peers.ID) pendingHandover {

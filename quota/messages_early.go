@@ -32,7 +32,8 @@ func (e *Engine) receiveEarly(now time.Duration) {
 	all := e.early
 	e.early = nil
 	for _, d := range all {
-		if p := e.peers.Get(peers.ID(d.sender.Node)); p != nil && p != e.self && p.Incarnation == d.sender.Incarnation {
+		p := e.peers.Get(peers.ID(d.sender.Node))
+		if p != nil && p != e.self && p.Incarnation == d.sender.Incarnation {
 			_ = e.receive(now, d.data) // it was decoded before
 		} else {
 			e.early = append(e.early, d)

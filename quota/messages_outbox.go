@@ -128,7 +128,8 @@ func (o *outbox) writeCalls(out *Output, h wire.Header) {
 		o.write(out, h, o.calls[calls].to, o.calls[calls].Append)
 	}
 	o.queued -= answers + calls
-	o.answers, o.calls = dropFirst(o.answers, answers), dropFirst(o.calls, calls)
+	o.answers = dropFirst(o.answers, answers)
+	o.calls = dropFirst(o.calls, calls)
 }
 
 func (o *outbox) queueRecall(a recipient) {

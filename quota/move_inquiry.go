@@ -15,7 +15,8 @@ func (hs *homes) departedHome(now time.Duration, k Key) (first *peers.Peer, mayB
 	}
 	var formerHomes []*peers.Peer
 	for _, id := range hs.members.Departed {
-		if p := hs.peers.Get(id); p != nil && p.State == peers.Left && rank(id, k) >= rank(hs.self.ID, k) {
+		p := hs.peers.Get(id)
+		if p != nil && p.State == peers.Left && rank(id, k) >= rank(hs.self.ID, k) {
 			formerHomes = append(formerHomes, p)
 		}
 	}
@@ -61,7 +62,8 @@ func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q countInq
 	for _, h := range e.repeatHandovers(from, k) {
 		hasSentCount = hasSentCount || h.isCompleteUsage()
 	}
-	if (pool == nil || pool.phaseAt(now) != serving) && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
+	isServing := pool != nil && pool.phaseAt(now) == serving
+	if !isServing && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
 		return
 	}
 	if pool == nil {

@@ -57,7 +57,10 @@ func (e *Engine) retire(now time.Duration) {
 	if e.self.IsLive() {
 		return // there is no other node
 	}
-	e.sendBatch(now, handoverBatch{all: e.ownSlotCounts(now), farewells: idsOf(slices.Concat(members.Live, members.Draining))})
+	e.sendBatch(now, handoverBatch{
+		all:       e.ownSlotCounts(now),
+		farewells: idsOf(slices.Concat(members.Live, members.Draining)),
+	})
 }
 
 func idsOf(nodes []*peers.Peer) (ids []peers.ID) {

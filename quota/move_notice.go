@@ -5,7 +5,9 @@ import "time"
 // needsCount reports whether l admits nothing while its count moves. Other limits may be exceeded slightly. A call
 // can cost most of a burst, so calls need the count at more limits than ordinary requests do.
 func (l *Limit) needsCount(isCall bool) bool {
-	return !l.Open && l.longestWait() > 0 && (l.durable() || (isCall && l.refillsSlowly()))
+	return !l.Open &&
+		l.longestWait() > 0 &&
+		(l.durable() || (isCall && l.refillsSlowly()))
 }
 
 // awaitsCount reports whether this node has to leave a request undecided, because the key's count is moving from or to it.
@@ -15,7 +17,10 @@ func (hs *homes) awaitsCount(now time.Duration, k Key, id limitID, isCall bool) 
 		return false
 	}
 	l := hs.limits[id]
-	return l == nil || (l.needsCount(isCall) && (hs.members.homeOf(k) != hs.self || hs.isLearning(now, k)))
+	if l == nil {
+		return true
+	}
+	return l.needsCount(isCall) && (hs.members.homeOf(k) != hs.self || hs.isLearning(now, k))
 }
 
 // waitsForMove reports whether an ask of w needs its count, and an orderly change may be why it has no answer.

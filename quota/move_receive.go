@@ -68,7 +68,10 @@ func (hs *homes) isMisdirected(from *peers.Peer, m usage) bool {
 		return false
 	}
 	home := hs.members.homeOf(m.key)
-	return home != hs.self && (home != from || hs.members.Retired) && home.State == peers.Alive
+	if home == from && !hs.members.Retired {
+		return false
+	}
+	return home != hs.self && home.State == peers.Alive
 }
 
 // passOn sends misdirected handovers to the homes of their keys. It leaves out those that it has passed on or charged

@@ -95,16 +95,17 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 
 // handOverTokens is handOver for one key of a rate limit or a long quota, whose home is the node to.
 func (hs *homes) handOverTokens(now time.Duration, k Key, pool *keyPool, to *peers.Peer, m *move) (all []pendingHandover) {
+	maySkip := now-pool.lastReport > forgetIdleKey || m.sent >= maxHandovers/8
 	switch {
 	case m.stayedAt(to, k):
 	case !m.wasHome(hs.self, k) && !pool.isMoving(now):
-	case pool.limit.durable() && !hs.self.HasRetired() && (now-pool.lastReport > forgetIdleKey || m.sent >= maxHandovers/8) &&
-		hs.refunded(now, k, pool) == 0:
+	case pool.limit.durable() && !hs.self.HasRetired() && maySkip && hs.refunded(now, k, pool) == 0:
 		// There are many such keys, so only some that are in use are sent. The new home asks for the others.
 		pool.hasOwnUse = false
 	case m.sent < maxHandovers:
 		all = hs.inheritedRecords(now, k, to)
-		if handover := hs.giveUp(now, k, pool); math.Round(handover.missing) >= 1 || handover.isPartial || len(hs.records[k]) > 0 {
+		handover := hs.giveUp(now, k, pool)
+		if math.Round(handover.missing) >= 1 || handover.isPartial || len(hs.records[k]) > 0 {
 			all = append(all, handover.to(to.ID))
 		}
 	}
@@ -124,7 +125,8 @@ func (pool *keyPool) noteMove(now time.Duration) {
 func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all []pendingHandover) {
 	for _, r := range hs.records[k] {
 		if r.Home != NodeID(hs.self.ID) && hs.wallClock.at(now).Sub(r.At) < settleTime {
-			all = append(all, formerRecord{key: k, limit: limitID(r.Limit), home: r.process(), charged: r.Charged, taken: r.Taken}.to(to.ID))
+			m := formerRecord{key: k, limit: limitID(r.Limit), home: r.process(), charged: r.Charged, taken: r.Taken}
+			all = append(all, m.to(to.ID))
 		}
 	}
 	return all

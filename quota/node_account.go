@@ -12,11 +12,14 @@ func (e *Engine) account(now time.Duration, asks []Ask) (worst Decision) {
 		a := &e.table.lockEntries(now, asks[i:i+1], members, room[:0])[0]
 		d := Decision{}
 		charged := a.entry.account(now, a, asks[i].Charge, members)
-		d.Verdict, d.Flush = a.verdict, e.notify(a.entry, now, members.period)
+		d.Verdict = a.verdict
+		d.Flush = e.notify(a.entry, now, members.period)
 		a.entry.describe(&d, now, charged, members)
 		a.entry.mu.Unlock()
 		flush := d.Flush || worst.Flush
-		if i == 0 || (d.Verdict == Deny && worst.Verdict == Allow) || (d.Verdict == worst.Verdict && d.Remaining < worst.Remaining) {
+		isFirstDenial := d.Verdict == Deny && worst.Verdict == Allow
+		hasLessLeft := d.Verdict == worst.Verdict && d.Remaining < worst.Remaining
+		if i == 0 || isFirstDenial || hasLessLeft {
 			worst = d
 		}
 		worst.Flush = flush

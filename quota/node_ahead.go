@@ -5,7 +5,12 @@ import "time"
 // admitsAhead reports whether a node may admit one request of l before the home answers. Such a limit refills too slowly
 // for initial tokens, but it is so large that one request at each node is within guessedPart of its burst.
 func (l *Limit) admitsAhead(nodes int) bool {
-	return l.Slots == 0 && l.Hold != 0 && !l.Local && l.refillsSlowly() && nodes > 1 && guessedPart*l.Burst >= float64(nodes)-epsilon
+	return l.Slots == 0 &&
+		l.Hold != 0 &&
+		!l.Local &&
+		l.refillsSlowly() &&
+		nodes > 1 &&
+		guessedPart*l.Burst >= float64(nodes)-epsilon
 }
 
 // mayAdmitAhead reports whether a request without a token need not wait for the home. The home must have charged all
@@ -15,7 +20,10 @@ func (e *entry) mayAdmitAhead(now time.Duration, cost int64, members *membership
 	if !l.admitsAhead(members.Known) || cost != 1 || e.calls() != nil {
 		return false
 	}
-	if e.admitted > e.charged || e.hasWaiters() || e.isUsedUp(now) || e.homeUnreachable(now) || members.FractionInForce(now) < 0.5 {
+	if e.admitted > e.charged || e.hasWaiters() || e.isUsedUp(now) {
+		return false
+	}
+	if e.homeUnreachable(now) || members.FractionInForce(now) < 0.5 {
 		return false
 	}
 	return e.estimatePool(now) >= plentyLeft*l.Burst

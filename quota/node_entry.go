@@ -74,7 +74,8 @@ type tokenLease struct {
 func newEntry(now time.Duration, k Key, l *Limit, members *membership) *entry {
 	e := &entry{key: k, limit: l, lastRequest: now}
 	e.bucket.filledAt = now
-	e.seq, e.ackSeq = sequenceAt(now), sequenceAt(now)
+	e.seq = sequenceAt(now)
+	e.ackSeq = sequenceAt(now)
 	e.demand.since = now
 	switch {
 	case l.Slots > 0:
@@ -161,7 +162,11 @@ func (e *entry) spend(cost int64) {
 		e.credit = 0
 		e.bucket.tokens -= float64(cost)
 		e.admitted += cost
-		e.isPrepaid = e.isPrepaid && e.isLeased && e.bucket.has(0) && e.seq == e.ackSeq // a report gives unused tokens back
+		// A report gives unused tokens back, so all reports must have been answered.
+		e.isPrepaid = e.isPrepaid &&
+			e.isLeased &&
+			e.bucket.has(0) &&
+			e.seq == e.ackSeq
 	}
 }
 
@@ -250,8 +255,11 @@ func (e *entry) rescale(to *Limit) {
 // evictionCost returns how many tokens of usage would be forgotten with the entry. ok is
 // false if the entry must stay, because it is in use or waits for an answer.
 func (e *entry) evictionCost(now time.Duration, members *membership) (float64, bool) {
-	if e.evicted || now-e.lastRequest < idlePeriods*members.period || e.hasWaiters() || e.reportQueued || e.wakePending ||
-		e.slots.isInUse() || (e.isLeased && e.slots.hasCededShare()) {
+	if e.evicted || now-e.lastRequest < idlePeriods*members.period {
+		return 0, false
+	}
+	hasPendingWork := e.hasWaiters() || e.reportQueued || e.wakePending
+	if hasPendingWork || e.slots.isInUse() || (e.isLeased && e.slots.hasCededShare()) {
 		return 0, false
 	}
 	e.fill(now, members)

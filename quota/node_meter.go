@@ -32,7 +32,9 @@ func (m *meter) rate(now time.Duration) float64 {
 
 // at returns the parts of the meter as they are at the given time.
 func (m *meter) at(now time.Duration) (window uint16, current, previous meter) {
-	last, current, previous := uint16(*m>>(2*meterCountBits)), *m>>meterCountBits&maxMeterCount, *m&maxMeterCount
+	last := uint16(*m >> (2 * meterCountBits))
+	current = *m >> meterCountBits & maxMeterCount
+	previous = *m & maxMeterCount
 	switch window = uint16(now / meterWindow); window {
 	case last, last - 1: // concurrent requests may arrive out of order
 		return last, current, previous

@@ -65,5 +65,9 @@ func (hs *homes) knownUnused(now time.Duration, k Key, l *Limit) float64 {
 func (e *entry) exceedsShare(cost int64, members *membership) bool {
 	unreported := e.admitted - e.charged
 	share := float64(e.poolLevel) * e.limit.Burst / float64(members.Known)
-	return e.limit.Hold == 0 && !e.isLeased && cost > 0 && unreported > 0 && float64(unreported+cost) > share
+	return e.limit.Hold == 0 &&
+		!e.isLeased &&
+		cost > 0 &&
+		unreported > 0 &&
+		float64(unreported+cost) > share
 }

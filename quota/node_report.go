@@ -41,20 +41,33 @@ func (s *reportState) neverReported() bool { return !s.answered && s.seq == s.ac
 // Then a RELEASE message reports it, because no lease is needed.
 func (e *entry) rarelyUsed(now time.Duration, members *membership) bool {
 	unreported := e.admitted - e.charged
-	return unreported > 0 && unreported <= int64(e.maxCost) && now-e.lastRequest >= rareUseAfter && (e.neverReported() || now-e.reportedAt() >= (idlePeriods-1)*members.period) && e.hasInitialTokens(members)
+	hadOneRequest := unreported > 0 && unreported <= int64(e.maxCost)
+	isIdle := now-e.lastRequest >= rareUseAfter
+	if !hadOneRequest || !isIdle {
+		return false
+	}
+	isReportDue := e.neverReported() || now-e.reportedAt() >= (idlePeriods-1)*members.period
+	return isReportDue && e.hasInitialTokens(members)
 }
 
 // negligible reports whether cost need not be reported: this node's part of the rate has
 // refilled many times as much since the last request.
 func (e *entry) negligible(now time.Duration, cost int64, members *membership) bool {
 	refilled := negligibleShare * e.limit.Rate / float64(members.Known) * (now - e.lastRequest).Seconds()
-	return float64(cost) <= refilled && !e.limit.durable() && e.fullyReported() && e.hasInitialTokens(members)
+	return float64(cost) <= refilled &&
+		!e.limit.durable() &&
+		e.fullyReported() &&
+		e.hasInitialTokens(members)
 }
 
 // fullyReported reports whether the key has no lease, and the home has confirmed all
 // usage.
 func (e *entry) fullyReported() bool {
-	return !e.isLeased && e.slots == nil && e.demand.arrived == 0 && e.admitted == e.charged && e.seq == e.ackSeq
+	return !e.isLeased &&
+		e.slots == nil &&
+		e.demand.arrived == 0 &&
+		e.admitted == e.charged &&
+		e.seq == e.ackSeq
 }
 
 // homeUnreachable reports whether the home has not answered for the time of a lease. This
@@ -95,7 +108,10 @@ func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
 // zero if there are too few tokens to matter.
 func (e *entry) formerHomeAnswersBy(home *peers.Peer, members *membership) time.Duration {
 	former := e.homeNode
-	hasMoved := former != nil && former != home && former.State == peers.Alive && e.reportedAt() <= members.LastChangeAt+sequenceTick
+	if former == nil || former == home || former.State != peers.Alive {
+		return 0
+	}
+	hasMoved := e.reportedAt() <= members.LastChangeAt+sequenceTick
 	if !hasMoved || e.seq == e.ackSeq || float64(e.admitted-e.charged) <= max(1, guessedPart*e.limit.Burst) {
 		return 0
 	}
@@ -105,7 +121,8 @@ func (e *entry) formerHomeAnswersBy(home *peers.Peer, members *membership) time.
 // skipPrepaid keeps a new home from charging the tokens of a long quota that came from the former home's lease. The
 // former home has charged them when it handed the key over: see chargeLeases.
 func (e *entry) skipPrepaid(now time.Duration, home *peers.Peer, members *membership) {
-	if e.isPrepaid && e.limit.durable() && e.homeNode != home && members.ChangesInOrder(now) {
+	hasPrepaidQuota := e.isPrepaid && e.limit.durable()
+	if hasPrepaidQuota && e.homeNode != home && members.ChangesInOrder(now) {
 		e.confirmWithoutLevel(e.admitted)
 	}
 }
@@ -177,7 +194,8 @@ func (e *entry) applyGrant(now time.Duration, homeNode *peers.Peer, g wire.Grant
 		return e.slots.applyGrant(e, now, homeNode, &g)
 	}
 	isValid := e.charged <= g.Count && g.Count <= e.admitted
-	if e.released && g.Seq <= e.ackSeq && isValid && e.charged < g.Count {
+	isLateAfterRelease := e.released && g.Seq <= e.ackSeq
+	if isLateAfterRelease && isValid && e.charged < g.Count {
 		e.confirmWithoutLevel(g.Count) // the release may go to a new home, which must not charge these tokens again
 	}
 	if !e.awaitsGrant(&g) || !isValid {
@@ -251,7 +269,8 @@ func (e *entry) visit(now time.Duration, members *membership) time.Duration {
 		return members.period
 	}
 	idle := now-e.lastRequest >= idlePeriods*members.period && !e.slots.isInUse()
-	if e.isLeased && e.admitted > e.charged && members.ChangesInOrder(now) && e.homeNode != members.homeOf(e.key) {
+	hasUsedLease := e.isLeased && e.admitted > e.charged
+	if hasUsedLease && members.ChangesInOrder(now) && e.homeNode != members.homeOf(e.key) {
 		e.reportDue = true // the new home would give these tokens out again: see leasedTokens
 		return members.period
 	}
@@ -275,7 +294,10 @@ func (e *entry) visitUnleased(now time.Duration, idle bool, members *membership)
 		e.reportDue = true
 		e.releaseDue = true
 		return 0
-	case !noRequests || e.admitted > e.charged || e.slots.isInUse() || (e.seq > e.ackSeq && !e.released):
+	case !noRequests ||
+		e.admitted > e.charged ||
+		e.slots.isInUse() ||
+		(e.seq > e.ackSeq && !e.released):
 		e.reportDue = now >= e.denyUntil
 		if idle && now-e.lastRequest > leaseTTL { // neither answers nor requests
 			if now-e.lastRequest > forgetUnreported {
@@ -300,7 +322,10 @@ func (e *entry) visitLeased(now time.Duration, idle bool, period time.Duration) 
 	case idle && !e.hasWaiters() && !e.slots.hasCededShare():
 		e.reportDue = true
 		e.releaseDue = true
-	case e.demand.arrived == 0 && !expiresSoon && e.littleToReport(period) && !e.hasWaiters():
+	case e.demand.arrived == 0 &&
+		!expiresSoon &&
+		e.littleToReport(period) &&
+		!e.hasWaiters():
 		// No report now: the release after idlePeriods reports this usage.
 	case expiresSoon:
 		e.reportDue = true
@@ -323,7 +348,8 @@ func (e *entry) littleToReport(period time.Duration) bool {
 	}
 	seconds := float32(period.Seconds())
 	poolHalfFull := e.poolLevel > 0.5
-	return (e.rate*seconds < 1 && e.bucket.tokens < 2) || (poolHalfFull && e.demand.rate*seconds <= 1)
+	hasTinyLease := e.rate*seconds < 1 && e.bucket.tokens < 2
+	return hasTinyLease || (poolHalfFull && e.demand.rate*seconds <= 1)
 }
 
 // sequenceTick is the unit of sequence numbers.

@@ -182,7 +182,10 @@ func (e *entry) mayForget(now time.Duration, wallTime time.Time, members *member
 	if e.limit.Local && e.limit.Monthly && e.key.hasExpired(wallTime) {
 		cost = 0
 	}
-	return ok && ((cost == 0 && now-e.lastRequest > forgetIdleKey) || (!e.limit.Local && now-e.lastRequest > forgetUnreported))
+	idleFor := now - e.lastRequest
+	losesNothing := cost == 0 && idleFor > forgetIdleKey
+	isLossOutdated := !e.limit.Local && idleFor > forgetUnreported
+	return ok && (losesNothing || isLossOutdated)
 }
 
 func (s *shard) entries() []*entry {

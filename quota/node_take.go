@@ -23,7 +23,9 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 	}
 	now -= e.epoch
 	for i := range asks {
-		if l := asks[i].Limit; l.startsFromRecords() || (l.durable() && asks[i].Charge == ChargeIfLeft && l.admitsAhead(e.membership.Load().Known)) {
+		l := asks[i].Limit
+		if l.startsFromRecords() ||
+			(l.durable() && asks[i].Charge == ChargeIfLeft && l.admitsAhead(e.membership.Load().Known)) {
 			e.startFromRecords(now, &asks[i])
 		}
 	}
@@ -180,7 +182,10 @@ func (e *Engine) wake(en *entry) (woken bool) {
 		e.table.wake(en)
 		return true
 	}
-	if en.limit.Local || (!en.reportDue && (en.scheduled || en.fullyReported())) {
+	if en.limit.Local {
+		return false
+	}
+	if !en.reportDue && (en.scheduled || en.fullyReported()) {
 		return false
 	}
 	e.table.wake(en)

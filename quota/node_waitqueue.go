@@ -317,7 +317,9 @@ func (e *Engine) waitsLonger(now time.Duration, w *waiter) (longer bool) {
 		}
 		en.mu.Lock()
 		hopeless := en.isUsedUp(now) || (en.homeUnreachable(now) && !e.waitsForMove(now, w, &w.asks[i]))
-		admissible := en.slots == nil && !en.limit.refillsSlowly() && !members.ChangesInOrder(now) &&
+		admissible := en.slots == nil &&
+			!en.limit.refillsSlowly() &&
+			!members.ChangesInOrder(now) &&
 			en.mayAdmitUnanswered(now, w.costAt(en.key), e.homes.mostUnused(now, en.key, en.limit), members)
 		queues := en.limit.queues()
 		en.mu.Unlock()
@@ -485,12 +487,16 @@ func (e *entry) mayWait(now time.Duration) bool {
 	if e.limit.queues() {
 		return len(e.waiters()) < maxLikelyWaiters
 	}
-	return e.limit.Hold != 0 && !e.limit.Local && !e.isUsedUp(now) && len(e.waiters()) < e.maxWaiting()
+	return e.limit.Hold != 0 &&
+		!e.limit.Local &&
+		!e.isUsedUp(now) &&
+		len(e.waiters()) < e.maxWaiting()
 }
 
 // isUsedUp reports whether the home has said that asking for more is in vain.
 func (e *entry) isUsedUp(now time.Duration) bool {
-	return now < e.denyUntil || (e.isLeased && !e.isPerRequest() && e.saturated)
+	return now < e.denyUntil ||
+		(e.isLeased && !e.isPerRequest() && e.saturated)
 }
 
 // maxWaiting is how many requests may wait: many only if the home probably has enough

@@ -153,7 +153,11 @@ func (hs *homes) appendCorrections(now time.Duration, own *Record, dst []Record)
 func (hs *homes) mergeCorrection(r Record) bool {
 	rs := hs.records[r.Key]
 	i := slices.IndexFunc(rs, func(o Record) bool { return o.sameHome(&r) })
-	if !r.Monthly || i < 0 || r.Charged != rs[i].Charged || r.Taken >= rs[i].Taken || hs.predatesReset(&r) {
+	if !r.Monthly || i < 0 {
+		return false
+	}
+	isCorrection := r.Charged == rs[i].Charged && r.Taken < rs[i].Taken
+	if !isCorrection || hs.predatesReset(&r) {
 		return false
 	}
 	rs[i].Taken = r.Taken

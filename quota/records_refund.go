@@ -11,14 +11,16 @@ func (hs *homes) refunded(now time.Duration, k Key, pool *keyPool) int64 {
 	mesh := hs.meshState(now, k)
 	mesh.standIn = false
 	pool.fillPool(now, pool.budget(&mesh))
-	return int64(max(0, math.Round(hs.records.taken(k, hs.wallClock.at(now), pool.limit)-pool.taken(now))))
+	recorded := hs.records.taken(k, hs.wallClock.at(now), pool.limit)
+	return int64(max(0, math.Round(recorded-pool.taken(now))))
 }
 
 // adoptCount gives a pool the refunds that a handover includes. It does so only if the pool has all that it knows from
 // records. Use that the records show beyond the refunds still counts, because the former home has not heard of it.
 func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m quotaCount) {
 	_, isUnrecorded := hs.unrecorded[m.key]
-	if pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0 || !hs.members.NoRecentFailure(now) {
+	knowsMoreThanRecords := pool.hasOwnUse || isUnrecorded || pool.liveHolders > 0
+	if knowsMoreThanRecords || !hs.members.NoRecentFailure(now) {
 		return
 	}
 	recorded := hs.records.taken(m.key, hs.wallClock.at(now), pool.limit)

@@ -65,7 +65,9 @@ func (hs *homes) voidRecords(k Key) {
 		pool.charged++ // a record replaces another only if its count is higher
 		hs.unrecorded[k] = struct{}{}
 	}
-	hs.records[k] = slices.DeleteFunc(hs.records[k], func(r Record) bool { return r.sameHome(&own) || hs.predatesReset(&r) })
+	hs.records[k] = slices.DeleteFunc(hs.records[k], func(r Record) bool {
+		return r.sameHome(&own) || hs.predatesReset(&r)
+	})
 	if len(hs.records[k]) == 0 {
 		delete(hs.records, k)
 	}

@@ -70,8 +70,11 @@ func (e *Engine) ownSlotCounts(now time.Duration) (all []pendingHandover) {
 	for i := range e.table.shards {
 		for _, en := range e.table.shards[i].entries() {
 			en.mu.Lock()
-			if s := en.slots; s != nil && en.homeNode == e.self && (en.isLeased || s.used > 0) {
-				all = append(all, en.slotCount(now, max(s.used, s.leased)).to(e.homes.members.homeOf(en.key).ID))
+			s := en.slots
+			holdsSlots := s != nil && (en.isLeased || s.used > 0)
+			if holdsSlots && en.homeNode == e.self {
+				count := en.slotCount(now, max(s.used, s.leased))
+				all = append(all, count.to(e.homes.members.homeOf(en.key).ID))
 			}
 			en.mu.Unlock()
 		}
@@ -89,7 +92,11 @@ func (hs *homes) holdings(now time.Duration, k Key, pool slotPool, to *peers.Pee
 	for i := range pool.holders {
 		holder := &pool.holders[i]
 		p := hs.peers.Get(holder.node)
-		if holder.charged == 0 || (!holder.leased && !holder.silent) || p == hs.self || p == to || (p != nil && p.Refuses()) {
+		holdsSlots := holder.charged != 0 && (holder.leased || holder.silent)
+		if !holdsSlots || p == hs.self || p == to {
+			continue
+		}
+		if p != nil && p.Refuses() {
 			continue
 		}
 		all = append(all, slotHolding{
@@ -181,7 +188,9 @@ func (hs *homes) receiveHolding(now time.Duration, m slotHolding) {
 		rec.leftHolders = append(rec.leftHolders, owner.ID)
 	}
 	holder, _ := pool.findHolder(owner.ID)
-	if holder.incarnation > owner.Incarnation || (holder.incarnation == owner.Incarnation && (holder.leased || m.seq <= holder.seq)) {
+	isOldProcess := holder.incarnation > owner.Incarnation
+	isOldCount := holder.incarnation == owner.Incarnation && (holder.leased || m.seq <= holder.seq)
+	if isOldProcess || isOldCount {
 		return
 	}
 	*holder = leaseholder{

@@ -18,12 +18,18 @@ func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
 	waitsForSuspects := now < pool.recovery().learningSince+transitTime
 	isAwaited := func(p *peers.Peer) bool {
 		holder := pool.holderOf(p.ID)
-		return (p.State == peers.Alive || waitsForSuspects || (holder != nil && holder.silent)) && pool.awaitsReportOf(p)
+		isSilent := holder != nil && holder.silent
+		return (p.State == peers.Alive || waitsForSuspects || isSilent) && pool.awaitsReportOf(p)
 	}
 	isDraining := func(p *peers.Peer) bool { // with slots in use, it would have sent its count lately
-		return waitsForSuspects && pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period && pool.awaitsReportOf(p)
+		return waitsForSuspects &&
+			pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period &&
+			pool.awaitsReportOf(p)
 	}
-	if pool.phaseAt(now) == learning && !mesh.meetsNodes && !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
+	if pool.phaseAt(now) != learning || mesh.meetsNodes {
+		return
+	}
+	if !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
 		pool.startServing()
 	}
 }
@@ -36,7 +42,9 @@ func (pool slotPool) awaitsReportOf(p *peers.Peer) bool {
 
 // holderOf returns the leaseholder of a node, or nil.
 func (pool slotPool) holderOf(node peers.ID) *leaseholder {
-	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int { return cmp.Compare(holder.node, n) })
+	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int {
+		return cmp.Compare(holder.node, n)
+	})
 	if !ok {
 		return nil
 	}
@@ -72,7 +80,11 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 	}
 	for i := range pool.holders {
 		holder := &pool.holders[i]
-		if holder.leased && !pool.limit.queues() && (holder.rate > holder.need() || (!pool.usedUp && pool.isOutdated(holder, &mesh))) {
+		if !holder.leased || pool.limit.queues() {
+			continue
+		}
+		hasSpare := holder.rate > holder.need()
+		if hasSpare || (!pool.usedUp && pool.isOutdated(holder, &mesh)) {
 			e.recall(now, holder.node, k)
 			asked = true
 		}
@@ -82,7 +94,9 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 	}
 	for _, p := range mesh.live {
 		holder := pool.holderOf(p.ID)
-		if (holder != nil && holder.silent) || (reserve > 0 && (holder == nil || !holder.leased)) {
+		isSilent := holder != nil && holder.silent
+		hasLease := holder != nil && holder.leased
+		if isSilent || (reserve > 0 && !hasLease) {
 			e.inquire(now, p, k, pool.keyPool)
 			asked = true
 		}

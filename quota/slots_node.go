@@ -49,7 +49,8 @@ func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *
 	case e.isLeased:
 		return s.used+cost <= s.leased-s.owed
 	case e.homeUnreachable(now):
-		return s.used+cost <= max(s.confirmed, s.usable(), min(l.isolatedSlots(members.Known), s.promised()+int64(e.shareOfFreeSlots(members))))
+		share := min(l.isolatedSlots(members.Known), s.promised()+int64(e.shareOfFreeSlots(members)))
+		return s.used+cost <= max(s.confirmed, s.usable(), share)
 	case l.Hold == 0:
 		return s.used+cost <= l.isolatedSlots(members.Known)
 	default: // other requests wait for the home's answer
@@ -61,7 +62,10 @@ func (s *slotLease) available(e *entry, now time.Duration, cost int64, members *
 // rejected request fetches a lease, which must still be there when the client tries again.
 func (e *entry) awaitsRetry(now time.Duration, members *membership) bool {
 	l := e.limit
-	return l.Slots > 0 && l.Hold == 0 && l.isolatedSlots(members.Known) == 0 && now-e.lastRequest < keepForRetry
+	return l.Slots > 0 &&
+		l.Hold == 0 &&
+		l.isolatedSlots(members.Known) == 0 &&
+		now-e.lastRequest < keepForRetry
 }
 
 // shareOfFreeSlots returns this node's share of the slots that were free at the home's last answer, reduced by
@@ -216,7 +220,8 @@ func (s *slotLease) takeSlots(e *entry, now time.Duration, g *wire.Grant) {
 	s.retained = s.leased
 	// If the home has plenty of slots, the lease is only small because the node has asked for little.
 	hasPlenty := g.Level > 0.5
-	s.isScarce = s.leased < max(s.share, 1) && !hasPlenty && (s.isScarce || g.Saturated || g.Level > 0) // a learning home sends no level
+	seemsScarce := s.isScarce || g.Saturated || g.Level > 0 // a learning home sends no level
+	s.isScarce = s.leased < max(s.share, 1) && !hasPlenty && seemsScarce
 	e.rate = float32(s.leased)
 }
 

@@ -46,7 +46,13 @@ func (pool slotPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration)
 		if holder.leased && holder.reportedAt >= heardSince && more >= 1 {
 			holder.rate += more
 			pool.leasedRate += more
-			return holder.node, wire.Grant{Key: uint64(k), Seq: holder.seq, Count: holder.charged, Rate: holder.rate, Level: pool.slotLevel(budget)}
+			return holder.node, wire.Grant{
+				Key:   uint64(k),
+				Seq:   holder.seq,
+				Count: holder.charged,
+				Rate:  holder.rate,
+				Level: pool.slotLevel(budget),
+			}
 		}
 	}
 	return 0, g
@@ -56,7 +62,10 @@ func (pool slotPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration)
 // because the home takes back only the slots that a later report does not want.
 func (e *entry) takeOffer(homeNode *peers.Peer, g *wire.Grant) bool {
 	s := e.slots
-	if s == nil || !e.isLeased || g.Seq != e.ackSeq || homeNode != e.homeNode {
+	if s == nil || !e.isLeased {
+		return false
+	}
+	if g.Seq != e.ackSeq || homeNode != e.homeNode {
 		return false
 	}
 	offered := min(int64(g.Rate), s.unanswered.least())

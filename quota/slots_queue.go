@@ -108,7 +108,8 @@ func (pool slotPool) offerInTurn(k Key, budget float64, heardSince time.Duration
 	var next *leaseholder
 	for i := range pool.holders {
 		other := &pool.holders[i]
-		if other.reportedAt >= heardSince && pool.missing(other, budget) >= 1 && (next == nil || other.tokens > next.tokens) {
+		isEligible := other.reportedAt >= heardSince && pool.missing(other, budget) >= 1
+		if isEligible && (next == nil || other.tokens > next.tokens) {
 			next = other
 		}
 	}

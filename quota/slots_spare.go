@@ -23,7 +23,11 @@ type lingering struct {
 // hasSpare reports whether the node has slots that it does not use, while requests wait elsewhere.
 func (e *entry) hasSpare() bool {
 	s := e.slots
-	return s != nil && s.crowded && e.isLeased && !e.hasWaiters() && s.leased > s.used
+	return s != nil &&
+		s.crowded &&
+		e.isLeased &&
+		!e.hasWaiters() &&
+		s.leased > s.used
 }
 
 // giveSpareBack requests the report that gives spare slots back, if it is time.

@@ -129,7 +129,13 @@ func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 		}
 		for i := range pool.holders {
 			holder := &pool.holders[i]
-			s.Users = append(s.Users, UserStatus{NodeID(holder.node), float64(holder.demand), holder.rate, now - holder.reportedAt, holder.silent})
+			s.Users = append(s.Users, UserStatus{
+				Node:   NodeID(holder.node),
+				Demand: float64(holder.demand),
+				Rate:   holder.rate,
+				Age:    now - holder.reportedAt,
+				Silent: holder.silent,
+			})
 		}
 		all = append(all, s)
 	}

@@ -31,7 +31,9 @@ func (a DrainRequest) String() string {
 	case a.Drain:
 		verb = "drain"
 	}
-	text := strings.Join([]string{verb, strconv.FormatInt(a.Number, 10), a.Of, strconv.FormatUint(uint64(a.Incarnation), 10), a.By}, " ")
+	number := strconv.FormatInt(a.Number, 10)
+	incarnation := strconv.FormatUint(uint64(a.Incarnation), 10)
+	text := strings.Join([]string{verb, number, a.Of, incarnation, a.By}, " ")
 	return strings.ToValidUTF8(text[:min(len(text), MaxDrainRequest)], "")
 }
 
@@ -39,7 +41,10 @@ func (a DrainRequest) String() string {
 // as a request of a newer version.
 func ParseDrainRequest(text string) (DrainRequest, bool) {
 	parts := strings.SplitN(text, " ", 5)
-	if len(text) > MaxDrainRequest || !utf8.ValidString(text) || len(parts) < 5 || !slices.Contains([]string{"drain", "keep", "undrain"}, parts[0]) {
+	if len(text) > MaxDrainRequest || !utf8.ValidString(text) {
+		return DrainRequest{}, false
+	}
+	if len(parts) < 5 || !slices.Contains([]string{"drain", "keep", "undrain"}, parts[0]) {
 		return DrainRequest{}, false
 	}
 	number, err := strconv.ParseInt(parts[1], 10, 64)

@@ -128,7 +128,9 @@ func (r *Roster) refresh(id string) (newStart bool) {
 		r.order = nil
 	}
 	if old.Incarnation == n.Incarnation && old.Routes.Version > n.Routes.Version {
-		n.Routes.Version, n.Routes.Digest = old.Routes.Version, old.Routes.Digest // by SetServed; the report is older
+		// The report is older than what SetServed has stored.
+		n.Routes.Version = old.Routes.Version
+		n.Routes.Digest = old.Routes.Digest
 	}
 	r.byID[id] = n
 	last, known := r.incarnations[id]
@@ -163,7 +165,9 @@ func (r *Roster) Nodes() []Node {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.order == nil {
-		r.order = slices.SortedFunc(maps.Keys(r.byID), func(a, b string) int { return cmp.Or(cmp.Compare(r.byID[a].Name, r.byID[b].Name), cmp.Compare(a, b)) })
+		r.order = slices.SortedFunc(maps.Keys(r.byID), func(a, b string) int {
+			return cmp.Or(cmp.Compare(r.byID[a].Name, r.byID[b].Name), cmp.Compare(a, b))
+		})
 	}
 	nodes := make([]Node, len(r.order))
 	for i, id := range r.order {

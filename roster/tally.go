@@ -68,7 +68,9 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 		_, _ = hash.WriteString(n.ID)
 		_, _ = hash.Write(binary.BigEndian.AppendUint32(nil, n.Incarnation))
 	}
-	t.nodes, t.list, t.serving = nodes, hash.Sum64(), make(bitset, (len(nodes)+7)/8)
+	t.nodes = nodes
+	t.list = hash.Sum64()
+	t.serving = make(bitset, (len(nodes)+7)/8)
 	t.self = slices.IndexFunc(nodes, func(n Served) bool { return n.ID == self })
 	if t.self < 0 {
 		return
@@ -92,7 +94,8 @@ func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 
 // IsSettled reports whether all is known and told, so that no message will be due before the next Update or Receive.
 func (t *Tally) IsSettled() bool {
-	return t.self < 0 || len(t.nodes) < 2 || (!t.news && t.serving.size() == len(t.nodes))
+	isAlone := t.self < 0 || len(t.nodes) < 2
+	return isAlone || (!t.news && t.serving.size() == len(t.nodes))
 }
 
 // Next returns the message that is due at now, and the names of the nodes to send it to. There is none if all is known
@@ -129,7 +132,10 @@ func (t *Tally) round(now time.Time) time.Duration {
 // There is an answer if the sender asks and knows less than this node.
 func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer []byte, sender string) {
 	m, ok := decodeTally(message)
-	if !ok || t.self < 0 || m.list != t.list || m.self >= len(t.nodes) {
+	if !ok || t.self < 0 {
+		return nil, nil, ""
+	}
+	if m.list != t.list || m.self >= len(t.nodes) {
 		return nil, nil, ""
 	}
 	if m.serving, ok = unpackBitset(m.serving, len(t.nodes)); !ok {
@@ -150,7 +156,8 @@ func (t *Tally) Receive(now time.Time, message []byte) (changed []Served, answer
 	}
 	changed = t.movedTo(m.table, t.serving.addAll(m.serving))
 	if len(changed) > 0 && len(t.nodes)-1 > directTallies && !t.news {
-		t.news, t.next = true, now.Add(t.round(now))
+		t.news = true
+		t.next = now.Add(t.round(now))
 	}
 	if m.asks && !m.serving.has(t.self) && !t.news { // then others may not have heard this node either
 		t.news = true
@@ -206,7 +213,8 @@ const (
 
 // pack encodes a set of indexes below n.
 func (b bitset) pack(n int) bitset {
-	packed, in := bitset{packedIn}, b.size() <= n/2
+	packed := bitset{packedIn}
+	in := b.size() <= n/2
 	if !in {
 		packed[0] = packedAbsent
 	}
@@ -256,7 +264,13 @@ const fieldList = 1
 
 // fields returns the other ones. self is an index, and serving is packed.
 func (t *Tally) fields(serving *bitset) protofields.Message {
-	return protofields.Message{2: &t.self, 3: &t.table.Version, 4: &t.table.Digest, 5: (*[]byte)(serving), 6: &t.asks}
+	return protofields.Message{
+		2: &t.self,
+		3: &t.table.Version,
+		4: &t.table.Digest,
+		5: (*[]byte)(serving),
+		6: &t.asks,
+	}
 }
 
 func (t *Tally) encode() []byte {

@@ -57,7 +57,11 @@ type Record struct {
 // Clone returns a copy of r that shares no memory with it.
 func (r *Record) Clone() *Record {
 	c := *r
-	for _, part := range [...]*[]byte{&c.RequestID, &c.TraceID, &c.Method, &c.Host, &c.Path, &c.FromNode, &c.FromRegion, &c.Route, &c.ParentID, &c.Authority, &c.Query, &c.Target} {
+	parts := [...]*[]byte{
+		&c.RequestID, &c.TraceID, &c.Method, &c.Host, &c.Path, &c.FromNode,
+		&c.FromRegion, &c.Route, &c.ParentID, &c.Authority, &c.Query, &c.Target,
+	}
+	for _, part := range parts {
 		*part = bytes.Clone(*part)
 	}
 	c.Attempts = slices.Clone(c.Attempts)
@@ -127,7 +131,9 @@ func (r *Record) append(b []byte) []byte {
 // appendRare appends the texts that most requests do not have, after a byte that says whether there
 // are any.
 func (r *Record) appendRare(b []byte) []byte {
-	if len(r.FromNode)+len(r.FromRegion)+len(r.Tenant)+len(r.Limit)+len(r.Error)+len(r.Detail)+len(r.GRPCStatus)+len(r.Cache) == 0 {
+	size := len(r.FromNode) + len(r.FromRegion) + len(r.Tenant) + len(r.Limit) +
+		len(r.Error) + len(r.Detail) + len(r.GRPCStatus) + len(r.Cache)
+	if size == 0 {
 		return append(b, 0)
 	}
 	b = appendText(append(b, 1), r.FromNode)
@@ -224,11 +230,14 @@ func decode(b []byte) (Record, error) {
 	from := reader{rest: b}
 	var r Record
 	r.Start = time.Unix(0, from.number()).UTC()
-	r.Version, r.Status = uint64(from.number()), int(from.number())
+	r.Version = uint64(from.number())
+	r.Status = int(from.number())
 	r.OnTrial = r.Version&onTrial != 0
 	r.Failed = r.Version&hasFailed != 0
 	r.Version &^= onTrial | hasFailed
-	r.In, r.Out, r.Took = from.number(), from.number(), time.Duration(from.number())
+	r.In = from.number()
+	r.Out = from.number()
+	r.Took = time.Duration(from.number())
 	for _, part := range [...]*[]byte{&r.RequestID, &r.TraceID, &r.Method, &r.Host, &r.Path, &r.Route} {
 		*part = from.bytes()
 	}
@@ -236,7 +245,8 @@ func decode(b []byte) (Record, error) {
 		*part = from.text()
 	}
 	if rare := from.take(1); rare != nil && rare[0] != 0 {
-		r.FromNode, r.FromRegion = from.bytes(), from.bytes()
+		r.FromNode = from.bytes()
+		r.FromRegion = from.bytes()
 		for _, part := range [...]*string{&r.Tenant, &r.Limit, &r.Error, &r.Detail, &r.Cache, &r.GRPCStatus} {
 			*part = from.text()
 		}
@@ -250,7 +260,9 @@ func decode(b []byte) (Record, error) {
 	}
 	for range count[0] {
 		a := Attempt{Endpoint: from.text(), Region: from.text(), Outcome: from.text()}
-		a.Status, a.After, a.Took = int(from.number()), time.Duration(from.number()), time.Duration(from.number())
+		a.Status = int(from.number())
+		a.After = time.Duration(from.number())
+		a.Took = time.Duration(from.number())
 		r.Attempts = append(r.Attempts, a)
 	}
 	if from.bad {

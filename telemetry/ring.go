@@ -257,7 +257,8 @@ func (c *chunk) add(sum uint64, r *Record, limit int) (size int, fits bool) {
 		return size, false
 	}
 	binary.LittleEndian.PutUint32(data[begin:], uint32(size-4))
-	c.data, c.tags = data, append(c.tags, tag{tagOf(sum), uint16(begin)})
+	c.data = data
+	c.tags = append(c.tags, tag{tagOf(sum), uint16(begin)})
 	return size, true
 }
 

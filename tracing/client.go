@@ -120,7 +120,9 @@ func (c *client) export(ctx context.Context, spans message) error {
 		asked := min(again.pause, maxAsked)
 		c.resume = time.Now().Add(max(pause, asked) + rand.N(pause/4)) // not all nodes at once
 		if asked > 0 && !waited {
-			end, waited = c.resume.Add(c.timeout), true // or a long pause would cost the batch that met it
+			// The deadline moves, or a long pause would cost the batch that met it.
+			end = c.resume.Add(c.timeout)
+			waited = true
 		}
 		if c.resume.After(end) || !loop.Pause(ctx, time.Until(c.resume)) {
 			return err

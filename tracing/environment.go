@@ -67,18 +67,24 @@ func readSettings(environ []string, scheme string) settings {
 	ms := func(name string, otherwise time.Duration) time.Duration {
 		return time.Duration(number(name, int(otherwise/time.Millisecond))) * time.Millisecond
 	}
-	s.queueSize, s.batchSize = number("OTEL_BSP_MAX_QUEUE_SIZE", defaultQueueSize), number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", defaultBatchSize)
+	s.queueSize = number("OTEL_BSP_MAX_QUEUE_SIZE", defaultQueueSize)
+	s.batchSize = number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", defaultBatchSize)
 	s.interval = ms("OTEL_BSP_SCHEDULE_DELAY", defaultInterval)
 	whole := ms("OTEL_EXPORTER_OTLP_TIMEOUT", defaultTimeout)
 	s.try = ms("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", whole)
 	s.timeout = ms("OTEL_BSP_EXPORT_TIMEOUT", max(defaultTimeout, s.try))
 	s.attributes = number("OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT", number("OTEL_ATTRIBUTE_COUNT_LIMIT", defaultAttributes))
-	s.valueLength = number("OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT", number("OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT", defaultValueLength))
+	generalLength := number("OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT", defaultValueLength)
+	s.valueLength = number("OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT", generalLength)
 	exporter := func(suffix string) string {
 		return strings.TrimSpace(cmp.Or(all["OTEL_EXPORTER_OTLP_TRACES_"+suffix], all["OTEL_EXPORTER_OTLP_"+suffix]))
 	}
-	s.authorities, s.certificate, s.key = exporter("CERTIFICATE"), exporter("CLIENT_CERTIFICATE"), exporter("CLIENT_KEY")
-	s.compress = exporter("COMPRESSION") == "gzip" || (exporter("COMPRESSION") == "" && !strings.HasPrefix(scheme, "grpc")) // as OpenTelemetry's libraries do
+	s.authorities = exporter("CERTIFICATE")
+	s.certificate = exporter("CLIENT_CERTIFICATE")
+	s.key = exporter("CLIENT_KEY")
+	compression := exporter("COMPRESSION")
+	// By default only HTTP is compressed, as in OpenTelemetry's libraries.
+	s.compress = compression == "gzip" || (compression == "" && !strings.HasPrefix(scheme, "grpc"))
 	s.headers = http.Header{}
 	for _, header := range pairs(exporter("HEADERS")) {
 		s.headers.Set(header.key, header.text)

@@ -79,7 +79,8 @@ func CheckURL(text string) error {
 
 func parseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.User != nil || !strings.Contains(" http https grpc grpcs ", " "+u.Scheme+" ") {
+	const schemes = " http https grpc grpcs "
+	if err != nil || u.Host == "" || u.User != nil || !strings.Contains(schemes, " "+u.Scheme+" ") {
 		// Do not quote text: it may contain a password.
 		return nil, fmt.Errorf("must be http://HOST:PORT, https://HOST:PORT, grpc://HOST:PORT or grpcs://HOST:PORT; set credentials in OTEL_EXPORTER_OTLP_HEADERS")
 	}

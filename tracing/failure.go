@@ -91,9 +91,12 @@ func readStatus(encoded []byte) (s status) {
 		case f.Num == 2:
 			s.message = string(f.Bytes)
 		case f.Num == 3:
-			if kind, value := subfield(f.Bytes, 1), subfield(f.Bytes, 2); strings.HasSuffix(string(kind.Bytes), "/google.rpc.RetryInfo") {
+			kind := subfield(f.Bytes, 1)
+			value := subfield(f.Bytes, 2)
+			if strings.HasSuffix(string(kind.Bytes), "/google.rpc.RetryInfo") {
 				delay := subfield(value.Bytes, 1).Bytes
-				seconds, nanos := int64(subfield(delay, 1).Number), int32(subfield(delay, 2).Number)
+				seconds := int64(subfield(delay, 1).Number)
+				nanos := int32(subfield(delay, 2).Number)
 				s.mayRetry = true
 				s.pause = time.Duration(min(seconds, int64(maxAsked/time.Second)))*time.Second + time.Duration(nanos)
 			}

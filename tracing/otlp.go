@@ -52,7 +52,8 @@ func (m message) text(field protowire.Number, s string) message {
 
 func (m message) attributes(field protowire.Number, all []attribute) message {
 	for _, a := range all {
-		m = m.bytes(field, message{}.text(1, a.key).bytes(2, message{}.text(1, a.text).varint(3, uint64(a.number))))
+		value := message{}.text(1, a.text).varint(3, uint64(a.number))
+		m = m.bytes(field, message{}.text(1, a.key).bytes(2, value))
 	}
 	return m
 }
@@ -79,8 +80,16 @@ func (s span) encode(limits settings) message {
 	for i := range kept {
 		kept[i].text = shorten(kept[i].text, limits.valueLength)
 	}
-	m := message{}.bytes(1, s.trace).bytes(2, s.id).bytes(4, s.parent).text(5, s.name).varint(6, s.kind).
-		time(7, s.start).time(8, s.start.Add(s.took)).attributes(9, kept).varint(10, uint64(len(s.attributes)-len(kept)))
+	m := message{}.
+		bytes(1, s.trace).
+		bytes(2, s.id).
+		bytes(4, s.parent).
+		text(5, s.name).
+		varint(6, s.kind).
+		time(7, s.start).
+		time(8, s.start.Add(s.took)).
+		attributes(9, kept).
+		varint(10, uint64(len(s.attributes)-len(kept)))
 	if s.failed {
 		m = m.bytes(15, message{}.text(2, s.detail).varint(3, statusError))
 	}
@@ -104,5 +113,7 @@ func encodeExport(node []attribute, spans []message) message {
 	for _, s := range spans {
 		scope = scope.bytes(2, s)
 	}
-	return message{}.bytes(1, message{}.bytes(1, message{}.attributes(1, node)).bytes(2, scope).text(3, schemaURL))
+	resource := message{}.attributes(1, node)
+	resourceSpans := message{}.bytes(1, resource).bytes(2, scope).text(3, schemaURL)
+	return message{}.bytes(1, resourceSpans)
 }

@@ -130,7 +130,10 @@ func (c *Counter) Counts() Counts {
 	var all Counts
 	for i := range c.buckets {
 		b := &c.buckets[i]
-		t := total{sum: Bucket{Failed: b.failed.Load(), Refused: b.refused.Load(), Latency: b.latency.Load()}, timed: b.timed.Load()}
+		t := total{
+			sum:   Bucket{Failed: b.failed.Load(), Refused: b.refused.Load(), Latency: b.latency.Load()},
+			timed: b.timed.Load(),
+		}
 		t.sum.Requests = b.requests.Load() // last, so that it is never less than the others
 		all.Buckets[i] = t.bucket()
 	}

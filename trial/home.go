@@ -23,7 +23,9 @@ func NewHome(now time.Time, t *Trial, share Share) *Home {
 // SetShare begins a new step if the share has grown.
 func (h *Home) SetShare(now time.Time, share Share) {
 	if share > h.share {
-		h.share, h.step, h.current = share, now, h.trial.NewJudge()
+		h.share = share
+		h.step = now
+		h.current = h.trial.NewJudge()
 	}
 }
 
@@ -71,7 +73,8 @@ func (h *Home) Decide(now time.Time, mayGrow bool) Decision {
 		return Decision{}
 	}
 	if h.share > 0 && !h.trial.Usual && !h.current.CanTell() {
-		e := h.NewEnd(now, Undecided, fmt.Sprintf("too few clients used the changed routes to compare them at %s: try a larger share, or --by request", h.share))
+		const format = "too few clients used the changed routes to compare them at %s: try a larger share, or --by request"
+		e := h.NewEnd(now, Undecided, fmt.Sprintf(format, h.share))
 		return Decision{End: e}
 	}
 	if isFailing {
@@ -95,7 +98,8 @@ func (h *Home) isIdle(now time.Time) bool {
 		return false
 	}
 	sum := h.current.Sum()
-	return float64(sum.Candidate().Requests+sum.Current().Requests)*float64(h.trial.StepFor) < leastRequests*float64(took)
+	requests := sum.Candidate().Requests + sum.Current().Requests
+	return float64(requests)*float64(h.trial.StepFor) < leastRequests*float64(took)
 }
 
 // NewEnd returns an end of the trial with the figures of the current step.

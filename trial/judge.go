@@ -109,7 +109,8 @@ func isSlower(b [Buckets]Bucket, alpha float64) bool {
 		}
 	}
 	latency := func(b *Bucket) float64 { return float64(b.Latency) / float64(b.Requests) }
-	return median(b[:CandidateBuckets], latency)-median(b[CandidateBuckets:], latency) > slower && ranksHigher(scores(&b, latency), alpha)
+	delay := median(b[:CandidateBuckets], latency) - median(b[CandidateBuckets:], latency)
+	return delay > slower && ranksHigher(scores(&b, latency), alpha)
 }
 
 // asOften is the difference between two shares of failed requests up to which they count as equal.

@@ -39,7 +39,9 @@ func ranksHigher(all []scored, alpha float64) bool {
 		return false
 	}
 	slices.SortFunc(all, func(a, b scored) int { return cmp.Compare(a.score, b.score) })
-	ranks, sum, spread := make([]int, n), 0, 0.0 // twice the mean rank of equal scores, so that all are whole numbers
+	ranks := make([]int, n) // twice the mean rank of equal scores, so that all are whole numbers
+	sum := 0
+	spread := 0.0
 	for i := 0; i < n; {
 		end := i
 		for end < n && all[end].score == all[i].score {
@@ -56,7 +58,8 @@ func ranksHigher(all []scored, alpha float64) bool {
 	}
 	k := float64(chosen)
 	m := float64(n)
-	z := (float64(sum) - k*(m+1)) / math.Sqrt(k*(m-k)/(m*(m-1))*spread+1e-12)
+	deviation := math.Sqrt(k*(m-k)/(m*(m-1))*spread + 1e-12)
+	z := (float64(sum) - k*(m+1)) / deviation
 	return z > 3 && chanceOfSum(ranks, chosen, sum) <= alpha // most often z tells, which saves the exact count
 }
 

@@ -61,19 +61,26 @@ func DecodeReport(b []byte) (r Report, err error) {
 	if len(b) < 17 || b[0] != reportFormat {
 		return r, errReport
 	}
-	r.Trial, r.Node = binary.LittleEndian.Uint64(b[1:]), binary.LittleEndian.Uint64(b[9:])
+	r.Trial = binary.LittleEndian.Uint64(b[1:])
+	r.Node = binary.LittleEndian.Uint64(b[9:])
 	in := reader{rest: b[17:]}
 	r.Share = Share(in.number())
 	for i := range r.Buckets {
 		c := &r.Buckets[i]
-		c.Requests, c.Failed, c.Refused, c.Latency = in.number(), in.number(), in.number(), in.number()
+		c.Requests = in.number()
+		c.Failed = in.number()
+		c.Refused = in.number()
+		c.Latency = in.number()
 		if c.Failed > c.Requests || c.Refused > c.Requests {
 			return Report{}, errReport
 		}
 	}
 	for len(in.rest) > 0 && !in.bad {
 		e := Example{Count: in.number()}
-		e.Outcome, e.Route, e.Error, e.RequestID = Outcome(in.text()), in.text(), in.text(), in.text()
+		e.Outcome = Outcome(in.text())
+		e.Route = in.text()
+		e.Error = in.text()
+		e.RequestID = in.text()
 		r.Examples = append(r.Examples, e)
 	}
 	if in.bad {

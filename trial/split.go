@@ -22,7 +22,10 @@ type Split struct {
 
 // Split returns the split of t at a share.
 func (t *Trial) Split(share Share) Split {
-	return Split{seed: xxhash.Sum64String(t.Seed), size: uint64(min(share, MaxShare)) * ((1<<64 - 1) / (100 * percent * CandidateBuckets))}
+	return Split{
+		seed: xxhash.Sum64String(t.Seed),
+		size: uint64(min(share, MaxShare)) * ((1<<64 - 1) / (100 * percent * CandidateBuckets)),
+	}
 }
 
 // Bucket returns the bucket of a client by the hash of its key, or -1 if it is not compared.

@@ -95,7 +95,8 @@ func (t *Trial) Check() error {
 	switch {
 	case t.Number == 0 || t.Node == "" || len(t.Node) > maxText:
 		return errors.New("the id is malformed")
-	case strings.Trim(t.Seed, "0123456789abcdef") != "" || len(t.Seed) < minSeed || len(t.Seed) > maxText || len(t.Author) > maxText || len(t.Message) > maxText:
+	case strings.Trim(t.Seed, "0123456789abcdef") != "" || len(t.Seed) < minSeed,
+		max(len(t.Seed), len(t.Author), len(t.Message)) > maxText:
 		return errors.New("a text is too short or too long")
 	case len(t.Changes) == 0:
 		return errors.New("it changes nothing")

@@ -26,7 +26,8 @@ func spoke(at time.Duration) int64 { return int64(at / Step) }
 func (w *Wheel[T]) Add(item T, at time.Duration) {
 	i := min(max(spoke(at), w.position+1), w.position+spokes-1) % spokes
 	if n := len(w.free); w.spokes[i] == nil && n > 0 {
-		w.spokes[i], w.free = w.free[n-1], w.free[:n-1]
+		w.spokes[i] = w.free[n-1]
+		w.free = w.free[:n-1]
 	}
 	w.spokes[i] = append(w.spokes[i], item)
 	w.pending++

@@ -39,7 +39,10 @@ func (s *Set) mayHaveLostCounts(now time.Duration, p *Peer) bool {
 	if v.HasJustJoined(now) && !p.IsTheProcessThatFailed() { // this node's first news of p may have been outdated
 		return false
 	}
-	return p.IsLive() || (p.State == Failed && (v.Reachable < v.Known-1 || !v.NoRecentFailure(now)))
+	if p.IsLive() {
+		return true
+	}
+	return p.State == Failed && (v.Reachable < v.Known-1 || !v.NoRecentFailure(now))
 }
 
 // noteReplacement handles a live node that disappears while others appear. It has then crashed, and has returned with

@@ -84,7 +84,8 @@ func (s *Set) divide(now time.Duration, v *View) {
 // counts only one such node, because most nodes that leave together never return.
 func (s *Set) findRestarting(now time.Duration) (last *Peer) {
 	for _, p := range s.byID {
-		if p.State == Left && now < p.backBy && (last == nil || p.backBy > last.backBy) {
+		mayReturn := p.State == Left && now < p.backBy
+		if mayReturn && (last == nil || p.backBy > last.backBy) {
 			last = p
 		}
 	}
