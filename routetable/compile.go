@@ -66,7 +66,8 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	}
 	for i, tenant := range o.Tenants {
 		r := compileTenant(tenant)
-		r.Index, r.program = i, o.programOf(tenant)
+		r.Index = i
+		r.program = o.programOf(tenant)
 		c.tenants = append(c.tenants, r)
 	}
 	c.tenantBy = indexTenants(c.tenants)
@@ -81,24 +82,29 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 // rules that are in only one of the two tables. Both lists are sorted by name.
 func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
 	old := c.old.rules
-	onlyRoutesChanged := slices.Equal(c.services, c.old.services) && slices.Equal(c.limits, c.old.limits) && maps.Equal(c.tcpListeners, c.old.tcpListeners)
+	onlyRoutesChanged := slices.Equal(c.services, c.old.services) &&
+		slices.Equal(c.limits, c.old.limits) &&
+		maps.Equal(c.tcpListeners, c.old.tcpListeners)
 	for i, route := range o.Routes {
 		for len(old) > 0 && old[0].Spec != route && old[0].Name < route.Name {
 			changed = append(changed, old[0])
 			old = old[1:]
 		}
-		if len(old) > 0 && old[0].Spec == route && (onlyRoutesChanged || c.sameReferences(route)) {
+		isUnchanged := len(old) > 0 && old[0].Spec == route
+		if isUnchanged && (onlyRoutesChanged || c.sameReferences(route)) {
 			c.rules = append(c.rules, old[0])
 			old = old[1:]
 			continue
 		}
 		r := c.compileRoute(route)
 		c.markTCP(r)
-		r.Index, r.program = -1, o.programOf(route)
+		r.Index = -1
+		r.program = o.programOf(route)
 		if o.Stamps != nil {
 			r.Stamp = o.Stamps[i]
 		}
-		c.rules, changed = append(c.rules, r), append(changed, r)
+		c.rules = append(c.rules, r)
+		changed = append(changed, r)
 	}
 	c.assignIndexes()
 	return append(changed, old...)

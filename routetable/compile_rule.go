@@ -82,7 +82,8 @@ func (r *Rule) addTargetRules() {
 	for i := range r.Spec.Split {
 		s := &r.Spec.Split[i]
 		at := slices.IndexFunc(r.Targets, func(t Target) bool { return t.Upstream.Name == s.Upstream })
-		if s.Respond == nil && (at < 0 || (s.RequestHeaders == nil && s.ResponseHeaders == nil)) {
+		changesHeaders := s.RequestHeaders != nil || s.ResponseHeaders != nil
+		if s.Respond == nil && (at < 0 || !changesHeaders) {
 			continue
 		}
 		own := *r
@@ -131,7 +132,12 @@ func (c *compiler) resolve(r *Rule) {
 			return
 		}
 		if weight > 0 || keepsSessions {
-			r.Targets = append(r.Targets, Target{s, weight, s.routeTimeouts(r.Spec.Timeouts, r.Spec.Retries), s.RetryPolicy(r.Spec.Retries), nil})
+			r.Targets = append(r.Targets, Target{
+				Upstream: s,
+				Weight:   weight,
+				Timeouts: s.routeTimeouts(r.Spec.Timeouts, r.Spec.Retries),
+				Retries:  s.RetryPolicy(r.Spec.Retries),
+			})
 			r.Weight += weight
 		}
 	}
@@ -174,7 +180,8 @@ func compileHeaderOps(ops *HeaderOps) *HeaderEdit {
 
 // names reports whether e removes or sets the named header. e may be nil.
 func (e *HeaderEdit) names(name string) bool {
-	return e != nil && (slices.Contains(e.Remove, name) || slices.ContainsFunc(e.Set, func(f Field) bool { return f.Name == name }))
+	return e != nil &&
+		(slices.Contains(e.Remove, name) || slices.ContainsFunc(e.Set, func(f Field) bool { return f.Name == name }))
 }
 
 // parseValues parses the placeholders in the values of headers.

@@ -41,12 +41,17 @@ func compileUpstream(u *Upstream) *Service {
 		ConsecutiveFailures: defaultFailures,
 		OpenFor:             defaultOpenFor,
 		MaxEjectedPercent:   defaultMaxEjected,
-		Timeouts:            mergeTimeouts(u.Timeouts, ServiceTimeouts{Connect: defaultConnect, Response: defaultResponse, Request: defaultRequest, Idle: defaultIdle}),
-		MaxConnections:      cmp.Or(u.MaxConnections, defaultMaxConnections),
-		MaxPending:          valueOr(u.MaxPending, defaultMaxPending),
-		Check:               compileHealthCheck(u.HealthCheck),
-		OnDemand:            compileOnDemand(u.OnDemand),
-		KeepAlive:           compileKeepAlive(valueOr(u.KeepAlive, KeepAlive{})),
+		Timeouts: mergeTimeouts(u.Timeouts, ServiceTimeouts{
+			Connect:  defaultConnect,
+			Response: defaultResponse,
+			Request:  defaultRequest,
+			Idle:     defaultIdle,
+		}),
+		MaxConnections: cmp.Or(u.MaxConnections, defaultMaxConnections),
+		MaxPending:     valueOr(u.MaxPending, defaultMaxPending),
+		Check:          compileHealthCheck(u.HealthCheck),
+		OnDemand:       compileOnDemand(u.OnDemand),
+		KeepAlive:      compileKeepAlive(valueOr(u.KeepAlive, KeepAlive{})),
 	}
 	s.ProxyProtocol, _ = strconv.Atoi(strings.TrimPrefix(u.ProxyProtocol, "v")) // zero without one
 	backups := 0
@@ -55,7 +60,8 @@ func compileUpstream(u *Upstream) *Service {
 		if err != nil {
 			continue
 		}
-		a.Region, a.Weight = u.Endpoints[i].Region, valueOr(u.Endpoints[i].Weight, defaultWeight)
+		a.Region = u.Endpoints[i].Region
+		a.Weight = valueOr(u.Endpoints[i].Weight, defaultWeight)
 		a.KeepSessions = u.Endpoints[i].KeepSessions
 		a.CheckPort = u.checkPort(&u.Endpoints[i])
 		a.SkipCheck = u.Endpoints[i].SkipCheck

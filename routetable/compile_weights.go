@@ -49,7 +49,10 @@ func (t *WeightTable) Has(pattern string) bool {
 
 // Charge returns the weighted sum of four kinds of tokens, rounded up. The result is at most the largest valid burst.
 func (r *WeightRule) Charge(uncachedInput, cachedInput, cacheWrite, output int64) int64 {
-	sum := float64(uncachedInput)*r.input + float64(cachedInput)*r.cachedInput + float64(cacheWrite)*r.cacheWrite + float64(output)*r.output
+	sum := float64(uncachedInput)*r.input +
+		float64(cachedInput)*r.cachedInput +
+		float64(cacheWrite)*r.cacheWrite +
+		float64(output)*r.output
 	return int64(min(math.Ceil(sum/weightScale), maxCount))
 }
 

@@ -89,7 +89,8 @@ func (r *Rule) AcceptsPath(path []byte) bool {
 	if !r.hasPathKeys {
 		return !canonical.HasEscapedSlash(path)
 	}
-	return (r.Spec.keepsEncodedSlashes() || !canonical.HasEscapedSlash(path)) && (r.template == nil || r.fitsTemplate(path))
+	return (r.Spec.keepsEncodedSlashes() || !canonical.HasEscapedSlash(path)) &&
+		(r.template == nil || r.fitsTemplate(path))
 }
 
 // AcceptsUpgrade reports whether clients may switch to protocols, the value of Upgrade.

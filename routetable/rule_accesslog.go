@@ -24,7 +24,9 @@ func compileAccessLog(route *Route) *AccessLogRule {
 	rule := &AccessLogRule{SkipSuccessful: route.AccessLog.SkipSuccessful}
 	methods := compileAuth(route.Auth)
 	for _, name := range lowerCased(route.AccessLog.RequestHeaders) {
-		carriesKey := func(a Auth) bool { return a.APIKey != nil && plainHeaderName(a.APIKey.Header) == plainHeaderName(name) }
+		carriesKey := func(a Auth) bool {
+			return a.APIKey != nil && plainHeaderName(a.APIKey.Header) == plainHeaderName(name)
+		}
 		rule.Headers = append(rule.Headers, LoggedHeader{Name: name, IsHidden: slices.ContainsFunc(methods, carriesKey)})
 	}
 	return rule

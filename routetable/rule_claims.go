@@ -14,8 +14,11 @@ const maxClaimName = 128
 // isClaimName reports whether a route file can refer to a claim by this name. Identity providers also use names
 // such as cognito:groups and https://example.com/org. ":-" is rejected, because it looks like a default value.
 func isClaimName(name string) bool {
-	return name != "" && len(name) <= maxClaimName && !strings.Contains(name, ":-") &&
-		!strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"{}=\`, r) })
+	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"{}=\`, r) }
+	return name != "" &&
+		len(name) <= maxClaimName &&
+		!strings.Contains(name, ":-") &&
+		!strings.ContainsFunc(name, isForbidden)
 }
 
 // suppliesClaims reports whether the method sets the claims of the requests that it accepts.

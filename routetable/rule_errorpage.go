@@ -73,7 +73,15 @@ func compileErrorPages(pages []ErrorPage) []PageRule {
 		if body == nil {
 			body = []Part{{Text: plain}}
 		}
-		out = append(out, PageRule{p, cmp.Or(p.ContentType, "text/html; charset=utf-8"), body, p.Upstream, compilePageHeaders(p.RequestHeaders), p.UsePageStatus, p.Status})
+		out = append(out, PageRule{
+			spec:           p,
+			ContentType:    cmp.Or(p.ContentType, "text/html; charset=utf-8"),
+			Body:           body,
+			Upstream:       p.Upstream,
+			RequestHeaders: compilePageHeaders(p.RequestHeaders),
+			UsePageStatus:  p.UsePageStatus,
+			Status:         p.Status,
+		})
 	}
 	return out
 }

@@ -22,8 +22,10 @@ const (
 
 // isProtected reports whether r has a guard.
 func (r *Route) isProtected() bool {
-	hasAddresses := (r.Allow != nil && len(r.Allow.CIDRs) > 0) || (r.Deny != nil && len(r.Deny.CIDRs) > 0)
-	return r.refusesAll() || hasAddresses || len(r.Auth)+len(r.Tenants)+len(r.Plans) > 0
+	hasAllow := r.Allow != nil && len(r.Allow.CIDRs) > 0
+	hasDeny := r.Deny != nil && len(r.Deny.CIDRs) > 0
+	needsIdentity := len(r.Auth)+len(r.Tenants)+len(r.Plans) > 0
+	return r.refusesAll() || hasAllow || hasDeny || needsIdentity
 }
 
 // refusesAll reports whether r answers every request with an error.
@@ -105,14 +107,18 @@ func areWithin(inner, outer []netip.Prefix) bool {
 		return slices.Equal(inner, outer)
 	}
 	return !slices.ContainsFunc(inner, func(network netip.Prefix) bool {
-		return !slices.ContainsFunc(outer, func(o netip.Prefix) bool { return o.Bits() <= network.Bits() && o.Contains(network.Addr()) })
+		return !slices.ContainsFunc(outer, func(o netip.Prefix) bool {
+			return o.Bits() <= network.Bits() && o.Contains(network.Addr())
+		})
 	})
 }
 
 // sharesUpstream reports whether r and other lead to the same service.
 func (r *Rule) sharesUpstream(other *Rule) bool {
 	return slices.ContainsFunc(r.Targets, func(ours Target) bool {
-		return slices.ContainsFunc(other.Targets, func(theirs Target) bool { return ours.Upstream.isSameAs(theirs.Upstream) })
+		return slices.ContainsFunc(other.Targets, func(theirs Target) bool {
+			return ours.Upstream.isSameAs(theirs.Upstream)
+		})
 	})
 }
 

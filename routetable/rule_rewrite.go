@@ -126,7 +126,8 @@ func (d *Redirect) destination(from *Origin) (scheme string, port int) {
 	scheme = from.Scheme
 	port = from.Port
 	if d.Scheme != "" {
-		scheme, port = d.Scheme, schemePort(d.Scheme)
+		scheme = d.Scheme
+		port = schemePort(d.Scheme)
 	}
 	if d.Port != 0 {
 		port = d.Port
@@ -138,7 +139,10 @@ func (d *Redirect) destination(from *Origin) (scheme string, port int) {
 // HasURLTemplate and from has no Value yet, the result is false.
 func (r *Rule) LeadsBack(from *Origin) bool {
 	scheme, port := r.Redirect.destination(from)
-	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port || (r.urlTemplate != nil && from.Value == nil) {
+	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port {
+		return false
+	}
+	if r.urlTemplate != nil && from.Value == nil {
 		return false
 	}
 	var host, path [128]byte

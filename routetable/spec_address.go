@@ -73,7 +73,10 @@ func parseAddress(text string) (Address, error) {
 	plain, srv := strings.CutPrefix(text, srvPrefix)
 	plain, set := strings.CutPrefix(plain, setPrefix)
 	u, err := url.Parse(plain)
-	if err != nil || (srv && set) || ((srv || set) && u.Port() != "") {
+	if err != nil || (srv && set) {
+		return Address{}, errAddress
+	}
+	if (srv || set) && u.Port() != "" {
 		return Address{}, errAddress
 	}
 	port := schemePort(u.Scheme)
@@ -84,13 +87,15 @@ func parseAddress(text string) (Address, error) {
 	}
 	host := u.Hostname()
 	isTCP := u.Scheme == "tcp" || u.Scheme == "tls"
-	if isTCP && ((u.Port() == "" && !srv && !set) || strings.Trim(u.Path, "/") != "") {
+	lacksPort := u.Port() == "" && !srv && !set
+	if isTCP && (lacksPort || strings.Trim(u.Path, "/") != "") {
 		return Address{}, errTCPAddress
 	}
-	ok := (u.Scheme == "http" || u.Scheme == "https" || isTCP) && canonical.IsHost(host) && u.User == nil &&
-		u.RawQuery == "" && !u.ForceQuery && u.Fragment == "" && !strings.HasSuffix(u.Host, ":") &&
-		!strings.Contains(u.Path, "//")
-	if !ok {
+	hasKnownScheme := u.Scheme == "http" || u.Scheme == "https" || isTCP
+	hasValidHost := canonical.IsHost(host) && !strings.HasSuffix(u.Host, ":")
+	hasQuery := u.RawQuery != "" || u.ForceQuery
+	hasOtherParts := u.User != nil || hasQuery || u.Fragment != ""
+	if !hasKnownScheme || !hasValidHost || hasOtherParts || strings.Contains(u.Path, "//") {
 		return Address{}, errAddress
 	}
 	return Address{
@@ -114,8 +119,9 @@ const (
 // parseSocket parses unix:/PATH, or unix:///PATH as Docker and gRPC write it.
 func parseSocket(text string) (Address, error) {
 	file := strings.TrimPrefix(strings.TrimPrefix(text, socketPrefix), "//")
+	isCleanPath := path.IsAbs(file) && path.Clean(file) == file && file != "/"
 	switch {
-	case !path.IsAbs(file) || path.Clean(file) != file || file == "/" || strings.Contains(file, ":/") || strings.ContainsFunc(file, unicode.IsControl):
+	case !isCleanPath || strings.Contains(file, ":/") || strings.ContainsFunc(file, unicode.IsControl):
 		return Address{}, errors.New("expected unix: and the absolute path of a socket, such as unix:/run/app/app.sock")
 	case len(file) > maxSocketPath:
 		return Address{}, fmt.Errorf("the path of a unix socket can have at most %d bytes", maxSocketPath)
@@ -134,7 +140,11 @@ func (a Address) At(host string, port int) Address {
 	case a.TLS:
 		scheme = "https://"
 	}
-	a.SRV, a.Set, a.Host, a.Port, a.HostPort = false, false, host, port, joinHostPort(host, port)
+	a.SRV = false
+	a.Set = false
+	a.Host = host
+	a.Port = port
+	a.HostPort = joinHostPort(host, port)
 	a.URL = scheme + a.HostPort + a.BasePath
 	return a
 }

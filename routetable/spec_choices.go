@@ -32,7 +32,11 @@ func (a *Auth) ProviderCA() string {
 // methods returns a choice for each method of authentication.
 func (a *Auth) methods() []choice {
 	return authFeatures.appendAll([]choice{
-		{"jwt", a.JWT != nil}, {"api_key", a.APIKey != nil}, {"basic", a.Basic != nil}, {"mtls", a.MTLS != nil}, {"forward", a.Forward != nil},
+		{"jwt", a.JWT != nil},
+		{"api_key", a.APIKey != nil},
+		{"basic", a.Basic != nil},
+		{"mtls", a.MTLS != nil},
+		{"forward", a.Forward != nil},
 	}, a)
 }
 

@@ -45,15 +45,23 @@ func featuresOf[T any]() (all featureFields[T]) {
 		for named.Kind() == reflect.Pointer || named.Kind() == reflect.Slice || named.Kind() == reflect.Map {
 			named = named.Elem()
 		}
-		if named.Kind() != reflect.Struct || named.Name() == "" || named.PkgPath() == reflect.TypeFor[Route]().PkgPath() {
+		if named.Kind() != reflect.Struct ||
+			named.Name() == "" ||
+			named.PkgPath() == reflect.TypeFor[Route]().PkgPath() {
 			continue
 		}
 		key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		// Without omitempty, the field would change the digest of every table.
-		if f.Type.Kind() != reflect.Pointer || options != "omitempty" || !f.Type.Implements(reflect.TypeFor[featureConfig]()) {
-			panic(fmt.Sprintf("routetable: the field %s must have the JSON option omitempty, and be a pointer with the methods Validate and Secrets", f.Name))
+		isConfig := f.Type.Kind() == reflect.Pointer && f.Type.Implements(reflect.TypeFor[featureConfig]())
+		if !isConfig || options != "omitempty" {
+			const format = "routetable: the field %s must have the JSON option omitempty, and be a pointer with the methods Validate and Secrets"
+			panic(fmt.Sprintf(format, f.Name))
 		}
-		all = append(all, featureField{key: key, index: f.Index[0], isAction: f.Type.Implements(reflect.TypeFor[featureAction]())})
+		all = append(all, featureField{
+			key:      key,
+			index:    f.Index[0],
+			isAction: f.Type.Implements(reflect.TypeFor[featureAction]()),
+		})
 	}
 	return all
 }

@@ -135,8 +135,13 @@ func (os *Objects) Add(o Object) {
 
 // All yields every object, in the order of Kinds.
 func (os *Objects) All(yield func(Object) bool) {
-	_ = each(os.Upstreams, yield) && each(os.Routes, yield) && each(os.Limits, yield) && each(os.Tenants, yield) &&
-		each(os.Access, yield) && each(os.Listeners, yield) && (os.Trial == nil || yield(os.Trial))
+	_ = each(os.Upstreams, yield) &&
+		each(os.Routes, yield) &&
+		each(os.Limits, yield) &&
+		each(os.Tenants, yield) &&
+		each(os.Access, yield) &&
+		each(os.Listeners, yield) &&
+		(os.Trial == nil || yield(os.Trial))
 }
 
 func each[P Object](list []P, yield func(Object) bool) bool {

@@ -44,7 +44,9 @@ func (s *Spec) HasPassword(text string) (found bool) {
 	objects := s.Objects()
 	for o := range objects.All {
 		eachSecret(o, func(field, value string) string {
-			found = found || (!isPlaceholder(value) && isPasswordField(field) && strings.Contains(text, value))
+			if !found {
+				found = !isPlaceholder(value) && isPasswordField(field) && strings.Contains(text, value)
+			}
 			return value
 		})
 	}
@@ -53,7 +55,8 @@ func (s *Spec) HasPassword(text string) (found bool) {
 
 func isPasswordField(field string) bool {
 	name := strings.ToLower(field[strings.LastIndexByte(field, '.')+1:])
-	return slices.ContainsFunc([]string{"authorization", "cookie", "key", "token", "secret", "password"}, func(word string) bool { return strings.Contains(name, word) })
+	hints := []string{"authorization", "cookie", "key", "token", "secret", "password"}
+	return slices.ContainsFunc(hints, func(word string) bool { return strings.Contains(name, word) })
 }
 
 // Reveal is the reverse of Hide for all objects of s: it restores each hidden value from the object of

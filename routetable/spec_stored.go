@@ -33,7 +33,10 @@ func StoredJSON(o Object) ([]byte, error) {
 	}
 	hasRegex := slices.ContainsFunc(r.Match, Match.hasValueRegex)
 	isNarrowed := slices.ContainsFunc(r.Match, func(m Match) bool { return len(m.Exclude) > 0 || m.ClientIP != nil })
-	if !hasRegex && !isNarrowed && r.EncodedSlashes != sameRoute && !r.hasClaimThatLooksLikeText() {
+	if !hasRegex &&
+		!isNarrowed &&
+		r.EncodedSlashes != sameRoute &&
+		!r.hasClaimThatLooksLikeText() {
 		return json.Marshal(r)
 	}
 	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Precedence: r.Precedence, Route: r}
@@ -90,7 +93,9 @@ func withoutValueRegexes(matches []Match) []Match {
 		if !m.hasValueRegex() {
 			continue
 		}
-		m.Headers, m.Query, m.Cookies = exact(m.Headers), exact(m.Query), exact(m.Cookies)
+		m.Headers = exact(m.Headers)
+		m.Query = exact(m.Query)
+		m.Cookies = exact(m.Cookies)
 		wider[i] = m
 		if len(m.Methods) == 0 && len(wider) < check.MaxList {
 			m.Methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}

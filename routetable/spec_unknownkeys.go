@@ -9,7 +9,8 @@ import (
 
 // isConditionKey reports whether a key of a route decides which requests it is for.
 func isConditionKey(key string) bool {
-	return slices.Contains([]string{"name", "hosts", "match", "listeners", "encoded_slashes", "created", "precedence"}, key)
+	keys := []string{"name", "hosts", "match", "listeners", "encoded_slashes", "created", "precedence"}
+	return slices.Contains(keys, key)
 }
 
 // RefusingRoute returns a route that stands in for one that this release cannot serve, of which data is the
@@ -25,7 +26,8 @@ func RefusingRoute(data []byte) (*Route, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Route{Respond: &Respond{Status: 503, Body: "This node runs an older release, which cannot serve this route.\n"}}
+	const body = "This node runs an older release, which cannot serve this route.\n"
+	r := &Route{Respond: &Respond{Status: 503, Body: body}}
 	decoder := json.NewDecoder(bytes.NewReader(known))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(r); err != nil {

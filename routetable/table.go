@@ -41,7 +41,9 @@ func (t *Table) RuleIndexLimit() int { return t.ruleIndexLimit }
 
 // Rule returns the rule of that name, or nil.
 func (t *Table) Rule(name string) *Rule {
-	i, found := slices.BinarySearchFunc(t.rules, name, func(r *Rule, name string) int { return strings.Compare(r.Name, name) })
+	i, found := slices.BinarySearchFunc(t.rules, name, func(r *Rule, name string) int {
+		return strings.Compare(r.Name, name)
+	})
 	if !found {
 		return nil
 	}

@@ -21,14 +21,16 @@ func (l *ListenerTLS) CAs() ClientCAs {
 	files := map[string]string{}
 	crls := map[string]string{}
 	if l.ClientCA != "" {
-		files[""], crls[""] = l.ClientCA, l.ClientCRL
+		files[""] = l.ClientCA
+		crls[""] = l.ClientCRL
 	}
 	for host, file := range l.HostClientCAs {
 		key := strings.TrimPrefix(host, "*")
 		if file == NoClientCA {
 			file = ""
 		}
-		files[key], crls[key] = file, l.HostClientCRLs[host]
+		files[key] = file
+		crls[key] = l.HostClientCRLs[host]
 	}
 	return ClientCAs{files, crls}
 }
@@ -37,7 +39,8 @@ func (l *ListenerTLS) CAs() ClientCAs {
 func (c ClientCAs) Files() []string { return distinctFiles(c.files) }
 
 func distinctFiles(byHost map[string]string) []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(maps.Values(byHost))), func(file string) bool { return file == "" })
+	files := slices.Compact(slices.Sorted(maps.Values(byHost)))
+	return slices.DeleteFunc(files, func(file string) bool { return file == "" })
 }
 
 // For returns the file or secret for a connection to serverName; empty = no certificate is requested.
@@ -57,7 +60,11 @@ func (c ClientCAs) RevocationFileFor(serverName string) string {
 // both must have the same CAs and revocation lists.
 func (t *Table) TrustsCertificate(listener, serverName string, host []byte) bool {
 	c := t.clientCerts[listener]
-	return !c.byHost || (c.cas.For(serverName) == narrowest(c.cas.files, host) && c.cas.RevocationFileFor(serverName) == narrowest(c.cas.crls, host))
+	if !c.byHost {
+		return true
+	}
+	return c.cas.For(serverName) == narrowest(c.cas.files, host) &&
+		c.cas.RevocationFileFor(serverName) == narrowest(c.cas.crls, host)
 }
 
 // RequiresCertificate reports whether a listener has client_cert_required.

@@ -16,7 +16,10 @@ func (r *Route) keepsEncodedSlashes() bool {
 // the rule would also get the request if %2F, %5C or both were slashes, as some servers read them. It is true for
 // rules with another setting.
 func (t *Table) AcceptsEncodedSlashes(r *Request, rule *Rule) bool {
-	return !rule.hasPathKeys || rule.Spec.EncodedSlashes != sameRoute || !canonical.HasEscapedSlash(r.Path) || t.matchesDecoded(*r, rule)
+	return !rule.hasPathKeys ||
+		rule.Spec.EncodedSlashes != sameRoute ||
+		!canonical.HasEscapedSlash(r.Path) ||
+		t.matchesDecoded(*r, rule)
 }
 
 func (t *Table) matchesDecoded(r Request, rule *Rule) bool {

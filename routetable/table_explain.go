@@ -34,7 +34,11 @@ func Explain(t *Table, r *Request) Explanation {
 	if len(all) > 0 && len(all[0].Failed) == 0 {
 		best := all[0]
 		all = all[1:]
-		e.Route, e.Broken, e.Match, e.Why, e.Prefix = best.Of.Name, best.Of.Broken, best.Order, best.Passed, best.Prefix()
+		e.Route = best.Of.Name
+		e.Broken = best.Of.Broken
+		e.Match = best.Order
+		e.Why = best.Passed
+		e.Prefix = best.Prefix()
 		if best.Of.Stamp != (crdt.Stamp{}) {
 			e.Stamp = best.Of.Stamp.String()
 		}

@@ -62,7 +62,9 @@ func (l *listenerHosts) refusal(serverName string, host []byte) (status int) {
 		return 0
 	case l.served != nil && narrowest(l.served, host) == 0:
 		return 404
-	case l.separate != nil && serverName != "" && narrowest(l.separate, strings.ToLower(serverName)) != narrowest(l.separate, host):
+	case l.separate != nil &&
+		serverName != "" &&
+		narrowest(l.separate, strings.ToLower(serverName)) != narrowest(l.separate, host):
 		return 421
 	}
 	return 0

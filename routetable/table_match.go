@@ -83,7 +83,8 @@ func conditionsOf(rules []*Rule) iter.Seq[*match.Route[Rule]] {
 const packageWelcome = "meshgw is running. Its routes are in /etc/meshgw/routes.yaml.\n"
 
 func precedenceOf(r *Route) int {
-	if r.Precedence == nil && r.Name == "welcome" && r.Respond != nil && r.Respond.Body == packageWelcome {
+	isPackageWelcome := r.Name == "welcome" && r.Respond != nil && r.Respond.Body == packageWelcome
+	if r.Precedence == nil && isPackageWelcome {
 		return -maxPrecedence
 	}
 	return valueOr(r.Precedence, 0)
@@ -125,7 +126,8 @@ func compilePath(m *match.Match[Rule], p Paths) {
 }
 
 func compileConditions(r *Route, m *Match) *match.Conditions {
-	if len(m.Methods)+len(m.Headers)+len(m.Query)+len(m.Cookies)+len(r.Listeners) == 0 && m.ClientIP == nil {
+	count := len(m.Methods) + len(m.Headers) + len(m.Query) + len(m.Cookies) + len(r.Listeners)
+	if count == 0 && m.ClientIP == nil {
 		return nil
 	}
 	return &match.Conditions{

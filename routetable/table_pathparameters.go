@@ -40,7 +40,10 @@ func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver 
 	if !isGuarded && (reachesUpstream || !t.withholds(rule, r, &bare)) {
 		return nil, false
 	}
-	if !isForwarded || hasBreak || other.missingGuard(rule) != noGuard || t.restrictsAsSent(rule, other, r, &bare) {
+	if !isForwarded || hasBreak {
+		return bare.Path, false
+	}
+	if other.missingGuard(rule) != noGuard || t.restrictsAsSent(rule, other, r, &bare) {
 		return bare.Path, false
 	}
 	return bare.Path, other.Spec.EncodedSlashes == "keep" || !slashInParameter.Match(r.Path)

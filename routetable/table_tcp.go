@@ -22,7 +22,8 @@ func (l *Listener) IsTCP() bool { return l.Protocol == protocolTCP }
 
 // isTCP reports whether the route carries TCP connections. tcpListeners has the names of the table's TCP listeners.
 func (r *Route) isTCP(tcpListeners map[string]bool) bool {
-	return r.TLS == tlsPassthrough || slices.ContainsFunc(r.Listeners, func(name string) bool { return tcpListeners[name] })
+	return r.TLS == tlsPassthrough ||
+		slices.ContainsFunc(r.Listeners, func(name string) bool { return tcpListeners[name] })
 }
 
 // hasServerNames reports whether the route is only for some hosts.
@@ -84,7 +85,8 @@ func indexTCP(rules []*Rule, listeners []*Listener) *tcpIndex {
 }
 
 func (r *Rule) passesWildcardThrough() bool {
-	return r.Passthrough && slices.ContainsFunc(match.Hosts(r.Spec.Hosts), func(host string) bool { return strings.HasPrefix(host, "*") })
+	hasStar := func(host string) bool { return strings.HasPrefix(host, "*") }
+	return r.Passthrough && slices.ContainsFunc(match.Hosts(r.Spec.Hosts), hasStar)
 }
 
 // compareForTCP orders the rules of one host: TCP before HTTP, and then the older rule first.
@@ -97,7 +99,10 @@ func compareForTCP(a, b *Rule) int {
 // NeedsServerName reports whether the route of a new connection depends on the server name in its TLS ClientHello,
 // before the listener may answer. The listener is a TCP listener or an HTTPS listener.
 func (t *Table) NeedsServerName(listener string) bool {
-	return t.tcp != nil && (t.tcp.needsName[listener] || (t.tcp.needsName[""] && !t.tcpListeners[listener]))
+	if t.tcp == nil {
+		return false
+	}
+	return t.tcp.needsName[listener] || (t.tcp.needsName[""] && !t.tcpListeners[listener])
 }
 
 // MatchTCP returns the TCP route for a connection to a TCP listener or an HTTPS listener, or nil. serverName is in
@@ -129,7 +134,12 @@ func (t *Table) firstAt(listener string, rules []*Rule) *Rule {
 	atTCP := t.tcpListeners[listener]
 	for _, r := range rules {
 		isNamed := slices.Contains(r.Spec.Listeners, listener)
-		if (atTCP && isNamed) || (!atTCP && (r.Passthrough || !r.TCP) && (isNamed || len(r.Spec.Listeners) == 0)) {
+		isServed := isNamed
+		if !atTCP {
+			fitsHTTPListener := r.Passthrough || !r.TCP
+			isServed = fitsHTTPListener && (isNamed || len(r.Spec.Listeners) == 0)
+		}
+		if isServed {
 			return r
 		}
 	}

@@ -56,9 +56,10 @@ const (
 
 func variables() []string {
 	return []string{
-		"", "request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query", "request.attempt", "request.timeout_ms",
-		"client.ip", "tenant.name", "route.name", "node.name", "node.region", "error.status", "error.reason", headerPlaceholder + "NAME",
-		"request.port", "request.uri", "client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
+		"", "request.id", "request.method", "request.scheme", "request.host", "request.path", "request.query",
+		"request.attempt", "request.timeout_ms", "client.ip", "tenant.name", "route.name", "node.name", "node.region",
+		"error.status", "error.reason", headerPlaceholder + "NAME", "request.port", "request.uri",
+		"client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
 		claimPlaceholder + "NAME", "request.authority", parameterPlaceholder + "NAME", "tenant.plan",
 	}
 }
@@ -70,7 +71,9 @@ func requestHeaderVariables() []string {
 
 // responseHeaderVariables returns the variables that are allowed in the values of response headers.
 func responseHeaderVariables() []string {
-	return slices.DeleteFunc(requestHeaderVariables(), func(name string) bool { return strings.HasPrefix(name, claimPlaceholder) })
+	return slices.DeleteFunc(requestHeaderVariables(), func(name string) bool {
+		return strings.HasPrefix(name, claimPlaceholder)
+	})
 }
 
 // pageVariables returns the variables that are allowed in error pages: none that the client
@@ -92,7 +95,8 @@ type Part struct {
 // environment variables have none.
 func IsPlaceholder(name string) bool {
 	claim, isClaim := strings.CutPrefix(name, claimPlaceholder)
-	return (strings.Contains(name, ".") && check.IsToken(name)) || (isClaim && isClaimName(claim))
+	return (strings.Contains(name, ".") && check.IsToken(name)) ||
+		(isClaim && isClaimName(claim))
 }
 
 // IsPagePlaceholder reports whether ${name} is filled in in the body of an error page.
@@ -147,10 +151,12 @@ func appendText(all []Part, b *strings.Builder) []Part {
 
 func readVariable(name string, allowed []string) (Part, bool) {
 	if header, ok := strings.CutPrefix(name, headerPlaceholder); ok {
-		return Part{RequestHeader, strings.ToLower(header)}, slices.Contains(allowed, headerPlaceholder+"NAME") && header != ""
+		isAllowed := slices.Contains(allowed, headerPlaceholder+"NAME")
+		return Part{RequestHeader, strings.ToLower(header)}, isAllowed && header != ""
 	}
 	if parameter, ok := strings.CutPrefix(name, parameterPlaceholder); ok {
-		return Part{RequestParameter, parameter}, slices.Contains(allowed, parameterPlaceholder+"NAME") && parameter != ""
+		isAllowed := slices.Contains(allowed, parameterPlaceholder+"NAME")
+		return Part{RequestParameter, parameter}, isAllowed && parameter != ""
 	}
 	if claim, ok := strings.CutPrefix(name, claimPlaceholder); ok {
 		return Part{Claim, claim}, slices.Contains(allowed, claimPlaceholder+"NAME") && isClaimName(claim)

@@ -11,7 +11,8 @@ import (
 
 // sharedGroups returns the number of groups in the path_regex that all matches of the route have, or 0.
 func (r *Route) sharedGroups() int {
-	if len(r.Match) == 0 || slices.ContainsFunc(r.Match, func(m Match) bool { return m.PathRegex != r.Match[0].PathRegex }) {
+	differs := func(m Match) bool { return m.PathRegex != r.Match[0].PathRegex }
+	if len(r.Match) == 0 || slices.ContainsFunc(r.Match, differs) {
 		return 0
 	}
 	pattern, err := regexp.Compile(r.Match[0].PathRegex)

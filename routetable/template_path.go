@@ -26,7 +26,8 @@ func splitAtGroups(text string) *pathTemplate {
 	start := 0
 	for i := 0; i+1 < len(text); i++ {
 		if text[i] == '$' && '1' <= text[i+1] && text[i+1] <= '9' {
-			t.texts, t.groups = append(t.texts, text[start:i]), append(t.groups, int(text[i+1]-'0'))
+			t.texts = append(t.texts, text[start:i])
+			t.groups = append(t.groups, int(text[i+1]-'0'))
 			start = i + 2
 		}
 	}
@@ -50,7 +51,9 @@ func (r *Rule) groupsOf(path []byte) [][]byte {
 	groups := make([][]byte, len(found)/2)
 	for i := range groups {
 		if from, to := found[2*i], found[2*i+1]; from >= 0 {
-			groups[i] = normalized[canonical.NormalizedOffset(normalized, from):canonical.NormalizedOffset(normalized, to)]
+			start := canonical.NormalizedOffset(normalized, from)
+			end := canonical.NormalizedOffset(normalized, to)
+			groups[i] = normalized[start:end]
 		}
 	}
 	return groups

@@ -30,7 +30,8 @@ type urlPiece struct {
 // pathVariables returns the placeholders that are allowed in a path_format.
 func pathVariables() []string {
 	return []string{
-		"request.id", "request.method", "request.scheme", "request.host", "request.port", "request.path", headerPlaceholder + "NAME", parameterPlaceholder + "NAME",
+		"request.id", "request.method", "request.scheme", "request.host", "request.port", "request.path",
+		headerPlaceholder + "NAME", parameterPlaceholder + "NAME",
 		"client.ip", "tenant.name", "tenant.plan", "route.name", "node.name", "node.region", claimPlaceholder + "NAME",
 	}
 }
@@ -242,7 +243,8 @@ func (t *urlTemplate) sets(parameter string) bool {
 		name, _, _ := strings.Cut(part, "=")
 		name = unescapeName(name)
 		base, _, _ := strings.Cut(name, "[")
-		if slices.ContainsFunc(t.names, func(own string) bool { return strings.EqualFold(own, name) || strings.EqualFold(own, base) }) {
+		isSame := func(own string) bool { return strings.EqualFold(own, name) || strings.EqualFold(own, base) }
+		if slices.ContainsFunc(t.names, isSame) {
 			return true
 		}
 	}

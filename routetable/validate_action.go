@@ -122,7 +122,8 @@ func (v *validator) rewrite(r *Route) {
 	if !slices.Contains([]int{0, 301, 302, 303, 307, 308}, d.Status) {
 		v.errorf("redirect.status", "expected 301, 302, 303, 307 or 308, got %d", d.Status)
 	}
-	if d.Scheme == "" && d.Port == 0 && *d.asRewrite() == (Rewrite{}) && !d.AllowLoop {
+	keepsURL := d.Scheme == "" && d.Port == 0 && *d.asRewrite() == (Rewrite{})
+	if keepsURL && !d.AllowLoop {
 		v.errorf("redirect", "redirects to the same URL: set scheme, host, port, path or path_prefix")
 	}
 }

@@ -79,8 +79,12 @@ func (v *validator) login(at string, f *ForwardAuth) {
 		return
 	}
 	u, err := url.Parse(f.LoginURL)
-	isPath := err == nil && strings.HasPrefix(f.LoginURL, "/") && canonical.IsPath(u.EscapedPath()) && u.Fragment == ""
-	if (!isPath && !check.IsWebURL(f.LoginURL)) || strings.ContainsFunc(f.LoginURL, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
+	isPath := err == nil &&
+		strings.HasPrefix(f.LoginURL, "/") &&
+		canonical.IsPath(u.EscapedPath()) &&
+		u.Fragment == ""
+	needsEscaping := strings.ContainsFunc(f.LoginURL, func(r rune) bool { return r <= ' ' || r >= 0x7f })
+	if (!isPath && !check.IsWebURL(f.LoginURL)) || needsEscaping {
 		v.errorf(at+".login_url", "expected an http:// or https:// URL, or a path, got %q", f.LoginURL)
 		return
 	}
@@ -130,12 +134,20 @@ func (v *validator) jwt(at string, j *JWT) {
 // isSecretLocation reports whether text names a secret of the mesh or a file. It rejects other relative paths, so that
 // a secret that was pasted into the route file is not stored in the table as the name of a file.
 func isSecretLocation(text string) bool {
-	return strings.HasPrefix(text, "secret:") || strings.HasPrefix(text, "/") || strings.HasPrefix(text, "./") || strings.HasPrefix(text, "../")
+	return strings.HasPrefix(text, "secret:") ||
+		strings.HasPrefix(text, "/") ||
+		strings.HasPrefix(text, "./") ||
+		strings.HasPrefix(text, "../")
 }
 
 func (v *validator) jwtAlgorithms(at string, j *JWT) {
 	shared := []string{"HS256", "HS384", "HS512"}
-	public := []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"}
+	public := []string{
+		"RS256", "RS384", "RS512",
+		"PS256", "PS384", "PS512",
+		"ES256", "ES384", "ES512",
+		"EdDSA", "Ed25519",
+	}
 	known := public
 	example := "ES256"
 	if j.Secret != "" {

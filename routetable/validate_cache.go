@@ -16,7 +16,8 @@ func (v *validator) cache(r *Route) {
 	if r.Upstream == "" && len(r.Split) == 0 {
 		v.errorf("cache", "needs upstream or split, because only the responses of upstreams are stored")
 	}
-	if i := slices.IndexFunc(r.Cache.Per, func(s string) bool { return strings.HasPrefix(s, cachespec.PerClaim+":") }); i >= 0 && !r.suppliesClaims() {
+	isClaim := func(s string) bool { return strings.HasPrefix(s, cachespec.PerClaim+":") }
+	if i := slices.IndexFunc(r.Cache.Per, isClaim); i >= 0 && !r.suppliesClaims() {
 		v.warnf(warnNoClaims, check.Element("cache.per", i), "the claim is always missing, because the route verifies no claims: add auth with jwt, login or introspect")
 	}
 }

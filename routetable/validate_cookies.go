@@ -16,7 +16,9 @@ func (v *validator) responseCookies(rules []CookieRule) {
 		if rule == (CookieRule{Name: rule.Name}) {
 			v.errorf(at, "expected at least one of path, domain, secure, http_only and same_site")
 		}
-		if name := strings.TrimSuffix(rule.Name, "*"); name != "" && (!check.IsToken(name) || strings.Contains(name, "*") || name[0] == '~') {
+		name := strings.TrimSuffix(rule.Name, "*")
+		isValid := check.IsToken(name) && !strings.Contains(name, "*") && !strings.HasPrefix(name, "~")
+		if name != "" && !isValid {
 			v.errorf(at+".name", "expected the name of a cookie, which can end with *, got %q. Without name, the rule applies to all cookies", rule.Name)
 		}
 		v.cookieChange(at+".path", rule.Path, "a path that begins with /, without spaces or semicolons", isCookiePath)

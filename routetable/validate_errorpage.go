@@ -15,13 +15,14 @@ func errorPageKeywords() []string {
 	return []string{
 		"4xx", "5xx", "400", "401", "403", "408", "413", "421", "429", "502", "503", "504", "508",
 		"bad_request", "too_large", "denied", "unauthenticated", "quota_exceeded", "concurrency_exceeded", "overloaded",
-		"no_healthy_upstream", "circuit_open", "pending_full", "connect_failure", "upstream_timeout", "upstream_reset", "redirect_loop",
-		"file_not_found", "file_unreadable", "login_failed", "plan_not_allowed", "tenant_suspended",
+		"no_healthy_upstream", "circuit_open", "pending_full", "connect_failure", "upstream_timeout", "upstream_reset",
+		"redirect_loop", "file_not_found", "file_unreadable", "login_failed", "plan_not_allowed", "tenant_suspended",
 	}
 }
 
 func (v *validator) errorPages(r *Route) {
-	pages, keywords := r.ErrorPages, errorPageKeywords()
+	pages := r.ErrorPages
+	keywords := errorPageKeywords()
 	if r.Files != nil {
 		keywords = append(keywords, "404", "405", "500")
 	}
@@ -31,15 +32,19 @@ func (v *validator) errorPages(r *Route) {
 	gatewayCovered := false
 	upstreamCovered := false
 	for i := range pages {
-		p, at := &pages[i], check.Element("error_pages", i)
+		p := &pages[i]
+		at := check.Element("error_pages", i)
 		v.keyword(at+".source", p.Source, fromGateway, fromUpstream, fromAny)
 		v.pageConditions(at, p, keywords)
 		v.pageContent(at, p)
-		if (gatewayCovered || !p.isForGateway()) && (upstreamCovered || !p.isForUpstream()) {
+		getsGatewayErrors := p.isForGateway() && !gatewayCovered
+		getsUpstreamErrors := p.isForUpstream() && !upstreamCovered
+		if !getsGatewayErrors && !getsUpstreamErrors {
 			v.errorf(at, "never used: an earlier page already matches all errors")
 		}
 		if len(p.On) == 0 {
-			gatewayCovered, upstreamCovered = gatewayCovered || p.isForGateway(), upstreamCovered || p.isForUpstream()
+			gatewayCovered = gatewayCovered || p.isForGateway()
+			upstreamCovered = upstreamCovered || p.isForUpstream()
 		}
 	}
 }
@@ -52,7 +57,8 @@ func (v *validator) pageConditions(at string, p *ErrorPage, keywords []string) {
 	for j, word := range p.On {
 		field := at + "." + check.Element("on", j)
 		status, _ := strconv.Atoi(word)
-		isStatus := word == "4xx" || word == "5xx" || (len(word) == 3 && status >= 400 && status <= 599)
+		isErrorCode := len(word) == 3 && status >= 400 && status <= 599
+		isStatus := word == "4xx" || word == "5xx" || isErrorCode
 		switch {
 		case p.isForUpstream() && isStatus, p.isForGateway() && slices.Contains(keywords, word):
 		case p.isForUpstream():
@@ -85,7 +91,9 @@ func (v *validator) pageContent(at string, p *ErrorPage) {
 		v.errorf(at+".body", "expected at most %d bytes, got %d", maxRespond, len(p.Body))
 	}
 	v.placeholders(at+".body", p.Body, pageVariables())
-	if major, minor, ok := strings.Cut(p.ContentType, "/"); p.ContentType != "" && (!ok || !check.IsToken(major) || minor == "" || !check.IsHeaderValue(minor)) {
+	major, minor, ok := strings.Cut(p.ContentType, "/")
+	isMediaType := ok && check.IsToken(major) && minor != "" && check.IsHeaderValue(minor)
+	if p.ContentType != "" && !isMediaType {
 		v.errorf(at+".content_type", "expected a media type such as text/html or application/json, got %q", p.ContentType)
 	}
 }

@@ -65,11 +65,14 @@ func (v *validator) queues(all Objects) {
 
 func (v *validator) rate(prefix string, r *Rate, burst *int64, concurrency int) {
 	if r != nil {
-		if known := r.Per > 0 && slices.Contains([]string{"s", "m", "h", "d", "month"}, r.String()[strings.IndexByte(r.String(), '/')+1:]); !known {
+		units := []string{"s", "m", "h", "d", "month"}
+		unitOf := func(text string) string { return text[strings.IndexByte(text, '/')+1:] }
+		if r.Per <= 0 || !slices.Contains(units, unitOf(r.String())) {
 			v.errorf(prefix+"rate", "expected a rate such as 100/s, 10/m, 5/h, 1/d or 1000/month")
 		}
 		v.Range(prefix+"rate", r.N, 1, maxCount)
-		if burst == nil && r.Per == time.Minute && r.N > 1 && r.N < 120 { // less than two requests a second
+		isSlow := r.Per == time.Minute && r.N > 1 && r.N < 120 // less than two requests a second
+		if burst == nil && isSlow {
 			v.warnf(warnRateWithoutBurst, prefix+"rate", "%s without burst allows one request every %s: a request that arrives sooner gets 429. To allow %d at once, add burst: %d",
 				r, (r.Per / time.Duration(r.N)).Round(100*time.Millisecond), r.N, r.N)
 		}

@@ -17,7 +17,9 @@ func (v *validator) listener(l *Listener) {
 	}
 	host, port, err := net.SplitHostPort(l.Address)
 	number, portErr := strconv.Atoi(port)
-	if err != nil || portErr != nil || number < 1 || number > 65535 || (host != "" && !canonical.IsHost(host)) {
+	isValidPort := portErr == nil && number >= 1 && number <= 65535
+	isValidHost := host == "" || canonical.IsHost(host)
+	if err != nil || !isValidPort || !isValidHost {
 		v.errorf("address", "expected :PORT or ADDRESS:PORT, got %q", l.Address)
 	}
 	if l.Region != "" && !IsName(l.Region) {

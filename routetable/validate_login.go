@@ -36,7 +36,9 @@ func (v *validator) requirementWarnings(at string, a *Auth) {
 		v.literalPatterns(at+".login", a.Login.Require, "to accept all addresses of a domain, use email_domains: [example.com] instead")
 	case a.Introspect != nil:
 		v.literalPatterns(at+".introspect", a.Introspect.Require, "list each address")
-		if i := a.Introspect; i.AllowUntypedTokens && i.Audience != "" && len(i.Require) == 0 && !i.Anyone {
+		i := a.Introspect
+		hasNoRequirement := len(i.Require) == 0 && !i.Anyone
+		if i.AllowUntypedTokens && i.Audience != "" && hasNoRequirement {
 			v.warnf(warnNoEffect, at+".introspect.audience", "with allow_untyped_tokens, every active token without an audience is accepted: add require, such as {scope: [api]}")
 		}
 	}
@@ -48,7 +50,8 @@ func (v *validator) literalPatterns(at string, require map[string][]string, emai
 		for i, value := range require[claim] {
 			field := check.Element(at+".require."+claim, i)
 			switch {
-			case claim == "email" && strings.Index(value, "@") <= 0, strings.Contains(value, "*") && strings.Contains(value, "@"):
+			case claim == "email" && strings.Index(value, "@") <= 0,
+				strings.Contains(value, "*") && strings.Contains(value, "@"):
 				v.warnf(warnNeverMatches, field, "%q never matches, because values are compared exactly: %s", value, emailHint)
 			case strings.Contains(value, "*"):
 				v.warnf(warnLiteralWildcard, field, "* is not a wildcard here, so only the value %q itself matches: list each allowed value", value)
@@ -66,7 +69,9 @@ func (v *validator) cookieDomains(r *Route) {
 		}
 		field := check.Element("auth", i) + ".login.cookie_domain"
 		domain := a.Login.Domain()
-		outside := slices.IndexFunc(r.Hosts, func(host string) bool { return !strings.HasSuffix("."+strings.ToLower(host), "."+domain) })
+		outside := slices.IndexFunc(r.Hosts, func(host string) bool {
+			return !strings.HasSuffix("."+strings.ToLower(host), "."+domain)
+		})
 		if len(r.Hosts) == 0 {
 			v.errorf(field, "needs hosts in that domain, such as hosts: [%q]", "*."+domain)
 		} else if outside >= 0 {

@@ -35,7 +35,9 @@ func (v *validator) onDemand(u *Upstream) {
 
 // calledURL checks a URL that nodes call.
 func (v *validator) calledURL(field, text string) {
-	if to, err := url.Parse(text); err != nil || (to.Scheme != "http" && to.Scheme != "https") || to.Hostname() == "" || len(text) > check.MaxText || strings.ContainsAny(text, " #") {
+	to, err := url.Parse(text)
+	isHTTP := err == nil && (to.Scheme == "http" || to.Scheme == "https")
+	if !isHTTP || to.Hostname() == "" || len(text) > check.MaxText || strings.ContainsAny(text, " #") {
 		v.errorf(field, "expected a URL such as http://scaler/thumbs/up, got %q", text)
 	}
 }

@@ -11,7 +11,8 @@ import (
 // SharesPort reports whether a node that has l open cannot also open other, whatever their regions are.
 func (l *Listener) SharesPort(other *Listener) bool {
 	a, b := socketOf(l), socketOf(other)
-	return a.port == b.port && (a.host == b.host || a.host == "" || b.host == "")
+	sharesHost := a.host == b.host || a.host == "" || b.host == ""
+	return a.port == b.port && sharesHost
 }
 
 // socket is the place that a listener takes, in one spelling. An empty host or region means all of them.
@@ -51,7 +52,8 @@ func (v *validator) ports(all []*Listener, written int) {
 	taken := map[socket]*Listener{}
 	for n := range all {
 		i := (n + written) % len(all)
-		l, s := all[i], socketOf(all[i])
+		l := all[i]
+		s := socketOf(all[i])
 		var other *Listener
 		for _, host := range rivals(s.host) {
 			for _, region := range rivals(s.region) {

@@ -190,7 +190,8 @@ func (ps Problems) Error() string {
 					named = named[:maxObjects]
 					more = ", ..."
 				}
-				shown = append(shown, printable.Line(fmt.Sprintf("  the same for %d more: %s%s", len(objects)-1, strings.Join(named, ", "), more)))
+				line := fmt.Sprintf("  the same for %d more: %s%s", len(objects)-1, strings.Join(named, ", "), more)
+				shown = append(shown, printable.Line(line))
 			}
 			delete(alike, p.Message)
 		}

@@ -23,7 +23,8 @@ func (v *validator) rateLimits(r *Route) {
 		v.errorf("rate_limits", "expected auth or allow, to let in only your proxies: anyone who can call this route can use up or refill every limit")
 	}
 	if len(r.Match) > 0 && !slices.ContainsFunc(r.Match, func(m Match) bool {
-		return m.Path == RateLimitMethod || (m.Path == "" && m.PathRegex == "" && strings.HasPrefix(RateLimitMethod, m.PathPrefix)) || m.PathRegex != ""
+		matchesByPrefix := m.Path == "" && m.PathRegex == "" && strings.HasPrefix(RateLimitMethod, m.PathPrefix)
+		return m.Path == RateLimitMethod || matchesByPrefix || m.PathRegex != ""
 	}) {
 		v.warnf(warnNeverMatches, "match", "the route does not match %s, which is the path that Envoy calls", RateLimitMethod)
 	}

@@ -93,7 +93,9 @@ func deniesAll(allow, deny []netip.Prefix) bool {
 		allow = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 	}
 	return !slices.ContainsFunc(allow, func(a netip.Prefix) bool {
-		return !slices.ContainsFunc(deny, func(d netip.Prefix) bool { return d.Bits() <= a.Bits() && d.Contains(a.Addr()) })
+		return !slices.ContainsFunc(deny, func(d netip.Prefix) bool {
+			return d.Bits() <= a.Bits() && d.Contains(a.Addr())
+		})
 	})
 }
 
@@ -244,6 +246,7 @@ func (v *validator) match(at string, m *Match, protects bool) {
 }
 
 func (v *validator) methods(at string, methods []string) {
+	usual := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
 	if !v.Bounded(at, len(methods)) {
 		return
 	}
@@ -252,7 +255,7 @@ func (v *validator) methods(at string, methods []string) {
 		switch {
 		case !check.IsToken(m):
 			v.errorf(field, "expected a method such as GET, got %q%s", m, listHint(m))
-		case m != strings.ToUpper(m) && slices.Contains([]string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}, strings.ToUpper(m)):
+		case m != strings.ToUpper(m) && slices.Contains(usual, strings.ToUpper(m)):
 			v.errorf(field, "methods are case-sensitive: expected %s, got %q", strings.ToUpper(m), m)
 		case m != strings.ToUpper(m):
 			v.warnf(warnNeverMatches, field, "the gateway rejects methods that are not in upper case: write %s", strings.ToUpper(m))
@@ -342,7 +345,8 @@ func (v *validator) changeableHeader(field, name string) {
 	switch strings.ToLower(name) {
 	case "host":
 		v.errorf(field, "the Host header is set by rewrite.host")
-	case "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "content-length":
+	case "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
+		"content-length":
 		v.errorf(field, "%s cannot be changed: the gateway sets it itself", strings.ToLower(name))
 	case "x-meshgw-link":
 		v.errorf(field, "x-meshgw-link cannot be changed: only gateways send it to each other")

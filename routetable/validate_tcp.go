@@ -22,7 +22,8 @@ const (
 // httpKeys returns the keys of the route that only HTTP can use. It knows the keys that TCP can use, so that a new key
 // is rejected until TCP routes support it.
 func (r *Route) httpKeys() []string {
-	keys := keysExcept("", r, "name", "hosts", "listeners", "tls", "upstream", "split", "limits", "allow", "deny", "priority", "timeouts", "created", "ignore_warnings")
+	keys := keysExcept("", r, "name", "hosts", "listeners", "tls", "upstream", "split", "limits", "allow", "deny",
+		"priority", "timeouts", "created", "ignore_warnings")
 	for i := range r.Split {
 		keys = append(keys, keysExcept(check.Element("split", i)+".", &r.Split[i], "upstream", "weight")...)
 	}
@@ -117,8 +118,11 @@ func (v *validator) tcpRouteListeners(r *Route, listeners map[string]*Listener) 
 		v.crossErrorf("tls", "a TCP listener uses its own certificates unless it has tls.auto: set that key, remove tls, or set tls to passthrough")
 	}
 	for i, name := range r.Listeners {
-		switch l, field := listeners[name], check.Element("listeners", i); {
-		case isPassthrough && (name == "http" || (l != nil && !l.IsTCP() && l.TLS == nil)):
+		l := listeners[name]
+		field := check.Element("listeners", i)
+		isCleartextHTTP := l != nil && !l.IsTCP() && l.TLS == nil
+		switch {
+		case isPassthrough && (name == "http" || isCleartextHTTP):
 			v.crossErrorf(field, "listener %s serves plain HTTP: tls: passthrough needs an HTTPS listener or a listener with protocol: tcp", name)
 		case isPassthrough:
 		case l == nil || !l.IsTCP():
@@ -153,7 +157,9 @@ func (v *validator) tcpListener(l *Listener) {
 			v.errorf(check.Element("tls.alpn", i), "expected a protocol name of 1 to %d bytes, such as postgresql", maxALPN)
 		}
 	}
-	for _, key := range keysExcept("tls.", l.TLS, "certificates", "host_certificates", "client_ca", "client_crl", "client_cert_required", "alpn", "auto") {
+	httpsKeys := keysExcept("tls.", l.TLS,
+		"certificates", "host_certificates", "client_ca", "client_crl", "client_cert_required", "alpn", "auto")
+	for _, key := range httpsKeys {
 		v.errorf(key, "only HTTPS listeners can have this key, and this listener has protocol: tcp")
 	}
 	if l.TLS.ClientCA != "" && !l.TLS.ClientCertRequired {
@@ -180,8 +186,9 @@ func (v *validator) tcpUpstream(u *Upstream) {
 		return
 	}
 	keys := slices.Concat(
-		keysExcept("", u, "name", "ignore_warnings", "protocol", "endpoints", "balance", "failover", "health_check", "tls", "circuit_breaker", "outlier",
-			"timeouts", "max_connections", "max_pending", "proxy_protocol", "tcp_keepalive"),
+		keysExcept("", u, "name", "ignore_warnings", "protocol", "endpoints", "balance", "failover", "health_check",
+			"tls", "circuit_breaker", "outlier", "timeouts", "max_connections", "max_pending", "proxy_protocol",
+			"tcp_keepalive"),
 		keysExcept("timeouts.", u.Timeouts, "connect", "idle"),
 		keysExcept("balance.", u.Balance, "policy", "hash", "hash_balance_factor"),
 		keysExcept("balance.hash.", valueOr(u.Balance, Balance{}).Hash, "client_ip"),
@@ -194,7 +201,9 @@ func (v *validator) tcpUpstream(u *Upstream) {
 	}
 	v.tcpKeepAlive(valueOr(u.TCPKeepAlive, TCPKeepAlive{}))
 	if check.Path == "" && check.GRPC == nil {
-		for _, key := range keysExcept("health_check.", &check, "interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send", "expect") {
+		requestKeys := keysExcept("health_check.", &check,
+			"interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send", "expect")
+		for _, key := range requestKeys {
 			v.errorf(key, "needs health_check.path: without a path, the check sends no HTTP request")
 		}
 	}

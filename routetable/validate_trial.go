@@ -12,7 +12,9 @@ func (v *validator) trial(t *Trial) {
 	if time.Duration(t.For) > longest {
 		v.errorf("for", "expected up to 30 days, got %s", t.For)
 	}
-	if part, known := keyPart(t.By); t.By != "" && t.By != "request" && (!known || part.Kind == KeyRoute) {
+	part, known := keyPart(t.By)
+	isClientKey := known && part.Kind != KeyRoute
+	if t.By != "" && t.By != "request" && !isClientKey {
 		v.errorf("by", "expected client_ip, tenant, header:NAME or request, got %q", t.By)
 	}
 }

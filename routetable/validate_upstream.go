@@ -34,7 +34,9 @@ func (v *validator) upstream(u *Upstream) {
 		v.Range("outlier.max_ejected_percent", int64(*o.MaxEjectedPercent), 0, 100)
 	}
 	v.timeouts(u.Timeouts)
-	if t := u.Timeouts; t != nil && t.Request == nil && valueOr(t.Response, 0) > Duration(defaultRequest) && retriesTimeouts(u.Retries, nil) {
+	t := u.Timeouts
+	exceedsDefault := t != nil && t.Request == nil && valueOr(t.Response, 0) > Duration(defaultRequest)
+	if exceedsDefault && retriesTimeouts(u.Retries, nil) {
 		v.warnf(warnResponseTimeout, "timeouts.response", "is longer than the default request timeout of %v: set timeouts.request, too", Duration(defaultRequest))
 	}
 	v.retries(u.Retries)
@@ -172,8 +174,15 @@ func (v *validator) balance(b *Balance) {
 }
 
 func (v *validator) hash(h *Hash) {
-	v.oneOf("balance.hash", choice{"header", h.Header != ""}, choice{"cookie", h.Cookie != ""}, choice{"client_ip", h.ClientIP}, choice{"path", h.Path},
-		choice{"query", h.Query != ""}, choice{"claim", h.Claim != ""})
+	v.oneOf(
+		"balance.hash",
+		choice{"header", h.Header != ""},
+		choice{"cookie", h.Cookie != ""},
+		choice{"client_ip", h.ClientIP},
+		choice{"path", h.Path},
+		choice{"query", h.Query != ""},
+		choice{"claim", h.Claim != ""},
+	)
 	if h.Header != "" {
 		v.HeaderName("balance.hash.header", h.Header)
 	}
@@ -210,13 +219,17 @@ func (v *validator) cookieScope(s *Sticky) {
 	isPlain := func(text string) bool {
 		return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' || r == ';' })
 	}
-	if host := strings.TrimPrefix(s.Domain, "."); s.Domain != "" && (!canonical.IsHost(strings.ToLower(host)) || strings.ContainsAny(host, ":*")) {
+	host := strings.TrimPrefix(s.Domain, ".")
+	isDomain := canonical.IsHost(strings.ToLower(host)) && !strings.ContainsAny(host, ":*")
+	if s.Domain != "" && !isDomain {
 		v.errorf("balance.sticky.domain", "expected a domain such as example.com, got %q", s.Domain)
 	}
-	if s.Path != "" && (s.Path[0] != '/' || !isPlain(s.Path) || strings.ContainsAny(s.Path, "?#")) {
+	isPath := strings.HasPrefix(s.Path, "/") && isPlain(s.Path) && !strings.ContainsAny(s.Path, "?#")
+	if s.Path != "" && !isPath {
 		v.errorf("balance.sticky.path", "expected a percent-encoded path such as /shop, without a semicolon or a query, got %q", s.Path)
 	}
-	if strings.HasPrefix(strings.ToLower(s.Cookie), "__host-") && (s.Domain != "" || (s.Path != "" && s.Path != "/")) {
+	hasOwnScope := s.Domain != "" || (s.Path != "" && s.Path != "/")
+	if strings.HasPrefix(strings.ToLower(s.Cookie), "__host-") && hasOwnScope {
 		v.errorf("balance.sticky.cookie", "browsers reject a cookie with the prefix __Host- if it has a domain or a path other than /")
 	}
 }
@@ -287,7 +300,9 @@ func (v *validator) upstreamTLS(u *Upstream) {
 	if names := u.TLS.SubjectAltNames; names != nil {
 		v.NotEmpty("tls.subject_alt_names", *names)
 		for field, name := range v.Each("tls.subject_alt_names", *names) {
-			if uri, err := url.Parse(name); !canonical.IsHost(strings.TrimPrefix(name, "*.")) && (err != nil || uri.Scheme == "" || uri.Host == "") {
+			uri, err := url.Parse(name)
+			isURI := err == nil && uri.Scheme != "" && uri.Host != ""
+			if !canonical.IsHost(strings.TrimPrefix(name, "*.")) && !isURI {
 				v.errorf(field, "expected a host name, an address or a URI such as spiffe://example.com/cart, got %q", name)
 			}
 		}
@@ -304,7 +319,8 @@ func (v *validator) upstreamTLS(u *Upstream) {
 		secure = "tls://"
 	}
 	isForCheck := u.HealthCheck != nil && u.HealthCheck.TLS
-	if !isForCheck && !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return strings.Contains("+"+e.URL, "+"+secure) }) {
+	isSecure := func(e Endpoint) bool { return strings.Contains("+"+e.URL, "+"+secure) }
+	if !isForCheck && !slices.ContainsFunc(u.Endpoints, isSecure) {
 		v.warnf(warnNoEffect, "tls", "no endpoint has %s %s URL, so tls has no effect", article, secure)
 	}
 }

@@ -144,12 +144,14 @@ func (a *guardAudit) warn(name warning, m *match.Match[Rule], format string, arg
 
 // lacksGuard reports whether winner lacks a guard of the protected route.
 func (a *guardAudit) lacksGuard(winner, protected *Rule) bool {
-	return !winner.Spec.isProtected() || (a.guardID(winner) != a.guardID(protected) && winner.missingGuard(protected) != noGuard)
+	return !winner.Spec.isProtected() ||
+		(a.guardID(winner) != a.guardID(protected) && winner.missingGuard(protected) != noGuard)
 }
 
 func (a *guardAudit) guardID(r *Rule) int {
 	if a.guardIDOf[r.Index] == 0 {
-		guards, _ := json.Marshal([]any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Plans, r.Allow, r.Deny}) // all these types can be encoded
+		all := []any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Plans, r.Allow, r.Deny}
+		guards, _ := json.Marshal(all) // all these types can be encoded
 		if a.guardIDs[string(guards)] == 0 {
 			a.guardIDs[string(guards)] = len(a.guardIDs) + 1
 		}

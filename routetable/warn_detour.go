@@ -60,7 +60,8 @@ func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
 		source := a.sourceOf(protected.Of, r)
 		r.Path = []byte(other)
 		winner := a.winnerOf(r)
-		if winner == nil || len(winner.Of.Targets) == 0 || writtenMatch(winner).Path != "" || !a.exposes(name, winner.Of, protected.Of, source) {
+		isBroadForward := winner != nil && len(winner.Of.Targets) > 0 && writtenMatch(winner).Path == ""
+		if !isBroadForward || !a.exposes(name, winner.Of, protected.Of, source) {
 			continue
 		}
 		if _, isChanged := a.changed[protected.Of]; isChanged {
@@ -106,13 +107,15 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
 // other hosts of the routes that also match r, and the host with or without www.
 func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request) (found []match.Bypass[Rule]) {
 	try := func(host string, isDetour func(winner *match.Match[Rule]) bool) {
-		if slices.ContainsFunc(protected.Of.conditions.Hosts, func(listed string) bool { return match.HostMatches(listed, host) }) {
+		coversHost := func(listed string) bool { return match.HostMatches(listed, host) }
+		if slices.ContainsFunc(protected.Of.conditions.Hosts, coversHost) {
 			return
 		}
 		elsewhere := r
 		elsewhere.Host = []byte(host)
 		if winner := a.winnerOf(elsewhere); winner != nil && isDetour(winner) {
-			found = append(found, match.Bypass[Rule]{Protected: protected, Open: winner, Host: host, Path: string(r.Path)})
+			bypass := match.Bypass[Rule]{Protected: protected, Open: winner, Host: host, Path: string(r.Path)}
+			found = append(found, bypass)
 		}
 	}
 	for _, m := range a.othersMatching(protected.Of, r) {
@@ -122,7 +125,9 @@ func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request
 	}
 	if r.Host[0] != '*' {
 		// A route that names the path for that host is deliberate.
-		try(twinHost(string(r.Host)), func(winner *match.Match[Rule]) bool { return winner.Prefix() >= 0 && winner.Prefix() < len(r.Path) })
+		try(twinHost(string(r.Host)), func(winner *match.Match[Rule]) bool {
+			return winner.Prefix() >= 0 && winner.Prefix() < len(r.Path)
+		})
 	}
 	return found
 }
@@ -131,10 +136,13 @@ func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request
 func (a *guardAudit) exposes(name warning, winner, protected, source *Rule) bool {
 	_, isWinnerChanged := a.changed[winner]
 	_, isProtectedChanged := a.changed[protected]
-	if (!isWinnerChanged && !isProtectedChanged) || winner.ignores(name) || protected.ignores(name) {
+	isChanged := isWinnerChanged || isProtectedChanged
+	if !isChanged || winner.ignores(name) || protected.ignores(name) {
 		return false
 	}
-	return winner.servesContent() && a.lacksGuard(winner, protected) && (source == nil || winner.servesSameAs(source))
+	return winner.servesContent() &&
+		a.lacksGuard(winner, protected) &&
+		(source == nil || winner.servesSameAs(source))
 }
 
 // sourceOf returns the route whose content a protected route guards for a request. For a refusal, that is the route which
@@ -196,7 +204,13 @@ func requestsFor(m *match.Match[Rule], path string) (all []match.Request) {
 	}
 	for _, host := range firstFew(m.Of.conditions.Hosts) {
 		for _, listener := range firstFew(listeners) {
-			all = append(all, match.Request{Listener: listener, Method: []byte(method), Host: []byte(host), Path: []byte(path), Fields: noFields{}})
+			all = append(all, match.Request{
+				Listener: listener,
+				Method:   []byte(method),
+				Host:     []byte(host),
+				Path:     []byte(path),
+				Fields:   noFields{},
+			})
 		}
 	}
 	return all

@@ -23,7 +23,8 @@ func (v *validator) foreignPath(at, path string, isPrefix bool) {
 
 // foreignValue checks the value that a header, query parameter or cookie must have.
 func (v *validator) foreignValue(field string, nv NameValue) {
-	usesStars := slices.Contains([]string{"accept", "accept-encoding", "accept-language", "if-match", "if-none-match"}, strings.ToLower(nv.Name))
+	headersWithStars := []string{"accept", "accept-encoding", "accept-language", "if-match", "if-none-match"}
+	usesStars := slices.Contains(headersWithStars, strings.ToLower(nv.Name))
 	if !usesStars && (strings.HasPrefix(nv.Value, "*") || strings.HasSuffix(nv.Value, "*")) {
 		v.warnf(warnLiteralWildcard, field, `matches only values that literally contain "*", which is not a wildcard here: use value_regex, with .* in place of *`)
 	}

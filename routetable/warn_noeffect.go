@@ -12,7 +12,8 @@ import (
 func (v *validator) ineffectiveKeys(r *Route) {
 	const noUpstream = "has no effect, because the route sends no requests to an upstream"
 	isProxied := len(r.upstreams()) > 0
-	if !isProxied && (r.Respond != nil || r.Redirect != nil || r.Split != nil) { // the other actions reject these keys
+	acceptsKeys := r.Respond != nil || r.Redirect != nil || r.Split != nil // the other actions reject these keys
+	if !isProxied && acceptsKeys {
 		for _, key := range forwardingKeys(r) {
 			if key.isSet {
 				v.warnf(warnNoEffect, key.name, noUpstream)
@@ -54,7 +55,8 @@ func (r *Route) changesAuthRequests() bool {
 		return strings.HasPrefix(name, "x-forwarded-") || strings.HasPrefix(name, "ssl-client-")
 	}
 	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.Forward != nil }) &&
-		(slices.ContainsFunc(edit.Remove, isForAuth) || slices.ContainsFunc(edit.Set, func(f Field) bool { return isForAuth(f.Name) }))
+		(slices.ContainsFunc(edit.Remove, isForAuth) ||
+			slices.ContainsFunc(edit.Set, func(f Field) bool { return isForAuth(f.Name) }))
 }
 
 // sharedAuthorization warns if all methods must accept a request, although they need different schemes in its only
@@ -79,7 +81,9 @@ func (v *validator) sharedAuthorization(r *Route) {
 			return
 		}
 		if a.Forward != nil && slices.Contains(lowerCased(a.Forward.CopyHeaders), "authorization") {
-			needsBasic, needsBearer = false, false // the later methods read the header of the auth service
+			// The later methods read the header of the auth service.
+			needsBasic = false
+			needsBearer = false
 			needsSecret = false
 			needsKeys = false
 		}

@@ -33,7 +33,8 @@ func (u *Upstream) NoFailoverReason() string {
 		return ""
 	case len(regions) == 1:
 		return "all its endpoints are in region " + regions[0]
-	case f != nil && len(f.Regions) > 0 && !slices.ContainsFunc(f.Regions, func(r string) bool { return slices.Contains(regions, r) }):
+	case f != nil && len(f.Regions) > 0 &&
+		!slices.ContainsFunc(f.Regions, func(r string) bool { return slices.Contains(regions, r) }):
 		return "none of failover.regions has an endpoint"
 	}
 	return ""

@@ -18,7 +18,8 @@ func (v *validator) escapedInClasses(r *Route) {
 	for i := range r.Match {
 		for _, class := range characterClass.FindAllString(canonical.Pattern(r.Match[i].PathRegex), -1) {
 			at := strings.IndexFunc(class, isEscaped)
-			if at >= 0 && class[0] == '[' && class[1] != '^' && !strings.Contains(class, "%") && !strings.Contains(class, `\p{`) {
+			mayAcceptEscapes := strings.Contains(class, "%") || strings.Contains(class, `\p{`)
+			if at >= 0 && class[0] == '[' && class[1] != '^' && !mayAcceptEscapes {
 				v.warnf(warnNeverMatches, check.Element("match", i)+".path_regex",
 					"%s never matches %q, because paths have that character percent-encoded: write it outside the brackets, as in (a|b)", class, []rune(class[at:])[0])
 				break

@@ -46,7 +46,9 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 				warn(warnShadowed, r, field, "%s", text)
 			}
 		}
-		if r.isWithoutEndpoints() && !slices.ContainsFunc(part.Upstreams, func(u Upstream) bool { return slices.Contains(r.Spec.upstreams(), u.Name) }) { // else the upstream has a warning
+		// An upstream of part has a warning of its own.
+		isUsed := func(u Upstream) bool { return slices.Contains(r.Spec.upstreams(), u.Name) }
+		if r.isWithoutEndpoints() && !slices.ContainsFunc(part.Upstreams, isUsed) {
 			unit, fate := rejectionWords(r.TCP)
 			warn(warnNoEndpoints, r, "", "upstream %s has no endpoints in service: all %s %s", strings.Join(r.Spec.upstreams(), " and "), unit, fate)
 		}
@@ -113,6 +115,8 @@ func (t *Table) coveredWhole(r *Rule) (by *Rule) {
 // isWithoutEndpoints reports whether no upstream of r has an endpoint that gets requests.
 func (r *Rule) isWithoutEndpoints() bool {
 	return len(r.Targets) > 0 && len(r.Answers) == 0 && !slices.ContainsFunc(r.Targets, func(t Target) bool {
-		return slices.ContainsFunc(t.Upstream.Spec.Endpoints, func(e Endpoint) bool { return valueOr(e.Weight, defaultWeight) > 0 })
+		return slices.ContainsFunc(t.Upstream.Spec.Endpoints, func(e Endpoint) bool {
+			return valueOr(e.Weight, defaultWeight) > 0
+		})
 	})
 }

@@ -16,7 +16,9 @@ const (
 
 // escapeParts finds the parts of a pattern that can accept a percent-escape: a percent sign with two digits, and a
 // character class. It also finds quoted text, so that no such part is seen inside it.
-var escapeParts = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\?%` + digitSyntax + `(?:\{2\}|` + digitSyntax + `)[*+?{]?|\\.|` + classSyntax)
+var escapeParts = regexp.MustCompile(
+	`(?s)\\Q.*?(?:\\E|$)|\\?%` + digitSyntax + `(?:\{2\}|` + digitSyntax + `)[*+?{]?|\\.|` + classSyntax,
+)
 
 // WithDelimiters changes a valid RE2 pattern for paths, so that the parts which accept percent-escapes also accept the
 // delimiters that a canonical path has decoded. Both [a-z0-9%]+ and ([a-z]|%[0-9A-F]{2})+ then match ann@example, which a

@@ -186,7 +186,8 @@ func appendPath(dst, path []byte, decodeDelimiters bool) ([]byte, pathParts, err
 			i += 2
 		}
 		switch {
-		case escaped && c == 0, !escaped && (c <= ' ' || c == 0x7f || c == '\\' || c == '#'): // some servers end the path at a NUL
+		case escaped && c == 0, // some servers end the path at a NUL
+			!escaped && (c <= ' ' || c == 0x7f || c == '\\' || c == '#'):
 			return nil, found, fmt.Errorf("%w: byte %#02x in path", ErrTarget, c)
 		case isUnreserved(c) || (!escaped && isPathByte(c)):
 			dst = append(dst, c)
@@ -223,8 +224,10 @@ func isPlain(path []byte) bool {
 // to 127.
 const (
 	plainBelow64 = 1<<'/' | (1<<10-1)<<'0' |
-		1<<'-' | 1<<'.' | 1<<'!' | 1<<'$' | 1<<'&' | 1<<'\'' | 1<<'(' | 1<<')' | 1<<'*' | 1<<'+' | 1<<',' | 1<<';' | 1<<'=' | 1<<':'
-	plainFrom64 = (1<<26-1)<<('A'-64) | (1<<26-1)<<('a'-64) | 1<<('_'-64) | 1<<('~'-64) | 1<<('@'-64)
+		1<<'-' | 1<<'.' | 1<<'!' | 1<<'$' | 1<<'&' | 1<<'\'' | 1<<'(' |
+		1<<')' | 1<<'*' | 1<<'+' | 1<<',' | 1<<';' | 1<<'=' | 1<<':'
+	plainFrom64 = (1<<26-1)<<('A'-64) | (1<<26-1)<<('a'-64) |
+		1<<('_'-64) | 1<<('~'-64) | 1<<('@'-64)
 )
 
 func isPlainByte(c byte) bool {

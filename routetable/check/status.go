@@ -18,5 +18,8 @@ func Statuses(text string) (low, high int, ok bool) {
 	}
 	low, err1 := strconv.Atoi(first)
 	high, err2 := strconv.Atoi(last)
-	return low, high, err1 == nil && err2 == nil && len(first) == 3 && len(last) == 3 && low >= 100 && low <= high && high <= 599
+	areNumbers := err1 == nil && err2 == nil
+	haveThreeDigits := len(first) == 3 && len(last) == 3
+	isValidRange := low >= 100 && low <= high && high <= 599
+	return low, high, areNumbers && haveThreeDigits && isValidRange
 }

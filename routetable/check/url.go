@@ -11,7 +11,11 @@ import (
 // may read the table would see.
 func IsWebURL(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && canonical.IsHost(u.Hostname()) && u.Fragment == "" && u.User == nil
+	return err == nil &&
+		(u.Scheme == "http" || u.Scheme == "https") &&
+		canonical.IsHost(u.Hostname()) &&
+		u.Fragment == "" &&
+		u.User == nil
 }
 
 // IsOrigin reports whether o is an origin in the form that browsers send: scheme, host
@@ -27,10 +31,15 @@ func IsOrigin(o string) bool {
 	if u.Scheme == "http" || u.Scheme == "https" {
 		return canonical.IsHost(u.Hostname())
 	}
-	return u.User == nil && !strings.ContainsAny(u.Host, "* ,") && (u.Host != "" || u.Scheme == "file")
+	return u.User == nil &&
+		!strings.ContainsAny(u.Host, "* ,") &&
+		(u.Host != "" || u.Scheme == "file")
 }
 
 func isHostPort(host string) bool {
 	u, err := url.Parse("http://" + host)
-	return err == nil && u.Host == host && canonical.IsHost(u.Hostname()) && !strings.HasSuffix(host, ":")
+	return err == nil &&
+		u.Host == host &&
+		canonical.IsHost(u.Hostname()) &&
+		!strings.HasSuffix(host, ":")
 }

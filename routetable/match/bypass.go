@@ -191,7 +191,9 @@ func (a *Audit[R]) bypassByHost(list rivalList[R], protected *Match[R], listed [
 	for group := range list.near(start) {
 		for i := range group {
 			open := &group[i]
-			if !a.LacksGuard(open.Of, protected.Of) || !open.mayShareRequests(protected, start) || open.isExceptionTo(protected) {
+			if !a.LacksGuard(open.Of, protected.Of) ||
+				!open.mayShareRequests(protected, start) ||
+				open.isExceptionTo(protected) {
 				continue
 			}
 			for _, host := range open.hosts {
@@ -209,7 +211,8 @@ func (a *Audit[R]) bypassByHost(list rivalList[R], protected *Match[R], listed [
 
 // isListed reports whether host is "*", or patterns has something narrower than "*" for it.
 func isListed(host string, patterns []string) bool {
-	return host == "*" || slices.ContainsFunc(patterns, func(pattern string) bool { return pattern != "*" && HostMatches(pattern, host) })
+	coversHost := func(pattern string) bool { return pattern != "*" && HostMatches(pattern, host) }
+	return host == "*" || slices.ContainsFunc(patterns, coversHost)
 }
 
 // isExceptionTo reports whether r is a deliberate exception to a protected match that has no hosts. A protected match
@@ -268,7 +271,10 @@ func (m *Match[R]) leavesSegment(start string) bool {
 
 // contradict reports whether the methods or the listeners rule out that a request meets both c and o. Both may be nil.
 func (c *Conditions) contradict(o *Conditions) bool {
-	return c != nil && o != nil && (areDisjoint(c.Methods, o.Methods) || areDisjoint(c.Listeners, o.Listeners))
+	if c == nil || o == nil {
+		return false
+	}
+	return areDisjoint(c.Methods, o.Methods) || areDisjoint(c.Listeners, o.Listeners)
 }
 
 // areDisjoint reports whether two lists have no value in common. An empty list accepts every value.

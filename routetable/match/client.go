@@ -40,7 +40,9 @@ func (c *Conditions) clientBreadth() int {
 // coversClients reports whether each network of o lies in a network of c. An empty list accepts every client.
 func coversClients(c, o []netip.Prefix) bool {
 	isOutside := func(inner netip.Prefix) bool {
-		return !slices.ContainsFunc(c, func(outer netip.Prefix) bool { return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr()) })
+		return !slices.ContainsFunc(c, func(outer netip.Prefix) bool {
+			return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
+		})
 	}
 	return len(c) == 0 || (len(o) > 0 && !slices.ContainsFunc(o, isOutside))
 }

@@ -91,7 +91,9 @@ func coveredByAll[R any](before []*Match[R], m *Match[R]) (by *Match[R], isTie b
 		methods = m.Further.Methods
 	}
 	for _, method := range methods {
-		i := slices.IndexFunc(before, func(w *Match[R]) bool { return w.Further == nil || contains(w.Further.Methods, method) })
+		i := slices.IndexFunc(before, func(w *Match[R]) bool {
+			return w.Further == nil || contains(w.Further.Methods, method)
+		})
 		if i < 0 {
 			return nil, false
 		}
@@ -143,7 +145,10 @@ func (c *Conditions) coversFields(o *Conditions) bool {
 	if len(c.Listeners) > 0 && (len(o.Listeners) == 0 || slices.ContainsFunc(o.Listeners, other)) {
 		return false
 	}
-	return coversValues(c.Headers, o.Headers) && coversValues(c.Query, o.Query) && coversValues(c.Cookies, o.Cookies) && coversClients(c.Clients, o.Clients)
+	return coversValues(c.Headers, o.Headers) &&
+		coversValues(c.Query, o.Query) &&
+		coversValues(c.Cookies, o.Cookies) &&
+		coversClients(c.Clients, o.Clients)
 }
 
 // coversValues reports whether requests with all values of o have those of c.
@@ -153,7 +158,9 @@ func coversValues(c, o []Value) bool {
 			if w.Regex != nil {
 				return v.Name == w.Name && v.Regex != nil && v.Regex.String() == w.Regex.String()
 			}
-			return v.Name == w.Name && v.accepts([]byte(w.Value)) && (v.IgnoreCase || !w.IgnoreCase)
+			return v.Name == w.Name &&
+				v.accepts([]byte(w.Value)) &&
+				(v.IgnoreCase || !w.IgnoreCase)
 		})
 	})
 }

@@ -68,11 +68,16 @@ func (a *Audit[R]) customMethodsOf(
 		for i := range group {
 			open := &group[i]
 			at := slices.IndexFunc(open.hosts, func(h string) bool { return h == host || HostMatches(host, h) })
-			if at < 0 || isFound[open.Match] || !a.LacksGuard(open.Of, protected.Of) || !open.mayShareRequests(protected, start) {
+			if at < 0 || isFound[open.Match] {
 				continue
 			}
-			path, _ := a.sharedPath(open.hosts[at], open.Match, protected, paths{regex: open.written}, withoutColon, noCustomMethod)
-			if path != "" && a.isNext(&Request{Host: []byte(open.hosts[at]), Path: []byte(path)}, open.Match, protected) {
+			if !a.LacksGuard(open.Of, protected.Of) || !open.mayShareRequests(protected, start) {
+				continue
+			}
+			openHost := open.hosts[at]
+			written := paths{regex: open.written}
+			path, _ := a.sharedPath(openHost, open.Match, protected, written, withoutColon, noCustomMethod)
+			if path != "" && a.isNext(&Request{Host: []byte(openHost), Path: []byte(path)}, open.Match, protected) {
 				isFound[open.Match] = true
 				found = append(found, Bypass[R]{Protected: protected, Open: open.Match, Path: path})
 			}

@@ -42,7 +42,8 @@ func (a *Audit[R]) interceptor(r *Request, winner, protected *Match[R]) *Match[R
 		}
 		isTied := m.regex != nil && compareSpecific(m, winner) == 0
 		hasMethods := m.Further != nil && len(m.Further.Methods) > 0
-		if !isTied && !hasMethods && len(m.Further.exclusions()) == 0 && m.Further.coversFields(protected.Further) {
+		hasExclusions := len(m.Further.exclusions()) > 0
+		if !isTied && !hasMethods && !hasExclusions && m.Further.coversFields(protected.Further) {
 			return m
 		}
 	}

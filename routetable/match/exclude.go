@@ -33,7 +33,8 @@ func (c *Conditions) excludes(path []byte) bool {
 
 // acceptsPath reports whether m matches a path and does not exclude it.
 func (m *Match[R]) acceptsPath(path string) bool {
-	return m.includes(path) && !slices.ContainsFunc(m.Further.exclusions(), func(p paths) bool { return p.includes(path) })
+	return m.includes(path) &&
+		!slices.ContainsFunc(m.Further.exclusions(), func(p paths) bool { return p.includes(path) })
 }
 
 // excludesAllOf reports whether one exclusion of m covers every path of o. It may say no although one does.

@@ -154,5 +154,7 @@ func commonPrefix(a, b string) int {
 // HostMatches reports whether a host fits a canonical pattern: a name, "*.NAME" for all below it, or "*".
 func HostMatches(pattern, host string) bool {
 	suffix, wild := strings.CutPrefix(pattern, "*")
-	return pattern == host || pattern == "*" || (wild && strings.HasSuffix(host, suffix) && len(host) > len(suffix))
+	return pattern == host ||
+		pattern == "*" ||
+		(wild && strings.HasSuffix(host, suffix) && len(host) > len(suffix))
 }

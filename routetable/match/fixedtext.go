@@ -22,7 +22,8 @@ type fixedText struct {
 // /static/.* does so below the prefix /, and /\.well-known/.* does so among the paths of /\..*. Such a pattern is a
 // deliberate exception, as a longer literal path is.
 func (r *rival[R]) namesPathsOf(protected *Match[R]) bool {
-	if c := protected.Further; c != nil && len(c.Methods)+len(c.Headers)+len(c.Query)+len(c.Cookies)+len(c.Clients) > 0 {
+	c := protected.Further
+	if c != nil && len(c.Methods)+len(c.Headers)+len(c.Query)+len(c.Cookies)+len(c.Clients) > 0 {
 		return false // the match is about a kind of request, which a path does not name
 	}
 	if r.texts == nil {
@@ -54,7 +55,9 @@ func (r *rival[R]) intendedPaths(protected *Match[R]) []paths {
 		r.anchored.PathRegex(strings.TrimPrefix(rest, "?")) // .*? matches the same paths as .*
 	}
 	isNoPath := func(f fixedText) bool { return !strings.HasPrefix(f.text, "/") }
-	if r.anchored.regex == nil || !r.anchored.namesPathsOf(protected) || slices.ContainsFunc(r.anchored.texts, isNoPath) {
+	if r.anchored.regex == nil ||
+		!r.anchored.namesPathsOf(protected) ||
+		slices.ContainsFunc(r.anchored.texts, isNoPath) {
 		return nil
 	}
 	return []paths{r.anchored.paths}

@@ -157,7 +157,8 @@ func canonicalPath(pattern string) string {
 	if pattern == "" {
 		return ""
 	}
-	if path, err := canonical.AppendPath(make([]byte, 0, len(pattern)), []byte(pattern)); err == nil && string(path) != pattern {
+	path, err := canonical.AppendPath(make([]byte, 0, len(pattern)), []byte(pattern))
+	if err == nil && string(path) != pattern {
 		return string(path)
 	}
 	return pattern
@@ -165,12 +166,20 @@ func canonicalPath(pattern string) string {
 
 // admit reports whether all conditions hold. c may be nil.
 func (c *Conditions) admit(r *Request) bool {
-	return c == nil || (contains(c.Listeners, r.Listener) && contains(c.Methods, r.Method) && !c.excludes(r.Path) &&
-		(len(c.Headers)|len(c.Query)|len(c.Cookies)|len(c.Clients) == 0 || c.admitFields(r.Fields)))
+	if c == nil {
+		return true
+	}
+	return contains(c.Listeners, r.Listener) &&
+		contains(c.Methods, r.Method) &&
+		!c.excludes(r.Path) &&
+		(len(c.Headers)|len(c.Query)|len(c.Cookies)|len(c.Clients) == 0 || c.admitFields(r.Fields))
 }
 
 func (c *Conditions) admitFields(fields Fields) bool {
-	return hasHeaders(fields, c.Headers) && hasQuery(fields, c.Query) && hasCookies(fields, c.Cookies) && hasClient(fields, c.Clients)
+	return hasHeaders(fields, c.Headers) &&
+		hasQuery(fields, c.Query) &&
+		hasCookies(fields, c.Cookies) &&
+		hasClient(fields, c.Clients)
 }
 
 // contains reports whether have is in want. An empty want accepts everything.

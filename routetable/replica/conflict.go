@@ -52,13 +52,16 @@ func (s *state) findConflicts() []Conflict {
 	}
 	var out []Conflict
 	for _, f := range parted {
-		winner := slices.MaxFunc(branches[f], func(a, b write) int { return newestDescendant(branches, a).Compare(newestDescendant(branches, b)) })
+		winner := slices.MaxFunc(branches[f], func(a, b write) int {
+			return newestDescendant(branches, a).Compare(newestDescendant(branches, b))
+		})
 		versions := map[string]uint64{}
 		if e := s.entries.get(f.ID); e != nil {
 			versions = after[e.stamp]
 		}
 		for _, loser := range branches[f] {
-			if loser.stamp == winner.stamp || (loser.deleted() == winner.deleted() && bytes.Equal(loser.data, winner.data)) {
+			haveSameContent := loser.deleted() == winner.deleted() && bytes.Equal(loser.data, winner.data)
+			if loser.stamp == winner.stamp || haveSameContent {
 				continue
 			}
 			out = append(out, Conflict{
@@ -68,7 +71,8 @@ func (s *state) findConflicts() []Conflict {
 				Loser:      loser.stamp,
 				WinnerData: routetable.PlainJSON(winner.Kind, winner.data),
 				LoserData:  routetable.PlainJSON(loser.Kind, loser.data),
-				Resolved:   versions[winner.stamp.Node] >= winner.stamp.Version && versions[loser.stamp.Node] >= loser.stamp.Version,
+				Resolved: versions[winner.stamp.Node] >= winner.stamp.Version &&
+					versions[loser.stamp.Node] >= loser.stamp.Version,
 			})
 		}
 	}

@@ -21,6 +21,7 @@ func (r *deltaCache) get(key string, encode func() []byte) []byte {
 		return *delta
 	}
 	delta := encode()
-	r.key, r.delta = key, weak.Make(&delta)
+	r.key = key
+	r.delta = weak.Make(&delta)
 	return delta
 }

@@ -37,8 +37,12 @@ func (e *entry) newer(o *entry) bool {
 
 // sameAs reports whether e is the same as o with this data.
 func (e *entry) sameAs(o *entry, data []byte) bool {
-	return e.stamp == o.stamp && e.replaced == o.replaced && e.source == o.source &&
-		e.deleted() == (data == nil) && bytes.Equal(e.data, data) && bytes.Equal(e.unknown, o.unknown)
+	return e.stamp == o.stamp &&
+		e.replaced == o.replaced &&
+		e.source == o.source &&
+		e.deleted() == (data == nil) &&
+		bytes.Equal(e.data, data) &&
+		bytes.Equal(e.unknown, o.unknown)
 }
 
 // decode computes the hash, parses the object and validates it.

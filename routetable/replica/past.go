@@ -32,7 +32,8 @@ type past struct {
 
 // pastAt returns what has changed since the changeset target.
 func (s *state) pastAt(target *changeset) past {
-	p, gaps := past{changed: map[routetable.ID]pastObject{}}, s.gaps()
+	p := past{changed: map[routetable.ID]pastObject{}}
+	gaps := s.gaps()
 	at, _ := slices.BinarySearchFunc(s.history, target, (*changeset).compare)
 	for _, c := range s.history[at+1:] {
 		unseen := newestUnseen(gaps, target, c)
@@ -66,12 +67,14 @@ func (s *state) gaps() (gaps []crdt.Stamp) {
 	listed := make(map[crdt.Stamp]bool, len(s.history))
 	vectors := []map[string]uint64{s.versions}
 	for _, c := range s.history {
-		listed[c.stamp], vectors = true, append(vectors, c.dependsOn)
+		listed[c.stamp] = true
+		vectors = append(vectors, c.dependsOn)
 	}
 	for _, versions := range vectors {
 		for node, version := range versions {
 			if stamp := (crdt.Stamp{Version: version, Node: node}); !listed[stamp] {
-				listed[stamp], gaps = true, append(gaps, stamp)
+				listed[stamp] = true
+				gaps = append(gaps, stamp)
 			}
 		}
 	}

@@ -14,7 +14,9 @@ import (
 // checkConditions checks IfVersion and IfDigest.
 func (s *state) checkConditions(e Edit) error {
 	newest := s.newest()
-	if v := e.IfVersion; !v.IsZero() && (v.Version != newest.Version || (v.Node != "" && v.Node != newest.Node)) {
+	v := e.IfVersion
+	isNewest := v.Version == newest.Version && (v.Node == "" || v.Node == newest.Node)
+	if !v.IsZero() && !isNewest {
 		return fmt.Errorf("%w: its version is %s, not %d", ErrStale, newest, v.Version)
 	}
 	if !strings.HasPrefix(s.contentDigest, e.IfDigest) {
@@ -28,7 +30,8 @@ func (s *state) checkConditions(e Edit) error {
 func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems, err error) {
 	merged := e.Spec.Objects()
 	for _, entry := range s.entries {
-		if !named.written[entry.ID] && entry.fault == "" && !entry.deleted() && !named.deletes(e, entry) {
+		isUsable := entry.fault == "" && !entry.deleted()
+		if isUsable && !named.written[entry.ID] && !named.deletes(e, entry) {
 			merged.Add(entry.object)
 		}
 	}
@@ -139,7 +142,9 @@ func (n namedObjects) deletes(e Edit, old *entry) bool {
 	}
 	// Prune does not delete objects that this version cannot parse: the user could not have
 	// put them into the file.
-	return (e.Prune && old.object != nil && !isProgram(old.source)) || (e.Source != "" && !e.Part && old.source == e.Source) || n.deleted[old.ID]
+	isPruned := e.Prune && old.object != nil && !isProgram(old.source)
+	isDroppedBySource := e.Source != "" && !e.Part && old.source == e.Source
+	return isPruned || isDroppedBySource || n.deleted[old.ID]
 }
 
 // ownerAfter returns the source of an object after e has written it.
@@ -183,7 +188,8 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 // commit completes a changeset that has its writes and what the history tells of the edit, and returns the
 // new state with it. It sets the stamps of the writes.
 func (s *state) commit(node string, c *changeset) *state {
-	c.stamp, c.dependsOn = crdt.Stamp{Version: s.highest() + 1, Node: node}, s.recent()
+	c.stamp = crdt.Stamp{Version: s.highest() + 1, Node: node}
+	c.dependsOn = s.recent()
 	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {

@@ -44,7 +44,10 @@ func (s *state) checkOwners(e Edit) error {
 	}
 	errs := slices.Concat(s.checkRestriction(e), s.checkDeletions(e))
 	if len(e.Spec.Owners) > 0 {
-		errs = append(errs, routetable.Problem{Path: "owners[0]", Message: "a controller can't name owners: apply this file without --source"})
+		errs = append(errs, routetable.Problem{
+			Path:    "owners[0]",
+			Message: "a controller can't name owners: apply this file without --source",
+		})
 	}
 	all := e.Spec.Objects()
 	for o := range all.All {
@@ -52,7 +55,10 @@ func (s *state) checkOwners(e Edit) error {
 		old := s.entries.get(id)
 		switch {
 		case id.Kind == routetable.KindSetting:
-			errs = append(errs, routetable.Problem{Object: id.String(), Message: "a controller can't write settings of the whole table, such as " + id.Name})
+			errs = append(errs, routetable.Problem{
+				Object:  id.String(),
+				Message: "a controller can't write settings of the whole table, such as " + id.Name,
+			})
 		case old == nil || old.deleted() || old.source == e.Source:
 		case old.source == "" && e.Restricted == nil:
 			if data, err := routetable.StoredJSON(o); err != nil || !bytes.Equal(data, old.data) {
@@ -63,7 +69,10 @@ func (s *state) checkOwners(e Edit) error {
 				})
 			}
 		default:
-			errs = append(errs, routetable.Problem{Object: id.String(), Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source))})
+			errs = append(errs, routetable.Problem{
+				Object:  id.String(),
+				Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source)),
+			})
 		}
 	}
 	return errs.Err()
@@ -98,7 +107,8 @@ func (s *state) checkDeletions(e Edit) (errs routetable.Problems) {
 func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 	for _, w := range writes {
 		old := s.entries.get(w.ID)
-		if old == nil || !old.deleted() || !isProgram(old.source) || isProgram(w.source) {
+		wasDeletedByProgram := old != nil && old.deleted() && isProgram(old.source)
+		if !wasDeletedByProgram || isProgram(w.source) {
 			continue
 		}
 		program, _ := ProgramOf(old.source)
@@ -149,7 +159,8 @@ type historyLimit struct {
 
 func (l *historyLimit) admit(size int) bool {
 	l.size += size
-	l.full = l.full || l.kept == maxHistory || (l.size > maxHistoryBytes && l.kept > 0)
+	isTooLarge := l.size > maxHistoryBytes && l.kept > 0
+	l.full = l.full || l.kept == maxHistory || isTooLarge
 	if !l.full {
 		l.kept++
 	}

@@ -26,7 +26,8 @@ func (s *Store) Trace(id routetable.ID, content []byte) (t Trace) {
 	isContent := func(stored []byte) bool {
 		return stored != nil && bytes.Equal(routetable.PlainJSON(id.Kind, stored), content)
 	}
-	t.There, t.Deleted = !e.deleted(), e.deleted()
+	t.There = !e.deleted()
+	t.Deleted = e.deleted()
 	t.Holds = isContent(e.data)
 	for _, c := range st.history {
 		i, wrote := slices.BinarySearchFunc(c.writes, id, func(w write, id routetable.ID) int { return w.Compare(id) })
@@ -57,7 +58,9 @@ func (s *Store) Owned(source, author string) (all []Owned) {
 		}
 		o := Owned{ID: e.ID, Content: e.data, Node: e.stamp.Node}
 		for _, c := range slices.Backward(st.history) {
-			i, wrote := slices.BinarySearchFunc(c.writes, e.ID, func(w write, id routetable.ID) int { return w.Compare(id) })
+			i, wrote := slices.BinarySearchFunc(c.writes, e.ID, func(w write, id routetable.ID) int {
+				return w.Compare(id)
+			})
 			if wrote && c.author == author && !c.writes[i].deleted() {
 				o.Content = c.writes[i].data
 				o.Node = c.stamp.Node

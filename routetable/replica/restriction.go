@@ -48,7 +48,8 @@ func (s *state) checkRestriction(e Edit) (errs routetable.Problems) {
 		if why := s.whyNameIsTaken(l, e, others); why != "" {
 			reject(l, fmt.Sprintf("listeners[%d].name", i), why+": use another name")
 		}
-		if at := slices.IndexFunc(others.listeners, func(o *routetable.Listener) bool { return sharePort(l, o) }); at >= 0 {
+		sharesPort := func(o *routetable.Listener) bool { return sharePort(l, o) }
+		if at := slices.IndexFunc(others.listeners, sharesPort); at >= 0 {
 			reject(l, fmt.Sprintf("listeners[%d].address", i), fmt.Sprintf("listener %s has this port already", others.listeners[at].Name))
 		}
 	}
@@ -96,12 +97,14 @@ func (s *state) whyNameIsTaken(l *routetable.Listener, e Edit, others foreignLis
 
 // sharePort reports whether a node may be unable to open both listeners.
 func sharePort(a, b *routetable.Listener) bool {
-	if a.Name == b.Name || (a.Region != b.Region && a.Region != "" && b.Region != "") {
+	areInOtherRegions := a.Region != b.Region && a.Region != "" && b.Region != ""
+	if a.Name == b.Name || areInOtherRegions {
 		return false
 	}
 	ipA, portA := splitAddress(a.Address)
 	ipB, portB := splitAddress(b.Address)
-	return portA == portB && (ipA == nil || ipB == nil || ipA.Equal(ipB))
+	shareHost := ipA == nil || ipB == nil || ipA.Equal(ipB)
+	return portA == portB && shareHost
 }
 
 // splitAddress returns the parts of a listener's address. ip is nil unless the address is that of one interface.

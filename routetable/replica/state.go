@@ -38,8 +38,11 @@ type derived struct {
 
 // finish computes the derived values.
 func (s *state) finish() *state {
-	s.digest, s.contentDigest = s.encodeDigest(), routetable.Digest(s.contents)
-	s.conflicts, s.programs, s.deltas = sync.OnceValue(s.findConflicts), sync.OnceValue(s.findPrograms), new(deltaCache)
+	s.digest = s.encodeDigest()
+	s.contentDigest = routetable.Digest(s.contents)
+	s.conflicts = sync.OnceValue(s.findConflicts)
+	s.programs = sync.OnceValue(s.findPrograms)
+	s.deltas = new(deltaCache)
 	return s
 }
 
@@ -217,7 +220,8 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 	for _, kind := range kinds {
 		parts = append(parts, s.entries.ofKind(kind))
 	}
-	for _, part := range append(parts, s.entries.filter(func(e *entry) bool { return !slices.Contains(kinds, e.Kind) })) {
+	unknown := s.entries.filter(func(e *entry) bool { return !slices.Contains(kinds, e.Kind) })
+	for _, part := range append(parts, unknown) {
 		for _, e := range s.inSteps(part) {
 			if !e.deleted() && !yield(e.ID, e.data) {
 				return

@@ -133,6 +133,8 @@ func (s *Store) Restore(snapshot []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_ = s.merge(m, math.MaxInt/maxTableBytes) // the size was checked before it was saved
-	s.unsent, s.needsDelta = nil, false       // the changes were sent before they were saved
+	// The changes were sent before they were saved.
+	s.unsent = nil
+	s.needsDelta = false
 	return nil
 }

@@ -48,7 +48,13 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 			})
 		}
 	}
-	p, err := s.prepareWrites(st, &changeset{author: by.Author, message: by.Message, at: by.At, rollback: target.stamp.String(), writes: writes})
+	p, err := s.prepareWrites(st, &changeset{
+		author:   by.Author,
+		message:  by.Message,
+		at:       by.At,
+		rollback: target.stamp.String(),
+		writes:   writes,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +106,10 @@ func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 		if current := st.entries.get(w.ID); current != nil {
 			now = current.data
 		}
-		isAdoption := !w.deleted() && bytes.Equal(w.before, w.data) && isProgram(w.source) && st.sourceOf(w.ID) == w.source
+		isAdoption := !w.deleted() &&
+			bytes.Equal(w.before, w.data) &&
+			isProgram(w.source) &&
+			st.sourceOf(w.ID) == w.source
 		switch {
 		case bytes.Equal(now, w.before) && !isAdoption: // reverted already
 		case !bytes.Equal(now, w.data):

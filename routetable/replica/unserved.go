@@ -40,7 +40,10 @@ func (s *Store) Unserved() []Unserved {
 		}
 	}
 	for _, stamp := range slices.SortedFunc(maps.Keys(st.blocked), crdt.Stamp.Compare) {
-		out = append(out, Unserved{Stamp: stamp, Reason: "changeset " + stamp.String() + " waits for earlier changesets that have not arrived"})
+		out = append(out, Unserved{
+			Stamp:  stamp,
+			Reason: "changeset " + stamp.String() + " waits for earlier changesets that have not arrived",
+		})
 	}
 	return out
 }

@@ -63,7 +63,8 @@ func (r reader) entry(data []byte) (*entry, error) {
 			return nil, err
 		}
 	}
-	if e.Kind == "" || !routetable.IsName(e.Name) || e.stamp.IsZero() || len(e.unknown) > maxObject {
+	isValidID := e.Kind != "" && routetable.IsName(e.Name)
+	if !isValidID || e.stamp.IsZero() || len(e.unknown) > maxObject {
 		return nil, wireErrorf("invalid", "object %q", e.ID)
 	}
 	if old := r.known.entries.get(e.ID); old != nil && old.sameAs(e, object) {
@@ -97,7 +98,8 @@ func readObject(value []byte) ([]byte, error) {
 func (c *changeset) encode() {
 	size := 1024
 	for _, w := range c.writes {
-		size += len(w.Kind) + len(w.Name) + len(w.source) + len(w.data) + len(w.before) + 2*len(c.stamp.Node) + 64 // enough in nearly all cases
+		size += len(w.Kind) + len(w.Name) + len(w.source) + len(w.data) + len(w.before)
+		size += 2*len(c.stamp.Node) + 64 // enough in nearly all cases
 	}
 	b := appendStamp(make([]byte, 0, size), 1, c.stamp)
 	b = appendVersions(b, 2, c.dependsOn)
@@ -119,7 +121,8 @@ func (c *changeset) encode() {
 	if !c.next.at.IsZero() {
 		b = appendNumber(b, 10, uint64(c.next.at.UnixNano()))
 	}
-	c.raw, c.sum = b, sha256.Sum256(b)
+	c.raw = b
+	c.sum = sha256.Sum256(b)
 }
 
 func (r reader) changeset(data []byte) (*changeset, error) {

@@ -30,7 +30,9 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 	wanted := func(stamp crdt.Stamp) bool { return whole || has[stamp.Node] < stamp.Version }
 	versions := maps.Clone(s.versions)
 	base := s.recent()
-	maps.DeleteFunc(versions, func(node string, version uint64) bool { return !wanted(crdt.Stamp{Version: version, Node: node}) })
+	maps.DeleteFunc(versions, func(node string, version uint64) bool {
+		return !wanted(crdt.Stamp{Version: version, Node: node})
+	})
 	maps.DeleteFunc(base, func(node string, _ uint64) bool { return has[node] == 0 })
 	for node := range base {
 		base[node] = has[node]

@@ -31,7 +31,8 @@ func (f *File) Clashes(stored *routetable.Spec) routetable.Problems {
 	var problems routetable.Problems
 	for i, n := range f.objects["upstreams"] {
 		name := f.Spec.Upstreams[i].Name
-		if n.isImplied && users[name] != "" && !isOwned[name] && len(problems) < maxProblems {
+		isTakeover := n.isImplied && users[name] != "" && !isOwned[name]
+		if isTakeover && len(problems) < maxProblems {
 			problems = append(problems, n.problem(urlKey,
 				"this URL would replace the upstream %q, which route %q uses: rename this route, or define the upstream in upstreams", name, users[name]))
 		}

@@ -141,7 +141,11 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		}
 	}
 	for _, f := range fields {
-		if f.required && n.get(f.name) == nil && (f.or == "" || n.get(f.or) == nil) && !at.inDefaults() {
+		if !f.required || n.get(f.name) != nil {
+			continue
+		}
+		hasAlternative := f.or != "" && n.get(f.or) != nil
+		if !hasAlternative && !at.inDefaults() {
 			d.report(n, at, "%s is missing", f.name)
 		}
 	}
@@ -185,7 +189,10 @@ func (p *path) inDefaults() bool { return strings.HasPrefix(p.String(), "default
 // redirects, and in error pages.
 func (p *path) takesPlaceholders() bool {
 	at := p.String()
-	return strings.Contains(at, "_headers.set.") || strings.Contains(at, "_headers.add.") || p.isPageBody() || p.isURLTemplate()
+	return strings.Contains(at, "_headers.set.") ||
+		strings.Contains(at, "_headers.add.") ||
+		p.isPageBody() ||
+		p.isURLTemplate()
 }
 
 func (p *path) isURLTemplate() bool {

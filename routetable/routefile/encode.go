@@ -105,11 +105,13 @@ func (w *yamlWriter) collection(open json.Delim, indent int, inList bool) error 
 
 // yamlText quotes a string unless it is a simple word, path or address.
 func yamlText(s string) string {
-	plain := s != "" && len(s) < 128 && ((canonical.IsLetterOrDigit(s[0]) && s[0] > '9') || s[0] == '/') && s[len(s)-1] != ':' &&
-		strings.IndexFunc(s, func(r rune) bool {
-			return r >= 0x80 || (!canonical.IsLetterOrDigit(byte(r)) && !strings.ContainsRune("_./-:", r))
-		}) < 0
-	if plain && !slices.Contains([]string{"null", "true", "false", "yes", "no", "on", "off", "y", "n"}, strings.ToLower(s)) {
+	startsPlain := s != "" && ((canonical.IsLetterOrDigit(s[0]) && s[0] > '9') || s[0] == '/')
+	isSpecial := func(r rune) bool {
+		return r >= 0x80 || (!canonical.IsLetterOrDigit(byte(r)) && !strings.ContainsRune("_./-:", r))
+	}
+	plain := startsPlain && len(s) < 128 && s[len(s)-1] != ':' && !strings.ContainsFunc(s, isSpecial)
+	keywords := []string{"null", "true", "false", "yes", "no", "on", "off", "y", "n"}
+	if plain && !slices.Contains(keywords, strings.ToLower(s)) {
 		return s
 	}
 	var b strings.Builder

@@ -138,7 +138,9 @@ func FilesIn(sources []Source) (paths []string) {
 
 func isEnvName(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c != '_' && (!canonical.IsLetterOrDigit(c) || (i == 0 && c <= '9')) {
+		c := s[i]
+		isLeadingDigit := i == 0 && c <= '9'
+		if c != '_' && (!canonical.IsLetterOrDigit(c) || isLeadingDigit) {
 			return false
 		}
 	}

@@ -66,8 +66,14 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 		problems = append(problems, f.collect(root)...)
 		problems = append(problems, checkInclude(root, file.includesFollowed)...)
 	}
-	if !hasContent && len(problems) == 0 && len(files) > 0 { // an editor may be writing the file at this moment; to apply it would delete all its objects
-		problems = append(problems, routetable.Problem{File: files[0].Name, Line: 1, Column: 1, Message: "the file is empty. To delete all routes, write routes: []"})
+	// An editor may be writing the file at this moment. To apply it would delete all its objects.
+	if !hasContent && len(problems) == 0 && len(files) > 0 {
+		problems = append(problems, routetable.Problem{
+			File:    files[0].Name,
+			Line:    1,
+			Column:  1,
+			Message: "the file is empty. To delete all routes, write routes: []",
+		})
 	}
 	if problem, many := f.tooMany(); many {
 		return f, append(problems, problem).Err()
@@ -121,7 +127,8 @@ func (f *File) unrelatedProblems(problems routetable.Problems) (more routetable.
 		file         string
 		line, column int
 	}
-	places, paths := map[place]bool{}, map[string][]string{} // field paths by object, or by list
+	places := map[place]bool{}
+	paths := map[string][]string{} // field paths by object, or by list
 	for _, p := range problems {
 		places[place{p.File, p.Line, p.Column}] = true
 		if p.Path != "" {
@@ -157,7 +164,8 @@ func objectPath(path string) string {
 func (f *File) collect(root *node) routetable.Problems {
 	var d decoder
 	if root.shape != mapping {
-		return routetable.Problems{root.problem("", "expected a mapping with upstreams, routes, limits, tenants and access, got %s", root.shape)}
+		const format = "expected a mapping with upstreams, routes, limits, tenants and access, got %s"
+		return routetable.Problems{root.problem("", format, root.shape)}
 	}
 	if p, is := foreignFile(root); is {
 		return routetable.Problems{p}
@@ -179,8 +187,16 @@ func (f *File) collect(root *node) routetable.Problems {
 			d.report(k, nil, "unknown key %q: if an object begins here, put a dash before it", k.text)
 		case kind == "":
 			meant := routetable.DidYouMean(k.text, map[string]struct{}{
-				"upstreams": {}, "routes": {}, "limits": {}, "tenants": {}, "access": {}, "listeners": {}, trialKey: {}, "defaults": {}, "include": {},
-				ownersKey: {},
+				"upstreams": {},
+				"routes":    {},
+				"limits":    {},
+				"tenants":   {},
+				"access":    {},
+				"listeners": {},
+				trialKey:    {},
+				"defaults":  {},
+				"include":   {},
+				ownersKey:   {},
 			})
 			if meant == "" {
 				meant = ": keys for your own values begin with " + extension
@@ -272,7 +288,8 @@ func withDefaults(n, under *node) *node {
 	}
 	for i, k := range under.keys {
 		if n.get(k.text) == nil {
-			out.keys, out.items = append(out.keys, k), append(out.items, under.items[i])
+			out.keys = append(out.keys, k)
+			out.items = append(out.items, under.items[i])
 		}
 	}
 	return &out
@@ -432,7 +449,8 @@ func (n *node) longestKey(rest string) (value *node, after string) {
 	best := -1
 	for i, k := range n.keys {
 		tail, ok := strings.CutPrefix(rest, k.text)
-		if ok && len(k.text) > best && (tail == "" || tail[0] == '.' || tail[0] == '[') {
+		endsAtBoundary := tail == "" || tail[0] == '.' || tail[0] == '['
+		if ok && len(k.text) > best && endsAtBoundary {
 			value = n.items[i]
 			after = tail
 			best = len(k.text)

@@ -115,7 +115,9 @@ func (r *jsonReader) more(end byte) bool {
 
 // object parses the keys and values of a mapping.
 func (r *jsonReader) object(n *node, depth int) {
-	keys, values, limit := len(r.keys), len(r.values), keyLimit(r.lastKey)
+	keys := len(r.keys)
+	values := len(r.values)
+	limit := keyLimit(r.lastKey)
 	for r.at++; r.more('}'); {
 		_, column := r.next()
 		k := r.nodeAt(r.line, column, scalar)
@@ -135,12 +137,14 @@ func (r *jsonReader) object(n *node, depth int) {
 				r.reportNode(k, "duplicate key %q: already set in line %d", k.text, r.keys[keys+i].line)
 				continue
 			}
-			r.keys, r.values = append(r.keys, k), append(r.values, value)
+			r.keys = append(r.keys, k)
+			r.values = append(r.values, value)
 			n.keys = r.keys[keys:]
 			n.indexLastKey()
 		}
 	}
-	n.keys, n.items = slices.Clone(r.keys[keys:]), slices.Clone(r.values[values:])
+	n.keys = slices.Clone(r.keys[keys:])
+	n.items = slices.Clone(r.values[values:])
 	r.keys = r.keys[:keys]
 	r.values = r.values[:values]
 	if len(n.keys) > 0 {
@@ -175,7 +179,9 @@ func (r *jsonReader) unescaped(n *node, quoted string) (text string) {
 		r.reportNode(n, "%v", err)
 	}
 	replaced := string(utf8.RuneError)
-	if strings.Contains(text, replaced) && !strings.Contains(quoted, replaced) && !strings.Contains(strings.ToLower(quoted), `\ufffd`) {
+	if strings.Contains(text, replaced) &&
+		!strings.Contains(quoted, replaced) &&
+		!strings.Contains(strings.ToLower(quoted), `\ufffd`) {
 		r.reportNode(n, "incomplete character: \\u escape of half a surrogate pair")
 	}
 	return text

@@ -9,7 +9,9 @@ import (
 // Origins returns the file name of each object.
 func (f *File) Origins() map[routetable.ID]string {
 	from := map[routetable.ID]string{}
-	each(f, func(list string, at int, o routetable.Object) { from[o.ID()] = f.objects[list][at].file.name })
+	each(f, func(list string, at int, o routetable.Object) {
+		from[o.ID()] = f.objects[list][at].file.name
+	})
 	return from
 }
 

@@ -105,14 +105,17 @@ func isElement(n *node, t reflect.Type) bool {
 func splitOffUpstream(route *node) (changed, upstream *node) {
 	name := route.get("name")
 	url := route.get("upstream")
-	if name == nil || name.shape != scalar || url == nil || !strings.Contains(url.text, ":") { // no name has a colon
+	hasName := name != nil && name.shape == scalar
+	hasURL := url != nil && strings.Contains(url.text, ":") // no name has a colon
+	if !hasName || !hasURL {
 		return route, nil
 	}
 	reference := url.withText(name.text)
 	upstream = reference.asValueOf("name")
 	upstream.isImplied = true
 	upstream.add("endpoints", url.asValueOf("url").asList())
-	if scheme, _, _ := strings.Cut(url.text, "://"); strings.HasSuffix(scheme, "tcp") || strings.HasSuffix(scheme, "tls") {
+	scheme, _, _ := strings.Cut(url.text, "://")
+	if strings.HasSuffix(scheme, "tcp") || strings.HasSuffix(scheme, "tls") {
 		upstream.add("protocol", url.withText("tcp"))
 	}
 	changed = route.within(mapping)
@@ -177,7 +180,8 @@ func portOf(address string) (port uint64, isAddress bool) {
 func (f *File) dropUnusedKeyLists() {
 	for i := range f.Spec.Tenants {
 		id := f.Spec.Tenants[i].Identify
-		if id != nil && len(id.APIKeySHA256) == 0 && (id.Header != "" || id.JWTClaim != nil || id.MTLSSAN != "") {
+		hasOtherIdentity := id != nil && (id.Header != "" || id.JWTClaim != nil || id.MTLSSAN != "")
+		if hasOtherIdentity && len(id.APIKeySHA256) == 0 {
 			id.APIKeySHA256 = nil
 		}
 	}

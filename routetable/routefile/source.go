@@ -44,12 +44,18 @@ func (s *source) find(line, column int) position {
 		}
 	}
 	wanted := position{line: line, column: column}
-	i, exact := slices.BinarySearchFunc(s.index, wanted, func(a, b position) int { return cmp.Or(a.line-b.line, a.column-b.column) })
+	i, exact := slices.BinarySearchFunc(s.index, wanted, func(a, b position) int {
+		return cmp.Or(a.line-b.line, a.column-b.column)
+	})
 	if !exact {
 		i = max(0, i-1)
 	}
 	at := s.index[i]
-	for at.offset < len(s.text) && (at.line < line || (at.line == line && at.column < column && s.text[at.offset] != '\n')) {
+	for at.offset < len(s.text) {
+		isBeforeColumn := at.line == line && at.column < column && s.text[at.offset] != '\n'
+		if at.line >= line && !isBeforeColumn {
+			break
+		}
 		at = s.after(at)
 	}
 	return at
@@ -69,10 +75,16 @@ func (s *source) excerpt(line, column int) (text string, skipped int) {
 		return "", 0
 	}
 	from, to := at.offset, at.offset
-	for from > 0 && s.text[from-1] != '\n' && (at.offset-from < shownBefore || !utf8.RuneStart(s.text[from])) {
+	for from > 0 && s.text[from-1] != '\n' {
+		if at.offset-from >= shownBefore && utf8.RuneStart(s.text[from]) {
+			break
+		}
 		from--
 	}
-	for to < len(s.text) && s.text[to] != '\n' && (to-at.offset < shownAfter || !utf8.RuneStart(s.text[to])) {
+	for to < len(s.text) && s.text[to] != '\n' {
+		if to-at.offset >= shownAfter && utf8.RuneStart(s.text[to]) {
+			break
+		}
 		to++
 	}
 	around := s.text[max(0, from-maxSecret):to]

@@ -130,7 +130,8 @@ type treeBuilder struct {
 // parse parses a file. The node is nil if the syntax is not valid.
 func parse(name string, data []byte, env func(string) (string, bool)) (*node, routetable.Problems) {
 	if len(data) > MaxSize {
-		return nil, routetable.Problems{{File: name, Message: fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), MaxSize)}}
+		message := fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), MaxSize)
+		return nil, routetable.Problems{{File: name, Message: message}}
 	}
 	data, err := textfile.DecodeYAML(data)
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
@@ -233,7 +234,8 @@ func (g *treeBuilder) build(at *yaml.Node, depth int) *node {
 	switch {
 	case g.nodes > g.maxNodes:
 		if g.nodes == g.maxNodes+1 {
-			g.problems = routetable.Problems{g.file.problem(at.Line, at.Column, "", "more than %d values, with aliases followed", g.maxNodes)}
+			problem := g.file.problem(at.Line, at.Column, "", "more than %d values, with aliases followed", g.maxNodes)
+			g.problems = routetable.Problems{problem}
 		}
 		return g.overflow
 	case depth > maxDepth:
@@ -278,7 +280,8 @@ func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 		g.report(at, "more than %d keys", limit)
 		return n
 	}
-	n.keys, n.items = make([]*node, 0, count), make([]*node, 0, count)
+	n.keys = make([]*node, 0, count)
+	n.items = make([]*node, 0, count)
 	var merged []*node
 	for i := range count {
 		key, value := at.Content[2*i], at.Content[2*i+1]
@@ -304,7 +307,8 @@ func (g *treeBuilder) mapping(at *yaml.Node, depth int) *node {
 			continue
 		}
 		g.lastKey = k.text
-		n.keys, n.items = append(n.keys, k), append(n.items, g.build(value, depth+1))
+		n.keys = append(n.keys, k)
+		n.items = append(n.items, g.build(value, depth+1))
 		n.indexLastKey()
 	}
 	if len(n.keys) > 0 {
@@ -323,7 +327,8 @@ func (g *treeBuilder) merge(n, from *node) {
 	case mapping:
 		for i, k := range from.keys {
 			if n.get(k.text) == nil && len(n.keys) < maxKeys {
-				n.keys, n.items = append(n.keys, k), append(n.items, from.items[i])
+				n.keys = append(n.keys, k)
+				n.items = append(n.items, from.items[i])
 			}
 		}
 	case list:

@@ -63,7 +63,8 @@ func LacksBeginning(pattern string) bool {
 	}
 	isForFiles := kindOfFile.MatchString(pattern) && !anyDirectory.MatchString(pattern)
 	return hasAlternative(pattern, func(re *syntax.Regexp) bool {
-		return beginsWithoutSlash(re) || (isForFiles && endsWithAnchor(re) && !reachesBeginning(re))
+		return beginsWithoutSlash(re) ||
+			(isForFiles && endsWithAnchor(re) && !reachesBeginning(re))
 	})
 }
 
@@ -83,7 +84,10 @@ func hasAlternative(pattern string, test func(*syntax.Regexp) bool) bool {
 }
 
 func repeats(re *syntax.Regexp) bool {
-	return re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat || slices.ContainsFunc(re.Sub, repeats)
+	return re.Op == syntax.OpStar ||
+		re.Op == syntax.OpPlus ||
+		re.Op == syntax.OpRepeat ||
+		slices.ContainsFunc(re.Sub, repeats)
 }
 
 // endsWithAnchor reports whether each branch of re ends with $.

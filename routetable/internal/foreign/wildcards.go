@@ -13,12 +13,14 @@ var wildcard = regexp.MustCompile(`\.?\*+|\{[^/]*\}|/:[A-Za-z_][^/]*`)
 // PathAdvice returns the condition that has the meaning which other proxies give to the wildcards of a path, such as
 // path_regex: '/admin.*' for /admin*. isPrefix says that the path is the value of path_prefix.
 func PathAdvice(path string, isPrefix bool) string {
-	if prefix, ok := strings.CutSuffix(strings.TrimRight(path, "*"), "/"); ok && strings.HasSuffix(path, "*") && !wildcard.MatchString(prefix) {
+	prefix, ok := strings.CutSuffix(strings.TrimRight(path, "*"), "/")
+	if ok && strings.HasSuffix(path, "*") && !wildcard.MatchString(prefix) {
 		return "path_prefix: " + prefix + "/"
 	}
 	advice := regexAdvice(path, isPrefix, ".*")
 	if strings.Contains(path, "/.*") {
-		return regexAdvice(path, isPrefix, `\..*`) + " for names that begin with a dot, as in Caddy, or " + advice + " for all names"
+		hidden := regexAdvice(path, isPrefix, `\..*`)
+		return hidden + " for names that begin with a dot, as in Caddy, or " + advice + " for all names"
 	}
 	return advice
 }
@@ -70,7 +72,9 @@ func LooksLikeGlob(pattern string) bool {
 	if err != nil || parsed.Op != syntax.OpConcat {
 		return false
 	}
-	repeatsCharacter := func(re *syntax.Regexp) bool { return re.Op == syntax.OpStar && re.Sub[0].Op == syntax.OpLiteral }
+	repeatsCharacter := func(re *syntax.Regexp) bool {
+		return re.Op == syntax.OpStar && re.Sub[0].Op == syntax.OpLiteral
+	}
 	repeatsSlash := func(re *syntax.Regexp) bool { return repeatsCharacter(re) && re.Sub[0].Rune[0] == '/' }
 	if repeatsCharacter(parsed.Sub[len(parsed.Sub)-1]) {
 		return true

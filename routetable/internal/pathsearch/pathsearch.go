@@ -166,7 +166,9 @@ func (p *product) distinctCharacters() (characters []rune) {
 // accepts reports whether the path of s is a result.
 func (p *product) accepts(s state) bool {
 	for i, threads := range p.follow(s, -1) {
-		matches := slices.ContainsFunc(threads, func(at uint32) bool { return p.programs[i].Inst[at].Op == syntax.InstMatch })
+		matches := slices.ContainsFunc(threads, func(at uint32) bool {
+			return p.programs[i].Inst[at].Op == syntax.InstMatch
+		})
 		if matches != (i < p.required) {
 			return false
 		}
