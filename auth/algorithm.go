@@ -49,7 +49,8 @@ func algorithmNames() []string {
 // algorithmOf returns the algorithm with exactly this name, or 0.
 func algorithmOf(name string) Algorithm {
 	if name == "Ed25519" {
-		return EdDSA // its newer name for the only curve that is supported (RFC 9864)
+		// Ed25519 is the newer name of EdDSA with the only curve that is supported (RFC 9864).
+		return EdDSA
 	}
 	return Algorithm(max(0, slices.Index(algorithmNames(), name)))
 }

@@ -66,6 +66,7 @@ func (h *argonHash) check() error {
 }
 
 func (h *argonHash) matches(password []byte) bool {
-	sum := argon2.IDKey(password, h.salt, h.passes, h.memory, h.lanes, uint32(len(h.sum))) // at most maxArgonSize
+	// The length of the sum is at most maxArgonSize, so the conversion is safe.
+	sum := argon2.IDKey(password, h.salt, h.passes, h.memory, h.lanes, uint32(len(h.sum)))
 	return subtle.ConstantTimeCompare(sum, h.sum) == 1
 }

@@ -27,7 +27,8 @@ var (
 	// that no client can be authenticated.
 	ErrNoKeys = errors.New("keys not loaded yet")
 
-	errUnnamedKey    = fmt.Errorf("%w, or %w", ErrSignature, ErrUnknownKey) // of a token or key without kid
+	// errUnnamedKey is the error if the token or the key has no kid.
+	errUnnamedKey    = fmt.Errorf("%w, or %w", ErrSignature, ErrUnknownKey)
 	errNoUsers       = errors.New("it has no users")
 	errLineSyntax    = errors.New("expected USER:HASH")
 	errLineTooLong   = errors.New("the line is too long")

@@ -15,7 +15,8 @@ type TokenCache interface {
 	Put(key [32]byte, t *Token, size int, expires time.Time)
 }
 
-const cachedTokens = 4096 // in fixedTokens
+// cachedTokens is the capacity of fixedTokens.
+const cachedTokens = 4096
 
 // fixedTokens is a TokenCache of a fixed size.
 type fixedTokens struct{ *cache[Token] }

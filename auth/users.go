@@ -17,11 +17,12 @@ const (
 	// MaxPasswords is the maximum size of a password file in bytes.
 	MaxPasswords = 4 << 20
 
-	maxPassword  = 1024 // bytes; bcrypt compares the first 72
-	maxName      = 255
-	maxLine      = 64 << 10
-	maxCost      = 14   // one check takes about a second of CPU time
-	bcryptLength = 60   // of a hash
+	maxPassword = 1024 // bytes; bcrypt compares the first 72
+	maxName     = 255
+	maxLine     = 64 << 10
+	maxCost     = 14 // one check takes about a second of CPU time
+	// bcryptLength is the length of a bcrypt hash.
+	bcryptLength = 60
 	cachedLogins = 4096 // wrong logins
 )
 

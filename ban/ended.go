@@ -11,7 +11,8 @@ type ended struct {
 
 const (
 	keepEnded = 12 * time.Hour
-	maxEnded  = 2 * MaxBans // in recent, and in earlier
+	// maxEnded bounds each of the maps recent and earlier.
+	maxEnded = 2 * MaxBans
 )
 
 func (e *ended) add(now time.Time, key string, version uint64) {

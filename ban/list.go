@@ -18,7 +18,9 @@ const (
 	// have reached it, so a List accepts twice as many from other nodes.
 	MaxBans = 10_000
 
-	maxTombstones = 1000 // of bans that were lifted; the map is tracked, so a ban does not return without its tombstone
+	// maxTombstones bounds the tombstones of lifted bans. The map is tracked, so a ban does not return when its
+	// tombstone is dropped.
+	maxTombstones = 1000
 )
 
 // ErrFull is returned by Put if there are MaxBans bans.
@@ -34,7 +36,8 @@ type List struct {
 	mu     sync.Mutex           // guards the fields below
 	newest uint64               // the highest version seen
 	expiry map[string]time.Time // when each live ban expires, by this node's clock
-	lifted map[string]time.Time // the same of bans that were lifted before: until then they have a tombstone
+	// lifted has the time at which each lifted ban would have expired. The ban has a tombstone until then.
+	lifted map[string]time.Time
 	ended  ended
 }
 

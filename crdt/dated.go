@@ -5,8 +5,9 @@ import "time"
 // The version of a dated value is oldestVersion minus its time of creation in Unix milliseconds, so the older of two
 // values has the higher version. A replica needs to know nothing about dates to agree with that.
 const (
-	oldestVersion     = 1 << 48
-	leastDatedVersion = oldestVersion / 2 // of the year 6429; counting writes never reaches it
+	oldestVersion = 1 << 48
+	// leastDatedVersion corresponds to the year 6429. A version that counts writes never reaches it.
+	leastDatedVersion = oldestVersion / 2
 )
 
 // PutDated writes a value that any node may create, such as a random key. If several nodes do so, the oldest value

@@ -74,7 +74,8 @@ type Bounds struct {
 
 	Key   int // bytes
 	Value int // bytes
-	Bytes int // of all values together; 0 = no limit
+	// Bytes bounds the total size of all values. Zero means no limit.
+	Bytes int
 
 	// MinGroups is the fewest groups that a Summary has. It is zero or a power of two. A peer can divide its answer only
 	// between groups, so without MinGroups an empty replica gets all entries in one message.
@@ -104,12 +105,13 @@ type Map struct {
 
 	watch func(key string) // may be nil
 
-	mu       sync.Mutex // guards the rest
-	entries  map[string]entry
-	most     int    // entries since the map was last made anew
-	graves   graves // the tombstones in entries
-	live     int
-	bytes    int                 // of all values together
+	mu      sync.Mutex // guards the rest
+	entries map[string]entry
+	most    int    // entries since the map was last made anew
+	graves  graves // the tombstones in entries
+	live    int
+	// bytes is the total size of all values.
+	bytes    int
 	newest   uint64              // highest version seen
 	merged   bool                // Merge has succeeded once
 	unsent   []string            // keys whose entry Changes has not returned yet, oldest first
@@ -121,7 +123,8 @@ type Map struct {
 
 	buried uint64     // counts the tombstones that were ever added
 	seen   seenWrites // nil unless the Map is tracked
-	lastID writeID    // of the last write that was made here
+	// lastID identifies the last write that was made here.
+	lastID writeID
 
 	// These fields are zero unless the Map is expiring.
 	expiry  Expiry

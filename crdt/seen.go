@@ -39,8 +39,9 @@ type span struct{ first, last uint64 }
 // Forgetting a writeID never loses a write. It only allows a replica that still has the write to bring it back.
 const (
 	maxWriters = 4096 // the writers with the oldest writes are forgotten first
-	maxSpans   = 256  // for each writer; the shortest spans are forgotten first
-	maxNumber  = 1 << 62
+	// maxSpans bounds the spans of each writer. The shortest spans are forgotten first.
+	maxSpans  = 256
+	maxNumber = 1 << 62
 )
 
 // find returns the index of the first span that ends at number or later.

@@ -140,9 +140,10 @@ func appendGroups(data, groups []byte) []byte {
 
 // peerKnowledge is what a message says about the sender's replica, besides its entries.
 type peerKnowledge struct {
-	seen   seenWrites // without the groups of writers that were equal in the receiver's digest
-	hashes seenHashes // of all groups; nil if none is left out
-	groups []byte     // see appendGroups; nil if the message has only some changes
+	seen seenWrites // without the groups of writers that were equal in the receiver's digest
+	// hashes has the hashes of all groups. It is nil if no group is left out.
+	hashes seenHashes
+	groups []byte // see appendGroups; nil if the message has only some changes
 
 	horizon uint64 // see NewExpiringMap
 

@@ -16,10 +16,11 @@ const (
 // usual (TypicalLatency.FarExceeded). It is a plain value, like Breaker. The count of an
 // endpoint is only reported to people. The count of a region can move its requests: see RegionJudge.
 type Abandonments struct {
-	Count           int       // requests
-	Since, Last     time.Time // time of the first and of the last
-	clients         uint64    // as a bit set: see clientBit
-	responsesBefore uint64    // responses of the endpoint before the first of these requests
+	Count       int       // requests
+	Since, Last time.Time // time of the first and of the last
+	// clients is a bit set of the clients that gave up. See clientBit.
+	clients         uint64
+	responsesBefore uint64 // responses of the endpoint before the first of these requests
 }
 
 // Add adds an abandoned request. before and after are the endpoint's ResponseCount when

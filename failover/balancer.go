@@ -18,11 +18,13 @@ type Policy uint8
 
 // The policies. All respect weights. All but ConsistentHash apply slow start.
 const (
-	LeastRequest   Policy = iota // the endpoint with the fewest requests in flight per weight; beyond 16 endpoints, the better of two random ones (Mitzenmacher 2001)
-	RoundRobin                   // one after the other, interleaved by weight
-	Random                       // any
-	EWMA                         // of two random endpoints the one with the lower latency times requests in flight (Finagle's PeakEwma)
-	ConsistentHash               // the same endpoint for the same key; see also NewBoundedBalancer
+	LeastRequest Policy = iota // the endpoint with the fewest requests in flight per weight; beyond 16 endpoints, the better of two random ones (Mitzenmacher 2001)
+	RoundRobin                 // one after the other, interleaved by weight
+	Random                     // any
+	// EWMA draws two random endpoints, and picks the endpoint whose latency times requests in flight is lower
+	// (Finagle's PeakEwma).
+	EWMA
+	ConsistentHash // the same endpoint for the same key; see also NewBoundedBalancer
 )
 
 // ParsePolicy returns the policy that a route file calls name. An empty name is
@@ -152,7 +154,8 @@ func (b *Balancer) Pick(now time.Time, key uint64, tried []*Endpoint) (*Endpoint
 	if e := b.pick(&choice{now: now, key: key, tried: tried}); e != nil {
 		return e, nil
 	}
-	if b.AnyUsable(nil) { // it was tried already, which is no reason to use those that are out of service
+	// A usable endpoint was tried already. That is no reason to use endpoints that are out of service.
+	if b.AnyUsable(nil) {
 		return nil, ErrNoEndpoint
 	}
 	return b.PickLastResort(now, key, tried)

@@ -8,7 +8,8 @@ import (
 // Retries may add a configured percentage to the requests of the last 10 s, as in
 // GEP-3388 of the Gateway API, so that they cannot turn an outage into an overload.
 const (
-	budgetSlots    = 10 // of one second each
+	// budgetSlots is the number of slots, each of which covers one second.
+	budgetSlots    = 10
 	minRetries     = 10 // always allowed within the window, so that a quiet upstream can retry too
 	requestBits    = 24
 	retryBits      = 20

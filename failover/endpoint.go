@@ -14,9 +14,10 @@ import (
 type Settings struct {
 	Breaker   BreakerConfig
 	SlowStart time.Duration // time until a new or recovered endpoint gets its full share; default 30 s, negative = no slow start
-	Gateway   bool          // it is a gateway of another region, which answers probes itself and whose 503 is its own
-	Checked   bool          // the upstream has a health check
-	Strict    bool          // the endpoint is no last resort unless it has passed its health check
+	// Gateway marks a gateway of another region. It answers probes itself, and a 503 is its own response.
+	Gateway bool
+	Checked bool // the upstream has a health check
+	Strict  bool // the endpoint is no last resort unless it has passed its health check
 
 	// IgnoresErrors says that error responses do not count against the breaker, because the endpoint is meant to send them.
 	IgnoresErrors bool

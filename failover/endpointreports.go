@@ -119,7 +119,8 @@ func indexReports(peers []Peer) (x reportIndex) {
 			if !known {
 				next = -1
 			} else if x.nodes[next].index == i {
-				continue // on another address of the URL
+				// The verdict is about another address of the URL.
+				continue
 			}
 			x.first[key] = int32(len(x.nodes))
 			x.nodes = append(x.nodes, reportingNode{i, next})

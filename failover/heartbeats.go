@@ -18,8 +18,9 @@ type Heartbeats struct {
 }
 
 type partner struct {
-	sentAt  time.Time
-	heardAt time.Time // or when it became a partner
+	sentAt time.Time
+	// heardAt is when the node was last heard, or when it became a partner.
+	heardAt time.Time
 }
 
 const (

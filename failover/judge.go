@@ -102,8 +102,10 @@ type RegionJudge struct {
 	fault        Fault
 	recovery     tally // the requests since a failing region last did badly
 	isRecovering bool
-	delay        penalty // after a recovery
-	bar          penalty // for moved requests
+	// delay is the penalty that applies after a recovery.
+	delay penalty
+	// bar is the penalty that applies to moved requests.
+	bar penalty
 }
 
 // A penalty is a time that doubles when its cause repeats.

@@ -21,7 +21,8 @@ type Basis uint8
 const (
 	NoLevel     Basis = iota // the node is too old to publish a level
 	BasisActive              // the node's endpoints have answered requests lately
-	BasisIdle                // they have not, so other nodes may know better
+	// BasisIdle means that the node's endpoints have not answered requests lately, so other nodes may know better.
+	BasisIdle
 )
 
 // OwnLevel returns the level to publish for the node's own region. split is the result of SplitByRegion.

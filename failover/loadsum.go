@@ -35,7 +35,8 @@ type Reporting struct {
 	ToReporters bool
 
 	large time.Time // when the mesh was last large
-	since time.Time // when ToAll was last as it should be
+	// since is when ToAll last had the desired value.
+	since time.Time
 }
 
 // Update decides anew. large says that the mesh is large and all its nodes understand sums; summed, that this node knows
@@ -113,7 +114,8 @@ func (s *LoadSum) receive(now time.Time, node string, loads Loads) {
 		s.nodes[node] = told
 	}
 	if told.incarnation > loads.Incarnation {
-		return // from before a restart
+		// The loads are from before a restart of the node.
+		return
 	}
 	for _, load := range loads.Loads {
 		told.byUpstream[load.Upstream] = toldLoad{load, now}
@@ -145,7 +147,8 @@ func (s *LoadSum) Of(now time.Time, v *View, own []Load) []Load {
 		if p.ID == v.self.ID {
 			continue
 		}
-		if p.Loads.Incarnation != 0 { // it still tells all
+		// This peer still sends its loads to all nodes.
+		if p.Loads.Incarnation != 0 {
 			s.receive(now, p.ID, p.Loads)
 		}
 		told := s.nodes[p.ID]

@@ -19,7 +19,8 @@ type openBreaker struct {
 }
 
 const (
-	reportSpread    = 10 * time.Millisecond // for each node of the region: about 30 report before they hear of others
+	// reportSpread is the spread per node of the region. About 30 nodes report before they hear of the other reports.
+	reportSpread    = 10 * time.Millisecond
 	maxReportSpread = 2 * time.Second
 )
 

@@ -18,14 +18,17 @@ const (
 	minOutlierResponses  = 100 // responses in an interval, for an endpoint to be compared
 	maxOutlierDeviations = 1.9 // standard deviations from the mean
 	minOutlierGap        = 0.05
-	minOutlierSlowness   = 2.0 // also required: latency relative to the mean, since nearly equal endpoints deviate little
-	baseEjection         = 30 * time.Second
+	// An outlier's latency must also be minOutlierSlowness times the mean, because nearly equal endpoints deviate
+	// little.
+	minOutlierSlowness = 2.0
+	baseEjection       = 30 * time.Second
 )
 
 // ejection is the history of an endpoint's ejections. Each lasts longer than the one
 // before, unless enough time has passed in between.
 type ejection struct {
-	count int // in a row; each lasts baseEjection longer than the one before
+	// count is the number of consecutive ejections. Each lasts baseEjection longer than the previous ejection.
+	count int
 	until time.Time
 }
 

@@ -8,10 +8,11 @@ type ProbeReason uint8
 
 // The reasons, by urgency.
 const (
-	ProbeRoutine    ProbeReason = iota // none in particular: only endpoints whose breaker is not closed are probed
-	ProbeSilent                        // the same as ProbeRoutine; the caller finds out whether a gateway is silent, and calls SetStalled
-	ProbeRecovering                    // the region is recovering: its endpoints must prove that they accept connections
-	ProbeUrgent                        // no region can serve the upstream: endpoints with an open breaker are probed often
+	ProbeRoutine ProbeReason = iota // none in particular: only endpoints whose breaker is not closed are probed
+	// ProbeSilent acts like ProbeRoutine. The caller finds out whether a gateway is silent, and calls SetStalled.
+	ProbeSilent
+	ProbeRecovering // the region is recovering: its endpoints must prove that they accept connections
+	ProbeUrgent     // no region can serve the upstream: endpoints with an open breaker are probed often
 )
 
 const (

@@ -55,8 +55,10 @@ type Region struct {
 // Demand is the rate of client requests for an upstream in a node's region, in
 // requests/s.
 type Demand struct {
-	Own      float64 // to this node
-	Siblings float64 // to the other nodes of the region: the sum of Demand of their Loads
+	// Own is the rate of requests to this node.
+	Own float64
+	// Siblings is the rate of requests to the other nodes of the region: the sum of Demand in their Loads.
+	Siblings float64
 }
 
 // RegionRecovery makes traffic return to a recovered region gradually. The zero value

@@ -78,7 +78,8 @@ func (v Verdicts) on(upstream, url, address string) Verdict {
 // report. check is the state of the node's own health checks.
 func (e *Endpoint) Verdict(upstream string, check Check) (Verdict, bool) {
 	if check.Verdict == CheckUnknown && e.gate.Load()&(gateOf(causeStalled)|gateOf(causeBreaker)) == 0 {
-		return Verdict{}, false // as nearly always, and this is asked ten times a second for each endpoint
+		// This is by far the most common case, and Verdict runs ten times a second for each endpoint.
+		return Verdict{}, false
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -119,8 +120,9 @@ type Loads struct {
 	Region      string
 	Loads       []Load
 
-	sorted  bool   // by upstream
-	wanting []Load // those with Wanted, if sorted
+	sorted bool // by upstream
+	// wanting has the loads in which Wanted is set. It is valid only if sorted is true.
+	wanting []Load
 }
 
 // Sorted returns l in the order in which a View finds single reports: see Verdicts.Sorted.
@@ -173,10 +175,13 @@ func sameOrIdle(a, b float64) bool { return a == b || max(a, b) < 1 }
 
 // Assumptions and limits of Headroom.
 const (
-	targetCPU       = 0.8
-	targetSlots     = 0.97                   // of the slots; if all are in use, requests queue
-	minMeasuredCPU  = 0.05                   // share of the CPU; below it, the CPU time per request cannot be estimated
-	minMeasuredRate = 20                     // requests/s; the same, because other work may use most of the CPU
+	targetCPU = 0.8
+	// targetSlots is the share of the slots that may be in use. If all are in use, requests queue.
+	targetSlots    = 0.97
+	minMeasuredCPU = 0.05 // share of the CPU; below it, the CPU time per request cannot be estimated
+	// Below minMeasuredRate requests/s, the CPU time per request cannot be estimated either, because other work may use
+	// most of the CPU.
+	minMeasuredRate = 20
 	defaultSlotTime = 100 * time.Millisecond // time that a request holds a slot, if none was measured
 )
 

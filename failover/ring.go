@@ -9,7 +9,9 @@ import (
 )
 
 const (
-	pointsPerEndpoint = 160 // for the URL with the most weight; the others get fewer in proportion. Loads then differ by about 8 %
+	// pointsPerEndpoint is the number of points for the URL with the most weight. The other URLs get fewer in
+	// proportion. Loads then differ by about 8 %.
+	pointsPerEndpoint = 160
 	maxPoints         = 1 << 16
 )
 

@@ -19,9 +19,10 @@ type Repeatable uint8
 
 // The degrees of Repeatable.
 const (
-	Once       Repeatable = iota // as POST
-	Idempotent                   // the second time changes nothing, as with PUT and DELETE
-	Safe                         // it changes nothing at all, as GET, HEAD and OPTIONS
+	// Once is for requests that must not be repeated, such as POST.
+	Once       Repeatable = iota
+	Idempotent            // the second time changes nothing, as with PUT and DELETE
+	Safe                  // it changes nothing at all, as GET, HEAD and OPTIONS
 )
 
 // After reports whether a request that may have reached the endpoint can be retried after an attempt of the given

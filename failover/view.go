@@ -16,7 +16,8 @@ type Peer struct {
 	Heard       time.Time // time of its last replicated heartbeat; see View.WithHeartbeats
 	Verdicts    Verdicts
 	Loads       Loads
-	Sum         Loads // of all nodes of its region, if it publishes that: see LoadSum
+	// Sum adds up the loads of all nodes in the peer's region, if the peer publishes that. See LoadSum.
+	Sum Loads
 }
 
 // View is what a node knows of all live nodes, itself included, at one moment. It is
@@ -32,12 +33,15 @@ type View struct {
 
 // regionNodes has the live nodes of a region.
 type regionNodes struct {
-	peers     []Peer
-	ids       []string // of the same nodes,
-	hashes    []uint64 // and hashes of these
+	peers []Peer
+	// ids are the IDs of peers.
+	ids []string
+	// hashes are the hashes of ids.
+	hashes    []uint64
 	reporting reportIndex
-	sums      []Loads // of all of them, by Reporters; the first one with an upstream counts
-	drawn     []int   // indexes of peers in the order in which this node uses them as gateways, if there are sums
+	// sums are the region's total loads, as its Reporters publish them. The first sum that has an upstream counts.
+	sums  []Loads
+	drawn []int // indexes of peers in the order in which this node uses them as gateways, if there are sums
 }
 
 // NewView returns the view of the node self. peers are the other nodes.

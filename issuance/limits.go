@@ -11,9 +11,11 @@ const limitsLifetime = time.Second
 
 // limits are the rate limits of the authority that are reached, with their ends.
 type limits struct {
-	account time.Time            // for all names; zero = not reached
-	domains map[string]time.Time // for new names of a domain
-	full    bool                 // there is no room for further names
+	// account is when the limit on all names ends. It is zero if that limit is not reached.
+	account time.Time
+	// domains has the end of the limit on new names for each domain.
+	domains map[string]time.Time
+	full    bool // there is no room for further names
 
 	newNames int // orders for new names on demand within BudgetWindow
 }

@@ -36,8 +36,9 @@ var (
 
 // A Demand is the state of a name on demand.
 type Demand struct {
-	Name    string
-	Life    Life  // of its certificate; zero if it has none
+	Name string
+	// Life describes the name's certificate. It is zero if there is no certificate.
+	Life    Life
 	Order   Order // the last order or request
 	Pending bool  // it has no certificate, and an order is running or will follow without another handshake
 }

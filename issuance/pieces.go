@@ -17,7 +17,8 @@ import (
 // regular comparison repairs a change of which a piece was lost.
 
 const (
-	fieldPiece = 15       // of a message for Merge, which then has no other field
+	// fieldPiece is a field of a message for Merge. A message with this field has no other field.
+	fieldPiece = 15
 	pieceHead  = 8 + 2    // bytes: the hash of the whole change, the index of the piece, and the number of pieces
 	pieceFrame = 4        // bytes: the tag and the length of the field
 	minPacket  = 256      // bytes; smaller packets would need more pieces than a byte can count

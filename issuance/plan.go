@@ -225,10 +225,11 @@ var noRoom = fmt.Sprintf("the mesh has no room for more certificates than those 
 
 // Status is the state of the certificate of a name.
 type Status struct {
-	Name    string
-	Until   time.Time // when the certificate expires; zero = there is none that is valid
-	Renew   time.Time // when it is renewed
-	Node    string    // that orders it; empty = no node does
+	Name  string
+	Until time.Time // when the certificate expires; zero = there is none that is valid
+	Renew time.Time // when it is renewed
+	// Node is the node that orders the certificate. It is empty if no node does.
+	Node    string
 	Problem string    // why the last order failed; empty if it did not
 	Retry   time.Time // when the next order is due after a failure
 }

@@ -29,15 +29,18 @@ type Life struct {
 
 // Order is the last order for a name. It is replicated as JSON.
 type Order struct {
-	Node      string    `json:"node"`                // that placed it
-	Begun     time.Time `json:"begun"`               // by the clock of Node
-	Running   bool      `json:"running,omitempty"`   // Node has not reported a result
-	Failures  int       `json:"failures,omitempty"`  // how many the authority has refused since the last success
-	Unreached int       `json:"unreached,omitempty"` // how often it could not be reached since its last answer
-	Problem   string    `json:"problem,omitempty"`   // why it failed, a sentence
-	Retry     time.Time `json:"retry,omitzero"`      // no new order before this
-	Limit     Limit     `json:"limit,omitempty"`     // the rate limit because of which the authority refused it
-	Account   bool      `json:"account,omitempty"`   // the authority refused the account, and not the name
+	// Node is the node that placed the order.
+	Node    string    `json:"node"`
+	Begun   time.Time `json:"begun"`             // by the clock of Node
+	Running bool      `json:"running,omitempty"` // Node has not reported a result
+	// Failures counts the orders that the authority has refused since the last success.
+	Failures int `json:"failures,omitempty"`
+	// Unreached counts the failed attempts to reach the authority since its last answer.
+	Unreached int       `json:"unreached,omitempty"`
+	Problem   string    `json:"problem,omitempty"` // why it failed, a sentence
+	Retry     time.Time `json:"retry,omitzero"`    // no new order before this
+	Limit     Limit     `json:"limit,omitempty"`   // the rate limit because of which the authority refused it
+	Account   bool      `json:"account,omitempty"` // the authority refused the account, and not the name
 
 	// These fields are set only until the first renewal of a name on demand.
 	Requested time.Time `json:"requested,omitzero"` // when the application last allowed the name at a handshake

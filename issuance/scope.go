@@ -10,9 +10,11 @@ import (
 type Scope struct {
 	Select []string `json:"select"`          // names, and words for names of the route table
 	Files  []string `json:"files,omitempty"` // names for which the node has certificates from files, which it prefers
-	DNS    bool     `json:"dns,omitempty"`   // it proves with DNS records that it has a name, as wildcards need it
+	// DNS is true if the node can answer DNS challenges, which wildcards require.
+	DNS bool `json:"dns,omitempty"`
 
-	Replaces bool `json:"replaces,omitempty"` // it follows when the account is replaced
+	// Replaces is true if the node switches to the new account when the account is replaced.
+	Replaces bool `json:"replaces,omitempty"`
 
 	// OnDemand means that the node orders names on demand, because its route table has tls_ask.
 	OnDemand bool `json:"on_demand,omitempty"`

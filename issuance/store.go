@@ -23,8 +23,9 @@ const (
 	maxDeleted     = 2 * MaxNames       // ForgetReplaced deletes a record for each name at once
 	maxKey         = 320                // a host name has up to 253 bytes
 
-	partSize  = 8 << 20 // of an exchange; gossip.PartSize
-	maxPushed = 64      // records that are sent one by one; peers fetch more at once, as after a start
+	// partSize is the size of one part of an exchange. It equals gossip.PartSize.
+	partSize  = 8 << 20
+	maxPushed = 64 // records that are sent one by one; peers fetch more at once, as after a start
 
 	costlyEntries = 2000 // records from which a comparison of summaries costs more than a certificate
 )
@@ -50,7 +51,8 @@ func (s *Store) IsFull() bool {
 // concurrent use.
 type Store struct {
 	records *crdt.Map
-	prefix  string // of the keys for this authority
+	// prefix begins the keys of this authority's records.
+	prefix  string
 	changed func()
 	pieces  pieces
 

@@ -33,7 +33,8 @@ type Log struct {
 
 // Config configures a Log.
 type Config struct {
-	Level zerolog.Level // of events: see SetLevel
+	// Level is the log level for events. See SetLevel.
+	Level zerolog.Level
 
 	// Journal is set if journald reads the lines. They then begin with their priority, as sd-daemon(3)
 	// describes: journald limits the rate of each priority by itself, so that many requests do not cost

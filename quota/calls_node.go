@@ -9,15 +9,19 @@ import (
 
 // callState is what a node keeps for a key that gets calls: asks with ChargeCall.
 type callState struct {
-	overdraft   overdraft     // of calls that this node has decided without the home
+	// overdraft belongs to the calls that this node has decided without the home.
+	overdraft   overdraft
 	rejectUntil time.Duration // until then, plain calls are rejected without asking the home
 	nextToken   time.Duration // when the home expects to have a token again
 	admitted    int64         // tokens that the home has admitted for this node
-	demand      demand        // of the calls that were sent to the home; only for KeyStatus
+	// demand measures the calls that were sent to the home. Only KeyStatus uses it.
+	demand demand
 
-	open openReservations // only of a limit that is Local
+	// open is used only if the limit is Local.
+	open openReservations
 
-	plainCalls   int // in the second that ends at countedUntil
+	// plainCalls counts the plain calls in the second that ends at countedUntil.
+	plainCalls   int
 	countedUntil time.Duration
 	hotUntil     time.Duration // see countPlainCall
 }

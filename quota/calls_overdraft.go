@@ -16,7 +16,8 @@ import (
 // refill would be used twice: once to cover the overdraft, and again after the overdraft is forgiven.
 type overdraft struct {
 	tokens float64
-	until  time.Duration // when tokens is forgiven
+	// until is the time at which the overdraft is forgiven.
+	until time.Duration
 
 	// A call that costs 0 is allowed at an empty bucket, because the limit is not exceeded yet. After a
 	// rejection it needs a whole token until this time. Otherwise each token would admit two requests.

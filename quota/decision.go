@@ -38,11 +38,16 @@ type Charge uint8
 
 // The ways to charge.
 const (
-	ChargeIfLeft  Charge = iota // if all limits of the request have as much left; else it is denied
-	ChargeNothing               // it only asks, and is denied if nothing is left
-	ChargeAlways                // even if less is left, for work that has been done: later requests wait for the rest
-	ChargeBack                  // gives back what was charged too much
-	LookOnly                    // tells what is left, and is no request
+	// ChargeIfLeft charges the cost if all limits of the request have that much left, and otherwise denies the request.
+	ChargeIfLeft Charge = iota
+	// ChargeNothing charges nothing, and denies the request if nothing is left.
+	ChargeNothing
+	// ChargeAlways charges for work that has been done, even if less is left. Later requests wait for the rest.
+	ChargeAlways
+	// ChargeBack refunds an excess charge.
+	ChargeBack
+	// LookOnly reports what is left, and does not count as a request.
+	LookOnly
 
 	// ChargeCall is for calls of Envoy's rate limit service. A call is allowed if its cost is left. A
 	// cost above 1 counts even if the call is denied, because it may be the charge for work that is

@@ -44,9 +44,10 @@ type Engine struct {
 	visiting        []*entry       // reused by visitWoken and visitDue
 	messages        []wire.Message // reused by Receive
 	evictedAt       time.Duration  // when evictIdle last ran
-	nextShard       int            // that evictIdle checks
-	stats           Stats
-	leaving         bool // every report also releases the lease
+	// nextShard is the shard that evictIdle checks next.
+	nextShard int
+	stats     Stats
+	leaving   bool // every report also releases the lease
 }
 
 // New returns an engine that knows no other node.

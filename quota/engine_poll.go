@@ -172,7 +172,8 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	hasFewTokens := en.slots == nil &&
 		len(members.Live) > 1 &&
 		en.limit.Rate/float64(members.Known)*members.period.Seconds() < 0.5
-	if to != e.self { // to check whether it was answered
+	// A later visit checks whether the report was answered.
+	if to != e.self {
 		e.schedule(en, now+idlePeriods*members.period)
 	}
 	en.mu.Unlock()

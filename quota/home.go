@@ -10,17 +10,20 @@ import (
 // homes is the part of an Engine that acts as home. It has the pools of all keys whose
 // home this node is, and answers the reports on them. Engine.loopMu guards it.
 type homes struct {
-	self          *peers.Peer
-	peers         *peers.Set  // the Engine's
-	members       *membership // the Engine's, at present
-	maxKeys       int
-	shortages     *shortages // of room for keys
-	limits        map[limitID]*Limit
-	byKey         map[Key]*keyPool
-	most          int // keys since byKey was last made anew
-	records       records
-	unrecorded    map[Key]struct{} // keys of long quotas that were charged since NewRecords was last called
-	dueRecords    map[Key]struct{} // those of unrecorded whose records are sent early
+	self    *peers.Peer
+	peers   *peers.Set  // the Engine's
+	members *membership // the Engine's, at present
+	maxKeys int
+	// shortages records when there was no room for a key.
+	shortages *shortages
+	limits    map[limitID]*Limit
+	byKey     map[Key]*keyPool
+	// most is the highest number of keys since byKey was last rebuilt.
+	most       int
+	records    records
+	unrecorded map[Key]struct{} // keys of long quotas that were charged since NewRecords was last called
+	// dueRecords are the keys in unrecorded whose records are sent early.
+	dueRecords    map[Key]struct{}
 	resets        map[Key]Record
 	wallClock     wallClock
 	compactedAt   time.Duration // see compactRecords
@@ -28,11 +31,13 @@ type homes struct {
 	unknownLimits uint64 // reports on limits that are not configured here
 	hadLocalMonth bool   // a monthly quota was Local, so its usage is kept even if the limit has been removed
 
-	received        recentHandovers
-	handoverSeq     int64         // of the last handover of a rate limit that was sent
+	received recentHandovers
+	// handoverSeq is the sequence number of the last handover that was sent for a rate limit.
+	handoverSeq     int64
 	countsLostUntil time.Duration // see limitAfterOwnCrash
 
-	poolSearch, recordSearch search // for what evictIdle and pruneRecords delete
+	// poolSearch and recordSearch size the scans of evictIdle and pruneRecords.
+	poolSearch, recordSearch search
 }
 
 // search decides how many keys to check for what can be deleted. While it finds nothing, it checks fewer and fewer:

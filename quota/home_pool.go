@@ -52,9 +52,11 @@ type recovery struct {
 	localShare  float64 // part of a long quota that this side may use, 0..1
 
 	// More than the burst was used.
-	overdraft      overdraft // by rejected calls
-	surplus        overdraft // before the burst was lowered
-	hasMovedExcess bool      // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
+	// overdraft is the excess that rejected calls have caused.
+	overdraft overdraft
+	// surplus is the excess that was used before the burst was lowered.
+	surplus        overdraft
+	hasMovedExcess bool // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
 
 	// These are only for a limit with Reserves.
 	open        openReservations
@@ -103,18 +105,19 @@ func (pool *keyPool) recovery() recovery {
 type leaseholder struct {
 	node          peers.ID
 	incarnation   uint32
-	steadyReports uint8         // reports since its demand last rose by half
-	leased        bool          // it has a lease
-	silent        bool          // its lease expired without being released
-	recalled      bool          // it was asked in this period to report at once; its lease stays
-	entryID       uint16        // the low bits of wire.Report.EntryID
-	waiting       uint16        // tokens or slots that its waiting and denied requests need
-	demand        float32       // tokens/s, or slots
-	seq           int64         // of the latest report
-	charged       int64         // the part of the node's admitted tokens that is charged
-	tokens        float64       // leased with the latest report; if silent, what it may have used
-	rate          float64       // leased, tokens/s or slots; if silent, what it was
-	reportedAt    time.Duration // when its latest report arrived
+	steadyReports uint8   // reports since its demand last rose by half
+	leased        bool    // it has a lease
+	silent        bool    // its lease expired without being released
+	recalled      bool    // it was asked in this period to report at once; its lease stays
+	entryID       uint16  // the low bits of wire.Report.EntryID
+	waiting       uint16  // tokens or slots that its waiting and denied requests need
+	demand        float32 // tokens/s, or slots
+	// seq is the sequence number of the node's latest report.
+	seq        int64
+	charged    int64         // the part of the node's admitted tokens that is charged
+	tokens     float64       // leased with the latest report; if silent, what it may have used
+	rate       float64       // leased, tokens/s or slots; if silent, what it was
+	reportedAt time.Duration // when its latest report arrived
 }
 
 func (holder *leaseholder) process() peers.Process {

@@ -17,13 +17,17 @@ type Limit struct {
 	Name  string  // the same on all nodes
 	Rate  float64 // tokens per second, for the whole mesh
 	Burst float64 // tokens, at least 1
-	Slots int64   // if positive, the most requests in flight in the whole mesh; Rate and Burst are then unused
+	// Slots, if positive, is the maximum number of requests in flight in the whole mesh. Rate and Burst are then
+	// unused.
+	Slots int64
 
-	Window   time.Duration // the period of the rate, which clients are shown; may be zero: see Quota
-	Hold     time.Duration // how long a request may wait for the home: HoldAuto, 0 = not at all, or up to 500 ms; with Slots it may be longer, and requests wait until others have ended
-	Local    bool          // each node allows the whole limit by itself and sends nothing
-	Isolated float64       // 0..1, which part of its proportional share a minority may use; the majority gets the rest (when_isolated)
-	Open     bool          // fail open: a node that is cut off admits everything (when_isolated: open)
+	Window time.Duration // the period of the rate, which clients are shown; may be zero: see Quota
+	// Hold is how long a request may wait for the home: HoldAuto, zero for no wait, or up to 500 ms. With Slots it may
+	// be longer, and requests wait until others have ended.
+	Hold     time.Duration
+	Local    bool    // each node allows the whole limit by itself and sends nothing
+	Isolated float64 // 0..1, which part of its proportional share a minority may use; the majority gets the rest (when_isolated)
+	Open     bool    // fail open: a node that is cut off admits everything (when_isolated: open)
 
 	// Trial names the trial of a route table that changes the limit. Its requests count apart from
 	// those of the limit with the same name. Empty = the table in use.

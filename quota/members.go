@@ -93,7 +93,8 @@ func (e *Engine) setMembership(members *membership) {
 type membership struct {
 	period time.Duration // Config.SyncEvery
 	peers.View
-	salts  []uint64 // of Live, for rendezvous hashing
+	// salts has a salt for each node in Live, for rendezvous hashing.
+	salts  []uint64
 	shares shareDelays
 }
 

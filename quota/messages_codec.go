@@ -39,9 +39,10 @@ type slotInquiry struct {
 
 // usage is what a former home hands over of a limit with tokens.
 type usage struct {
-	key       Key
-	limit     *Limit
-	seq       int64   // the same in each repetition
+	key   Key
+	limit *Limit
+	// seq stays the same when the handover is repeated.
+	seq       int64
 	missing   float64 // tokens, from the burst
 	refunded  int64   // by how many tokens the records of a long quota exceed missing
 	isPartial bool    // more tokens may be missing than the sender knows of

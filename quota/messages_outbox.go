@@ -36,19 +36,20 @@ type Datagram struct {
 // Reports are made when they are sent, so that a delayed one is up to date.
 // Engine.loopMu guards it.
 type outbox struct {
-	reports       [urgencies][]*entry
-	grantOrder    []recipient
-	grants        map[recipient]wire.Grant // the newest answer for each
-	recalls       []recipient
-	handovers     []pendingHandover
-	inquiries     []pendingInquiry
-	farewells     []peers.ID // nodes that are to get LEAVING
-	farewell      wire.Leaving
-	calls         []pendingCall
-	answers       []pendingAnswer
-	budget        bucket // bytes
-	rate          float64
-	shortages     shortages // of the budget
+	reports    [urgencies][]*entry
+	grantOrder []recipient
+	grants     map[recipient]wire.Grant // the newest answer for each
+	recalls    []recipient
+	handovers  []pendingHandover
+	inquiries  []pendingInquiry
+	farewells  []peers.ID // nodes that are to get LEAVING
+	farewell   wire.Leaving
+	calls      []pendingCall
+	answers    []pendingAnswer
+	budget     bucket // bytes
+	rate       float64
+	// shortages records when the byte budget was exhausted.
+	shortages     shortages
 	flushedAt     time.Duration
 	flushFloor    float64          // this flush ends when the budget falls below it
 	reportsLead   bool             // in this flush, the reports of waiting requests go before the grants

@@ -20,9 +20,12 @@ type handoverBatch struct {
 // A move checks all keys of a home for a new one after the membership has changed. There may be
 // 200,000, so each Poll checks some of them.
 type move struct {
-	from []*membership // in one of them, this node was the home of the keys that it hands over
-	keys []Key         // that are left
-	sent int           // handovers
+	// from lists earlier memberships. This node hands over the keys whose home it was in one of them.
+	from []*membership
+	// keys are the keys that remain to be checked.
+	keys []Key
+	// sent counts the handovers that were sent.
+	sent int
 }
 
 // keysPerPoll is how many keys a call of Poll checks for a new home, in less than a millisecond.

@@ -29,7 +29,8 @@ type entry struct {
 	lastRequest time.Duration
 	reportState
 
-	homeNode *peers.Peer // that granted the last lease
+	// homeNode is the node that granted the last lease.
+	homeNode *peers.Peer
 }
 
 // extraState is the part of an entry that only few keys need.
@@ -130,7 +131,8 @@ func (e *entry) fill(now time.Duration, members *membership) {
 	default:
 		size := initialTokens(l, members.Known)
 		if members.FractionInForce(now) < 1 || e.homeUnreachable(now) {
-			size = max(size, 1) // or a whole token could never be collected
+			// A smaller bucket could never collect a whole token.
+			size = max(size, 1)
 		}
 		e.bucket.fill(now, l.Isolated*l.Rate/float64(members.Known), size)
 	}

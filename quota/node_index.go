@@ -10,9 +10,10 @@ import (
 // miss an entry that is being added or moved, but never returns the entry of another
 // key. All other methods need the shard's lock; under it get is exact.
 type index struct {
-	cells  atomic.Pointer[[]cell] // a power of two; at least an eighth is free
-	count  int
-	cursor int // where all continues
+	cells atomic.Pointer[[]cell] // a power of two; at least an eighth is free
+	count int
+	// cursor is the position at which the method all continues.
+	cursor int
 }
 
 // cell is free if entry is nil.

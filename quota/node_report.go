@@ -22,7 +22,8 @@ type reportState struct {
 	starving        bool  // requests were denied since the last report
 	reportDue       bool  // a report is to be sent now
 	releaseDue      bool  // the next report also gives the lease back
-	seq             int64 // of the latest report
+	// seq is the sequence number of the latest report.
+	seq int64
 }
 
 // reportedAt is when the last report was sent.

@@ -16,7 +16,8 @@ type table struct {
 	shards      []shard
 	wokenShards []atomic.Uint64 // one bit per shard: it has woken entries
 	maxPerShard int             // entries per shard
-	shortages   *shortages      // of room for keys; the homes count there too
+	// shortages records when there was no room for a key. The homes share it.
+	shortages *shortages
 }
 
 // shard is one part of the table. Never lock an entry while holding mu: a request that

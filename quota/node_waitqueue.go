@@ -12,11 +12,13 @@ import (
 // allowed it are charged already, and refunded if it is denied. Engine.waitMu guards
 // it.
 type waiter struct {
-	ticket   Ticket
-	since    time.Duration
-	until    time.Duration
-	latest   time.Duration // until is extended up to this time while the home may still have room
-	inQueue  time.Duration // later than until: when it gives up if only queues have not let it through by then
+	ticket Ticket
+	since  time.Duration
+	until  time.Duration
+	// latest is the time up to which until is extended while the home may still have room.
+	latest time.Duration
+	// inQueue is later than until. The request gives up at that time if only queues still hold it back.
+	inQueue  time.Duration
 	asks     []Ask
 	taken    uint32 // bit i: asks[i] is charged
 	done     bool
@@ -65,11 +67,13 @@ func (w *waiter) asksHome() bool {
 
 // waitQueue has all waiting requests of a node.
 type waitQueue struct {
-	last     Ticket
-	waiting  map[Ticket]*waiter
-	queued   int           // those of waiting that may wait long
-	earliest time.Duration // no request's time is over before
-	resolved []*waiter     // answered, to be returned by the next Poll
+	last    Ticket
+	waiting map[Ticket]*waiter
+	// queued counts the waiting requests that may wait long.
+	queued int
+	// earliest is a lower bound on the deadlines of all waiting requests.
+	earliest time.Duration
+	resolved []*waiter // answered, to be returned by the next Poll
 }
 
 // isFull reports whether no more requests may wait. Those in queues leave room for the others.

@@ -23,49 +23,68 @@ const (
 	minReportGap  = 20 * time.Millisecond  // between two urgent reports of a key
 	slowReportGap = 500 * time.Millisecond // between two reports of a key whose lease is more than it needs
 	demandTau     = 200 * time.Millisecond // time constant of the average of demand
-	rareUseAfter  = 20 * time.Millisecond  // a key with no second request in this time needs no lease, if its bucket is nearly full
-	keepForRetry  = 10 * time.Second       // see awaitsRetry
-	idlePeriods   = 3                      // periods without a request after which a lease is given back
+	// rareUseAfter is the time without a second request after which a key needs no lease, if its bucket is nearly full.
+	rareUseAfter = 20 * time.Millisecond
+	keepForRetry = 10 * time.Second // see awaitsRetry
+	idlePeriods  = 3                // periods without a request after which a lease is given back
 
-	headroom         = 0.5   // a lease's rate is demand * (1 + headroom)
-	lightUseShare    = 0.125 // below this used share of the limit, wideHeadroom applies instead
-	wideHeadroom     = 3.0   // saves reports while the limit is nearly idle
-	unleasedShare    = 0.05  // of the rate: not leased while demand exceeds the limit, left for nodes that become active
-	initialBurst     = 1.0   // of the burst: what all nodes together may admit before the home answers
-	minInitialTokens = 8.0   // a node with fewer initial tokens reports at the first request
-	negligibleShare  = 0.01  // of a node's part of the rate: use below it is not reported
-	slowRefill       = 10.0  // seconds: a burst that takes longer to refill is not split before the home answers; at most one token is admitted
-	maxDenySeconds   = 5.0   // a denial lasts at most five periods plus this: unused tokens may return earlier
-	poolShares       = 2.0   // while demand exceeds the limit, a lease usually takes at most this many fair shares of the pool,
-	maxPoolPart      = 0.75  // and at most this part of it
-	debtSeconds      = 2.0   // maximum debt: this many seconds of rate, plus two bursts
+	headroom      = 0.5   // a lease's rate is demand * (1 + headroom)
+	lightUseShare = 0.125 // below this used share of the limit, wideHeadroom applies instead
+	wideHeadroom  = 3.0   // saves reports while the limit is nearly idle
+	// unleasedShare is the part of the rate that is not leased while demand exceeds the limit. It is left for nodes
+	// that become active.
+	unleasedShare = 0.05
+	// initialBurst is the part of the burst that all nodes together may admit before the home answers.
+	initialBurst     = 1.0
+	minInitialTokens = 8.0 // a node with fewer initial tokens reports at the first request
+	// negligibleShare is the fraction of a node's part of the rate below which use is not reported.
+	negligibleShare = 0.01
+	// slowRefill is a number of seconds. A burst that takes longer to refill is not split before the home answers, and
+	// at most one token is admitted.
+	slowRefill     = 10.0
+	maxDenySeconds = 5.0 // a denial lasts at most five periods plus this: unused tokens may return earlier
+	// While demand exceeds the limit, a lease usually takes at most poolShares fair shares of the pool.
+	poolShares = 2.0
+	// maxPoolPart is the largest part of the pool that such a lease takes.
+	maxPoolPart = 0.75
+	debtSeconds = 2.0 // maximum debt: this many seconds of rate, plus two bursts
 
 	// All nodes together may admit this part of a limit without knowing that it is unused. For a rate limit, it is a
 	// part of the burst and of what refills in guessSeconds.
 	guessedPart  = 0.1
 	guessSeconds = 10.0
 
-	nearlyEmpty  = 0.1 // of the burst: with fewer tokens unused in the whole mesh, a key counts as used up
-	plentyLeft   = 0.3 // of the burst: with this much left, a node admits one request before the home answers
-	recordedPart = 0.1 // of the burst: after this much use, the record of a long quota is sent early
-	standingPart = 0.2 // of a concurrency limit: what all nodes together may use without asking the home
+	// A key counts as used up if less than this part of its burst is unused in the whole mesh.
+	nearlyEmpty = 0.1
+	// If this part of the burst is left, a node admits one request before the home answers.
+	plentyLeft = 0.3
+	// The record of a long quota is sent early after this part of the burst has been used.
+	recordedPart = 0.1
+	// standingPart is the part of a concurrency limit that all nodes together may use without asking the home.
+	standingPart = 0.2
 
-	maxKeyWaiters    = 64   // requests that wait for one key,
-	maxLikelyWaiters = 1024 // or, where the pool probably has enough tokens for them, this many,
-	maxWaiters       = 4096 // and for all keys of the node
+	// maxKeyWaiters bounds the requests that wait for one key.
+	maxKeyWaiters = 64
+	// maxLikelyWaiters replaces maxKeyWaiters if the pool probably has enough tokens for the requests.
+	maxLikelyWaiters = 1024
+	// maxWaiters bounds the waiting requests of all keys of the node.
+	maxWaiters = 4096
 
 	// transitTime is how long a node waits for a message that is probably on its way. It leaves a waiting request the
 	// other half of maxWait.
 	transitTime = maxWait / 2
 
-	maxSilence       = 30 * time.Second // how long a silent node's rate is held back: it can take 25 s until half of a mesh is seen as failed
+	// maxSilence is how long a silent node's rate is held back. It can take 25 s until half of a mesh is seen as
+	// failed.
+	maxSilence       = 30 * time.Second
 	forgetHolder     = 60 * time.Second // a home deletes a node this long after its last report, if it has no lease
 	forgetIdleKey    = 30 * time.Second // a node deletes a key that is not used for this long, and up to 10 s more
 	forgetIdleHome   = 5 * time.Second  // a home deletes a key this long after the last report, if its pool is full
 	forgetUnreported = 60 * time.Second // a node deletes an idle key this late if the home never confirmed its use
 
 	introductionTime = 50 * time.Millisecond // a node that joins hears of the other nodes within about this time
-	catchUpTime      = 30 * time.Second      // and has fetched their records within this time
+	// A node that joins has fetched the records of the other nodes within catchUpTime.
+	catchUpTime = 30 * time.Second
 
 	handoverRetry     = 300 * time.Millisecond // a handover is sent three times: at once, and after each of these times
 	handoverLastRetry = 1200 * time.Millisecond
@@ -73,8 +92,9 @@ const (
 	maxHandovers      = 1 << 14               // sent per change of the membership
 	maxHandoverIDs    = 1 << 17               // remembered, to recognize repeated handovers
 
-	maxSuccessors    = 6               // nodes that are told of the slots that a node uses: see tellSuccessors
-	successorRefresh = 5 * time.Second // they are told again this often
+	maxSuccessors = 6 // nodes that are told of the slots that a node uses: see tellSuccessors
+	// successorRefresh is the interval at which the successors get the count again.
+	successorRefresh = 5 * time.Second
 
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )
@@ -107,7 +127,8 @@ type Config struct {
 	SyncEvery    time.Duration // between two reports of a busy key; default 100 ms, at most 1 s
 	MaxKeys      int           // keys tracked as a node, and keys tracked as a home; default DefaultMaxKeys each
 	EgressBudget int           // bytes per second sent, IP and UDP headers included; default DefaultEgressBudget
-	Shards       int           // of the key table, rounded up to a power of two; default 256
+	// Shards is the number of shards of the key table, rounded up to a power of two. The default is 256.
+	Shards int
 
 	// ReclaimAfter is how long a failed node keeps its share of each limit and its slots, on a side with at least half
 	// of the nodes. A smaller side waits for ten minutes, or for ReclaimAfter if that is longer.

@@ -28,8 +28,10 @@ type slotLease struct {
 	exact      bool          // the next report asks for no spare slots, because the home has asked for it
 	recalled   bool          // the home has asked because it is short of slots
 
-	toldCount int64         // the slots in use that tellSuccessors last sent,
-	toldAt    time.Duration // and when; also when the node began to use slots
+	// toldCount is the number of slots in use that tellSuccessors last sent.
+	toldCount int64
+	// toldAt is when toldCount was sent, or when the node began to use slots.
+	toldAt time.Duration
 
 	unanswered unansweredWants
 	reportedTo *peers.Peer // the home that got the last report

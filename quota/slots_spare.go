@@ -8,9 +8,11 @@ const linger = 5 * time.Millisecond
 
 // spareSlots is what a node knows to give unused slots of a queue back in time.
 type spareSlots struct {
-	crowded   bool          // see wire.Grant
-	hasEnded  bool          // a request has, while crowded, and Poll has not seen it yet
-	endedAt   time.Duration // when Poll last saw that
+	crowded bool // see wire.Grant
+	// hasEnded is true if a request has ended while the queue was crowded, and Poll has not seen that yet.
+	hasEnded bool
+	// endedAt is when Poll last saw hasEnded.
+	endedAt   time.Duration
 	keepUntil time.Duration // spare slots are kept until then
 }
 

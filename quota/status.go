@@ -7,9 +7,10 @@ import (
 
 // KeyStatus is the state of a key at a node that uses it.
 type KeyStatus struct {
-	Key      Key
-	Limit    *Limit
-	Home     NodeID  // that granted the last lease; 0 = there was none
+	Key   Key
+	Limit *Limit
+	// Home is the node that granted the last lease. It is zero if there was no lease.
+	Home     NodeID
 	Leased   bool    // if false, the node admits only what it may without a lease
 	Rate     float64 // leased, tokens/s or slots
 	Demand   float64 // requested here, tokens/s

@@ -11,9 +11,10 @@ import (
 // does so once and shows it in its Phase. Then the request is deleted. It is valid for one
 // incarnation of that node only.
 type DrainRequest struct {
-	Number      int64  // increases with each request of the sending node
-	Of          string // ID of the node that gets the request
-	Incarnation uint32 // of that node
+	Number int64  // increases with each request of the sending node
+	Of     string // ID of the node that gets the request
+	// Incarnation is the incarnation of the node that gets the request.
+	Incarnation uint32
 	Drain       bool   // false = return to rotation
 	Keep        bool   // the drain outlasts a restart; nodes before version 0.6.0 ignore such a request
 	By          string // the user and node that made the request, for the log

@@ -13,20 +13,21 @@ const (
 
 // Node is the report of one node about itself. Zero fields are not sent.
 type Node struct {
-	ID            string // random, kept in the data directory; identifies the node
-	Name          string // unique among live nodes
-	Incarnation   uint32 // counts the starts of ID
-	Region        string
-	Zone          string
-	Weight        int // relative capacity, 1..65535
-	Build         string
-	StartedAt     int64 // ms since 1970 on the node's own clock; for display only
-	Phase         Phase
-	Listen        Listen
-	Listeners     string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
-	Authority     string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
-	Reports       int    // in which ways it can get reports of others: see HeartbeatDatagrams
-	LimitMessages int    // which messages about limits it knows: see LimitCalls
+	ID          string // random, kept in the data directory; identifies the node
+	Name        string // unique among live nodes
+	Incarnation uint32 // counts the starts of ID
+	Region      string
+	Zone        string
+	Weight      int // relative capacity, 1..65535
+	Build       string
+	StartedAt   int64 // ms since 1970 on the node's own clock; for display only
+	Phase       Phase
+	Listen      Listen
+	Listeners   string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
+	Authority   string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
+	// Reports says in which ways the node can receive the reports of other nodes. See HeartbeatDatagrams.
+	Reports       int
+	LimitMessages int // which messages about limits it knows: see LimitCalls
 	Load          Load
 	Routes        Routes
 
@@ -39,9 +40,10 @@ type Node struct {
 const (
 	ReplicatedReports  = 0 // each node replicates all that it reports
 	HeartbeatDatagrams = 1 // heartbeats are datagrams between the nodes that check the same endpoints
-	Tallies            = 2 // that a node serves another table is told by Tally
-	LoadSums           = 3 // in a large mesh, reporters of each region add up loads: see failover.LoadSum
-	NewestReports      = LoadSums
+	// With Tallies, a Tally announces that a node serves another table.
+	Tallies       = 2
+	LoadSums      = 3 // in a large mesh, reporters of each region add up loads: see failover.LoadSum
+	NewestReports = LoadSums
 )
 
 // LimitCalls is the value of Node.LimitMessages from which a node decides on single calls of Envoy's

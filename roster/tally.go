@@ -21,15 +21,18 @@ import (
 //
 // A Tally reads no clock and sends nothing. It is not safe for concurrent use.
 type Tally struct {
-	nodes   []Served
-	list    uint64 // hash of nodes. Bits of a node that has another list mean other nodes.
-	self    int    // index in nodes; -1 if it is not there
-	table   Table  // that this node serves
-	serving bitset // which nodes serve it
-	asks    bool   // the message wants an answer
+	nodes []Served
+	list  uint64 // hash of nodes. Bits of a node that has another list mean other nodes.
+	self  int    // index in nodes; -1 if it is not there
+	// table is the table that this node serves.
+	table Table
+	// serving marks the nodes that serve table.
+	serving bitset
+	asks    bool // the message wants an answer
 
-	news  bool      // others have to know more than the last message said
-	moved bool      // this node serves another table since then
+	news bool // others have to know more than the last message said
+	// moved is true if this node has switched to another table since the last message.
+	moved bool
 	since time.Time // when it began to serve its table
 	next  time.Time // when a message is due, if there are news or nodes missing
 }
@@ -53,8 +56,9 @@ const (
 	directTallies = 16
 	tallyFanout   = 2
 	tallyRound    = 100 * time.Millisecond // between messages with news
-	quickEdit     = 500 * time.Millisecond // until all serve an edit, as a rule
-	askInterval   = time.Second            // between messages without news, while nodes are missing
+	// quickEdit is how long it usually takes until all nodes serve an edit.
+	quickEdit   = 500 * time.Millisecond
+	askInterval = time.Second // between messages without news, while nodes are missing
 )
 
 // Update replaces what is known of the living nodes. self is the ID of this one, which is among them. The Tally may keep

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	maxTokenWeight = 1_000_000 // as a price, one dollar for each token
+	// maxTokenWeight corresponds to a price of one dollar for each token.
+	maxTokenWeight = 1_000_000
 
 	// weightScale makes every valid weight a whole number. Sums of such numbers are exact, whereas a rounding error
 	// in 0.3 could add a whole unit to a charge that is rounded up.
@@ -24,8 +25,9 @@ type WeightTable struct {
 type WeightRule struct {
 	Model string // the pattern, or empty for the highest weights of a table
 
-	parts                                  []string // of the pattern, between its stars
-	input, cachedInput, cacheWrite, output float64  // multiplied by weightScale
+	// parts are the texts between the stars of the pattern.
+	parts                                  []string
+	input, cachedInput, cacheWrite, output float64 // multiplied by weightScale
 }
 
 // For returns the first entry that matches a model. If the model is empty or no entry matches, it returns the highest

@@ -32,9 +32,10 @@ type Rule struct {
 
 	Respond  *Response
 	Redirect *Redirect // Status is always set; see AppendLocation
-	Targets  []Target  // those with a weight above 0, in the order of the file
-	Answers  []Target  // shares of the split without an upstream: their Rule has the response
-	Weight   int       // sum of the weights of Targets and Answers
+	// Targets are the upstreams with a weight above 0, in the order of the file.
+	Targets []Target
+	Answers []Target // shares of the split without an upstream: their Rule has the response
+	Weight  int      // sum of the weights of Targets and Answers
 
 	RateLimits bool // the route answers the rate limit service, instead of all these
 	Gather     []GatheredPart
@@ -110,7 +111,8 @@ type Target struct {
 	Weight   int
 	Timeouts ServiceTimeouts
 	Retries  RetryPolicy
-	Rule     *Rule // with the header changes of this upstream; nil = it has none
+	// Rule applies the header changes of this upstream. It is nil if there are none.
+	Rule *Rule
 }
 
 // MirrorTarget gets copies of some requests of a route.
@@ -184,7 +186,8 @@ type LimitRule struct {
 
 	Cost        Cost
 	TenantRates map[string]*LimitRule // by tenant: the limits that replace this limit, which have no Index
-	PlanRates   map[string]*LimitRule // the same by plan
+	// PlanRates is like TenantRates, but by plan.
+	PlanRates map[string]*LimitRule
 }
 
 // KeyPart is one element of a limit's key.

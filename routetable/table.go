@@ -20,11 +20,13 @@ type Table struct {
 	access   AccessRule
 	trial    *Trial
 
-	listeners     []*Listener
-	listenerHosts map[string]*listenerHosts  // of those that don't serve all hosts alike
-	clientCerts   map[string]certificateRule // of the listeners that verify client certificates
-	tcpListeners  map[string]bool            // the names of those with protocol tcp
-	tcp           *tcpIndex                  // nil if there are no TCP routes
+	listeners []*Listener
+	// listenerHosts has an entry for each listener that does not serve all hosts alike.
+	listenerHosts map[string]*listenerHosts
+	// clientCerts has the rules of the listeners that verify client certificates.
+	clientCerts  map[string]certificateRule
+	tcpListeners map[string]bool // the names of those with protocol tcp
+	tcp          *tcpIndex       // nil if there are no TCP routes
 
 	ruleIndexLimit int // above every Rule.Index
 	serviceByName  map[string]*Service

@@ -50,7 +50,8 @@ type Service struct {
 
 	ProxyProtocol int // version of the PROXY header that begins each connection; zero means none
 
-	urls []string // of Endpoints, sorted
+	// urls are the sorted URLs of Endpoints.
+	urls []string
 }
 
 // SendsEndpointHost reports whether each endpoint gets its own host in the Host header. A credential requires that,
@@ -70,10 +71,12 @@ func (t UpstreamTLS) Equal(o UpstreamTLS) bool {
 
 // ServiceTimeouts holds the timeouts of the stages of a request; 0 = none.
 type ServiceTimeouts struct {
-	Connect  time.Duration // until the connection is open
-	Response time.Duration // of one attempt, until the response headers
-	Request  time.Duration // of all attempts, until the response headers
-	Idle     time.Duration // between two parts of a body or stream
+	Connect time.Duration // until the connection is open
+	// Response limits one attempt, until the response headers arrive.
+	Response time.Duration
+	// Request limits all attempts together, until the response headers arrive.
+	Request time.Duration
+	Idle    time.Duration // between two parts of a body or stream
 
 	HasRequest, HasIdle bool // Request and Idle are set in the route file, and are not the defaults
 }
@@ -106,10 +109,12 @@ const (
 
 // RetryPolicy says which requests are attempted again, and where.
 type RetryPolicy struct {
-	Attempts     int     // including the first
-	On           RetryOn // empty = never
-	NamesOn      bool    // the route file says on what, not the default
-	SameEndpoint bool    // where there is no other
+	Attempts int     // including the first
+	On       RetryOn // empty = never
+	// NamesOn is true if On comes from the route file, and is not the default.
+	NamesOn bool
+	// SameEndpoint allows a retry at the same endpoint if there is no other endpoint.
+	SameEndpoint bool
 }
 
 // RetryPolicy returns the policy for the requests of a route, whose retries may be nil.

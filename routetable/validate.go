@@ -16,7 +16,8 @@ const MaxName = 128
 const (
 	maxRespond = 64 << 10
 	maxWeight  = 1_000_000
-	maxCount   = 1 << 40 // of a rate or burst
+	// maxCount is the largest rate or burst.
+	maxCount = 1 << 40
 
 	maxPrecedence = 1_000_000
 )

@@ -78,12 +78,14 @@ func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
 func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
 	hasPath := protected.Prefix() != 0
 	if slices.Contains(protected.Of.conditions.Hosts, "*") || (!hasPath && protected.Of.Respond != nil) {
-		return // to refuse a whole host says nothing about other hosts
+		// A route that refuses a whole host says nothing about other hosts.
+		return
 	}
 	for _, r := range requestsFor(protected, a.Example(protected)) {
 		source := a.sourceOf(protected.Of, r)
 		for _, b := range a.detoursByHost(protected, r) {
-			isSibling := !hasPath && slices.ContainsFunc(b.Open.Of.conditions.Hosts, isWildcard) // such as one customer among many
+			// A sibling is, for example, the host of one customer among many.
+			isSibling := !hasPath && slices.ContainsFunc(b.Open.Of.conditions.Hosts, isWildcard)
 			if isSibling || !a.exposes(warnUnprotectedHost, b.Open.Of, protected.Of, source) {
 				continue
 			}

@@ -34,9 +34,10 @@ func (t *Traffic) History() map[string]History {
 type baseline struct {
 	last             [recentSlots][2]float64 // requests and errors, newest first
 	requests, errors float64                 // averages of older slots
-	weight           float64                 // of the averages; grows from 0 to 1
-	busy             float64                 // average of older slots: 1 = had requests, 0 = had none
-	slots            int
+	// weight is the weight of the averages. It grows from 0 to 1.
+	weight float64
+	busy   float64 // average of older slots: 1 = had requests, 0 = had none
+	slots  int
 }
 
 const (

@@ -73,10 +73,12 @@ func (r *Record) Clone() *Record {
 type Attempt struct {
 	Endpoint string // URL; mesh://NODE is a gateway
 	Region   string
-	Outcome  string        // ok, connect_failure, reset, timeout, unavailable, stalled, canceled, pending_full
-	Status   int           // of the response; 0 = none
-	After    time.Duration // from Start to the start of the attempt
-	Took     time.Duration // to the response header or the failure
+	Outcome  string // ok, connect_failure, reset, timeout, unavailable, stalled, canceled, pending_full
+	// Status is the response status. It is zero if there was no response.
+	Status int
+	After  time.Duration // from Start to the start of the attempt
+	// Took is the time until the response header or the failure.
+	Took time.Duration
 
 	SpanID uint64 // span id that the endpoint got; 0 = none. A Ring does not keep it
 }

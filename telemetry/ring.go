@@ -187,8 +187,9 @@ func (g *Ring) Len() (n int) {
 // journal is a queue of encoded records in chunks of memory. The oldest chunk is reused
 // for the newest.
 type journal struct {
-	chunks     []chunk // oldest first
-	size       int     // of a chunk, in bytes
+	chunks []chunk // oldest first
+	// size is the size of a chunk in bytes.
+	size       int
 	maxChunks  int
 	maxRecords int
 	records    int
@@ -198,12 +199,14 @@ type journal struct {
 
 type chunk struct {
 	data []byte // for each record: length, hash of the request id, encoded record
-	tags []tag  // for each record, so that a search reads only those that may be the one
+	// tags has a tag for each record, so that a search reads only the records that may match.
+	tags []tag
 }
 
 type tag struct {
-	hash  uint16 // see tagOf
-	begin uint16 // in data, which has at most largeChunk bytes
+	hash uint16 // see tagOf
+	// begin is the offset in the chunk's data, which has at most largeChunk bytes.
+	begin uint16
 }
 
 // tagOf returns bits of a hash that the shard does not depend on.

@@ -18,10 +18,11 @@ const (
 // Traffic counts the requests of the last Window by route. It is safe for concurrent use,
 // but one goroutine must call Advance every SlotLength.
 type Traffic struct {
-	slot            atomic.Uint32 // current slot
-	elsewhere       regionCounts
-	series          sync.Map     // of *Series, by route
-	slotsSincePrune atomic.Int64 // they are the baseline of a new series
+	slot      atomic.Uint32 // current slot
+	elsewhere regionCounts
+	series    sync.Map // of *Series, by route
+	// slotsSincePrune counts the slots that form the idle baseline of a new series.
+	slotsSincePrune atomic.Int64
 	yield           func()
 
 	mu     sync.Mutex // guards filled, trends and the baselines; requests never take it
@@ -99,9 +100,10 @@ type Request struct {
 	In, Out int64 // bytes of the bodies
 
 	// These fields only affect Trends.
-	Rejected bool          // the client is at fault, even if Failed is set
-	Excused  bool          // its outcome says nothing about the route's health
-	Waited   time.Duration // for the upstream's response header
+	Rejected bool // the client is at fault, even if Failed is set
+	Excused  bool // its outcome says nothing about the route's health
+	// Waited is the time spent waiting for the upstream's response header.
+	Waited time.Duration
 }
 
 // Series returns the counters of a route, and creates them on first use. The baseline of

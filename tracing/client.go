@@ -23,7 +23,8 @@ import (
 const (
 	firstPause = time.Second
 	maxPause   = 5 * time.Second
-	maxAsked   = 5 * time.Minute // that a collector can ask for
+	// maxAsked is the longest pause that a collector can ask for.
+	maxAsked = 5 * time.Minute
 )
 
 const (
@@ -37,9 +38,10 @@ const (
 
 // client sends batches of spans to a collector, by HTTP or gRPC. One goroutine uses it.
 type client struct {
-	http     *http.Client
-	url      string
-	other    string        // to try if url is not found; empty = none
+	http *http.Client
+	url  string
+	// other is the URL to try if url is not found. It may be empty.
+	other    string
 	timeout  time.Duration // for one batch with its retries
 	resume   time.Time     // when the collector may be asked again
 	grpc     bool
@@ -118,7 +120,8 @@ func (c *client) export(ctx context.Context, spans message) error {
 			return err
 		}
 		asked := min(again.pause, maxAsked)
-		c.resume = time.Now().Add(max(pause, asked) + rand.N(pause/4)) // not all nodes at once
+		// The jitter keeps the nodes from retrying all at once.
+		c.resume = time.Now().Add(max(pause, asked) + rand.N(pause/4))
 		if asked > 0 && !waited {
 			// The deadline moves, or a long pause would cost the batch that met it.
 			end = c.resume.Add(c.timeout)
@@ -138,7 +141,8 @@ func (c *client) frame(m message) []byte {
 	}
 	if c.compress {
 		z := gzip.NewWriter(&b)
-		_, _ = z.Write(m) // to memory
+		// A write to memory cannot fail.
+		_, _ = z.Write(m)
 		_ = z.Close()
 	} else {
 		b.Write(m)

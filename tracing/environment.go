@@ -27,9 +27,10 @@ type settings struct {
 	valueLength int           // maximum length of an attribute, in characters
 	compress    bool
 	headers     http.Header // for the collector
-	resource    []attribute // of the node; of two with the same key, the last one counts
-	authorities string      // path of a file of PEM certificates; empty = those of the system
-	certificate string      // paths of PEM files: what the collector asks for
+	// resource has the attributes of the node. If two have the same key, the last attribute counts.
+	resource    []attribute
+	authorities string // path of a file of PEM certificates; empty = those of the system
+	certificate string // paths of PEM files: what the collector asks for
 	key         string
 	unsupported []string // variables without effect, with the reason
 }

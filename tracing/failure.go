@@ -19,7 +19,8 @@ import (
 type temporary struct {
 	error
 
-	pause time.Duration // that the collector asks for; 0 = none
+	// pause is the delay that the collector asks for, or zero.
+	pause time.Duration
 }
 
 func httpError(response *http.Response, answer []byte) error {
@@ -78,9 +79,11 @@ func grpcError(response *http.Response) error {
 
 // status is what counts here of a google.rpc.Status.
 type status struct {
-	message  string
-	mayRetry bool          // it has a google.rpc.RetryInfo,
-	pause    time.Duration // with this delay
+	message string
+	// mayRetry is true if the status has a google.rpc.RetryInfo.
+	mayRetry bool
+	// pause is the delay in that RetryInfo.
+	pause time.Duration
 }
 
 // readStatus reads as much of a status as is well-formed.

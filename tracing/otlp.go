@@ -68,7 +68,8 @@ type span struct {
 	took              time.Duration
 	attributes        []attribute
 	failed            bool
-	detail            string // of the failure
+	// detail describes the failure.
+	detail string
 }
 
 func (s span) encode(limits settings) message {

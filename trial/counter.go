@@ -49,8 +49,9 @@ const latencySteps = 16
 type Counter struct {
 	buckets [Buckets]struct{ requests, failed, refused, timed, latency atomic.Uint64 }
 
-	slowest  atomic.Int64 // of the candidate's requests in ns
-	mu       sync.Mutex   // guards examples
+	// slowest is the highest latency of the candidate's requests, in nanoseconds.
+	slowest  atomic.Int64
+	mu       sync.Mutex // guards examples
 	examples map[exampleKey]*Example
 }
 
@@ -93,7 +94,8 @@ func (c *Counter) Add(r *Request) {
 		c.keep(r, r.Outcome)
 	}
 	if slowest := c.slowest.Load(); int64(r.Latency) > slowest && c.slowest.CompareAndSwap(slowest, int64(r.Latency)) {
-		c.keep(r, Slow) // so that the last one kept is about the slowest
+		// The last slow example that is kept is then roughly the slowest request.
+		c.keep(r, Slow)
 	}
 }
 
@@ -148,8 +150,9 @@ func (c *Counter) Counts() Counts {
 
 // Counts are what clients of one node met since a step began.
 type Counts struct {
-	Buckets  [Buckets]Bucket
-	Examples []Example // of the candidate's requests, the most frequent first
+	Buckets [Buckets]Bucket
+	// Examples are requests that got the candidate, the most frequent first.
+	Examples []Example
 }
 
 // sortExamples puts the most frequent ones first.

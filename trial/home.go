@@ -48,7 +48,8 @@ type Decision struct {
 	Apply bool  // apply the change for all
 	End   *End  // without node and time
 
-	Why string // with Apply
+	// Why is the reason for Apply.
+	Why string
 }
 
 // Decide returns what becomes of the trial now. mayGrow is false while this node sees too little of
@@ -87,8 +88,9 @@ func (h *Home) Decide(now time.Time, mayGrow bool) Decision {
 }
 
 const (
-	idleAfter     = 10 * time.Second // a usual trial without requests enough ends then
-	leastRequests = 25               // of a step, with both tables; see Judge.CanTell
+	idleAfter = 10 * time.Second // a usual trial without requests enough ends then
+	// leastRequests is the least number of requests in a step, for both tables together. See Judge.CanTell.
+	leastRequests = 25
 )
 
 // isIdle reports whether a usual trial cannot be decided, because hardly anybody uses the changed routes.

@@ -3,7 +3,8 @@ package trial
 // Judge compares what clients meet with both tables during one step. It looks whenever the
 // requests have grown by a quarter, since each look is another chance for a false alarm.
 type Judge struct {
-	chance float64 // that a harmless candidate is found to do worse in this step
+	// chance is the probability that a harmless candidate is found to do worse in this step.
+	chance float64
 	expect Outcome
 
 	nodes map[uint64]Counts // the latest of each node
@@ -156,7 +157,8 @@ func (j *Judge) CanTell() bool {
 			}
 		}
 	}
-	chance := 1.0 // that the candidate has just these buckets
+	// chance is the probability that the candidate has exactly these buckets.
+	chance := 1.0
 	for i := range chosen {
 		chance *= float64(chosen-i) / float64(all-i)
 	}

@@ -21,19 +21,22 @@ type NodeState struct {
 
 // End is how a trial ended. It is final.
 type End struct {
-	Kind   EndKind       `json:"kind"`
-	Reason string        `json:"reason"` // a sentence without a full stop
-	Node   string        `json:"node"`   // that decided
-	At     time.Time     `json:"at"`     // by the clock of Node; for display only
-	After  time.Duration `json:"after"`  // since the trial began, as that node measured it
-	Share  Share         `json:"share"`  // at the end
+	Kind   EndKind `json:"kind"`
+	Reason string  `json:"reason"` // a sentence without a full stop
+	// Node is the node that decided.
+	Node  string        `json:"node"`
+	At    time.Time     `json:"at"`    // by the clock of Node; for display only
+	After time.Duration `json:"after"` // since the trial began, as that node measured it
+	Share Share         `json:"share"` // at the end
 
-	Version string `json:"version,omitempty"` // of the table with the change in it, if it was applied
+	// Version is the version of the table that contains the change, if the change was applied.
+	Version string `json:"version,omitempty"`
 
 	// What clients met in the last step. Empty if nothing was compared.
-	Candidate Figures   `json:"candidate,omitzero"`
-	Current   Figures   `json:"current,omitzero"`
-	Examples  []Example `json:"examples,omitempty"` // of requests that did worse
+	Candidate Figures `json:"candidate,omitzero"`
+	Current   Figures `json:"current,omitzero"`
+	// Examples are requests that did worse.
+	Examples []Example `json:"examples,omitempty"`
 }
 
 // EndKind says how a trial ended.
@@ -80,5 +83,6 @@ type Example struct {
 	Route     string  `json:"route"`
 	Error     string  `json:"error,omitempty"` // code of the gateway's error, or the status
 	RequestID string  `json:"request_id"`
-	Count     uint64  `json:"count"` // of requests alike
+	// Count is the number of similar requests.
+	Count uint64 `json:"count"`
 }

@@ -28,7 +28,8 @@ const reportFormat = 1
 // Encode encodes r in at most MaxReport bytes. Examples that do not fit are left out.
 func (r *Report) Encode() []byte {
 	var b []byte
-	for halved := 0; ; halved++ { // after billions of requests; rates stay the same
+	// The counts are halved only after billions of requests. Their ratios stay the same.
+	for halved := 0; ; halved++ {
 		b = append(make([]byte, 0, MaxReport), reportFormat)
 		b = binary.LittleEndian.AppendUint64(b, r.Trial)
 		b = binary.LittleEndian.AppendUint64(b, r.Node)

@@ -17,7 +17,8 @@ const (
 // keeps it as the share grows. The zero Split gives it to nobody.
 type Split struct {
 	seed uint64
-	size uint64 // of a bucket; all hashes together are 1<<64
+	// size is the number of hashes in a bucket, out of 1<<64.
+	size uint64
 }
 
 // Split returns the split of t at a share.

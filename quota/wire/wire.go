@@ -41,9 +41,10 @@ const (
 )
 
 const (
-	version   = 1
-	maxCount  = 1 << 40 // tokens since the last acknowledged report; more is invalid
-	maxAmount = 1 << 50 // of thousandths
+	version  = 1
+	maxCount = 1 << 40 // tokens since the last acknowledged report; more is invalid
+	// maxAmount bounds amounts, which are encoded in thousandths.
+	maxAmount = 1 << 50
 	maxSeq    = 1 << 60
 	maxDeny   = int64(time.Hour / time.Millisecond)
 )
@@ -87,8 +88,10 @@ const (
 	KindHolding
 	kindStanding // a REPORT with Standing; it is decoded as KindReport
 
-	kindMask     = 0x0f
-	flagStarving = 0x10 // in REPORT: starving; in LEASE: saturated; in INQUIRY: recall; in HANDOVER: partial; in HOLDING: has left; in LEAVING: may lack counts
+	kindMask = 0x0f
+	// flagStarving means "starving" in REPORT, "saturated" in LEASE, "recall" in INQUIRY, "partial" in HANDOVER, "has
+	// left" in HOLDING, and "may lack counts" in LEAVING.
+	flagStarving = 0x10
 	flagClaim    = 0x20 // in LEASE: crowded; in HANDOVER: refunded follows
 	flagEntryID  = 0x40 // in LEASE: the level is exact
 	flagUnknown  = 0x80
@@ -117,8 +120,9 @@ type Report struct {
 
 // A Grant is the message LEASE or RELEASED, a home's answer to a report.
 type Grant struct {
-	Key        uint64
-	Seq, Count int64         // of the report; usage up to Count is charged
+	Key uint64
+	// Seq and Count are copied from the report. Usage up to Count is charged.
+	Seq, Count int64
 	Tokens     float64       // leased at once; negative = part of a debt
 	Rate       float64       // leased, tokens/s or slots
 	Deny       time.Duration // deny requests for this time
@@ -142,9 +146,10 @@ type Grant struct {
 // former home sends it to the new one. For a long quota, Seq is what the sender has charged in total.
 // For a concurrency limit, Missing is the number of slots that the sender itself holds.
 type Handover struct {
-	Key     uint64
-	Limit   uint64
-	Seq     int64 // the same when the message is repeated
+	Key   uint64
+	Limit uint64
+	// Seq stays the same when the message is repeated.
+	Seq     int64
 	Missing float64
 
 	// IsPartial means that more tokens may be missing than the sender knows of. The new home charges the handover,

@@ -64,10 +64,12 @@ func (a *Audit[R]) Bypasses(protected, others []*Route[R]) iter.Seq[Bypass[R]] {
 type rival[R any] struct {
 	*Match[R]
 	hosts []string
-	start string      // the result of Match.beginning
-	texts []fixedText // of the pattern; nil until they are needed
+	start string // the result of Match.beginning
+	// texts are the fixed texts of the pattern. They are nil until they are needed.
+	texts []fixedText
 
-	anchored *rival[R] // with the pattern after a leading .*; nil until it is needed
+	// anchored is this rival with the pattern that follows a leading .*. It is nil until it is needed.
+	anchored *rival[R]
 }
 
 // rivalList is sorted by the beginnings of the paths. Rivals with the same beginning are in the order in which they are

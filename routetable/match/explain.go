@@ -13,7 +13,8 @@ type Evaluation[R any] struct {
 	*Match[R]
 	Passed []string
 	Failed []string
-	Lost   string // if all hold, but those of a match with higher precedence, too: why it has that
+	// Lost says why another match takes precedence, if the conditions of both matches hold.
+	Lost string
 
 	host       string // most specific host pattern that matches; empty = none
 	missed     int    // 2 if the host does not match, plus 1 if the path does not

@@ -36,10 +36,11 @@ type Store struct {
 
 	merging sync.Mutex // held by Merge, so that data sent by several peers at once is parsed once
 
-	mu         sync.Mutex // guards the fields below
-	state      *state     // replaced on each change, never modified
-	served     *state     // that current is compiled from; the same as state, unless gate makes a table wait
-	gate       Gate       // nil = no table waits
+	mu    sync.Mutex // guards the fields below
+	state *state     // replaced on each change, never modified
+	// served is the state from which current is compiled. It equals state, unless gate makes a table wait.
+	served     *state
+	gate       Gate // nil = no table waits
 	unsent     []*changeset
 	needsDelta bool // there is a change that is not in unsent, so peers must fetch a delta
 	dropped    []*entry

@@ -86,7 +86,8 @@ func (o *outline) emptyKeys(spec *routetable.Spec) (lists, blanks []string) {
 		return []string{"routes"}, nil
 	}
 	for _, kind := range none {
-		if kind != routetable.KindSetting { // to have none it is enough to leave out the key
+		// To remove a setting, it is enough to leave out its key.
+		if kind != routetable.KindSetting {
 			lists = append(lists, listKey(kind))
 		}
 	}

@@ -118,9 +118,10 @@ type treeBuilder struct {
 	env         func(name string) (string, bool)
 	openAliases []*yaml.Node // aliases that are being followed, to find loops
 	nodes       int
-	maxNodes    int    // of YAML, counted after following aliases
-	lastKey     string // the key whose value is read next
-	problems    routetable.Problems
+	// maxNodes bounds the YAML nodes, which are counted after following aliases.
+	maxNodes int
+	lastKey  string // the key whose value is read next
+	problems routetable.Problems
 
 	noChildren *children // shared by all nodes without children
 	overflow   *node     // returned for all values above the limit

@@ -34,10 +34,12 @@ type Peer struct {
 	hasFailed   bool   // it has failed, and not left since
 	isReclaimed bool   // it has failed, and its share has returned to the other nodes: see reclaimShares
 
-	leftAt        time.Duration // when it left as a live node; zero if it was removed after a failure
-	backBy        time.Duration // it has left in good order, and may be restarting until then
-	retired       bool          // this incarnation has announced that it leaves
-	mayLackCounts bool          // that announcement did not come with all handovers
+	leftAt time.Duration // when it left as a live node; zero if it was removed after a failure
+	// backBy is the time until which a peer that has left gracefully may be restarting.
+	backBy  time.Duration
+	retired bool // this incarnation has announced that it leaves
+	// mayLackCounts is true if the peer has retired without sending all handovers.
+	mayLackCounts bool
 
 	silence
 	calls

@@ -13,11 +13,13 @@ type silence struct {
 	silent  bool          // it stopped reporting or answering, and was not heard since
 	heardAt time.Duration // when the last datagram of its present process arrived, or zero
 
-	unanswered      int           // reports sent since its last answer
-	unansweredSince time.Duration // when the first of them was sent
+	unanswered int // reports sent since its last answer
+	// unansweredSince is when the first unanswered report was sent.
+	unansweredSince time.Duration
 	avoidUntil      time.Duration // other nodes stand in for it until then
 
-	pings    int           // that the watch has sent since heardAt
+	// pings counts the pings that the watch has sent since heardAt.
+	pings    int
 	pingedAt time.Duration // zero if it was never pinged
 }
 

@@ -19,7 +19,8 @@ type View struct {
 	Draining []*Peer // they have left, but were running a moment ago, and may still serve requests
 	Retired  bool    // this node is not among the live nodes, because it leaves
 
-	LastChangeAt  time.Duration // of Live
+	// LastChangeAt is when Live last changed.
+	LastChangeAt  time.Duration
 	LastFailureAt time.Duration // when a node last failed, or returned after that
 	MetOthersAt   time.Duration // when this process first knew another live node, or zero
 
@@ -27,7 +28,8 @@ type View struct {
 	WasAlone bool // this node knew no other node, so it has just joined
 	Departed []ID // nodes that are no longer live
 
-	selfIndex  int   // in Live, or -1
+	// selfIndex is the index of this node in Live, or -1.
+	selfIndex  int
 	counted    int   // Known, without the census of other nodes
 	hasFailed  bool  // a node is listed as failed, even if it no longer counts
 	restarting *Peer // see findRestarting; nil while all nodes can be reached
@@ -184,7 +186,8 @@ func (v *View) ChangesInOrder(now time.Duration) bool {
 
 // Differences returns the nodes that are in only one of a and b.
 func Differences(a, b []*Peer) (changed []*Peer) {
-	if slices.Equal(a, b) { // as nearly always; the rest takes as long as the square of a large mesh
+	// The lists are nearly always equal. The comparison below takes quadratic time.
+	if slices.Equal(a, b) {
 		return nil
 	}
 	for _, pair := range [][2][]*Peer{{a, b}, {b, a}} {

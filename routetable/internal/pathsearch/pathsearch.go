@@ -12,8 +12,10 @@ import (
 
 // The number of combined states can be exponential, so the work is bounded. A step is one visit of an instruction.
 const (
-	maxSteps      = 1 << 20 // of one search; patterns of real configurations need a tenth of that
-	maxTotalSteps = 1 << 24 // of a Search, which then has used a fraction of a second
+	// maxSteps bounds one search. Patterns of real configurations need a tenth of that.
+	maxSteps = 1 << 20
+	// maxTotalSteps bounds all work of a Search, to a fraction of a second.
+	maxTotalSteps = 1 << 24
 )
 
 // alphabet has the characters of canonical paths. Of the characters that no pattern tells apart, a result has the first.
