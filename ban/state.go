@@ -41,7 +41,8 @@ func (l *List) Delta(now time.Time, digest []byte) ([]byte, error) {
 
 // Changes implements gossip.State with the current time as an argument.
 func (l *List) Changes(now time.Time, limit int) (data []byte, oversized bool) {
-	data, oversized = l.bans.Changes(limit * 4 / 5) // an entry takes at least 20 bytes, its remaining time at most 5 more
+	// An entry takes at least 20 bytes, and its remaining time at most 5 more.
+	data, oversized = l.bans.Changes(limit * 4 / 5)
 	return l.withRemaining(now, data), oversized
 }
 

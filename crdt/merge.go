@@ -37,7 +37,8 @@ func (m *Map) MergeIf(data []byte, keep func(Entry) bool) (changed []string, err
 	steps := 0
 	for _, key := range slices.Sorted(maps.Keys(in.entries)) {
 		e := in.entries[key]
-		if old, ok := m.entries[key]; (!ok || e.supersedes(old)) && !m.seen.has(e.id) { // another merge may have run meanwhile
+		// Another merge may have run meanwhile.
+		if old, ok := m.entries[key]; (!ok || e.supersedes(old)) && !m.seen.has(e.id) {
 			if e.id == (writeID{}) {
 				e.id = m.nextID()
 			}

@@ -157,5 +157,6 @@ func (b Breaker) Close(now time.Time) Breaker {
 		b.Failures = 0
 		return b
 	}
-	return Breaker{Openings: b.Openings, Rest: min(b.Rest, now.Sub(b.OpenedAt)), ClosedAt: now} // a background probe may close it early
+	// A background probe may close the breaker early.
+	return Breaker{Openings: b.Openings, Rest: min(b.Rest, now.Sub(b.OpenedAt)), ClosedAt: now}
 }

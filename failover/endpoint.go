@@ -371,7 +371,8 @@ const ewmaDecay = 10 * time.Second
 func (p *peakEWMA) at(now int64) float64 {
 	v := math.Float64frombits(p.bits.Load())
 	if age := now - p.seen.Load(); v > 0 && age > int64(time.Second) {
-		v *= math.Exp(-float64(age) / float64(ewmaDecay)) // otherwise one slow response could keep requests away for ever
+		// Without the decay, one slow response could keep requests away for ever.
+		v *= math.Exp(-float64(age) / float64(ewmaDecay))
 	}
 	return v
 }

@@ -89,7 +89,8 @@ func (e *Endpoint) ProbeDone(now time.Time, kind Kind) {
 // again, so if that was the problem, the next failure opens the breaker at once. The caller holds e.mu.
 func (e *Endpoint) closeAfterProbe(now time.Time, reason ProbeReason) {
 	gate := e.gate.Load()
-	if gate&gateBreaker == 0 || (gate&gateReached != 0 && reason == ProbeRecovering) { // that probe only looks for refusals
+	// A probe for ProbeRecovering only looks for refusals.
+	if gate&gateBreaker == 0 || (gate&gateReached != 0 && reason == ProbeRecovering) {
 		return
 	}
 	next := e.breaker.Close(now)

@@ -165,7 +165,8 @@ func (s *Store) due(now time.Time, view View, name string) (at time.Time, own bo
 		at = later(at, c.Renew)
 	}
 	o := s.lastOrder(now, name)
-	arriving := o.Running || (o.succeeded() && c.Ordered.Before(o.Begun)) // the certificate may still be on its way here
+	// The certificate may still be on its way here.
+	arriving := o.Running || (o.succeeded() && c.Ordered.Before(o.Begun))
 	if arriving && o.Node != view.Self && slices.Contains(view.Nodes, o.Node) {
 		at = later(at, o.Begun.Add(MaxOrderTime))
 	}

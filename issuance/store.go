@@ -289,7 +289,8 @@ func (s *Store) Abandon(self string, inProgress func(name string) bool) (changed
 func (s *Store) Succeed(self, name string, c Certificate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(certificateKind, name, encode(c)) // first, so that it is on its way before others see that the order has ended
+	// The certificate is written first, so that it is on its way before other nodes see that the order has ended.
+	s.put(certificateKind, name, encode(c))
 	s.put(orderKind, name, encode(Order{Node: self, Begun: c.Ordered}))
 }
 

@@ -135,8 +135,10 @@ func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *ke
 	pool := fullKeyPool(now, l)
 	if claim > 0 || mesh.standIn || !mesh.noRecentFailure {
 		pool.startRecovery().oldLeasesUntil = now + leaseTTL
-		pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known) // nodes may admit their initial tokens without an answer
-		if mesh.standIn || mesh.liveFraction < 1 {                        // the other home may have given out the whole burst, and may still run
+		// Nodes may admit their initial tokens without an answer.
+		pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known)
+		// The other home may have given out the whole burst, and may still run.
+		if mesh.standIn || mesh.liveFraction < 1 {
 			pool.bucket.tokens = min(pool.bucket.tokens, l.mostGuessed(mesh.known))
 		}
 	}

@@ -147,7 +147,8 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 			pool.noteMove(now)
 		}
 		hs.chargeLeases(k, pool)
-		if _, ok := hs.unrecorded[k]; ok && !hs.wallClock.wallTime.IsZero() { // a later record would include the new home's use
+		// A later record would include the new home's use.
+		if _, ok := hs.unrecorded[k]; ok && !hs.wallClock.wallTime.IsZero() {
 			hs.newRecord(now, hs.wallClock.at(now), k)
 		}
 		handover.refunded = hs.refunded(now, k, pool)
@@ -171,7 +172,8 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 	}
 	handover.seq = hs.nextHandoverSeq(now)
 	leased := pool.leasedTokens(now, mesh.changesInOrder)
-	if mesh.changesInOrder && leased > max(1, pool.limit.mostGuessed(1)) { // the holders must report to the new home first
+	// The holders must report to the new home first.
+	if mesh.changesInOrder && leased > max(1, pool.limit.mostGuessed(1)) {
 		handover.isPartial = true
 	}
 	handover.missing = pool.capacity() - pool.bucket.tokens - leased

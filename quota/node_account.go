@@ -42,7 +42,8 @@ func (e *entry) account(now time.Duration, a *lockedAsk, charge Charge, members 
 		return 0
 	}
 	e.lastRequest = now
-	e.demand.add(now, 1, members.period) // charging needs no leased tokens, but the home has to be asked again and again
+	// Charging needs no leased tokens, but the demand keeps the node asking the home.
+	e.demand.add(now, 1, members.period)
 	if charge == ChargeAlways {
 		e.spend(a.cost)
 		return a.cost

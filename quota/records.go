@@ -272,7 +272,8 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 		r.At = wallTime
 	}
 	taken := r.taken(wallTime, l)
-	if taken == 0 && !slices.ContainsFunc(hs.records[r.Key], func(o Record) bool { return o.sameHome(&r) }) { // a refund can end a record
+	// An empty record counts if it replaces an earlier record, which a refund has then ended.
+	if taken == 0 && !slices.ContainsFunc(hs.records[r.Key], func(o Record) bool { return o.sameHome(&r) }) {
 		return false
 	}
 	if now < catchUpTime && r.At.Before(wallTime.Add(-now)) {
@@ -285,7 +286,8 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 		pool.fillPool(now, pool.budget(&mesh))
 		left := pool.bucket.tokens - min(taken, float64(r.Charged-old.Charged))
 		pool.bucket.tokens = max(0, left)
-		if rec := pool.recovering; rec != nil && left < 0 { // after a partition, records arrive before the reserve returns
+		// After a partition, records arrive before the reserve returns.
+		if rec := pool.recovering; rec != nil && left < 0 {
 			rec.reserved = max(0, rec.reserved+left)
 		}
 	}

@@ -72,7 +72,8 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve + pool.sharesOutsideBudget(&mesh)
 	needed, unmet := pool.slotNeeds()
-	if mesh.fractionRising && unmet == 0 { // the budget still leaves out the shares of the nodes that have just returned
+	// While the fraction rises, the budget still leaves out the shares of the nodes that have just returned.
+	if mesh.fractionRising && unmet == 0 {
 		room = float64(pool.limit.Slots) - pool.recovery().silentRate - reserve
 	}
 	if pool.leasedRate+unmet <= room { // the free slots are enough

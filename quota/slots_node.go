@@ -154,7 +154,8 @@ func (s *slotLease) fillReport(r *wire.Report, e *entry) {
 	if e.limit.queues() {
 		r.Demand = float64(want)
 	}
-	if (e.demand.rate > 0 || e.limit.Hold == 0) && !s.crowded { // without a wait, only a spare slot admits the next request
+	// Without a wait, only a spare slot admits the next request.
+	if (e.demand.rate > 0 || e.limit.Hold == 0) && !s.crowded {
 		want += max(1, s.peak/4)
 	}
 	want = max(want, s.share)

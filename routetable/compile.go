@@ -137,7 +137,8 @@ func (c *compiler) assignIndexes() {
 func (c *compiler) sameReferences(r *Route) bool {
 	upstream := func(name string) bool { return c.serviceByName[name] == c.old.serviceByName[name] }
 	return r.isTCP(c.tcpListeners) == r.isTCP(c.old.tcpListeners) &&
-		upstream(r.Upstream) && !slices.ContainsFunc(r.mirrors(), func(m Mirror) bool { return !upstream(m.Upstream) }) &&
+		upstream(r.Upstream) &&
+		!slices.ContainsFunc(r.mirrors(), func(m Mirror) bool { return !upstream(m.Upstream) }) &&
 		!slices.ContainsFunc(r.Split, func(s Split) bool { return !upstream(s.Upstream) }) &&
 		!slices.ContainsFunc(r.ErrorPages, func(p ErrorPage) bool { return !upstream(p.Upstream) }) &&
 		!slices.ContainsFunc(r.Limits, func(name string) bool { return c.limitByName[name] != c.old.limitByName[name] })

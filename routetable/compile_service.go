@@ -88,7 +88,8 @@ func compileUpstream(u *Upstream) *Service {
 		s.Regions = f.Regions
 		s.Direct = f.Via == "direct"
 	}
-	s.Failover = s.Failover && (s.OnDemand == nil || s.Direct) // gateways of other regions find nothing that runs, either
+	// The gateways of other regions would not find a running on-demand service either.
+	s.Failover = s.Failover && (s.OnDemand == nil || s.Direct)
 	if s.Failover && s.Balance != ConsistentHash && protocol != TCP {
 		s.ErrorPercent = defaultErrorPercent
 		if u.Failover != nil {

@@ -111,7 +111,8 @@ func (ps Problems) Errors() Problems { return ps.bySeverity(Error) }
 func (ps Problems) Warnings() Problems { return ps.bySeverity(Warning) }
 
 func (ps Problems) bySeverity(s Severity) Problems {
-	if !slices.ContainsFunc(ps, func(p Problem) bool { return p.Severity != s }) { // avoids a copy in the usual case; the list may be very long
+	// This avoids a copy in the usual case. The list may be very long.
+	if !slices.ContainsFunc(ps, func(p Problem) bool { return p.Severity != s }) {
 		return slices.Clip(ps)
 	}
 	var out Problems

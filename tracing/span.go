@@ -101,19 +101,31 @@ func requestAttributes(r *telemetry.Record) []attribute {
 		failed = cmp.Or(r.Error, strconv.Itoa(r.Status))
 	}
 	return withoutEmpty([]attribute{
-		method(string(r.Method)), originalMethod(string(r.Method)),
-		text("url.scheme", scheme), text("url.path", r.Path), text("url.query", redactQuery(string(r.Query))),
-		text("server.address", r.Host), number("server.port", portOf(string(r.Authority), scheme)), text("client.address", r.Client.String()),
+		method(string(r.Method)),
+		originalMethod(string(r.Method)),
+		text("url.scheme", scheme),
+		text("url.path", r.Path),
+		text("url.query", redactQuery(string(r.Query))),
+		text("server.address", r.Host),
+		number("server.port", portOf(string(r.Authority), scheme)),
+		text("client.address", r.Client.String()),
 		text("network.protocol.version", strings.TrimPrefix(r.Protocol, "HTTP/")),
-		number("http.response.status_code", r.Status), number("http.response.body.size", r.Out), number("http.request.body.size", r.In),
+		number("http.response.status_code", r.Status),
+		number("http.response.body.size", r.Out),
+		number("http.request.body.size", r.In),
 		text("error.type", failed),
 		text("http.route", r.Route),
-		text("meshgw.request_id", r.RequestID), text("meshgw.listener", r.Listener),
-		text("meshgw.route", r.Route), number("meshgw.routes_version", r.Version),
-		text("meshgw.upstream", r.Upstream), text("meshgw.tenant", r.Tenant),
-		text("meshgw.priority", r.Priority), text("meshgw.limit", r.Limit),
+		text("meshgw.request_id", r.RequestID),
+		text("meshgw.listener", r.Listener),
+		text("meshgw.route", r.Route),
+		number("meshgw.routes_version", r.Version),
+		text("meshgw.upstream", r.Upstream),
+		text("meshgw.tenant", r.Tenant),
+		text("meshgw.priority", r.Priority),
+		text("meshgw.limit", r.Limit),
 		text("meshgw.error", r.Error),
-		text("meshgw.via", r.FromNode), text("meshgw.via_region", r.FromRegion),
+		text("meshgw.via", r.FromNode),
+		text("meshgw.via_region", r.FromRegion),
 	})
 }
 
@@ -128,11 +140,18 @@ func attemptAttributes(r *telemetry.Record, i int) []attribute {
 	}
 	host, port := address(a.Endpoint)
 	return withoutEmpty([]attribute{
-		method(string(r.Method)), originalMethod(string(r.Method)),
-		text("server.address", host), number("server.port", port), text("url.full", attemptURL(r, i)),
-		number("http.response.status_code", a.Status), number("http.request.resend_count", i), text("error.type", failed),
-		text("meshgw.upstream", r.Upstream), text("meshgw.endpoint", a.Endpoint),
-		text("meshgw.served_region", a.Region), text("meshgw.outcome", a.Outcome),
+		method(string(r.Method)),
+		originalMethod(string(r.Method)),
+		text("server.address", host),
+		number("server.port", port),
+		text("url.full", attemptURL(r, i)),
+		number("http.response.status_code", a.Status),
+		number("http.request.resend_count", i),
+		text("error.type", failed),
+		text("meshgw.upstream", r.Upstream),
+		text("meshgw.endpoint", a.Endpoint),
+		text("meshgw.served_region", a.Region),
+		text("meshgw.outcome", a.Outcome),
 	})
 }
 

@@ -36,7 +36,8 @@ func WithDelimiters(pattern string) string {
 // delimitersOf returns the delimiters whose escapes a part of a pattern stands for.
 func delimitersOf(part string) string {
 	isClass := part[0] == '[' && part[1] != '^'
-	isEscape := strings.HasPrefix(strings.TrimPrefix(part, `\`), "%") && !strings.ContainsAny(part[len(part)-1:], "*+?{") // a repetition applies only to the last digit
+	// A repetition applies only to the last digit.
+	isEscape := strings.HasPrefix(strings.TrimPrefix(part, `\`), "%") && !strings.ContainsAny(part[len(part)-1:], "*+?{")
 	if !isClass && !isEscape {
 		return ""
 	}

@@ -104,7 +104,8 @@ func (m *Match[R]) Groups(path []byte) []int {
 	if m.regex == nil {
 		return nil
 	}
-	if found := m.written.FindSubmatchIndex(path); found != nil { // a class with % must not take the colon of ([a-z%]+):(.*)
+	// A class with % must not take the colon of ([a-z%]+):(.*).
+	if found := m.written.FindSubmatchIndex(path); found != nil {
 		return found
 	}
 	return m.regex.FindSubmatchIndex(path)
@@ -184,7 +185,8 @@ func (c *Conditions) admitFields(fields Fields) bool {
 
 // contains reports whether have is in want. An empty want accepts everything.
 func contains[T string | []byte](want []string, have T) bool {
-	return len(want) == 0 || slices.ContainsFunc(want, func(w string) bool { return w == string(have) }) // Contains would copy have
+	// slices.Contains would copy have.
+	return len(want) == 0 || slices.ContainsFunc(want, func(w string) bool { return w == string(have) })
 }
 
 func hasHeaders(fields Fields, want []Value) bool {

@@ -114,7 +114,8 @@ func (s *state) spec() *routetable.Spec {
 		if e.object == nil {
 			continue
 		}
-		if o, err := objects.read(e.Kind, e.data); err == nil { // parsed again, because the caller may modify the objects
+		// The object is parsed again, because the caller may modify it.
+		if o, err := objects.read(e.Kind, e.data); err == nil {
 			spec.Add(o)
 		}
 	}

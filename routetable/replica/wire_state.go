@@ -55,7 +55,8 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 		var current []byte
 		at := 0
 		for i, w := range c.writes {
-			if at == len(s.entries) || s.entries[at] != w.entry { // the writes of a whole file follow each other: no search
+			// The writes of a whole file follow each other, so they need no search.
+			if at == len(s.entries) || s.entries[at] != w.entry {
 				at, _ = s.entries.find(w.ID)
 			}
 			if at < len(s.entries) && s.entries[at] == w.entry {

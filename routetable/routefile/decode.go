@@ -156,6 +156,7 @@ func (d *decoder) fieldsOf(t reflect.Type) []field {
 	if fields, known := d.fields[t]; known {
 		return fields
 	}
+	nestedKinds := []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Struct}
 	var fields []field
 	for f := range t.Fields() {
 		fields = append(fields, field{
@@ -164,7 +165,7 @@ func (d *decoder) fieldsOf(t reflect.Type) []field {
 			nonZero:  isNumber(f.Type) && !required(f),
 			or:       f.Tag.Get("or"),
 			typ:      f.Type,
-			isNested: slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Struct}, f.Type.Kind()),
+			isNested: slices.Contains(nestedKinds, f.Type.Kind()),
 		})
 	}
 	if d.fields == nil {

@@ -150,7 +150,8 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 		return root, g.problems
 	}
 	entries, colons := countSeparators(data)
-	if max(entries, colons) > maxValues { // the YAML parser allocates some hundred bytes per value, before values can be counted
+	// The YAML parser allocates some hundred bytes per value, before values can be counted.
+	if max(entries, colons) > maxValues {
 		return nil, routetable.Problems{file.problem(1, 1, "", "more than %d values", maxValues)}
 	}
 	g.maxNodes = min(max(entries+colons, maxAliased), maxValues)

@@ -42,7 +42,10 @@ var dialects = []dialect{
 		},
 		headers: []string{"http_"},
 		queries: []string{"arg_"},
-		others:  []string{"connection_", "cookie_", "geoip", "proxy_", "realip_", "remote_", "request_", "sent_http_", "server_", "ssl_", "time_", "upstream_"},
+		others: []string{
+			"connection_", "cookie_", "geoip", "proxy_", "realip_", "remote_",
+			"request_", "sent_http_", "server_", "ssl_", "time_", "upstream_",
+		},
 	},
 	{
 		proxy:  "Caddy",
@@ -59,7 +62,10 @@ var dialects = []dialect{
 		},
 		headers: []string{"header.", "http.request.header.", ">"},
 		queries: []string{"query.", "http.request.uri.query."},
-		others:  []string{"cookie.", "env.", "err.", "http.", "labels.", "path.", "re.", "remote_", "rp.", "time.", "tls_", "upstream_", "vars."},
+		others: []string{
+			"cookie.", "env.", "err.", "http.", "labels.", "path.", "re.",
+			"remote_", "rp.", "time.", "tls_", "upstream_", "vars.",
+		},
 	},
 	{
 		proxy:  "HAProxy",
