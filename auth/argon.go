@@ -60,7 +60,12 @@ func (h *argonHash) check() error {
 	case len(h.sum) < minArgonSize || len(h.sum) > maxArgonSize:
 		return errHash
 	case h.memory > maxArgonMemory || h.passes > maxArgonPasses || h.lanes > maxArgonLanes:
-		return fmt.Errorf("the cost of the argon2id hash is too high: the maximum is m=%d,t=%d,p=%d", maxArgonMemory, maxArgonPasses, maxArgonLanes)
+		return fmt.Errorf(
+			"the cost of the argon2id hash is too high: the maximum is m=%d,t=%d,p=%d",
+			maxArgonMemory,
+			maxArgonPasses,
+			maxArgonLanes,
+		)
 	}
 	return nil
 }

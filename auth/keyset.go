@@ -65,7 +65,10 @@ func ParseKeySet(data []byte) (*KeySet, error) {
 	case err == nil && set["keys"] == nil && set["kty"] != nil:
 		list = []json.RawMessage{text} // a single key
 	case err == nil && set["keys"] == nil && set["jwks_uri"] != nil:
-		return nil, fmt.Errorf("key set: this is the discovery document of the issuer: the key set is at its jwks_uri, %.200s", set["jwks_uri"])
+		return nil, fmt.Errorf(
+			"key set: this is the discovery document of the issuer: the key set is at its jwks_uri, %.200s",
+			set["jwks_uri"],
+		)
 	case err != nil || json.Unmarshal(set["keys"], &list) != nil:
 		return nil, errors.New(`key set: not a JSON Web Key Set: expected {"keys": [...]}`)
 	}
@@ -119,7 +122,9 @@ func parseKey(data []byte) (key, error) {
 	}
 	var parsed jose.JSONWebKey
 	if parsed.UnmarshalJSON(data) != nil {
-		return key{}, errors.New("expected kty RSA with n and e, EC with crv, x and y, or OKP with crv Ed25519 and x, all of them texts, and numbers in base64url")
+		return key{}, errors.New(
+			"expected kty RSA with n and e, EC with crv, x and y, or OKP with crv Ed25519 and x, all of them texts, and numbers in base64url",
+		)
 	}
 	k := key{id: parsed.KeyID, algorithm: algorithmOf(parsed.Algorithm), public: parsed.Key}
 	switch {

@@ -21,7 +21,9 @@ const (
 
 var (
 	errSecretText = fmt.Errorf("expected a shared secret, which is one line of up to %d bytes of text", maxSharedSecret)
-	errPublicKey  = errors.New("expected a shared secret, got a key or certificate: anyone who has a public key could sign tokens with it, so use jwks instead")
+	errPublicKey  = errors.New(
+		"expected a shared secret, got a key or certificate: anyone who has a public key could sign tokens with it, so use jwks instead",
+	)
 )
 
 // SharedSecret is the key with which an issuer signs tokens by HMAC.
@@ -89,7 +91,10 @@ func (s SharedSecret) Weakness() string {
 	if len(s) >= strongSecret {
 		return ""
 	}
-	return fmt.Sprintf("the shared secret is shorter than %d bytes, so anyone who has a token may be able to guess it", strongSecret)
+	return fmt.Sprintf(
+		"the shared secret is shorter than %d bytes, so anyone who has a token may be able to guess it",
+		strongSecret,
+	)
 }
 
 // KeySet returns a key set that verifies the tokens that were signed with s.

@@ -168,7 +168,12 @@ const (
 // visitClaims visits the members of a JSON object, and those of nested objects, with their dotted paths. It skips a
 // member and its contents unless isWanted accepts the path. A name that itself has dots is visited after the nested
 // claim of the same path, which it replaces.
-func visitClaims(prefix string, members map[string]json.RawMessage, isWanted func(path string) bool, visit func(path string, value json.RawMessage)) {
+func visitClaims(
+	prefix string,
+	members map[string]json.RawMessage,
+	isWanted func(path string) bool,
+	visit func(path string, value json.RawMessage),
+) {
 	for _, name := range slices.Sorted(maps.Keys(members)) { // so that "a.b" comes after "a"
 		path := prefix + name
 		if !isWanted(path) {

@@ -64,7 +64,11 @@ func (s seenWrites) add(writer, version, until uint64, add span) {
 	for ; to < len(log.spans) && log.spans[to].first <= add.last+1; to++ {
 		add = span{min(add.first, log.spans[to].first), max(add.last, log.spans[to].last)}
 	}
-	s[writer] = writerLog{newest: max(log.newest, version), until: max(log.until, until), spans: slices.Replace(log.spans, from, to, add)}
+	s[writer] = writerLog{
+		newest: max(log.newest, version),
+		until:  max(log.until, until),
+		spans:  slices.Replace(log.spans, from, to, add),
+	}
 }
 
 // addAll adds the writes of other.

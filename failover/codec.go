@@ -69,7 +69,13 @@ func AppendLoads(b []byte, l Loads) []byte {
 	})
 }
 
-func appendReport(b []byte, incarnation uint32, region string, items int, encode func(i int, item []byte) []byte) []byte {
+func appendReport(
+	b []byte,
+	incarnation uint32,
+	region string,
+	items int,
+	encode func(i int, item []byte) []byte,
+) []byte {
 	const itemHead = 5 // the most that precedes an item: tag and length, in bytes
 	b = protofields.Message{1: &incarnation, 2: &region}.Append(b, maxText)
 	var item []byte
@@ -106,7 +112,10 @@ func DecodeLoads(b []byte) (l Loads, err error) {
 	return l, nil
 }
 
-func decodeReport[T any](b []byte, fieldsOf func(*T) protofields.Message) (incarnation uint32, region string, items []T, err error) {
+func decodeReport[T any](
+	b []byte,
+	fieldsOf func(*T) protofields.Message,
+) (incarnation uint32, region string, items []T, err error) {
 	var item T
 	head := protofields.Message{1: &incarnation, 2: &region}
 	fields := fieldsOf(&item)

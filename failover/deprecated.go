@@ -106,7 +106,12 @@ func Moved(told, now []Load) bool { return WorthSending(told, now) }
 // Deprecated: use SplitByRegion.
 //
 //go:fix inline
-func Divide(now time.Time, demand Demand, regions []Region, holds map[string]RegionRecovery) (RegionSplit, map[string]RegionRecovery) {
+func Divide(
+	now time.Time,
+	demand Demand,
+	regions []Region,
+	holds map[string]RegionRecovery,
+) (RegionSplit, map[string]RegionRecovery) {
 	return SplitByRegion(now, demand, regions, holds)
 }
 

@@ -22,14 +22,22 @@ func (v *View) ReportsOn(now time.Time, upstream, url, region string, interval t
 
 // ReportsOnAddress is ReportsOn for one of the addresses that the URL's host name
 // resolves to.
-func (v *View) ReportsOnAddress(now time.Time, upstream, url, address, region string, interval time.Duration) EndpointReports {
+func (v *View) ReportsOnAddress(
+	now time.Time,
+	upstream, url, address, region string,
+	interval time.Duration,
+) EndpointReports {
 	nodes := v.nodesOf(region)
 	if len(nodes.peers) == 0 {
 		nodes = v.nodesOf(v.self.Region)
 	}
 	key := endpointHash(upstream, url)
 	checkers := firstByHash(nodes.ids, nodes.hashes, key)
-	h := EndpointReports{Self: v.self.ID, Checkers: make([]string, len(checkers)), Witnesses: make([]NodeReport, 0, 2*MaxCheckers)}
+	h := EndpointReports{
+		Self:      v.self.ID,
+		Checkers:  make([]string, len(checkers)),
+		Witnesses: make([]NodeReport, 0, 2*MaxCheckers),
+	}
 	add := func(i int) {
 		p := &nodes.peers[i]
 		verdict := p.Verdicts.on(upstream, url, address)

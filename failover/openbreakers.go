@@ -25,7 +25,12 @@ const (
 )
 
 // Filter returns the verdicts that have to be reported now. random returns a duration below most.
-func (o *OpenBreakers) Filter(now time.Time, v *View, verdicts []Verdict, random func(most time.Duration) time.Duration) (reported []Verdict) {
+func (o *OpenBreakers) Filter(
+	now time.Time,
+	v *View,
+	verdicts []Verdict,
+	random func(most time.Duration) time.Duration,
+) (reported []Verdict) {
 	next := map[breakerKey]openBreaker{}
 	spread := time.Duration(len(v.nodesOf(v.self.Region).ids)) * reportSpread
 	for _, verdict := range verdicts {

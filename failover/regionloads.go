@@ -97,7 +97,11 @@ func (v *View) Demand(upstream string, own float64) Demand {
 // While no node of the region has reported any, because the upstream is new, each is assumed to have the capacity
 // assumed, in requests/s. Of a region whose loads are known by their sum, it returns a few nodes that together have all
 // of the capacity.
-func (v *View) UsableGateways(upstream, region string, assumed float64, usable func(node string) bool) (names []string, gateways []Gateway) {
+func (v *View) UsableGateways(
+	upstream, region string,
+	assumed float64,
+	usable func(node string) bool,
+) (names []string, gateways []Gateway) {
 	nodes := v.nodesOf(region)
 	if sum, ok := nodes.sumOf(upstream); ok {
 		return nodes.drawGateways(sum, usable)

@@ -101,7 +101,12 @@ type RegionSplit struct {
 //     service has just appeared gets its share at once.
 //   - Results: a region whose requests fail loses them to the other regions, as far as
 //     these can take them. No request is rejected because of it: see Judgement.
-func SplitByRegion(now time.Time, demand Demand, regions []Region, recoveries map[string]RegionRecovery) (RegionSplit, map[string]RegionRecovery) {
+func SplitByRegion(
+	now time.Time,
+	demand Demand,
+	regions []Region,
+	recoveries map[string]RegionRecovery,
+) (RegionSplit, map[string]RegionRecovery) {
 	effective := effectiveHealth(regions)
 	next := make(map[string]RegionRecovery, len(regions))
 	s := RegionSplit{

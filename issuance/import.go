@@ -8,7 +8,11 @@ import (
 // PrepareImport returns a message for Merge that stores certificates by name, and the names that it stores. A name
 // keeps its certificate unless isBetter prefers the new one. PrepareImport changes nothing itself, so the caller can save
 // the change first. The error is ErrNoRoom if the certificates do not fit.
-func (s *Store) PrepareImport(now time.Time, certificates map[string]Certificate, isBetter func(now time.Time, c, old Certificate) bool) (change []byte, stored []string, err error) {
+func (s *Store) PrepareImport(
+	now time.Time,
+	certificates map[string]Certificate,
+	isBetter func(now time.Time, c, old Certificate) bool,
+) (change []byte, stored []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entries, bytes := s.records.Size()
@@ -19,7 +23,12 @@ func (s *Store) PrepareImport(now time.Time, certificates map[string]Certificate
 		}
 		value := encode(c)
 		if len(value) > maxCertificate {
-			return nil, nil, fmt.Errorf("the certificate of %s has %d bytes, and at most %d are allowed", name, len(value), maxCertificate)
+			return nil, nil, fmt.Errorf(
+				"the certificate of %s has %d bytes, and at most %d are allowed",
+				name,
+				len(value),
+				maxCertificate,
+			)
 		}
 		if !has {
 			entries += 2

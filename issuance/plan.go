@@ -102,7 +102,10 @@ func (s *Store) Plan(now time.Time, view View, names []string) (due []string, ne
 			due = append(due, name)
 		}
 	}
-	slices.SortStableFunc(due, func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) })
+	slices.SortStableFunc(
+		due,
+		func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) },
+	)
 	slices.SortFunc(requested, func(a, b string) int { return s.orders[a].Requested.Compare(s.orders[b].Requested) })
 	due = append(due, requested...)
 	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.orders[a].Failures, s.orders[b].Failures) })
@@ -222,7 +225,10 @@ func (s *Store) heldUntil(now time.Time, view View, l limits, name string) time.
 	return time.Time{}
 }
 
-var noRoom = fmt.Sprintf("the mesh has no room for more certificates than those of %d names, which are kept until they expire", MaxNames)
+var noRoom = fmt.Sprintf(
+	"the mesh has no room for more certificates than those of %d names, which are kept until they expire",
+	MaxNames,
+)
 
 // Status is the state of the certificate of a name.
 type Status struct {

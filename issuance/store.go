@@ -75,8 +75,22 @@ type Store struct {
 // after records of other nodes have arrived; it must not block.
 func NewStore(directory string, changed func()) *Store {
 	sum := sha256.Sum256([]byte(directory))
-	s := &Store{prefix: hex.EncodeToString(sum[:8]) + "/", changed: changed, certificates: map[string]Life{}, renewed: map[string]struct{}{}, orders: map[string]Order{}, scopes: map[string]Scope{}, seen: map[string]time.Time{}}
-	bounds := crdt.Bounds{Entries: 3 * MaxNames, Graves: maxDeleted, Key: maxKey, Value: maxCertificate, Bytes: maxBytes}
+	s := &Store{
+		prefix:       hex.EncodeToString(sum[:8]) + "/",
+		changed:      changed,
+		certificates: map[string]Life{},
+		renewed:      map[string]struct{}{},
+		orders:       map[string]Order{},
+		scopes:       map[string]Scope{},
+		seen:         map[string]time.Time{},
+	}
+	bounds := crdt.Bounds{
+		Entries: 3 * MaxNames,
+		Graves:  maxDeleted,
+		Key:     maxKey,
+		Value:   maxCertificate,
+		Bytes:   maxBytes,
+	}
 	s.records = crdt.NewMap(bounds, s.check)
 	return s
 }
@@ -299,7 +313,15 @@ func (s *Store) Fail(now time.Time, self, name string, begun time.Time, f Failur
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := s.orders[name]
-	o := Order{Node: self, Begun: begun, Failures: last.Failures, Problem: f.Problem, Limit: f.Limit, Account: f.Account, Requested: last.Requested}
+	o := Order{
+		Node:      self,
+		Begun:     begun,
+		Failures:  last.Failures,
+		Problem:   f.Problem,
+		Limit:     f.Limit,
+		Account:   f.Account,
+		Requested: last.Requested,
+	}
 	retry = earlier(f.Retry, now.Add(maxHoldOff))
 	switch {
 	case f.Limit != NoLimit && retry.After(now): // the authority says when, and the name is not at fault

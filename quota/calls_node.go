@@ -92,7 +92,15 @@ func (e *entry) decideCall(now time.Duration, ask *Ask) (d Decision, decided boo
 }
 
 // answerCall decides on a call and charges b, which holds at most capacity tokens.
-func answerCall(now time.Duration, l *Limit, b *bucket, capacity float64, o *overdraft, cost int64, isPlain bool) (a wire.Answer, taken float64) {
+func answerCall(
+	now time.Duration,
+	l *Limit,
+	b *bucket,
+	capacity float64,
+	o *overdraft,
+	cost int64,
+	isPlain bool,
+) (a wire.Answer, taken float64) {
 	a.Allowed, taken = o.decide(now, l, b.tokens, cost, isPlain)
 	b.tokens = min(b.tokens-taken, capacity)
 	if a.Allowed {
@@ -145,7 +153,13 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 		return d, false
 	}
 	w := e.sendCall(now, ask, home)
-	return Decision{Verdict: Wait, Limit: ask.Limit, Ticket: w.ticket, Until: w.latest + e.epoch, Flush: !e.pollsBy(now + coalesceFor)}, true
+	return Decision{
+		Verdict: Wait,
+		Limit:   ask.Limit,
+		Ticket:  w.ticket,
+		Until:   w.latest + e.epoch,
+		Flush:   !e.pollsBy(now + coalesceFor),
+	}, true
 }
 
 // sendCall sends a call, and returns the waiter for its answer. A call to this node itself is held for the next Poll.

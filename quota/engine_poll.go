@@ -134,7 +134,14 @@ func (e *Engine) flush(now time.Duration, out *Output, members *membership) {
 
 // sendReports sends up to most reports of one urgency, as far as the byte budget allows, and returns their number. It
 // sends only those that are queued now, because answers to this node itself may queue more.
-func (e *Engine) sendReports(now time.Duration, out *Output, h wire.Header, u urgency, most int, members *membership) (n int) {
+func (e *Engine) sendReports(
+	now time.Duration,
+	out *Output,
+	h wire.Header,
+	u urgency,
+	most int,
+	members *membership,
+) (n int) {
 	o := &e.outbox
 	for queued := min(most, len(o.reports[u])); n < queued && o.mayWrite(); n++ {
 		e.sendReport(now, out, h, o.reports[u][n], members)

@@ -25,7 +25,13 @@ const ageBounds = 5
 // AgeBounds returns the upper bounds of Ages.UpTo. The last one is the duration of a
 // lease: longer gaps are of nodes that were unreachable.
 func AgeBounds() [ageBounds]time.Duration {
-	return [...]time.Duration{100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, leaseTTL}
+	return [...]time.Duration{
+		100 * time.Millisecond,
+		250 * time.Millisecond,
+		500 * time.Millisecond,
+		time.Second,
+		leaseTTL,
+	}
 }
 
 func newAudit() *audit { return &audit{overshoot: map[limitID]float64{}} }

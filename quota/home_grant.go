@@ -21,7 +21,13 @@ type allocation struct {
 }
 
 // allocationFor computes the allocation of a node whose old lease has been taken back.
-func (pool *keyPool) allocationFor(now time.Duration, holder *leaseholder, r *wire.Report, mesh *meshState, budget float64) allocation {
+func (pool *keyPool) allocationFor(
+	now time.Duration,
+	holder *leaseholder,
+	r *wire.Report,
+	mesh *meshState,
+	budget float64,
+) allocation {
 	alloc := allocation{budget: budget, weight: 1, saturated: pool.demand > budget, nodes: mesh.known}
 	if pool.demand > 0 {
 		alloc.weight = float64(holder.demand) / pool.demand
@@ -50,7 +56,13 @@ func (pool *keyPool) headroomFor(budget float64) float64 {
 
 // grantLease takes the node's share out of the pool and returns the answer to its
 // report. returned is how many tokens of its last lease the node has not used.
-func (pool *keyPool) grantLease(holder *leaseholder, r *wire.Report, alloc *allocation, period time.Duration, returned float64) wire.Grant {
+func (pool *keyPool) grantLease(
+	holder *leaseholder,
+	r *wire.Report,
+	alloc *allocation,
+	period time.Duration,
+	returned float64,
+) wire.Grant {
 	tokens := pool.tokensFor(r, alloc, period.Seconds(), returned)
 	if !pool.usedUp {
 		tokens = pool.waitersFirst(holder, tokens, alloc.perRequest)

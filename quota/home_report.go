@@ -23,7 +23,13 @@ func (hs *homes) answer(now time.Duration, from *peers.Peer, r *wire.Report) (g 
 }
 
 // answerTokenReport is answer for a rate limit or a long quota.
-func (hs *homes) answerTokenReport(now time.Duration, from *peers.Peer, l *Limit, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+func (hs *homes) answerTokenReport(
+	now time.Duration,
+	from *peers.Peer,
+	l *Limit,
+	r *wire.Report,
+	mesh *meshState,
+) (g wire.Grant, recall peers.ID, ok bool) {
 	if mesh.standIn && mesh.changesInOrder {
 		return wire.Grant{}, 0, false // a second home would give out the same tokens again
 	}
@@ -51,7 +57,12 @@ func (hs *homes) answerTokenReport(now time.Duration, from *peers.Peer, l *Limit
 // applyReport processes a node's report on a limit with tokens, and returns the answer. ok is false for a late or
 // repeated report. If the node gets too little, recall names another node that should
 // report at once, because it holds more than its share.
-func (pool *keyPool) applyReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+func (pool *keyPool) applyReport(
+	now time.Duration,
+	from peers.Process,
+	r *wire.Report,
+	mesh *meshState,
+) (g wire.Grant, recall peers.ID, ok bool) {
 	holder, budget := pool.acceptReport(now, from, r, mesh)
 	if holder == nil {
 		return g, 0, false
@@ -101,7 +112,12 @@ func (pool *keyPool) applyReport(now time.Duration, from peers.Process, r *wire.
 
 // acceptReport does what the reports on tokens and on slots have in common. It brings the pool up to date, and returns
 // the sender's leaseholder and the budget. holder is nil for a late or repeated report.
-func (pool *keyPool) acceptReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (holder *leaseholder, budget float64) {
+func (pool *keyPool) acceptReport(
+	now time.Duration,
+	from peers.Process,
+	r *wire.Report,
+	mesh *meshState,
+) (holder *leaseholder, budget float64) {
 	if now/mesh.period != pool.lastReport/mesh.period {
 		pool.expireLeases(now, mesh)
 	}
@@ -120,7 +136,13 @@ func (pool *keyPool) acceptReport(now time.Duration, from peers.Process, r *wire
 	case created || from.Incarnation > holder.incarnation || isNewEntry:
 		// The node or its entry is new: what the previous one had leased counts as
 		// spent, and the counter starts at Base.
-		*holder = leaseholder{node: from.ID, incarnation: from.Incarnation, charged: r.Base, entryID: entryID, reportedAt: now}
+		*holder = leaseholder{
+			node:        from.ID,
+			incarnation: from.Incarnation,
+			charged:     r.Base,
+			entryID:     entryID,
+			reportedAt:  now,
+		}
 		pool.updateSums()
 	}
 	mayHaveOtherHome := mesh.standIn || mesh.maybePartition
@@ -169,7 +191,13 @@ func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.
 
 // chargeUsage charges what the node admitted since its last report and returns unused
 // tokens to the pool. It returns how many came back.
-func (pool *keyPool) chargeUsage(now time.Duration, holder *leaseholder, r *wire.Report, a *audit, budget float64) (back float64) {
+func (pool *keyPool) chargeUsage(
+	now time.Duration,
+	holder *leaseholder,
+	r *wire.Report,
+	a *audit,
+	budget float64,
+) (back float64) {
 	out := holder.tokens
 	if holder.leased {
 		out += holder.rate * (now - holder.reportedAt).Seconds()

@@ -30,7 +30,8 @@ func (members *membership) successors(k Key, n int) []*peers.Peer {
 // hasMovedTo reports whether another node may have been the home of k until a moment ago.
 func (members *membership) hasMovedTo(self *peers.Peer, k Key, now time.Duration) bool {
 	outranks := func(id peers.ID) bool { return rank(id, k) > rank(self.ID, k) }
-	return now-members.LastChangeAt < settleTime && (members.WasAlone || slices.ContainsFunc(members.Departed, outranks))
+	return now-members.LastChangeAt < settleTime &&
+		(members.WasAlone || slices.ContainsFunc(members.Departed, outranks))
 }
 
 // highestRanked returns the eligible node with the highest random weight for k

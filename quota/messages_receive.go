@@ -100,7 +100,11 @@ func (e *Engine) receiveReport(now time.Duration, from *peers.Peer, r *wire.Repo
 }
 
 // receiveHandover processes a HANDOVER. If it is meant for another node, it returns the message instead.
-func (e *Engine) receiveHandover(now time.Duration, from *peers.Peer, encoded *wire.Handover) (misdirected tokenHandover) {
+func (e *Engine) receiveHandover(
+	now time.Duration,
+	from *peers.Peer,
+	encoded *wire.Handover,
+) (misdirected tokenHandover) {
 	switch m := decodeHandover(encoded, e.homes.limits).(type) {
 	case pong:
 		receivePong(now, from, m)

@@ -189,7 +189,13 @@ func (m quotaCount) forward(now time.Duration, hs *homes, from, home *peers.Peer
 }
 
 func (m quotaCount) asRecordOf(sender *peers.Peer) formerRecord {
-	return formerRecord{key: m.key, limit: m.limit.id(), home: sender.Process, charged: m.seq, taken: int64(math.Round(m.missing))}
+	return formerRecord{
+		key:     m.key,
+		limit:   m.limit.id(),
+		home:    sender.Process,
+		charged: m.seq,
+		taken:   int64(math.Round(m.missing)),
+	}
 }
 
 // mergeFormerRecord merges a record that has arrived in a datagram, and so counts as written now.

@@ -97,7 +97,13 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 }
 
 // handOverTokens is handOver for one key of a rate limit or a long quota, whose home is the node to.
-func (hs *homes) handOverTokens(now time.Duration, k Key, pool *keyPool, to *peers.Peer, m *move) (all []pendingHandover) {
+func (hs *homes) handOverTokens(
+	now time.Duration,
+	k Key,
+	pool *keyPool,
+	to *peers.Peer,
+	m *move,
+) (all []pendingHandover) {
 	maySkip := now-pool.lastReport > forgetIdleKey || m.sent >= maxHandovers/8
 	switch {
 	case m.stayedAt(to, k):

@@ -86,7 +86,14 @@ func (q *waitQueue) isFull(inQueue bool) bool {
 
 func (q *waitQueue) add(now, until, inQueue time.Duration, asks []Ask) *waiter {
 	q.last++
-	w := &waiter{ticket: q.last, since: now, until: until, latest: until, inQueue: inQueue, asks: append([]Ask(nil), asks...)}
+	w := &waiter{
+		ticket:  q.last,
+		since:   now,
+		until:   until,
+		latest:  until,
+		inQueue: inQueue,
+		asks:    append([]Ask(nil), asks...),
+	}
 	if len(q.waiting) == 0 || until < q.earliest {
 		q.earliest = until
 	}

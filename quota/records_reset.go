@@ -19,7 +19,13 @@ func (e *Engine) NewReset(wallTime time.Time, l *Limit, k Key) Record {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	last := e.homes.resets[k]
-	reset := Record{Key: k, Limit: l.RecordID(), Charged: max(wallTime.UnixMilli(), last.Charged+1), Taken: last.Taken, At: wallTime.Truncate(time.Second)}
+	reset := Record{
+		Key:     k,
+		Limit:   l.RecordID(),
+		Charged: max(wallTime.UnixMilli(), last.Charged+1),
+		Taken:   last.Taken,
+		At:      wallTime.Truncate(time.Second),
+	}
 	reset.Monthly = l.Monthly
 	for _, r := range append([]Record{last}, e.homes.records[k]...) {
 		reset.Taken = min(reset.Taken, -r.Taken)

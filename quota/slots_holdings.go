@@ -50,7 +50,13 @@ func (e *entry) slotCount(now time.Duration, slots int64) slotCount {
 
 // handOverSlots is handOver for one key of a concurrency limit, whose home is the node to. A successor passes on what
 // it was told too, because the former home may be unreachable.
-func (hs *homes) handOverSlots(now time.Duration, k Key, pool slotPool, to *peers.Peer, m *move) (all []pendingHandover) {
+func (hs *homes) handOverSlots(
+	now time.Duration,
+	k Key,
+	pool slotPool,
+	to *peers.Peer,
+	m *move,
+) (all []pendingHandover) {
 	if to.State == peers.Suspect && m.sent < maxHandovers {
 		all = hs.holdingsForNextHome(now, k, pool)
 	}

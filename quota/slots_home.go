@@ -19,7 +19,13 @@ func (pool *keyPool) slots() (slots slotPool, ok bool) {
 }
 
 // answerSlotReport is answer for a concurrency limit.
-func (hs *homes) answerSlotReport(now time.Duration, from *peers.Peer, l *Limit, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+func (hs *homes) answerSlotReport(
+	now time.Duration,
+	from *peers.Peer,
+	l *Limit,
+	r *wire.Report,
+	mesh *meshState,
+) (g wire.Grant, recall peers.ID, ok bool) {
 	if mesh.standIn {
 		return g, 0, false // a second home would give out the same slots again
 	}
@@ -48,14 +54,25 @@ func newSlotPool(now time.Duration, l *Limit, claim float64, mesh *meshState) sl
 }
 
 // applySlotReport is applyReport for a concurrency limit.
-func (pool slotPool) applySlotReport(now time.Duration, from peers.Process, r *wire.Report, mesh *meshState) (g wire.Grant, recall peers.ID, ok bool) {
+func (pool slotPool) applySlotReport(
+	now time.Duration,
+	from peers.Process,
+	r *wire.Report,
+	mesh *meshState,
+) (g wire.Grant, recall peers.ID, ok bool) {
 	holder, _ := pool.acceptReport(now, from, r, mesh)
 	if holder == nil {
 		return g, 0, false
 	}
 	pool.noteHealing(r, mesh)
 	if r.Release && r.Count == 0 {
-		*holder = leaseholder{node: holder.node, incarnation: holder.incarnation, entryID: holder.entryID, seq: r.Seq, reportedAt: now}
+		*holder = leaseholder{
+			node:        holder.node,
+			incarnation: holder.incarnation,
+			entryID:     holder.entryID,
+			seq:         r.Seq,
+			reportedAt:  now,
+		}
 		pool.updateSums()
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Released: true}, 0, true
 	}

@@ -53,5 +53,12 @@ func ParseDrainRequest(text string) (DrainRequest, bool) {
 	if err != nil || wrong != nil || parts[2] == "" {
 		return DrainRequest{}, false
 	}
-	return DrainRequest{Number: number, Of: parts[2], Incarnation: uint32(incarnation), Drain: parts[0] != "undrain", Keep: parts[0] == "keep", By: parts[4]}, true
+	return DrainRequest{
+		Number:      number,
+		Of:          parts[2],
+		Incarnation: uint32(incarnation),
+		Drain:       parts[0] != "undrain",
+		Keep:        parts[0] == "keep",
+		By:          parts[4],
+	}, true
 }

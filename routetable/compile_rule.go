@@ -174,7 +174,11 @@ func compileHeaderOps(ops *HeaderOps) *HeaderEdit {
 	if ops == nil {
 		return nil
 	}
-	edit := &HeaderEdit{Set: parseValues(sortedFields(ops.Set)), Add: parseValues(sortedFields(ops.Add)), Remove: lowerCased(ops.Remove)}
+	edit := &HeaderEdit{
+		Set:    parseValues(sortedFields(ops.Set)),
+		Add:    parseValues(sortedFields(ops.Add)),
+		Remove: lowerCased(ops.Remove),
+	}
 	return edit.withAliases()
 }
 

@@ -27,7 +27,10 @@ func compileAccessLog(route *Route) *AccessLogRule {
 		carriesKey := func(a Auth) bool {
 			return a.APIKey != nil && plainHeaderName(a.APIKey.Header) == plainHeaderName(name)
 		}
-		rule.Headers = append(rule.Headers, LoggedHeader{Name: name, IsHidden: slices.ContainsFunc(methods, carriesKey)})
+		rule.Headers = append(
+			rule.Headers,
+			LoggedHeader{Name: name, IsHidden: slices.ContainsFunc(methods, carriesKey)},
+		)
 	}
 	return rule
 }

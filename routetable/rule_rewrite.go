@@ -118,7 +118,14 @@ func (r *Rule) appendRedirectPath(dst []byte, from *Origin) []byte {
 
 // asRewrite returns the keys that a redirect has in common with a rewrite.
 func (d *Redirect) asRewrite() *Rewrite {
-	return &Rewrite{Path: d.Path, PathPrefix: d.PathPrefix, PathTemplate: d.PathTemplate, Host: d.Host, Query: d.Query, PathFormat: d.PathFormat}
+	return &Rewrite{
+		Path:         d.Path,
+		PathPrefix:   d.PathPrefix,
+		PathTemplate: d.PathTemplate,
+		Host:         d.Host,
+		Query:        d.Query,
+		PathFormat:   d.PathFormat,
+	}
 }
 
 // destination returns scheme and port of the Location header.

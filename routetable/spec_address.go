@@ -57,7 +57,9 @@ func namesSeveral(url string) bool {
 	return strings.HasPrefix(url, srvPrefix) || strings.HasPrefix(url, setPrefix)
 }
 
-var errAddress = errors.New("expected a URL such as http://10.0.1.10:8080 or https://shop.internal/base, unix:/PATH for a unix socket, dnssrv+http://NAME for a name with SRV records, or set+http://NAME for an endpoint set")
+var errAddress = errors.New(
+	"expected a URL such as http://10.0.1.10:8080 or https://shop.internal/base, unix:/PATH for a unix socket, dnssrv+http://NAME for a name with SRV records, or set+http://NAME for an endpoint set",
+)
 
 var errTCPAddress = errors.New("expected a host and a port without a path, such as tcp://10.0.1.5:5432")
 

@@ -39,7 +39,15 @@ func StoredJSON(o Object) ([]byte, error) {
 		!r.hasClaimThatLooksLikeText() {
 		return json.Marshal(r)
 	}
-	wrapped := wrappedRoute{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Created: r.Created, Precedence: r.Precedence, Route: r}
+	wrapped := wrappedRoute{
+		Name:       r.Name,
+		Hosts:      r.Hosts,
+		Match:      r.Match,
+		Listeners:  r.Listeners,
+		Created:    r.Created,
+		Precedence: r.Precedence,
+		Route:      r,
+	}
 	if r.EncodedSlashes != sameRoute {
 		wrapped.EncodedSlashes = r.EncodedSlashes
 	}

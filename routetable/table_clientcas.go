@@ -83,7 +83,12 @@ func certificateRules(o *Objects) map[string]certificateRule {
 	all := map[string]certificateRule{}
 	for _, l := range o.Listeners {
 		if l.TLS != nil {
-			all[l.Name] = certificateRule{cas: l.TLS.CAs(), byHost: len(l.TLS.HostClientCAs) > 0, required: l.TLS.ClientCertRequired, program: o.programOf(l)}
+			all[l.Name] = certificateRule{
+				cas:      l.TLS.CAs(),
+				byHost:   len(l.TLS.HostClientCAs) > 0,
+				required: l.TLS.ClientCertRequired,
+				program:  o.programOf(l),
+			}
 		}
 	}
 	return all

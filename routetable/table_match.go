@@ -98,7 +98,12 @@ func compileMatches(r *Rule) []match.Match[Rule] {
 	}
 	out := make([]match.Match[Rule], len(matches))
 	for i, m := range matches {
-		out[i] = match.Match[Rule]{Of: r, Order: i, Further: compileConditions(r.Spec, &m), Precedence: precedenceOf(r.Spec)}
+		out[i] = match.Match[Rule]{
+			Of:         r,
+			Order:      i,
+			Further:    compileConditions(r.Spec, &m),
+			Precedence: precedenceOf(r.Spec),
+		}
 		compilePath(&out[i], m.paths())
 		for _, paths := range m.Exclude {
 			var excluded match.Match[Rule]

@@ -119,7 +119,12 @@ type RetryPolicy struct {
 
 // RetryPolicy returns the policy for the requests of a route, whose retries may be nil.
 func (s *Service) RetryPolicy(route *Retries) RetryPolicy {
-	p := RetryPolicy{Attempts: s.Attempts, On: s.RetryOn, NamesOn: s.Spec.Retries != nil && s.Spec.Retries.On != nil, SameEndpoint: route != nil}
+	p := RetryPolicy{
+		Attempts:     s.Attempts,
+		On:           s.RetryOn,
+		NamesOn:      s.Spec.Retries != nil && s.Spec.Retries.On != nil,
+		SameEndpoint: route != nil,
+	}
 	if route != nil && route.Attempts > 0 {
 		p.Attempts = route.Attempts
 	}

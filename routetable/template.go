@@ -124,7 +124,11 @@ func parseTemplate(text string, allowed []string) (all []Part, plain string, err
 			p, known := readVariable(name, allowed)
 			switch {
 			case !known:
-				return nil, "", fmt.Errorf("unknown placeholder ${%s}: expected one of ${%s}", name, strings.Join(allowed, "}, ${"))
+				return nil, "", fmt.Errorf(
+					"unknown placeholder ${%s}: expected one of ${%s}",
+					name,
+					strings.Join(allowed, "}, ${"),
+				)
 			case len(all) >= maxParts:
 				return nil, "", fmt.Errorf("expected at most %d placeholders", maxParts/2)
 			}

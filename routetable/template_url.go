@@ -111,7 +111,9 @@ func (r *Rule) HasURLTemplate() bool { return r.urlTemplate != nil }
 
 var (
 	errTemplateHost = errors.New("the placeholders in the route's host make no valid host for this request")
-	errTemplatePath = errors.New("a placeholder in the route's path_format is empty for this request, or would lead to another directory")
+	errTemplatePath = errors.New(
+		"a placeholder in the route's path_format is empty for this request, or would lead to another directory",
+	)
 )
 
 // CheckURL returns an error if the values of a request make no valid URL of the rule's template.

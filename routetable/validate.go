@@ -195,7 +195,12 @@ func (v *validator) report(s Severity, field, format string, args []any) bool {
 
 func (v *validator) objectName(name string) {
 	if !IsName(name) {
-		v.errorf("name", "expected a name of up to %d letters, digits, dots, dashes and underscores, got %q", MaxName, name)
+		v.errorf(
+			"name",
+			"expected a name of up to %d letters, digits, dots, dashes and underscores, got %q",
+			MaxName,
+			name,
+		)
 	}
 }
 

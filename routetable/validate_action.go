@@ -111,7 +111,11 @@ func (v *validator) rewrite(r *Route) {
 	v.query("redirect.query", r, d.Query)
 	for _, i := range notByPrefix(r) {
 		if d.PathPrefix != nil {
-			v.errorf("redirect.path_prefix", "match[%d] does not match by path_prefix, so there is no prefix to replace", i)
+			v.errorf(
+				"redirect.path_prefix",
+				"match[%d] does not match by path_prefix, so there is no prefix to replace",
+				i,
+			)
 		}
 	}
 	v.keyword("redirect.scheme", d.Scheme, "http", "https")

@@ -92,7 +92,11 @@ func (v *validator) login(at string, f *ForwardAuth) {
 		v.errorf(at+".login_parameter", "expected the name of a query parameter, got %q", f.LoginParameter)
 	}
 	if name := f.loginParameter(); u.Query().Has(name) {
-		v.errorf(at+".login_url", "already has the parameter %s, which the gateway uses for the requested URL: remove the parameter, or set login_parameter", name)
+		v.errorf(
+			at+".login_url",
+			"already has the parameter %s, which the gateway uses for the requested URL: remove the parameter, or set login_parameter",
+			name,
+		)
 	}
 }
 
@@ -121,7 +125,10 @@ func (v *validator) jwt(at string, j *JWT) {
 	case strings.Contains(j.JWKS, "://") && !check.IsWebURL(j.JWKS):
 		v.errorf(at+".jwks", "expected a file or an http:// or https:// URL, got %q", j.JWKS)
 	case j.Secret != "" && !isSecretLocation(j.Secret): // the value may be the secret itself, so it is not quoted
-		v.errorf(at+".secret", "expected secret:NAME or the path of a file, which begins with / or ./: store the secret itself with meshgw secret put NAME FILE --jwt")
+		v.errorf(
+			at+".secret",
+			"expected secret:NAME or the path of a file, which begins with / or ./: store the secret itself with meshgw secret put NAME FILE --jwt",
+		)
 	}
 	v.jwtAlgorithms(at+".algorithms", j)
 	for field, name := range v.Each(at+".additional_types", j.AdditionalTypes) {

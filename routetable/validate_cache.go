@@ -18,6 +18,10 @@ func (v *validator) cache(r *Route) {
 	}
 	isClaim := func(s string) bool { return strings.HasPrefix(s, cachespec.PerClaim+":") }
 	if i := slices.IndexFunc(r.Cache.Per, isClaim); i >= 0 && !r.suppliesClaims() {
-		v.warnf(warnNoClaims, check.Element("cache.per", i), "the claim is always missing, because the route verifies no claims: add auth with jwt, login or introspect")
+		v.warnf(
+			warnNoClaims,
+			check.Element("cache.per", i),
+			"the claim is always missing, because the route verifies no claims: add auth with jwt, login or introspect",
+		)
 	}
 }

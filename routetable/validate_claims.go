@@ -13,7 +13,12 @@ func (v *validator) claimHeaders(r *Route) {
 		return
 	}
 	warn := func(field, claim string) bool {
-		v.warnf(warnNoClaims, field, "${claim.%s} is always empty, because the route verifies no claims: add auth with jwt, login or introspect", claim)
+		v.warnf(
+			warnNoClaims,
+			field,
+			"${claim.%s} is always empty, because the route verifies no claims: add auth with jwt, login or introspect",
+			claim,
+		)
 		return true
 	}
 	r.claimsInHeaders(warn)
@@ -30,7 +35,12 @@ func (v *validator) claimLimits(all Objects) {
 		for j, name := range r.Limits {
 			if byClaim[name] && !r.suppliesClaims() {
 				v.at("routes", i, r)
-				v.warnf(warnNoClaims, check.Element("limits", j), "limit %q counts by a claim, but the route verifies no claims, so its users share one count: add auth with jwt, login or introspect", name)
+				v.warnf(
+					warnNoClaims,
+					check.Element("limits", j),
+					"limit %q counts by a claim, but the route verifies no claims, so its users share one count: add auth with jwt, login or introspect",
+					name,
+				)
 			}
 		}
 	}
@@ -51,7 +61,12 @@ func (v *validator) claimHashes(all Objects) {
 		for field, name := range r.allUpstreams() {
 			if byClaim[name] && !r.suppliesClaims() {
 				v.at("routes", i, r)
-				v.warnf(warnNoClaims, field, "upstream %q hashes a claim, but the route verifies no claims, so its requests are spread at random: add auth with jwt, login or introspect", name)
+				v.warnf(
+					warnNoClaims,
+					field,
+					"upstream %q hashes a claim, but the route verifies no claims, so its requests are spread at random: add auth with jwt, login or introspect",
+					name,
+				)
 			}
 		}
 	}

@@ -12,7 +12,11 @@ func (v *validator) hostClientCAs(files map[string]string) {
 		case host == "*":
 			v.errorf(field, "* is not allowed here: set the CAs for all other hosts in client_ca")
 		case !IsHostPattern(host) || host != strings.ToLower(host):
-			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
+			v.errorf(
+				field,
+				`expected a host name or "*." and a host name, in lower case and without port, got %q`,
+				host,
+			)
 		case files[host] == "":
 			v.errorf(field, "expected a PEM file or secret with CAs, or none")
 		}

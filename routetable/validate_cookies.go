@@ -19,13 +19,20 @@ func (v *validator) responseCookies(rules []CookieRule) {
 		name := strings.TrimSuffix(rule.Name, "*")
 		isValid := check.IsToken(name) && !strings.Contains(name, "*") && !strings.HasPrefix(name, "~")
 		if name != "" && !isValid {
-			v.errorf(at+".name", "expected the name of a cookie, which can end with *, got %q. Without name, the rule applies to all cookies", rule.Name)
+			v.errorf(
+				at+".name",
+				"expected the name of a cookie, which can end with *, got %q. Without name, the rule applies to all cookies",
+				rule.Name,
+			)
 		}
 		v.cookieChange(at+".path", rule.Path, "a path that begins with /, without spaces or semicolons", isCookiePath)
 		v.cookieChange(at+".domain", rule.Domain, "a host name without a port", isCookieDomain)
 		v.keyword(at+".same_site", rule.SameSite, "lax", "strict", "none", "omit")
 		if rule.SameSite == "none" && !valueOr(rule.Secure, true) {
-			v.errorf(at+".same_site", "none cannot be combined with secure: false, because browsers reject such a cookie")
+			v.errorf(
+				at+".same_site",
+				"none cannot be combined with secure: false, because browsers reject such a cookie",
+			)
 		}
 	}
 }

@@ -80,10 +80,24 @@ func (v *validator) costRoute(r *Route, isTCP bool, field string, l *Limit) {
 	cost, _ := parseCost(l.Cost)
 	switch {
 	case isTCP:
-		v.crossErrorf(field, "limit %q has a cost, which only HTTP responses report: a TCP route cannot list it", l.Name)
+		v.crossErrorf(
+			field,
+			"limit %q has a cost, which only HTTP responses report: a TCP route cannot list it",
+			l.Name,
+		)
 	case len(r.upstreams()) == 0:
-		v.warnf(warnNoEffect, field, "has no effect, because limit %q has a cost and the route sends no requests to an upstream", l.Name)
+		v.warnf(
+			warnNoEffect,
+			field,
+			"has no effect, because limit %q has a cost and the route sends no requests to an upstream",
+			l.Name,
+		)
 	case cost.Header == "" && !l.Shadow && r.Upgrade != "" && r.Upgrade != "off":
-		v.warnf(warnNoEffect, "upgrade", "has no effect, because limit %q counts tokens, and the route therefore rejects upgrades", l.Name)
+		v.warnf(
+			warnNoEffect,
+			"upgrade",
+			"has no effect, because limit %q counts tokens, and the route therefore rejects upgrades",
+			l.Name,
+		)
 	}
 }

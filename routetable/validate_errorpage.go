@@ -70,14 +70,24 @@ func (v *validator) pageConditions(at string, p *ErrorPage, keywords []string) {
 		}
 	}
 	if neverProduced > 0 && neverProduced == len(p.On) {
-		v.warnf(warnNoEffect, at+".on", "the gateway itself never responds with %s on this route: for the responses of upstreams, set source to upstream or any",
-			strings.Join(p.On, " or "))
+		v.warnf(
+			warnNoEffect,
+			at+".on",
+			"the gateway itself never responds with %s on this route: for the responses of upstreams, set source to upstream or any",
+			strings.Join(p.On, " or "),
+		)
 	}
 }
 
 func (v *validator) pageContent(at string, p *ErrorPage) {
 	if p.Upstream != "" {
-		v.atMostOne(at, choice{"upstream", true}, choice{"body", p.Body != ""}, choice{"content_type", p.ContentType != ""}, choice{"status", p.Status != 0})
+		v.atMostOne(
+			at,
+			choice{"upstream", true},
+			choice{"body", p.Body != ""},
+			choice{"content_type", p.ContentType != ""},
+			choice{"status", p.Status != 0},
+		)
 		v.headerOpsWith(at+".request_headers", p.RequestHeaders, pageRequestVariables())
 		return
 	}
@@ -94,6 +104,10 @@ func (v *validator) pageContent(at string, p *ErrorPage) {
 	major, minor, ok := strings.Cut(p.ContentType, "/")
 	isMediaType := ok && check.IsToken(major) && minor != "" && check.IsHeaderValue(minor)
 	if p.ContentType != "" && !isMediaType {
-		v.errorf(at+".content_type", "expected a media type such as text/html or application/json, got %q", p.ContentType)
+		v.errorf(
+			at+".content_type",
+			"expected a media type such as text/html or application/json, got %q",
+			p.ContentType,
+		)
 	}
 }

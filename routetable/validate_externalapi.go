@@ -18,13 +18,19 @@ func (v *validator) outsideUpstream(u *Upstream) {
 		return
 	}
 	if u.HostHeader == "client" {
-		v.errorf("host_header", "cannot be client, because the Host header could lead the credential to another service: remove host_header")
+		v.errorf(
+			"host_header",
+			"cannot be client, because the Host header could lead the credential to another service: remove host_header",
+		)
 	}
 	v.changeableHeader("credentials.header", c.Header)
 	v.HeaderValue("credentials.prefix", c.Prefix+"x") // the prefix may end with a space
 	if name, ok := strings.CutPrefix(c.Secret, "secret:"); !ok || !IsName(name) {
 		// The value is not quoted, because it may be the credential itself.
-		v.errorf("credentials.secret", "expected secret:NAME. Store the credential with meshgw secret put NAME FILE --origin URL")
+		v.errorf(
+			"credentials.secret",
+			"expected secret:NAME. Store the credential with meshgw secret put NAME FILE --origin URL",
+		)
 	}
 }
 
@@ -42,10 +48,20 @@ func (v *validator) outsideRoutes(all Objects) {
 			}
 			v.at("routes", i, r)
 			if r.Rewrite != nil && r.Rewrite.Host != "" {
-				v.crossErrorf("rewrite.host", "upstream %q always sends the host of its endpoint, because it has host_header or credentials: remove rewrite.host", name)
+				v.crossErrorf(
+					"rewrite.host",
+					"upstream %q always sends the host of its endpoint, because it has host_header or credentials: remove rewrite.host",
+					name,
+				)
 			}
 			if c := u.Credentials; c != nil && r.RequestHeaders.supplies(c.Header) {
-				v.warnf(warnNoEffect, "request_headers", "the credential of upstream %q replaces the header %s", name, strings.ToLower(c.Header))
+				v.warnf(
+					warnNoEffect,
+					"request_headers",
+					"the credential of upstream %q replaces the header %s",
+					name,
+					strings.ToLower(c.Header),
+				)
 			}
 		}
 	}

@@ -23,7 +23,12 @@ func (v *validator) gather(r *Route) {
 	for i, part := range r.Gather {
 		at := check.Element("gather", i)
 		if !IsName(part.Name) {
-			v.errorf(at+".name", "expected a name of up to %d letters, digits, dots, dashes and underscores, got %q", MaxName, part.Name)
+			v.errorf(
+				at+".name",
+				"expected a name of up to %d letters, digits, dots, dashes and underscores, got %q",
+				MaxName,
+				part.Name,
+			)
 		}
 		if names[part.Name] {
 			v.errorf(at+".name", "duplicate name %s", part.Name)
@@ -48,8 +53,20 @@ func (v *validator) gatheredGroups(r *Route, field, path string) {
 	}
 	switch highest, has := slices.Max(groups), r.sharedGroups(); {
 	case has == 0:
-		v.warnf(warnLiteralGroup, field, "$%d is not replaced: that needs a path_regex with groups, and the same path_regex in every match", highest)
+		v.warnf(
+			warnLiteralGroup,
+			field,
+			"$%d is not replaced: that needs a path_regex with groups, and the same path_regex in every match",
+			highest,
+		)
 	case highest > has:
-		v.warnf(warnLiteralGroup, field, "no group in this path is replaced: $%d refers to group %d of path_regex, which has %d", highest, highest, has)
+		v.warnf(
+			warnLiteralGroup,
+			field,
+			"no group in this path is replaced: $%d refers to group %d of path_regex, which has %d",
+			highest,
+			highest,
+			has,
+		)
 	}
 }

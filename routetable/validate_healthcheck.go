@@ -106,7 +106,10 @@ func (v *validator) checkTexts(u *Upstream) {
 	case len(h.Send) > check.MaxText:
 		v.errorf("health_check.send", "expected at most %d bytes, got %d", check.MaxText, len(h.Send))
 	case strings.HasSuffix(h.Send, `\n`):
-		v.errorf("health_check.send", `ends with a backslash and the letter n: YAML reads \n as a line break only between double quotes`)
+		v.errorf(
+			"health_check.send",
+			`ends with a backslash and the letter n: YAML reads \n as a line break only between double quotes`,
+		)
 	}
 	switch {
 	case h.Expect != "" && h.GRPC != nil:
@@ -120,7 +123,11 @@ func (v *validator) checkStatuses(statuses []string) {
 	v.NotEmpty("health_check.statuses", statuses)
 	for i, status := range statuses {
 		if _, _, ok := check.Statuses(status); !ok {
-			v.errorf(check.Element("health_check.statuses", i), "expected a status, a class or a range, such as 200, 2xx or 200-299, got %q", status)
+			v.errorf(
+				check.Element("health_check.statuses", i),
+				"expected a status, a class or a range, such as 200, 2xx or 200-299, got %q",
+				status,
+			)
 		}
 	}
 }
@@ -131,7 +138,11 @@ func (v *validator) checkedPath(target string) {
 	case len(path) > check.MaxText:
 		v.errorf("health_check.path", "expected at most %d bytes before the query, got %d", check.MaxText, len(path))
 	case !canonical.IsPath(path) || !check.IsHeaderValue(target) || strings.ContainsAny(target, " #"):
-		v.errorf("health_check.path", "expected a path that begins with /, without // or dot segments and with or without a query, got %q", target)
+		v.errorf(
+			"health_check.path",
+			"expected a path that begins with /, without // or dot segments and with or without a query, got %q",
+			target,
+		)
 	}
 }
 
@@ -144,7 +155,10 @@ func (v *validator) grpcCheck(u *Upstream) {
 		v.errorf("health_check.grpc", "needs an upstream with protocol h2c or h2")
 	}
 	if h.Statuses != nil {
-		v.errorf("health_check.statuses", "applies only to HTTP checks with a path: a gRPC health check has its own status")
+		v.errorf(
+			"health_check.statuses",
+			"applies only to HTTP checks with a path: a gRPC health check has its own status",
+		)
 	}
 	if len(h.GRPC.Service) > 256 {
 		v.errorf("health_check.grpc.service", "expected at most 256 bytes")

@@ -28,7 +28,13 @@ func (v *validator) limit(l *Limit) {
 	case !ok && l.mayQueue():
 		v.errorf("wait", "expected auto or a duration up to %s, got %q", maxQueueWait, l.Wait)
 	case !ok || (wait > maxLimitWait && !l.mayQueue()):
-		v.errorf("wait", "expected auto or a duration up to %s, got %q: only a concurrency limit without a rate may wait up to %s", maxLimitWait, l.Wait, maxQueueWait)
+		v.errorf(
+			"wait",
+			"expected auto or a duration up to %s, got %q: only a concurrency limit without a rate may wait up to %s",
+			maxLimitWait,
+			l.Wait,
+			maxQueueWait,
+		)
 	}
 	if l.WhenIsolated != "" && l.WhenIsolated != "open" {
 		if part, err := strconv.ParseFloat(l.WhenIsolated, 64); err != nil || !(part >= 0 && part <= 1) {
@@ -56,7 +62,12 @@ func (v *validator) queues(all Objects) {
 			}
 			if first != "" {
 				v.at("routes", i, r)
-				v.crossErrorf(check.Element("limits", j), "limit %q also has a wait above %s: a route can have only one limit that queues requests", first, maxLimitWait)
+				v.crossErrorf(
+					check.Element("limits", j),
+					"limit %q also has a wait above %s: a route can have only one limit that queues requests",
+					first,
+					maxLimitWait,
+				)
 			}
 			first = name
 		}
@@ -73,8 +84,15 @@ func (v *validator) rate(prefix string, r *Rate, burst *int64, concurrency int) 
 		v.Range(prefix+"rate", r.N, 1, maxCount)
 		isSlow := r.Per == time.Minute && r.N > 1 && r.N < 120 // less than two requests a second
 		if burst == nil && isSlow {
-			v.warnf(warnRateWithoutBurst, prefix+"rate", "%s without burst allows one request every %s: a request that arrives sooner gets 429. To allow %d at once, add burst: %d",
-				r, (r.Per / time.Duration(r.N)).Round(100*time.Millisecond), r.N, r.N)
+			v.warnf(
+				warnRateWithoutBurst,
+				prefix+"rate",
+				"%s without burst allows one request every %s: a request that arrives sooner gets 429. To allow %d at once, add burst: %d",
+				r,
+				(r.Per / time.Duration(r.N)).Round(100*time.Millisecond),
+				r.N,
+				r.N,
+			)
 		}
 	}
 	if burst != nil {
@@ -126,7 +144,10 @@ func (v *validator) tenant(t *Tenant) {
 		v.monthlyBurst("limits.burst", t.Limits.Burst, t.HasMonthlyRate())
 	}
 	if t.Identify == nil {
-		v.errorf("identify", "expected how to recognize requests of the tenant: header, api_key_sha256, jwt_claim or mtls_san")
+		v.errorf(
+			"identify",
+			"expected how to recognize requests of the tenant: header, api_key_sha256, jwt_claim or mtls_san",
+		)
 		return
 	}
 	v.identify(t.Identify)
@@ -156,7 +177,11 @@ func (v *validator) identify(id *Identify) {
 		if sum, err := hex.DecodeString(text); err != nil || len(sum) != 32 {
 			v.errorf(field, "expected the SHA-256 of a key in hex, 64 digits")
 		} else if IsHashOfEmptyKey([32]byte(sum)) {
-			v.warnf(warnNeverMatches, field, "is the hash of an empty key, which is never accepted: check that the script had a key to hash")
+			v.warnf(
+				warnNeverMatches,
+				field,
+				"is the hash of an empty key, which is never accepted: check that the script had a key to hash",
+			)
 		}
 	}
 }
@@ -176,7 +201,11 @@ func (v *validator) identities(tenants []*Tenant) {
 		v.at("tenants", i, t)
 		for field, id := range t.Identify.all() {
 			if other, taken := owner[id]; taken && other != t.Name {
-				v.crossErrorf("identify."+field, "already identifies tenant %q: two tenants cannot have the same identity", other)
+				v.crossErrorf(
+					"identify."+field,
+					"already identifies tenant %q: two tenants cannot have the same identity",
+					other,
+				)
 			}
 			owner[id] = t.Name
 		}

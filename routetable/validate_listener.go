@@ -43,7 +43,10 @@ func (v *validator) listener(l *Listener) {
 		v.errorf("tls.client_cert_required", "needs client_ca, which verifies the certificates")
 	}
 	if l.TLS.AnyClientCert && len(l.TLS.CAs().files) > 0 {
-		v.errorf("tls.any_client_cert", "cannot be combined with client_ca or host_client_cas, which refuse other certificates")
+		v.errorf(
+			"tls.any_client_cert",
+			"cannot be combined with client_ca or host_client_cas, which refuse other certificates",
+		)
 	}
 	if len(l.TLS.Certificates)+len(l.TLS.HostCertificates) == 0 && !l.TLS.Auto {
 		v.errorf("tls.certificates", "expected at least one certificate, with cert and key, or auto: true")
@@ -77,7 +80,11 @@ func (v *validator) hostCertificates(all map[string][]CertificateFiles) {
 		case host == "*":
 			v.errorf(field, "* is not allowed here: list the certificates for all other hosts in certificates")
 		case !IsHostPattern(host) || host != strings.ToLower(host):
-			v.errorf(field, `expected a host name or "*." and a host name, in lower case and without port, got %q`, host)
+			v.errorf(
+				field,
+				`expected a host name or "*." and a host name, in lower case and without port, got %q`,
+				host,
+			)
 		case len(all[host]) == 0:
 			v.errorf(field, "expected at least one certificate, with cert and key")
 		default:

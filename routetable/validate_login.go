@@ -11,7 +11,11 @@ import (
 // jwtRequirements checks the key require of jwt.
 func (v *validator) jwtRequirements(at string, j *JWT) {
 	if _, needsEmail := j.Require["email"]; j.AllowUnverifiedEmail && !needsEmail {
-		v.warnf(warnNoEffect, at+".allow_unverified_email", "has no effect, because require does not list the claim email")
+		v.warnf(
+			warnNoEffect,
+			at+".allow_unverified_email",
+			"has no effect, because require does not list the claim email",
+		)
 	}
 	if !v.Bounded(at+".require", len(j.Require)) {
 		return
@@ -33,13 +37,21 @@ func (v *validator) requirementWarnings(at string, a *Auth) {
 	case a.JWT != nil:
 		v.literalPatterns(at+".jwt", a.JWT.Require, "list each address")
 	case a.Login != nil:
-		v.literalPatterns(at+".login", a.Login.Require, "to accept all addresses of a domain, use email_domains: [example.com] instead")
+		v.literalPatterns(
+			at+".login",
+			a.Login.Require,
+			"to accept all addresses of a domain, use email_domains: [example.com] instead",
+		)
 	case a.Introspect != nil:
 		v.literalPatterns(at+".introspect", a.Introspect.Require, "list each address")
 		i := a.Introspect
 		hasNoRequirement := len(i.Require) == 0 && !i.Anyone
 		if i.AllowUntypedTokens && i.Audience != "" && hasNoRequirement {
-			v.warnf(warnNoEffect, at+".introspect.audience", "with allow_untyped_tokens, every active token without an audience is accepted: add require, such as {scope: [api]}")
+			v.warnf(
+				warnNoEffect,
+				at+".introspect.audience",
+				"with allow_untyped_tokens, every active token without an audience is accepted: add require, such as {scope: [api]}",
+			)
 		}
 	}
 }
@@ -52,9 +64,20 @@ func (v *validator) literalPatterns(at string, require map[string][]string, emai
 			switch {
 			case claim == "email" && strings.Index(value, "@") <= 0,
 				strings.Contains(value, "*") && strings.Contains(value, "@"):
-				v.warnf(warnNeverMatches, field, "%q never matches, because values are compared exactly: %s", value, emailHint)
+				v.warnf(
+					warnNeverMatches,
+					field,
+					"%q never matches, because values are compared exactly: %s",
+					value,
+					emailHint,
+				)
 			case strings.Contains(value, "*"):
-				v.warnf(warnLiteralWildcard, field, "* is not a wildcard here, so only the value %q itself matches: list each allowed value", value)
+				v.warnf(
+					warnLiteralWildcard,
+					field,
+					"* is not a wildcard here, so only the value %q itself matches: list each allowed value",
+					value,
+				)
 			}
 		}
 	}

@@ -28,7 +28,10 @@ func (v *validator) onDemand(u *Upstream) {
 	}
 	for i, e := range u.Endpoints {
 		if e.Region != "" {
-			v.errorf(check.Element("endpoints", i)+".region", "an upstream with on_demand cannot be reached through the gateways of another region: remove region, or set failover.via to direct")
+			v.errorf(
+				check.Element("endpoints", i)+".region",
+				"an upstream with on_demand cannot be reached through the gateways of another region: remove region, or set failover.via to direct",
+			)
 		}
 	}
 }

@@ -12,7 +12,12 @@ func (v *validator) pathTemplate(at string, r *Route, to *Rewrite) {
 		v.literalGroup(at, r, to.Path)
 		return
 	}
-	v.atMostOne(at, choice{"path", to.Path != ""}, choice{"path_prefix", to.PathPrefix != nil}, choice{"path_template", true})
+	v.atMostOne(
+		at,
+		choice{"path", to.Path != ""},
+		choice{"path_prefix", to.PathPrefix != nil},
+		choice{"path_template", true},
+	)
 	v.pathWithoutQuery(field, to.PathTemplate)
 	v.groups(field, r, parsePathTemplate(to.PathTemplate).groups)
 }
@@ -21,7 +26,11 @@ func (v *validator) pathTemplate(at string, r *Route, to *Rewrite) {
 func (v *validator) groups(field string, r *Route, used []int) {
 	for i := range r.Match {
 		if r.Match[i].PathRegex != r.Match[0].PathRegex {
-			v.errorf(field, "match[%d] and match[0] must have the same path_regex, because the template uses its capture groups: write a separate route for each pattern", i)
+			v.errorf(
+				field,
+				"match[%d] and match[0] must have the same path_regex, because the template uses its capture groups: write a separate route for each pattern",
+				i,
+			)
 			return
 		}
 	}
@@ -35,7 +44,13 @@ func (v *validator) groups(field string, r *Route, used []int) {
 	}
 	for _, n := range used {
 		if n > pattern.NumSubexp() {
-			v.errorf(field, "$%d refers to group %d, but the number of capture groups in path_regex is %d", n, n, pattern.NumSubexp())
+			v.errorf(
+				field,
+				"$%d refers to group %d, but the number of capture groups in path_regex is %d",
+				n,
+				n,
+				pattern.NumSubexp(),
+			)
 		}
 	}
 }
@@ -44,6 +59,11 @@ func (v *validator) groups(field string, r *Route, used []int) {
 func (v *validator) literalGroup(at string, r *Route, path string) {
 	t := parsePathTemplate(path)
 	if len(t.groups) > 0 && slices.ContainsFunc(r.Match, func(m Match) bool { return m.PathRegex != "" }) {
-		v.warnf(warnLiteralGroup, at+".path", "$%d is literal text in path: use path_template to insert a capture group of path_regex", t.groups[0])
+		v.warnf(
+			warnLiteralGroup,
+			at+".path",
+			"$%d is literal text in path: use path_template to insert a capture group of path_regex",
+			t.groups[0],
+		)
 	}
 }

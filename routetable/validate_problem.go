@@ -147,7 +147,10 @@ func (ps Problems) First(limit int) Problems {
 			out = append(out, p)
 		}
 	}
-	rest := Problem{Severity: Warning, Message: fmt.Sprintf("more than %d problems: only the first ones are shown", limit)}
+	rest := Problem{
+		Severity: Warning,
+		Message:  fmt.Sprintf("more than %d problems: only the first ones are shown", limit),
+	}
 	if errs > limit {
 		rest.Severity = Error
 	}

@@ -20,13 +20,21 @@ func (v *validator) rateLimits(r *Route) {
 		return
 	}
 	if len(r.Auth) == 0 && r.Allow == nil {
-		v.errorf("rate_limits", "expected auth or allow, to let in only your proxies: anyone who can call this route can use up or refill every limit")
+		v.errorf(
+			"rate_limits",
+			"expected auth or allow, to let in only your proxies: anyone who can call this route can use up or refill every limit",
+		)
 	}
 	if len(r.Match) > 0 && !slices.ContainsFunc(r.Match, func(m Match) bool {
 		matchesByPrefix := m.Path == "" && m.PathRegex == "" && strings.HasPrefix(RateLimitMethod, m.PathPrefix)
 		return m.Path == RateLimitMethod || matchesByPrefix || m.PathRegex != ""
 	}) {
-		v.warnf(warnNeverMatches, "match", "the route does not match %s, which is the path that Envoy calls", RateLimitMethod)
+		v.warnf(
+			warnNeverMatches,
+			"match",
+			"the route does not match %s, which is the path that Envoy calls",
+			RateLimitMethod,
+		)
 	}
 }
 
@@ -55,7 +63,10 @@ func (v *validator) descriptor(l *Limit) {
 		}
 	}
 	if l.Concurrency != 0 {
-		v.errorf("concurrency", "Envoy does not report when a request ends, so concurrency cannot be counted: remove concurrency or descriptor")
+		v.errorf(
+			"concurrency",
+			"Envoy does not report when a request ends, so concurrency cannot be counted: remove concurrency or descriptor",
+		)
 	}
 	if len(l.Key) > 0 {
 		v.errorf("key", "a limit with a descriptor counts by its entries: remove key")

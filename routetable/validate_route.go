@@ -80,7 +80,10 @@ func (v *validator) route(r *Route) {
 	}
 	v.retries(r.Retries)
 	if r.Retries != nil && r.Retries.BudgetPercent != nil {
-		v.errorf("retries.budget_percent", "only upstreams have a retry budget, which all their routes share: set it on the upstream")
+		v.errorf(
+			"retries.budget_percent",
+			"only upstreams have a retry budget, which all their routes share: set it on the upstream",
+		)
 	}
 	if r.MaxBody != nil && *r.MaxBody < 0 {
 		v.errorf("max_body", "expected a size, got %d", *r.MaxBody)
@@ -106,7 +109,12 @@ func (v *validator) hosts(at string, hosts []string) {
 	for i, host := range hosts {
 		field := check.Element(at, i)
 		if host != "*" && !IsHostPattern(host) {
-			v.errorf(field, `expected "*", a host name or "*." and a host name, without port, got %q%s`, host, cmp.Or(listHint(host), asciiHint(host)))
+			v.errorf(
+				field,
+				`expected "*", a host name or "*." and a host name, without port, got %q%s`,
+				host,
+				cmp.Or(listHint(host), asciiHint(host)),
+			)
 		}
 		if slices.ContainsFunc(hosts[:i], func(o string) bool { return strings.EqualFold(o, host) }) {
 			v.warnf(warnDuplicate, field, "duplicate host %s", host)
@@ -146,7 +154,10 @@ func (v *validator) automaticTLS(r *Route) {
 		return
 	}
 	if len(r.Hosts) == 0 && r.TLSAsk == "" {
-		v.errorf("tls", "automatic certificates need host names: add hosts to the route, or tls_ask for certificates on demand")
+		v.errorf(
+			"tls",
+			"automatic certificates need host names: add hosts to the route, or tls_ask for certificates on demand",
+		)
 	}
 	for i, host := range r.Hosts {
 		if _, err := netip.ParseAddr(strings.Trim(host, "[]")); (host == "*" && r.TLSAsk == "") || err == nil {
@@ -180,7 +191,12 @@ func (v *validator) paths(at string, p Paths, protects bool) int {
 	if p.PathRegex != "" {
 		v.pathRegex(at+".path_regex", p.PathRegex, protects)
 	}
-	return v.atMostOne(at, choice{"path", p.Path != ""}, choice{"path_prefix", p.PathPrefix != ""}, choice{"path_regex", p.PathRegex != ""})
+	return v.atMostOne(
+		at,
+		choice{"path", p.Path != ""},
+		choice{"path_prefix", p.PathPrefix != ""},
+		choice{"path_regex", p.PathRegex != ""},
+	)
 }
 
 // pathRegex is stricter with a pattern that protects, because nobody notices the requests that such a pattern misses.
@@ -192,15 +208,35 @@ func (v *validator) pathRegex(field, pattern string, protects bool) {
 	case why != "":
 		v.errorf(field, "%s", why)
 	case match.MatchesNoPath(pattern):
-		v.warnf(warnNeverMatches, field, "matches no request: paths begin with / and have no query, and the pattern must match the whole path")
+		v.warnf(
+			warnNeverMatches,
+			field,
+			"matches no request: paths begin with / and have no query, and the pattern must match the whole path",
+		)
 	case foreign.LooksLikeGlob(pattern):
-		v.warnf(warnLiteralWildcard, field, "in a regular expression, * only repeats the character before it: write .* for any text")
+		v.warnf(
+			warnLiteralWildcard,
+			field,
+			"in a regular expression, * only repeats the character before it: write .* for any text",
+		)
 	case match.LooksLikePrefix(pattern):
-		v.warnf(warnPartialRegex, field, "must match the whole path, not only its beginning: end the pattern with .* to match longer paths too, or with $ if you mean the whole path")
+		v.warnf(
+			warnPartialRegex,
+			field,
+			"must match the whole path, not only its beginning: end the pattern with .* to match longer paths too, or with $ if you mean the whole path",
+		)
 	case protects && foreign.LacksBeginning(pattern):
-		v.warnf(warnPartialRegex, field, "must match the whole path, from its first slash: begin the pattern with .* to match it in every directory, or with ^/ if you mean only the top directory")
+		v.warnf(
+			warnPartialRegex,
+			field,
+			"must match the whole path, from its first slash: begin the pattern with .* to match it in every directory, or with ^/ if you mean only the top directory",
+		)
 	case foreign.LooksLikeSearch(pattern), protects && foreign.LacksEnd(pattern):
-		v.warnf(warnPartialRegex, field, "must match the whole path, not only a part of it: write .* before and after the pattern to find it anywhere, or put it between ^ and $ if you mean the whole path")
+		v.warnf(
+			warnPartialRegex,
+			field,
+			"must match the whole path, not only a part of it: write .* before and after the pattern to find it anywhere, or put it between ^ and $ if you mean the whole path",
+		)
 	}
 }
 
@@ -224,9 +260,18 @@ func (v *validator) match(at string, m *Match, protects bool) {
 	if m.Methods != nil && len(m.Methods) == 0 {
 		v.warnf(warnEmptyList, at+".methods", "the list is empty, so every method matches")
 	} else if slices.Contains(m.Methods, "*") {
-		v.warnf(warnLiteralWildcard, at+".methods", "* is not a wildcard here, and matches no usual method: remove methods to match every method")
+		v.warnf(
+			warnLiteralWildcard,
+			at+".methods",
+			"* is not a wildcard here, and matches no usual method: remove methods to match every method",
+		)
 	} else if m.Methods != nil && covers([]string{"CONNECT", "TRACE", "TRACK"}, m.Methods) {
-		v.warnf(warnNeverMatches, at+".methods", "matches no request: the gateway rejects %s", strings.Join(m.Methods, ", "))
+		v.warnf(
+			warnNeverMatches,
+			at+".methods",
+			"matches no request: the gateway rejects %s",
+			strings.Join(m.Methods, ", "),
+		)
 	}
 	v.conditions(at+".headers", m.Headers, true)
 	if protects {
@@ -240,7 +285,11 @@ func (v *validator) match(at string, m *Match, protects bool) {
 			v.errorf(field+".name", "expected the name of a cookie, got %q", c.Name)
 		}
 		if strings.ContainsAny(c.Value, "; \t") {
-			v.warnf(warnNeverMatches, field+".value", "matches no request: values of cookies have neither semicolons nor spaces")
+			v.warnf(
+				warnNeverMatches,
+				field+".value",
+				"matches no request: values of cookies have neither semicolons nor spaces",
+			)
 		}
 	}
 }
@@ -258,7 +307,12 @@ func (v *validator) methods(at string, methods []string) {
 		case m != strings.ToUpper(m) && slices.Contains(usual, strings.ToUpper(m)):
 			v.errorf(field, "methods are case-sensitive: expected %s, got %q", strings.ToUpper(m), m)
 		case m != strings.ToUpper(m):
-			v.warnf(warnNeverMatches, field, "the gateway rejects methods that are not in upper case: write %s", strings.ToUpper(m))
+			v.warnf(
+				warnNeverMatches,
+				field,
+				"the gateway rejects methods that are not in upper case: write %s",
+				strings.ToUpper(m),
+			)
 		case slices.Contains(methods[:i], m):
 			v.warnf(warnDuplicate, field, "duplicate method %s", m)
 		}
@@ -283,7 +337,11 @@ func (v *validator) conditions(at string, list []NameValue, headers bool) {
 			v.exactCase(field, nv)
 		}
 		if headers && nv.Value != strings.Trim(nv.Value, " \t") {
-			v.warnf(warnNeverMatches, field+".value", "matches no request: values of headers neither begin nor end with a space")
+			v.warnf(
+				warnNeverMatches,
+				field+".value",
+				"matches no request: values of headers neither begin nor end with a space",
+			)
 		}
 		v.foreignValue(field+".value", nv)
 		v.atMostOne(field, choice{"value", nv.Value != ""}, choice{"value_regex", nv.ValueRegex != ""})
@@ -325,7 +383,10 @@ func (v *validator) headerOpsWith(at string, ops *HeaderOps, variables []string)
 	}
 	check := func(field, name, value string) {
 		if strings.HasSuffix(at, "request_headers") && strings.EqualFold(name, "expect") {
-			v.errorf(field, "cannot be set: only the client can wait for 100 Continue. With remove: [expect] the gateway sends it")
+			v.errorf(
+				field,
+				"cannot be set: only the client can wait for 100 Continue. With remove: [expect] the gateway sends it",
+			)
 		}
 		v.changeableHeader(field, name)
 		v.placeholders(field, value, variables)
@@ -383,11 +444,19 @@ func (v *validator) cors(c *CORS) {
 	for field, o := range v.Each("cors.origins", c.Origins) {
 		switch {
 		case o == "*" && c.Credentials:
-			v.warnf(warnCORSAnyOrigin, field, "* with credentials lets every web page act on behalf of its visitors: list the allowed origins instead")
+			v.warnf(
+				warnCORSAnyOrigin,
+				field,
+				"* with credentials lets every web page act on behalf of its visitors: list the allowed origins instead",
+			)
 		case o == "null" && c.Credentials:
 			v.errorf(field, "null is not allowed with credentials: any web page can have this origin")
 		case o != "*" && o != "null" && !check.IsOrigin(o):
-			v.errorf(field, `expected "*" or an origin such as https://app.example.com, https://*.example.com or capacitor://localhost, got %q`, o)
+			v.errorf(
+				field,
+				`expected "*" or an origin such as https://app.example.com, https://*.example.com or capacitor://localhost, got %q`,
+				o,
+			)
 		}
 	}
 	v.NotEmpty("cors.methods", c.Methods)

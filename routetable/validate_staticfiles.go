@@ -14,7 +14,11 @@ func (v *validator) files(r *Route) {
 		v.errorf("files", "to send only the requests for missing files to the upstream, add pass_missing: true")
 	}
 	if r.Files.NotFound != "" && slices.ContainsFunc(r.ErrorPages, isPageForMissingFiles) {
-		v.warnf(warnNoEffect, "files.not_found", "has no effect, because a page in error_pages also matches 404 and takes precedence")
+		v.warnf(
+			warnNoEffect,
+			"files.not_found",
+			"has no effect, because a page in error_pages also matches 404 and takes precedence",
+		)
 	}
 }
 

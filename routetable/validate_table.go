@@ -43,7 +43,11 @@ func (v *validator) references(all Objects) {
 				v.crossErrorf(check.Element("limits", j), "limit %q does not exist%s", name, limits.suggest(name))
 			} else if described[name] {
 				v.at("routes", i, r)
-				v.crossErrorf(check.Element("limits", j), "limit %q has a descriptor, so it applies only to calls from Envoy and a route cannot list it", name)
+				v.crossErrorf(
+					check.Element("limits", j),
+					"limit %q has a descriptor, so it applies only to calls from Envoy and a route cannot list it",
+					name,
+				)
 			}
 		}
 		for j, name := range r.Tenants {
@@ -80,7 +84,13 @@ func (v *validator) routeTimeouts(all Objects) {
 			}
 			if request > 0 && *r.Timeouts.Response > request {
 				v.at("routes", i, r)
-				v.warnf(warnResponseTimeout, "timeouts.response", "is longer than the request timeout of %s from upstream %s: set timeouts.request of the route, too", request, name)
+				v.warnf(
+					warnResponseTimeout,
+					"timeouts.response",
+					"is longer than the request timeout of %s from upstream %s: set timeouts.request of the route, too",
+					request,
+					name,
+				)
 				break
 			}
 		}

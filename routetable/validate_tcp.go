@@ -61,9 +61,15 @@ func (r *Route) allUpstreams() iter.Seq2[string, string] {
 
 func protocolMismatch(upstream string, isTCPRoute bool) string {
 	if isTCPRoute {
-		return fmt.Sprintf("upstream %q needs protocol: tcp, because this is a TCP route. A URL in the route's upstream must begin with tcp:// or tls://", upstream)
+		return fmt.Sprintf(
+			"upstream %q needs protocol: tcp, because this is a TCP route. A URL in the route's upstream must begin with tcp:// or tls://",
+			upstream,
+		)
 	}
-	return fmt.Sprintf("upstream %q has protocol: tcp, so the route must name a listener with protocol: tcp or have tls: passthrough", upstream)
+	return fmt.Sprintf(
+		"upstream %q has protocol: tcp, so the route must name a listener with protocol: tcp or have tls: passthrough",
+		upstream,
+	)
 }
 
 // tcpRoutes checks that the listeners, upstreams and limits of each route have the route's protocol.
@@ -90,7 +96,11 @@ func (v *validator) tcpRoutes(all Objects) {
 		v.tcpRouteListeners(r, listeners)
 		for j, name := range r.Limits {
 			if l := limits[name]; l != nil && slices.ContainsFunc(l.Key, needsHTTP) {
-				v.crossErrorf(check.Element("limits", j), "limit %q counts by a key that connections do not have: a TCP route can use client_ip, route or none", name)
+				v.crossErrorf(
+					check.Element("limits", j),
+					"limit %q counts by a key that connections do not have: a TCP route can use client_ip, route or none",
+					name,
+				)
 			}
 		}
 	}
@@ -115,7 +125,10 @@ func (v *validator) tcpRouteListeners(r *Route, listeners map[string]*Listener) 
 		return listeners[name] != nil && listeners[name].TLS != nil && listeners[name].TLS.Auto
 	}
 	if r.TLS == "auto" && !slices.ContainsFunc(r.Listeners, isAuto) {
-		v.crossErrorf("tls", "a TCP listener uses its own certificates unless it has tls.auto: set that key, remove tls, or set tls to passthrough")
+		v.crossErrorf(
+			"tls",
+			"a TCP listener uses its own certificates unless it has tls.auto: set that key, remove tls, or set tls to passthrough",
+		)
 	}
 	for i, name := range r.Listeners {
 		l := listeners[name]
@@ -123,12 +136,24 @@ func (v *validator) tcpRouteListeners(r *Route, listeners map[string]*Listener) 
 		isCleartextHTTP := l != nil && !l.IsTCP() && l.TLS == nil
 		switch {
 		case isPassthrough && (name == "http" || isCleartextHTTP):
-			v.crossErrorf(field, "listener %s serves plain HTTP: tls: passthrough needs an HTTPS listener or a listener with protocol: tcp", name)
+			v.crossErrorf(
+				field,
+				"listener %s serves plain HTTP: tls: passthrough needs an HTTPS listener or a listener with protocol: tcp",
+				name,
+			)
 		case isPassthrough:
 		case l == nil || !l.IsTCP():
-			v.crossErrorf(field, "listener %s is not a TCP listener like the others: a route serves either TCP connections or HTTP requests", name)
+			v.crossErrorf(
+				field,
+				"listener %s is not a TCP listener like the others: a route serves either TCP connections or HTTP requests",
+				name,
+			)
 		case l.TLS == nil && r.hasServerNames():
-			v.crossErrorf("hosts", "connections to listener %s have no host name: remove hosts, add tls: passthrough to the route, or add tls to the listener", name)
+			v.crossErrorf(
+				"hosts",
+				"connections to listener %s have no host name: remove hosts, add tls: passthrough to the route, or add tls to the listener",
+				name,
+			)
 		}
 	}
 }
@@ -148,13 +173,20 @@ func (v *validator) tcpListener(l *Listener) {
 	}
 	if !l.IsTCP() {
 		if len(l.TLS.ALPN) > 0 {
-			v.errorf("tls.alpn", "needs a listener with protocol: tcp, because an HTTPS listener negotiates the version of HTTP itself")
+			v.errorf(
+				"tls.alpn",
+				"needs a listener with protocol: tcp, because an HTTPS listener negotiates the version of HTTP itself",
+			)
 		}
 		return
 	}
 	for i, protocol := range l.TLS.ALPN {
 		if protocol == "" || len(protocol) > maxALPN {
-			v.errorf(check.Element("tls.alpn", i), "expected a protocol name of 1 to %d bytes, such as postgresql", maxALPN)
+			v.errorf(
+				check.Element("tls.alpn", i),
+				"expected a protocol name of 1 to %d bytes, such as postgresql",
+				maxALPN,
+			)
 		}
 	}
 	httpsKeys := keysExcept("tls.", l.TLS,
@@ -163,7 +195,10 @@ func (v *validator) tcpListener(l *Listener) {
 		v.errorf(key, "only HTTPS listeners can have this key, and this listener has protocol: tcp")
 	}
 	if l.TLS.ClientCA != "" && !l.TLS.ClientCertRequired {
-		v.errorf("tls.client_ca", "TCP routes have no auth, so clients without a certificate would be let in: add client_cert_required: true")
+		v.errorf(
+			"tls.client_ca",
+			"TCP routes have no auth, so clients without a certificate would be let in: add client_cert_required: true",
+		)
 	}
 }
 

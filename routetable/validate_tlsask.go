@@ -15,7 +15,10 @@ func (v *validator) tlsAsk(r *Route) {
 		v.errorf("tls_ask", "has no effect without tls: auto: add that key, or remove tls_ask")
 	}
 	if len(r.hostPatterns()) == 0 {
-		v.errorf("tls_ask", "has no effect, because exact hosts get their certificates in advance: remove hosts, add a wildcard, or remove tls_ask")
+		v.errorf(
+			"tls_ask",
+			"has no effect, because exact hosts get their certificates in advance: remove hosts, add a wildcard, or remove tls_ask",
+		)
 	}
 }
 
@@ -31,7 +34,12 @@ func (v *validator) tlsAskConflicts(routes []*Route) {
 				first[pattern] = r
 			} else if other.TLSAsk != r.TLSAsk {
 				v.at("routes", i, r)
-				v.crossErrorf("tls_ask", "route %q has another URL for the hosts %s: use the same URL, or different wildcards", other.Name, pattern)
+				v.crossErrorf(
+					"tls_ask",
+					"route %q has another URL for the hosts %s: use the same URL, or different wildcards",
+					other.Name,
+					pattern,
+				)
 			}
 		}
 	}

@@ -7,7 +7,11 @@ import (
 func (v *validator) trial(t *Trial) {
 	const largest, longest = 50 * percent, 30 * 24 * time.Hour // as in a trial that a user begins
 	if t.Share == 0 || t.Share > largest {
-		v.errorf("share", "expected more than 0%% and up to 50%%, got %s: a larger share leaves too few clients for the comparison", t.Share)
+		v.errorf(
+			"share",
+			"expected more than 0%% and up to 50%%, got %s: a larger share leaves too few clients for the comparison",
+			t.Share,
+		)
 	}
 	if time.Duration(t.For) > longest {
 		v.errorf("for", "expected up to 30 days, got %s", t.For)

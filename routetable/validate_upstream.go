@@ -37,7 +37,12 @@ func (v *validator) upstream(u *Upstream) {
 	t := u.Timeouts
 	exceedsDefault := t != nil && t.Request == nil && valueOr(t.Response, 0) > Duration(defaultRequest)
 	if exceedsDefault && retriesTimeouts(u.Retries, nil) {
-		v.warnf(warnResponseTimeout, "timeouts.response", "is longer than the default request timeout of %v: set timeouts.request, too", Duration(defaultRequest))
+		v.warnf(
+			warnResponseTimeout,
+			"timeouts.response",
+			"is longer than the default request timeout of %v: set timeouts.request, too",
+			Duration(defaultRequest),
+		)
 	}
 	v.retries(u.Retries)
 	v.OptionalRange("max_connections", int64(u.MaxConnections), 1_000_000)
@@ -53,15 +58,22 @@ func (v *validator) keepAlive(u *Upstream) {
 		return
 	}
 	if protocol, _ := upstreamProtocol(u.Protocol); protocol.IsHTTP2() {
-		v.errorf("keepalive", "needs an upstream with protocol: http1, because requests over HTTP/2 always share connections")
+		v.errorf(
+			"keepalive",
+			"needs an upstream with protocol: http1, because requests over HTTP/2 always share connections",
+		)
 	}
 	switch {
 	case k.IdleTimeout == nil:
 	case !valueOr(k.Enabled, true):
 		v.errorf("keepalive.idle_timeout", "cannot be combined with enabled: false, because no connection is kept")
 	case *k.IdleTimeout < Duration(time.Millisecond) || *k.IdleTimeout > Duration(defaultKeepAlive):
-		v.errorf("keepalive.idle_timeout", "expected 1ms to %s, got %s: to turn the reuse off, set keepalive.enabled to false",
-			Duration(defaultKeepAlive), *k.IdleTimeout)
+		v.errorf(
+			"keepalive.idle_timeout",
+			"expected 1ms to %s, got %s: to turn the reuse off, set keepalive.enabled to false",
+			Duration(defaultKeepAlive),
+			*k.IdleTimeout,
+		)
 	}
 }
 
@@ -95,7 +107,10 @@ func (v *validator) endpoints(u *Upstream) {
 		case a.Socket != "" && protocol == H2:
 			v.errorf(field("url"), "protocol h2 needs TLS, which is not used on unix sockets: use protocol h2c")
 		case a.Socket != "" && e.Region != "" && u.Failover != nil && u.Failover.Via == "direct":
-			v.errorf(field("region"), "a unix socket cannot be reached directly from another region: remove region, or set failover.via to mesh")
+			v.errorf(
+				field("region"),
+				"a unix socket cannot be reached directly from another region: remove region, or set failover.via to mesh",
+			)
 		case protocol == TCP || a.TCP:
 			v.tcpEndpoint(field("url"), u, a)
 		case protocol == H2C && a.TLS:
@@ -136,11 +151,19 @@ func (v *validator) backups(u *Upstream) {
 		switch field := check.Element("endpoints", i) + ".backup"; {
 		case !e.Backup:
 		case u.OnDemand != nil:
-			v.errorf(field, "cannot be combined with on_demand, because a running backup would keep the service from being started")
+			v.errorf(
+				field,
+				"cannot be combined with on_demand, because a running backup would keep the service from being started",
+			)
 		case len(u.Endpoints) == 1:
 			v.warnf(warnNoEffect, field, "has no effect, because the upstream has no other endpoint")
 		case e.Region != "" && inRegion[e.Region]+inRegion[""] == 1:
-			v.warnf(warnNoEffect, field, "has no effect, because region %s has no other endpoint: its nodes use this endpoint before the endpoints of other regions", e.Region)
+			v.warnf(
+				warnNoEffect,
+				field,
+				"has no effect, because region %s has no other endpoint: its nodes use this endpoint before the endpoints of other regions",
+				e.Region,
+			)
 		}
 	}
 }
@@ -160,7 +183,10 @@ func (v *validator) balance(b *Balance) {
 			v.errorf("balance.hash", "only the policy consistent_hash uses hash: set this policy, or remove hash")
 		}
 		if b.HashBalanceFactor != 0 {
-			v.errorf("balance.hash_balance_factor", "only the policy consistent_hash uses hash_balance_factor: set this policy, or remove the factor")
+			v.errorf(
+				"balance.hash_balance_factor",
+				"only the policy consistent_hash uses hash_balance_factor: set this policy, or remove the factor",
+			)
 		}
 		return
 	}
@@ -226,11 +252,18 @@ func (v *validator) cookieScope(s *Sticky) {
 	}
 	isPath := strings.HasPrefix(s.Path, "/") && isPlain(s.Path) && !strings.ContainsAny(s.Path, "?#")
 	if s.Path != "" && !isPath {
-		v.errorf("balance.sticky.path", "expected a percent-encoded path such as /shop, without a semicolon or a query, got %q", s.Path)
+		v.errorf(
+			"balance.sticky.path",
+			"expected a percent-encoded path such as /shop, without a semicolon or a query, got %q",
+			s.Path,
+		)
 	}
 	hasOwnScope := s.Domain != "" || (s.Path != "" && s.Path != "/")
 	if strings.HasPrefix(strings.ToLower(s.Cookie), "__host-") && hasOwnScope {
-		v.errorf("balance.sticky.cookie", "browsers reject a cookie with the prefix __Host- if it has a domain or a path other than /")
+		v.errorf(
+			"balance.sticky.cookie",
+			"browsers reject a cookie with the prefix __Host- if it has a domain or a path other than /",
+		)
 	}
 }
 
@@ -238,7 +271,10 @@ func (v *validator) sessionHeader(s *Sticky) {
 	const field = "balance.sticky.header"
 	switch name := strings.ToLower(s.Header); {
 	case s.Cookie != "" || s.MaxAge != 0 || s.SameSite != "" || s.Domain != "" || s.Path != "":
-		v.errorf(field, "sticky sessions with header do not use a cookie: remove header, or remove cookie, domain, path, max_age and same_site")
+		v.errorf(
+			field,
+			"sticky sessions with header do not use a cookie: remove header, or remove cookie, domain, path, max_age and same_site",
+		)
 	case name == "cookie" || name == "set-cookie":
 		v.errorf(field, "to use a cookie for sticky sessions, remove header: the gateway then sets its own cookie")
 	case name == "x-request-id" || strings.HasPrefix(name, "x-meshgw-"):
@@ -303,14 +339,25 @@ func (v *validator) upstreamTLS(u *Upstream) {
 			uri, err := url.Parse(name)
 			isURI := err == nil && uri.Scheme != "" && uri.Host != ""
 			if !canonical.IsHost(strings.TrimPrefix(name, "*.")) && !isURI {
-				v.errorf(field, "expected a host name, an address or a URI such as spiffe://example.com/cart, got %q", name)
+				v.errorf(
+					field,
+					"expected a host name, an address or a URI such as spiffe://example.com/cart, got %q",
+					name,
+				)
 			}
 		}
 	}
 	if u.TLS.InsecureSkipVerify && (u.TLS.CA != "" || u.TLS.SubjectAltNames != nil) {
-		v.errorf("tls.insecure_skip_verify", "accepts every certificate, so ca and subject_alt_names would have no effect: remove either this key or those keys")
+		v.errorf(
+			"tls.insecure_skip_verify",
+			"accepts every certificate, so ca and subject_alt_names would have no effect: remove either this key or those keys",
+		)
 	} else if u.TLS.InsecureSkipVerify {
-		v.warnf(warnInsecureTLS, "tls.insecure_skip_verify", "accepts every certificate: an attacker on the network can read and change the requests")
+		v.warnf(
+			warnInsecureTLS,
+			"tls.insecure_skip_verify",
+			"accepts every certificate: an attacker on the network can read and change the requests",
+		)
 	}
 	article := "an"
 	secure := "https://"
@@ -342,7 +389,12 @@ func (v *validator) timeouts(t *Timeouts) {
 		}
 	}
 	if isLonger(t.Response, t.Request) {
-		v.errorf("timeouts.response", "%s for one attempt is longer than the request timeout for all attempts, %s", *t.Response, *t.Request)
+		v.errorf(
+			"timeouts.response",
+			"%s for one attempt is longer than the request timeout for all attempts, %s",
+			*t.Response,
+			*t.Request,
+		)
 	}
 	if isLonger(t.Connect, t.Response) {
 		v.errorf("timeouts.connect", "%s is longer than the response timeout, %s", *t.Connect, *t.Response)

@@ -61,7 +61,11 @@ func (v *validator) pathFormat(at string, r *Route, to *Rewrite) {
 		v.errorf(field, "cannot be combined with path, path_prefix or path_template")
 	}
 	if sample, ok := v.urlPieces(field, r, to.PathFormat, pathVariables()); ok && !canonical.IsPath(sample) {
-		v.errorf(field, "expected a path that begins with / or ${request.path}, without // or dot segments and without a query, got %q", to.PathFormat)
+		v.errorf(
+			field,
+			"expected a path that begins with / or ${request.path}, without // or dot segments and without a query, got %q",
+			to.PathFormat,
+		)
 	}
 }
 
@@ -85,7 +89,10 @@ func (v *validator) query(field string, r *Route, query *string) {
 	case strings.HasPrefix(sample, "?"):
 		v.errorf(field, "write the query without the question mark")
 	case err != nil || strings.ContainsFunc(sample, func(c rune) bool { return c <= ' ' || c > '~' || c == '#' }):
-		v.errorf(field, "expected a percent-encoded query: write %%20 for a space, %%23 for # and %%25 for %%, and encode characters outside ASCII")
+		v.errorf(
+			field,
+			"expected a percent-encoded query: write %%20 for a space, %%23 for # and %%25 for %%, and encode characters outside ASCII",
+		)
 	}
 }
 
@@ -105,9 +112,15 @@ func (v *validator) redirectHost(r *Route) {
 	const field = "redirect.host"
 	switch parts, _, err := parseTemplate(r.Redirect.Host, []string{"request.host"}); {
 	case err != nil:
-		v.errorf(field, "the only placeholder allowed here is ${request.host}, because a client must not choose where a redirect leads")
+		v.errorf(
+			field,
+			"the only placeholder allowed here is ${request.host}, because a client must not choose where a redirect leads",
+		)
 	case parts != nil && !r.hasServerNames():
-		v.errorf(field, "${request.host} would let a client choose where the redirect leads: list the hosts of the route, without *")
+		v.errorf(
+			field,
+			"${request.host} would let a client choose where the redirect leads: list the hosts of the route, without *",
+		)
 	default:
 		v.Host(field, sampleHost(r.Redirect.Host))
 	}

@@ -19,7 +19,12 @@ func (v *validator) weights(all []Weight, cost Cost) {
 		case w.Model == "":
 			v.errorf(field+".model", "expected the name of a model, or a pattern such as \"large-*\"")
 		case earlier >= 0:
-			v.warnf(warnNoEffect, field+".model", "has no effect, because the earlier entry %q matches these models: put the narrower pattern first", all[earlier].Model)
+			v.warnf(
+				warnNoEffect,
+				field+".model",
+				"has no effect, because the earlier entry %q matches these models: put the narrower pattern first",
+				all[earlier].Model,
+			)
 		}
 		v.weight(field+".input", w.Input, cost.InputTokens)
 		v.weight(field+".cached_input", w.CachedInput, false)

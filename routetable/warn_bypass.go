@@ -16,7 +16,12 @@ import (
 //
 // The warnings are about the routes of part for which isChanged returns true.
 func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
-	a := &guardAudit{table: t, changed: map[*Rule]int{}, guardIDs: map[string]int{}, bypassing: map[*match.Match[Rule]]bool{}}
+	a := &guardAudit{
+		table:     t,
+		changed:   map[*Rule]int{},
+		guardIDs:  map[string]int{},
+		bypassing: map[*match.Match[Rule]]bool{},
+	}
 	for i := range part.Routes {
 		if r := t.Rule(part.Routes[i].Name); r != nil && isChanged(r.Spec.ID()) {
 			a.changed[r] = i
@@ -73,8 +78,13 @@ func (a *guardAudit) checkOverrides() {
 		a.bypassing[b.Open] = true
 		switch {
 		case b.IsUnanchored:
-			a.warn(warnBypassed, b.Protected, "%s, because its path_regex begins with .* and matches in every directory: "+
-				"remove that .*, or give this route a higher precedence", describeLoss(b))
+			a.warn(
+				warnBypassed,
+				b.Protected,
+				"%s, because its path_regex begins with .* and matches in every directory: "+
+					"remove that .*, or give this route a higher precedence",
+				describeLoss(b),
+			)
 		case b.Host == "":
 			a.warn(warnBypassed, b.Protected, "%s, because its path_regex is tried first: "+
 				"give this route a higher precedence, or exclude its paths from the other route", describeLoss(b))

@@ -65,9 +65,23 @@ func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
 			continue
 		}
 		if _, isChanged := a.changed[protected.Of]; isChanged {
-			a.warn(name, protected, "%s gets %s, %s: write path_prefix instead of path", describeWinner(winner.Of, protected.Of), other, reason)
+			a.warn(
+				name,
+				protected,
+				"%s gets %s, %s: write path_prefix instead of path",
+				describeWinner(winner.Of, protected.Of),
+				other,
+				reason,
+			)
 		} else {
-			a.warn(name, winner, "gets %s, %s, past %s: write path_prefix instead of path there", other, reason, describeProtected(winner.Of, protected.Of))
+			a.warn(
+				name,
+				winner,
+				"gets %s, %s, past %s: write path_prefix instead of path there",
+				other,
+				reason,
+				describeProtected(winner.Of, protected.Of),
+			)
 		}
 		return
 	}
@@ -96,9 +110,25 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
 				advice = `give it hosts, or add "*" to the hosts of`
 			}
 			if _, isChanged := a.changed[protected.Of]; isChanged {
-				a.warn(warnUnprotectedHost, protected, "%s serves %s for %s: %s this route", describeWinner(b.Open.Of, protected.Of), b.Path, hosts, advice)
+				a.warn(
+					warnUnprotectedHost,
+					protected,
+					"%s serves %s for %s: %s this route",
+					describeWinner(b.Open.Of, protected.Of),
+					b.Path,
+					hosts,
+					advice,
+				)
 			} else {
-				a.warn(warnUnprotectedHost, b.Open, "serves %s for %s, past %s: %s that route", b.Path, hosts, describeProtected(b.Open.Of, protected.Of), advice)
+				a.warn(
+					warnUnprotectedHost,
+					b.Open,
+					"serves %s for %s, past %s: %s that route",
+					b.Path,
+					hosts,
+					describeProtected(b.Open.Of, protected.Of),
+					advice,
+				)
 			}
 			return
 		}

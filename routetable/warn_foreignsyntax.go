@@ -17,7 +17,13 @@ func (v *validator) foreignPath(at, path string, isPrefix bool) {
 	case foreign.LooksLikeRegex(path):
 		v.warnf(warnLiteralWildcard, at, "is compared as literal text, not as a regular expression: use path_regex")
 	case part != "":
-		v.warnf(warnLiteralWildcard, at, "matches only paths that literally contain %q, which is not a wildcard here: write %s", part, foreign.PathAdvice(path, isPrefix))
+		v.warnf(
+			warnLiteralWildcard,
+			at,
+			"matches only paths that literally contain %q, which is not a wildcard here: write %s",
+			part,
+			foreign.PathAdvice(path, isPrefix),
+		)
 	}
 }
 
@@ -26,7 +32,11 @@ func (v *validator) foreignValue(field string, nv NameValue) {
 	headersWithStars := []string{"accept", "accept-encoding", "accept-language", "if-match", "if-none-match"}
 	usesStars := slices.Contains(headersWithStars, strings.ToLower(nv.Name))
 	if !usesStars && (strings.HasPrefix(nv.Value, "*") || strings.HasSuffix(nv.Value, "*")) {
-		v.warnf(warnLiteralWildcard, field, `matches only values that literally contain "*", which is not a wildcard here: use value_regex, with .* in place of *`)
+		v.warnf(
+			warnLiteralWildcard,
+			field,
+			`matches only values that literally contain "*", which is not a wildcard here: use value_regex, with .* in place of *`,
+		)
 	}
 }
 
@@ -36,8 +46,12 @@ func (v *validator) foreignHeaderSearches(at string, headers []NameValue) {
 	for i, h := range headers {
 		isSearched := strings.EqualFold(h.Name, "user-agent") || strings.EqualFold(h.Name, "referer")
 		if isSearched && h.ValueRegex != "" && foreign.IsFixedText(h.ValueRegex) {
-			v.warnf(warnPartialRegex, check.Element(at, i)+".value_regex", "must match the whole value, not only a part of it: "+
-				"write .* before and after the pattern to find it anywhere, or put it between ^ and $ if you mean the whole value")
+			v.warnf(
+				warnPartialRegex,
+				check.Element(at, i)+".value_regex",
+				"must match the whole value, not only a part of it: "+
+					"write .* before and after the pattern to find it anywhere, or put it between ^ and $ if you mean the whole value",
+			)
 		}
 	}
 }
@@ -45,7 +59,11 @@ func (v *validator) foreignHeaderSearches(at string, headers []NameValue) {
 // foreignHeaderName checks the name of a header that a route removes.
 func (v *validator) foreignHeaderName(field, name string) {
 	if strings.Contains(name, "*") {
-		v.warnf(warnLiteralWildcard, field, `removes only a header whose name literally contains "*", which is not a wildcard here: list the name of each header`)
+		v.warnf(
+			warnLiteralWildcard,
+			field,
+			`removes only a header whose name literally contains "*", which is not a wildcard here: list the name of each header`,
+		)
 	}
 }
 
@@ -61,7 +79,14 @@ func (v *validator) foreignVariables(field, text string, allowed []string) {
 	} else if strings.HasPrefix(field, "redirect.") || strings.HasPrefix(field, "rewrite.") {
 		advice = "each part of the URL that you do not set stays as it was in the request"
 	}
-	v.warnf(warnForeignVariable, field, "%s is a variable of %s, and stays literal text here: %s", found.Text, found.Proxy, advice)
+	v.warnf(
+		warnForeignVariable,
+		field,
+		"%s is a variable of %s, and stays literal text here: %s",
+		found.Text,
+		found.Proxy,
+		advice,
+	)
 }
 
 // foreignTargets checks the new paths, queries and hosts of a route's rewrite and redirect.

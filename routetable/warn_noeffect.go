@@ -27,7 +27,11 @@ func (v *validator) ineffectiveKeys(r *Route) {
 	}
 	for i := range r.Split {
 		if s := &r.Split[i]; s.Respond != nil && s.RequestHeaders != nil {
-			v.warnf(warnNoEffect, check.Element("split", i)+".request_headers", "has no effect, because this destination has a fixed response")
+			v.warnf(
+				warnNoEffect,
+				check.Element("split", i)+".request_headers",
+				"has no effect, because this destination has a fixed response",
+			)
 		}
 	}
 	if r.Compress != nil && r.Redirect != nil {
@@ -40,10 +44,20 @@ func (v *validator) ineffectiveKeys(r *Route) {
 
 // forwardingKeys returns the keys that only concern requests to an upstream.
 func forwardingKeys(r *Route) []choice {
-	keys := []choice{{"request_headers", r.RequestHeaders != nil && !r.changesAuthRequests()}, {"timeouts", r.Timeouts != nil}, {"retries", r.Retries != nil}}
+	keys := []choice{
+		{"request_headers", r.RequestHeaders != nil && !r.changesAuthRequests()},
+		{"timeouts", r.Timeouts != nil},
+		{"retries", r.Retries != nil},
+	}
 	keys = append(keys, choice{"buffer_body", r.BufferBody != 0})
 	if r.Split != nil { // respond and redirect reject these keys
-		keys = append(keys, choice{"rewrite", r.Rewrite != nil}, choice{"mirror", r.Mirror != nil}, choice{"mirrors", r.Mirrors != nil}, choice{"cache", r.Cache != nil})
+		keys = append(
+			keys,
+			choice{"rewrite", r.Rewrite != nil},
+			choice{"mirror", r.Mirror != nil},
+			choice{"mirrors", r.Mirrors != nil},
+			choice{"cache", r.Cache != nil},
+		)
 	}
 	return keys
 }
@@ -71,13 +85,21 @@ func (v *validator) sharedAuthorization(r *Route) {
 		needsBasic = needsBasic || a.Basic != nil
 		needsBearer = needsBearer || a.JWT != nil || a.Introspect != nil
 		if needsBasic && needsBearer {
-			v.warnf(warnDeniesAll, "satisfy", "no client is admitted: basic needs a password and jwt or introspect a token, but a request has only one Authorization header")
+			v.warnf(
+				warnDeniesAll,
+				"satisfy",
+				"no client is admitted: basic needs a password and jwt or introspect a token, but a request has only one Authorization header",
+			)
 			return
 		}
 		needsSecret = needsSecret || (a.JWT != nil && a.JWT.Secret != "")
 		needsKeys = needsKeys || (a.JWT != nil && a.JWT.JWKS != "")
 		if needsSecret && needsKeys {
-			v.warnf(warnDeniesAll, "satisfy", "no client is admitted: a token is signed either with a shared secret or with a key in jwks")
+			v.warnf(
+				warnDeniesAll,
+				"satisfy",
+				"no client is admitted: a token is signed either with a shared secret or with a key in jwks",
+			)
 			return
 		}
 		if a.Forward != nil && slices.Contains(lowerCased(a.Forward.CopyHeaders), "authorization") {

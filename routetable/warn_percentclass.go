@@ -28,12 +28,24 @@ func (a *guardAudit) checkPercentClasses() {
 	const cure = "exclude: [{path_regex: '.*:.*'}]"
 	for _, b := range a.CustomMethods(protected, changedOpen) {
 		if !a.bypassing[b.Open] {
-			a.warn(warnBypassed, b.Open, "%s, because a class with %% also matches a colon: add %s to this match", describeGain(b), cure)
+			a.warn(
+				warnBypassed,
+				b.Open,
+				"%s, because a class with %% also matches a colon: add %s to this match",
+				describeGain(b),
+				cure,
+			)
 		}
 	}
 	for _, b := range a.CustomMethods(changedProtected, keptOpen) {
 		if !a.bypassing[b.Open] {
-			a.warn(warnBypassed, b.Protected, "%s, because a class with %% also matches a colon: add %s to its match", describeLoss(b), cure)
+			a.warn(
+				warnBypassed,
+				b.Protected,
+				"%s, because a class with %% also matches a colon: add %s to its match",
+				describeLoss(b),
+				cure,
+			)
 		}
 	}
 }

@@ -20,8 +20,13 @@ func (v *validator) escapedInClasses(r *Route) {
 			at := strings.IndexFunc(class, isEscaped)
 			mayAcceptEscapes := strings.Contains(class, "%") || strings.Contains(class, `\p{`)
 			if at >= 0 && class[0] == '[' && class[1] != '^' && !mayAcceptEscapes {
-				v.warnf(warnNeverMatches, check.Element("match", i)+".path_regex",
-					"%s never matches %q, because paths have that character percent-encoded: write it outside the brackets, as in (a|b)", class, []rune(class[at:])[0])
+				v.warnf(
+					warnNeverMatches,
+					check.Element("match", i)+".path_regex",
+					"%s never matches %q, because paths have that character percent-encoded: write it outside the brackets, as in (a|b)",
+					class,
+					[]rune(class[at:])[0],
+				)
 				break
 			}
 		}

@@ -13,9 +13,14 @@ func (t *Table) sharedCookies(part *Spec) (warnings Problems) {
 	for i := range part.Upstreams {
 		u := &part.Upstreams[i]
 		if rival, found := rivals[u.Name]; found {
-			warnings = warnings.withWarning(warnSharedCookie, u, check.Element("upstreams", i)+".balance.sticky",
+			warnings = warnings.withWarning(
+				warnSharedCookie,
+				u,
+				check.Element("upstreams", i)+".balance.sticky",
 				"upstream %q sets the same cookie for the same host, so a client that uses both upstreams loses its sessions: "+
-					"give each upstream its own balance.sticky.cookie", rival)
+					"give each upstream its own balance.sticky.cookie",
+				rival,
+			)
 		}
 	}
 	return warnings

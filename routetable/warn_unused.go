@@ -50,7 +50,15 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 		isUsed := func(u Upstream) bool { return slices.Contains(r.Spec.upstreams(), u.Name) }
 		if r.isWithoutEndpoints() && !slices.ContainsFunc(part.Upstreams, isUsed) {
 			unit, fate := rejectionWords(r.TCP)
-			warn(warnNoEndpoints, r, "", "upstream %s has no endpoints in service: all %s %s", strings.Join(r.Spec.upstreams(), " and "), unit, fate)
+			warn(
+				warnNoEndpoints,
+				r,
+				"",
+				"upstream %s has no endpoints in service: all %s %s",
+				strings.Join(r.Spec.upstreams(), " and "),
+				unit,
+				fate,
+			)
 		}
 	}
 	for _, r := range t.rules {

@@ -50,13 +50,24 @@ type client struct {
 }
 
 func newClient(u *url.URL, s settings, version string) (*client, error) {
-	c := &client{timeout: s.timeout, grpc: strings.HasPrefix(u.Scheme, "grpc"), compress: s.compress, header: s.headers.Clone()}
+	c := &client{
+		timeout:  s.timeout,
+		grpc:     strings.HasPrefix(u.Scheme, "grpc"),
+		compress: s.compress,
+		header:   s.headers.Clone(),
+	}
 	c.header.Set("User-Agent", "meshgw/"+version)
 	tls, err := s.tls()
 	encoding := "Content-Encoding"
 	proxy := httpproxy.FromEnvironment().ProxyFunc()
 	byProxy := func(r *http.Request) (*url.URL, error) { return proxy(r.URL) }
-	transport := &http.Transport{Proxy: byProxy, TLSClientConfig: tls, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxAnswer}
+	transport := &http.Transport{
+		Proxy:                  byProxy,
+		TLSClientConfig:        tls,
+		ForceAttemptHTTP2:      true,
+		IdleConnTimeout:        time.Minute,
+		MaxResponseHeaderBytes: maxAnswer,
+	}
 	if c.grpc {
 		transport.Protocols = &http.Protocols{}
 		transport.Protocols.SetHTTP2(true)
@@ -203,7 +214,10 @@ func (c *client) post(ctx context.Context, body []byte) (*http.Response, []byte,
 // readAnswer returns what a collector says about spans that it has taken, or nil.
 func readAnswer(answer []byte) error {
 	partly := subfield(answer, 1).Bytes // if it is malformed, the spans were taken anyway
-	p := partialSuccess{rejected: max(0, int(subfield(partly, 1).Number)), reason: shortened(string(subfield(partly, 2).Bytes))}
+	p := partialSuccess{
+		rejected: max(0, int(subfield(partly, 1).Number)),
+		reason:   shortened(string(subfield(partly, 2).Bytes)),
+	}
 	if p == (partialSuccess{}) {
 		return nil
 	}

@@ -167,7 +167,11 @@ func whyUnsupported(name, value, scheme string) string {
 		return "has no effect: set the protocol with --otlp, by http:// or grpc://"
 	}
 	switch name {
-	case "OTEL_SERVICE_NAME", "OTEL_RESOURCE_ATTRIBUTES", "OTEL_SDK_DISABLED", "OTEL_ATTRIBUTE_COUNT_LIMIT", "OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT":
+	case "OTEL_SERVICE_NAME",
+		"OTEL_RESOURCE_ATTRIBUTES",
+		"OTEL_SDK_DISABLED",
+		"OTEL_ATTRIBUTE_COUNT_LIMIT",
+		"OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT":
 		return ""
 	case "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG":
 		return "has no effect: set the sampling with --trace-ratio"

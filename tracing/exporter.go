@@ -68,7 +68,13 @@ func New(cfg Config, log zerolog.Logger) (*Exporter, error) {
 	if err != nil {
 		log.Warn().Err(err).Msg("OpenTelemetry error")
 	}
-	return &Exporter{client: client, node: cfg.resource(settings), log: log, settings: settings, queue: make(chan *telemetry.Record, settings.queueSize)}, nil
+	return &Exporter{
+		client:   client,
+		node:     cfg.resource(settings),
+		log:      log,
+		settings: settings,
+		queue:    make(chan *telemetry.Record, settings.queueSize),
+	}, nil
 }
 
 // CheckURL returns an error if text is not a valid collector URL.
@@ -82,7 +88,9 @@ func parseURL(text string) (*url.URL, error) {
 	const schemes = " http https grpc grpcs "
 	if err != nil || u.Host == "" || u.User != nil || !strings.Contains(schemes, " "+u.Scheme+" ") {
 		// Do not quote text: it may contain a password.
-		return nil, fmt.Errorf("must be http://HOST:PORT, https://HOST:PORT, grpc://HOST:PORT or grpcs://HOST:PORT; set credentials in OTEL_EXPORTER_OTLP_HEADERS")
+		return nil, fmt.Errorf(
+			"must be http://HOST:PORT, https://HOST:PORT, grpc://HOST:PORT or grpcs://HOST:PORT; set credentials in OTEL_EXPORTER_OTLP_HEADERS",
+		)
 	}
 	return u, nil
 }

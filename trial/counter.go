@@ -158,7 +158,12 @@ type Counts struct {
 // sortExamples puts the most frequent ones first.
 func sortExamples(all []Example) {
 	slices.SortFunc(all, func(a, b Example) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Outcome, b.Outcome), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Error, b.Error))
+		return cmp.Or(
+			cmp.Compare(b.Count, a.Count),
+			cmp.Compare(a.Outcome, b.Outcome),
+			cmp.Compare(a.Route, b.Route),
+			cmp.Compare(a.Error, b.Error),
+		)
 	})
 }
 
@@ -188,7 +193,12 @@ func figures(buckets []Bucket) Figures {
 		t.add(&buckets[i])
 	}
 	sum := t.bucket()
-	return Figures{Requests: sum.Requests, Failed: sum.Failed, Refused: sum.Refused, Typical: latencyOf(sum.Latency, sum.Requests)}
+	return Figures{
+		Requests: sum.Requests,
+		Failed:   sum.Failed,
+		Refused:  sum.Refused,
+		Typical:  latencyOf(sum.Latency, sum.Requests),
+	}
 }
 
 // Candidate returns what clients with the candidate met.

@@ -56,7 +56,11 @@ type Decision struct {
 // the mesh to begin another step.
 func (h *Home) Decide(now time.Time, mayGrow bool) Decision {
 	if worse := h.current.Look(); worse != "" {
-		reasons := map[Outcome]string{Failed: "more requests fail", Refused: "more requests are refused", Slow: "requests take longer"}
+		reasons := map[Outcome]string{
+			Failed:  "more requests fail",
+			Refused: "more requests are refused",
+			Slow:    "requests take longer",
+		}
 		return Decision{End: h.takeBack(now, worse, reasons[worse])}
 	}
 	if h.trial.StepFor == 0 || !mayGrow {

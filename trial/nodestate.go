@@ -66,7 +66,12 @@ func (e *End) wins(o *End) bool {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(applied(e), applied(o)), cmp.Compare(e.Node, o.Node), cmp.Compare(e.Kind, o.Kind), e.At.Compare(o.At)) < 0
+	return cmp.Or(
+		cmp.Compare(applied(e), applied(o)),
+		cmp.Compare(e.Node, o.Node),
+		cmp.Compare(e.Kind, o.Kind),
+		e.At.Compare(o.At),
+	) < 0
 }
 
 // Figures are what clients met with one of the tables.

@@ -39,7 +39,14 @@ const maxBytes = 3 * MaxSize
 
 // NewSet returns an empty Set for the node with an id that has been started incarnation times.
 func NewSet(node string, incarnation uint32) *Set {
-	bounds := crdt.Bounds{Entries: 20_000, Graves: 20_000, OldestGraveFirst: true, Key: 1024, Value: MaxSize, Bytes: maxBytes}
+	bounds := crdt.Bounds{
+		Entries:          20_000,
+		Graves:           20_000,
+		OldestGraveFirst: true,
+		Key:              1024,
+		Value:            MaxSize,
+		Bytes:            maxBytes,
+	}
 	return &Set{
 		node:        node,
 		incarnation: incarnation,
@@ -92,7 +99,11 @@ func (s *Set) Begin(t *Trial) error {
 		return fmt.Errorf("encode trial: %w", err)
 	}
 	if len(value) > MaxSize {
-		return fmt.Errorf("the changes are too large for a trial: %d bytes, at most %d are allowed", len(value), MaxSize)
+		return fmt.Errorf(
+			"the changes are too large for a trial: %d bytes, at most %d are allowed",
+			len(value),
+			MaxSize,
+		)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -103,7 +103,9 @@ func (t *Trial) Check() error {
 	case t.StepFor < 0 || t.StepFor > MaxLength:
 		return fmt.Errorf("a step can last up to %s", MaxLength)
 	case t.StepFor > 0 && len(t.Steps) > 0 && t.Steps[len(t.Steps)-1] == 0:
-		return errors.New("a preview (0%) has no length, since the change would then be applied for all: add a step, such as 0%,5%, or leave out the length")
+		return errors.New(
+			"a preview (0%) has no length, since the change would then be applied for all: add a step, such as 0%,5%, or leave out the length",
+		)
 	}
 	if err := t.Key.check(); err != nil {
 		return err
@@ -119,7 +121,11 @@ func CheckSteps(steps []Share) error {
 	for i, s := range steps {
 		switch {
 		case s > MaxShare:
-			return fmt.Errorf("a trial can have up to %s of the clients, not %s: with more, too few are left to compare with", MaxShare, s)
+			return fmt.Errorf(
+				"a trial can have up to %s of the clients, not %s: with more, too few are left to compare with",
+				MaxShare,
+				s,
+			)
 		case i > 0 && s <= steps[i-1]:
 			return fmt.Errorf("each step must be larger than the one before: %s follows %s", s, steps[i-1])
 		}

@@ -69,7 +69,13 @@ func (a *Answer) Append(b []byte) []byte {
 }
 
 func (d *decoder) call(k byte, key uint64) Call {
-	return Call{Key: key, Limit: d.u64(), ID: uint64(d.uvarint(maxSeq)), Cost: d.varint(maxAmount), Plain: k&flagPlain != 0}
+	return Call{
+		Key:   key,
+		Limit: d.u64(),
+		ID:    uint64(d.uvarint(maxSeq)),
+		Cost:  d.varint(maxAmount),
+		Plain: k&flagPlain != 0,
+	}
 }
 
 func (d *decoder) answer(k byte, key uint64) Answer {

@@ -427,7 +427,12 @@ func (d *decoder) handover(kind Kind, key uint64) Handover {
 }
 
 func (d *decoder) grant(k byte, key uint64) Grant {
-	g := Grant{Key: key, Saturated: k&flagStarving != 0, Crowded: k&flagClaim != 0, Released: k&kindMask == byte(KindReleased)}
+	g := Grant{
+		Key:       key,
+		Saturated: k&flagStarving != 0,
+		Crowded:   k&flagClaim != 0,
+		Released:  k&kindMask == byte(KindReleased),
+	}
 	g.Seq = d.uvarint(maxSeq)
 	g.Count = d.uvarint(2 * maxSeq)
 	if g.Released {

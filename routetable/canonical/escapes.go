@@ -37,7 +37,8 @@ func WithDelimiters(pattern string) string {
 func delimitersOf(part string) string {
 	isClass := part[0] == '[' && part[1] != '^'
 	// A repetition applies only to the last digit.
-	isEscape := strings.HasPrefix(strings.TrimPrefix(part, `\`), "%") && !strings.ContainsAny(part[len(part)-1:], "*+?{")
+	isEscape := strings.HasPrefix(strings.TrimPrefix(part, `\`), "%") &&
+		!strings.ContainsAny(part[len(part)-1:], "*+?{")
 	if !isClass && !isEscape {
 		return ""
 	}

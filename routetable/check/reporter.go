@@ -90,7 +90,11 @@ func (report Reporter) Path(field, path string) {
 	case len(path) > MaxText:
 		report.fail(field, "expected at most %d bytes, got %d", MaxText, len(path))
 	case !canonical.IsPath(path):
-		report.fail(field, "expected a path that begins with /, without // or dot segments and without a query, got %q", path)
+		report.fail(
+			field,
+			"expected a path that begins with /, without // or dot segments and without a query, got %q",
+			path,
+		)
 	}
 }
 
@@ -104,6 +108,10 @@ func (report Reporter) HeaderName(field, name string) {
 // HeaderValue checks the value of a header.
 func (report Reporter) HeaderValue(field, value string) {
 	if len(value) > MaxText || !IsHeaderValue(value) {
-		report.fail(field, "expected at most %d bytes, without control characters and without spaces at the ends", MaxText)
+		report.fail(
+			field,
+			"expected at most %d bytes, without control characters and without spaces at the ends",
+			MaxText,
+		)
 	}
 }

@@ -180,7 +180,12 @@ func (a *Audit[R]) bypassByPattern(list rivalList[R], protected *Match[R], host 
 			}
 			intended := open.intendedPaths(protected)
 			if path, exists := a.sharedPath(host, open.Match, protected, intended...); exists {
-				return Bypass[R]{Protected: protected, Open: open.Match, Path: path, IsUnanchored: intended != nil}, true
+				return Bypass[R]{
+					Protected:    protected,
+					Open:         open.Match,
+					Path:         path,
+					IsUnanchored: intended != nil,
+				}, true
 			}
 		}
 	}

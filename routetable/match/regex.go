@@ -28,7 +28,11 @@ func CheckRegex(pattern string) string {
 		return fmt.Sprintf("not a valid RE2 pattern: %v", err)
 	}
 	if n := len(program.Inst); n > maxRegexSteps {
-		return fmt.Sprintf("expected a simpler pattern: it may compile to %d instructions, this one to %d", maxRegexSteps, n)
+		return fmt.Sprintf(
+			"expected a simpler pattern: it may compile to %d instructions, this one to %d",
+			maxRegexSteps,
+			n,
+		)
 	}
 	if _, _, err := compileRegex(pattern); err != nil {
 		return fmt.Sprintf("not a valid RE2 pattern: %v", err)

@@ -84,7 +84,14 @@ func (w *write) outline() Change {
 }
 
 func change(k routetable.ID, before, after []byte, replaced crdt.Stamp) Change {
-	return Change{Kind: k.Kind, Name: k.Name, Action: action(before, after), Before: routetable.PlainJSON(k.Kind, before), After: routetable.PlainJSON(k.Kind, after), Replaced: replaced}
+	return Change{
+		Kind:     k.Kind,
+		Name:     k.Name,
+		Action:   action(before, after),
+		Before:   routetable.PlainJSON(k.Kind, before),
+		After:    routetable.PlainJSON(k.Kind, after),
+		Replaced: replaced,
+	}
 }
 
 func action(before, after []byte) string {

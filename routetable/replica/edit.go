@@ -100,7 +100,11 @@ func (e *Edit) checkNotes() error {
 
 func (s *Store) prepareWrites(st *state, c *changeset) (*PreparedEdit, error) {
 	if len(c.writes) > maxObjects {
-		return nil, fmt.Errorf("the edit changes %d objects, at most %d are allowed: split it", len(c.writes), maxObjects)
+		return nil, fmt.Errorf(
+			"the edit changes %d objects, at most %d are allowed: split it",
+			len(c.writes),
+			maxObjects,
+		)
 	}
 	p := &PreparedEdit{base: st, next: st}
 	if len(c.writes) == 0 {

@@ -50,9 +50,13 @@ func (s *state) checkListedOwners(e Edit) error {
 		for j, object := range owner.Objects {
 			if now := s.programOf(routetable.ParseID(object)); now != "" && now != owner.Source {
 				errs = append(errs, routetable.Problem{
-					Path:    fmt.Sprintf("owners[%d].objects[%d]", i, j),
-					Object:  object,
-					Message: fmt.Sprintf("the object belongs to the controller %s, not to %s: remove it from this list", now, owner.Source),
+					Path:   fmt.Sprintf("owners[%d].objects[%d]", i, j),
+					Object: object,
+					Message: fmt.Sprintf(
+						"the object belongs to the controller %s, not to %s: remove it from this list",
+						now,
+						owner.Source,
+					),
 				})
 			}
 		}

@@ -65,13 +65,21 @@ func (s *state) checkOwners(e Edit) error {
 				errs = append(errs, routetable.Problem{
 					Object: id.String(),
 					Message: fmt.Sprintf(
-						"%s %s was written by someone else: use another name. To adopt the object, apply it once with its current content", id.Kind, id.Name),
+						"%s %s was written by someone else: use another name. To adopt the object, apply it once with its current content",
+						id.Kind,
+						id.Name,
+					),
 				})
 			}
 		default:
 			errs = append(errs, routetable.Problem{
-				Object:  id.String(),
-				Message: fmt.Sprintf("%s %s was written by %s: use another name", id.Kind, id.Name, ownerName(old.source)),
+				Object: id.String(),
+				Message: fmt.Sprintf(
+					"%s %s was written by %s: use another name",
+					id.Kind,
+					id.Name,
+					ownerName(old.source),
+				),
 			})
 		}
 	}
@@ -117,7 +125,11 @@ func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 			Object:   w.String(),
 			Message: fmt.Sprintf(
 				"%s %s belonged to the controller %s, whose edits are now rejected if they have this name. To restore the controller's object instead, undo this edit and then undo version %s",
-				w.Kind, w.Name, program, old.stamp),
+				w.Kind,
+				w.Name,
+				program,
+				old.stamp,
+			),
 		})
 	}
 	return warnings

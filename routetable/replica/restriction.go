@@ -27,16 +27,28 @@ func (s *state) checkRestriction(e Edit) (errs routetable.Problems) {
 	}
 	const needsWrite = ": this needs a token with the role write"
 	for i := range e.Spec.Access {
-		reject(&e.Spec.Access[i], fmt.Sprintf("access[%d]", i), "access rules apply to all routes"+needsWrite+". Use allow or deny in a route instead")
+		reject(
+			&e.Spec.Access[i],
+			fmt.Sprintf("access[%d]", i),
+			"access rules apply to all routes"+needsWrite+". Use allow or deny in a route instead",
+		)
 	}
 	for i := range e.Spec.Limits {
 		if l := &e.Spec.Limits[i]; l.Descriptor != nil {
-			reject(l, fmt.Sprintf("limits[%d].descriptor", i), "a limit with a descriptor applies to all Envoys"+needsWrite)
+			reject(
+				l,
+				fmt.Sprintf("limits[%d].descriptor", i),
+				"a limit with a descriptor applies to all Envoys"+needsWrite,
+			)
 		}
 	}
 	for i := range e.Spec.Routes {
 		if r := &e.Spec.Routes[i]; r.RateLimits {
-			reject(r, fmt.Sprintf("routes[%d].rate_limits", i), "the rate limit service uses the limits of the whole table"+needsWrite)
+			reject(
+				r,
+				fmt.Sprintf("routes[%d].rate_limits", i),
+				"the rate limit service uses the limits of the whole table"+needsWrite,
+			)
 		}
 	}
 	if len(e.Spec.Listeners) == 0 {
@@ -50,7 +62,11 @@ func (s *state) checkRestriction(e Edit) (errs routetable.Problems) {
 		}
 		sharesPort := func(o *routetable.Listener) bool { return sharePort(l, o) }
 		if at := slices.IndexFunc(others.listeners, sharesPort); at >= 0 {
-			reject(l, fmt.Sprintf("listeners[%d].address", i), fmt.Sprintf("listener %s has this port already", others.listeners[at].Name))
+			reject(
+				l,
+				fmt.Sprintf("listeners[%d].address", i),
+				fmt.Sprintf("listener %s has this port already", others.listeners[at].Name),
+			)
 		}
 	}
 	return errs
@@ -90,7 +106,11 @@ func (s *state) whyNameIsTaken(l *routetable.Listener, e Edit, others foreignLis
 	case slices.Contains(e.Restricted.OpenListeners, l.Name):
 		return "another node has a listener " + l.Name
 	case others.namedBy[l.Name] != "":
-		return fmt.Sprintf("route %s belongs to someone else and would be served at a new listener %s", others.namedBy[l.Name], l.Name)
+		return fmt.Sprintf(
+			"route %s belongs to someone else and would be served at a new listener %s",
+			others.namedBy[l.Name],
+			l.Name,
+		)
 	}
 	return ""
 }

@@ -44,7 +44,11 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 				Severity: routetable.Warning,
 				Object:   id.String(),
 				Message: fmt.Sprintf(
-					"%s %s was not restored, because the controller %s now has an object of this name", id.Kind, id.Name, program),
+					"%s %s was not restored, because the controller %s now has an object of this name",
+					id.Kind,
+					id.Name,
+					program,
+				),
 			})
 		}
 	}

@@ -33,8 +33,12 @@ func (f *File) Clashes(stored *routetable.Spec) routetable.Problems {
 		name := f.Spec.Upstreams[i].Name
 		isTakeover := n.isImplied && users[name] != "" && !isOwned[name]
 		if isTakeover && len(problems) < maxProblems {
-			problems = append(problems, n.problem(urlKey,
-				"this URL would replace the upstream %q, which route %q uses: rename this route, or define the upstream in upstreams", name, users[name]))
+			problems = append(problems, n.problem(
+				urlKey,
+				"this URL would replace the upstream %q, which route %q uses: rename this route, or define the upstream in upstreams",
+				name,
+				users[name],
+			))
 		}
 	}
 	return problems

@@ -71,7 +71,13 @@ func (d *decoder) report(n *node, at *path, format string, args ...any) {
 func (d *decoder) value(n *node, at *path, v reflect.Value) {
 	if v.Kind() == reflect.Pointer {
 		if n.shape == null {
-			d.report(n, at, "expected %s, got nothing%s", expected(v.Type().Elem()), d.emptyBlockHint(at, v.Type().Elem()))
+			d.report(
+				n,
+				at,
+				"expected %s, got nothing%s",
+				expected(v.Type().Elem()),
+				d.emptyBlockHint(at, v.Type().Elem()),
+			)
 			return
 		}
 		v.Set(reflect.New(v.Type().Elem()))
@@ -137,7 +143,12 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		mistakes := len(d.problems)
 		d.value(n.items[i], under, v.Field(f))
 		if fields[f].nonZero && v.Field(f).IsZero() && len(d.problems) == mistakes {
-			d.report(n.items[i], under, "expected a number above 0, got %q: remove the key to use the default", n.items[i].text)
+			d.report(
+				n.items[i],
+				under,
+				"expected a number above 0, got %q: remove the key to use the default",
+				n.items[i].text,
+			)
 		}
 	}
 	for _, f := range fields {
@@ -257,8 +268,12 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 			v.SetString(*n.page)
 		}
 		if n.placeholders && !at.takesPlaceholders() {
-			d.report(n, at, "placeholders such as ${request.id} work only in request_headers, response_headers and error pages, "+
-				"and in the path_format, query and host of a rewrite or redirect; write $${ for the text ${")
+			d.report(
+				n,
+				at,
+				"placeholders such as ${request.id} work only in request_headers, response_headers and error pages, "+
+					"and in the path_format, query and host of a rewrite or redirect; write $${ for the text ${",
+			)
 		}
 		return
 	case reflect.Bool:

@@ -18,7 +18,11 @@ const filePrefix = "file:"
 // expand replaces ${NAME} and ${NAME:-default} by environment variables, and ${file:PATH} by the content
 // of a file. env returns both; it gets file:PATH for a file. $${ is an escaped ${. Placeholders, which
 // have a dot in their name, stay. convert, if not nil, is applied to the content of each file.
-func expand(text string, env func(string) (string, bool), convert func(string) string) (out string, placeholders bool, err error) {
+func expand(
+	text string,
+	env func(string) (string, bool),
+	convert func(string) string,
+) (out string, placeholders bool, err error) {
 	if !strings.Contains(text, "${") {
 		return text, false, nil
 	}
@@ -58,7 +62,10 @@ func expand(text string, env func(string) (string, bool), convert func(string) s
 			return "", false, fmt.Errorf("expected ${NAME} or ${NAME:-default}; write $${ for the text ${")
 		}
 		if env == nil {
-			return "", false, fmt.Errorf("${%s}: the gateway does not read environment variables for files sent through the API. Insert the value first", name)
+			return "", false, fmt.Errorf(
+				"${%s}: the gateway does not read environment variables for files sent through the API. Insert the value first",
+				name,
+			)
 		}
 		value, set := env(name)
 		switch {
@@ -74,7 +81,12 @@ func expand(text string, env func(string) (string, bool), convert func(string) s
 
 func unsetError(name string) error {
 	if v, found := foreign.VariableIn("$" + name); found && v.Placeholder != "" {
-		return fmt.Errorf("environment variable %s is not set: if you mean the variable of %s, write ${%s}", name, v.Proxy, v.Placeholder)
+		return fmt.Errorf(
+			"environment variable %s is not set: if you mean the variable of %s, write ${%s}",
+			name,
+			v.Proxy,
+			v.Placeholder,
+		)
 	}
 	return fmt.Errorf("environment variable %s is not set: set it, or give a default with ${%s:-default}", name, name)
 }
@@ -86,11 +98,17 @@ func fileValue(reference string, env func(string) (string, bool)) (string, error
 	case !strings.HasPrefix(path, "/"):
 		return "", fmt.Errorf("${%s}: expected a path that begins with /", reference)
 	case env == nil:
-		return "", fmt.Errorf("${%s}: the gateway does not read files for route files sent through the API. Insert the value first", reference)
+		return "", fmt.Errorf(
+			"${%s}: the gateway does not read files for route files sent through the API. Insert the value first",
+			reference,
+		)
 	}
 	value, ok := env(reference)
 	if !ok {
-		return "", fmt.Errorf("${%s}: cannot read the file: check that it exists, that this user may read it, and that it has at most 64 KiB", reference)
+		return "", fmt.Errorf(
+			"${%s}: cannot read the file: check that it exists, that this user may read it, and that it has at most 64 KiB",
+			reference,
+		)
 	}
 	text, err := textfile.DecodeUTF8([]byte(value))
 	if err != nil {

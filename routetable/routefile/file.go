@@ -170,7 +170,15 @@ func (f *File) collect(root *node) routetable.Problems {
 	if p, is := foreignFile(root); is {
 		return routetable.Problems{p}
 	}
-	lists := map[string]string{"upstreams": routetable.KindUpstream, "routes": routetable.KindRoute, "limits": routetable.KindLimit, "tenants": routetable.KindTenant, "access": routetable.KindAccess, "listeners": routetable.KindListener, trialKey: routetable.KindSetting}
+	lists := map[string]string{
+		"upstreams": routetable.KindUpstream,
+		"routes":    routetable.KindRoute,
+		"limits":    routetable.KindLimit,
+		"tenants":   routetable.KindTenant,
+		"access":    routetable.KindAccess,
+		"listeners": routetable.KindListener,
+		trialKey:    routetable.KindSetting,
+	}
 	defaults := d.defaults(root.get("defaults"))
 	earlierRoutes := len(f.objects["routes"])
 	for i, k := range root.keys {
@@ -233,7 +241,14 @@ func (f *File) addImpliedUpstreams(routes []*node, defaults *node) {
 // trial adds the trial of a file to f. All files together can have one.
 func (d *decoder) trial(f *File, key, value *node) {
 	if other := f.objects[trialKey]; len(other) > 0 {
-		d.report(key, nil, "duplicate trial: already defined at %s%d:%d", other[0].file.prefix(), other[0].line, other[0].column)
+		d.report(
+			key,
+			nil,
+			"duplicate trial: already defined at %s%d:%d",
+			other[0].file.prefix(),
+			other[0].line,
+			other[0].column,
+		)
 		return
 	}
 	f.objects[trialKey] = []*node{value}
@@ -349,7 +364,15 @@ func duplicate(at *path, object, earlier *node) routetable.Problem {
 	if object.isImplied || earlier.isImplied {
 		reason = ". A URL in a route's upstream defines an upstream with the name of that route"
 	}
-	return name.problem(at.String(), "duplicate name %q: already defined at %s%d:%d%s", name.text, other.file.prefix(), other.line, other.column, reason)
+	return name.problem(
+		at.String(),
+		"duplicate name %q: already defined at %s%d:%d%s",
+		name.text,
+		other.file.prefix(),
+		other.line,
+		other.column,
+		reason,
+	)
 }
 
 // withoutDuplicates removes duplicates. An error in a default value is found again in each object that
@@ -378,7 +401,11 @@ func sortedByPosition(problems routetable.Problems, files []Source) routetable.P
 		place[f.Name] = i
 	}
 	slices.SortStableFunc(problems, func(a, b routetable.Problem) int {
-		return cmp.Or(cmp.Compare(place[a.File], place[b.File]), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
+		return cmp.Or(
+			cmp.Compare(place[a.File], place[b.File]),
+			cmp.Compare(a.Line, b.Line),
+			cmp.Compare(a.Column, b.Column),
+		)
 	})
 	return problems
 }

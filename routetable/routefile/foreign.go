@@ -16,11 +16,23 @@ type foreignKey struct {
 func foreignKeys() []foreignKey {
 	const settings = "these are settings of a node, not routes: start the node with --config FILE"
 	return []foreignKey{
-		{"_format_version", "this is a Kong configuration: convert it with `meshgw import kong FILE > routes.yaml`", false},
-		{"apiVersion", "this is a Kubernetes object, not a route file. In a ConfigMap, the route file is the text of a key below data", false},
+		{
+			"_format_version",
+			"this is a Kong configuration: convert it with `meshgw import kong FILE > routes.yaml`",
+			false,
+		},
+		{
+			"apiVersion",
+			"this is a Kubernetes object, not a route file. In a ConfigMap, the route file is the text of a key below data",
+			false,
+		},
 		{"static_resources", "this is an Envoy configuration, which meshgw does not read", true},
 		{"http", "this is a file of another gateway, which meshgw does not read", true}, // Traefik
-		{"services", "this is a file of another program, such as Docker Compose: a route file has upstreams and routes", true},
+		{
+			"services",
+			"this is a file of another program, such as Docker Compose: a route file has upstreams and routes",
+			true,
+		},
 		{"gossip", settings, true},
 		{"listen", settings, true},
 		{"node", settings, true},

@@ -128,7 +128,11 @@ func (in *includer) follow(dir string, pattern *node) (hasMatched bool) {
 			data, err := in.read(path, in.bytesLeft)
 			if err != nil {
 				if inside, _ := in.Glob(filepath.Join(path, "*.yaml")); len(inside) > 0 {
-					err = fmt.Errorf("%s is a directory: to include the files in it, write %s", path, filepath.Join(pattern.text, "*.yaml"))
+					err = fmt.Errorf(
+						"%s is a directory: to include the files in it, write %s",
+						path,
+						filepath.Join(pattern.text, "*.yaml"),
+					)
 				} else if strings.Contains(pattern.text, `\`) {
 					err = fmt.Errorf("%w: write / instead of \\ between directories", err)
 				}
@@ -156,7 +160,11 @@ func checkInclude(root *node, followed bool) routetable.Problems {
 		var patterns []string
 		d.value(n, &path{key: "include"}, reflect.ValueOf(&patterns).Elem())
 		if !followed {
-			d.report(n, &path{key: "include"}, "the gateway does not include files in a file sent through the API: insert their content first")
+			d.report(
+				n,
+				&path{key: "include"},
+				"the gateway does not include files in a file sent through the API: insert their content first",
+			)
 		}
 	}
 	return d.problems

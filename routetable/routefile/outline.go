@@ -122,7 +122,11 @@ func EmptiedError(kind string) error {
 // EncodeForPrune writes spec as a route file for an edit that deletes all other objects. A
 // kind that files say nothing about (see DeclaresNone) gets a key without a value, so that its
 // objects are not deleted.
-func EncodeForPrune(env func(name string) (value string, set bool), spec *routetable.Spec, files ...Source) ([]byte, error) {
+func EncodeForPrune(
+	env func(name string) (value string, set bool),
+	spec *routetable.Spec,
+	files ...Source,
+) ([]byte, error) {
 	doc, err := EncodeYAML(spec)
 	if err != nil {
 		return nil, err

@@ -55,7 +55,11 @@ func (w *writtenRate) UnmarshalText(text []byte) error {
 		return nil
 	}
 	nearest := max(1, math.Round(float64(amount)*float64(day)/float64(period)))
-	return fmt.Errorf("expected a rate that is a whole number per second, minute, hour or day: the nearest is %.0f/d with burst: %d", nearest, amount)
+	return fmt.Errorf(
+		"expected a rate that is a whole number per second, minute, hour or day: the nearest is %.0f/d with burst: %d",
+		nearest,
+		amount,
+	)
 }
 
 // isMonth reports whether a period is one calendar month. 30d is not, because such a quota refills.
@@ -126,8 +130,12 @@ func (d *decoder) rejectOwnBursts(limit *node, index int, owner string) {
 	for i, name := range rates.keys {
 		if burstOf(rates.items[i]) != nil {
 			field := check.Element("limits", index) + "." + owner + "_rates." + name.text
-			d.report(rates.items[i], &path{key: field},
-				"a period of several units needs a limit with a burst, because the %s's burst is derived from it: set burst", owner)
+			d.report(
+				rates.items[i],
+				&path{key: field},
+				"a period of several units needs a limit with a burst, because the %s's burst is derived from it: set burst",
+				owner,
+			)
 		}
 	}
 }

@@ -159,7 +159,13 @@ func (f *File) addSchemes(d *decoder) {
 				u.Endpoints[j].URL = plain + address
 			default:
 				field := check.Element("upstreams", i) + "." + check.Element("endpoints", j) + ".url"
-				d.report(f.find(field), &path{key: f.writtenPath(field)}, "expected a URL, because this endpoint may use TLS: write %s, or %s for cleartext", secure+address, plain+address)
+				d.report(
+					f.find(field),
+					&path{key: f.writtenPath(field)},
+					"expected a URL, because this endpoint may use TLS: write %s, or %s for cleartext",
+					secure+address,
+					plain+address,
+				)
 			}
 		}
 	}

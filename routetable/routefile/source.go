@@ -139,7 +139,13 @@ func (s *source) prefix() string {
 // problem returns an error at this position, with its source line. Strings that are
 // formatted with %q are shortened.
 func (s *source) problem(line, column int, path, format string, args ...any) routetable.Problem {
-	p := routetable.Problem{File: s.name, Line: line, Column: column, Path: path, Message: printable.Message(format, args...)}
+	p := routetable.Problem{
+		File:    s.name,
+		Line:    line,
+		Column:  column,
+		Path:    path,
+		Message: printable.Message(format, args...),
+	}
 	p.Quote(s.excerpt(line, column))
 	return p
 }

@@ -163,7 +163,11 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 	}
 	for i, doc := range docs {
 		if root.shape != null {
-			g.report(doc, "expected one YAML document, this is number %d: move its lists into the first document or into a separate file", i+1)
+			g.report(
+				doc,
+				"expected one YAML document, this is number %d: move its lists into the first document or into a separate file",
+				i+1,
+			)
 			break
 		}
 		root = g.build(doc, 0)
